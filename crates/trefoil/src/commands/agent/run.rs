@@ -43,10 +43,7 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
         return Ok(());
     }
     if options.dry_run {
-        agent::dry_run::run(&file.config, &mut |mut entry| {
-            println!("{}\t{}\t{}", rfc3339(entry.ts_ns), entry.labels.build(), entry.line);
-        })?;
-        return Ok(());
+        return print_dry_run(&file);
     }
     let programs = source.programs(&file);
     let AgentFile { config, effects, .. } = file;
@@ -95,6 +92,13 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
     task::check()?;
     // A blocked read of standard input would keep the process alive.
     std::process::exit(0)
+}
+
+fn print_dry_run(file: &AgentFile) -> Result<()> {
+    agent::dry_run::run(&file.config, &mut |mut entry| {
+        println!("{}\t{}\t{}", rfc3339(entry.ts_ns), entry.labels.build(), entry.line);
+    })?;
+    Ok(())
 }
 
 /// The configuration wins over `--data`, because moving the disk buffer of an existing agent would strand its unsent data.

@@ -193,7 +193,7 @@ fn json_may_use_names_and_snake_case() {
     assert_eq!((span.kind, span.status, span.start_ns, span.duration_ns), (3, 2, 5, 4));
     assert_eq!(span.trace_id[15], 0x10);
     assert_eq!(traces.rejected.count, 2);
-    let reason = "span \"short\" of trace 00000000000000000000000000000000 refused: \
+    let reason = "span \"short\" of trace 00000000000000000000000000000000 rejected: \
                its trace id has 1 bytes instead of 16";
     assert_eq!(traces.rejected.reason, reason);
     for wrong in
