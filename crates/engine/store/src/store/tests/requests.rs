@@ -156,7 +156,11 @@ async fn rows_are_counted_without_reading_them_unless_duplicates_are_possible() 
     append(20_000, 21_000).await;
     let (again, counted, read) = ask(reduction()).await;
     assert_eq!(again, whole.0);
-    assert_eq!((counted, read), (0, 2 * pages), "each page is read for the overlap, and for the time before it");
+    assert_eq!(
+        (counted, read),
+        (0, 2 * pages),
+        "each page is read for the overlap, and for the time before it"
+    );
 }
 
 #[tokio::test]
