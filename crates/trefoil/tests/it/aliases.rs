@@ -6,7 +6,8 @@ use crate::shop_incident::send;
 use incident::IncidentFile;
 use reqwest::Method;
 use serde_json::json;
-use std::process::Command;
+use std::io::{BufRead as _, BufReader};
+use std::process::{Command, Stdio};
 
 /// Standard error of a command that must fail.
 fn error_of(command: &mut Command) -> String {
@@ -82,17 +83,23 @@ async fn a_remote_configuration_takes_both_names_and_is_stored_as_written() {
     server.start().await;
     for (name, text) in texts {
         let url = format!("{}/trefoil/api/v1/agents/configurations/{name}", server.url());
-        let (config_file, data) = (Some(url.into()), dir.path().join(name));
-        let mut source = agent_loader::ConfigSource { config_file, data, ..Default::default() };
-        let refreshed = agent_loader::RemoteConfig::new(&mut source).unwrap().unwrap().refresh().await;
+        let data = dir.path().join(name);
+        let mut agent =
+            trefoil(&["agent", "--verify-config", "--print-config-stderr", "--config.file", &url]);
+        agent.arg("--data").arg(&data);
         if name == "conflict" {
-            let error = format!("{:#}", refreshed.unwrap_err());
+            // The agent keeps waiting for a valid configuration, and logs the reason.
+            let mut process = agent.stderr(Stdio::piped()).spawn().unwrap();
+            let mut lines = BufReader::new(process.stderr.take().unwrap()).lines().map(Result::unwrap);
+            let error = lines.find(|line| line.contains("waiting for the configuration")).unwrap();
+            process.kill().unwrap();
+            process.wait().unwrap();
             assert!(error.contains("outbox.max_size") && error.contains("disk_buffer.max_size"), "{error}");
             continue;
         }
-        refreshed.unwrap();
-        assert_eq!(agent_loader::load(&source).unwrap().config.disk_buffer.max_size.0, 5 << 20);
-        assert!(std::fs::read_to_string(source.config_file.unwrap()).unwrap().contains(text));
+        let printed = run(&mut agent).err;
+        assert!(printed.contains("max_size: 5MB"), "{printed}");
+        assert!(std::fs::read_to_string(data.join("configuration.yaml")).unwrap().contains(text));
     }
 }
 
