@@ -99,7 +99,7 @@ async fn rejected_spans_are_reported_as_partial_success() {
     let (status, _, answer) = post_to(&context, "/v1/traces", &[JSON], wrong.into()).await;
     let answer = String::from_utf8(answer).unwrap();
     assert_eq!(status, 200);
-    let expected = r#"{"partialSuccess":{"rejectedSpans":"1","errorMessage":"span \"json\" of trace 0102030405060708090a0b0c0d0e0f10 refused: its span id has 1 bytes instead of 8"}}"#;
+    let expected = r#"{"partialSuccess":{"rejectedSpans":"1","errorMessage":"span \"json\" of trace 0102030405060708090a0b0c0d0e0f10 rejected: its span id has 1 bytes instead of 8"}}"#;
     assert_eq!(answer, expected);
     assert_eq!(store.row_count(), 1);
     let metrics = context.registry().render();
