@@ -16,7 +16,8 @@
 //!
 //! Duplicates can only be found by comparing bodies and metadata. These are therefore read even if the
 //! selection does not need them, but only for streams that overlap in several sources. For that reason a
-//! block is scanned only after all blocks that overlap it in time are open.
+//! block is scanned only after all blocks that overlap it in time are open. Counts read them only at the times
+//! of the overlap, see [`time_parts`].
 
 mod estimate;
 mod pieces;

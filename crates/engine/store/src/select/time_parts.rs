@@ -7,11 +7,12 @@ use super::task::{OpenBlock, ScanTask, TaskInput};
 use crate::block::{PagePlan, PlannedRun};
 use std::sync::Arc;
 
-/// Each part opens the pages again, so a time without overlap gets a part only if it is at least one in so many of the whole.
+/// Each part opens the pages again, so a time range without overlap gets its own part only if it covers at least
+/// `1 / FREE_ONE_IN` of the time of the task.
 const FREE_ONE_IN: u64 = 4;
 
 /// Returns tasks that together return the rows of `task`, and lets `merger` expect their runs instead. Returns `None` if the
-/// streams of `task` overlap other sources for most of its time, or never.
+/// streams of `task` never overlap another source, or if no time range without overlap is long enough.
 pub fn split(task: &ScanTask, merger: &mut RunMerger, order: ReadOrder) -> Option<Vec<ScanTask>> {
     let TaskInput::Pages(block, pages) = &task.input else { return None };
     let runs =
