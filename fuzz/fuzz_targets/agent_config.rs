@@ -11,6 +11,7 @@ libfuzzer_sys::fuzz_target!(|text: &str| {
     if text.contains("geoip") {
         return;
     }
+    agent::stage::install_logql(query::logql::run::compile_predicate);
     let Ok(config) = config::yaml::parse(text).and_then(AgentConfig::from_value) else { return };
     for source in config.scrape_configs {
         if let Ok(mut pipeline) = Pipeline::parse(&source.pipeline_stages, &StageContext::default()) {

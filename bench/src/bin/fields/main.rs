@@ -11,8 +11,7 @@ use bench::page_lines;
 use model::{Labels, Limits, RowColumns, RowRef, Stream, Tenant};
 use page::RunSlice;
 use page_store::PageStore;
-use query::logql::run::InstantQuery;
-use query::shared::engine::Engine;
+use query::logql::run::{InstantQuery, LogEngine};
 use std::error::Error;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -44,7 +43,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         let mut measured = [(0.0, 0, String::new()), (0.0, 0, String::new())];
         for (reduces_rows, measured) in [true, false].into_iter().zip(&mut measured) {
             store.reduces_rows.store(reduces_rows, Ordering::Relaxed);
-            let engine = Engine::new(store.clone(), Pool::new(1)?);
+            let engine = LogEngine::new(store.clone(), Pool::new(1)?);
             let before = (cpu_seconds()?, store.body_bytes.load(Ordering::Relaxed));
             for _ in 0..ROUNDS {
                 measured.2 = runtime.block_on(evaluate(&engine, query))?;
@@ -97,7 +96,7 @@ fn add(store: &mut PageStore, app: &str, rows: &RowColumns) -> Result<(), base::
     Ok(())
 }
 
-async fn evaluate(engine: &Engine, query: &str) -> Result<String, base::Error> {
+async fn evaluate(engine: &LogEngine, query: &str) -> Result<String, base::Error> {
     let query = InstantQuery {
         tenants: vec![Tenant::single()],
         query: query.to_owned(),

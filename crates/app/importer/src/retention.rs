@@ -26,7 +26,7 @@ impl Retention {
             |period: Period| if period.ns() > 0 { now_ns.saturating_sub(period.ns()) } else { i64::MIN };
         rules.sort_by_key(|rule| (Reverse(rule.priority), rule.period));
         let parse = |rule: &StreamRetention| {
-            Ok((query::parse_row_selector(signal, &rule.selector)?, oldest_ns(rule.period)))
+            Ok((row_selector::parse_row_selector(signal, &rule.selector)?, oldest_ns(rule.period)))
         };
         Ok(Self { rules: rules.iter().map(parse).collect::<Result<_>>()?, default_ns: oldest_ns(period) })
     }

@@ -34,7 +34,7 @@ pub fn check(limits: &mut Limits) -> Result<()> {
         .zip(&limits.retention_stream)
         .try_for_each(|(number, rule)| check_stream_retention(number, rule))?;
     aggregation::Rules::new(&limits.label_aggregation, &|text| {
-        query::parse_row_selector(Signal::Sample, text)
+        row_selector::parse_row_selector(Signal::Sample, text)
     })
     .map_err(|error| RefusedKey::error("limits_config.label_aggregation", error.to_string()))?;
     (1..).zip(&limits.downsampling).try_for_each(|(number, rule)| check_downsampling(number, rule))
@@ -126,7 +126,7 @@ fn check_stream_retention(number: usize, rule: &StreamRetention) -> Result<()> {
     let signal = Signal::ALL.into_iter().find(|one| one.name() == signal).ok_or_else(|| {
         refuse(format!("the signal of rule {number} is {signal:?}; it must be logs, metrics or traces"))
     })?;
-    let selector = query::parse_row_selector(signal, text).map_err(|error| {
+    let selector = row_selector::parse_row_selector(signal, text).map_err(|error| {
         refuse(format!(
             "the selector of rule {number} is {text:?}, which is invalid for {}: {error}",
             signal.name()
@@ -154,7 +154,7 @@ fn check_downsampling(number: usize, rule: &DownsamplingRule) -> Result<()> {
     let refuse = |reason: String| Err(RefusedKey::error("limits_config.downsampling", reason));
     let selector = &rule.selector;
     if !selector.is_empty()
-        && let Err(error) = query::parse_row_selector(Signal::Sample, selector)
+        && let Err(error) = row_selector::parse_row_selector(Signal::Sample, selector)
     {
         return refuse(format!("the selector of rule {number} is {selector:?}, which is invalid: {error}"));
     }

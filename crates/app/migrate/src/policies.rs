@@ -78,7 +78,7 @@ fn has_selector(limits: &Limits, policy: &str) -> bool {
 }
 
 fn selector_fault(text: &str) -> Option<String> {
-    match query::parse_row_selector(Signal::Line, text) {
+    match row_selector::parse_row_selector(Signal::Line, text) {
         Ok(selector) if selector.rows.is_empty() => None,
         Ok(_) => {
             Some(format!("the selector {text:?} must choose whole streams; remove what follows the braces"))

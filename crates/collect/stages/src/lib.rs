@@ -29,7 +29,7 @@ mod truncate;
 mod windows;
 
 pub use self::operators::Operators;
-pub use matching::parse_selector;
+pub use matching::{install_logql, parse_selector};
 pub use metrics::{CustomMetrics, LineMetrics};
 pub use windows::label_name;
 

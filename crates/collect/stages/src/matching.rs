@@ -5,10 +5,11 @@ use crate::entry::{Entry, SourceId};
 use crate::metrics::LineMetrics;
 use agent_config::MatchStageConfig;
 use base::{Error, Result};
+use logql_syntax::ast::Expr;
+use logql_syntax::predicate::{LinePredicate, PredicateCompiler, StreamIndex};
 use model::{Labels, LabelsRef, Matcher, RowRef};
-use query::logql::parse::ast::Expr;
-use query::logql::run::pipeline::{Pipeline as Filter, PipelineOutput, Scratch, StreamPipeline};
 use std::collections::HashMap;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 /// Streams for which the result of the selector is remembered.
@@ -17,12 +18,21 @@ const STREAMS_MAX: usize = 10_000;
 /// Label that completes a selector for the parser of queries.
 const ANY_LABEL: &str = "__any__";
 
+static PREDICATE_COMPILER: OnceLock<PredicateCompiler> = OnceLock::new();
+
+/// Installs the evaluation of LogQL for the process. `match` needs it for filters behind a selector. Only the first
+/// call has an effect.
+///
+/// The program passes it in, because an import would rebuild the agent after each change in a stage of LogQL.
+pub fn install_logql(compiler: PredicateCompiler) {
+    PREDICATE_COMPILER.get_or_init(|| compiler);
+}
+
 /// The stage `match`.
 pub struct Match {
     matchers: Vec<Matcher>,
     /// Filters behind the selector; `None` if there are none.
-    filter: Option<Filter>,
-    scratch: Scratch,
+    filter: Option<Box<dyn LinePredicate>>,
     streams: HashMap<Labels, StreamMatch>,
     /// `None` if the chosen lines are dropped.
     stages: Option<Pipeline>,
@@ -34,7 +44,7 @@ pub struct Match {
 enum StreamMatch {
     None,
     All,
-    Some(Box<StreamPipeline>),
+    Some(StreamIndex),
 }
 
 /// Reads a selector. Unlike a query, it may match streams that have none of its labels.
@@ -42,12 +52,12 @@ enum StreamMatch {
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for a syntax error.
 pub fn parse_selector(selector: &str) -> Result<Expr> {
-    let parsed = query::logql::parse(selector).map_err(|error| Error::invalid(error.to_string()));
+    let parsed = logql_syntax::parse(selector).map_err(|error| Error::invalid(error.to_string()));
     let Some(matchers) = selector.trim_start().strip_prefix('{').filter(|_| parsed.is_err()) else {
         return parsed;
     };
     let comma = if matchers.trim_start().starts_with('}') { "" } else { "," };
-    match query::logql::parse(&format!("{{{ANY_LABEL}=\"x\"{comma}{matchers}")) {
+    match logql_syntax::parse(&format!("{{{ANY_LABEL}=\"x\"{comma}{matchers}")) {
         Ok(Expr::Log(mut selector)) => {
             selector.matchers.retain(|matcher| matcher.name != ANY_LABEL);
             Ok(Expr::Log(selector))
@@ -68,7 +78,11 @@ impl Match {
         };
         let filter = match selector.stages.as_slice() {
             [] => None,
-            stages => Some(Filter::compile(stages, PipelineOutput::Lines)?),
+            stages => {
+                let missing = || Error::bug("filters of LogQL need a call of stages::install_logql");
+                let compile = PREDICATE_COMPILER.get().ok_or_else(missing)?;
+                Some(compile(stages)?)
+            }
         };
         let stages = match config.action.as_str() {
             "keep" | "" => Some(Pipeline::parse(&config.stages, context)?),
@@ -79,7 +93,6 @@ impl Match {
         Ok(Self {
             matchers: selector.matchers,
             filter,
-            scratch: Scratch::default(),
             streams: HashMap::new(),
             stages,
             drop_reason: config.drop_counter_reason.clone(),
@@ -92,21 +105,24 @@ impl Match {
         if !self.streams.contains_key(&labels) {
             if self.streams.len() >= STREAMS_MAX {
                 self.streams.clear();
+                if let Some(filter) = &mut self.filter {
+                    filter.clear_streams();
+                }
             }
             let is_match = self.matchers.iter().all(|matcher| matcher.matches_labels(labels.as_ref()));
-            let stream = match &self.filter {
+            let stream = match &mut self.filter {
                 _ if !is_match => StreamMatch::None,
                 None => StreamMatch::All,
-                Some(filter) => StreamMatch::Some(Box::new(filter.for_stream(&labels))),
+                Some(filter) => StreamMatch::Some(filter.add_stream(&labels)),
             };
             self.streams.insert(labels.clone(), stream);
         }
         match self.streams.get(&labels) {
             Some(StreamMatch::All) => true,
-            Some(StreamMatch::Some(filter)) => {
+            Some(StreamMatch::Some(stream)) => {
                 let body = entry.line.as_bytes();
                 let row = RowRef { ts_ns: entry.ts_ns, body, metadata: LabelsRef::EMPTY };
-                filter.line(&mut self.scratch, row).is_some()
+                self.filter.as_mut().is_some_and(|filter| filter.passes(*stream, row))
             }
             Some(StreamMatch::None) | None => false,
         }

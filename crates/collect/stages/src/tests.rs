@@ -5,6 +5,7 @@ use model::Labels;
 const NOW_NS: i64 = 1_797_760_800_000_000_000;
 
 fn context() -> StageContext {
+    install_logql(logql::run::compile_predicate);
     StageContext { clock: Clock::manual(NOW_NS), metrics: LineMetrics::default() }
 }
 
@@ -231,6 +232,20 @@ fn stages_run_on_matching_lines_only() {
     let any =
         r#"[{match: {selector: '{runtime=~"cri|", job!="x"}', stages: [{static_labels: {kind: any}}]}}]"#;
     assert_eq!(run(any, "b").unwrap().labels.get("kind"), Some("any"));
+}
+
+#[test]
+fn filters_of_match_see_the_labels_of_their_own_stream_among_very_many() {
+    let yaml = r#"[{match: {selector: '{job="test"} | json | kind="noisy" and n="1"', action: drop}}]"#;
+    let mut pipeline = pipeline(yaml, &context());
+    // More streams than the stage remembers.
+    for number in 0..10_010 {
+        let (pod, is_noisy) = (number.to_string(), number % 3 == 0);
+        let kind = if is_noisy { "noisy" } else { "quiet" };
+        let labels = Labels::from_pairs([("job", "test"), ("kind", kind), ("pod", &pod)]);
+        let kept = pipeline.apply(Entry::new(NOW_NS, r#"{"n":1}"#.to_owned(), &labels));
+        assert_eq!(kept.is_none(), is_noisy, "{labels}");
+    }
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Evaluation of joined queries: the one part of this crate that knows all three languages.
+//! Evaluation of joined queries: the one part of the query engines that knows all three languages.
 //!
 //! A joined query is evaluated completely before the query around it reads a row. It has the same tenants, limits and
 //! memory. What stays of it is a set of values ([`Keys`]) or, in PromQL, its series.
@@ -6,31 +6,29 @@
 mod explain;
 mod key_steps;
 
-pub use crate::shared::join::Language;
+pub use query_shared::join::Language;
 
-use crate::logql::parse::ast::Expr as LogExpr;
-use crate::logql::run::{InstantQuery, RangeQuery, limits};
-use crate::promql::query::{LOOKBACK_NS, MetricQuery, SAMPLES_MAX};
-use crate::promql::run::MetricAnswer;
-use crate::shared::engine::Engine;
-use crate::shared::eval::series::{METRIC_NAME, StepSeries};
-use crate::shared::eval::window::Steps;
-use crate::shared::join::{
-    JOINED_QUERIES_MAX, Join, JoinScope, JoinedQuery, JoinedSeries, Joiner, Joins, Keys, KeysBuilder,
-    label_of_attribute, trace_id,
-};
-use crate::traceql::parse::ast::{
-    Comparison, Expr as TraceExpr, Field, FieldBinary, FieldExpr, FieldOp, FirstStage, Intrinsic, Literal,
-    MetricsAggregate, MetricsExpr, Pipeline, RangeFunction, SpansetExpr, Stage,
-};
-use crate::traceql::run::{NIL, SpanMetricsOutcome, SpanMetricsRequest, TraceEngine};
-use crate::{logql, promql, traceql};
 use base::unit::{MINUTE_NS, Period, SECOND_NS, go_duration_text};
 use base::{Clock, Error, Lease, Pool, Result};
 use futures_util::future::BoxFuture;
+use logql::parse::ast::Expr as LogExpr;
+use logql::run::{InstantQuery, LogEngine, RangeQuery, limits};
 use model::attribute::Value;
 use model::{Direction, Labels, LabelsBuilder, Limits, PerSignal, QueryResult, Select, Series, TimeRange};
+use promql::query::{LOOKBACK_NS, MetricQuery, SAMPLES_MAX};
+use promql::run::{MetricAnswer, MetricEngine};
+use query_shared::eval::series::{METRIC_NAME, StepSeries};
+use query_shared::eval::window::Steps;
+use query_shared::join::{
+    JOINED_QUERIES_MAX, Join, JoinScope, JoinedQuery, JoinedSeries, Joiner, Joins, Keys, KeysBuilder,
+    label_of_attribute, trace_id,
+};
 use std::sync::Arc;
+use traceql::parse::ast::{
+    Comparison, Expr as TraceExpr, Field, FieldBinary, FieldExpr, FieldOp, FirstStage, Intrinsic, Literal,
+    MetricsAggregate, MetricsExpr, Pipeline, RangeFunction, SpansetExpr, Stage,
+};
+use traceql::run::{NIL, SpanMetricsOutcome, SpanMetricsRequest, TraceEngine};
 
 /// Shortest window of joined TraceQL metrics, which name none. It is the step if that is longer.
 const SPAN_WINDOW_NS_MIN: i64 = MINUTE_NS;
@@ -83,13 +81,13 @@ impl Stores {
     }
 
     /// Engine for LogQL.
-    pub fn logs(&self) -> Engine {
-        Engine::new(self.stores.logs.clone(), self.pool.clone()).with_joins(self.joins(None))
+    pub fn logs(&self) -> LogEngine {
+        LogEngine::new(self.stores.logs.clone(), self.pool.clone()).with_joins(self.joins(None))
     }
 
     /// Engine for PromQL.
-    pub fn metrics(&self) -> Engine {
-        Engine::new(self.stores.metrics.clone(), self.pool.clone()).with_joins(self.joins(None))
+    pub fn metrics(&self) -> MetricEngine {
+        MetricEngine::new(self.stores.metrics.clone(), self.pool.clone()).with_joins(self.joins(None))
     }
 
     /// Engine for TraceQL.
@@ -101,9 +99,9 @@ impl Stores {
         Joins { joiner: Some(Arc::new(self.clone())), outer_scan: outer.map(|scope| scope.scan.clone()) }
     }
 
-    /// `engine` for a query within the one of `scope`.
-    fn within(&self, engine: Engine, scope: &JoinScope<'_>) -> Engine {
-        engine.with_joins(self.joins(Some(scope))).with_memory(scope.budget.clone())
+    /// Engine for LogQL within the query of `scope`.
+    fn logs_within(&self, scope: &JoinScope<'_>) -> LogEngine {
+        self.logs().with_joins(self.joins(Some(scope))).with_memory(scope.budget.clone())
     }
 
     async fn evaluate_keys(&self, join: &Join, range: TimeRange, scope: &JoinScope<'_>) -> Result<Keys> {
@@ -121,7 +119,7 @@ impl Stores {
         let scope = &JoinScope { limits: &limits, ..scope.clone() };
         let lines = (*language == Language::LogQl).then(|| logql::parse(text)).transpose()?;
         if let Some(LogExpr::Log(log)) = &lines {
-            let engine = self.within(self.logs(), scope);
+            let engine = self.logs_within(scope);
             return engine.line_keys((join, log), range, scope.tenants, scope.limits).await;
         }
         if *language == Language::TraceQl
@@ -156,7 +154,7 @@ impl Stores {
         let steps = Steps { start_ns: range.start_ns, end_ns: range.end_ns, step_ns: range.length_ns() };
         let query = self.range_query(text, steps, scope, self.clock.now_ns());
         let limits = Limits { max_entries_limit_per_query: 0, ..scope.limits.clone() };
-        let outcome = self.within(self.logs(), scope).range(query, &limits).await?;
+        let outcome = self.logs_within(scope).range(query, &limits).await?;
         let QueryResult::Vector(cells) = outcome.answer else {
             return Err(Error::bug("a table without cells"));
         };
@@ -256,8 +254,7 @@ impl Stores {
                 "it selects lines and has no value; count them, as in rate({…} [5m])",
             ));
         }
-        let (engine, limits, now_ns) =
-            (self.within(self.logs(), scope), inner_limits(scope), self.clock.now_ns());
+        let (engine, limits, now_ns) = (self.logs_within(scope), inner_limits(scope), self.clock.now_ns());
         let outcome = if steps.start_ns == steps.end_ns {
             let (tenants, query) = (scope.tenants.to_vec(), text.to_owned());
             let query = InstantQuery { tenants, query, time_ns: steps.start_ns, partial: None, now_ns };
@@ -305,7 +302,7 @@ impl Stores {
         steps: Steps,
         scope: &JoinScope<'_>,
     ) -> Result<(Vec<Series>, Lease)> {
-        let engine = self.within(self.metrics(), scope);
+        let engine = self.metrics().with_joins(self.joins(Some(scope))).with_memory(scope.budget.clone());
         let outcome = engine.metrics(metric_query(text, steps, scope)?, scope.limits).await?;
         let MetricAnswer::Matrix(series) = outcome.answer else {
             return Err(Error::invalid("it is no instant vector"));
@@ -419,7 +416,7 @@ fn text_of(value: Value) -> String {
         Value::String(text) => text,
         Value::Bool(value) => value.to_string(),
         Value::Int(value) => value.to_string(),
-        Value::Double(value) => crate::shared::go::format_g(value),
+        Value::Double(value) => query_shared::go::format_g(value),
         _ => String::new(),
     }
 }

@@ -5,12 +5,12 @@ use base::unit::SECOND_NS;
 use base::{Error, ErrorKind, Lease, Result};
 use diagnosis::observations::Grid;
 use futures_util::{FutureExt as _, StreamExt as _};
+use logql::run::limits::check_bytes_to_read;
 use model::{
     Matcher, Run, RunStream, ScanCounts, Selection, Signal, StreamQuery, StreamStats, Tenant, TimeRange,
 };
 use parking_lot::Mutex;
-use query::logql::run::limits::check_bytes_to_read;
-use query::shared::engine::check_scanned_bytes;
+use query_shared::engine::check_scanned_bytes;
 use std::collections::BTreeSet;
 
 /// Time in which SDKs and agents deliver what has happened.

@@ -19,8 +19,8 @@ use base::{ByteBudget, Clock, Error, ErrorKind, Pool, Result};
 use context::Context;
 use diagnosis::{Observations, Report};
 use inventory::Inventory;
+use logql::run::limits::{check_length, clip_to_lookback};
 use model::{BoxFuture, Limits, PerSignal, Select, Tenant, TimeRange};
-use query::logql::run::limits::{check_length, clip_to_lookback};
 use std::sync::Arc;
 
 /// The stores, with the permissions and limits of one caller.

@@ -9,13 +9,13 @@ use crate::identity;
 use crate::inventory::{Inventory, Scope, application_lines};
 use base::{Lease, Result};
 use diagnosis::observations::{Grid, Level, LogVolume, Message, Name, Series};
+use logql::plan::Plan;
+use logql::run::limits::{check_blocked, check_matchers};
 use model::labels::GoQuoted;
 use model::{
     DETECTED_LEVEL, Direction, LabelsRef, Limits, MatchOp, Matcher, Predicate, Projection, Reduction, Run,
     Selection, Signal, StreamStats, TimeGrid,
 };
-use query::logql::plan::Plan;
-use query::logql::run::limits::{check_blocked, check_matchers};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use writer::Writer;
@@ -125,7 +125,7 @@ fn estimate(range: Grid, streams: &[StreamStats], limits: &Limits) -> (Vec<(Name
             selectors.insert((service, selector(labels)));
         }
     }
-    let check = |query: &str| check_blocked(limits, query, &Plan::new(query::logql::parse(query)?)?);
+    let check = |query: &str| check_blocked(limits, query, &Plan::new(logql_syntax::parse(query)?)?);
     let blocked = selectors.into_iter().filter(|(_, query)| check(query).is_err());
     let blocked: BTreeSet<Name> = blocked.map(|(service, _)| service.into()).collect();
     estimates.retain(|service, _| !blocked.contains(*service));

@@ -8,7 +8,7 @@ use crate::metric::{self, Conditions, Metric, Reading, SERIES_MAX};
 use base::{ErrorKind, Result};
 use diagnosis::observations::{Calls, Grid, Name, OTHER_OPERATIONS, PeerKind, Requests, Series};
 use model::{LabelsRef, MatchOp, Matcher, Signal};
-use query::promql::run::sample::bucket::{CumulativeBucket, quantile};
+use promql::run::sample::bucket::{CumulativeBucket, quantile};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Most operations of a service. The less busy ones count together as [`OTHER_OPERATIONS`].

@@ -21,9 +21,9 @@ pub use watch::{News, Reason, Watch};
 use base::unit::{Period, SECOND_NS};
 use base::{ByteBudget, Clock, Error, ErrorKind, Pool, Result};
 use collector::Collector;
+use logql::run::LogEngine;
 use model::labels::GoQuoted;
 use model::{BoxFuture, Limits, PerSignal, Select, Signal, Tenant, TimeRange};
-use query::shared::engine::Engine;
 use std::cmp::Reverse;
 use std::sync::Arc;
 
@@ -181,7 +181,7 @@ impl Reader {
             "" => r#"{service_name=~".+"}"#.to_owned(),
             service => format!("{{service_name={}}}", GoQuoted(service)),
         };
-        let engine = Engine::new(self.stores[Signal::Line].clone(), self.pool.clone());
+        let engine = LogEngine::new(self.stores[Signal::Line].clone(), self.pool.clone());
         match engine.check(&selector, range, &self.tenants, &self.limits).await {
             Err(error) if matches!(error.kind(), ErrorKind::Invalid | ErrorKind::Limit) => {
                 Ok(Some(format!("Log lines were not read, because {selector} is rejected: {error}.")))

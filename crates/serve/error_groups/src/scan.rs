@@ -10,7 +10,7 @@ use model::{
     DETECTED_LEVEL, Direction, LineFilter, MatchOp, Matcher, Needle, Predicate, Reduction, Run, RunStream,
     ScanStats, Selection, Signal, SpanFields, TimeRange,
 };
-use query::shared::engine::check_scanned_bytes;
+use query_shared::engine::check_scanned_bytes;
 use std::sync::Arc;
 
 const ERROR_LEVELS: &str = "(?i)error|fatal|critical|crit|severe|panic|dpanic|alert|emerg|emergency";

@@ -1,11 +1,11 @@
 //! The selector of a rule: conditions on streams, and a filter for their rows.
 
 use base::{Error, Result};
+use logql::run::pipeline::{Pipeline, PipelineOutput, Scratch};
+use logql_syntax::ast::{Expr, Stage};
 use model::batch::BatchStream;
 use model::{DETECTED_LEVEL, LabelsRef, Matcher, RowColumns, Signal};
-use query::logql::parse::ast::{Expr, Stage};
-use query::logql::run::pipeline::{Pipeline, PipelineOutput, Scratch};
-use query::traceql::SpanFilter;
+use traceql::SpanFilter;
 
 #[derive(Default)]
 pub struct Selector {
@@ -25,7 +25,7 @@ impl Selector {
             ("", _) => Err(Error::invalid("it is empty; write '{}' to select everything")),
             ("{}", _) => Ok(Self::default()),
             (_, Signal::Line) => Self::of_lines(text, removes_rows),
-            (_, Signal::Sample) => Ok(Self { streams: query::promql::parse_selector(text)?, rows: None }),
+            (_, Signal::Sample) => Ok(Self { streams: promql_syntax::parse_selector(text)?, rows: None }),
             (_, Signal::Span) => {
                 let filter = SpanFilter::parse(text)?;
                 Ok(match filter.whole_streams() {

@@ -15,13 +15,12 @@ use model::{
     Selection, Series, Tenant, TenantLimits, TimeRange,
 };
 use policy::Policy;
-use query::logql::run::{InstantQuery, RangeQuery};
+use query::logql::run::{InstantQuery, LogEngine, RangeQuery};
 use query::promql::MetricQuery;
 use query::promql::parse::ast::Expr;
 use query::promql::query::{LOOKBACK_NS, SAMPLES_MAX};
 use query::promql::run::sample::Value;
-use query::promql::run::{MetricAnswer, MetricSeries};
-use query::shared::engine::Engine;
+use query::promql::run::{MetricAnswer, MetricEngine, MetricSeries};
 use query::shared::eval::window::Steps;
 use query::traceql::run::{SpanMetricsRequest, TraceEngine};
 use std::sync::Arc;
@@ -44,8 +43,8 @@ pub type ReadRecorder = Arc<dyn Fn(Arc<dyn Select>, &Policy) -> Arc<dyn Select> 
 /// Evaluates expressions over the stores of all signals.
 #[derive(Clone)]
 pub struct Engines {
-    logs: Engine,
-    metrics: Engine,
+    logs: LogEngine,
+    metrics: MetricEngine,
     traces: TraceEngine,
     stores: PerSignal<Arc<dyn Select>>,
     limits: TenantLimits,

@@ -4,7 +4,6 @@ use crate::answer::{cut, items, text_of};
 use base::unit::{HOUR_NS, Period, SECOND_NS};
 use model::time::{parse_rfc3339, rfc3339};
 use model::{BoxFuture, TimeRange};
-use query::{logql, promql, traceql};
 use serde_json::Value;
 use std::sync::Mutex;
 
@@ -130,12 +129,12 @@ impl<'a> Call<'a> {
             "traceql" => return Ok(Language::Traceql),
             _ => {}
         }
-        if query.contains("__name__") && promql::parse(query).is_ok() {
+        if query.contains("__name__") && promql_syntax::parse(query).is_ok() {
             return Ok(Language::Promql);
         }
-        let Err(lines) = logql::parse(query) else { return Ok(Language::Logql) };
-        let Err(metrics) = promql::parse(query) else { return Ok(Language::Promql) };
-        let Err(traces) = traceql::parse(query) else { return Ok(Language::Traceql) };
+        let Err(lines) = logql_syntax::parse(query) else { return Ok(Language::Logql) };
+        let Err(metrics) = promql_syntax::parse(query) else { return Ok(Language::Promql) };
+        let Err(traces) = traceql_syntax::parse(query) else { return Ok(Language::Traceql) };
         Err(ToolError::invalid(format!(
             "the query is valid in no language.\nAs LogQL: {lines}\nAs PromQL: {metrics}\nAs TraceQL: {traces}"
         )))

@@ -85,7 +85,7 @@ impl Fixture {
             ByteBudget::unbounded("test"),
         );
         let store = node.recorder().unwrap().wrap(self.store.clone(), Reader::Query, &Policy::unrestricted());
-        drop(store.select(Selection { matchers: query::promql::parse_selector(selector).unwrap(), ..all }));
+        drop(store.select(Selection { matchers: promql_syntax::parse_selector(selector).unwrap(), ..all }));
     }
 
     /// Reports the first day of March.

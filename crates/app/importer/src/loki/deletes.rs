@@ -5,10 +5,10 @@ use crate::retention::Retention;
 use crate::source::{Context, work_id};
 use base::unit::Period;
 use base::{Clock, Error, Result};
+use logql::run::pipeline::{Pipeline, PipelineOutput, StreamPipeline};
+use logql_syntax::ast::Expr;
 use lokifile::{DeleteRequest, MAX_DELETE_FILE_BYTES};
 use model::{Labels, Matcher, Signal};
-use query::logql::parse::ast::Expr;
-use query::logql::run::pipeline::{Pipeline, PipelineOutput, StreamPipeline};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -261,7 +261,7 @@ struct Filter {
 
 impl Filter {
     fn compile(request: &DeleteRequest) -> Result<Self> {
-        let Expr::Log(log) = query::logql::parse(&request.query)? else {
+        let Expr::Log(log) = logql_syntax::parse(&request.query)? else {
             return Err(Error::invalid("it is not a log query"));
         };
         let pipeline = Pipeline::compile(&log.stages, PipelineOutput::Lines)?;

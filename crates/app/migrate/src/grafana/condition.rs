@@ -84,7 +84,7 @@ impl<'a> Translator<'a> {
         };
         let logql = self.queries.values().try_fold(promql.to_owned(), unwrap);
         logql
-            .filter(|text| query::logql::parse(text).is_ok() && query::promql::parse(text).is_err())
+            .filter(|text| logql_syntax::parse(text).is_ok() && promql_syntax::parse(text).is_err())
             .unwrap_or_else(|| promql.to_owned())
     }
 

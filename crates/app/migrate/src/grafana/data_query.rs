@@ -4,9 +4,8 @@ use super::label_names::{self, LabelNames};
 use super::text;
 use base::unit::{Period, SECOND_NS};
 use base::{Error, Result};
-use query::logql::parse::ast::Expr as LogExpr;
-use query::promql::parse::ast::ValueType;
-use query::{logql, promql};
+use logql_syntax::ast::Expr as LogExpr;
+use promql_syntax::ast::ValueType;
 use serde_json::Value;
 
 /// Scrape interval that a data source for Prometheus assumes by default.
@@ -69,14 +68,14 @@ impl DataQuery {
             if is_loki { has_type("instant") || (has_flag && !has_type("range")) } else { has_flag };
         let window = window(node, is_loki)?;
         let query = with_variables(model, window, is_loki, is_instant)?;
-        let (mut promql, names) = match (is_loki, logql::parse(&query)) {
+        let (mut promql, names) = match (is_loki, logql_syntax::parse(&query)) {
             (true, Ok(LogExpr::Metric(expr))) => (format!("logql({query})"), label_names::of_logql(&expr)),
             (true, Ok(_)) => {
                 return Err(Error::invalid(format!("the query {name} returns log lines, not numbers")));
             }
             (true, Err(error)) => return Err(error),
             (false, as_logql) => {
-                let expr = promql::parse(&query)?;
+                let expr = promql_syntax::parse(&query)?;
                 let promql = match as_logql {
                     _ if expr.value_type() == ValueType::Scalar => format!("vector({query})"),
                     // LogQL has no sign before parentheses.
@@ -111,9 +110,9 @@ fn is_loki(node: &Value) -> Result<bool> {
         return Ok(kind == "loki");
     }
     let query = with_variables(model, window(node, false)?, false, false)?;
-    let is_logql = matches!(logql::parse(&query), Ok(LogExpr::Metric(_))) && query.contains('{');
+    let is_logql = matches!(logql_syntax::parse(&query), Ok(LogExpr::Metric(_))) && query.contains('{');
     let is_named = |names: &[&str]| names.iter().any(|name| uid.to_lowercase().contains(name));
-    match (is_logql, promql::parse(&query).is_ok()) {
+    match (is_logql, promql_syntax::parse(&query).is_ok()) {
         (true, false) | (false, true) => Ok(is_logql),
         (true, true) if is_named(&["loki"]) == is_named(&["prom", "mimir", "thanos"]) => {
             Err(Error::invalid(format!(

@@ -1,7 +1,7 @@
 //! The label names of a query's series, as far as its text tells them. They decide how the series of two queries are paired.
 
-use query::logql::parse::ast::MetricExpr;
-use query::promql::parse::ast::{Expr, Grouping, ValueType};
+use logql_syntax::ast::MetricExpr;
+use promql_syntax::ast::{Expr, Grouping, ValueType};
 use std::collections::BTreeSet;
 
 /// Aggregations that keep the labels of their input, or add some.

@@ -26,7 +26,7 @@ fn expression(nodes: &[&str]) -> String {
     let alerting = translated(&format!("apiVersion: 1\ngroups: [{{name: g, rules: [{rule}]}}]"));
     let Some(group) = alerting.groups.first() else { return alerting.report.left_out.concat() };
     let expr = text(&group["rules"][0], "expr");
-    assert!(query::promql::parse(expr).is_ok() || query::logql::parse(expr).is_ok(), "{expr}");
+    assert!(promql_syntax::parse(expr).is_ok() || logql_syntax::parse(expr).is_ok(), "{expr}");
     expr.to_owned()
 }
 

@@ -6,7 +6,7 @@ use crate::spans::{each_field, fields_of};
 use model::{Batch, Labels, LabelsRef, Tenant};
 use parking_lot::Mutex;
 use processor::steps::tail::trace_key;
-use query::shared::join::trace_id;
+use query_shared::join::trace_id;
 use std::collections::HashSet;
 use wire::WireError;
 use wire::protobuf::{FieldReader, FieldValue};

@@ -5,7 +5,8 @@ use super::*;
 use base::unit::SECOND_NS;
 use model::fields::LineFormat;
 use model::{Direction, Limits, Signal, Tenant};
-use query::shared::engine::Engine;
+use query::logql::run::LogEngine;
+use query::promql::run::MetricEngine;
 use query::shared::eval::window::Steps;
 use query::traceql::parse::ast::Expr;
 use query::traceql::run::{SearchRequest, SpanMetricsRequest, TagScope, TagsRequest, TraceEngine};
@@ -33,7 +34,10 @@ async fn logs(store: &Arc<dyn Select>, text: &str) -> String {
         partial: None,
         now_ns: RANGE.end_ns,
     };
-    format!("{:?}", Engine::new(store.clone(), pool()).range(query, &Limits::default()).await.unwrap().answer)
+    format!(
+        "{:?}",
+        LogEngine::new(store.clone(), pool()).range(query, &Limits::default()).await.unwrap().answer
+    )
 }
 
 async fn metrics(store: &Arc<dyn Select>, text: &str) -> String {
@@ -48,7 +52,7 @@ async fn metrics(store: &Arc<dyn Select>, text: &str) -> String {
     };
     format!(
         "{:?}",
-        Engine::new(store.clone(), pool()).metrics(query, &Limits::default()).await.unwrap().answer
+        MetricEngine::new(store.clone(), pool()).metrics(query, &Limits::default()).await.unwrap().answer
     )
 }
 

@@ -1,16 +1,15 @@
 //! Explanations of queries with joins: each joined query adds its leaves to those of the query around it.
 
 use super::{Stores, check, check_range, joined_queries, metric_query};
-use crate::logql::run::explain::{ExplainedLeaf, ExplainedStage, Explanation};
-use crate::promql::parse::ast::Expr as MetricExpr;
-use crate::promql::plan::joined_query;
-use crate::shared::eval::window::Steps;
-use crate::shared::join::{JoinScope, JoinedQuery, Language};
-use crate::traceql::parse::ast::Expr as TraceExpr;
-use crate::{promql, traceql};
 use base::{ByteBudget, Result};
+use logql::run::explain::{ExplainedLeaf, ExplainedStage, Explanation};
 use model::{BoxFuture, Estimate, Limits, ScanCounts, Selection, Signal, Tenant, TimeRange};
+use promql::parse::ast::Expr as MetricExpr;
+use promql::plan::joined_query;
+use query_shared::eval::window::Steps;
+use query_shared::join::{JoinScope, JoinedQuery, Language};
 use std::sync::Arc;
+use traceql::parse::ast::Expr as TraceExpr;
 
 /// A joined query, and what the query around it takes from it.
 enum JoinedInput {
@@ -130,7 +129,7 @@ impl Stores {
             Language::LogQl => {
                 let query = self.range_query(text, steps, scope, self.clock.now_ns());
                 let limits = Limits { max_query_length: Default::default(), ..scope.limits.clone() };
-                self.within(self.logs(), scope).explain_range(&query, &limits).await?.leaves
+                self.logs_within(scope).explain_range(&query, &limits).await?.leaves
             }
         };
         let needs = values(language, text, &leaves)?;

@@ -2,14 +2,13 @@
 //! range, so a week has the values of all of its hours.
 
 use super::metric_query;
-use crate::logql::plan::Plan;
-use crate::promql::parse::ast::{AtModifier, Expr, Modifiers};
-use crate::shared::eval::window::Steps;
-use crate::shared::join::{JoinScope, JoinedQuery, Language};
-use crate::{logql, promql};
 use base::unit::{MS_NS, SECOND_NS, go_duration_text};
 use base::{Error, Result};
+use logql::plan::Plan;
 use model::TimeRange;
+use promql::parse::ast::{AtModifier, Expr, Modifiers};
+use query_shared::eval::window::Steps;
+use query_shared::join::{JoinScope, JoinedQuery, Language};
 
 /// Step for queries whose windows are at least this long.
 const STEP_NS: i64 = 15 * SECOND_NS;

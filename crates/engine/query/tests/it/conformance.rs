@@ -10,8 +10,7 @@ use base::{Clock, Pool};
 use compare::{Verdict, compare};
 use model::memory_store::MemoryStore;
 use model::{Append, BatchBuilder, Direction, Labels, Limits, RowRef, Signal, Tenant};
-use query::logql::run::{InstantQuery, RangeQuery};
-use query::shared::engine::Engine;
+use query::logql::run::{InstantQuery, LogEngine, RangeQuery};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -148,7 +147,7 @@ fn answers_equal_those_of_loki() {
         Some(seed) => store.shuffled(seed),
         None => store,
     };
-    let engine = Engine::new(Arc::new(store), Pool::new(0).expect("threads"));
+    let engine = LogEngine::new(Arc::new(store), Pool::new(0).expect("threads"));
     let show = std::env::var("SHOW").ok();
     let mut table: BTreeMap<String, (usize, usize)> = BTreeMap::new();
     for call in &calls {

@@ -4,8 +4,7 @@ use crate::page_store::PageStore;
 use base::Pool;
 use model::{Direction, Labels, Limits, RowColumns, RowRef, Stream, Tenant};
 use proptest::prelude::*;
-use query::logql::run::{InstantQuery, PartialResults, RangeQuery};
-use query::shared::engine::Engine;
+use query::logql::run::{InstantQuery, LogEngine, PartialResults, RangeQuery};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -44,7 +43,7 @@ fn evaluate(store: &Arc<PageStore>, query: &str, reduces_rows: bool) -> (String,
         now_ns: 0,
     };
     let answer = runtime.block_on(async {
-        let engine = Engine::new(store.clone(), Pool::new(1).unwrap());
+        let engine = LogEngine::new(store.clone(), Pool::new(1).unwrap());
         engine.instant(query, &Limits::default()).await
     });
     let answer = match answer {
@@ -76,7 +75,7 @@ fn range_query(query: &str, step_ns: i64) -> RangeQuery {
 fn evaluate_steps(store: &Arc<PageStore>, query: &str, step_ns: i64, reduces_rows: bool) -> String {
     store.reduces_rows.store(reduces_rows, Ordering::Relaxed);
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-    let engine = Engine::new(store.clone(), Pool::inline());
+    let engine = LogEngine::new(store.clone(), Pool::inline());
     let answer = runtime.block_on(engine.range(range_query(query, step_ns), &Limits::default()));
     answer.map_or_else(|error| error.to_string(), |outcome| format!("{:?}", outcome.answer))
 }
@@ -95,7 +94,7 @@ fn first_lines(store: &Arc<PageStore>, query: &str, limit: usize, is_partial: bo
         ..range_query(query, 1000)
     };
     let answer = runtime.block_on(async {
-        let engine = Engine::new(store.clone(), Pool::new(1).unwrap());
+        let engine = LogEngine::new(store.clone(), Pool::new(1).unwrap());
         engine.range(query, &Limits::default()).await
     });
     let answer = answer.map(|outcome| outcome.answer);

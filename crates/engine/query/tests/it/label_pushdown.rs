@@ -5,8 +5,7 @@ use base::Pool;
 use model::memory_store::MemoryStore;
 use model::{Append as _, BatchBuilder, Direction, Labels, Limits, QueryResult, RowRef, Signal, Tenant};
 use proptest::prelude::*;
-use query::logql::run::RangeQuery;
-use query::shared::engine::Engine;
+use query::logql::run::{LogEngine, RangeQuery};
 use std::sync::Arc;
 
 const MS_NS: i64 = 1_000_000;
@@ -75,7 +74,7 @@ proptest! {
                 store.append(batch.build()).await.unwrap();
             }
             let tenants = if several { &tenants[..] } else { &tenants[..1] };
-            let engine = Engine::new(Arc::new(store.shuffled(seed)), Pool::new(1).unwrap());
+            let engine = LogEngine::new(Arc::new(store.shuffled(seed)), Pool::new(1).unwrap());
             let answer = async |query: String| -> QueryResult {
                 engine.range(request(query, tenants), &Limits::default()).await.unwrap().answer
             };
@@ -114,7 +113,7 @@ fn the_search_for_the_value_of_a_field_does_not_change_the_answer() {
             batch.add_rows(Labels::from_pairs(labels.iter().copied().chain([("app", "x")])).as_ref(), rows);
             store.append(batch.build()).await.unwrap();
         }
-        let engine = Engine::new(Arc::new(store), Pool::new(1).unwrap());
+        let engine = LogEngine::new(Arc::new(store), Pool::new(1).unwrap());
         let answer = async |query: String| {
             let request = RangeQuery { limit: 100, ..request(query, &[Tenant::single()]) };
             engine.range(request, &Limits::default()).await.unwrap().answer

@@ -7,8 +7,7 @@ mod script;
 use base::{Error, Pool};
 use model::memory_store::MemoryStore;
 use model::{Append as _, Direction, Limits, QueryResult, Tenant};
-use query::logql::run::{InstantQuery, RangeQuery};
-use query::shared::engine::Engine;
+use query::logql::run::{InstantQuery, LogEngine, RangeQuery};
 use script::{Command, EPOCH_NS, Eval, Times};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -32,7 +31,7 @@ fn answer(
     store: MemoryStore,
     eval: &Eval,
 ) -> Result<QueryResult, Error> {
-    let engine = Engine::new(Arc::new(store), pool.clone());
+    let engine = LogEngine::new(Arc::new(store), pool.clone());
     let (tenants, query, limits) = (vec![Tenant::single()], eval.query.clone(), Limits::default());
     let now_ns = EPOCH_NS + base::unit::DAY_NS;
     let outcome = match eval.times {

@@ -7,8 +7,7 @@ use model::{
     Append, BatchBuilder, Direction, Labels, LabelsRef, Limits, QueryResult, RowRef, Signal, Tenant,
 };
 use proptest::prelude::*;
-use query::logql::run::RangeQuery;
-use query::shared::engine::Engine;
+use query::logql::run::{LogEngine, RangeQuery};
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
@@ -40,7 +39,7 @@ fn load(rows: &[Row]) -> MemoryStore {
 
 fn evaluate(store: &MemoryStore, query: RangeQuery) -> QueryResult {
     let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
-    let engine = Engine::new(Arc::new(store.clone()), POOL.clone());
+    let engine = LogEngine::new(Arc::new(store.clone()), POOL.clone());
     runtime.block_on(engine.range(query, &Limits::default())).expect("an answer").answer
 }
 

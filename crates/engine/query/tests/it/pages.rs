@@ -6,8 +6,7 @@ use model::{
     Append as _, BatchBuilder, Direction, Labels, LabelsRef, Limits, QueryResult, RowRef, Signal, Tenant,
 };
 use proptest::prelude::*;
-use query::logql::run::{Cursor, RangeQuery};
-use query::shared::engine::Engine;
+use query::logql::run::{Cursor, LogEngine, RangeQuery};
 use std::sync::Arc;
 
 type Line = (i64, Labels, Vec<u8>);
@@ -41,7 +40,7 @@ fn request(direction: Direction, limit: usize, cursor: Option<Cursor>) -> RangeQ
     }
 }
 
-async fn page_by_page(engine: &Engine, direction: Direction, limit: usize) -> Vec<Line> {
+async fn page_by_page(engine: &LogEngine, direction: Direction, limit: usize) -> Vec<Line> {
     let mut cursor = Some(Cursor::before_all(direction));
     let mut all = Vec::new();
     while cursor.is_some() {
@@ -78,7 +77,7 @@ proptest! {
                 store.append(batch.build()).await.unwrap();
             }
             let direction = if forward { Direction::Forward } else { Direction::Backward };
-            let engine = Engine::new(Arc::new(store.shuffled(seed)), Pool::new(1).unwrap());
+            let engine = LogEngine::new(Arc::new(store.shuffled(seed)), Pool::new(1).unwrap());
             let whole = engine.range(request(direction, 0, None), &Limits::default()).await.unwrap();
             assert_eq!(page_by_page(&engine, direction, limit).await, lines(whole.answer));
         });

@@ -14,8 +14,7 @@ use base::{Error, Pool};
 use model::memory_store::MemoryStore;
 use model::{Append as _, Limits, Tenant};
 use query::promql::query::{LOOKBACK_NS, MetricQuery, SAMPLES_MAX};
-use query::promql::run::{MetricAnswer, MetricOutcome};
-use query::shared::engine::Engine;
+use query::promql::run::{MetricAnswer, MetricEngine, MetricOutcome};
 use query::shared::eval::window::Steps;
 use script::{Command, Eval};
 use std::path::{Path, PathBuf};
@@ -60,7 +59,7 @@ impl Runner {
         steps: Steps,
         instant: bool,
     ) -> Result<MetricOutcome, Error> {
-        let engine = Engine::new(Arc::new(store), self.pool.clone());
+        let engine = MetricEngine::new(Arc::new(store), self.pool.clone());
         let query = MetricQuery {
             tenants: vec![Tenant::single()],
             text: query.to_owned(),

@@ -10,7 +10,7 @@ mod script;
 use base::Pool;
 use model::memory_store::MemoryStore;
 use model::{Append, Limits};
-use query::shared::engine::Engine;
+use query::logql::run::LogEngine;
 use script::{Block, Request};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -37,7 +37,7 @@ fn answer(
     request: &Request,
     limits: &Limits,
 ) -> String {
-    let engine = Engine::new(Arc::new(store), pool.clone());
+    let engine = LogEngine::new(Arc::new(store), pool.clone());
     let outcome = match request {
         Request::Range(query) => runtime.block_on(engine.range(query.clone(), limits)),
         Request::Instant(query) => runtime.block_on(engine.instant(query.clone(), limits)),

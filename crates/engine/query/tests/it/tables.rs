@@ -8,9 +8,8 @@ use model::{
     Direction, Labels, LabelsRef, Limits, QueryResult, RowColumns, RowRef, STATISTIC_LABEL, Stream, Tenant,
 };
 use proptest::prelude::*;
-use query::logql::run::{InstantQuery, QueryOutcome, RangeQuery};
+use query::logql::run::{InstantQuery, LogEngine, QueryOutcome, RangeQuery};
 use query::logql::{parse, pretty};
-use query::shared::engine::Engine;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -52,7 +51,7 @@ fn lines() -> impl Strategy<Value = Vec<Line>> {
     prop::collection::vec(line, 0..400)
 }
 
-fn engine(lines: &[Line]) -> Engine {
+fn engine(lines: &[Line]) -> LogEngine {
     let mut store = PageStore::new();
     let numbered: Vec<_> = lines.iter().enumerate().collect();
     for page in numbered.chunks(250) {
@@ -70,7 +69,7 @@ fn engine(lines: &[Line]) -> Engine {
         };
         store.add([0, 1].map(run).into_iter().filter(|(_, rows)| !rows.is_empty()).collect()).unwrap();
     }
-    Engine::new(Arc::new(store), Pool::new(2).unwrap())
+    LogEngine::new(Arc::new(store), Pool::new(2).unwrap())
 }
 
 /// A request for the seconds from 10 to 90.
@@ -96,7 +95,7 @@ fn block_on<T>(future: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(future)
 }
 
-fn ask(engine: &Engine, query: &str) -> Result<QueryOutcome> {
+fn ask(engine: &LogEngine, query: &str) -> Result<QueryOutcome> {
     block_on(engine.range(request(query, 1), &Limits::default()))
 }
 
@@ -220,7 +219,7 @@ proptest! {
     }
 }
 
-fn many_users(count: u32) -> Engine {
+fn many_users(count: u32) -> LogEngine {
     let line =
         |user| Line { second: 20, app: 0, path: 1 + (user % 3 / 2) as u8, user, took_ms: (user % 14) as u8 };
     engine(&(1..=count).map(line).collect::<Vec<_>>())

@@ -1,13 +1,13 @@
 //! Rows that a query chooses: lines by LogQL, samples by a selector of PromQL, spans by a filter of TraceQL.
 
 use base::{Error, Result};
+use logql::reserved_labels::ERROR_LABEL;
+use logql::run::pipeline::{Pipeline, PipelineOutput, Scratch};
+use logql_syntax::ast::Expr;
 use model::audit::{AUDIT_JOB, AUDIT_LABEL};
 use model::deletion::CLOCK_DIFFERENCE_MAX_NS;
 use model::{Deletion, LabelsRef, MatchOp, Matcher, RowColumns, RowRef, Signal, Tenant, TimeRange};
-use query::logql::parse::ast::Expr;
-use query::logql::reserved_labels::ERROR_LABEL;
-use query::logql::run::pipeline::{Pipeline, PipelineOutput, Scratch};
-use query::traceql::SpanFilter;
+use traceql::SpanFilter;
 
 /// Rows of a tenant that match a query.
 #[derive(Clone, Debug)]
@@ -37,7 +37,7 @@ impl RowDeletion {
     pub fn new(signal: Signal, tenant: &Tenant, query: &str, range: TimeRange) -> Result<Self> {
         let (matchers, condition) = match signal {
             Signal::Line => lines(query)?,
-            Signal::Sample => (query::promql::parse_selector(query)?, Condition::None),
+            Signal::Sample => (promql_syntax::parse_selector(query)?, Condition::None),
             Signal::Span => {
                 let filter = SpanFilter::parse(query)?;
                 match filter.accepts_all() {
@@ -107,7 +107,7 @@ impl RowDeletion {
 
 /// No request chooses the audit log, however wide its selector is.
 fn lines(query: &str) -> Result<(Vec<Matcher>, Condition)> {
-    let Ok(Expr::Log(log)) = query::logql::parse(query) else {
+    let Ok(Expr::Log(log)) = logql_syntax::parse(query) else {
         return Err(Error::invalid("invalid query expression"));
     };
     let condition = match log.stages.as_slice() {

@@ -5,7 +5,7 @@ use base::{Error, Result};
 use model::go_regex::GoRegex;
 use model::{BoxFuture, Tenant};
 use parking_lot::Mutex;
-use query::shared::go::unquote;
+use query_shared::go::unquote;
 use regex_automata::meta::Regex;
 use regex_automata::util::syntax;
 use std::collections::BTreeMap;

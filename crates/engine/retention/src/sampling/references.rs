@@ -8,7 +8,7 @@ use model::{
     DETECTED_LEVEL, MatchOp, Matcher, PerSignal, Predicate, Reduction, RowRef, Select, Selection, Signal,
     StreamQuery, Tenant, TimeRange,
 };
-use query::shared::join::trace_id;
+use query_shared::join::trace_id;
 use std::sync::Arc;
 
 const METRIC_NAME: &str = "__name__";

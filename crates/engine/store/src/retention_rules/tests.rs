@@ -38,7 +38,7 @@ fn rule(selector: &str, priority: i64, days: i64) -> StreamRetention {
 fn period_in_loki(rules: &[StreamRetention], default: Period, labels: &Labels) -> Period {
     let mut found: Option<&StreamRetention> = None;
     for rule in rules {
-        let matchers = query::logql::parse_selector(&rule.selector).unwrap();
+        let matchers = logql_syntax::parse_selector(&rule.selector).unwrap();
         let is_better = found.is_none_or(|found| {
             found.priority < rule.priority || found.priority == rule.priority && found.period >= rule.period
         });
@@ -52,7 +52,7 @@ fn period_in_loki(rules: &[StreamRetention], default: Period, labels: &Labels) -
 #[test]
 fn invalid_selectors_are_errors() {
     let rules = [rule("{app=", 1, 1)];
-    assert!(RetentionRules::new(Period(0), &rules, query::logql::parse_row_selector).is_err());
+    assert!(RetentionRules::new(Period(0), &rules, logql_syntax::parse_row_selector).is_err());
 }
 
 proptest! {
@@ -80,7 +80,7 @@ proptest! {
         };
         let expected: Vec<Labels> = (0..STREAMS).filter(|stream| is_kept(*stream)).map(labels).collect();
         let block = open(&days);
-        let parsed = RetentionRules::new(default, &rules, query::logql::parse_row_selector).unwrap();
+        let parsed = RetentionRules::new(default, &rules, logql_syntax::parse_row_selector).unwrap();
         let mut kept: Vec<Labels> = match parsed.apply(&block, now_ns).unwrap() {
             BlockRetention::Unchanged { until_ns } => {
                 prop_assert!(until_ns > now_ns);

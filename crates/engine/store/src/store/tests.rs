@@ -70,7 +70,7 @@ impl TestSetup {
         let (bucket, limits, clock) = (self.bucket.clone(), self.limits.clone(), self.clock.clone());
         let config = Arc::new(self.config.clone());
         SharedResources::new(config, bucket, limits, clock, Registry::default(), POOL.clone())
-            .with_selector_parser(query::parse_row_selector)
+            .with_selector_parser(row_selector::parse_row_selector)
     }
 
     /// Opens a store without waiting until it is ready.

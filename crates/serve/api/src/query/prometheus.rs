@@ -24,8 +24,7 @@ use crate::error::HttpResult;
 use crate::query::{QueryRequest, envelope, json_response};
 use ::query::promql::query::{MetricQuery, SAMPLES_MAX};
 use ::query::promql::run::sample::Value;
-use ::query::promql::run::{MetricAnswer, MetricSeries};
-use ::query::shared::engine::Engine;
+use ::query::promql::run::{MetricAnswer, MetricEngine, MetricSeries};
 use ::query::shared::eval::window::Steps;
 use axum::extract::Request;
 use axum::middleware::Next;
@@ -43,7 +42,7 @@ fn success(data: &serde_json::Value) -> Response {
 }
 
 /// Query engine over the store of samples.
-fn engine(request: &QueryRequest) -> Engine {
+fn engine(request: &QueryRequest) -> MetricEngine {
     request.stores().metrics().with_memory(request.resources.memory.clone())
 }
 

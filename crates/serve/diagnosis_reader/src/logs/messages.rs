@@ -15,11 +15,11 @@ use diagnosis::observations::{Grid, Level, Message, Name, Series};
 use diagnosis::report::{Language, Query};
 use exceptions::Exception;
 use hashbrown::HashMap;
+use logql::patterns::{BUCKET_NS, Miner};
 use model::filter::TimeSet;
 use model::labels::GoQuoted;
 use model::{DETECTED_LEVEL, Labels, Predicate, Projection, RowRef, Run, Selection, TimeRange};
-use query::logql::patterns::{BUCKET_NS, Miner};
-use query::shared::join::trace_id;
+use query_shared::join::trace_id;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

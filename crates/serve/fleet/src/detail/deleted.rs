@@ -2,8 +2,8 @@
 
 use base::unit::MS_NS;
 use base::{Error, Result};
+use logql_syntax::ast::Expr;
 use model::{MatchOp, Matcher, Signal, Tenant};
-use query::logql::parse::ast::Expr;
 use retention::deletes::DeleteRequests;
 use retention::deletes::requests::DeleteRequest;
 use std::cell::LazyCell;
@@ -19,7 +19,7 @@ pub fn check_not_deleted(
     (start_ms, end_ms): (i64, i64),
 ) -> Result<()> {
     let Some(deletes) = deletes else { return Ok(()) };
-    let selected = LazyCell::new(|| match query::logql::parse(selector) {
+    let selected = LazyCell::new(|| match logql_syntax::parse(selector) {
         Ok(Expr::Log(log)) => log.matchers,
         _ => Vec::new(),
     });

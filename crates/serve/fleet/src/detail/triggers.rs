@@ -3,8 +3,8 @@
 use super::{AHEAD_MS, RANGE_MS};
 use base::unit::MS_NS;
 use base::{Error, Result};
+use logql_syntax::ast::{Expr, LabelFilter, LogExpr, Stage};
 use model::{Labels, MatchOp, Matcher, TimeRange};
-use query::logql::parse::ast::{Expr, LabelFilter, LogExpr, Stage};
 use retention::deletes::query_memory_bytes;
 
 /// Annotation of an alert with the selector of its detail, or with `off`.
@@ -57,7 +57,7 @@ pub fn canonical(selector: &str) -> Result<String> {
     }
     match selector.trim() {
         "" | "{}" => Ok("{}".to_owned()),
-        selector => Ok(selector_text(&query::logql::parse_selector(selector)?)),
+        selector => Ok(selector_text(&logql_syntax::parse_selector(selector)?)),
     }
 }
 
@@ -85,7 +85,7 @@ pub fn for_query(query: &str, range: TimeRange, now_ns: i64) -> Option<Selection
     if !query.contains("level") && !query.contains("severity") {
         return None;
     }
-    let log = match query::logql::parse(query).ok()? {
+    let log = match logql_syntax::parse(query).ok()? {
         Expr::Log(log) => log,
         Expr::Table(table) => table.log,
         Expr::Metric(_) => return None,

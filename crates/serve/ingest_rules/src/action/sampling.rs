@@ -5,7 +5,7 @@ use base::{Error, Result};
 use model::span::sampling::{Draw, SamplingState, UNSAMPLED_ENTRY, has_entry};
 use model::span::{Span, SpanHead};
 use model::{Labels, RowRef};
-use query::shared::join::trace_id;
+use query_shared::join::trace_id;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// Smallest probability that [`model::SpanWeights`] believes, with a margin for rounding.

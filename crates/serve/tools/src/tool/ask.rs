@@ -7,7 +7,6 @@ use crate::parameter::{END, LANGUAGE, SINCE, START, limit, required};
 use crate::range_query;
 use crate::schema::{self, list, object, text};
 use model::TimeRange;
-use query::traceql;
 use serde_json::{Value, json};
 
 /// Label with the column of a cell of a table.
@@ -47,7 +46,7 @@ fn answer_fields() -> Fields {
 
 /// Whether a query of TraceQL finds traces, and computes no numbers.
 pub fn finds_traces(query: &str) -> bool {
-    !matches!(traceql::parse(query), Ok(query) if matches!(query.expr, traceql::parse::ast::Expr::Metrics(_)))
+    !matches!(traceql_syntax::parse(query), Ok(query) if matches!(query.expr, traceql_syntax::ast::Expr::Metrics(_)))
 }
 
 /// Finds at most `limit` traces.

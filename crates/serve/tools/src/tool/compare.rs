@@ -9,7 +9,6 @@ use crate::range_query;
 use crate::schema::{self, integer, list, number, number_or_null, object, text};
 use model::TimeRange;
 use model::time::rfc3339;
-use query::logql;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
@@ -73,7 +72,7 @@ async fn run(call: &Call<'_>) -> ToolResult {
     let offset_ns = call.duration("offset")?.unwrap_or(offset_ns);
     let earlier = TimeRange::new((range.start_ns - offset_ns).max(0), (range.end_ns - offset_ns).max(1));
     let sides = [(query, range), (other, earlier)];
-    let selects_lines = || matches!(logql::parse(query), Ok(logql::parse::ast::Expr::Log(_)));
+    let selects_lines = || matches!(logql_syntax::parse(query), Ok(logql_syntax::ast::Expr::Log(_)));
     let mut answer = match language {
         Language::Logql if selects_lines() => compare_fields(call, "logs", sides).await?,
         Language::Traceql if finds_traces(query) => compare_fields(call, "traces", sides).await?,

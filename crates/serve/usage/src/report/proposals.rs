@@ -8,7 +8,7 @@ use base::unit::DAY_NS;
 use model::labels::GoQuoted;
 use model::limits::StreamRetention;
 use model::{Labels, RowSelector, Signal};
-use query::parse_row_selector;
+use row_selector::parse_row_selector;
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::cmp::Reverse;

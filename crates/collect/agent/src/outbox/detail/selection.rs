@@ -48,7 +48,7 @@ impl DetailSelection {
     pub fn new(request: &DetailRequest, client: &ClientConfig, tenant: &str) -> Result<Self> {
         let matchers = match request.selector.as_str() {
             "{}" => Vec::new(),
-            selector => query::logql::parse_selector(selector)?,
+            selector => logql_syntax::parse_selector(selector)?,
         };
         Ok(Self {
             server: server_name(client),

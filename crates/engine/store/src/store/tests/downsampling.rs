@@ -3,10 +3,9 @@
 use super::*;
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS};
 use model::limits::DownsamplingRule;
-use query::promql::query::{LOOKBACK_NS, MetricQuery, SAMPLES_MAX};
-use query::promql::run::{MetricAnswer, MetricSeries};
-use query::shared::engine::Engine as QueryEngine;
-use query::shared::eval::window::Steps;
+use promql::query::{LOOKBACK_NS, MetricQuery, SAMPLES_MAX};
+use promql::run::{MetricAnswer, MetricEngine, MetricSeries};
+use query_shared::eval::window::Steps;
 
 /// Time of the first sample, six hours long.
 const START_NS: i64 = NOW_NS / DAY_NS * DAY_NS - 40 * DAY_NS;
@@ -54,13 +53,13 @@ async fn answer(store: &Arc<Store>, text: &str) -> Vec<MetricSeries> {
     let query = MetricQuery {
         tenants: vec![Tenant::single()],
         text: text.to_owned(),
-        expr: query::promql::parse(text).unwrap(),
+        expr: promql_syntax::parse(text).unwrap(),
         steps: Steps { start_ns, end_ns, step_ns: 7 * MINUTE_NS },
         instant: false,
         lookback_ns: LOOKBACK_NS,
         samples_max: SAMPLES_MAX,
     };
-    let engine = QueryEngine::new(store.clone(), POOL.clone());
+    let engine = MetricEngine::new(store.clone(), POOL.clone());
     match engine.metrics(query, &Limits::default()).await.unwrap().answer {
         MetricAnswer::Matrix(series) => series,
         other => panic!("{other:?}"),

@@ -8,10 +8,9 @@ use model::limits::{AggregationRule, DownsamplingRule, StreamRetention};
 use model::sample::{Buckets, Histogram, STALE_BITS, Sample};
 use model::{PinnedRows, PinnedSelection, ReadPins};
 use parking_lot::Mutex;
-use query::promql::query::{LOOKBACK_NS, MetricQuery, SAMPLES_MAX};
-use query::promql::run::MetricAnswer;
-use query::shared::engine::Engine as QueryEngine;
-use query::shared::eval::window::Steps;
+use promql::query::{LOOKBACK_NS, MetricQuery, SAMPLES_MAX};
+use promql::run::{MetricAnswer, MetricEngine};
+use query_shared::eval::window::Steps;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -124,13 +123,13 @@ impl Metrics {
         let query = MetricQuery {
             tenants: vec![Tenant::single()],
             text: text.to_owned(),
-            expr: query::promql::parse(text).unwrap(),
+            expr: promql_syntax::parse(text).unwrap(),
             steps: Steps { start_ns, end_ns, step_ns },
             instant: false,
             lookback_ns: LOOKBACK_NS,
             samples_max: SAMPLES_MAX,
         };
-        let engine = QueryEngine::new(Arc::new(self.store.clone()), POOL.clone());
+        let engine = MetricEngine::new(Arc::new(self.store.clone()), POOL.clone());
         let answer = engine.metrics(query, &Limits::default()).await.unwrap().answer;
         let MetricAnswer::Matrix(all) = answer else { panic!("{answer:?}") };
         let mut points = Points::new();

@@ -145,7 +145,7 @@ async fn age_size_and_free_space_leave_only_pinned_rows_and_wait_for_unreadable_
             texts(&store).await
         };
         if ["age", "selector"].contains(&reason) {
-            let (parse, now_ns) = (query::parse_row_selector, NOW_NS + 3 * DAY_NS);
+            let (parse, now_ns) = (row_selector::parse_row_selector, NOW_NS + 3 * DAY_NS);
             let preview =
                 crate::expired_rows(&setup.bucket, Signal::Line, &setup.limits, parse, Some(&*pins), now_ns);
             assert_eq!(preview.await.unwrap()[0].rows, 2, "{reason}");

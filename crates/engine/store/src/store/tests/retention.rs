@@ -47,7 +47,7 @@ async fn expired_streams_leave_the_block_and_others_stay() {
     let after = |ns: i64| NOW_NS + HOUR_NS + ns;
     let retained = |removed, rewritten, deleted| RetentionStats { removed, rewritten, deleted };
     let expired = async |now_ns: i64| {
-        let (bucket, parse) = (&setup.bucket, query::parse_row_selector);
+        let (bucket, parse) = (&setup.bucket, row_selector::parse_row_selector);
         let found =
             crate::expired_rows(bucket, Signal::Line, &setup.limits, parse, None, now_ns).await.unwrap();
         found.iter().map(|expired| expired.rows).sum::<u64>()
@@ -284,7 +284,7 @@ async fn rows_of_all_signals_leave_within_a_day_whatever_shares_their_block() {
             &setup.bucket,
             signal,
             &setup.limits,
-            query::parse_row_selector,
+            row_selector::parse_row_selector,
             None,
             NOW_NS + 1,
         );

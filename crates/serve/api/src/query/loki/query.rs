@@ -6,8 +6,7 @@ use crate::query::loki::query_log::{LoggedQuery, QueryLogRecord, response_stats}
 use crate::query::trefoil::detail;
 use crate::query::{QueryRequest, json_response};
 use model::TimeRange;
-use query::logql::run::{InstantQuery, QueryOutcome, RangeQuery};
-use query::shared::engine::Engine;
+use query::logql::run::{InstantQuery, LogEngine, QueryOutcome, RangeQuery};
 use wire::response::result::ResponseMetadata;
 
 /// Runs a query over a range of time.
@@ -112,7 +111,7 @@ fn shown(request: &QueryRequest, mut outcome: QueryOutcome) -> QueryOutcome {
 }
 
 /// Query engine over the store of log lines.
-pub fn engine(request: &QueryRequest) -> Engine {
+pub fn engine(request: &QueryRequest) -> LogEngine {
     request.stores().logs().with_memory(request.resources.memory.clone())
 }
 

@@ -1,0 +1,270 @@
+//! Detection of the fields in lines: structured metadata, labels that the query's pipeline parsed, and fields
+//! that `json` or `logfmt` would parse. Each comes with a guess of its type and an estimate of the number of
+//! its values.
+
+mod cardinality;
+
+use super::reserved_labels::{ERROR_DETAILS_LABEL, ERROR_LABEL};
+use super::run::pipeline::{Pipeline, PipelineOutput, Scratch, StreamPipeline, json_path_of_label};
+use base::Result;
+use cardinality::CardinalitySketch;
+use indexmap::IndexMap;
+use logql_syntax::ast::Stage;
+use model::{LabelsRef, ResultLine, ResultStream, RowRef};
+use query_shared::go;
+use std::collections::BTreeSet;
+
+/// Type of the values of a field.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FieldType {
+    Int,
+    Float,
+    Boolean,
+    Duration,
+    Bytes,
+    String,
+}
+
+impl FieldType {
+    /// Name of the type in answers.
+    pub fn text(self) -> &'static str {
+        match self {
+            Self::Int => "int",
+            Self::Float => "float",
+            Self::Boolean => "boolean",
+            Self::Duration => "duration",
+            Self::Bytes => "bytes",
+            Self::String => "string",
+        }
+    }
+
+    /// The first type as which `value` parses.
+    fn detect(value: &str) -> Self {
+        const BOOLEANS: [&str; 12] =
+            ["1", "t", "T", "TRUE", "true", "True", "0", "f", "F", "FALSE", "false", "False"];
+        if go::parse_int(value, 10).is_ok() {
+            Self::Int
+        } else if go::parse_float(value).is_ok() {
+            Self::Float
+        } else if BOOLEANS.contains(&value) {
+            Self::Boolean
+        } else if go::parse_duration(value).is_ok() {
+            Self::Duration
+        } else if go::parse_size(value).is_ok() {
+            Self::Bytes
+        } else {
+            Self::String
+        }
+    }
+}
+
+/// Parser that finds a field.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Parser {
+    /// `| json`
+    Json,
+    /// `| logfmt`
+    Logfmt,
+}
+
+impl Parser {
+    /// Name of the stage.
+    pub fn text(self) -> &'static str {
+        match self {
+            Self::Json => "json",
+            Self::Logfmt => "logfmt",
+        }
+    }
+
+    /// Value of [`ERROR_LABEL`] on lines that the parser cannot read. Only this value tells an error from a
+    /// field of that name.
+    fn error(self) -> &'static str {
+        match self {
+            Self::Json => "JSONParserErr",
+            Self::Logfmt => "LogfmtParserErr",
+        }
+    }
+}
+
+/// A detected field.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Field {
+    /// Label that a parser makes of the field.
+    pub label: String,
+    /// Type of the last value.
+    pub field_type: FieldType,
+    /// Estimated number of distinct values.
+    pub cardinality: u64,
+    /// Parsers that find the field; none for structured metadata.
+    pub parsers: Vec<Parser>,
+    /// Keys from the outermost JSON object to the field; empty if it is not from JSON.
+    pub json_path: Vec<String>,
+}
+
+/// Detects the first `limit` fields in `streams`, whose lines must have their labels by category.
+///
+/// # Errors
+/// [`base::ErrorKind::Bug`] if the parsers do not compile.
+pub fn fields(streams: &[ResultStream], limit: usize) -> Result<Vec<Field>> {
+    let mut fields: IndexMap<String, FieldStats> = IndexMap::new();
+    for_each_field(streams, |(name, value), parser, line| {
+        let is_full = fields.len() >= limit;
+        let stats = match fields.get_mut(name) {
+            Some(stats) => stats,
+            None if is_full => return,
+            None => fields.entry(name.to_owned()).or_default(),
+        };
+        stats.add(name, value, parser, line);
+    })?;
+    Ok(fields.into_iter().map(|(label, stats)| stats.into_field(label)).collect())
+}
+
+/// Returns up to `limit` distinct values of the field `name` in `streams`, sorted.
+///
+/// # Errors
+/// Errors of [`fields`].
+pub fn field_values(streams: &[ResultStream], name: &str, limit: usize) -> Result<Vec<String>> {
+    let mut values = BTreeSet::new();
+    for_each_field(streams, |(label, value), _, _| {
+        if label == name && values.len() < limit && !values.contains(value) {
+            values.insert(value.to_owned());
+        }
+    })?;
+    Ok(values.into_iter().collect())
+}
+
+/// Whether a value is a UUID: plain, as `urn:uuid:…`, in braces or without hyphens.
+pub fn is_uuid(value: &str) -> bool {
+    let is_hex = |text: &str| text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let bare = value.strip_prefix("urn:uuid:").unwrap_or(value);
+    let bare = bare.strip_prefix('{').and_then(|inner| inner.strip_suffix('}')).unwrap_or(bare);
+    if bare.len() == 32 {
+        return is_hex(bare);
+    }
+    let lengths: Vec<_> = bare.split('-').map(str::len).collect();
+    lengths == [8, 4, 4, 4, 12] && bare.split('-').all(is_hex)
+}
+
+/// Statistics of a field.
+#[derive(Default)]
+struct FieldStats {
+    field_type: Option<FieldType>,
+    values: CardinalitySketch,
+    parsers: Vec<Parser>,
+    json_path: Vec<String>,
+}
+
+impl FieldStats {
+    fn add(&mut self, name: &str, value: &str, parser: Option<Parser>, line: &[u8]) {
+        self.field_type = Some(FieldType::detect(value));
+        self.values.add(value.as_bytes());
+        let Some(parser) = parser else { return };
+        if !self.parsers.contains(&parser) {
+            self.parsers.push(parser);
+        }
+        if parser == Parser::Json && self.json_path.is_empty() {
+            self.json_path = std::str::from_utf8(line)
+                .ok()
+                .and_then(|text| json_path_of_label(text, name))
+                .unwrap_or_default();
+        }
+    }
+
+    fn into_field(self, label: String) -> Field {
+        Field {
+            label,
+            field_type: self.field_type.unwrap_or(FieldType::String),
+            cardinality: self.values.count(),
+            parsers: self.parsers,
+            json_path: self.json_path,
+        }
+    }
+}
+
+/// Calls `each` for every field of every line, with its name and value, its parser, and the text of the line. The lines must
+/// have their labels by category. Structured metadata has no parser.
+///
+/// # Errors
+/// [`base::ErrorKind::Bug`] if the parsers do not compile.
+pub fn for_each_field(
+    streams: &[ResultStream],
+    mut each: impl FnMut((&str, &str), Option<Parser>, &[u8]),
+) -> Result<()> {
+    let parsers = Parsers::new()?;
+    let mut scratch = Scratch::default();
+    for stream in streams {
+        let stream_parsers = parsers.for_stream(stream);
+        for line in &stream.lines {
+            for pair in line.metadata.iter() {
+                each(pair, None, &line.text);
+            }
+            stream_parsers.for_each_field(line, &mut scratch, &mut each);
+        }
+    }
+    Ok(())
+}
+
+/// Pipelines that are tried on each line.
+struct Parsers {
+    json: Pipeline,
+    logfmt: Pipeline,
+}
+
+/// Pipelines bound to a stream.
+struct StreamParsers {
+    json: StreamPipeline,
+    logfmt: StreamPipeline,
+}
+
+impl Parsers {
+    fn new() -> Result<Self> {
+        let logfmt = Stage::Logfmt { strict: false, keep_empty: false, extractions: Vec::new() };
+        Ok(Self {
+            json: Pipeline::compile(&[Stage::Json(Vec::new())], PipelineOutput::Lines)?,
+            logfmt: Pipeline::compile(&[logfmt], PipelineOutput::Lines)?,
+        })
+    }
+
+    fn for_stream(&self, stream: &ResultStream) -> StreamParsers {
+        StreamParsers {
+            json: self.json.for_stream(&stream.labels),
+            logfmt: self.logfmt.for_stream(&stream.labels),
+        }
+    }
+}
+
+impl StreamParsers {
+    /// Calls `each` for the parsed fields of a line. Labels that only the query's own pipeline parsed are
+    /// attributed to the parser that reads the line.
+    fn for_each_field(
+        &self,
+        line: &ResultLine,
+        scratch: &mut Scratch,
+        each: &mut impl FnMut((&str, &str), Option<Parser>, &[u8]),
+    ) {
+        let is_field = |name: &str| name != ERROR_LABEL && name != ERROR_DETAILS_LABEL;
+        let row = RowRef { ts_ns: line.ts_ns, body: &line.text, metadata: LabelsRef::EMPTY };
+        let mut parsed_by = None;
+        for (parser, pipeline) in [(Parser::Json, &self.json), (Parser::Logfmt, &self.logfmt)] {
+            let Some(mut processed) = pipeline.line(scratch, row) else { continue };
+            let labels = processed.parsed_labels();
+            if labels.get(ERROR_LABEL) == Some(parser.error()) {
+                continue;
+            }
+            for pair in labels.iter().filter(|(name, _)| is_field(name)) {
+                each(pair, Some(parser), &line.text);
+            }
+            parsed_by = Some((parser, labels.to_owned()));
+            break;
+        }
+        for (name, value) in line.parsed.iter().filter(|(name, _)| is_field(name)) {
+            let is_reported = parsed_by.as_ref().is_some_and(|(_, labels)| labels.get(name).is_some());
+            if !is_reported {
+                each((name, value), parsed_by.as_ref().map(|(parser, _)| *parser), &line.text);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,40 @@
+//! The store, compute pool and memory with which LogQL is evaluated.
+
+use base::{ByteBudget, Pool};
+use model::{Limits, Select};
+use query_shared::engine::memory;
+use query_shared::join::Joins;
+use std::sync::Arc;
+
+/// Query engine of LogQL. Clones share the store and the compute pool.
+#[derive(Clone)]
+pub struct LogEngine {
+    pub(super) select: Arc<dyn Select>,
+    pub(super) pool: Pool,
+    memory: Option<ByteBudget>,
+    pub(super) joins: Joins,
+}
+
+impl LogEngine {
+    /// Creates an engine that reads from `select` and computes on `pool`.
+    pub fn new(select: Arc<dyn Select>, pool: Pool) -> Self {
+        Self { select, pool, memory: None, joins: Joins::default() }
+    }
+
+    /// Lets the queries of the engine join others.
+    #[must_use]
+    pub fn with_joins(self, joins: Joins) -> Self {
+        Self { joins, ..self }
+    }
+
+    /// Sets the memory for all queries of the engine together. Without it each query has `max_query_memory` for itself.
+    #[must_use]
+    pub fn with_memory(self, memory: ByteBudget) -> Self {
+        Self { memory: Some(memory), ..self }
+    }
+
+    /// Memory for a query with `limits`.
+    pub(super) fn memory(&self, limits: &Limits) -> ByteBudget {
+        memory(self.memory.as_ref(), limits)
+    }
+}

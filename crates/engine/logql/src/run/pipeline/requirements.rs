@@ -1,0 +1,139 @@
+//! Parts of a row that a pipeline needs. The store reads and decodes only these.
+
+use super::field_uses::with_uses;
+use super::parser_hints::{LabelNeeds, ParserHints, with_error_labels, with_unsuffixed};
+use super::series_labels::SeriesLabels;
+use super::stage::{CompiledStage, Condition, Operator};
+use super::unwrap::SampleExtractor;
+use super::{PipelineOutput, SampleValue};
+use logql_syntax::ast::Grouping;
+use logql_syntax::properties::{Input, LabelEffect};
+use model::{FieldProjection, Projection, Reduction};
+
+/// Parts of a row that a pipeline needs.
+#[derive(Debug)]
+pub(super) struct Requirements {
+    /// Columns that are needed.
+    pub(super) projection: Projection,
+    /// Reduced rows with which the samples are the same; `None` if there are none.
+    pub(super) reduction: Option<Reduction>,
+    /// Reduced rows that show which lines are dropped; `None` if whole lines are needed for that.
+    pub(super) prefilter_reduction: Option<Reduction>,
+}
+
+impl Requirements {
+    pub(super) fn new(
+        stages: &[CompiledStage<'_>],
+        output: PipelineOutput<'_>,
+        hints: &ParserHints,
+        series: &SeriesLabels,
+        extractor: Option<&SampleExtractor>,
+    ) -> Self {
+        let runs = |stage: &&CompiledStage<'_>| {
+            !(hints.needs_nothing() && stage.properties.labels == LabelEffect::Extracted)
+        };
+        let reads_text = |stage: &CompiledStage<'_>| stage.properties.input != Input::Labels;
+        let is_line_filter = |stage: &CompiledStage<'_>| stage.properties.is_line_filter();
+        let has_lines = matches!(output, PipelineOutput::Lines);
+        let projection = Projection {
+            body: has_lines || stages.iter().filter(runs).any(reads_text),
+            metadata: !(series.is_empty() && stages.iter().filter(runs).all(is_line_filter)),
+        };
+        let (reduction, prefilter_reduction) = match output {
+            PipelineOutput::Lines => (None, prefilter_reduction(stages)),
+            // Sums of bytes need the length of the whole text.
+            PipelineOutput::Samples { value: SampleValue::Bytes, .. } => (None, None),
+            PipelineOutput::Samples { grouping, .. } => {
+                (sample_reduction(stages, hints, projection, extractor, grouping), None)
+            }
+        };
+        Self { projection, reduction, prefilter_reduction }
+    }
+}
+
+/// The smallest rows that give the same samples. `None` if the whole text is needed.
+fn sample_reduction(
+    stages: &[CompiledStage<'_>],
+    hints: &ParserHints,
+    projection: Projection,
+    extractor: Option<&SampleExtractor>,
+    grouping: Option<&Grouping>,
+) -> Option<Reduction> {
+    // A join that searches ids in whole texts still needs no other metadata than these ids.
+    let has_fields =
+        projection.body && !matches!(stages, [CompiledStage { operator: Operator::Join(_), .. }]);
+    let fields = if has_fields { Some(needed_fields(stages, hints.needed_labels())?) } else { None };
+    let fields = match grouping.filter(|grouping| !grouping.without && !hints.may_show_all_labels()) {
+        Some(by) => fields.map(|fields| with_uses(fields, stages, extractor, &by.labels)),
+        None => fields,
+    };
+    Some(Reduction { fields, names: hints.used_labels(), ..Reduction::default() })
+}
+
+/// The smallest rows that show which lines the label filters drop: those with the fields that the stages up
+/// to the last label filter need. The stages after it get incomplete lines, but they drop none.
+fn prefilter_reduction(stages: &[CompiledStage<'_>]) -> Option<Reduction> {
+    let is_join = |stage: &CompiledStage<'_>| matches!(stage.operator, Operator::Join(_));
+    let last = stages
+        .iter()
+        .rposition(|stage| is_join(stage) || matches!(stage.operator, Operator::LabelFilter(_)))?;
+    let (filtering, rest) = stages.split_at(last + 1);
+    if rest.iter().any(|stage| stage.properties.is_line_filter()) {
+        return None;
+    }
+    let mut names = Vec::new();
+    filtering.iter().for_each(|stage| stage.operator.needed_labels(&mut names));
+    let names = with_unsuffixed(names);
+    // A join passes few lines as a rule, so it pays to read only the metadata first.
+    let needs_no_text = filtering.iter().any(is_join)
+        && filtering.iter().all(|stage| stage.properties.input == Input::Labels);
+    let fields = if needs_no_text { None } else { Some(needed_fields(filtering, Some(names.clone()))?) };
+    let fields = fields.map(|fields| with_uses(fields, filtering, None, &[]));
+    Some(Reduction { fields, names: Some(with_error_labels(names)), ..Reduction::default() })
+}
+
+/// Fields of the text that are enough if a single parser reads it.
+fn needed_fields(
+    stages: &[CompiledStage<'_>],
+    needed_labels: Option<Vec<String>>,
+) -> Option<FieldProjection> {
+    let mut readers = stages.iter().filter(|stage| stage.properties.input != Input::Labels);
+    let (reader, None) = (readers.next()?, readers.next()) else { return None };
+    reader.operator.needed_fields(needed_labels)
+}
+
+/// Hints for the parsers of a pipeline.
+pub(super) fn parser_hints(
+    stages: &[CompiledStage<'_>],
+    output: PipelineOutput<'_>,
+    extractor: Option<&SampleExtractor>,
+) -> ParserHints {
+    let conditions = conditions(stages, extractor);
+    let PipelineOutput::Samples { grouping, .. } = output else { return ParserHints::all(conditions) };
+    let mut names = Vec::new();
+    stages.iter().for_each(|stage| stage.operator.needed_labels(&mut names));
+    extractor
+        .iter()
+        .flat_map(|extractor| &extractor.filters)
+        .for_each(|filter| filter.label_names(&mut names));
+    ParserHints::for_samples(LabelNeeds {
+        stage_labels: names,
+        grouping,
+        unwrapped_label: extractor.map(|extractor| extractor.label.get().text()),
+        conditions,
+    })
+}
+
+/// Conditions that parsers may test as soon as they find the label.
+fn conditions(stages: &[CompiledStage<'_>], extractor: Option<&SampleExtractor>) -> Vec<Condition> {
+    let of_stages = stages.iter().filter_map(|stage| {
+        let Operator::LabelFilter(condition) = &stage.operator else { return None };
+        Some(condition.clone())
+    });
+    // Loki combines several filters after `unwrap` into one, and does not test combinations early.
+    let after_unwrap = extractor.and_then(|extractor| match &*extractor.filters {
+        [filter] => Some(filter.clone()),
+        _ => None,
+    });
+    of_stages.chain(after_unwrap).collect()
+}

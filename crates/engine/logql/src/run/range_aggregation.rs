@@ -1,0 +1,335 @@
+//! Range aggregations such as `rate({app="a"}[5m])`, the leaves of a metric plan: from rows to numbers per
+//! step.
+
+mod partial_series;
+
+use super::context::{QueryContext, QueryCost};
+use super::fetch::{FetchedRun, RunSink};
+use super::pane_sums::{PaneSum, is_one_series};
+use super::pipeline::{Pipeline, PipelineOutput, SampleValue};
+use super::split_pipeline::SplitPipeline;
+use super::{join, limits};
+use crate::plan::Leaf;
+use crate::reserved_labels::ERROR_LABEL;
+use base::{ByteBudget, Error, Lease, Result};
+use logql_syntax::ast::{Grouping, RangeAggregation, RangeOp, Unwrap};
+use model::{Labels, LabelsBuilder, MatchOp, Matcher, Reduction};
+use parking_lot::Mutex;
+use partial_series::PartialSeries;
+use query_shared::eval::accumulator::{AccumulatorKind, SeriesAccumulators};
+use query_shared::eval::series::StepSeries;
+use query_shared::eval::window::{Steps, Windows};
+use query_shared::eval::window_function::WindowFunction;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+/// Evaluates `leaf` at `steps`. Returns its series and the lease on their memory. With `drops_empty_labels`,
+/// labels without a value are missing in the series. `max_series` is the limit on series if those of `leaf` are
+/// the answer, otherwise 0: a query that exceeds its memory is then rejected because of its series.
+///
+/// # Errors
+/// Limits, errors of the store, stages that do not compile, and lines with a pipeline error.
+pub(super) async fn evaluate(
+    context: &QueryContext<'_>,
+    leaf: &Leaf,
+    steps: &Steps,
+    drops_empty_labels: bool,
+    max_series: usize,
+) -> Result<(Vec<StepSeries>, Lease)> {
+    let range = &leaf.range;
+    let windows = Windows::new(steps, range.range_ns, range.offset_ns.unwrap_or(0));
+    let function = WindowFunction::new(range.op, range.parameter, range.range_ns);
+    let (matchers, time_range) = (&range.log.matchers, windows.time_range());
+    let leaf = &*context.joined_leaf(leaf, time_range).await?;
+    let absent_labels = (range.op == RangeOp::AbsentOverTime).then(|| absent_labels(matchers));
+    let Some(stages) = context.ignore_error_without_streams(compile(leaf), matchers, time_range).await?
+    else {
+        let series = absent_labels.map(|labels| absent_series(&[], labels, windows.count()));
+        return Ok((series.into_iter().collect(), context.budget.lease(0)?));
+    };
+    context.check_bytes_to_read(matchers, time_range).await?;
+    let aggregate = async |(matchers, stages): &(Vec<Matcher>, SplitPipeline), reduces: bool, merged| {
+        let pipeline = &stages.pipeline;
+        let reduction = reduction(leaf, pipeline, &windows).filter(|_| reduces);
+        let aggregator = Arc::new(RangeAggregator {
+            pipeline: pipeline.clone(),
+            used_labels: reduction.as_ref().and_then(|reduction| reduction.names.clone()),
+            ignores_bodies: reduction.is_some() && !pipeline.projection().body,
+            pane_sum: PaneSum::for_aggregation(range, &stages.pushdown.remaining_stages),
+            grouping: leaf.grouping.clone(),
+            has_outer_grouping: leaf.has_outer_grouping,
+            drops_empty_labels,
+            windows,
+            accumulator_kind: function.accumulator_kind(),
+            row_weight: RowWeight::for_aggregation(range).unwrap_or(RowWeight::Multiply),
+            max_series,
+            cost: context.cost.clone(),
+            budget: context.budget.clone(),
+            partial_series: Mutex::default(),
+            merged: Mutex::new(merged),
+        });
+        let mut selections = context.selections(matchers, &stages.pushdown, time_range);
+        let reduction = reduction.map(Arc::new);
+        for selection in &mut selections {
+            selection.projection = pipeline.projection();
+            selection.reduction = reduction.clone();
+        }
+        context.fetch(selections, aggregator.clone()).await?;
+        let merged = aggregator.merged.lock().take(context.budget.lease(0)?);
+        Ok::<_, Error>(merged)
+    };
+    let is_reduced = reduction(leaf, &stages.pipeline, &windows).is_some();
+    let (parts, mut merged) = (join::parts(leaf, stages)?, MergedSeries::new(context.budget.lease(0)?));
+    for part in &parts {
+        merged = aggregate(part, true, merged).await?;
+    }
+    if is_reduced && merged.error.is_some() {
+        // The error text lists all labels of the line, and reduced rows lack some.
+        merged = MergedSeries::new(context.budget.lease(0)?);
+        for part in &parts {
+            merged = aggregate(part, false, merged).await?;
+        }
+    }
+    let budget = context.budget.clone();
+    context.pool.run(move || merged.finish(&function, &windows, absent_labels, &budget)).await?
+}
+
+/// Reduction of rows that is enough for `leaf`; `None` if it needs whole rows. Where the order of rows does
+/// not matter, rows of one window may be merged.
+pub(super) fn reduction(leaf: &Leaf, pipeline: &Pipeline, windows: &Windows) -> Option<Reduction> {
+    let grid = RowWeight::for_aggregation(&leaf.range).map(|_| windows.grid());
+    Some(Reduction { grid, ..pipeline.reduction()?.clone() })
+}
+
+/// Meaning of the count of a merged row, which stands for several rows of equal value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum RowWeight {
+    /// The row counts as one row with the sum of the values.
+    Multiply,
+    /// The row counts as so many rows.
+    Repeat,
+    /// The row counts as one row, since equal values do not change the result.
+    Ignore,
+}
+
+impl RowWeight {
+    /// `None` if rows must not be merged: their order matters, or sums of fractions would depend on it.
+    fn for_aggregation(range: &RangeAggregation) -> Option<Self> {
+        match range.op {
+            RangeOp::CountOverTime | RangeOp::Rate | RangeOp::AbsentOverTime => {
+                range.unwrap.is_none().then_some(Self::Multiply)
+            }
+            RangeOp::QuantileOverTime => Some(Self::Repeat),
+            RangeOp::MinOverTime | RangeOp::MaxOverTime | RangeOp::CountDistinctOverTime => {
+                Some(Self::Ignore)
+            }
+            _ => None,
+        }
+    }
+
+    /// Value and count of a merged row for the aggregation.
+    fn apply(self, value: f64, count: u32) -> (f64, u32) {
+        match self {
+            Self::Multiply => (value * f64::from(count), 1),
+            Self::Repeat => (value, count),
+            Self::Ignore => (value, 1),
+        }
+    }
+}
+
+/// Compiles the stages of `leaf`.
+///
+/// # Errors
+/// Errors of [`SplitPipeline::compile`].
+pub(super) fn compile(leaf: &Leaf) -> Result<SplitPipeline> {
+    let value = sample_value(leaf.range.op, leaf.range.unwrap.as_ref());
+    let output = PipelineOutput::Samples { value, grouping: leaf.grouping.as_ref() };
+    SplitPipeline::compile(&leaf.range.log.stages, output)
+}
+
+fn sample_value(op: RangeOp, unwrap: Option<&Unwrap>) -> SampleValue<'_> {
+    match (op, unwrap) {
+        (RangeOp::BytesOverTime | RangeOp::BytesRate, _) => SampleValue::Bytes,
+        (_, Some(unwrap)) => SampleValue::Unwrap(unwrap),
+        (_, None) => SampleValue::Count,
+    }
+}
+
+/// Labels of the series of `absent_over_time`: those that exactly one matcher names, and that with `=`.
+fn absent_labels(matchers: &[Matcher]) -> Labels {
+    let mut labels = LabelsBuilder::default();
+    for (at, matcher) in matchers.iter().enumerate() {
+        let is_only = matchers.iter().enumerate().all(|(other, m)| other == at || m.name != matcher.name);
+        if is_only && matcher.op == MatchOp::Equal && !matcher.value.is_empty() {
+            labels.set(&matcher.name, &matcher.value);
+        }
+    }
+    labels.build()
+}
+
+/// Aggregates the rows of runs by series and window.
+struct RangeAggregator {
+    pipeline: Pipeline,
+    /// Names of the labels that the query uses; `None` stands for all.
+    used_labels: Option<Vec<String>>,
+    /// Whether the sample of a row follows from its labels and metadata alone.
+    ignores_bodies: bool,
+    /// Set if whole runs can be summed without the pipeline.
+    pane_sum: Option<PaneSum>,
+    grouping: Option<Grouping>,
+    /// Whether `grouping` is that of the vector aggregation around the leaf ([`Leaf::has_outer_grouping`]).
+    has_outer_grouping: bool,
+    drops_empty_labels: bool,
+    windows: Windows,
+    accumulator_kind: AccumulatorKind,
+    row_weight: RowWeight,
+    /// Maximum number of series of the result; more fail the query.
+    max_series: usize,
+    cost: Arc<QueryCost>,
+    budget: ByteBudget,
+    /// State of threads that is not in use at the moment. It has no samples, but the results of earlier runs.
+    partial_series: Mutex<Vec<PartialSeries>>,
+    merged: Mutex<MergedSeries>,
+}
+
+/// Series of all runs so far.
+struct MergedSeries {
+    series: SeriesAccumulators,
+    error: Option<PipelineError>,
+}
+
+/// Line with a pipeline error, which fails the query. Of several, the least by step and labels is reported,
+/// so that the message does not depend on the order of runs.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct PipelineError {
+    /// First step whose window holds the line.
+    step: u32,
+    labels: Labels,
+}
+
+impl PipelineError {
+    fn keep_least(least: &mut Option<Self>, new: Self) {
+        if least.as_ref().is_none_or(|least| new < *least) {
+            *least = Some(new);
+        }
+    }
+
+    fn into_error(self) -> Error {
+        let name = self.labels.get(ERROR_LABEL).unwrap_or("");
+        Error::invalid(format!(
+            "pipeline error: '{name}' for series: '{}'.\n\
+             Use a label filter to intentionally skip this error. (e.g | {ERROR_LABEL}!=\"{name}\").\n\
+             To skip all potential errors you can match empty errors.(e.g {ERROR_LABEL}=\"\")\n\
+             The label filter can also be specified after unwrap. (e.g | unwrap latency | {ERROR_LABEL}=\"\" )\n",
+            self.labels
+        ))
+    }
+}
+
+impl RunSink for RangeAggregator {
+    fn consume(&self, runs: &[FetchedRun]) -> Result<()> {
+        let idle = self.partial_series.lock().pop();
+        let mut partial = match idle {
+            Some(partial) => partial,
+            None => PartialSeries::new(self.budget.lease(0)?),
+        };
+        let mut lines_passed = 0;
+        for FetchedRun { labels, run, .. } in runs {
+            let group = partial.group_of(self, labels);
+            let pane_sum =
+                self.pane_sum.filter(|_| is_one_series(labels, run.rows.as_ref(), self.grouping.as_ref()));
+            lines_passed += match pane_sum {
+                Some(pane_sum) => partial.add_pane_sums(self, group, run.rows.as_ref(), pane_sum),
+                None => partial.add(self, group, &run.rows),
+            };
+            partial.check_memory().map_err(|error| self.explain(error, partial.series_count()))?;
+        }
+        self.cost.lines_passed.fetch_add(lines_passed, Ordering::Relaxed);
+        let mut merged = self.merged.lock();
+        let result = merged.merge(&mut partial, self.accumulator_kind);
+        result.map_err(|error| self.explain(error, merged.series.series_count()))?;
+        drop(merged);
+        if partial.is_reusable() {
+            self.partial_series.lock().push(partial);
+        }
+        Ok(())
+    }
+
+    fn is_done(&self, _bound_ns: i64) -> bool {
+        false
+    }
+}
+
+impl RangeAggregator {
+    /// Error of a query whose `series_count` series do not fit into its memory. The limit on series says better than the
+    /// limit on memory how to change the query.
+    fn explain(&self, error: Error, series_count: usize) -> Error {
+        match self.max_series {
+            limit if limit > 0 && series_count > limit => limits::too_many_series(limit),
+            _ => error,
+        }
+    }
+}
+
+impl MergedSeries {
+    fn new(lease: Lease) -> Self {
+        Self { series: SeriesAccumulators::new(lease), error: None }
+    }
+
+    /// Moves the samples of `partial` here.
+    fn merge(&mut self, partial: &mut PartialSeries, kind: AccumulatorKind) -> Result<()> {
+        if let Some(error) = partial.error.take() {
+            PipelineError::keep_least(&mut self.error, error);
+        }
+        partial.take_series(kind).try_for_each(|(labels, new)| self.series.merge(labels, new))
+    }
+
+    /// Takes everything out. `empty` is the lease for what comes later.
+    fn take(&mut self, empty: Lease) -> Self {
+        Self { series: self.series.take(empty), error: self.error.take() }
+    }
+
+    /// Evaluates the function of the aggregation in each window. `absent_labels` are set for
+    /// `absent_over_time`, which is 1 where no series has a value.
+    fn finish(
+        self,
+        function: &WindowFunction,
+        windows: &Windows,
+        absent_labels: Option<Labels>,
+        budget: &ByteBudget,
+    ) -> Result<(Vec<StepSeries>, Lease)> {
+        if let Some(error) = self.error {
+            return Err(error.into_error());
+        }
+        let list_bytes = self.series.series_count() * size_of::<StepSeries>();
+        let mut lease = budget.lease(list_bytes as u64)?;
+        let mut all = Vec::with_capacity(self.series.series_count());
+        self.series.try_for_each(|labels, accumulator| {
+            let points = function.evaluate(accumulator, windows);
+            if !points.is_empty() {
+                let series = StepSeries::new(labels, points);
+                lease.grow(series.held_bytes())?;
+                all.push(series);
+            }
+            Ok(())
+        })?;
+        if let Some(labels) = absent_labels {
+            all = vec![absent_series(&all, labels, windows.count())];
+        }
+        // The map returns its entries in any order, and answers must not depend on it.
+        all.sort_by(|a, b| a.labels.cmp(&b.labels));
+        Ok((all, lease))
+    }
+}
+
+/// Series that is 1 at each step at which none of `series` has a point.
+fn absent_series(series: &[StepSeries], labels: Labels, count: u32) -> StepSeries {
+    let mut is_present = vec![false; count as usize];
+    for (step, _) in series.iter().flat_map(|series| &series.points) {
+        if let Some(is_present) = is_present.get_mut(*step as usize) {
+            *is_present = true;
+        }
+    }
+    let steps = (0..count).zip(is_present).filter(|(_, is_present)| !is_present);
+    StepSeries::new(labels, steps.map(|(step, _)| (step, 1.0)).collect())
+}

@@ -1,0 +1,198 @@
+//! Parser by recursive descent, with precedence climbing for operators.
+//!
+//! Syntax errors list the same expected tokens as in Loki. Its parser is an LALR(1) automaton with default
+//! reductions: before it reports an error it reduces all rules that may end here, so the list has only the
+//! tokens that the innermost unfinished rule needs. Each `expect` here names exactly these. Lists of more
+//! than four tokens are left out, and so are empty here.
+
+mod join;
+mod label_filter;
+mod metric;
+mod range;
+mod selector;
+mod stage;
+mod subquery;
+mod table;
+
+use super::ast::Expr;
+use super::lexer::Lexer;
+use super::token::{Token, Word};
+use base::{Error, Result};
+use query_shared::join::JoinedQueries;
+use query_shared::syntax;
+use query_shared::syntax::{Nesting, Position, parse_error};
+
+/// Longest query text in bytes.
+const MAX_TEXT_BYTES: usize = 131_072;
+
+/// A parsed expression with its first semantic error.
+///
+/// Loki reports semantic errors only if there is no syntax error anywhere, and outer ones before inner ones.
+/// So they are passed up instead of ending the parser.
+#[derive(Debug)]
+pub struct ParsedExpr {
+    /// The expression. With a semantic error it may be a placeholder.
+    pub expr: Expr,
+    /// The semantic error to report.
+    pub semantic_error: Option<Error>,
+    /// Depth of nested operators.
+    depth: usize,
+}
+
+/// Parses a whole query.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for a syntax error, with Loki's message.
+pub fn parse(text: &str) -> Result<ParsedExpr> {
+    Ok(parse_with_joins(text)?.0)
+}
+
+/// Parses a whole query, and also returns the queries that it joins.
+pub fn parse_with_joins(text: &str) -> Result<(ParsedExpr, JoinedQueries)> {
+    if text.len() > MAX_TEXT_BYTES {
+        let message = format!("input size too long ({} > {MAX_TEXT_BYTES})", text.len());
+        return Err(parse_error(Position::NOWHERE, &message));
+    }
+    let mut parser = Parser {
+        lexer: Lexer::new(text),
+        next_token: None,
+        nesting: Nesting::default(),
+        has_unprintable_name: false,
+        joined: JoinedQueries::default(),
+    };
+    let mut query = metric::expression(&mut parser)?;
+    if *parser.peek()? != Token::End {
+        return Err(parser.syntax_error(&[]));
+    }
+    if parser.has_unprintable_name {
+        query
+            .semantic_error
+            .get_or_insert_with(|| parse_error(Position::NOWHERE, "no label is called \"!\""));
+    }
+    Ok((query, parser.joined))
+}
+
+struct Parser<'t> {
+    lexer: Lexer<'t>,
+    /// The next token, if it was looked at. Tokens are not read earlier than needed, because their errors
+    /// would hide errors before them.
+    next_token: Option<Token<'t>>,
+    nesting: Nesting,
+    /// Whether a label is called `!`. The lexer accepts that as a name, but in the canonical text `!=` would
+    /// be an operator.
+    has_unprintable_name: bool,
+    joined: JoinedQueries,
+}
+
+impl<'t> Parser<'t> {
+    fn peek(&mut self) -> Result<&Token<'t>> {
+        match &mut self.next_token {
+            Some(token) => Ok(token),
+            empty => Ok(empty.insert(self.lexer.next_token()?)),
+        }
+    }
+
+    fn next(&mut self) -> Result<Token<'t>> {
+        match self.next_token.take() {
+            Some(token) => Ok(token),
+            None => self.lexer.next_token(),
+        }
+    }
+
+    /// Syntax error for the next token. `expected` names the tokens that may stand here; it is empty if there
+    /// are more than four.
+    fn syntax_error(&mut self, expected: &[&str]) -> Error {
+        match self.peek().map(Token::name) {
+            Ok(name) => syntax::unexpected(self.lexer.position(), &name, expected),
+            Err(error) => error,
+        }
+    }
+
+    /// Whether the next token is `word`.
+    fn next_is(&mut self, word: Word) -> Result<bool> {
+        Ok(self.peek()?.is(word))
+    }
+
+    /// Reads `word` if it is the next token.
+    fn take(&mut self, word: Word) -> Result<bool> {
+        let is_next = self.next_is(word)?;
+        if is_next {
+            self.next()?;
+        }
+        Ok(is_next)
+    }
+
+    fn expect(&mut self, word: Word) -> Result<()> {
+        self.expect_among(word, &[word.text()])
+    }
+
+    /// Reads `word`. The error lists the tokens in `expected`.
+    fn expect_among(&mut self, word: Word, expected: &[&str]) -> Result<()> {
+        match self.take(word)? {
+            true => Ok(()),
+            false => Err(self.syntax_error(expected)),
+        }
+    }
+
+    fn expect_text(&mut self) -> Result<String> {
+        match self.peek()? {
+            Token::Text(_) => match self.next()? {
+                Token::Text(text) => Ok(text),
+                _ => Err(Error::bug("the next token changed")),
+            },
+            _ => Err(self.syntax_error(&["STRING"])),
+        }
+    }
+
+    /// Reads a name. The error lists the tokens in `expected`.
+    fn expect_name(&mut self, expected: &[&str]) -> Result<&'t str> {
+        match *self.peek()? {
+            Token::Identifier(name) => {
+                self.next()?;
+                self.has_unprintable_name |= name == "!";
+                Ok(name)
+            }
+            _ => Err(self.syntax_error(expected)),
+        }
+    }
+
+    fn expect_number(&mut self) -> Result<&'t str> {
+        match *self.peek()? {
+            Token::Number(number) => {
+                self.next()?;
+                Ok(number)
+            }
+            _ => Err(self.syntax_error(&["NUMBER"])),
+        }
+    }
+
+    /// Reads `("…")` after `ip`.
+    fn ip_pattern(&mut self) -> Result<String> {
+        self.expect(Word::OpenParen)?;
+        let pattern = self.expect_text()?;
+        self.expect(Word::CloseParen)?;
+        Ok(pattern)
+    }
+
+    /// Reads `(a, b)`, which may be empty.
+    fn label_list(&mut self) -> Result<Vec<String>> {
+        self.expect(Word::OpenParen)?;
+        let mut labels = Vec::new();
+        if self.take(Word::CloseParen)? {
+            return Ok(labels);
+        }
+        labels.push(self.expect_name(&["IDENTIFIER", ")"])?.to_owned());
+        while !self.take(Word::CloseParen)? {
+            self.expect_among(Word::Comma, &[",", ")"])?;
+            labels.push(self.expect_name(&["IDENTIFIER"])?.to_owned());
+        }
+        Ok(labels)
+    }
+}
+
+/// Value of a number token, whose text may be invalid.
+fn float(text: &str) -> Result<f64> {
+    query_shared::go::parse_float(text).map_err(|reason| {
+        parse_error(Position::NOWHERE, &format!("unable to parse literal as a float: {reason}"))
+    })
+}

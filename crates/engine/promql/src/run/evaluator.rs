@@ -1,0 +1,312 @@
+//! Evaluates the syntax tree. Every expression is evaluated for all steps at once.
+
+use super::MetricSeries;
+use super::annotations::Annotations;
+use super::fetch::{FetchedData, too_many_samples};
+use super::sample::Value;
+use super::sample_counts::SampleCounts;
+use crate::query::MetricQuery;
+use base::pool::check_cancelled;
+use base::{Error, Result};
+use hashbrown::HashMap;
+use model::Labels;
+use promql_syntax::ast::{AggregateOp, Expr, Unary};
+use promql_syntax::functions::Function;
+use promql_syntax::span::Span;
+use query_shared::eval::operand_memory::{OperandMemory, operand_bytes};
+use query_shared::eval::series::{StepSeries, is_metric_label};
+use query_shared::eval::window::Steps;
+use std::cell::{Cell, RefCell, RefMut};
+
+/// Series of an intermediate result.
+pub(super) type Series = StepSeries<Value>;
+
+/// Takes one series of a vector after the other: its labels, its points, which it may take out of the buffer, and whether it
+/// [`drops_name`](StepSeries::drops_name).
+pub(super) type SeriesSink<'s> = dyn FnMut(&Labels, &mut Vec<(u32, Value)>, bool) -> Result<()> + 's;
+
+/// Value of an expression.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Operand {
+    /// Number at each step.
+    Scalar(Vec<f64>),
+    /// String, the same at each step.
+    String(String),
+    /// Instant vector at each step.
+    Vector(Vec<Series>),
+    /// Range vector. Only a whole query can have this value; functions read ranges by [`Evaluator::range_vector`].
+    Matrix(Vec<MetricSeries>),
+}
+
+/// Evaluator of one query.
+pub(super) struct Evaluator<'a> {
+    pub query: &'a MetricQuery,
+    pub data: &'a FetchedData,
+    annotations: RefCell<Annotations>,
+    memory: OperandMemory,
+    /// Samples held: those that were read, and those of intermediate results.
+    samples: Cell<u64>,
+    counts: RefCell<SampleCounts>,
+    /// Whether the histograms of selectors tell that their counter was reset, see
+    /// [`Histogram::as_stored`](super::sample::histogram::Histogram::as_stored).
+    pub sees_resets: Cell<bool>,
+}
+
+impl<'a> Evaluator<'a> {
+    /// Creates an evaluator over `data`.
+    pub fn new(query: &'a MetricQuery, data: &'a FetchedData, memory: OperandMemory) -> Self {
+        let (annotations, sees_resets) = Default::default();
+        let (samples, counts) = (Cell::new(data.samples), RefCell::new(SampleCounts::new(&query.steps)));
+        Self { query, data, annotations, memory, samples, counts, sees_resets }
+    }
+
+    /// Annotations of the evaluation so far.
+    pub fn annotations(&self) -> Annotations {
+        self.annotations.borrow().clone()
+    }
+
+    /// Numbers of samples that were used so far.
+    pub fn counts(&self) -> SampleCounts {
+        self.counts.borrow().clone()
+    }
+
+    /// Calls `count` with the numbers of samples. Subqueries do not count, because the range around them does.
+    pub fn count_samples(&self, steps: &Steps, count: impl FnOnce(&mut SampleCounts)) {
+        if let Some(mut counts) = self.counts_for(steps) {
+            count(&mut counts);
+        }
+    }
+
+    /// Numbers of samples, if those that are used at `steps` count; see [`Evaluator::count_samples`].
+    pub fn counts_for(&self, steps: &Steps) -> Option<RefMut<'_, SampleCounts>> {
+        (*steps == self.query.steps).then(|| self.counts.borrow_mut())
+    }
+
+    /// Evaluates the whole query. Series still have the metric names that [`drop_names`] removes.
+    ///
+    /// # Errors
+    /// See [`super::MetricEngine::metrics`].
+    pub fn evaluate(&self) -> Result<Operand> {
+        let mut expr = &self.query.expr;
+        while let Expr::Paren(paren) = expr {
+            expr = &paren.expr;
+        }
+        match expr {
+            Expr::Range(_) | Expr::Subquery(_) => self.matrix(expr).map(Operand::Matrix),
+            _ => self.eval(expr, &self.query.steps),
+        }
+    }
+
+    /// Evaluates `expr` at `steps`.
+    pub fn eval(&self, expr: &Expr, steps: &Steps) -> Result<Operand> {
+        let samples = self.samples.get();
+        let operand = self.memory.evaluate(|| self.eval_expr(expr, steps), Operand::held_bytes)?;
+        // The operands of `expr` were dropped, so only its result still counts.
+        let samples = samples + operand.points();
+        self.samples.set(samples);
+        let mut counts = self.counts.borrow_mut();
+        counts.peak = counts.peak.max(samples);
+        if samples > self.query.samples_max {
+            return Err(too_many_samples(self.query.samples_max));
+        }
+        Ok(operand)
+    }
+
+    fn eval_expr(&self, expr: &Expr, steps: &Steps) -> Result<Operand> {
+        check_cancelled()?;
+        match expr {
+            Expr::Number(number) => Ok(Operand::Scalar(vec![number.value; steps.count() as usize])),
+            Expr::String(literal) => Ok(Operand::String(literal.value.clone())),
+            Expr::Selector(selector) => self.selector(selector, steps).map(Operand::Vector),
+            Expr::Range(_) | Expr::Subquery(_) => {
+                Err(Error::bug("a range vector has no value at an instant"))
+            }
+            Expr::Call(call) => self.call(call, steps),
+            Expr::Aggregation(aggregation) => self.aggregation(aggregation, steps).map(Operand::Vector),
+            Expr::Unary(unary) => self.unary(unary, steps),
+            Expr::Binary(binary) => self.binary(binary, steps),
+            Expr::Paren(paren) => self.eval_expr(&paren.expr, steps),
+        }
+    }
+
+    /// Reserves memory for `points` of a result while it is computed. [`Evaluator::eval`] replaces the reservation by
+    /// the exact size of the result.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Limit`] if a limit of the query is exceeded.
+    pub fn reserve(&self, points: usize) -> Result<()> {
+        self.count_points(points)?;
+        self.reserve_bytes((points * size_of::<(u32, Value)>()) as u64)
+    }
+
+    /// Counts `points` of a result that is not held. They count like held ones, as Prometheus holds them.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Limit`] if the query has too many samples.
+    pub fn count_points(&self, points: usize) -> Result<()> {
+        let samples = self.samples.get().saturating_add(points as u64);
+        if samples > self.query.samples_max {
+            return Err(too_many_samples(self.query.samples_max));
+        }
+        self.samples.set(samples);
+        Ok(())
+    }
+
+    /// Notes that the query holds the samples that were counted so far.
+    pub fn note_peak(&self) {
+        let mut counts = self.counts.borrow_mut();
+        counts.peak = counts.peak.max(self.samples.get());
+    }
+
+    /// Reserves memory, see [`Evaluator::reserve`].
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Limit`] if the query takes too much.
+    pub fn reserve_bytes(&self, bytes: u64) -> Result<()> {
+        self.memory.reserve(bytes)
+    }
+
+    /// Evaluates an expression that the parser has checked to be an instant vector.
+    pub fn vector(&self, expr: &Expr, steps: &Steps) -> Result<Vec<Series>> {
+        match self.eval(expr, steps)? {
+            Operand::Vector(series) => Ok(series),
+            _ => Err(Error::bug("the expression is not an instant vector")),
+        }
+    }
+
+    /// Evaluates an expression that the parser has checked to be a scalar.
+    pub fn scalar(&self, expr: &Expr, steps: &Steps) -> Result<Vec<f64>> {
+        match self.eval(expr, steps)? {
+            Operand::Scalar(values) => Ok(values),
+            _ => Err(Error::bug("the expression is not a scalar")),
+        }
+    }
+
+    /// Evaluates an expression that the parser has checked to be a string.
+    pub fn string(&self, expr: &Expr, steps: &Steps) -> Result<String> {
+        match self.eval(expr, steps)? {
+            Operand::String(text) => Ok(text),
+            _ => Err(Error::bug("the expression is not a string")),
+        }
+    }
+
+    fn unary(&self, unary: &Unary, steps: &Steps) -> Result<Operand> {
+        let operand = self.eval(&unary.expr, steps)?;
+        if !unary.negative {
+            return Ok(operand);
+        }
+        Ok(match operand {
+            Operand::Scalar(values) => Operand::Scalar(values.into_iter().map(|value| -value).collect()),
+            Operand::Vector(series) => Operand::Vector(map_values(series, |_, value| {
+                Some(match value {
+                    Value::Float(value) => Value::Float(-value),
+                    Value::Histogram(histogram) => histogram.multiply(-1.0).into(),
+                })
+            })),
+            other => other,
+        })
+    }
+
+    /// Adds a warning about the part of the query at `span`.
+    pub fn warn(&self, span: Span, message: &str) {
+        self.annotations.borrow_mut().warn(&self.query.text, span, message);
+    }
+
+    /// Adds an info about the part of the query at `span`.
+    pub fn inform(&self, span: Span, message: &str) {
+        self.annotations.borrow_mut().inform(&self.query.text, span, message);
+    }
+
+    /// Calls `annotate` with the annotations and the text of the query.
+    pub fn annotate(&self, annotate: impl FnOnce(&mut Annotations, &str)) {
+        annotate(&mut self.annotations.borrow_mut(), &self.query.text);
+    }
+}
+
+impl Operand {
+    /// Bytes held, with those of the operator that takes the value.
+    fn held_bytes(&self) -> u64 {
+        match self {
+            Self::Scalar(values) => 2 * size_of_val(values.as_slice()) as u64,
+            Self::String(_) | Self::Matrix(_) => 0,
+            Self::Vector(series) => {
+                let values = series.iter().flat_map(|one| &one.points).map(|point| &point.1);
+                operand_bytes(series) + values.map(Value::held_bytes).sum::<u64>()
+            }
+        }
+    }
+
+    fn points(&self) -> u64 {
+        match self {
+            Self::Scalar(values) => values.len() as u64,
+            Self::String(_) | Self::Matrix(_) => 0,
+            Self::Vector(series) => series.iter().map(|one| one.points.len() as u64).sum(),
+        }
+    }
+}
+
+/// Replaces every value by the result of `map`, and removes points for which it returns `None`. The series lose their
+/// metric names at the end of the query, since their values are not those of the stored metric.
+pub(super) fn map_values(
+    series: Vec<Series>,
+    mut map: impl FnMut(u32, Value) -> Option<Value>,
+) -> Vec<Series> {
+    let mapped = series.into_iter().map(|one| {
+        let points = one.points.into_iter().filter_map(|(step, value)| Some((step, map(step, value)?)));
+        Series { points: points.collect(), drops_name: true, ..one }
+    });
+    mapped.filter(|one| !one.points.is_empty()).collect()
+}
+
+/// Removes the [`METRIC_LABELS`](query_shared::eval::series::METRIC_LABELS) of series with [`StepSeries::drops_name`].
+///
+/// # Errors
+/// See [`merge_equal_labels`].
+pub(super) fn drop_names(mut series: Vec<Series>) -> Result<Vec<Series>> {
+    for one in series.iter_mut().filter(|one| one.drops_name) {
+        one.labels = one.labels.as_ref().filtered(|name, _| !is_metric_label(name));
+        one.drops_name = false;
+    }
+    merge_equal_labels(series)
+}
+
+/// Merges series with equal labels into the first of them.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] if two of them have a value at the same step.
+pub(super) fn merge_equal_labels(series: Vec<Series>) -> Result<Vec<Series>> {
+    let mut positions: HashMap<(Labels, bool), usize> = HashMap::new();
+    let mut merged: Vec<Series> = Vec::with_capacity(series.len());
+    for one in series {
+        match positions.entry((one.labels.clone(), one.drops_name)) {
+            hashbrown::hash_map::Entry::Vacant(vacant) => {
+                vacant.insert(merged.len());
+                merged.push(one);
+            }
+            hashbrown::hash_map::Entry::Occupied(at) => {
+                let Some(first) = merged.get_mut(*at.get()) else { continue };
+                first.points.extend(one.points);
+                first.points.sort_by_key(|point| point.0);
+                if first.points.windows(2).any(|pair| pair[0].0 == pair[1].0) {
+                    return Err(Error::invalid("vector cannot contain metrics with the same labelset"));
+                }
+            }
+        }
+    }
+    Ok(merged)
+}
+
+/// Whether `expr` defines the order of the series in an instant vector.
+pub(super) fn is_ordered(expr: &Expr) -> bool {
+    match expr {
+        Expr::Paren(paren) => is_ordered(&paren.expr),
+        Expr::Call(call) => matches!(
+            call.function,
+            Function::Sort | Function::SortDesc | Function::SortByLabel | Function::SortByLabelDesc
+        ),
+        Expr::Aggregation(aggregation) => {
+            matches!(aggregation.op, AggregateOp::Topk | AggregateOp::Bottomk)
+        }
+        _ => false,
+    }
+}

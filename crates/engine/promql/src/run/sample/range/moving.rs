@@ -1,0 +1,302 @@
+//! Functions over windows that move along a series of floats. Each step adds only the samples that are new to it, so these are
+//! several times faster than functions of one [`Window`](super::super::Window), and have the same results.
+
+use crate::run::sample::is_stale;
+use base::unit::DAY_NS;
+use model::day_border::may_be_cut;
+use query_shared::eval::counter::{
+    Extrapolation, SampledInterval, distance_of_zero, increase, is_continuous,
+};
+
+/// Windows of one length over a series without histograms.
+#[derive(Clone, Copy, Debug)]
+pub struct MovingWindows<'a> {
+    /// Samples in time order.
+    pub samples: &'a [(i64, f64)],
+    /// Length of the windows.
+    pub range_ns: i64,
+    /// Last nanosecond of the window of each step. It never descends.
+    pub ends_ns: &'a [i64],
+}
+
+/// Window of one step. It has at least one sample.
+#[derive(Clone, Copy, Debug)]
+pub struct FloatWindow {
+    /// Number of the step.
+    pub step: u32,
+    /// Position of the first sample.
+    start: usize,
+    /// Position after the last sample.
+    end: usize,
+    /// Number of samples that no window before had.
+    pub new: usize,
+}
+
+/// Windows that follow another one, and whose samples have the same places in them.
+#[derive(Clone, Copy, Debug, Default)]
+struct Repeats {
+    count: usize,
+    /// Number of samples by which each one has moved.
+    stride: usize,
+}
+
+impl Repeats {
+    /// The windows that follow `first`.
+    #[inline(always)]
+    fn after(self, first: FloatWindow) -> impl Iterator<Item = FloatWindow> {
+        let new = self.stride.min(first.sample_count());
+        (1..self.count + 1).map(move |steps| FloatWindow {
+            step: first.step + steps as u32,
+            start: first.start + steps * self.stride,
+            end: first.end + steps * self.stride,
+            new,
+        })
+    }
+}
+
+impl FloatWindow {
+    /// Number of samples.
+    pub fn sample_count(&self) -> usize {
+        self.end - self.start
+    }
+}
+
+impl MovingWindows<'_> {
+    /// Calls `visit` for each window that has samples.
+    #[inline(always)]
+    fn each(&self, mut visit: impl FnMut(FloatWindow)) {
+        self.each_with_repeats(
+            self.interval_ns(),
+            #[inline(always)]
+            |window, repeats| {
+                visit(window);
+                for window in repeats.after(window) {
+                    visit(window);
+                }
+            },
+        );
+    }
+
+    /// Like [`MovingWindows::each`], but passes a window together with those that repeat it.
+    #[inline(always)]
+    fn each_with_repeats(&self, interval_ns: Option<i64>, mut visit: impl FnMut(FloatWindow, Repeats)) {
+        let (mut start, mut end, mut seen, mut step) = (0, 0, 0, 0);
+        let is_until = |at: usize, ts_ns: i64| self.samples.get(at).is_some_and(|sample| sample.0 <= ts_ns);
+        let stride = interval_ns.and_then(|interval_ns| self.stride(interval_ns));
+        while let Some(end_ns) = self.ends_ns.get(step).copied() {
+            while is_until(end, end_ns) {
+                end += 1;
+            }
+            let before_ns = end_ns.saturating_sub(self.range_ns);
+            while start < end && is_until(start, before_ns) {
+                start += 1;
+            }
+            if start < end {
+                // With a sample on either side, the next windows have the same places until the series ends.
+                let repeats = stride.filter(|_| start > 0).map_or(Repeats::default(), |stride| {
+                    let count = (self.ends_ns.len() - step - 1).min((self.samples.len() - end) / stride);
+                    Repeats { count, stride }
+                });
+                visit(FloatWindow { step: step as u32, start, end, new: end - seen.max(start) }, repeats);
+                let moved = repeats.count * repeats.stride;
+                (step, start, end) = (step + repeats.count, start + moved, end + moved);
+                seen = end;
+            }
+            step += 1;
+        }
+    }
+
+    /// Distance between neighbouring samples, if it is always the same.
+    fn interval_ns(&self) -> Option<i64> {
+        steady_distance(self.samples, |sample| sample.0)
+    }
+
+    /// Number of samples by which the window moves with each step, if steps have equal distances that permit one.
+    fn stride(&self, interval_ns: i64) -> Option<usize> {
+        let step_ns = steady_distance(self.ends_ns, |end_ns| *end_ns)?;
+        (step_ns % interval_ns == 0).then_some((step_ns / interval_ns) as usize)
+    }
+
+    /// Change over each window with at least two samples, divided by `divisor`. See
+    /// [`extrapolated_change`](super::extrapolated_change).
+    pub fn changes(
+        &self,
+        is_counter: bool,
+        divisor: f64,
+        mut count: impl FnMut(FloatWindow),
+        mut put: impl FnMut(u32, f64),
+    ) {
+        // Label aggregation leaves gaps of days and cuts at odd times. Series that may have them get no repeats.
+        let first_ns = self.samples.first().map_or(0, |sample| sample.0);
+        let is_uncut = |interval_ns: &i64| *interval_ns <= DAY_NS && !may_be_cut(first_ns, *interval_ns);
+        let interval_ns = self.interval_ns().filter(is_uncut);
+        let has_resets = is_counter
+            && !if interval_ns.is_some() {
+                never_decreases(self.samples)
+            } else {
+                is_continuous(self.samples)
+            };
+        let change = Change { is_counter, has_resets, divisor };
+        // Samples of a scraped series mostly have the same places in each window, and the extrapolation takes five divisions.
+        let (mut known_places, mut extrapolation) = ((0, 0, 0), Extrapolation::default());
+        let mut was_at_cut = false;
+        self.each_with_repeats(
+            interval_ns,
+            #[inline(always)]
+            |window, repeats| {
+                count(window);
+                let samples = self.samples.get(window.start..window.end).unwrap_or_default();
+                let ([first, .., last], Some(end_ns)) = (samples, self.ends_ns.get(window.step as usize))
+                else {
+                    return repeats.after(window).for_each(&mut count);
+                };
+                // The extrapolation at a cut of label aggregation fits no other window, even with the same places.
+                let is_at_cut = may_be_cut(first.0, last.0);
+                let is_outdated = std::mem::replace(&mut was_at_cut, is_at_cut) || is_at_cut;
+                let before_ns = end_ns.saturating_sub(self.range_ns);
+                let places = (first.0.wrapping_sub(before_ns), end_ns.wrapping_sub(last.0), samples.len());
+                if places != known_places || before_ns == i64::MIN || is_outdated {
+                    let sampled =
+                        SampledInterval { first_ns: first.0, last_ns: last.0, count: samples.len() };
+                    (known_places, extrapolation) = (places, sampled.extrapolation(before_ns, *end_ns));
+                }
+                put(window.step, change.of(samples, &extrapolation));
+                if repeats.count > 0 {
+                    repeats.after(window).for_each(&mut count);
+                    change.put_each(self.samples, repeats.after(window), extrapolation, &mut put);
+                }
+            },
+        );
+    }
+
+    /// Sum of each window, or its mean, if the samples are whole numbers whose sums are exact. Otherwise returns false, and does
+    /// nothing: rounding errors would stay in a sum from which samples are subtracted.
+    pub fn sums(
+        &self,
+        is_mean: bool,
+        mut count: impl FnMut(FloatWindow),
+        mut put: impl FnMut(u32, f64),
+    ) -> bool {
+        let limit = (1u64 << f64::MANTISSA_DIGITS) as f64 / (self.samples.len() + 1) as f64;
+        if !self.samples.iter().all(|(_, value)| value.abs() < limit && *value as i64 as f64 == *value) {
+            return false;
+        }
+        let total = |from: usize, to: usize| {
+            self.samples.get(from..to).unwrap_or_default().iter().map(|sample| sample.1).sum::<f64>()
+        };
+        let (mut sum, mut start, mut end) = (0.0, 0, 0);
+        self.each(
+            #[inline(always)]
+            |window| {
+                count(window);
+                sum += total(end, window.end) - total(start, window.start);
+                (start, end) = (window.start, window.end);
+                put(window.step, if is_mean { sum / window.sample_count() as f64 } else { sum });
+            },
+        );
+        true
+    }
+
+    /// The first sample of each window that no other one replaces. `replaces` gets a later sample and the one before.
+    pub fn extremes(
+        &self,
+        replaces: impl Fn(f64, f64) -> bool,
+        mut count: impl FnMut(FloatWindow),
+        mut put: impl FnMut(u32, f64),
+    ) {
+        // Position and value of the extreme, and the first sample that was not compared with it.
+        let (mut extreme, mut next): (Option<(usize, f64)>, usize) = (None, 0);
+        self.each(
+            #[inline(always)]
+            |window| {
+                count(window);
+                if extreme.is_none_or(|(at, _)| at < window.start) {
+                    (extreme, next) = (None, window.start);
+                }
+                for (at, (_, value)) in (next..).zip(self.samples.get(next..window.end).unwrap_or_default()) {
+                    if extreme.is_none_or(|(_, before)| before.is_nan() || replaces(*value, before)) {
+                        extreme = Some((at, *value));
+                    }
+                }
+                next = window.end;
+                if let Some((_, value)) = extreme {
+                    put(window.step, value);
+                }
+            },
+        );
+    }
+
+    /// The newest sample of each window, unless it is a staleness marker, with its time.
+    pub fn newest(&self, mut put: impl FnMut(u32, i64, f64)) {
+        let mut end = 0;
+        for (step, end_ns) in (0u32..).zip(self.ends_ns.iter().copied()) {
+            while self.samples.get(end).is_some_and(|sample| sample.0 <= end_ns) {
+                end += 1;
+            }
+            let newest = end.checked_sub(1).and_then(|last| self.samples.get(last));
+            if let Some((ts_ns, value)) = newest
+                && *ts_ns > end_ns.saturating_sub(self.range_ns)
+                && !is_stale(*value)
+            {
+                put(step, *ts_ns, *value);
+            }
+        }
+    }
+}
+
+/// How [`MovingWindows::changes`] computes the value of a window.
+#[derive(Clone, Copy)]
+struct Change {
+    is_counter: bool,
+    /// Whether the increase may differ from the difference of the ends.
+    has_resets: bool,
+    divisor: f64,
+}
+
+impl Change {
+    /// Value of a window with `samples`, at least two.
+    #[inline(always)]
+    fn of(self, samples: &[(i64, f64)], extrapolation: &Extrapolation) -> f64 {
+        let [first, .., last] = samples else { return f64::NAN };
+        let change = if self.has_resets { increase(samples) } else { last.1 - first.1 };
+        // An extension is at most 1.1 sampled intervals long, so most counters need no division to tell that zero lies beyond.
+        let is_near_zero = self.is_counter && first.1 < 2.0 * change;
+        let zero = if is_near_zero { distance_of_zero(first.1, change) } else { None };
+        change * extrapolation.factor(zero) / self.divisor
+    }
+
+    /// Puts the values of `windows`, which share their `extrapolation`. Apart from its caller, the loop fits into registers.
+    #[inline(never)]
+    fn put_each(
+        self,
+        samples: &[(i64, f64)],
+        windows: impl Iterator<Item = FloatWindow>,
+        extrapolation: Extrapolation,
+        put: &mut impl FnMut(u32, f64),
+    ) {
+        for window in windows {
+            put(
+                window.step,
+                self.of(samples.get(window.start..window.end).unwrap_or_default(), &extrapolation),
+            );
+        }
+    }
+}
+
+/// Whether each value is at least the one before. Without an early end, the loop has no branches.
+fn never_decreases(samples: &[(i64, f64)]) -> bool {
+    let later = samples.get(1..).unwrap_or_default();
+    samples.iter().zip(later).fold(true, |holds, (one, next)| holds & (next.1 >= one.1))
+}
+
+/// Distance between the times of neighbouring `items`, if it is always the same and positive.
+fn steady_distance<T>(items: &[T], ts_ns: impl Fn(&T) -> i64) -> Option<i64> {
+    let [first, second, ..] = items else { return None };
+    let distance_ns = ts_ns(second).checked_sub(ts_ns(first)).filter(|distance_ns| *distance_ns > 0)?;
+    let others_ns = items.iter().zip(&items[1..]).map(|(one, next)| ts_ns(next).wrapping_sub(ts_ns(one)));
+    // Without an early end, the compiler can vectorize the loop.
+    (others_ns.fold(0, |bits, other_ns| bits | (other_ns ^ distance_ns)) == 0).then_some(distance_ns)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,45 @@
+//! Numbers of samples that a query uses, as Prometheus counts them for the parameter `stats`.
+
+use super::sample::Window;
+use query_shared::eval::window::Steps;
+
+/// Numbers of samples by step.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct SampleCounts {
+    /// Samples in all windows and lookbacks of each step.
+    pub queryable: Vec<u64>,
+    /// The same without those that a range function has used at the step before.
+    pub read: Vec<u64>,
+    /// Most samples held at a time.
+    pub peak: u64,
+}
+
+impl SampleCounts {
+    /// Counts for a query with `steps`.
+    pub(super) fn new(steps: &Steps) -> Self {
+        let zeros = vec![0; steps.count() as usize];
+        Self { queryable: zeros.clone(), read: zeros, peak: 0 }
+    }
+
+    /// Adds samples that are used at `step`.
+    pub(super) fn add(&mut self, step: u32, queryable: u64, read: u64) {
+        if let (Some(all), Some(new)) =
+            (self.queryable.get_mut(step as usize), self.read.get_mut(step as usize))
+        {
+            *all += queryable;
+            *new += read;
+        }
+    }
+
+    /// Adds the samples of a window. `before_ns` is the end of the window of the step before.
+    pub(super) fn add_window(&mut self, step: u32, window: &Window<'_>, before_ns: i64) {
+        let new_floats = window.floats.iter().rev().take_while(|sample| sample.0 > before_ns).count() as u64;
+        let histograms = window.histograms.iter().rev().map(|sample| (sample.0, sample.1.sample_count()));
+        let (mut all, mut new) = (window.floats.len() as u64, new_floats);
+        for (ts_ns, count) in histograms {
+            all += count;
+            new += if ts_ns > before_ns { count } else { 0 };
+        }
+        self.add(step, all, new);
+    }
+}

@@ -1,0 +1,88 @@
+//! Trace ids in lines: in labels, and in their text.
+
+use memchr::memmem::Finder;
+use model::span::TraceId;
+use std::sync::LazyLock;
+
+/// Label that stands for the trace of a line in a join, wherever the line names it.
+pub const ANY_LABEL: &str = "trace";
+
+/// Label with the trace id of lines that came by OTLP.
+pub const OTLP_LABEL: &str = "trace_id";
+
+/// Labels that hold trace ids. Of several, the first one counts.
+pub const LABELS: [&str; 6] = [OTLP_LABEL, "traceid", "traceID", "traceId", "TraceId", ANY_LABEL];
+
+/// Part of each name after which [`find`] looks for an id.
+pub const NAME_PART: &[u8] = b"race";
+
+/// Fewest digits of an id in a text. Jaeger's clients write ids of 16 digits without the zeros at their front.
+const DIGITS_MIN: usize = 12;
+
+static NAME_FINDER: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(NAME_PART));
+
+/// Parses up to 32 hexadecimal digits.
+#[inline]
+pub fn parse(text: &[u8]) -> Option<TraceId> {
+    if let Ok(digits) = text.try_into() {
+        return parse_whole(digits);
+    }
+    let mut digits = [b'0'; 32];
+    digits[32usize.checked_sub(text.len())?..].copy_from_slice(text);
+    parse_whole(&digits).filter(|_| !text.is_empty())
+}
+
+/// Has neither branches nor tables, so that the processor takes many digits at once.
+fn parse_whole(digits: &[u8; 32]) -> Option<TraceId> {
+    let is_digit = |byte: u8| (byte.wrapping_sub(b'0') < 10) | ((byte | 32).wrapping_sub(b'a') < 6);
+    let is_id = digits.iter().fold(true, |is_id, byte| is_id & is_digit(*byte));
+    let values = digits.map(|byte| (byte & 15) + 9 * (byte >> 6));
+    is_id.then(|| std::array::from_fn(|at| values[2 * at] << 4 | values[2 * at + 1]))
+}
+
+/// Whether `text` is an id that [`find`] would take.
+#[inline]
+pub fn is_id(text: &str) -> bool {
+    text.len() >= DIGITS_MIN && parse(text.as_bytes()).is_some()
+}
+
+/// Finds the first id after a name such as `trace_id=`, `"traceId": "` or `traceparent: 00-`. The end of a longer name, such as
+/// `parent_trace_id`, counts only if there is no other.
+pub fn find(text: &[u8]) -> Option<TraceId> {
+    let mut of_longer_name = None;
+    for at in NAME_FINDER.find_iter(text) {
+        let [before @ .., b't' | b'T'] = &text[..at] else { continue };
+        let Some(id) = id_after_name(&text[at + NAME_PART.len()..]) else { continue };
+        if before.last().is_none_or(|last| !last.is_ascii_alphanumeric() && *last != b'_') {
+            return Some(id);
+        }
+        of_longer_name.get_or_insert(id);
+    }
+    of_longer_name
+}
+
+/// The id in the text that follows the word `trace`.
+fn id_after_name(rest: &[u8]) -> Option<TraceId> {
+    let value = match rest.strip_prefix(b"parent") {
+        Some(rest) => after_separator(rest)?.strip_prefix(b"00-")?,
+        None => after_separator(after_id_word(rest).unwrap_or(rest))?,
+    };
+    [32, 16].into_iter().chain(DIGITS_MIN..32).find_map(|length| {
+        let (digits, rest) = value.split_at_checked(length)?;
+        rest.first().is_none_or(|next| !next.is_ascii_alphanumeric()).then(|| parse(digits))?
+    })
+}
+
+/// Text after `_id`, `.id`, `-Id`, `ID` and the like.
+fn after_id_word(text: &[u8]) -> Option<&[u8]> {
+    let text = if matches!(text.first(), Some(b'_' | b'.' | b'-')) { &text[1..] } else { text };
+    let (word, rest) = text.split_at_checked(2)?;
+    word.eq_ignore_ascii_case(b"id").then_some(rest)
+}
+
+/// Text after the signs between a name and its value, of which there must be one.
+fn after_separator(text: &[u8]) -> Option<&[u8]> {
+    let signs =
+        text.iter().take_while(|byte| matches!(byte, b'"' | b'\'' | b'\\' | b'=' | b':' | b' ')).count();
+    (signs > 0).then(|| &text[signs..])
+}

@@ -1,0 +1,247 @@
+//! Evaluation of TraceQL over any [`Select`]: traces by id, search, span metrics, and lists of tags.
+//!
+//! A trace is not stored as one object. Its spans are rows of several streams, one for each origin (resource and
+//! instrumentation scope), and are joined by their trace id. All queries read spans in columns, and only the columns that they
+//! need.
+//!
+//! A search first looks for spans that pass the prefilters of the query ([`traceql_syntax::prefilter`]), newest first. Then it reads the
+//! complete traces of these spans and evaluates the query on them, until enough traces match. If they do not suffice, it goes on with
+//! traces that overlap the time range, but whose matching spans lie outside of it. Metrics ([`SpanMetricsRequest`])
+//! read complete traces only if the query depends on relations between spans.
+//!
+//! The spans of a trace are searched within [`TRACE_MARGIN_NS`] of the time range of the query. If some seem to be missing,
+//! they are searched within [`LONG_TRACE_MARGIN_NS`], and farther as long as that finds more or costs little.
+//!
+//! A span may be sent several times, for example when it begins and when it ends. Only the last version counts.
+
+mod candidates;
+mod fetch;
+mod join;
+mod metrics;
+mod needed_columns;
+mod overlapping;
+pub mod pipeline;
+mod run_filter;
+mod scan;
+mod search;
+mod tags;
+mod trace_batch;
+mod trace_part;
+mod trace_reader;
+
+pub use join::explained_joins;
+pub use metrics::NIL;
+pub use metrics::aggregates;
+pub use metrics::{SpanMetricsOutcome, SpanMetricsRequest};
+pub use scan::{SpanMatches, SpanScan};
+pub use search::{SearchOutcome, SearchRequest};
+pub use tags::{TagScope, TagsRequest};
+pub use trace_part::TracePart;
+
+use base::unit::{DAY_NS, HOUR_NS};
+use base::{ByteBudget, Lease, Pool, Result};
+use fetch::SpanFetcher;
+use indexmap::IndexMap;
+use model::span::{Origin, Span, TraceId};
+use model::trace::ScopeSpans;
+use model::{BoxFuture, Limits, ScanStats, Select, Tenant, TimeRange};
+use needed_columns::NeededColumns;
+use pipeline::{OriginSpan, Trace};
+use query_shared::engine::memory;
+use query_shared::join::Joins;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+/// Distance in nanoseconds from the time range of a query within which the spans of its traces are searched.
+pub const TRACE_MARGIN_NS: i64 = HOUR_NS;
+
+/// Further distance within which the spans of a trace are searched if some seem to be missing.
+pub const LONG_TRACE_MARGIN_NS: i64 = DAY_NS;
+
+/// Query engine of TraceQL. Clones share the store and the compute pool.
+#[derive(Clone)]
+pub struct TraceEngine {
+    select: Arc<dyn Select>,
+    pool: Pool,
+    memory: Option<ByteBudget>,
+    joins: Joins,
+}
+
+/// Statistics of one query.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct TraceQueryStats {
+    /// Traces that were read completely and evaluated.
+    pub traces: u64,
+    /// Traces with a span that passed a prefilter.
+    pub candidates: u64,
+    /// Rows scanned.
+    pub spans: u64,
+    /// Bytes of the scanned rows.
+    pub bytes: u64,
+    /// Blocks that were searched.
+    pub blocks: u64,
+    /// Compressed bytes of the pages that were read.
+    pub compressed_bytes: u64,
+    /// Bytes fetched from the bucket.
+    pub fetched_bytes: u64,
+    pub bucket_requests: u64,
+}
+
+/// Spans of one trace.
+#[derive(Debug)]
+pub struct TraceOutcome {
+    /// Spans by origin, sorted by time; empty if there is no such trace.
+    pub groups: Vec<ScopeSpans>,
+    /// Number of spans of the trace that were not requested.
+    pub left_out: usize,
+    /// Reason why spans are missing; `None` if the trace is complete.
+    pub partial: Option<String>,
+    /// Statistics of the query.
+    pub stats: TraceQueryStats,
+    /// Lease on the memory of the spans.
+    pub memory: Lease,
+}
+
+impl TraceEngine {
+    /// Creates an engine that reads from `select` and computes on `pool`.
+    pub fn new(select: Arc<dyn Select>, pool: Pool) -> Self {
+        Self { select, pool, memory: None, joins: Joins::default() }
+    }
+
+    /// Lets the queries of the engine join others.
+    #[must_use]
+    pub fn with_joins(self, joins: Joins) -> Self {
+        Self { joins, ..self }
+    }
+
+    /// Sets the memory for all queries of the engine together. Without it each query has `max_query_memory` for itself.
+    #[must_use]
+    pub fn with_memory(self, memory: ByteBudget) -> Self {
+        Self { memory: Some(memory), ..self }
+    }
+
+    /// Reads the spans of a trace, of all `tenants`. If the time of any of its spans is known to be in `near`, only the
+    /// times around it are searched.
+    ///
+    /// # Errors
+    /// Errors of the store. A trace that exceeds `max_query_memory` is returned partially, without an error.
+    pub fn trace_by_id<'a>(
+        &'a self,
+        tenants: &'a [Tenant],
+        id: TraceId,
+        near: Option<TimeRange>,
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<TraceOutcome>> {
+        Box::pin(async move { self.trace_part_by_id(tenants, id, near, None, limits).await })
+    }
+
+    /// Reads the spans of a trace that belong to `part`, or all without one. See [`TraceEngine::trace_by_id`].
+    ///
+    /// # Errors
+    /// Errors of the store.
+    pub fn trace_part_by_id<'a>(
+        &'a self,
+        tenants: &'a [Tenant],
+        id: TraceId,
+        near: Option<TimeRange>,
+        part: Option<TracePart>,
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<TraceOutcome>> {
+        Box::pin(async move {
+            let fetcher = self.fetcher(tenants, limits);
+            let range = near.map_or(TimeRange::ALL, with_margin);
+            let batch = fetcher.traces(&[id], range, &NeededColumns::all()).await?;
+            let (partial, held_bytes) = (batch.partial.clone(), batch.held_bytes());
+            let evaluate = move |_, spans: &[OriginSpan<'_>]| match &part {
+                Some(part) => {
+                    let kept = part.select(spans);
+                    (groups(&kept), spans.len() - kept.len())
+                }
+                None => (groups(spans), 0),
+            };
+            let (groups, left_out) = batch.evaluate(&self.pool, evaluate).await?.pop().unwrap_or_default();
+            // Complete spans take about twice the memory of their columns.
+            let memory = fetcher.budget.lease(2 * held_bytes).or_else(|_| fetcher.budget.lease(0))?;
+            let is_found = !groups.is_empty() || left_out > 0;
+            let stats = TraceQueryStats { traces: u64::from(is_found), ..fetcher.stats() };
+            Ok(TraceOutcome { groups, left_out, partial, stats, memory })
+        })
+    }
+
+    fn fetcher<'a>(&'a self, tenants: &'a [Tenant], limits: &'a Limits) -> SpanFetcher<'a> {
+        SpanFetcher {
+            select: &*self.select,
+            pool: &self.pool,
+            limits,
+            tenants,
+            budget: memory(self.memory.as_ref(), limits),
+            scan_stats: self.joins.scan_stats(),
+        }
+    }
+}
+
+/// Extends `range` by [`TRACE_MARGIN_NS`] at both ends.
+fn with_margin(range: TimeRange) -> TimeRange {
+    extended(range, TRACE_MARGIN_NS)
+}
+
+/// Extends `range` by `margin_ns` at both ends.
+fn extended(range: TimeRange, margin_ns: i64) -> TimeRange {
+    TimeRange::new(range.start_ns.saturating_sub(margin_ns), range.end_ns.saturating_add(margin_ns))
+}
+
+/// Complete spans by origin. Spans are sorted by time, and origins by their first span.
+fn groups(spans: &[OriginSpan<'_>]) -> Vec<ScopeSpans> {
+    let mut groups: IndexMap<*const Origin, ScopeSpans> = IndexMap::new();
+    for OriginSpan { span, origin } in spans {
+        let new = || ScopeSpans { origin: (*origin).clone(), spans: Vec::new() };
+        groups.entry(std::ptr::from_ref(*origin)).or_insert_with(new).spans.push(span.to_span());
+    }
+    // Spans that were read separately have equal origins in several places.
+    let mut merged: Vec<ScopeSpans> = Vec::new();
+    for (_, group) in groups {
+        match merged.iter_mut().find(|known| known.origin == group.origin) {
+            Some(known) => {
+                known.spans.extend(group.spans);
+                known.spans.sort_by_key(|span: &Span| (span.start_ns, span.span_id, span.kind));
+            }
+            None => merged.push(group),
+        }
+    }
+    merged.sort_by_key(|group| group.spans.first().map(|span| span.start_ns));
+    merged
+}
+
+/// Name of the service that sent a span; empty if the resource has none.
+fn service_name<'t>(span: &OriginSpan<'t>) -> &'t str {
+    let attributes = &span.origin.resource.attributes;
+    let attribute = attributes.iter().find(|(name, _)| name == "service.name");
+    match attribute {
+        Some((_, model::attribute::Value::String(service))) => service,
+        _ => "",
+    }
+}
+
+/// Service of the root span; `None` if the root span is missing.
+fn root_service_name(trace: &Trace<'_>) -> Option<String> {
+    trace.root().map(|root| service_name(root).to_owned())
+}
+
+impl From<&ScanStats> for TraceQueryStats {
+    fn from(scan: &ScanStats) -> Self {
+        let get = |counter: &std::sync::atomic::AtomicU64| counter.load(Ordering::Relaxed);
+        Self {
+            traces: 0,
+            candidates: 0,
+            spans: get(&scan.head_rows) + get(&scan.block_rows),
+            bytes: get(&scan.head_bytes) + get(&scan.block_bytes),
+            blocks: get(&scan.blocks),
+            compressed_bytes: get(&scan.compressed_bytes),
+            fetched_bytes: get(&scan.fetched_bytes),
+            bucket_requests: get(&scan.bucket_requests),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

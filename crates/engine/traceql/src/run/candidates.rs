@@ -1,0 +1,177 @@
+//! Candidates of a search: traces with a span that passes a prefilter, newest first.
+
+use super::fetch::{PrefilteredRun, PrefilteredRuns, SHORT_JOB_SPANS, SpanFetcher, SpanRun};
+use super::needed_columns::NeededColumns;
+use super::run_filter::RunFilter;
+use base::{Lease, Result};
+use hashbrown::HashMap;
+use hashbrown::hash_map::Entry;
+use model::BoxFuture;
+use model::TimeRange;
+use model::span::TraceId;
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+use std::sync::Arc;
+use traceql_syntax::prefilter::Prefilter;
+
+/// Estimated memory of a candidate in [`CandidateQueue`].
+const CANDIDATE_BYTES: u64 = 72;
+
+/// Spans that a quick filter examines without another thread.
+const QUICK_JOB_SPANS: usize = 16 << 10;
+
+/// Iterator over candidates, which reads spans only as far as necessary.
+pub(super) struct Candidates<'a> {
+    fetcher: &'a SpanFetcher<'a>,
+    /// Filter for the spans of each prefilter; `None` if all pass.
+    filters: Vec<Option<Arc<RunFilter>>>,
+    runs: PrefilteredRuns,
+    /// Whether `runs` may return more spans.
+    has_more_spans: bool,
+    queue: CandidateQueue,
+    /// Lease on the memory of `queue`; `None` before the first run.
+    lease: Option<Lease>,
+}
+
+impl<'a> Candidates<'a> {
+    /// Selects traces with a span in `range` that passes any of `prefilters`. `limit_hint` is the number of traces
+    /// after which the caller will probably stop.
+    pub fn new(
+        fetcher: &'a SpanFetcher<'a>,
+        prefilters: &[Prefilter],
+        range: TimeRange,
+        limit_hint: Option<usize>,
+    ) -> Self {
+        let conditions = prefilters.iter().map(|prefilter| prefilter.span_condition.as_deref());
+        let fields: Vec<_> = conditions.clone().flatten().flat_map(|condition| condition.fields()).collect();
+        let filters =
+            conditions.map(|condition| condition.map(|condition| Arc::new(RunFilter::new(condition))));
+        let filters = filters.collect();
+        let runs =
+            fetcher.prefiltered_runs(prefilters, range, &NeededColumns::of_any_span(&fields), limit_hint);
+        Self { fetcher, filters, runs, has_more_spans: true, queue: CandidateQueue::default(), lease: None }
+    }
+
+    /// Returns the next candidates, newest first: `count` of them, or fewer if there are no more.
+    ///
+    /// # Errors
+    /// Errors of the store; [`base::ErrorKind::Limit`] if the query reads too many bytes, or if its memory does not
+    /// suffice for the candidates.
+    pub fn next_batch(&mut self, count: usize) -> BoxFuture<'_, Result<Vec<TraceId>>> {
+        Box::pin(async move {
+            let mut batch = Vec::new();
+            loop {
+                match (self.has_more_spans, self.runs.bound_ns()) {
+                    (false, _) => self.queue.pop_into(&mut batch, None, count),
+                    (true, Some(bound_ns)) => self.queue.pop_into(&mut batch, Some(bound_ns), count),
+                    (true, None) => {}
+                }
+                if batch.len() >= count || !self.has_more_spans {
+                    return Ok(batch);
+                }
+                self.read_runs().await?;
+            }
+        })
+    }
+
+    async fn read_runs(&mut self) -> Result<()> {
+        let runs = self.fetcher.next_runs(&mut self.runs).await?;
+        if runs.is_empty() {
+            self.has_more_spans = false;
+            return Ok(());
+        }
+        let spans: usize = runs.iter().map(|run| run.run.spans.range.len()).sum();
+        let filters = self.filters.clone();
+        let is_quick = filters.iter().flatten().all(|filter| filter.is_quick());
+        let is_short = spans <= if is_quick { QUICK_JOB_SPANS } else { SHORT_JOB_SPANS };
+        let filter = move || -> Vec<(i64, TraceId)> {
+            let newest = |PrefilteredRun { prefilter, run, lease }: PrefilteredRun| {
+                let newest = newest_spans(&run, filters.get(prefilter).and_then(Option::as_deref));
+                drop((run, lease));
+                newest
+            };
+            runs.into_iter().flat_map(newest).collect()
+        };
+        let newest = self.fetcher.pool.run_unless_short(is_short, filter).await?;
+        let known = self.count();
+        self.queue.push(newest);
+        let new_bytes = (self.count() - known) * CANDIDATE_BYTES;
+        match &mut self.lease {
+            Some(lease) => lease.grow(new_bytes),
+            None => self.fetcher.budget.lease(new_bytes).map(|lease| self.lease = Some(lease)),
+        }
+    }
+
+    /// Whether a trace was found so far.
+    pub fn contains(&self, id: &TraceId) -> bool {
+        self.queue.newest_ns.contains_key(id)
+    }
+
+    /// Number of candidates found so far.
+    pub fn count(&self) -> u64 {
+        self.queue.newest_ns.len() as u64
+    }
+}
+
+/// Start of the newest span of each trace that passes `filter`.
+fn newest_spans(run: &SpanRun, filter: Option<&RunFilter>) -> Vec<(i64, TraceId)> {
+    let columns = &run.spans.columns;
+    let mut is_known = vec![false; columns.trace_ids.values.len()];
+    let mut newest = Vec::new();
+    let mut add = |row: usize| {
+        let trace = columns.trace_ids.numbers.get(row).map_or(usize::MAX, |number| *number as usize);
+        let is_new = is_known.get_mut(trace).is_some_and(|is_known| !std::mem::replace(is_known, true));
+        if let (true, Some(start_ns), Some(id)) =
+            (is_new, columns.starts_ns.get(row), columns.trace_ids.values.get(trace))
+        {
+            newest.push((*start_ns, *id));
+        }
+    };
+    match filter {
+        Some(filter) => filter.rows(run).into_iter().rev().for_each(|row| add(row as usize)),
+        None => run.spans.range.clone().rev().for_each(add),
+    }
+    newest
+}
+
+/// Queue of candidates by the start of their newest span, without duplicates.
+#[derive(Default)]
+struct CandidateQueue {
+    /// Start of the newest known span of each candidate; [`RETURNED`] for those that left the queue.
+    newest_ns: HashMap<TraceId, i64>,
+    /// Candidates that were not returned yet. Older entries of a candidate are ignored.
+    waiting: BinaryHeap<(i64, Reverse<TraceId>)>,
+}
+
+/// Mark of candidates that left the queue.
+const RETURNED: i64 = i64::MAX;
+
+impl CandidateQueue {
+    fn push(&mut self, newest: Vec<(i64, TraceId)>) {
+        for (start_ns, id) in newest {
+            match self.newest_ns.entry(id) {
+                Entry::Occupied(known) if *known.get() >= start_ns => continue,
+                Entry::Occupied(mut known) => *known.get_mut() = start_ns,
+                Entry::Vacant(free) => {
+                    free.insert(start_ns);
+                }
+            }
+            self.waiting.push((start_ns, Reverse(id)));
+        }
+    }
+
+    /// Moves candidates to `batch` until it has `count`, newest first. Those not newer than `bound_ns` stay, as spans that are
+    /// still to be read may give newer candidates.
+    fn pop_into(&mut self, batch: &mut Vec<TraceId>, bound_ns: Option<i64>, count: usize) {
+        while batch.len() < count
+            && let Some((start_ns, Reverse(id))) = self.waiting.peek().copied()
+            && bound_ns.is_none_or(|bound_ns| start_ns > bound_ns)
+        {
+            self.waiting.pop();
+            if let Some(newest_ns) = self.newest_ns.get_mut(&id).filter(|newest_ns| **newest_ns == start_ns) {
+                *newest_ns = RETURNED;
+                batch.push(id);
+            }
+        }
+    }
+}

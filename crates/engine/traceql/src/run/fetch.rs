@@ -1,0 +1,297 @@
+//! Reads spans from the store, in columns: those that pass a prefilter, newest first, and all spans of some traces.
+
+use super::needed_columns::NeededColumns;
+use super::trace_batch::TraceBatch;
+use super::{LONG_TRACE_MARGIN_NS, TraceQueryStats, extended};
+use base::unit::DAY_NS;
+use base::{ByteBudget, Error, ErrorKind, Lease, Pool, Result};
+use futures_util::stream::SelectAll;
+use futures_util::{FutureExt as _, StreamExt as _};
+use hashbrown::HashMap;
+use model::filter::KeySet;
+use model::span::{Origin, TraceId};
+use model::{
+    BoxFuture, Direction, Limits, Predicate, Run, RunRows, RunStream, ScanStats, Select, Selection, Signal,
+    SpanColumns, SpanRows, Stream, Tenant, TimeRange,
+};
+use query_shared::engine::check_scanned_bytes;
+use std::pin::Pin;
+use std::sync::Arc;
+use traceql_syntax::prefilter::Prefilter;
+
+/// Most traces of a batch whose spans are searched farther from the time range of the query.
+const LONG_TRACES_MAX: usize = 256;
+
+/// Blocks that may be searched in vain for the missing spans of long traces before the search ends.
+const FEW_BLOCKS: u64 = 32;
+
+/// Distance from the time range of the query beyond which the search ends when it finds nothing.
+const FAR_MARGIN_NS: i64 = 60 * DAY_NS;
+
+/// Spans that are filtered in one job, about.
+const JOB_SPANS: usize = 1 << 16;
+
+/// Spans that are filtered, grouped or evaluated without another thread.
+pub(super) const SHORT_JOB_SPANS: usize = 512;
+
+/// Reads spans within the limits of one query.
+pub(super) struct SpanFetcher<'a> {
+    pub select: &'a dyn Select,
+    pub pool: &'a Pool,
+    pub limits: &'a Limits,
+    pub tenants: &'a [Tenant],
+    pub budget: ByteBudget,
+    pub scan_stats: Arc<ScanStats>,
+}
+
+/// Spans of one stream.
+#[derive(Clone, Debug)]
+pub(super) struct SpanRun {
+    pub spans: SpanRows,
+    pub stream: Arc<Stream>,
+    pub origin: Arc<Origin>,
+}
+
+/// Run of spans that passed a prefilter.
+pub(super) struct PrefilteredRun {
+    /// Index of the prefilter.
+    pub prefilter: usize,
+    pub run: SpanRun,
+    /// Lease on the memory of the spans.
+    pub lease: Lease,
+}
+
+/// Index of a selection with its next run, or `None` at its end.
+type SelectionItem = (usize, Option<Result<Run>>);
+
+/// Runs of spans that pass any of several prefilters, newest first within each selection.
+pub(super) struct PrefilteredRuns {
+    runs: SelectAll<Pin<Box<dyn futures_util::Stream<Item = SelectionItem> + Send>>>,
+    /// Upper bound for the times of the remaining rows of each selection; `None` before its first run.
+    bounds_ns: Vec<Option<i64>>,
+    prefilter_count: usize,
+    origins: OriginCache,
+}
+
+impl PrefilteredRuns {
+    /// Upper bound for the times of all remaining rows; `None` before every selection has returned a run.
+    pub fn bound_ns(&self) -> Option<i64> {
+        self.bounds_ns.iter().copied().try_fold(i64::MIN, |max, bound_ns| Some(max.max(bound_ns?)))
+    }
+
+    /// Next run with the index of its selection. Nothing is lost if the future is dropped.
+    async fn next(&mut self) -> Result<Option<(usize, Run)>> {
+        while let Some((index, run)) = self.runs.next().await {
+            let Some(run) = run else {
+                self.bounds_ns[index] = Some(i64::MIN);
+                continue;
+            };
+            let run = run?;
+            self.bounds_ns[index] = Some(run.bound_ns);
+            return Ok(Some((index, run)));
+        }
+        Ok(None)
+    }
+}
+
+impl SpanFetcher<'_> {
+    /// Statistics of the store so far. The numbers of traces are 0.
+    pub fn stats(&self) -> TraceQueryStats {
+        TraceQueryStats::from(&*self.scan_stats)
+    }
+
+    /// Selects spans in `range` that pass any of `prefilters`. A span that passes several is returned several times. The
+    /// span conditions of the prefilters are not tested. `limit_hint` is the number of spans after which the caller will
+    /// probably stop.
+    pub fn prefiltered_runs(
+        &self,
+        prefilters: &[Prefilter],
+        range: TimeRange,
+        columns: &NeededColumns,
+        limit_hint: Option<usize>,
+    ) -> PrefilteredRuns {
+        let mut result = PrefilteredRuns {
+            runs: SelectAll::new(),
+            bounds_ns: Vec::new(),
+            prefilter_count: prefilters.len(),
+            origins: OriginCache::default(),
+        };
+        let reduction = columns.reduction();
+        for tenant in self.tenants {
+            for prefilter in prefilters {
+                let selection = Selection {
+                    matchers: prefilter.matchers.clone(),
+                    predicates: prefilter.predicates.clone(),
+                    reduction: Some(reduction.clone()),
+                    direction: Direction::Backward,
+                    limit_hint,
+                    stats: self.scan_stats.clone(),
+                    ..Selection::new(tenant.clone(), Signal::Span, range, self.budget.clone())
+                };
+                let index = result.bounds_ns.len();
+                result.bounds_ns.push(None);
+                let runs: RunStream = self.select.select(selection);
+                let end = futures_util::stream::iter([(index, None)]);
+                result.runs.push(Box::pin(runs.map(move |run| (index, Some(run))).chain(end)));
+            }
+        }
+        result
+    }
+
+    /// Returns the next run of `runs`, or `None` at the end.
+    ///
+    /// # Errors
+    /// Errors of the store; [`ErrorKind::Limit`] if the query reads too many bytes.
+    pub async fn next_run(&self, runs: &mut PrefilteredRuns) -> Result<Option<PrefilteredRun>> {
+        match runs.next().await? {
+            Some((index, run)) => self.prefiltered(runs, index, run).await.map(Some),
+            None => Ok(None),
+        }
+    }
+
+    /// Returns the next run of `runs`, and further ones that are ready, so that they can share a job. Nothing at the end.
+    ///
+    /// # Errors
+    /// See [`SpanFetcher::next_run`].
+    pub async fn next_runs(&self, runs: &mut PrefilteredRuns) -> Result<Vec<PrefilteredRun>> {
+        let (mut ready, mut spans) = (Vec::new(), 0);
+        let mut next = runs.next().await?;
+        while let Some((index, run)) = next.take() {
+            spans += run.rows.len();
+            ready.push(self.prefiltered(runs, index, run).await?);
+            if spans < JOB_SPANS
+                && let Some(more) = runs.next().now_or_never()
+            {
+                next = more?;
+            }
+        }
+        Ok(ready)
+    }
+
+    async fn prefiltered(
+        &self,
+        runs: &mut PrefilteredRuns,
+        index: usize,
+        run: Run,
+    ) -> Result<PrefilteredRun> {
+        check_scanned_bytes(&self.scan_stats, self.limits)?;
+        let origin = runs.origins.get(&run);
+        let Run { stream, rows, .. } = run;
+        let spans = match rows {
+            RunRows::Spans(spans) => spans,
+            rows => {
+                let columns = self.pool.run(move || SpanColumns::from_rows(&rows.into_plain())).await?;
+                let corrupt = || Error::corrupt(format!("a span of {} cannot be read", stream.labels));
+                SpanRows::new(columns.ok_or_else(corrupt)?)
+            }
+        };
+        let lease = self.budget.lease(spans.held_bytes())?;
+        // Selections are ordered by tenant, then by prefilter.
+        let prefilter = index % runs.prefilter_count.max(1);
+        Ok(PrefilteredRun { prefilter, run: SpanRun { spans, stream, origin }, lease })
+    }
+
+    /// Reads the spans of the traces `ids`, which have spans in `range`. Traces that seem to be longer are searched within
+    /// [`LONG_TRACE_MARGIN_NS`] of it, and farther as long as that finds more spans or concerns few blocks.
+    ///
+    /// # Errors
+    /// Errors of the store; [`ErrorKind::Limit`] if several traces exceed the memory of the query. A single trace that does
+    /// is partial.
+    pub fn traces<'a>(
+        &'a self,
+        ids: &'a [TraceId],
+        range: TimeRange,
+        columns: &'a NeededColumns,
+    ) -> BoxFuture<'a, Result<TraceBatch>> {
+        Box::pin(async move {
+            let mut runs = FoundRuns::default();
+            self.read_traces(ids, range, columns, &mut runs).await?;
+            let mut batch = self.batch(ids, &runs).await?;
+            let (mut searched, mut margin_ns) = (range, LONG_TRACE_MARGIN_NS);
+            loop {
+                let longer = extended(range, margin_ns);
+                let incomplete = batch.incomplete_traces(searched);
+                let is_done = incomplete.is_empty() || incomplete.len() > LONG_TRACES_MAX;
+                if is_done || longer == searched || runs.partial.is_some() {
+                    return Ok(batch);
+                }
+                let (known, blocks) = (runs.runs.len(), self.stats().blocks);
+                let before = TimeRange::new(longer.start_ns, searched.start_ns);
+                let after = TimeRange::new(searched.end_ns, longer.end_ns);
+                for part in [before, after].into_iter().filter(|part| part.start_ns < part.end_ns) {
+                    self.read_traces(&incomplete, part, columns, &mut runs).await?;
+                }
+                if runs.runs.len() > known {
+                    batch = self.batch(ids, &runs).await?;
+                } else if self.stats().blocks - blocks > FEW_BLOCKS || margin_ns > FAR_MARGIN_NS {
+                    // Parents that nobody sent are common.
+                    return Ok(batch);
+                }
+                (searched, margin_ns) = (longer, margin_ns.saturating_mul(8));
+            }
+        })
+    }
+
+    async fn batch(&self, ids: &[TraceId], found: &FoundRuns) -> Result<TraceBatch> {
+        let (ids, runs, leases) = (ids.to_vec(), found.runs.clone(), found.leases.clone());
+        let partial = found.partial.clone();
+        let is_short = runs.iter().map(|run| run.spans.range.len()).sum::<usize>() <= SHORT_JOB_SPANS;
+        self.pool.run_unless_short(is_short, move || TraceBatch::new(&ids, runs, leases, partial)).await
+    }
+
+    async fn read_traces(
+        &self,
+        ids: &[TraceId],
+        range: TimeRange,
+        columns: &NeededColumns,
+        found: &mut FoundRuns,
+    ) -> Result<()> {
+        let predicate = match ids {
+            [id] => Predicate::Key(*id),
+            ids => Predicate::Keys(ids.iter().copied().collect::<KeySet>()),
+        };
+        let prefilter = Prefilter { predicates: vec![predicate], ..Prefilter::default() };
+        let mut runs = self.prefiltered_runs(&[prefilter], range, columns, None);
+        loop {
+            match self.next_run(&mut runs).await {
+                Ok(Some(PrefilteredRun { run, lease, .. })) => {
+                    found.runs.push(run);
+                    found.leases.push(Arc::new(lease));
+                }
+                Ok(None) => return Ok(()),
+                Err(error) if error.kind() == ErrorKind::Limit && ids.len() == 1 => {
+                    found.partial = Some(error.to_string());
+                    return Ok(());
+                }
+                Err(error) => return Err(error),
+            }
+        }
+    }
+}
+
+/// Spans that were found so far.
+#[derive(Default)]
+struct FoundRuns {
+    runs: Vec<SpanRun>,
+    leases: Vec<Arc<Lease>>,
+    /// Reason why spans are missing.
+    partial: Option<String>,
+}
+
+/// Decoded origins by the fingerprint of their stream.
+#[derive(Default)]
+struct OriginCache(HashMap<u64, Arc<Origin>>);
+
+/// Number of origins at which the cache is cleared.
+const CACHED_ORIGINS_MAX: usize = 10_000;
+
+impl OriginCache {
+    /// Returns the origin of the spans in `run`.
+    fn get(&mut self, run: &Run) -> Arc<Origin> {
+        if self.0.len() >= CACHED_ORIGINS_MAX {
+            self.0.clear();
+        }
+        let decode = || Arc::new(Origin::from_labels(run.stream.labels.as_ref()));
+        self.0.entry(run.stream.fingerprint).or_insert_with(decode).clone()
+    }
+}

@@ -1,0 +1,194 @@
+//! TraceQL on both sides of a join: spans that are tested, and spans whose fields are the values to compare with.
+
+use super::TraceEngine;
+use super::fetch::{PrefilteredRun, SpanFetcher};
+use super::needed_columns::NeededColumns;
+use super::pipeline::Trace;
+use super::run_filter::RunFilter;
+use super::trace_reader::TraceReader;
+use base::{ByteBudget, Error, Result};
+use model::{BoxFuture, Estimate, Limits, Predicate, Selection, Signal, SpanRef, Tenant, TimeRange};
+use query_shared::join::{Join, JoinScope, Keys, KeysBuilder};
+use std::sync::Arc;
+use traceql_syntax::ast::{Field, FieldExpr, FirstStage, MetricsAggregate, Pipeline, SpansetExpr, Stage};
+use traceql_syntax::prefilter::{is_span_local, pipeline_prefilters};
+
+/// A join with the field that it tests.
+type FieldJoin<'p> = (&'p Field, &'p mut Join);
+
+impl TraceEngine {
+    /// Evaluates the joined queries of `pipeline`, which reads `range`.
+    pub(super) async fn join(
+        &self,
+        fetcher: &SpanFetcher<'_>,
+        pipeline: &mut Pipeline,
+        range: TimeRange,
+    ) -> Result<()> {
+        let mut joins = Vec::new();
+        pipeline_joins(pipeline, &mut joins);
+        self.evaluate_joins(fetcher, joins, range).await
+    }
+
+    /// Evaluates the joined queries of `aggregate`, which reads `range`.
+    pub(super) async fn join_aggregate(
+        &self,
+        fetcher: &SpanFetcher<'_>,
+        aggregate: &mut MetricsAggregate,
+        range: TimeRange,
+    ) -> Result<()> {
+        let mut joins = Vec::new();
+        pipeline_joins(&mut aggregate.spans, &mut joins);
+        if let FirstStage::Compare(compare) = &mut aggregate.stage {
+            field_joins(&mut compare.selection, &mut joins);
+        }
+        self.evaluate_joins(fetcher, joins, range).await
+    }
+
+    async fn evaluate_joins(
+        &self,
+        fetcher: &SpanFetcher<'_>,
+        joins: Vec<FieldJoin<'_>>,
+        range: TimeRange,
+    ) -> Result<()> {
+        for (_, join) in joins {
+            let (budget, scan) = (fetcher.budget.clone(), fetcher.scan_stats.clone());
+            let scope = JoinScope { tenants: fetcher.tenants, limits: fetcher.limits, budget, scan };
+            self.joins.evaluate(join, range, scope).await?;
+            // Many ids take long to copy, and the planner runs on a thread that must not wait.
+            let keys = join.keys.clone();
+            self.pool.run(move || keys.map(|keys| keys.ids().len())).await?;
+        }
+        Ok(())
+    }
+
+    /// Adds the ids of the traces to `keys` in which `pipeline` selects a span, and which have spans in `range`.
+    pub fn trace_keys<'a>(
+        &'a self,
+        mut pipeline: Pipeline,
+        range: TimeRange,
+        scope: &'a JoinScope<'a>,
+        mut keys: KeysBuilder,
+    ) -> BoxFuture<'a, Result<Keys>> {
+        Box::pin(async move {
+            let fetcher = self.fetcher(scope.tenants, scope.limits);
+            self.join(&fetcher, &mut pipeline, range).await?;
+            let (prefilters, columns) =
+                (pipeline_prefilters(&pipeline), NeededColumns::of(&pipeline.fields()));
+            if let [Stage::Spansets(SpansetExpr::Filter(filter))] = pipeline.stages.as_slice()
+                && is_span_local(filter)
+            {
+                let filter = Arc::new(RunFilter::new(filter));
+                let mut all = fetcher.prefiltered_runs(&prefilters, range, &columns, None);
+                loop {
+                    let (runs, filter) = (fetcher.next_runs(&mut all).await?, filter.clone());
+                    if runs.is_empty() {
+                        break;
+                    }
+                    keys = self.pool.run(move || add_traces(keys, &runs, &filter)).await??;
+                }
+            } else {
+                let pipeline = Arc::new(pipeline);
+                let mut reader = TraceReader::new(&fetcher, &prefilters, range, columns, None);
+                while let Some(batch) = reader.next_batch(usize::MAX).await? {
+                    if let Some(reason) = &batch.partial {
+                        return Err(Error::limit(reason.clone()));
+                    }
+                    let pipeline = pipeline.clone();
+                    let ids = batch.evaluate(&self.pool, move |id, spans| {
+                        let has_spans = !Trace::new(spans).run(&pipeline).is_empty();
+                        has_spans.then_some(id)
+                    });
+                    ids.await?.into_iter().flatten().try_for_each(|id| keys.insert_id(id))?;
+                }
+            }
+            Ok(keys.build())
+        })
+    }
+
+    /// Number of selections that find the first spans of `pipeline`, and what they would read.
+    pub fn estimate<'a>(
+        &'a self,
+        pipeline: &'a Pipeline,
+        range: TimeRange,
+        tenants: &'a [Tenant],
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<(u64, Estimate)>> {
+        Box::pin(async move {
+            let fetcher = self.fetcher(tenants, limits);
+            let (prefilters, mut estimate) = (pipeline_prefilters(pipeline), Estimate::default());
+            for tenant in tenants {
+                for (at, prefilter) in prefilters.iter().enumerate() {
+                    let selection = Selection {
+                        matchers: prefilter.matchers.clone(),
+                        predicates: prefilter.predicates.clone(),
+                        reduction: Some(NeededColumns::of(&pipeline.fields()).reduction()),
+                        ..Selection::new(tenant.clone(), Signal::Span, range, fetcher.budget.clone())
+                    };
+                    estimate.add(&self.select.estimate(selection).await?, at > 0);
+                }
+            }
+            Ok(((tenants.len() * prefilters.len()) as u64, estimate))
+        })
+    }
+}
+
+/// Text of each join of `pipeline`, and whether the store reads only the spans that pass it.
+pub fn explained_joins(pipeline: &Pipeline) -> Result<Vec<(String, bool)>> {
+    let no_values = Arc::new(KeysBuilder::new(true, &ByteBudget::unbounded("explanation"))?.build());
+    let explain = |at: usize| {
+        let (mut pipeline, has_keys) =
+            (pipeline.clone(), |one: &Predicate| matches!(one, Predicate::Keys(_)));
+        let mut joins = Vec::new();
+        pipeline_joins(&mut pipeline, &mut joins);
+        let (field, join) = joins.into_iter().nth(at)?;
+        let text = format!("{field} {join}");
+        join.keys = Some(no_values.clone());
+        Some((text, pipeline_prefilters(&pipeline).iter().all(|one| one.predicates.iter().any(has_keys))))
+    };
+    Ok((0..).map_while(explain).collect())
+}
+
+/// Adds the traces of the spans that pass `filter`.
+fn add_traces(mut keys: KeysBuilder, runs: &[PrefilteredRun], filter: &RunFilter) -> Result<KeysBuilder> {
+    for PrefilteredRun { run, .. } in runs {
+        for row in filter.rows(run) {
+            keys.insert_id(SpanRef::new(&run.spans.columns, row as usize).trace_id())?;
+        }
+    }
+    Ok(keys)
+}
+
+fn pipeline_joins<'p>(pipeline: &'p mut Pipeline, joins: &mut Vec<FieldJoin<'p>>) {
+    for stage in &mut pipeline.stages {
+        match stage {
+            Stage::Spansets(expr) => spanset_joins(expr, joins),
+            Stage::By(expr) => field_joins(expr, joins),
+            // Aggregates take numbers, and a join is a condition.
+            Stage::Coalesce | Stage::Select(_) | Stage::Scalar(_) => {}
+        }
+    }
+}
+
+fn spanset_joins<'p>(expr: &'p mut SpansetExpr, joins: &mut Vec<FieldJoin<'p>>) {
+    match expr {
+        SpansetExpr::Filter(filter) => field_joins(filter, joins),
+        SpansetExpr::Pipeline(pipeline) => pipeline_joins(pipeline, joins),
+        SpansetExpr::Binary(binary) => {
+            spanset_joins(&mut binary.left, joins);
+            spanset_joins(&mut binary.right, joins);
+        }
+    }
+}
+
+fn field_joins<'p>(expr: &'p mut FieldExpr, joins: &mut Vec<FieldJoin<'p>>) {
+    match expr {
+        FieldExpr::Literal(_) | FieldExpr::Field(_) => {}
+        FieldExpr::Not(inner) | FieldExpr::Negate(inner) => field_joins(inner, joins),
+        FieldExpr::Match(matched) => field_joins(&mut matched.value, joins),
+        FieldExpr::Join(field, join) => joins.push((field, join)),
+        FieldExpr::Binary(binary) => {
+            field_joins(&mut binary.left, joins);
+            field_joins(&mut binary.right, joins);
+        }
+    }
+}

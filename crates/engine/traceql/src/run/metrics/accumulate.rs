@@ -1,0 +1,448 @@
+//! Reads the spans of an aggregate and accumulates them to series, span by span or trace by trace.
+//!
+//! A span may have several versions, of which only the last one counts. Those that lie in one run are neighbours. For the times
+//! in which several runs may have versions of a span, spans wait until all runs were read.
+
+use super::compare::CompareAggregate;
+use super::newer_versions::NewerVersions;
+use super::partial_series::{Exemplars, PartialSeries};
+use super::span_aggregate::{SpanAggregate, is_local_pipeline, local_condition, selects_only_prefiltered};
+use crate::run::fetch::{PrefilteredRun, SpanFetcher, SpanRun};
+use crate::run::needed_columns::NeededColumns;
+use crate::run::pipeline::OriginSpan;
+use crate::run::run_filter::RunFilter;
+use crate::run::trace_reader::TraceReader;
+use crate::run::with_margin;
+use base::{ByteBudget, Lease, Result};
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use hashbrown::{HashMap, HashSet};
+use model::filter::TimeSet;
+use model::span::{SpanId, TraceId};
+use model::{Labels, Limits, Matcher, Predicate, SpanRef, SpanRows, SpanWeights, TimeRange};
+use query_shared::eval::accumulator::{Accumulator, SeriesAccumulators};
+use query_shared::eval::series::StepSeries;
+use query_shared::eval::window::{Steps, Windows};
+use std::sync::Arc;
+use traceql_syntax::ast::{Field, FieldExpr, FirstStage, Literal, MetricsAggregate, Pipeline};
+use traceql_syntax::prefilter::{self, Prefilter};
+
+/// Most jobs that evaluate runs concurrently.
+const CONCURRENT_JOBS: usize = 8;
+
+/// If more than one span in this many passes a prefilter, all spans are read, because searching them by their times would take
+/// longer.
+const SELECTIVE_ONE_IN: u64 = 16;
+
+pub(super) struct AggregateSeries {
+    /// Sorted by labels.
+    pub series: Vec<StepSeries>,
+    /// Lease on the memory of `series`.
+    pub lease: Lease,
+    /// Spans that stand for others.
+    pub exemplars: Exemplars,
+    /// Number of complete traces that were evaluated; 0 if spans were evaluated.
+    pub traces: u64,
+    /// Number of traces with a span that passed a prefilter; 0 if spans were evaluated.
+    pub candidates: u64,
+    /// Reason why spans are missing; `None` if all were counted.
+    pub partial: Option<String>,
+    /// Whether sampled spans were weighted.
+    pub is_extrapolated: bool,
+}
+
+/// First stage of a metrics query.
+pub(super) enum Aggregate {
+    /// Function such as `rate() by(…)`.
+    Range(SpanAggregate),
+    /// `compare(…)`.
+    Compare(CompareAggregate),
+}
+
+impl Aggregate {
+    /// Creates an aggregate over windows of `range_ns` that end at `steps`.
+    pub fn new(aggregate: &MetricsAggregate, steps: &Steps, range_ns: i64, limits: &Limits) -> Self {
+        let weights = match aggregate.extrapolate {
+            None => SpanWeights::new(limits),
+            Some(true) => SpanWeights { reads_trace_state: true, ..SpanWeights::new(limits) },
+            Some(false) => SpanWeights::default(),
+        };
+        match &aggregate.stage {
+            FirstStage::Range { function, by } => {
+                Self::Range(SpanAggregate::new(&aggregate.spans, function, by, steps, range_ns, weights))
+            }
+            FirstStage::Compare(compare) => {
+                Self::Compare(CompareAggregate::new(&aggregate.spans, compare, steps, range_ns, weights))
+            }
+        }
+    }
+
+    fn pipeline(&self) -> &Pipeline {
+        match self {
+            Self::Range(aggregate) => &aggregate.pipeline,
+            Self::Compare(aggregate) => &aggregate.pipeline,
+        }
+    }
+
+    fn windows(&self) -> &Windows {
+        match self {
+            Self::Range(aggregate) => &aggregate.windows,
+            Self::Compare(aggregate) => &aggregate.windows,
+        }
+    }
+
+    fn is_span_local(&self) -> bool {
+        match self {
+            Self::Range(aggregate) => aggregate.is_span_local(),
+            Self::Compare(aggregate) => aggregate.is_span_local(),
+        }
+    }
+
+    fn columns(&self) -> NeededColumns {
+        match self {
+            Self::Range(aggregate) => {
+                let fields: Vec<Field> = aggregate.fields();
+                NeededColumns::of(&fields).with_weights(&aggregate.weights)
+            }
+            Self::Compare(_) => NeededColumns::all(),
+        }
+    }
+
+    fn add_run(&self, run: &SpanRun, rows: impl Iterator<Item = usize>, out: &mut PartialSeries) {
+        match self {
+            Self::Range(aggregate) => aggregate.add_run(run, rows, out),
+            Self::Compare(aggregate) => aggregate.add_run(run, rows, out),
+        }
+    }
+
+    fn add_trace(&self, spans: &[OriginSpan<'_>], out: &mut PartialSeries) {
+        match self {
+            Self::Range(aggregate) => aggregate.add_trace(spans, out),
+            Self::Compare(aggregate) => aggregate.add_trace(spans, out),
+        }
+    }
+}
+
+/// Reads and accumulates the spans of `aggregate`. `exemplars` tells how many are wanted.
+///
+/// # Errors
+/// Errors of the store; [`base::ErrorKind::Limit`] beyond the limits on memory and bytes.
+pub(super) async fn accumulate(
+    fetcher: &SpanFetcher<'_>,
+    aggregate: Aggregate,
+    exemplars: usize,
+) -> Result<AggregateSeries> {
+    let aggregate = Arc::new(aggregate);
+    let mut accumulation = SpanAccumulation {
+        fetcher,
+        aggregate: aggregate.clone(),
+        accumulators: SeriesAccumulators::new(fetcher.budget.lease(0)?),
+        exemplars: Exemplars::new(aggregate.windows().time_range(), exemplars),
+        partial: None,
+        is_extrapolated: false,
+    };
+    let (traces, candidates) = match aggregate.is_span_local() {
+        true => accumulation.read_spans().await.map(|()| (0, 0))?,
+        false => accumulation.read_traces().await?,
+    };
+    let SpanAccumulation { accumulators, exemplars, partial, is_extrapolated, .. } = accumulation;
+    let budget = fetcher.budget.clone();
+    let (series, lease) =
+        fetcher.pool.run(move || evaluate_windows(&aggregate, accumulators, &budget)).await??;
+    Ok(AggregateSeries { series, lease, exemplars, traces, candidates, partial, is_extrapolated })
+}
+
+fn evaluate_windows(
+    aggregate: &Aggregate,
+    accumulators: SeriesAccumulators,
+    budget: &ByteBudget,
+) -> Result<(Vec<StepSeries>, Lease)> {
+    let (mut lease, mut series) = (budget.lease(0)?, Vec::new());
+    let mut compared: Vec<(Labels, Accumulator)> = Vec::new();
+    accumulators.try_for_each(|labels, accumulator| {
+        match aggregate {
+            Aggregate::Compare(_) => compared.push((labels, accumulator)),
+            Aggregate::Range(aggregate) => {
+                // Several quantiles of a series need a copy of its accumulator.
+                let copy_lease = budget.lease(accumulator.held_bytes())?;
+                for one in aggregate.series(labels, accumulator) {
+                    lease.grow(one.held_bytes())?;
+                    series.push(one);
+                }
+                drop(copy_lease);
+            }
+        }
+        Ok(())
+    })?;
+    if let Aggregate::Compare(aggregate) = aggregate {
+        series = aggregate.series(compared);
+        lease.grow(series.iter().map(StepSeries::held_bytes).sum())?;
+    }
+    // The accumulators come from a hash map. Sorting makes the result of `topk` independent of its order.
+    series.sort_by(|a, b| a.labels.cmp(&b.labels));
+    Ok((series, lease))
+}
+
+/// Accumulation of the spans of one aggregate while they are read.
+struct SpanAccumulation<'a> {
+    fetcher: &'a SpanFetcher<'a>,
+    aggregate: Arc<Aggregate>,
+    accumulators: SeriesAccumulators,
+    exemplars: Exemplars,
+    partial: Option<String>,
+    is_extrapolated: bool,
+}
+
+/// Spans for whose times other runs may have versions, with the lease on their memory.
+type SharedSpans = (SpanRun, Lease);
+
+impl SpanAccumulation<'_> {
+    fn merge(&mut self, part: PartialSeries) -> Result<()> {
+        self.is_extrapolated |= part.is_extrapolated;
+        let (series, exemplars) = part.into_parts();
+        self.exemplars.merge(exemplars);
+        series.into_iter().try_for_each(|(labels, new)| self.accumulators.merge(labels, new))
+    }
+
+    /// Accumulates spans as they are read. Runs that arrive together share a job, because most are short.
+    async fn read_spans(&mut self) -> Result<()> {
+        let range = self.aggregate.windows().time_range();
+        debug_assert!(is_local_pipeline(self.aggregate.pipeline()), "spans do not decide alone");
+        let condition = local_condition(self.aggregate.pipeline());
+        let filter =
+            (condition != FieldExpr::Literal(Literal::Bool(true))).then(|| RunFilter::new(&condition));
+        let (prefilters, _lease) =
+            version_prefilters(self.fetcher, plan::filter_prefilters(&condition), range).await?;
+        let filter = filter.and_then(|filter| filter.after(&prefilters)).map(Arc::new);
+        let columns = self.aggregate.columns();
+        let mut runs = self.fetcher.prefiltered_runs(&prefilters, range, &columns, None);
+        let mut newer = NewerVersions::new(self.fetcher.budget.lease(0)?);
+        let mut held_pages = HashSet::new();
+        let (mut jobs, mut shared, mut has_more): (_, Vec<SharedSpans>, _) =
+            (FuturesUnordered::new(), Vec::new(), true);
+        loop {
+            while has_more && jobs.len() < CONCURRENT_JOBS.min(self.fetcher.pool.threads() + 1) {
+                let mut ready = self.fetcher.next_runs(&mut runs).await?;
+                has_more = !ready.is_empty();
+                ready.retain(|run| counts_for_its_prefilter(run, &prefilters));
+                let mut own = Vec::with_capacity(ready.len());
+                for PrefilteredRun { run, lease, .. } in ready {
+                    let replaced = newer.replaced(&run);
+                    if let Some(part) = shared_part(&run, &replaced) {
+                        // Parts of one page share its distinct values and keep them alive, so the first pays for them.
+                        let page = Arc::as_ptr(&part.spans.columns.trace_ids.values).addr();
+                        let bytes = if held_pages.insert(page) {
+                            part.spans.held_bytes()
+                        } else {
+                            run.spans.columns.row_bytes() * part.spans.len() as u64
+                        };
+                        shared.push((part, self.fetcher.budget.lease(bytes)?));
+                    }
+                    own.push((run, replaced, lease));
+                }
+                newer.advance(runs.bound_ns().unwrap_or(i64::MAX));
+                let (aggregate, filter) = (self.aggregate.clone(), filter.clone());
+                let exemplars = self.exemplars.to_empty();
+                let add = move || {
+                    let (mut part, mut leases) = (PartialSeries::new(&exemplars), Vec::new());
+                    for (run, replaced, lease) in own {
+                        add_own_spans(&aggregate, filter.as_deref(), (&run, replaced), &mut part);
+                        leases.push(lease);
+                    }
+                    (part, leases)
+                };
+                jobs.extend(has_more.then(|| self.fetcher.pool.run(add)));
+            }
+            let Some(part) = jobs.next().await else { break };
+            let (part, _leases) = part?;
+            self.merge(part)?;
+        }
+        if shared.is_empty() {
+            return Ok(());
+        }
+        let (aggregate, exemplars) = (self.aggregate.clone(), self.exemplars.to_empty());
+        let job = self.fetcher.pool.run(move || {
+            let mut part = PartialSeries::new(&exemplars);
+            add_shared_spans(&aggregate, filter.as_deref(), &shared, &mut part);
+            part
+        });
+        let part = job.await?;
+        self.merge(part)
+    }
+
+    /// Accumulates complete traces. Returns the number of evaluated traces and of candidates.
+    async fn read_traces(&mut self) -> Result<(u64, u64)> {
+        let (window, pipeline) = (self.aggregate.windows().time_range(), self.aggregate.pipeline());
+        // The span that passes a prefilter may lie outside of the windows if another span of its trace counts.
+        let range = if selects_only_prefiltered(pipeline) { window } else { with_margin(window) };
+        let prefilters = plan::pipeline_prefilters(pipeline);
+        let mut reader = TraceReader::new(self.fetcher, &prefilters, range, self.aggregate.columns(), None);
+        let mut evaluated = 0;
+        while let Some(batch) = reader.next_batch(usize::MAX).await? {
+            evaluated += batch.len() as u64;
+            self.partial = self.partial.take().or(batch.partial.clone());
+            let (aggregate, exemplars) = (self.aggregate.clone(), self.exemplars.to_empty());
+            let parts = batch.fold(
+                self.fetcher.pool,
+                move || PartialSeries::new(&exemplars),
+                move |part, spans| aggregate.add_trace(spans, part),
+            );
+            for part in parts.await? {
+                self.merge(part)?;
+            }
+        }
+        Ok((evaluated, reader.candidate_count()))
+    }
+}
+
+/// Returns prefilters for all versions of the spans in `range` that pass any of `prefilters`. They have the same predicates. A
+/// span may have been sent several times. Only its last version counts, and that may not pass. The versions have the same start
+/// and stream, so they are found by their time. The lease is on the memory of the times.
+pub(in crate::run) async fn version_prefilters(
+    fetcher: &SpanFetcher<'_>,
+    prefilters: Vec<Prefilter>,
+    range: TimeRange,
+) -> Result<(Vec<Prefilter>, Lease)> {
+    let mut lease = fetcher.budget.lease(0)?;
+    // All versions of a span have the same trace id.
+    if matches!(&*prefilters, [one] if matches!(*one.predicates, [Predicate::Keys(_)])) {
+        return Ok((prefilters, lease));
+    }
+    let mut predicates = Vec::new();
+    if prefilters.iter().all(|prefilter| !prefilter.predicates.is_empty() || !prefilter.matchers.is_empty())
+        && prefilters.iter().any(|prefilter| !prefilter.predicates.is_empty())
+    {
+        let columns = NeededColumns::of_any_span(&[]);
+        let (mut runs, mut starts_ns) =
+            (fetcher.prefiltered_runs(&prefilters, range, &columns, None), Vec::new());
+        while let Some(PrefilteredRun { run, .. }) = fetcher.next_run(&mut runs).await? {
+            lease.grow(size_of_val(run.spans.starts_ns()) as u64)?;
+            starts_ns.extend_from_slice(run.spans.starts_ns());
+        }
+        if starts_ns.is_empty() {
+            return Ok((Vec::new(), lease));
+        }
+        if starts_ns.len() as u64 * SELECTIVE_ONE_IN < fetcher.stats().spans.max(1) || starts_ns.len() < 1024
+        {
+            let times = fetcher.pool.run(move || TimeSet::new(starts_ns)).await?;
+            predicates.push(Predicate::Times(times));
+        }
+    }
+    let mut streams: Vec<Vec<Matcher>> = Vec::new();
+    for Prefilter { matchers, .. } in prefilters {
+        if !streams.contains(&matchers) {
+            streams.push(matchers);
+        }
+    }
+    if streams.iter().any(Vec::is_empty) {
+        streams = vec![Vec::new()];
+    }
+    let of_streams = |matchers| Prefilter { matchers, predicates: predicates.clone(), span_condition: None };
+    Ok((streams.into_iter().map(of_streams).collect(), lease))
+}
+
+/// The prefilters differ in their matchers only, so a stream counts for the first one that it matches.
+fn counts_for_its_prefilter(run: &PrefilteredRun, prefilters: &[Prefilter]) -> bool {
+    let labels = run.run.stream.labels.as_ref();
+    let matches = |earlier: &Prefilter| earlier.matchers.iter().all(|matcher| matcher.matches_labels(labels));
+    !prefilters.iter().take(run.prefilter).any(matches)
+}
+
+/// Spans of `run` for whose times other runs may have versions, without those that are `replaced`. They are copied, because they are
+/// held until all runs were read.
+fn shared_part(run: &SpanRun, replaced: &HashSet<usize>) -> Option<SpanRun> {
+    let (first_ns, last_ns) = run.spans.shared_ns?;
+    let starts_ns = run.spans.starts_ns();
+    let start = starts_ns.partition_point(|start_ns| *start_ns < first_ns);
+    let end = starts_ns.partition_point(|start_ns| *start_ns <= last_ns);
+    if start >= end {
+        return None;
+    }
+    let first_row = run.spans.range.start;
+    let rows = (first_row + start..first_row + end).filter(|row| !replaced.contains(row));
+    let rows: Vec<u32> = rows.map(|row| row as u32).collect();
+    let copied = SpanRows::new(run.spans.columns.gather(&rows));
+    Some(SpanRun { spans: SpanRows { arrival: run.spans.arrival, ..copied }, ..run.clone() })
+}
+
+/// Adds the spans of `run` of which no other run has versions, and that are not `replaced`.
+fn add_own_spans(
+    aggregate: &Aggregate,
+    filter: Option<&RunFilter>,
+    (run, replaced): (&SpanRun, HashSet<usize>),
+    out: &mut PartialSeries,
+) {
+    let mut earlier = earlier_versions(run);
+    earlier.extend(replaced);
+    let starts_ns = &run.spans.columns.starts_ns;
+    let is_shared = |row: usize| {
+        let is_between = |(first_ns, last_ns): (i64, i64)| (first_ns..=last_ns).contains(&starts_ns[row]);
+        run.spans.shared_ns.is_some_and(is_between)
+    };
+    let counts = |row: &usize| !is_shared(*row) && (earlier.is_empty() || !earlier.contains(row));
+    match filter {
+        Some(filter) => {
+            let rows = filter.rows(run).into_iter().map(|row| row as usize);
+            aggregate.add_run(run, rows.filter(counts), out);
+        }
+        None if earlier.is_empty() && run.spans.shared_ns.is_none() => {
+            aggregate.add_run(run, run.spans.range.clone(), out);
+        }
+        None => aggregate.add_run(run, run.spans.range.clone().filter(counts), out),
+    }
+}
+
+/// Rows of `run` of which a later one is a version. Versions have the same start and are in the order of their arrival.
+fn earlier_versions(run: &SpanRun) -> HashSet<usize> {
+    let (columns, mut earlier) = (&run.spans.columns, HashSet::new());
+    if run.spans.starts_ns().array_windows().all(|[start_ns, next_ns]| start_ns != next_ns) {
+        return earlier;
+    }
+    let mut later: HashSet<(TraceId, SpanId, u8)> = HashSet::new();
+    let mut start = run.spans.range.start;
+    for same_start in run.spans.starts_ns().chunk_by(|a, b| a == b) {
+        let end = start + same_start.len();
+        if same_start.len() > 1 {
+            later.clear();
+            let is_earlier = |row: &usize| {
+                let span = SpanRef::new(columns, *row);
+                !later.insert((span.trace_id(), span.id(), span.kind()))
+            };
+            earlier.extend((start..end).rev().filter(is_earlier));
+        }
+        start = end;
+    }
+    earlier
+}
+
+/// Adds the last versions of spans that several runs may have.
+fn add_shared_spans(
+    aggregate: &Aggregate,
+    filter: Option<&RunFilter>,
+    shared: &[SharedSpans],
+    out: &mut PartialSeries,
+) {
+    type Identity<'a> = (&'a [u8], i64, TraceId, SpanId, u8);
+    let mut last: HashMap<Identity<'_>, (u64, usize, usize)> = HashMap::new();
+    for (at, (run, _)) in shared.iter().enumerate() {
+        for span in run.spans.spans() {
+            let labels = run.stream.labels.bytes();
+            let identity = (labels, span.start_ns(), span.trace_id(), span.id(), span.kind());
+            let arrival = (run.spans.arrival, at, span.row());
+            let known = last.entry(identity).or_insert(arrival);
+            *known = (*known).max(arrival);
+        }
+    }
+    let mut rows: Vec<HashSet<usize>> = vec![HashSet::new(); shared.len()];
+    for (_, at, row) in last.into_values() {
+        rows[at].insert(row);
+    }
+    for ((run, _), last) in shared.iter().zip(rows) {
+        let passing = match filter {
+            Some(filter) => filter.rows(run),
+            None => run.spans.range.clone().map(|row| row as u32).collect(),
+        };
+        let passing = passing.into_iter().map(|row| row as usize).filter(|row| last.contains(row));
+        aggregate.add_run(run, passing, out);
+    }
+}

@@ -1,0 +1,93 @@
+//! Finds spans that were sent again with another start.
+//!
+//! Versions with the same start are neighbours, wherever they are stored. A client that computes the start
+//! again for each version moves it a little, so the versions may lie in different runs. Runs come newest
+//! first: of the versions that are close to each other, the first one that comes is the last one.
+
+use crate::run::fetch::SpanRun;
+use base::Lease;
+use base::unit::SECOND_NS;
+use hashbrown::{DefaultHashBuilder, HashSet, HashTable};
+use std::hash::BuildHasher as _;
+
+/// Greatest distance between the starts of versions.
+const DISTANCE_NS: i64 = 10 * SECOND_NS;
+
+/// Most spans of a run that is searched for versions. Searching all spans of long runs would take as long as counting them, for
+/// clients that hardly exist.
+const SEARCHED_SPANS_MAX: usize = 4096;
+
+/// Remembered spans from which on those too far away are forgotten.
+const FORGETTING_LEN_MIN: usize = 4096;
+
+/// Estimated memory of a remembered span.
+const SPAN_BYTES: u64 = 32;
+
+/// Most memory of all remembered spans. Beyond it all are forgotten.
+const HELD_BYTES_MAX: u64 = 16 << 20;
+
+/// Identity and start of a span. The identity is a seeded hash of stream, trace id, span id and kind, which takes a quarter of
+/// their memory. Client and server of a call may share an id.
+type KnownSpan = (u64, i64);
+
+/// The newest versions of the spans that were read last.
+pub struct NewerVersions {
+    spans: HashTable<KnownSpan>,
+    /// Number of spans from which on some are forgotten.
+    forgetting_len: usize,
+    hasher: DefaultHashBuilder,
+    lease: Lease,
+}
+
+impl NewerVersions {
+    /// No spans yet. `lease` grows with them.
+    pub fn new(lease: Lease) -> Self {
+        Self { spans: HashTable::new(), forgetting_len: 0, hasher: DefaultHashBuilder::default(), lease }
+    }
+
+    /// Rows of `run` of which a newer version was read. Remembers the others.
+    pub fn replaced(&mut self, run: &SpanRun) -> HashSet<usize> {
+        let mut replaced = HashSet::new();
+        if run.spans.len() > SEARCHED_SPANS_MAX {
+            return replaced;
+        }
+        for span in run.spans.spans().rev() {
+            let ids = (u128::from_ne_bytes(span.trace_id()), u64::from_ne_bytes(span.id()));
+            let identity = self.hasher.hash_one((ids, run.stream.fingerprint ^ u64::from(span.kind())));
+            let (entry, start_ns) =
+                (self.spans.entry(identity, |known| known.0 == identity, |known| known.0), span.start_ns());
+            let (_, newer_ns) = entry.or_insert((identity, start_ns)).into_mut();
+            // Versions with the same start are told apart by their arrival.
+            if (1..=DISTANCE_NS as u64).contains(&newer_ns.abs_diff(start_ns)) {
+                replaced.insert(span.row());
+            } else {
+                *newer_ns = start_ns;
+            }
+        }
+        let held_bytes = self.spans.len() as u64 * SPAN_BYTES;
+        // Counting such a span twice is better than no answer.
+        if held_bytes > HELD_BYTES_MAX || self.lease.resize(held_bytes).is_err() {
+            (self.spans, self.forgetting_len) = (HashTable::new(), 0);
+            self.lease.shrink(self.lease.bytes());
+        }
+        replaced
+    }
+
+    /// Forgets the spans of which no version can follow, if there are many. All spans that follow start at `bound_ns` or earlier.
+    pub fn advance(&mut self, bound_ns: i64) {
+        if self.spans.len() < self.forgetting_len.max(FORGETTING_LEN_MIN) {
+            return;
+        }
+        // Removing entries one by one would leave marks that slow later insertions down.
+        let last_ns = bound_ns.saturating_add(DISTANCE_NS);
+        let kept: Vec<KnownSpan> = self.spans.iter().copied().filter(|known| known.1 <= last_ns).collect();
+        self.spans.clear();
+        self.forgetting_len = 2 * kept.len();
+        for span in kept {
+            self.spans.insert_unique(span.0, span, |known| known.0);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,398 @@
+//! Aggregate functions over spans, such as `rate() by(…)`: which spans count, the labels of their series, and the
+//! values of the series over windows.
+
+use super::partial_series::{PartialSeries, SpanCount};
+use super::{BUCKET_LABEL, QUANTILE_LABEL};
+use crate::run::fetch::SpanRun;
+use crate::run::pipeline::{GroupKey, OriginSpan, Trace, Value};
+use crate::run::run_filter::Decisive;
+use crate::run::search::to_attribute;
+use base::unit::go_duration_text;
+use model::attribute;
+use model::{Labels, LabelsBuilder, SpanRef, SpanWeights};
+use query_shared::eval::accumulator::{Accumulator, AccumulatorKind};
+use query_shared::eval::series::{METRIC_NAME, StepSeries};
+use query_shared::eval::window::{Steps, Windows};
+use query_shared::eval::window_function::WindowFunction;
+use query_shared::operators::RangeOp;
+use smallvec::SmallVec;
+use traceql_syntax::ast::{
+    AggregateOp, Field, FieldBinary, FieldExpr, FieldOp, Literal, Pipeline, RangeFunction, SpansetBinary,
+    SpansetExpr, SpansetOp, Stage,
+};
+use traceql_syntax::prefilter::{is_span_local, is_span_local_field};
+
+/// Label value for a missing attribute.
+pub const NIL: &str = "nil";
+
+/// Aggregate function over windows of spans.
+pub(super) struct SpanAggregate {
+    /// Pipeline that selects the spans.
+    pub pipeline: Pipeline,
+    /// Windows of the steps.
+    pub windows: Windows,
+    pub weights: SpanWeights,
+    function: RangeFunction,
+    accumulator_kind: AccumulatorKind,
+    /// Fields of `by(…)` with the names of their labels.
+    by: Vec<(String, Field)>,
+    /// Part of a span that decides to which series it belongs.
+    decisive: Decisive,
+    /// Name of the function. It is a label only if the series have no others.
+    name: Option<String>,
+}
+
+impl SpanAggregate {
+    /// Creates an aggregate over windows of `range_ns` that end at `steps`.
+    pub fn new(
+        pipeline: &Pipeline,
+        function: &RangeFunction,
+        by: &[Field],
+        steps: &Steps,
+        range_ns: i64,
+        weights: SpanWeights,
+    ) -> Self {
+        let windows = Windows::new(steps, range_ns, 0);
+        let has_own_label = matches!(function, RangeFunction::Quantile(..) | RangeFunction::Histogram(_));
+        let window_function = WindowFunction::new(range_op(function), None, windows.range_ns());
+        Self {
+            pipeline: pipeline.clone(),
+            windows,
+            weights,
+            accumulator_kind: window_function.accumulator_kind(),
+            function: function.clone(),
+            by: by.iter().map(|field| (field.to_string(), field.clone())).collect(),
+            decisive: by.iter().map(Decisive::of_field).max().unwrap_or(Decisive::Origin),
+            name: (by.is_empty() && !has_own_label).then(|| function_name(function)),
+        }
+    }
+
+    fn value_field(&self) -> Option<&Field> {
+        match &self.function {
+            RangeFunction::Rate | RangeFunction::Count => None,
+            RangeFunction::Over(_, field)
+            | RangeFunction::Quantile(field, _)
+            | RangeFunction::Histogram(field) => Some(field),
+        }
+    }
+
+    /// All fields that the aggregate reads.
+    pub fn fields(&self) -> Vec<Field> {
+        let own = self.by.iter().map(|(_, field)| field).chain(self.value_field()).cloned();
+        self.pipeline.fields().into_iter().chain(own).collect()
+    }
+
+    /// Whether each single span decides if and where it counts, without the rest of its trace.
+    pub fn is_span_local(&self) -> bool {
+        let mut fields = self.by.iter().map(|(_, field)| field).chain(self.value_field());
+        is_local_pipeline(&self.pipeline) && fields.all(is_span_local_field)
+    }
+
+    /// Adds `rows` of `run`, ascending, to `out`.
+    pub fn add_run(&self, run: &SpanRun, rows: impl Iterator<Item = usize>, out: &mut PartialSeries) {
+        if self.value_field().is_none() && self.decisive != Decisive::Span {
+            return self.count_run(run, rows, out);
+        }
+        let (columns, origin) = (&*run.spans.columns, &*run.origin);
+        let mut known = match self.decisive {
+            Decisive::Form => vec![None; columns.forms.values.len()],
+            Decisive::Origin | Decisive::Span => vec![None],
+        };
+        // Neighbouring spans are mostly in the same pane.
+        let mut last: Option<(i64, Option<u64>)> = None;
+        for row in rows {
+            let spans = [OriginSpan { span: SpanRef::new(columns, row), origin }];
+            let start_ns = spans[0].span.start_ns();
+            let pane = match last.filter(|(end_ns, _)| start_ns <= *end_ns) {
+                Some((_, pane)) => pane,
+                None => {
+                    let pane = self.windows.pane(start_ns);
+                    last = Some((self.windows.pane_end(start_ns), pane));
+                    pane
+                }
+            };
+            let Some(pane) = pane else { continue };
+            let form = columns.forms.numbers.get(row).map_or(0, |form| *form as usize);
+            let mut unknown = None;
+            let number = match self.decisive {
+                Decisive::Origin => known.first_mut(),
+                Decisive::Form => known.get_mut(form),
+                Decisive::Span => None,
+            };
+            self.add(&Trace::new(&spans), 0, pane, number.unwrap_or(&mut unknown), out);
+        }
+    }
+
+    /// Does the same as [`SpanAggregate::add_run`] for functions that count spans, whose form decides to which series they belong.
+    /// Neighbours of one series and pane are counted before they are added.
+    fn count_run(&self, run: &SpanRun, rows: impl Iterator<Item = usize>, out: &mut PartialSeries) {
+        let (columns, origin) = (&*run.spans.columns, &*run.origin);
+        let has_forms = self.decisive == Decisive::Form;
+        let mut numbers: Vec<Option<u32>> =
+            vec![None; if has_forms { columns.forms.values.len() } else { 1 }];
+        let (mut group, mut next_exemplar_ns) = (SpanCount::default(), i64::MIN);
+        for row in rows {
+            let spans = [OriginSpan { span: SpanRef::new(columns, row), origin }];
+            let weight = out.weigh(&self.weights, &spans[0]);
+            if weight == 0.0 {
+                continue;
+            }
+            let start_ns = columns.starts_ns[row];
+            let form = columns.forms.numbers.get(row).filter(|_| has_forms).map_or(0, |form| *form as usize);
+            if start_ns > group.end_ns || form != group.form || start_ns >= next_exemplar_ns {
+                out.add_count(&group, self.accumulator_kind);
+                let (pane, end_ns) = (self.windows.pane(start_ns), self.windows.pane_end(start_ns));
+                group = SpanCount { form, end_ns, place: None, weight: 0.0 };
+                if let Some(pane) = pane {
+                    let known = numbers.get(form).copied().flatten();
+                    let number =
+                        known.unwrap_or_else(|| self.series_number(&Trace::new(&spans), 0, None, out));
+                    if let Some(known) = numbers.get_mut(form) {
+                        *known = Some(number);
+                    }
+                    group.place = Some((number, pane));
+                    if start_ns >= next_exemplar_ns {
+                        next_exemplar_ns = out.add_exemplar(number, &spans[0], None);
+                    }
+                }
+            }
+            group.weight += weight;
+        }
+        out.add_count(&group, self.accumulator_kind);
+    }
+
+    /// Adds the spans that the pipeline selects in a trace to `out`.
+    pub fn add_trace(&self, spans: &[OriginSpan<'_>], out: &mut PartialSeries) {
+        let trace = Trace::new(spans);
+        let selected = trace.run(&self.pipeline).into_iter().flat_map(|set| set.spans);
+        let mut by_time: Vec<(i64, usize)> = selected.map(|at| (spans[at].span.start_ns(), at)).collect();
+        // Accumulators are fastest in time order.
+        by_time.sort_unstable();
+        by_time.dedup();
+        for (start_ns, at) in by_time {
+            if let Some(pane) = self.windows.pane(start_ns) {
+                self.add(&trace, at, pane, &mut None, out);
+            }
+        }
+    }
+
+    /// Adds the span at `at`. `known` is the number of its series, if that is known and the span has a single value.
+    fn add(&self, trace: &Trace<'_>, at: usize, pane: u64, known: &mut Option<u32>, out: &mut PartialSeries) {
+        let span = &trace.spans()[at];
+        let (kind, weight) = (self.accumulator_kind, out.weigh(&self.weights, span));
+        if weight == 0.0 {
+            return;
+        }
+        for (bucket, value) in self.values(trace, at) {
+            let number = match (bucket, *known) {
+                (None, Some(number)) => number,
+                _ => self.series_number(trace, at, bucket, out),
+            };
+            *known = Some(number).filter(|_| bucket.is_none());
+            let exemplar_value = self.value_field().map(|_| value).filter(|_| bucket.is_none());
+            out.update(number, kind, pane, (value, weight), span, exemplar_value);
+        }
+    }
+
+    /// Number of the series to which the span at `at` belongs, for histograms with its bucket.
+    fn series_number(
+        &self,
+        trace: &Trace<'_>,
+        at: usize,
+        bucket: Option<f64>,
+        out: &mut PartialSeries,
+    ) -> u32 {
+        let keys = self.by.iter().map(|(_, field)| GroupKey(trace.field(field, at)));
+        let keys: SmallVec<[GroupKey<'_>; 3]> =
+            keys.chain(bucket.map(|bucket| GroupKey(Value::Float(bucket)))).collect();
+        out.number(&keys, self.accumulator_kind, || self.labels(trace, at, bucket))
+    }
+
+    /// Values that the span at `at` adds, for histograms with their bucket.
+    fn values(&self, trace: &Trace<'_>, at: usize) -> SmallVec<[(Option<f64>, f64); 1]> {
+        match &self.function {
+            RangeFunction::Rate | RangeFunction::Count => SmallVec::from([(None, 1.0)]),
+            RangeFunction::Over(_, field) | RangeFunction::Quantile(field, _) => {
+                let value = trace.field(field, at);
+                elements(&value).filter_map(|value| Some((None, number(value)?))).collect()
+            }
+            RangeFunction::Histogram(field) => {
+                let value = trace.field(field, at);
+                elements(&value).filter_map(|value| Some((Some(bucket(value)?), 1.0))).collect()
+            }
+        }
+    }
+
+    fn labels(&self, trace: &Trace<'_>, at: usize, bucket: Option<f64>) -> Labels {
+        let mut builder = LabelsBuilder::default();
+        if let Some(name) = &self.name {
+            builder.set(METRIC_NAME, name);
+        }
+        for (name, field) in &self.by {
+            set_label(&mut builder, name, &label_value(trace.field(field, at)));
+        }
+        if let Some(bucket) = bucket {
+            set_label(&mut builder, BUCKET_LABEL, &attribute::Value::Double(bucket));
+        }
+        builder.build()
+    }
+
+    /// Evaluates the function at each step. `quantile_over_time` gives one series for each quantile.
+    pub fn series(&self, labels: Labels, accumulator: Accumulator) -> Vec<StepSeries> {
+        let (windows, op) = (&self.windows, range_op(&self.function));
+        let function = |parameter| WindowFunction::new(op, parameter, windows.range_ns());
+        match &self.function {
+            RangeFunction::Quantile(_, quantiles) => {
+                let series = |quantile: &f64| {
+                    let mut builder = LabelsBuilder::from(labels.as_ref());
+                    set_label(&mut builder, QUANTILE_LABEL, &attribute::Value::Double(*quantile));
+                    let points = function(Some(*quantile)).evaluate(accumulator.clone(), windows);
+                    StepSeries::new(builder.build(), points)
+                };
+                quantiles.iter().map(series).collect()
+            }
+            RangeFunction::Over(..) => {
+                vec![StepSeries::new(labels, function(None).evaluate(accumulator, windows))]
+            }
+            RangeFunction::Rate | RangeFunction::Count | RangeFunction::Histogram(_) => {
+                let points = function(None).evaluate(accumulator, windows);
+                vec![StepSeries::new(labels, fill_with_zeros(&points, windows.count()))]
+            }
+        }
+    }
+}
+
+/// Whether each single span decides if the pipeline selects it.
+pub fn is_local_pipeline(pipeline: &Pipeline) -> bool {
+    pipeline.stages.iter().all(|stage| match stage {
+        Stage::Spansets(expr) => are_all_filters(expr, &is_span_local),
+        Stage::By(expr) => is_span_local(expr),
+        Stage::Coalesce | Stage::Select(_) => true,
+        Stage::Scalar(_) => false,
+    })
+}
+
+/// Condition of the spans that a pipeline selects of which [`is_local_pipeline`] is true.
+pub fn local_condition(pipeline: &Pipeline) -> FieldExpr {
+    let join = |op, left, right| FieldExpr::Binary(Box::new(FieldBinary { op, left, right }));
+    let conditions = pipeline.stages.iter().filter_map(|stage| match stage {
+        Stage::Spansets(expr) => Some(any_filter(expr)),
+        _ => None,
+    });
+    let all = conditions.reduce(|left, right| join(FieldOp::And, left, right));
+    all.unwrap_or(FieldExpr::Literal(Literal::Bool(true)))
+}
+
+/// Condition that one of the filters in `expr` holds.
+fn any_filter(expr: &SpansetExpr) -> FieldExpr {
+    match expr {
+        SpansetExpr::Filter(filter) => filter.clone(),
+        SpansetExpr::Pipeline(pipeline) => local_condition(pipeline),
+        SpansetExpr::Binary(binary) => {
+            let (left, right) = (any_filter(&binary.left), any_filter(&binary.right));
+            FieldExpr::Binary(Box::new(FieldBinary { op: FieldOp::Or, left, right }))
+        }
+    }
+}
+
+/// Whether every span that `pipeline` selects passes a prefilter itself. Otherwise only another span of its trace may pass.
+pub fn selects_only_prefiltered(pipeline: &Pipeline) -> bool {
+    match pipeline.stages.first() {
+        Some(Stage::Spansets(expr)) => are_all_filters(expr, &|_| true),
+        _ => true,
+    }
+}
+
+/// Whether `expr` consists only of filters joined by `||`, and `predicate` holds for each.
+fn are_all_filters(expr: &SpansetExpr, predicate: &dyn Fn(&FieldExpr) -> bool) -> bool {
+    match expr {
+        SpansetExpr::Filter(filter) => predicate(filter),
+        SpansetExpr::Pipeline(_) => false,
+        SpansetExpr::Binary(binary) => {
+            let SpansetBinary { op, left, right } = &**binary;
+            *op == SpansetOp::Or && are_all_filters(left, predicate) && are_all_filters(right, predicate)
+        }
+    }
+}
+
+/// Returns the equivalent function of LogQL.
+fn range_op(function: &RangeFunction) -> RangeOp {
+    match function {
+        RangeFunction::Rate => RangeOp::Rate,
+        RangeFunction::Count | RangeFunction::Histogram(_) => RangeOp::CountOverTime,
+        RangeFunction::Over(AggregateOp::Avg, _) => RangeOp::AvgOverTime,
+        RangeFunction::Over(AggregateOp::Max, _) => RangeOp::MaxOverTime,
+        RangeFunction::Over(AggregateOp::Min, _) => RangeOp::MinOverTime,
+        RangeFunction::Over(AggregateOp::Sum, _) => RangeOp::SumOverTime,
+        RangeFunction::Quantile(..) => RangeOp::QuantileOverTime,
+    }
+}
+
+/// Name of the function in queries.
+fn function_name(function: &RangeFunction) -> String {
+    match function {
+        RangeFunction::Rate => "rate".to_owned(),
+        RangeFunction::Count => "count_over_time".to_owned(),
+        RangeFunction::Over(op, _) => format!("{}_over_time", op.text()),
+        RangeFunction::Quantile(..) => "quantile_over_time".to_owned(),
+        RangeFunction::Histogram(_) => "histogram_over_time".to_owned(),
+    }
+}
+
+/// Returns the elements of an array, or the value itself.
+fn elements<'v, 'a>(value: &'v Value<'a>) -> std::slice::Iter<'v, Value<'a>> {
+    match value {
+        Value::Array(values) => values.iter(),
+        value => std::slice::from_ref(value).iter(),
+    }
+}
+
+/// Converts to a number; durations to seconds. `None` for other values.
+fn number(value: &Value<'_>) -> Option<f64> {
+    match value {
+        Value::Duration(ns) => Some(*ns as f64 / 1e9),
+        value => value.as_f64(),
+    }
+}
+
+/// Upper bound of the bucket of a number: the smallest power of two that is not less. Durations have powers of two of
+/// nanoseconds, converted to seconds. Zero and negative numbers are in bucket 0.
+fn bucket(value: &Value<'_>) -> Option<f64> {
+    let number = value.as_f64().filter(|number| !number.is_nan())?;
+    let bound = if number > 0.0 { power_of_two(number) } else { 0.0 };
+    Some(if matches!(value, Value::Duration(_)) { bound / 1e9 } else { bound })
+}
+
+/// Smallest power of two that is not less than `number`, which must be positive.
+fn power_of_two(number: f64) -> f64 {
+    const EXPONENT: u64 = 0x7ff0_0000_0000_0000;
+    // Without its fraction bits, a number is the largest power of two that is not greater.
+    let below = f64::from_bits(number.max(f64::MIN_POSITIVE).to_bits() & EXPONENT);
+    if below < number { below * 2.0 } else { below }
+}
+
+fn label_value(value: Value<'_>) -> attribute::Value {
+    match value {
+        Value::Duration(ns) => attribute::Value::String(go_duration_text(ns)),
+        value => to_attribute(value).unwrap_or_else(|| attribute::Value::String(NIL.to_owned())),
+    }
+}
+
+pub(super) fn set_label(builder: &mut LabelsBuilder, name: &str, value: &attribute::Value) {
+    let (name, text) = value.to_label(name);
+    builder.set(&name, &text);
+}
+
+/// Adds points with the value 0 for the steps without a point.
+pub(super) fn fill_with_zeros(points: &[(u32, f64)], step_count: u32) -> Vec<(u32, f64)> {
+    let mut filled: Vec<(u32, f64)> = (0..step_count).map(|step| (step, 0.0)).collect();
+    for (step, value) in points {
+        if let Some(point) = filled.get_mut(*step as usize) {
+            point.1 = *value;
+        }
+    }
+    filled
+}
+
+#[cfg(test)]
+mod tests;

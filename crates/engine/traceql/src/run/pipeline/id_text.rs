@@ -1,0 +1,49 @@
+//! Comparisons with ids. Tempo leaves out the zeros at the front of trace ids, so queries have ids in both forms.
+
+use super::Value;
+use traceql_syntax::ast::{Field, FieldExpr, Intrinsic};
+use traceql_syntax::prefilter::{TRACE_ID_DIGITS, complete_id};
+
+/// Number of hexadecimal digits of a span id.
+const SPAN_ID_DIGITS: usize = 16;
+
+/// Prepares `value` for a comparison with `other`: if that is an id, the value gets all of its digits.
+pub fn comparable<'a>(value: Value<'a>, other: &FieldExpr) -> Value<'a> {
+    match (&value, id_digits(other)) {
+        (Value::Text(text), Some(digits)) => match complete_id(text, digits) {
+            Some(id) => Value::Text(id.into()),
+            None => value,
+        },
+        _ => value,
+    }
+}
+
+/// Prepares the `value` of `expr` for a regular expression: a trace id becomes an array of both of its forms, so that a
+/// match of one suffices.
+pub fn matchable<'a>(value: Value<'a>, expr: &FieldExpr) -> Value<'a> {
+    if id_digits(expr) != Some(TRACE_ID_DIGITS) {
+        return value;
+    }
+    let ids = match value {
+        Value::Array(ids) => ids,
+        id => vec![id],
+    };
+    let both_forms = |id| match &id {
+        Value::Text(text) if text.starts_with('0') => {
+            let short = Value::Text(text.trim_start_matches('0').to_owned().into());
+            vec![id, short]
+        }
+        _ => vec![id],
+    };
+    Value::Array(ids.into_iter().flat_map(both_forms).collect())
+}
+
+/// Number of digits of the id that `expr` returns; `None` for other expressions.
+fn id_digits(expr: &FieldExpr) -> Option<usize> {
+    let FieldExpr::Field(Field::Intrinsic(intrinsic)) = expr else { return None };
+    match intrinsic {
+        Intrinsic::TraceId | Intrinsic::LinkTraceId => Some(TRACE_ID_DIGITS),
+        Intrinsic::SpanId | Intrinsic::ParentId | Intrinsic::LinkSpanId => Some(SPAN_ID_DIGITS),
+        _ => None,
+    }
+}

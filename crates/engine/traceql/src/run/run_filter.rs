@@ -1,0 +1,218 @@
+//! Conditions on single spans, evaluated for many spans at once.
+//!
+//! Most conditions depend only on what many spans have in common: their service, or their name, kind and status. Such a
+//! condition is evaluated once for each distinct value.
+
+use super::fetch::SpanRun;
+use super::pipeline::{OriginSpan, Trace, Value};
+use model::filter::KeySet;
+use model::span_columns::{Dictionary, SpanForm};
+use model::{Predicate, SpanRef};
+use std::ops::{Range, RangeInclusive};
+use traceql_syntax::ast::{Comparison, Field, FieldExpr, FieldOp, Intrinsic, Literal, Scope};
+use traceql_syntax::prefilter::Prefilter;
+
+/// Part of a span that decides the value of an expression. The variants are ordered: what is constant for each span of a
+/// stream is constant for spans with the same form too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Decisive {
+    /// Resource and instrumentation scope.
+    Origin,
+    /// Name, kind and status.
+    Form,
+    /// Anything else.
+    Span,
+}
+
+impl Decisive {
+    /// Part that decides the value of `field`.
+    pub fn of_field(field: &Field) -> Self {
+        match field {
+            Field::Attribute(attribute) => match attribute.scope {
+                Scope::Resource | Scope::Instrumentation => Self::Origin,
+                Scope::Any | Scope::Span | Scope::Event | Scope::Link => Self::Span,
+            },
+            Field::Intrinsic(intrinsic) => match intrinsic {
+                Intrinsic::InstrumentationName | Intrinsic::InstrumentationVersion => Self::Origin,
+                Intrinsic::Name | Intrinsic::Status | Intrinsic::StatusMessage | Intrinsic::Kind => {
+                    Self::Form
+                }
+                _ => Self::Span,
+            },
+        }
+    }
+
+    fn of(expr: &FieldExpr) -> Self {
+        match expr {
+            FieldExpr::Literal(_) => Self::Origin,
+            FieldExpr::Field(field) | FieldExpr::Join(field, _) => Self::of_field(field),
+            FieldExpr::Not(inner) | FieldExpr::Negate(inner) => Self::of(inner),
+            FieldExpr::Match(regex_match) => Self::of(&regex_match.value),
+            FieldExpr::Binary(binary) => Self::of(&binary.left).max(Self::of(&binary.right)),
+        }
+    }
+}
+
+/// Condition on single spans, divided into parts that must all hold.
+#[derive(Clone, Debug, Default)]
+pub(super) struct RunFilter {
+    of_origin: Vec<FieldExpr>,
+    of_form: Vec<FieldExpr>,
+    /// Least and greatest duration in nanoseconds.
+    durations_ns: Vec<RangeInclusive<i64>>,
+    /// Sets that have the trace id.
+    trace_ids: Vec<KeySet>,
+    of_span: Vec<FieldExpr>,
+}
+
+impl RunFilter {
+    /// Filter for the spans for which `condition` is true. It must depend on single spans only.
+    pub fn new(condition: &FieldExpr) -> Self {
+        let mut filter = Self::default();
+        filter.add(condition);
+        filter
+    }
+
+    fn add(&mut self, condition: &FieldExpr) {
+        match condition {
+            FieldExpr::Binary(binary) if binary.op == FieldOp::And => {
+                self.add(&binary.left);
+                self.add(&binary.right);
+            }
+            FieldExpr::Join(Field::Intrinsic(Intrinsic::TraceId), join) if !join.is_negated => {
+                self.trace_ids.extend(join.keys.iter().map(|keys| keys.ids().clone()));
+            }
+            condition => match (Decisive::of(condition), allowed_durations_ns(condition)) {
+                (Decisive::Origin, _) => self.of_origin.push(condition.clone()),
+                (Decisive::Form, _) => self.of_form.push(condition.clone()),
+                (Decisive::Span, Some(allowed)) => self.durations_ns.push(allowed),
+                (Decisive::Span, None) => self.of_span.push(condition.clone()),
+            },
+        }
+    }
+
+    /// The filter for spans that the store has chosen by `prefilters`; `None` if all of them pass.
+    pub fn after(mut self, prefilters: &[Prefilter]) -> Option<Self> {
+        self.trace_ids.retain(|ids| {
+            let tested = Predicate::Keys(ids.clone());
+            !prefilters.iter().all(|prefilter| prefilter.predicates.contains(&tested))
+        });
+        let Self { of_origin, of_form, durations_ns, trace_ids, of_span } = &self;
+        let count = of_origin.len() + of_form.len() + durations_ns.len() + trace_ids.len() + of_span.len();
+        (count > 0).then_some(self)
+    }
+
+    /// Whether no condition has to be evaluated for each span.
+    pub fn is_quick(&self) -> bool {
+        self.of_span.is_empty()
+    }
+
+    /// Rows of the columns of `run` that pass, ascending.
+    pub fn rows(&self, run: &SpanRun) -> Vec<u32> {
+        let (columns, origin) = (&*run.spans.columns, &*run.origin);
+        let holds = |conditions: &[FieldExpr], row: usize| {
+            let spans = [OriginSpan { span: SpanRef::new(columns, row), origin }];
+            let trace = Trace::new(&spans);
+            conditions.iter().all(|condition| trace.value(condition, 0) == Value::Bool(true))
+        };
+        let range = run.spans.range.clone();
+        if range.is_empty() || !self.of_origin.is_empty() && !holds(&self.of_origin, range.start) {
+            return Vec::new();
+        }
+        let mut rows = match self.of_form.is_empty() {
+            true => range.map(|row| row as u32).collect(),
+            false => rows_with_forms(&columns.forms, range, |row| holds(&self.of_form, row)),
+        };
+        for allowed in &self.durations_ns {
+            rows.retain(|row| columns.durations_ns.get(*row as usize).is_some_and(|ns| allowed.contains(ns)));
+        }
+        for ids in &self.trace_ids {
+            // Spans of a trace are mostly neighbours.
+            let mut last = None;
+            rows.retain(|row| {
+                let id = SpanRef::new(columns, *row as usize).trace_id();
+                let passes = last
+                    .filter(|(other, _)| *other == id)
+                    .map_or_else(|| ids.contains(&id), |(_, passes)| passes);
+                last = Some((id, passes));
+                passes
+            });
+        }
+        if !self.of_span.is_empty() {
+            rows.retain(|row| holds(&self.of_span, *row as usize));
+        }
+        rows
+    }
+}
+
+/// Durations that `condition` allows, if it compares them with a constant.
+fn allowed_durations_ns(condition: &FieldExpr) -> Option<RangeInclusive<i64>> {
+    let FieldExpr::Binary(binary) = condition else { return None };
+    let (FieldExpr::Field(Field::Intrinsic(Intrinsic::Duration)), FieldExpr::Literal(Literal::Duration(ns))) =
+        (&binary.left, &binary.right)
+    else {
+        return None;
+    };
+    match binary.op {
+        FieldOp::Compare(Comparison::Equal) => Some(*ns..=*ns),
+        FieldOp::Compare(Comparison::Greater) => Some(ns.checked_add(1)?..=i64::MAX),
+        FieldOp::Compare(Comparison::GreaterEqual) => Some(*ns..=i64::MAX),
+        FieldOp::Compare(Comparison::Less) => Some(i64::MIN..=ns.checked_sub(1)?),
+        FieldOp::Compare(Comparison::LessEqual) => Some(i64::MIN..=*ns),
+        _ => None,
+    }
+}
+
+/// Rows in `range` whose forms pass. `passes` is asked for one row of each form.
+fn rows_with_forms(
+    forms: &Dictionary<SpanForm>,
+    range: Range<usize>,
+    passes: impl Fn(usize) -> bool,
+) -> Vec<u32> {
+    let mut known: Vec<Option<bool>> = vec![None; forms.values.len()];
+    let mut rows = Vec::new();
+    let numbers = forms.numbers.get(range.clone()).unwrap_or_default();
+    for (row, form) in range.zip(numbers) {
+        let is_passing = match known.get_mut(*form as usize) {
+            Some(Some(is_passing)) => *is_passing,
+            Some(unknown) => *unknown.insert(passes(row)),
+            None => false,
+        };
+        if is_passing {
+            rows.push(row as u32);
+        }
+    }
+    rows
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use traceql_syntax::ast::{Expr, SpansetExpr, Stage};
+
+    fn filter_of(text: &str) -> RunFilter {
+        let Expr::Spans(pipeline) = traceql_syntax::parse(text).unwrap().expr else { panic!("{text}") };
+        let [Stage::Spansets(SpansetExpr::Filter(filter))] = pipeline.stages.as_slice() else {
+            panic!("{text}")
+        };
+        RunFilter::new(filter)
+    }
+
+    #[test]
+    fn comparisons_of_durations_become_ranges() {
+        for (text, allowed) in [
+            ("{ duration > 2ns }", 3..=i64::MAX),
+            ("{ duration >= 2ns }", 2..=i64::MAX),
+            ("{ duration < 2ns }", i64::MIN..=1),
+            ("{ duration <= 2ns }", i64::MIN..=2),
+            ("{ duration = 2ns }", 2..=2),
+        ] {
+            let filter = filter_of(text);
+            assert_eq!((filter.durations_ns, filter.of_span.len()), (vec![allowed], 0), "{text}");
+        }
+        for text in ["{ duration != 2ns }", "{ duration > 2.5 }", "{ span.wait > 2ns }"] {
+            let filter = filter_of(text);
+            assert_eq!((filter.durations_ns.len(), filter.of_span.len()), (0, 1), "{text}");
+        }
+    }
+}

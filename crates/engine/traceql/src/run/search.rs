@@ -1,0 +1,221 @@
+//! Search for traces: evaluates the query on candidates until enough of them match.
+
+use super::needed_columns::NeededColumns;
+use super::pipeline::{OriginSpan, Spanset, Trace, Value};
+use super::trace_reader::TraceReader;
+use super::{TraceEngine, TraceQueryStats, root_service_name, service_name};
+use base::{Lease, Result};
+use model::attribute;
+use model::span::{Attributes, TraceId};
+use model::trace::{ServiceCounts, SpanMatch, SpansetMatch, TraceMatch};
+use model::{BoxFuture, Limits, Tenant, TimeRange};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use traceql_syntax::ast::{Field, Intrinsic, Pipeline};
+use traceql_syntax::prefilter;
+
+/// Search for traces.
+#[derive(Clone, Debug)]
+pub struct SearchRequest {
+    /// Tenants whose spans are read.
+    pub tenants: Vec<Tenant>,
+    /// Query. A trace matches if the pipeline returns a spanset.
+    pub pipeline: Pipeline,
+    /// Time range that a trace must overlap. Of its spans one that passes the first filter must start within it, or at most
+    /// [`TRACE_MARGIN_NS`](super::TRACE_MARGIN_NS) before or after.
+    pub range: TimeRange,
+    /// Allowed durations of the trace in nanoseconds.
+    pub duration_ns: RangeInclusive<i64>,
+    /// Most traces in the result.
+    pub limit: usize,
+    /// Most spans of each spanset in the result.
+    pub spans_per_spanset: usize,
+}
+
+/// Result of a search.
+#[derive(Debug)]
+pub struct SearchOutcome {
+    /// Matching traces, newest first.
+    pub traces: Vec<TraceMatch>,
+    /// Statistics of the query.
+    pub stats: TraceQueryStats,
+    /// Lease on the memory of the traces.
+    pub memory: Lease,
+}
+
+impl TraceEngine {
+    /// Searches for traces. If more traces match than the request allows, the result has those with the newest spans in the time
+    /// range that pass the first filter. So it depends only on the stored data.
+    ///
+    /// # Errors
+    /// Errors of the store; [`base::ErrorKind::Limit`] beyond `max_query_memory` and `max_querier_bytes_read`.
+    pub fn search<'a>(
+        &'a self,
+        request: &'a SearchRequest,
+        limits: &'a Limits,
+    ) -> BoxFuture<'a, Result<SearchOutcome>> {
+        Box::pin(async move {
+            let fetcher = self.fetcher(&request.tenants, limits);
+            let mut request = request.clone();
+            self.join(&fetcher, &mut request.pipeline, request.range).await?;
+            let prefilters = plan::pipeline_prefilters(&request.pipeline);
+            let columns = NeededColumns::of(&request.pipeline.fields());
+            let mut reader =
+                TraceReader::new(&fetcher, &prefilters, request.range, columns, Some(request.limit))
+                    .with_overlapping(prefilters.clone());
+            let request = Arc::new(request);
+            let (mut matches, mut memory, mut evaluated): (Vec<TraceMatch>, _, _) =
+                (Vec::new(), fetcher.budget.lease(0)?, 0);
+            while matches.len() < request.limit
+                && let Some(batch) =
+                    reader.next_batch(probable_need(request.limit, matches.len(), evaluated)).await?
+            {
+                evaluated += batch.len();
+                let found = {
+                    let request = request.clone();
+                    batch.evaluate(fetcher.pool, move |id, spans| match_trace(id, spans, &request)).await?
+                };
+                let missing = request.limit - matches.len();
+                for found in found.into_iter().flatten().take(missing) {
+                    memory.grow(match_bytes(&found))?;
+                    matches.push(found);
+                }
+            }
+            matches.sort_unstable_by_key(|trace| (Reverse(trace.start_ns), trace.id));
+            let evaluated = evaluated as u64;
+            let candidate_count =
+                if matches.len() >= request.limit { evaluated } else { reader.candidate_count() };
+            let stats = TraceQueryStats { traces: evaluated, candidates: candidate_count, ..fetcher.stats() };
+            Ok(SearchOutcome { traces: matches, stats, memory })
+        })
+    }
+}
+
+/// Growth of batches as long as no trace has matched.
+const SEARCH_GROWTH: usize = 64;
+
+/// Number of further traces that probably have the missing matches, after `matches` of `evaluated` traces have matched. Each batch
+/// goes over the stored spans again, so a few traces too many are cheaper than another batch.
+fn probable_need(limit: usize, matches: usize, evaluated: usize) -> usize {
+    let missing = limit - matches;
+    match (matches, evaluated) {
+        (_, 0) => missing,
+        (0, _) => evaluated.saturating_mul(SEARCH_GROWTH),
+        _ => missing.saturating_mul(evaluated).saturating_mul(5) / (4 * matches),
+    }
+}
+
+/// Approximate bytes that a match takes.
+fn match_bytes(found: &TraceMatch) -> u64 {
+    let attribute_bytes = |(name, value): &(String, attribute::Value)| {
+        let text = if let attribute::Value::String(text) = value { text.len() } else { 0 };
+        size_of::<(String, attribute::Value)>() + name.len() + text
+    };
+    let span_bytes = |span: &SpanMatch| {
+        size_of::<SpanMatch>() + span.name.len() + span.attributes.iter().map(attribute_bytes).sum::<usize>()
+    };
+    let spans = found.spansets.iter().flat_map(|set| &set.spans).map(span_bytes).sum::<usize>();
+    let services = found.services.iter().map(|(name, _)| size_of::<(String, ServiceCounts)>() + name.len());
+    (size_of::<TraceMatch>() + size_of_val(found.spansets.as_slice()) + spans + services.sum::<usize>())
+        as u64
+}
+
+/// Evaluates the query on a trace. Returns `None` if it does not match.
+fn match_trace(id: TraceId, spans: &[OriginSpan<'_>], request: &SearchRequest) -> Option<TraceMatch> {
+    let trace = Trace::new(spans);
+    if !request.duration_ns.contains(&trace.duration_ns()) {
+        return None;
+    }
+    let spansets = trace.run(&request.pipeline);
+    if spansets.is_empty() {
+        return None;
+    }
+    let fields: Vec<Field> = request.pipeline.fields().into_iter().filter(is_listed_field).collect();
+    let spansets = spansets.into_iter();
+    let spansets = spansets.map(|set| spanset_match(&trace, set, &fields, request.spans_per_spanset));
+    let spansets = spansets.collect();
+    let mut services: BTreeMap<&str, ServiceCounts> = BTreeMap::new();
+    for span in spans {
+        let counts = services.entry(service_name(span)).or_default();
+        counts.spans += 1;
+        counts.errors += u64::from(span.span.status() == 2);
+    }
+    Some(TraceMatch {
+        id,
+        root_service: root_service_name(&trace),
+        root_name: trace.root().map(|root| root.span.name().to_owned()),
+        start_ns: spans.iter().map(|span| span.span.start_ns()).min().unwrap_or(0),
+        duration_ns: trace.duration_ns(),
+        spansets,
+        services: services.into_iter().map(|(name, counts)| (name.to_owned(), counts)).collect(),
+    })
+}
+
+/// Whether the attributes of a span in the result include `field`. Others are always in the result, in fields of their
+/// own.
+fn is_listed_field(field: &Field) -> bool {
+    !matches!(
+        field,
+        Field::Intrinsic(
+            Intrinsic::Name
+                | Intrinsic::Duration
+                | Intrinsic::TraceDuration
+                | Intrinsic::RootName
+                | Intrinsic::RootServiceName
+                | Intrinsic::TraceId
+                | Intrinsic::SpanId
+        )
+    )
+}
+
+fn spanset_match(trace: &Trace<'_>, set: Spanset<'_>, fields: &[Field], spans_max: usize) -> SpansetMatch {
+    let span_match = |at: &usize| {
+        let span = trace.spans()[*at].span;
+        let attributes = trace.values(fields, *at).into_iter();
+        let attributes =
+            attributes.filter_map(|(field, value)| Some((attribute_name(field), to_attribute(value)?)));
+        SpanMatch {
+            id: span.id(),
+            name: span.name().to_owned(),
+            start_ns: span.start_ns(),
+            duration_ns: span.duration_ns(),
+            attributes: attributes.collect(),
+        }
+    };
+    let mut spans = set.spans.clone();
+    spans.sort_by_key(|at| trace.spans()[*at].span.start_ns());
+    let attributes = set.attributes.iter();
+    let attributes =
+        attributes.filter_map(|(name, value)| Some((name.to_string(), to_attribute(value.clone())?)));
+    SpansetMatch {
+        spans: spans.iter().take(spans_max).map(span_match).collect(),
+        matched: set.spans.len() as u64,
+        attributes: attributes.collect::<Attributes>(),
+    }
+}
+
+/// Name of a field in the result, without its scope.
+fn attribute_name(field: &Field) -> String {
+    match field {
+        Field::Attribute(attribute) => attribute.name.clone(),
+        Field::Intrinsic(intrinsic) => intrinsic.text().to_owned(),
+    }
+}
+
+/// Converts a value to an attribute. `None` for missing values and those that responses cannot show.
+pub(super) fn to_attribute(value: Value<'_>) -> Option<attribute::Value> {
+    Some(match value {
+        Value::Nil | Value::Opaque => return None,
+        Value::Int(number) | Value::Duration(number) => attribute::Value::Int(number),
+        Value::Float(number) => attribute::Value::Double(number),
+        Value::Bool(flag) => attribute::Value::Bool(flag),
+        Value::Text(text) => attribute::Value::String(text.into_owned()),
+        Value::Status(status) => attribute::Value::String(status.text().to_owned()),
+        Value::Kind(kind) => attribute::Value::String(kind.text().to_owned()),
+        Value::Array(values) => {
+            attribute::Value::Array(values.into_iter().filter_map(to_attribute).collect())
+        }
+    })
+}

@@ -1,0 +1,300 @@
+//! Prefilters: the conditions of a query that storage can check. Every trace that the query selects has at least one
+//! span that passes at least one of its prefilters. Other spans may pass as well.
+//!
+//! An attribute is stored as a metadata pair whose name includes the type of the value. So one condition becomes
+//! several predicates: `.a = 5` can be an integer, a float or an array, of the span or of its resource. Each
+//! combination of predicates that fulfils all conditions is a prefilter of its own. Conditions that would give too many
+//! combinations are left to the evaluation of the trace.
+
+use super::ast::{
+    Attribute, Comparison, Field, FieldBinary, FieldExpr, FieldOp, Form, Intrinsic, Literal, Match, Pipeline,
+    Scope, SpansetBinary, SpansetExpr, SpansetOp, Stage,
+};
+use model::attribute::Value;
+use model::filter::Predicate;
+use model::span::{RESOURCE, SCOPE, SCOPE_NAME, SCOPE_VERSION};
+use model::{MatchOp, Matcher};
+use std::sync::Arc;
+
+/// Number of hexadecimal digits of a trace id.
+pub const TRACE_ID_DIGITS: usize = 32;
+
+/// Most prefilters of one query.
+const PREFILTERS_MAX: usize = 16;
+
+/// Conditions on a span, all of which must hold. The default has none, and every span passes.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Prefilter {
+    /// Matchers on the labels of the stream, which are the attributes of resource and instrumentation scope.
+    pub matchers: Vec<Matcher>,
+    /// Predicates on the row.
+    pub predicates: Vec<Predicate>,
+    /// Condition that storage cannot check. It is evaluated on each span, without the rest of its trace.
+    pub span_condition: Option<Arc<FieldExpr>>,
+}
+
+/// Condition that storage can check.
+#[derive(Clone, Debug, PartialEq)]
+enum StorageCondition {
+    Stream(Matcher),
+    Row(Predicate),
+}
+
+/// Conditions that must all hold. An empty conjunction always holds.
+type Conjunction = Vec<StorageCondition>;
+
+/// Returns the prefilters of a pipeline. They come from its first stage, as later stages only remove spans. If storage
+/// can check nothing, there is one prefilter that every span passes.
+pub fn pipeline_prefilters(pipeline: &Pipeline) -> Vec<Prefilter> {
+    match pipeline.stages.first() {
+        Some(Stage::Spansets(expr)) => spanset_prefilters(expr),
+        _ => vec![Prefilter::default()],
+    }
+}
+
+fn spanset_prefilters(expr: &SpansetExpr) -> Vec<Prefilter> {
+    match expr {
+        SpansetExpr::Filter(filter) => filter_prefilters(filter),
+        SpansetExpr::Pipeline(pipeline) => pipeline_prefilters(pipeline),
+        SpansetExpr::Binary(binary) => {
+            let SpansetBinary { op, left, right } = &**binary;
+            match op {
+                SpansetOp::Or => limit_count([spanset_prefilters(left), spanset_prefilters(right)].concat()),
+                SpansetOp::Structural(_, Form::Negated) => spanset_prefilters(right),
+                // A trace needs spans of both sides, so the prefilters of one side suffice.
+                SpansetOp::And | SpansetOp::Structural(_, Form::Plain | Form::Union) => {
+                    let (left, right) = (spanset_prefilters(left), spanset_prefilters(right));
+                    if selectivity(&right) > selectivity(&left) { right } else { left }
+                }
+            }
+        }
+    }
+}
+
+/// Rough measure of how few spans pass: the number of conditions of the weakest prefilter.
+fn selectivity(prefilters: &[Prefilter]) -> usize {
+    let conditions = |prefilter: &Prefilter| {
+        2 * (prefilter.matchers.len() + prefilter.predicates.len())
+            + usize::from(prefilter.span_condition.is_some())
+    };
+    prefilters.iter().map(conditions).min().unwrap_or(0)
+}
+
+/// Returns the prefilters of one filter in braces.
+pub fn filter_prefilters(filter: &FieldExpr) -> Vec<Prefilter> {
+    let span_condition = span_local_part(filter).map(Arc::new);
+    let prefilter = |conjunction: Conjunction| {
+        let mut prefilter = Prefilter { span_condition: span_condition.clone(), ..Prefilter::default() };
+        for condition in conjunction {
+            match condition {
+                StorageCondition::Stream(matcher) => prefilter.matchers.push(matcher),
+                StorageCondition::Row(predicate) => prefilter.predicates.push(predicate),
+            }
+        }
+        prefilter
+    };
+    conjunctions(filter).into_iter().map(prefilter).collect()
+}
+
+fn limit_count(prefilters: Vec<Prefilter>) -> Vec<Prefilter> {
+    if prefilters.len() > PREFILTERS_MAX { vec![Prefilter::default()] } else { prefilters }
+}
+
+/// Returns `expr` as alternatives (disjunctive normal form), reduced to what storage can check. If `expr` holds for a
+/// span, at least one of them does. There is always at least one.
+fn conjunctions(expr: &FieldExpr) -> Vec<Conjunction> {
+    match expr {
+        FieldExpr::Binary(binary) if binary.op == FieldOp::And => {
+            let (left, right) = (conjunctions(&binary.left), conjunctions(&binary.right));
+            if left.len() * right.len() > PREFILTERS_MAX {
+                return left;
+            }
+            let with_right =
+                |a: &Conjunction| right.iter().map(|b| [a.as_slice(), b].concat()).collect::<Vec<_>>();
+            left.iter().flat_map(with_right).collect()
+        }
+        FieldExpr::Binary(binary) if binary.op == FieldOp::Or => {
+            let either = [conjunctions(&binary.left), conjunctions(&binary.right)].concat();
+            if either.len() > PREFILTERS_MAX || either.contains(&Conjunction::new()) {
+                return vec![Conjunction::new()];
+            }
+            either
+        }
+        FieldExpr::Binary(binary) => comparison(binary).unwrap_or_else(|| vec![Conjunction::new()]),
+        FieldExpr::Join(Field::Intrinsic(Intrinsic::TraceId), join) if !join.is_negated => {
+            let ids = join.keys.iter().map(|keys| StorageCondition::Row(Predicate::Keys(keys.ids().clone())));
+            vec![ids.collect()]
+        }
+        FieldExpr::Match(regex_match) => {
+            regex_conjunctions(regex_match).unwrap_or_else(|| vec![Conjunction::new()])
+        }
+        _ => vec![Conjunction::new()],
+    }
+}
+
+/// Alternatives of `field = value` or `value = field`; `None` if storage cannot check it.
+fn comparison(binary: &FieldBinary) -> Option<Vec<Conjunction>> {
+    if binary.op != FieldOp::Compare(Comparison::Equal) {
+        return None;
+    }
+    match (&binary.left, &binary.right) {
+        (FieldExpr::Field(field), FieldExpr::Literal(value))
+        | (FieldExpr::Literal(value), FieldExpr::Field(field)) => equality(field, value),
+        _ => None,
+    }
+}
+
+fn equality(field: &Field, literal: &Literal) -> Option<Vec<Conjunction>> {
+    match (field, literal) {
+        (Field::Attribute(attribute), literal) => {
+            attribute_conjunctions(attribute, equal_values(literal)?, MatchOp::Equal)
+        }
+        (Field::Intrinsic(Intrinsic::TraceId), Literal::Text(text)) => {
+            let key = u128::from_str_radix(&complete_id(text, TRACE_ID_DIGITS)?, 16).ok()?;
+            Some(vec![vec![StorageCondition::Row(Predicate::Key(key.to_be_bytes()))]])
+        }
+        (Field::Intrinsic(intrinsic), Literal::Text(text)) => {
+            let matcher = Matcher::new(stream_label(*intrinsic)?, MatchOp::Equal, text).ok()?;
+            Some(vec![vec![StorageCondition::Stream(matcher)]])
+        }
+        _ => None,
+    }
+}
+
+/// Returns an id with the zeros that are missing at its front, in lower case. `None` if `text` is not an id of at most
+/// `digits` hexadecimal digits.
+pub fn complete_id(text: &str, digits: usize) -> Option<String> {
+    let is_id = !text.is_empty() && text.len() <= digits && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    is_id.then(|| format!("{text:0>digits$}").to_ascii_lowercase())
+}
+
+/// Stream label that stores an intrinsic of the instrumentation scope.
+fn stream_label(intrinsic: Intrinsic) -> Option<&'static str> {
+    match intrinsic {
+        Intrinsic::InstrumentationName => Some(SCOPE_NAME),
+        Intrinsic::InstrumentationVersion => Some(SCOPE_VERSION),
+        _ => None,
+    }
+}
+
+/// Alternatives of `field =~ "…"`; `None` if storage cannot check it.
+fn regex_conjunctions(regex_match: &Match) -> Option<Vec<Conjunction>> {
+    let FieldExpr::Field(field) = &regex_match.value else { return None };
+    if regex_match.negated {
+        return None;
+    }
+    let regex = &regex_match.regex;
+    match field {
+        Field::Attribute(attribute) => {
+            attribute_conjunctions(attribute, vec![Value::String(regex.text().to_owned())], MatchOp::Regex)
+        }
+        Field::Intrinsic(intrinsic) => {
+            let matcher = Matcher::new(stream_label(*intrinsic)?, MatchOp::Regex, regex.text()).ok()?;
+            Some(vec![vec![StorageCondition::Stream(matcher)]])
+        }
+    }
+}
+
+/// Attribute values that equal `literal`; `None` if they cannot be listed.
+fn equal_values(literal: &Literal) -> Option<Vec<Value>> {
+    /// Smaller integers equal exactly one float.
+    const EXACT: u64 = 1 << 53;
+    match literal {
+        Literal::Text(text) => Some(vec![Value::String(text.clone())]),
+        Literal::Bool(flag) => Some(vec![Value::Bool(*flag)]),
+        // Zero also equals the float -0.0, which is stored differently.
+        Literal::Int(number) | Literal::Duration(number) if *number != 0 && number.unsigned_abs() < EXACT => {
+            Some(vec![Value::Int(*number), Value::Double(*number as f64)])
+        }
+        Literal::Float(number) if number.fract() != 0.0 => Some(vec![Value::Double(*number)]),
+        _ => None,
+    }
+}
+
+/// Alternatives for an attribute that matches one of `values`, in every place that its scope allows. An array is always
+/// an alternative, as one of its elements may match.
+fn attribute_conjunctions(
+    attribute: &Attribute,
+    values: Vec<Value>,
+    op: MatchOp,
+) -> Option<Vec<Conjunction>> {
+    let name = attribute.name.as_str();
+    let mut matchers = Vec::new();
+    for value in values {
+        let (name, text) = value.to_label(name);
+        matchers.push(Matcher::new(&name, op, &text).ok()?);
+    }
+    let array = Value::Array(Vec::new());
+    matchers.push(Matcher::new(&array.to_label(name).0, MatchOp::NotEqual, "").ok()?);
+    let on_row = matchers.iter().cloned().map(|matcher| StorageCondition::Row(Predicate::Metadata(matcher)));
+    let on_stream = |prefix: &'static str| {
+        let prefixed = matchers.iter().map(move |matcher| {
+            let name = format!("{prefix}{}", matcher.name);
+            Matcher::new(&name, matcher.op, &matcher.value).ok().map(StorageCondition::Stream)
+        });
+        prefixed.collect::<Option<Vec<_>>>()
+    };
+    let conditions = match attribute.scope {
+        Scope::Span => on_row.collect(),
+        Scope::Resource => on_stream(RESOURCE)?,
+        Scope::Instrumentation => on_stream(SCOPE)?,
+        Scope::Any => on_row.chain(on_stream(RESOURCE)?).collect(),
+        Scope::Event | Scope::Link => return None,
+    };
+    Some(conditions.into_iter().map(|condition| vec![condition]).collect())
+}
+
+/// Returns the conditions of `expr`, joined by `&&`, that depend on a single span. `None` if there are none.
+pub fn span_local_part(expr: &FieldExpr) -> Option<FieldExpr> {
+    match expr {
+        FieldExpr::Literal(Literal::Bool(true)) => None,
+        FieldExpr::Binary(binary) if binary.op == FieldOp::And => {
+            match (span_local_part(&binary.left), span_local_part(&binary.right)) {
+                (Some(left), Some(right)) => {
+                    Some(FieldExpr::Binary(Box::new(FieldBinary { op: FieldOp::And, left, right })))
+                }
+                (left, right) => left.or(right),
+            }
+        }
+        expr => is_span_local(expr).then(|| expr.clone()),
+    }
+}
+
+/// Whether the value of `field` depends on a single span, and not on other spans of its trace.
+pub fn is_span_local_field(field: &Field) -> bool {
+    !matches!(
+        field,
+        Field::Intrinsic(
+            Intrinsic::RootName
+                | Intrinsic::RootServiceName
+                | Intrinsic::TraceDuration
+                | Intrinsic::NestedSetLeft
+                | Intrinsic::NestedSetRight
+                | Intrinsic::NestedSetParent
+                | Intrinsic::ChildCount
+        )
+    )
+}
+
+/// Whether the value of `expr` depends on a single span, and not on other spans of its trace.
+pub fn is_span_local(expr: &FieldExpr) -> bool {
+    match expr {
+        FieldExpr::Literal(_) => true,
+        FieldExpr::Field(field) => is_span_local_field(field),
+        FieldExpr::Not(inner) | FieldExpr::Negate(inner) => is_span_local(inner),
+        // Until its query was evaluated, a join depends on other rows.
+        FieldExpr::Join(field, join) => join.keys.is_some() && is_span_local_field(field),
+        FieldExpr::Match(regex_match) => is_span_local(&regex_match.value),
+        FieldExpr::Binary(binary) => {
+            is_root_condition(binary) || is_span_local(&binary.left) && is_span_local(&binary.right)
+        }
+    }
+}
+
+/// Whether `binary` is `nestedSetParent < 0`, by which clients select root spans. It holds for each span without a
+/// parent id, whatever other spans there are.
+pub fn is_root_condition(binary: &FieldBinary) -> bool {
+    binary.op == FieldOp::Compare(Comparison::Less)
+        && binary.left == FieldExpr::Field(Field::Intrinsic(Intrinsic::NestedSetParent))
+        && binary.right == FieldExpr::Literal(Literal::Int(0))
+}
