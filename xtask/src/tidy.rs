@@ -11,6 +11,7 @@ mod names;
 mod pages;
 mod sizes;
 mod terms;
+mod test_switches;
 mod wording;
 
 use crate::{monitoring, source};
@@ -32,6 +33,7 @@ fn findings() -> Vec<String> {
     findings.extend(banned::check(&sources));
     findings.extend(cycles::check(&sources));
     findings.extend(dependencies::check(&source::root(), &sources));
+    findings.extend(test_switches::check(&source::root(), &sources));
     findings.extend(names::check(&sources));
     findings.extend(pages::check(&source::root(), &sources));
     findings.extend(links::check(&source::root(), &markdown));
