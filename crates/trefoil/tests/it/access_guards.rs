@@ -1,6 +1,6 @@
 //! Revoked tokens end open connections, and the audit log is complete and cannot be forged.
 
-use crate::token_server::{Client, TokenServer, now_ns};
+use crate::harness::{Client, Server, now_ns};
 use base::unit::SECOND_NS;
 use futures_util::StreamExt as _;
 use reqwest::Method;
@@ -16,15 +16,15 @@ const AUDIT: &str = r#"{job="trefoil/audit"}"#;
 /// Time within which a token that has ended is rejected everywhere.
 const END_TIME: Duration = Duration::from_secs(10);
 
-async fn start(sections: &str) -> TokenServer {
-    let mut server = TokenServer::new("", sections);
-    server.process.start().await;
+async fn start(sections: &str) -> Server {
+    let mut server = Server::with_tokens("", sections);
+    server.start().await;
     server
 }
 
-async fn revoke(server: &TokenServer, name: &str) {
+async fn revoke(server: &Server, name: &str) {
     let path = format!("/trefoil/api/v1/tokens/{name}");
-    assert_eq!(server.admin.send(Method::DELETE, &path, String::new()).await.0, 204);
+    assert_eq!(server.admin().send(Method::DELETE, &path, String::new()).await.0, 204);
 }
 
 /// Opens a tail. The future gives the reason with which the server closes it.
@@ -72,7 +72,7 @@ async fn a_download_and_an_upload_end_with_their_token() {
     let download =
         shop.request(Method::GET, path).header("accept-encoding", "identity").send().await.unwrap();
     assert!(download.content_length().unwrap() > 30_000_000);
-    let mut upload = TcpStream::connect(("127.0.0.1", server.process.http_port)).await.unwrap();
+    let mut upload = TcpStream::connect(("127.0.0.1", server.http_port)).await.unwrap();
     let head = format!(
         "POST /mcp HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {}\r\nContent-Length: 100\r\n\r\n{{",
         shop.token
@@ -95,7 +95,7 @@ async fn the_audit_log_has_every_change() {
     let backup =
         server.token(json!({"name": "backup", "tenants": ["shop"], "permissions": ["admin", "write"]})).await;
     for (client, name, method, path) in [
-        (&server.admin, "operator", Method::GET, "/flush"),
+        (server.admin(), "operator", Method::GET, "/flush"),
         (&shop, "shop", Method::POST, "/flush/tenant"),
         (&backup, "backup", Method::POST, "/api/v1/admin/tsdb/snapshot"),
     ] {
@@ -106,7 +106,7 @@ async fn the_audit_log_has_every_change() {
     }
     // Clients that hang up at different moments of their change.
     for index in 0..40 {
-        let mut client = TcpStream::connect(("127.0.0.1", server.process.http_port)).await.unwrap();
+        let mut client = TcpStream::connect(("127.0.0.1", server.http_port)).await.unwrap();
         let request = format!(
             "PUT /trefoil/api/v1/documents/view/v{index} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {}\r\n\
              Content-Length: 2\r\n\r\n{{}}",
@@ -141,9 +141,9 @@ async fn a_token_of_the_audit_tenant_cannot_forge_block_or_delete_entries() {
         assert!(status == 400 && text.contains("reserved"), "{status} {text}");
     }
     // After a flush and a restart the stream of the audit log is not active, and the team uses up the limit on streams.
-    server.admin.send(Method::POST, "/flush", String::new()).await;
-    server.process.terminate().await;
-    server.process.start().await;
+    server.admin().send(Method::POST, "/flush", String::new()).await;
+    server.terminate().await;
+    server.start().await;
     let mut statuses = Vec::new();
     for index in 0..20 {
         let labels = json!({"job": "shop", "service_name": format!("s{index}")});

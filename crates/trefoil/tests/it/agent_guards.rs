@@ -1,49 +1,19 @@
 //! An agent runs no program for a remote configuration, and its push ports share a memory budget.
 
-use crate::agents::AgentProcess;
-use crate::command_line::trefoil;
-use crate::process::free_ports;
+use crate::harness::{Agent, free_ports, wait_for, wait_for_text};
 use axum::http::HeaderMap;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use serde_json::json;
 use std::path::Path;
-use std::process::{Child, Stdio};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
 use tokio::io::AsyncWriteExt as _;
 
-async fn wait(what: &str, mut is_done: impl AsyncFnMut() -> bool) {
-    let started = Instant::now();
-    while !is_done().await {
-        assert!(started.elapsed() < Duration::from_secs(60), "{what}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
-}
-
-/// An agent with a configuration from a URL. It ends with the test.
-struct RemoteAgent<'f> {
-    child: Child,
-    folder: &'f Path,
-}
-
-impl<'f> RemoteAgent<'f> {
-    fn start(folder: &'f Path, url: &str, more: &[&str]) -> Self {
-        let mut command = trefoil(&["agent", "--config.file", url, "--org-id", "shop", "--token", "abc"]);
-        let log = std::fs::File::create(folder.join("log")).unwrap();
-        command.args(more).current_dir(folder).stdout(Stdio::null()).stderr(log);
-        Self { child: command.spawn().unwrap(), folder }
-    }
-
-    async fn logs(&self, text: &str) {
-        wait(text, async || std::fs::read_to_string(self.folder.join("log")).unwrap().contains(text)).await;
-    }
-}
-
-impl Drop for RemoteAgent<'_> {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
+/// Starts an agent in `folder` with a configuration from `url`.
+fn spawn_remote_agent(folder: &Path, url: &str, more: &[&str]) -> Agent {
+    let mut agent = Agent::with_args(&["--config.file", url, "--org-id", "shop", "--token", "abc"]);
+    agent.command.args(more).current_dir(folder);
+    agent.spawn();
+    agent
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -65,20 +35,20 @@ async fn a_remote_configuration_runs_only_allowed_programs() {
     tokio::spawn(async { axum::serve(listener, axum::Router::new().fallback(answer)).await });
     let (first, second) = (folder.path().join("first"), folder.path().join("second"));
 
-    let agent = RemoteAgent::start(folder.path(), &url, &["--allow-program", "touch"]);
-    wait("the allowed program runs", async || first.exists()).await;
-    agent.logs("plain HTTP").await;
+    let agent = spawn_remote_agent(folder.path(), &url, &["--allow-program", "touch"]);
+    wait_for("the allowed program runs", async || first.exists()).await;
+    wait_for_text("plain HTTP", async || agent.log()).await;
     *served.lock().unwrap() = config(["mkdir", "second"]);
-    agent.logs("sending").await;
-    kill_process(Pid::from_child(&agent.child), Signal::HUP).unwrap();
-    agent.logs("may not run the program").await;
+    wait_for_text("sending", async || agent.log()).await;
+    agent.process().signal(Signal::HUP);
+    wait_for_text("may not run the program", async || agent.log()).await;
     let copy = std::fs::read_to_string(folder.path().join("data/agent/configuration.yaml")).unwrap();
     assert_eq!(copy, config(["touch", "first"]), "the last good configuration stays");
     drop(agent);
 
     std::fs::remove_file(&first).unwrap();
-    let agent = RemoteAgent::start(folder.path(), &url, &[]);
-    agent.logs("the last copy is not valid").await;
+    let agent = spawn_remote_agent(folder.path(), &url, &[]);
+    wait_for_text("the last copy is not valid", async || agent.log()).await;
     assert!(!first.exists() && !second.exists());
 }
 
@@ -93,10 +63,12 @@ async fn all_push_ports_share_one_budget() {
         "otlp": {"http_port": otlp},
         "scrape_configs": [{"loki_push_api": {"server": {"http_listen_address": "127.0.0.1", "http_listen_port": loki}}}],
     });
-    let _agent = AgentProcess::start(folder.path(), &config, otlp).await;
+    let _agent = Agent::listening(&config, otlp).await;
     for port in [loki, status] {
-        wait("the port is open", async || tokio::net::TcpStream::connect(("127.0.0.1", port)).await.is_ok())
-            .await;
+        wait_for("the port is open", async || {
+            tokio::net::TcpStream::connect(("127.0.0.1", port)).await.is_ok()
+        })
+        .await;
     }
     let push = async |port: u16, path: &str, content_type: &str, bytes: usize| {
         let request = reqwest::Client::new().post(format!("http://127.0.0.1:{port}{path}"));
@@ -115,7 +87,7 @@ async fn all_push_ports_share_one_budget() {
     let mut slow = tokio::net::TcpStream::connect(("127.0.0.1", loki)).await.unwrap();
     let head = format!("POST /loki/api/v1/push HTTP/1.1\r\nhost: a\r\ncontent-length: {}\r\n\r\n", 4 << 20);
     slow.write_all(&[head.as_bytes(), &vec![0; 3 << 20]].concat()).await.unwrap();
-    wait("the slow push holds the budget", async || reserves(4 << 20).await).await;
+    wait_for("the slow push holds the budget", async || reserves(4 << 20).await).await;
     for (port, path) in [
         (loki, "/loki/api/v1/push"),
         (loki, "/loki/api/v1/raw"),
@@ -131,6 +103,6 @@ async fn all_push_ports_share_one_budget() {
             .await;
     assert_eq!(call.headers()["grpc-status"], "14", "UNAVAILABLE");
     drop(slow);
-    wait("the budget is free again", async || reserves(0).await).await;
+    wait_for("the budget is free again", async || reserves(0).await).await;
     assert_eq!(push(otlp, "/v1/traces", "application/json", 10).await.status(), 200);
 }

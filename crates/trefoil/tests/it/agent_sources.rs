@@ -1,14 +1,11 @@
 //! The driver of the agent's sources in a real process: held lines survive SIGKILL, and errors of `journalctl` are shown.
 
-use crate::command_line::trefoil;
-use crate::process::free_ports;
+use crate::harness::{Agent, free_ports, wait_for_text};
 use serde_json::{Value, json};
 use std::io::Write as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
-use std::process::{Child, Stdio};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
 
 /// Each of these sends the lines `<NAME> released` and `<NAME> held`.
 const INPUTS: [&str; 10] =
@@ -19,42 +16,17 @@ for word in released held; do
   echo "{\"__CURSOR\":\"$word\",\"__REALTIME_TIMESTAMP\":\"1766214393000000\",\"MESSAGE\":\"<journal> $word\"}"
 done"#;
 
-/// An agent that finds only the programs in its folder. Dropping it sends SIGKILL.
-pub struct Agent(pub Child);
-
-impl Agent {
-    pub fn start(folder: &Path, config: &Value) -> Self {
-        std::fs::write(folder.join("agent.yaml"), config.to_string()).unwrap();
-        let mut command = trefoil(&["agent", "--config.file", "agent.yaml"]);
-        let log = std::fs::File::create(folder.join("log")).unwrap();
-        command
-            .current_dir(folder)
-            .env("PATH", folder)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::null())
-            .stderr(log);
-        Self(command.spawn().unwrap())
-    }
-}
-
-impl Drop for Agent {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
+/// Starts an agent that works in `folder`, and finds only the programs there.
+fn spawn_agent(folder: &Path, config: &Value) -> Agent {
+    let mut agent = Agent::new(config);
+    agent.command.current_dir(folder).env("PATH", folder);
+    agent.spawn();
+    agent
 }
 
 fn install(folder: &Path, name: &str, script: &str) {
     std::fs::write(folder.join(name), format!("#!/bin/sh\n{script}\n")).unwrap();
     std::fs::set_permissions(folder.join(name), std::fs::Permissions::from_mode(0o755)).unwrap();
-}
-
-pub async fn wait_for(text: &str, read: impl AsyncFn() -> String) {
-    let started = Instant::now();
-    while !read().await.contains(text) {
-        assert!(started.elapsed() < Duration::from_secs(60), "{text:?} is not in {:?}", read().await);
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
 }
 
 /// The URL of a server for Loki's pushes, and their decompressed bodies.
@@ -120,18 +92,18 @@ async fn lines_that_stages_hold_survive_a_kill() {
     for name in ["file", "converted"] {
         std::fs::write(folder.join(name), format!("<{name}> released\n<{name}> held\n")).unwrap();
     }
-    let mut agent = Agent::start(folder, &all_sources(folder, &url, ports, "1h"));
+    let mut agent = spawn_agent(folder, &all_sources(folder, &url, ports, "1h"));
     let metrics = async || match reqwest::get(format!("http://127.0.0.1:{status}/metrics")).await {
         Ok(response) => response.text().await.unwrap(),
-        Err(_) => std::fs::read_to_string(folder.join("log")).unwrap(),
+        Err(_) => agent.log(),
     };
     for port in [push, tcp, udp, otlp] {
-        wait_for(&format!("path=\"127.0.0.1:{port}\""), &metrics).await;
+        wait_for_text(&format!("path=\"127.0.0.1:{port}\""), &metrics).await;
     }
     let mut connection = std::net::TcpStream::connect(("127.0.0.1", tcp)).unwrap();
     let socket = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     for word in ["released", "held"] {
-        writeln!(agent.0.stdin.as_mut().unwrap(), "<stdin> {word}").unwrap();
+        writeln!(agent.process_mut().stdin(), "<stdin> {word}").unwrap();
         writeln!(connection, "<14>1 - host app - - - <tcp> {word}").unwrap();
         socket
             .send_to(format!("<14>1 - host app - - - <udp> {word}").as_bytes(), ("127.0.0.1", udp))
@@ -147,15 +119,15 @@ async fn lines_that_stages_hold_survive_a_kill() {
     let sent = async || received.lock().unwrap().clone();
     // The first line is released by the second one, so the agent has read both by then.
     for name in INPUTS {
-        wait_for(&format!("<{name}> released"), &sent).await;
+        wait_for_text(&format!("<{name}> released"), &sent).await;
     }
     drop(agent);
     assert!(!sent().await.contains("> held"), "{:?}", sent().await);
 
     install(folder, "print", "");
-    let _agent = Agent::start(folder, &all_sources(folder, &url, ports, "10ms"));
+    let _agent = spawn_agent(folder, &all_sources(folder, &url, ports, "10ms"));
     for name in INPUTS {
-        wait_for(&format!("<{name}> held"), &sent).await;
+        wait_for_text(&format!("<{name}> held"), &sent).await;
     }
     assert_eq!(sent().await.matches("> held").count(), INPUTS.len());
 }
@@ -165,10 +137,10 @@ async fn the_log_says_why_the_journal_cannot_be_read() {
     let (folder, (url, _)) = (tempfile::tempdir().unwrap(), sink().await);
     let jobs = json!([{"journal": {"path": folder.path()}}]);
     let config = json!({"server": {"disable": true}, "clients": [{"url": url}], "scrape_configs": jobs});
-    let _agent = Agent::start(folder.path(), &config);
-    let log = async || std::fs::read_to_string(folder.path().join("log")).unwrap();
-    wait_for("it is not in PATH", &log).await;
+    let agent = spawn_agent(folder.path(), &config);
+    let log = async || agent.log();
+    wait_for_text("it is not in PATH", &log).await;
     install(folder.path(), "journalctl", "echo Failed to add match >&2; exit 1");
-    wait_for("there is no readable journal file", &log).await;
-    wait_for("exit status: 1. Failed to add match", &log).await;
+    wait_for_text("there is no readable journal file", &log).await;
+    wait_for_text("exit status: 1. Failed to add match", &log).await;
 }

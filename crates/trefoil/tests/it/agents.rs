@@ -1,43 +1,12 @@
 //! Agents and their servers: one that configures and lists them, and one of OTLP that rejects spans.
 
-use crate::command_line::{run, trefoil};
-use crate::process::{free_ports, program};
-use crate::server::Server;
-use rustix::process::{Pid, Signal, kill_process};
+use crate::harness::{Agent, Server, free_ports, run, trefoil, wait_for, wait_for_text};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
 use wire::protobuf::put_bytes;
 
 const AGENTS: &str = "trefoil/api/v1/agents";
-const TIMEOUT: Duration = Duration::from_secs(60);
-
-/// A process that ends with the test.
-pub struct AgentProcess(Child);
-
-impl AgentProcess {
-    /// Starts an agent with `config`, whose file comes into `folder`. Waits until it listens on `port`.
-    pub async fn start(folder: &Path, config: &Value, port: u16) -> Self {
-        let file = folder.join("agent.yaml");
-        std::fs::write(&file, config.to_string()).unwrap();
-        let config = format!("-config.file={}", file.display());
-        let child = Command::new(program()).args(["agent", &config]).stdout(Stdio::null()).spawn();
-        let (agent, started) = (Self(child.unwrap()), Instant::now());
-        while tokio::net::TcpStream::connect(("127.0.0.1", port)).await.is_err() {
-            assert!(started.elapsed() < TIMEOUT, "the agent does not listen");
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-        agent
-    }
-}
-
-impl Drop for AgentProcess {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
 
 /// Writes a configuration for agents, which follow `logs`.
 fn configure(folder: &Path, server: &Server, logs: &[&str]) {
@@ -53,17 +22,13 @@ fn configure(folder: &Path, server: &Server, logs: &[&str]) {
 }
 
 /// Waits until the only agent in the server's list fulfils `condition`.
-async fn wait(server: &Server, condition: impl Fn(&Value) -> bool) -> Value {
-    let started = Instant::now();
-    loop {
+async fn wait_for_agent(server: &Server, condition: impl Fn(&Value) -> bool) -> Value {
+    wait_for("the agent in the server's list", async || {
         let list = reqwest::get(format!("{}/{AGENTS}", server.url())).await.unwrap().text().await.unwrap();
         let list: Value = serde_json::from_str(&list).unwrap();
-        if condition(&list["agents"][0]) {
-            return list["agents"][0].clone();
-        }
-        assert!(started.elapsed() < TIMEOUT, "{list}");
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
+        if condition(&list["agents"][0]) { Ok(list["agents"][0].clone()) } else { Err(list.to_string()) }
+    })
+    .await
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -76,26 +41,24 @@ async fn the_server_configures_and_lists_agents() {
         std::fs::write(folder.path().join(log), "one\ntwo\n").unwrap();
     }
     configure(folder.path(), &server, &["a.log"]);
-    let child = Command::new(program())
-        .args(["agent", &format!("-config.file={}/{AGENTS}/configurations/web", server.url()), "--data"])
-        .arg(folder.path().join("data"))
-        .stdout(Stdio::null())
-        .spawn();
-    let agent = AgentProcess(child.unwrap());
-    let listed = wait(&server, |agent| agent["lines"] == 2).await;
+    let mut agent =
+        Agent::with_args(&[&format!("-config.file={}/{AGENTS}/configurations/web", server.url())]);
+    agent.command.arg("--data").arg(folder.path().join("data"));
+    agent.spawn();
+    let listed = wait_for_agent(&server, |agent| agent["lines"] == 2).await;
     assert_eq!(
         (&listed["sources"], &listed["isSilent"], &listed["errors"]),
         (&json!(1), &json!(false), &json!([]))
     );
 
-    let reload = || kill_process(Pid::from_raw(agent.0.id() as i32).unwrap(), Signal::HUP).unwrap();
+    let reload = || agent.process().signal(Signal::HUP);
     std::fs::write(folder.path().join("web.yaml"), "clients: 7").unwrap();
     reload();
-    let failed = wait(&server, |agent| agent["errors"] != json!([])).await;
+    let failed = wait_for_agent(&server, |agent| agent["errors"] != json!([])).await;
     assert_eq!(failed["sources"], 1, "the previous configuration stays");
     configure(folder.path(), &server, &["a.log", "b.log"]);
     reload();
-    wait(&server, |agent| agent["lines"] == 4 && agent["errors"] == json!([])).await;
+    wait_for_agent(&server, |agent| agent["lines"] == 4 && agent["errors"] == json!([])).await;
 }
 
 /// An export request with one span, whose id must have eight bytes.
@@ -121,21 +84,17 @@ async fn an_agent_tells_what_an_otlp_server_has_refused() {
         "clients": [{"otlp_url": format!("http://127.0.0.1:{}", server.otlp_http_port), "batchwait": "50ms"}],
         "otlp": {"http_port": otlp_port},
     });
-    let _agent = AgentProcess::start(folder.path(), &config, otlp_port).await;
+    let _agent = Agent::listening(&config, otlp_port).await;
     for id in [&[1; 8][..], &[2; 3]] {
         let url = format!("http://127.0.0.1:{otlp_port}/v1/traces");
         let post = reqwest::Client::new().post(url).header("content-type", "application/x-protobuf");
         assert_eq!(post.body(span(id)).send().await.unwrap().status(), 200);
     }
-    let started = Instant::now();
     let status = async || {
         let answer = reqwest::get(format!("http://127.0.0.1:{port}/agent/status")).await.unwrap();
         answer.text().await.unwrap()
     };
-    while !status().await.contains("its span id has 3 bytes instead of 8") {
-        assert!(started.elapsed() < TIMEOUT, "{}", status().await);
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
+    wait_for_text("its span id has 3 bytes instead of 8", status).await;
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Alerts about errors: the rule for new and returning ones, and exceptions in the evidence.
 
-use crate::alerts::{wait_for, webhook};
-use crate::server::Server;
+use crate::alerts::webhook;
+use crate::harness::{Server, wait_for};
 use crate::shop_incident::send;
 use base::unit::{MS_NS, SECOND_NS};
 use reqwest::Method;

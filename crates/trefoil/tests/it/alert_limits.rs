@@ -1,6 +1,6 @@
 //! Limits on the alerts, silences and on-call data of a tenant.
 
-use crate::server::Server;
+use crate::harness::Server;
 use serde_json::{Value, json};
 
 const API: &str = "/alertmanager/api/v2";

@@ -1,7 +1,6 @@
 //! Rules that fire too often: how often they have fired, and what a longer `for` would have changed.
 
-use crate::command_line::run_on;
-use crate::server::Server;
+use crate::harness::{Server, run_on};
 use serde_json::json;
 
 const MINUTE_NS: i64 = 60_000_000_000;

@@ -1,6 +1,6 @@
 //! The Alertmanager's configuration as the UI reads and changes it: without its secrets.
 
-use crate::server::Server;
+use crate::harness::Server;
 use reqwest::Method;
 use serde_json::{Value, json};
 

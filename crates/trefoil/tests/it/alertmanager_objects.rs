@@ -1,8 +1,8 @@
 //! A server that routes alerts by AlertmanagerConfig objects.
 
-use crate::alerts::{wait_for, webhook};
+use crate::alerts::webhook;
+use crate::harness::{Server, wait_for};
 use crate::kubernetes_api::TestCluster;
-use crate::server::Server;
 use base64::Engine as _;
 use serde_json::{Value, json};
 

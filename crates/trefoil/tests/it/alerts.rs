@@ -1,16 +1,11 @@
 //! Rules and alerts: over a kill, with a real Alertmanager, and with `amtool` (the programs `prometheus-alertmanager` and
 //! `amtool` on the PATH, see `.ci/servers`).
 
-use crate::command_line::run_on;
-use crate::process::free_ports;
-use crate::server::Server;
+use crate::harness::{Process, Server, TIMEOUT, free_ports, run_on, wait_for};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
-
-/// Longest wait for anything.
-const TIMEOUT: Duration = Duration::from_secs(60);
+use std::process::{Command, Stdio};
+use std::time::Duration;
 
 /// Number of series, and of alerts of each rule.
 const SERIES: usize = 100;
@@ -24,18 +19,6 @@ groups:
   - {alert: Firing, expr: 'load:double > 0', for: 1s, annotations: {summary: 'host {{ $labels.host }}'}}
   - {alert: Waiting, expr: load > 0, for: 1h}
 ";
-
-/// Calls `attempt` until it returns a value.
-pub async fn wait_for<T>(what: &str, mut attempt: impl AsyncFnMut() -> Option<T>) -> T {
-    let started = Instant::now();
-    loop {
-        if let Some(value) = attempt().await {
-            return value;
-        }
-        assert!(started.elapsed() < TIMEOUT, "no {what} in {TIMEOUT:?}");
-        tokio::time::sleep(Duration::from_millis(200)).await;
-    }
-}
 
 /// Pushes a sample of `load{host=…}` for each of the usual hosts.
 async fn push_load(server: &Server) {
@@ -112,15 +95,8 @@ async fn a_kill_resets_no_alert() {
 /// An Alertmanager process. It is killed when this is dropped.
 struct Alertmanager {
     url: String,
-    child: Child,
+    _process: Process,
     _dir: tempfile::TempDir,
-}
-
-impl Drop for Alertmanager {
-    fn drop(&mut self) {
-        self.child.kill().unwrap();
-        self.child.wait().unwrap();
-    }
 }
 
 /// Starts Alertmanager.
@@ -128,15 +104,18 @@ fn alertmanager() -> Alertmanager {
     let (dir, [port]) = (tempfile::tempdir().unwrap(), free_ports());
     std::fs::write(dir.path().join("am.yml"), "route: {receiver: none}\nreceivers: [{name: none}]\n")
         .unwrap();
-    let child = Command::new("prometheus-alertmanager")
+    let mut command = Command::new("prometheus-alertmanager");
+    command
         .current_dir(&dir)
         .args(["--config.file=am.yml", "--storage.path=data", "--cluster.listen-address="])
         .arg(format!("--web.listen-address=127.0.0.1:{port}"))
         .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .spawn()
-        .expect("there is no program prometheus-alertmanager on the PATH (see .ci/servers)");
-    Alertmanager { url: format!("http://127.0.0.1:{port}"), child, _dir: dir }
+        .stderr(Stdio::null());
+    Alertmanager {
+        url: format!("http://127.0.0.1:{port}"),
+        _process: Process::spawn(&mut command),
+        _dir: dir,
+    }
 }
 
 #[tokio::test]

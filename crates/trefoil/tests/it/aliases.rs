@@ -1,7 +1,6 @@
 //! Settings, flags and parameters that have a standard name and an alias.
 
-use crate::command_line::{run, trefoil};
-use crate::server::Server;
+use crate::harness::{Server, run, trefoil};
 use crate::shop_incident::send;
 use incident::IncidentFile;
 use reqwest::Method;

@@ -1,9 +1,9 @@
 //! Discovers instances in Amazon EC2. The stand-in (moto) checks the signatures of all requests.
 
-use crate::server::Server;
+use crate::harness::{Process, Server};
 use serde_json::Value;
 use std::io::{BufRead as _, BufReader};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/clients/amazon.py");
@@ -13,7 +13,7 @@ const SEARCH_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The stand-in, which ends when this is dropped.
 struct Amazon {
-    child: Child,
+    _process: Process,
     /// Its URL, keys and role.
     facts: Value,
 }
@@ -24,23 +24,11 @@ impl Amazon {
         let python = std::env::var_os("TREFOIL_TEST_PYTHON")
             .expect("TREFOIL_TEST_PYTHON is not set (see .ci/clients)");
         let mut command = Command::new(python);
-        let mut child = command
-            .arg(SCRIPT)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::null())
-            .spawn()
-            .unwrap();
+        command.arg(SCRIPT).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+        let mut process = Process::spawn(&mut command);
         let mut line = String::new();
-        BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
-        Self { child, facts: serde_json::from_str(&line).expect("the stand-in has started") }
-    }
-}
-
-impl Drop for Amazon {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        BufReader::new(process.stdout()).read_line(&mut line).unwrap();
+        Self { _process: process, facts: serde_json::from_str(&line).expect("the stand-in has started") }
     }
 }
 

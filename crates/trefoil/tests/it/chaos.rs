@@ -6,6 +6,7 @@
 //! this test for as long as it is told. Without its variables it takes less than a minute.
 
 mod change;
+mod client;
 mod clock;
 mod cluster;
 mod fault;
@@ -18,7 +19,6 @@ mod node;
 mod outage;
 mod reckless;
 mod replace;
-mod server;
 
 use cluster::Cluster;
 use fault::{Fault, Random};

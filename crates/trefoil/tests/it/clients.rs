@@ -1,6 +1,6 @@
 //! Independent clients in Python (`tests/clients`) that push, query and tail.
 
-use crate::server::Server;
+use crate::harness::Server;
 use serde_json::{Map, Value, json};
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};

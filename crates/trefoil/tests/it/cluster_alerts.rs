@@ -1,8 +1,7 @@
 //! Rules and notifications in a cluster: each group is evaluated by one node, and each receiver is notified by one.
 
-use crate::alerts::{wait_for, webhook};
-use crate::cluster::Node;
-use crate::process::free_ports;
+use crate::alerts::webhook;
+use crate::harness::{Server, free_ports, wait_for};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -21,11 +20,11 @@ fn write_rules(directory: &Path, alerts: &[&str]) {
 }
 
 /// Adds rules and a receiver to the configuration of a node.
-fn add_alerts(node: &Node, rules: &Path, receivers: &Path) {
-    let mut config: Value = serde_json::from_str(&std::fs::read_to_string(node.config()).unwrap()).unwrap();
-    config["ruler_storage"] = json!({"local": {"directory": rules}});
-    config["alertmanager"] = json!({"fallback_config_file": receivers});
-    std::fs::write(node.config(), config.to_string()).unwrap();
+fn add_alerts(node: &Server, rules: &Path, receivers: &Path) {
+    node.change_config(|config| {
+        config["ruler_storage"] = json!({"local": {"directory": rules}});
+        config["alertmanager"] = json!({"fallback_config_file": receivers});
+    });
 }
 
 /// Takes notifications until `alert` was notified for all tenants. Returns how often each alert of a tenant was notified.
@@ -48,7 +47,7 @@ async fn notified(
 }
 
 /// Evaluations of the group of each tenant by one node.
-async fn evaluations(node: &Node) -> BTreeMap<String, f64> {
+async fn evaluations(node: &Server) -> BTreeMap<String, f64> {
     let text = reqwest::get(format!("{}/metrics", node.url())).await.unwrap().text().await.unwrap();
     let rows = text.lines().filter(|row| row.starts_with("cortex_prometheus_rule_evaluations_total"));
     let value = |row: &str| {
@@ -59,7 +58,7 @@ async fn evaluations(node: &Node) -> BTreeMap<String, f64> {
 }
 
 /// Waits until every group was evaluated again, and checks that each was by one node.
-async fn one_node_evaluates_each_group(nodes: &[&Node]) {
+async fn one_node_evaluates_each_group(nodes: &[&Server]) {
     let mut before = Vec::new();
     for node in nodes {
         before.push(evaluations(node).await);
@@ -96,14 +95,14 @@ async fn one_node_evaluates_and_one_notifies() {
     let ports: [u16; 3] = free_ports();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let node = |name, port| {
-        let node = Node::new(name, "all", &bucket, port, &join);
+        let node = Server::node(name, "all", &bucket, port, &join);
         add_alerts(&node, &rules, &receivers);
         node
     };
     let [mut a, mut b, mut c] = [node("a", ports[0]), node("b", ports[1]), node("c", ports[2])];
-    tokio::join!(a.0.start(), b.0.start(), c.0.start());
+    tokio::join!(a.start(), b.start(), c.start());
     for node in [&a, &b, &c] {
-        node.sees(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
+        node.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
     }
     write_rules(&rules, &["First"]);
     let first = notified(&mut bodies, "First").await;
@@ -120,11 +119,11 @@ async fn one_node_evaluates_and_one_notifies() {
         let request = request.header("x-scope-orgid", "a").header("content-type", "application/json");
         assert_eq!(request.body(silence.to_string()).send().await.unwrap().status(), 200);
         for node in [&a, &b, &c] {
-            let silences = node.get("a", "/alertmanager/api/v2/silences").await.unwrap();
+            let silences = node.get_as("a", "/alertmanager/api/v2/silences").await.unwrap();
             assert_eq!(silences.as_array().unwrap().len(), number + 1);
-            let alerts = node.get("b", "/alertmanager/api/v2/alerts").await.unwrap();
+            let alerts = node.get_as("b", "/alertmanager/api/v2/alerts").await.unwrap();
             assert_eq!(alerts[0]["labels"], json!({"alertname": "First", "team": "b"}), "{alerts}");
-            let alerts = node.get("b", "/prometheus/api/v1/alerts").await.unwrap();
+            let alerts = node.get_as("b", "/prometheus/api/v1/alerts").await.unwrap();
             assert_eq!(alerts["data"]["alerts"][0]["state"], "firing", "{alerts}");
         }
     }
@@ -133,7 +132,7 @@ async fn one_node_evaluates_and_one_notifies() {
     for tenant in TENANTS {
         wait_for("the log of notifications", async || {
             let path = "/loki/api/v1/query_range?query=%7Bjob%3D%22trefoil/notifications%22%7D";
-            let lines = b.get(tenant, path).await.ok()?;
+            let lines = b.get_as(tenant, path).await.ok()?;
             lines["data"]["result"].get(0).map(drop)
         })
         .await;

@@ -1,9 +1,7 @@
 //! Deletion of lines in a cluster while a node is down.
 
-use crate::alerts::wait_for;
-use crate::cluster::Node;
 use crate::deletes::holds;
-use crate::process::free_ports;
+use crate::harness::{Server, free_ports, wait_for};
 use serde_json::{Value, json};
 
 const SECRET: &str = "user-7f3a";
@@ -14,23 +12,22 @@ async fn deleted_lines_leave_the_log_of_a_node_that_was_down() {
     let ports: [u16; 3] = free_ports();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let node = |name, port| {
-        let node = Node::new(name, "all", bucket.path(), port, &join);
-        let mut config: Value =
-            serde_json::from_str(&std::fs::read_to_string(node.config()).unwrap()).unwrap();
+        let node = Server::node(name, "all", bucket.path(), port, &join);
+        node.change_config(|config| {
         config["compactor"] = json!({
             "delete_request_cancel_period": "0s", "compaction_interval": "1s", "retention_delete_delay": "0s",
         });
-        std::fs::write(node.config(), config.to_string()).unwrap();
+        });
         node
     };
     let [mut a, mut b, mut c] = [node("a", ports[0]), node("b", ports[1]), node("c", ports[2])];
-    tokio::join!(a.0.start(), b.0.start(), c.0.start());
+    tokio::join!(a.start(), b.start(), c.start());
     for node in [&a, &b, &c] {
-        node.sees(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
+        node.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
     }
-    a.push("t", &format!("login of {SECRET}")).await;
-    a.push("t", "login of another").await;
-    let data = |node: &Node| node.dir().join("data");
+    a.push_as("t", &format!("login of {SECRET}")).await;
+    a.push_as("t", "login of another").await;
+    let data = |node: &Server| node.dir().join("data");
     let keeper = [&a, &b, &c].into_iter().position(|node| holds(&data(node), SECRET)).unwrap();
     let (down, up) = match keeper {
         0 => (&mut a, [&b, &c]),
@@ -44,18 +41,18 @@ async fn deleted_lines_leave_the_log_of_a_node_that_was_down() {
     let start = (base::Clock::System.now_ns() / 1_000_000_000 - 3600).to_string();
     let request = request.header("x-scope-orgid", "t").query(&[("query", &query), ("start", &start)]);
     assert_eq!(request.send().await.unwrap().status(), 204);
-    assert_eq!(up[0].lines("t").await, ["login of another"]);
+    assert_eq!(up[0].lines_of("t").await, ["login of another"]);
     wait_for("the request on other nodes", async || {
-        (up[1].lines("t").await == ["login of another"]).then_some(())
+        (up[1].lines_of("t").await == ["login of another"]).then_some(())
     })
     .await;
     assert!(holds(&data(&*down), SECRET));
 
-    down.0.start().await;
-    down.sees(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
-    assert_eq!(down.lines("t").await, ["login of another"]);
+    down.start().await;
+    down.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
+    assert_eq!(down.lines_of("t").await, ["login of another"]);
     let requests = wait_for("the end of the deletion", async || {
-        let requests = up[0].get("t", "/loki/api/v1/delete").await.ok()?;
+        let requests = up[0].get_as("t", "/loki/api/v1/delete").await.ok()?;
         (requests[0]["status"] == "processed").then_some(requests)
     })
     .await;
@@ -65,5 +62,5 @@ async fn deleted_lines_leave_the_log_of_a_node_that_was_down() {
         (!directories.iter().any(|directory| holds(directory, SECRET))).then_some(())
     })
     .await;
-    assert_eq!(up[0].lines("t").await, ["login of another"]);
+    assert_eq!(up[0].lines_of("t").await, ["login of another"]);
 }

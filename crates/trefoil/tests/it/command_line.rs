@@ -1,39 +1,9 @@
 //! Runs every command against a server and checks its output.
 
-use crate::server::Server;
+use crate::harness::{Server, run, run_on, trefoil};
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-
-/// A command without the environment variables of the user.
-pub fn trefoil(args: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_trefoil"));
-    for variable in ["LOKI_ADDR", "LOKI_ORG_ID", "LOKI_USERNAME", "LOKI_BEARER_TOKEN", "TREFOIL_CONFIG"] {
-        command.env_remove(variable);
-    }
-    command.args(args);
-    command
-}
-
-/// Output of a command.
-pub struct Output {
-    pub out: String,
-    pub err: String,
-}
-
-/// Runs a command that must succeed.
-pub fn run(command: &mut Command) -> Output {
-    let done = command.output().unwrap();
-    let out = String::from_utf8(done.stdout).unwrap();
-    let err = String::from_utf8(done.stderr).unwrap();
-    assert!(done.status.success(), "{command:?}: {err}");
-    Output { out, err }
-}
-
-/// Standard output of a command that uses `server`.
-pub fn run_on(server: &Server, args: &[&str]) -> String {
-    run(trefoil(args).env("LOKI_ADDR", server.url())).out
-}
 
 fn shared() -> PathBuf {
     std::env::var_os("TREFOIL_SHARED")

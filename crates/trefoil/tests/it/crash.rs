@@ -10,11 +10,12 @@ mod cluster;
 mod load;
 mod server;
 
+use crate::harness::Server;
 use crate::traffic::ledger::Ledger;
 use crate::traffic::rows::{self, Traffic};
 use crate::traffic::{lines, samples, spans};
 use load::Load;
-use server::{DataLocation, Server};
+use server::{DataLocation, single_server, start_flush};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -51,7 +52,7 @@ async fn kill_repeatedly(traffic: impl Traffic, mut server: Server, rounds: u32,
         server.start().await;
         tokio::time::sleep(Duration::from_millis(50 + random.below(kill_after_ms))).await;
         if random.below(3) == 0 {
-            server.start_flush();
+            start_flush(&server);
             tokio::time::sleep(Duration::from_millis(random.below(100))).await;
         }
         server.kill();
@@ -71,7 +72,7 @@ async fn kill_repeatedly(traffic: impl Traffic, mut server: Server, rounds: u32,
 /// Fills the disk under load, frees space again, and checks all rows.
 async fn fill_disk(traffic: impl Traffic) {
     let disk = server::Tmpfs::mount(24).expect("a small tmpfs cannot be mounted here (needs root on Linux)");
-    let mut server = Server::new("", DataLocation::Below(disk.path().to_owned()));
+    let mut server = single_server("", DataLocation::Below(disk.path().to_owned()));
     server.start().await;
     let (ledger, begin_ns) = (Arc::new(Ledger::default()), rows::begin_ns());
     let load = Load::start(traffic, vec![server.url()], ledger.clone(), begin_ns, 2);
@@ -102,12 +103,12 @@ macro_rules! crash_tests {
 
             #[tokio::test(flavor = "multi_thread")]
             async fn kills_under_load_lose_and_duplicate_nothing() {
-                kill_repeatedly($traffic, Server::new("", DataLocation::Temporary), rounds(4), 900).await;
+                kill_repeatedly($traffic, single_server("", DataLocation::Temporary), rounds(4), 900).await;
             }
 
             #[tokio::test(flavor = "multi_thread")]
             async fn failing_and_hanging_storage_loses_nothing() {
-                let server = Server::new(FAULTS, DataLocation::Temporary);
+                let server = single_server(FAULTS, DataLocation::Temporary);
                 kill_repeatedly($traffic, server, rounds(3).min(40), 2500).await;
             }
 

@@ -1,6 +1,6 @@
 //! Limits on the dashboards and agents of a tenant, and what of them other tenants can see.
 
-use crate::server::Server;
+use crate::harness::Server;
 use auth::token::{Permission, Token, TokenFile, TokenRequest};
 use model::Tenant;
 use reqwest::Method;

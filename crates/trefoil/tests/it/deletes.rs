@@ -1,12 +1,8 @@
 //! Deletion of rows: they are hidden at once, and afterwards no byte of them is on the disk.
 
-use crate::server::Server;
+use crate::harness::{Server, wait_for};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
-
-/// Longest wait for the deletion.
-const TIMEOUT: Duration = Duration::from_secs(60);
 
 const SELECTOR: &str = "{app=\"shop\"}";
 
@@ -85,23 +81,16 @@ async fn deleted_lines_are_hidden_at_once_and_gone_later() {
     let left = ["user=8 two", "user=9 four"];
     assert_eq!(lines(&server).await, left);
 
-    let started = Instant::now();
-    let finished = loop {
+    let finished = wait_for("the request is processed", async || {
         let all = requests(&server).await;
         assert_eq!(all[0]["request_id"], id.as_str());
-        if all[0]["status"] == "processed" {
-            break all[0].clone();
-        }
-        assert!(started.elapsed() < TIMEOUT, "{all}");
-        tokio::time::sleep(Duration::from_millis(200)).await;
-    };
+        if all[0]["status"] == "processed" { Ok(all[0].clone()) } else { Err(all.to_string()) }
+    })
+    .await;
     assert_eq!(finished["deleted_lines"], 2);
 
     // Only the request itself still names the text.
-    while holds(&server.data(), "user=7") {
-        assert!(started.elapsed() < TIMEOUT, "the bytes are still there");
-        tokio::time::sleep(Duration::from_millis(200)).await;
-    }
+    wait_for("the bytes are gone", async || !holds(&server.data(), "user=7")).await;
     assert!(holds(&server.data(), "user=8"), "short texts are not compressed");
 
     // Without the request nothing hides the lines, so they would be back if blocks or log still had them.
@@ -151,17 +140,16 @@ async fn counts(server: &Server) -> [usize; 3] {
 
 /// Waits until the parts of the request `id` are finished, and returns how many rows each has deleted.
 async fn deleted_rows(server: &Server, id: &str) -> Vec<u64> {
-    let started = Instant::now();
-    loop {
+    wait_for("all parts are processed", async || {
         let answer = reqwest::get(format!("{}/trefoil/api/v1/deletes?request_id={id}", server.url()));
         let parts: Value = serde_json::from_str(&answer.await.unwrap().text().await.unwrap()).unwrap();
         let parts = parts.as_array().unwrap();
-        if parts.iter().all(|part| part["status"] == "processed") {
-            return parts.iter().map(|part| part["deleted_rows"].as_u64().unwrap()).collect();
+        if parts.iter().any(|part| part["status"] != "processed") {
+            return Err(format!("{parts:?}"));
         }
-        assert!(started.elapsed() < TIMEOUT, "{parts:?}");
-        tokio::time::sleep(Duration::from_millis(200)).await;
-    }
+        Ok(parts.iter().map(|part| part["deleted_rows"].as_u64().unwrap()).collect())
+    })
+    .await
 }
 
 async fn delete_secret(server: &Server) -> String {
@@ -178,11 +166,7 @@ async fn delete_secret(server: &Server) -> String {
 }
 
 async fn wait_until_gone(directory: &Path) {
-    let started = Instant::now();
-    while holds(directory, SECRET) {
-        assert!(started.elapsed() < TIMEOUT, "the bytes are still there");
-        tokio::time::sleep(Duration::from_millis(200)).await;
-    }
+    wait_for("the bytes are gone", async || !holds(directory, SECRET)).await;
 }
 
 #[tokio::test]

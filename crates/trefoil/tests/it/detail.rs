@@ -1,10 +1,6 @@
 //! Detail on demand: a real agent keeps debug lines and unsampled spans, and sends them when a cluster asks.
 
-use crate::agents::AgentProcess;
-use crate::alerts::wait_for;
-use crate::cluster::Node;
-use crate::process::free_ports;
-use crate::server::Server;
+use crate::harness::{Agent, Server, free_ports, wait_for};
 use crate::shop_incident::send;
 use base::Clock;
 use reqwest::Method;
@@ -16,7 +12,7 @@ const DETAIL: &str = "/trefoil/api/v1/detail";
 const APPS: [&str; 4] = ["clicked", "queried", "alerting", "untouched"];
 
 /// An agent of the tenant `a`, which also sends a file as `b`. It samples no traces, and removes a secret from spans after that.
-fn agent_config(folder: &Path, node: &Node, otlp_port: u16) -> Value {
+fn agent_config(folder: &Path, node: &Server, otlp_port: u16) -> Value {
     let job = |name: &str, app: &str, stages: Value| {
         let labels = json!({"app": app, "__path__": folder.join(name)});
         json!({"job_name": name, "static_configs": [{"labels": labels}], "pipeline_stages": stages})
@@ -59,18 +55,18 @@ async fn send_span(otlp_port: u16, number: u8, service: &str, status: u8) {
     assert_eq!(answer.status(), 200);
 }
 
-async fn trace(node: &Node, number: u8) -> Option<String> {
-    let found = node.get("a", &format!("/api/traces/{}", trace_id(number))).await;
+async fn trace(node: &Server, number: u8) -> Option<String> {
+    let found = node.get_as("a", &format!("/api/traces/{}", trace_id(number))).await;
     found.ok().map(|trace| trace.to_string())
 }
 
-async fn query(node: &Node, tenant: &str, query: &str) -> Value {
+async fn query(node: &Server, tenant: &str, query: &str) -> Value {
     let url = reqwest::Url::parse_with_params("http://node/", [("query", query)]).unwrap();
-    node.get(tenant, &format!("/loki/api/v1/query_range?{}", url.query().unwrap())).await.unwrap()
+    node.get_as(tenant, &format!("/loki/api/v1/query_range?{}", url.query().unwrap())).await.unwrap()
 }
 
 /// The sorted lines of `tenant` that contain `text`.
-async fn lines(node: &Node, tenant: &str, text: &str) -> Vec<String> {
+async fn lines(node: &Server, tenant: &str, text: &str) -> Vec<String> {
     let answer = query(node, tenant, &format!("{{app=~\".+\"}} |= \"{text}\"")).await;
     let streams = answer["data"]["result"].as_array().unwrap().iter();
     let rows = streams.flat_map(|stream| stream["values"].as_array().unwrap());
@@ -80,13 +76,13 @@ async fn lines(node: &Node, tenant: &str, text: &str) -> Vec<String> {
 }
 
 /// Waits until the debug lines of `tenant` are exactly `expected`.
-async fn wait_for_debug(node: &Node, tenant: &str, expected: &[&str]) {
+async fn wait_for_debug(node: &Server, tenant: &str, expected: &[&str]) {
     let enough =
         async || Some(lines(node, tenant, "DEBUG").await).filter(|lines| lines.len() >= expected.len());
     assert_eq!(wait_for("debug lines", enough).await, expected);
 }
 
-async fn click(node: &Node, tenant: &str) -> u16 {
+async fn click(node: &Server, tenant: &str) -> u16 {
     let post = reqwest::Client::new().post(format!("{}{DETAIL}", node.url())).header("x-scope-orgid", tenant);
     post.query(&[("query", r#"{service_name="clicked"}"#)]).send().await.unwrap().status().as_u16()
 }
@@ -96,22 +92,22 @@ async fn a_click_a_query_and_an_alert_fetch_detail_through_any_node() {
     let (bucket, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let (folder, [first_port, second_port, otlp_port]) = (folder.path(), free_ports());
     let join = [first_port, second_port].map(|port| format!("127.0.0.1:{port}"));
-    let mut first = Node::new("first", "all", bucket.path(), first_port, &join);
-    let mut second = Node::new("second", "all", bucket.path(), second_port, &join);
+    let mut first = Server::node("first", "all", bucket.path(), first_port, &join);
+    let mut second = Server::node("second", "all", bucket.path(), second_port, &join);
     for node in [&first, &second] {
-        let mut config: Value = serde_json::from_slice(&std::fs::read(node.config()).unwrap()).unwrap();
-        config["ruler"] = json!({"poll_interval": "1s"});
-        std::fs::write(node.config(), config.to_string()).unwrap();
+        node.change_config(|config| {
+            config["ruler"] = json!({"poll_interval": "1s"});
+        });
     }
-    tokio::join!(first.0.start(), second.0.start());
+    tokio::join!(first.start(), second.start());
     for node in [&first, &second] {
-        node.sees(&[("first", "ACTIVE"), ("second", "ACTIVE")]).await;
+        node.wait_for_ring(&[("first", "ACTIVE"), ("second", "ACTIVE")]).await;
     }
     for name in APPS.iter().chain(&["of-b"]) {
         write_line(&folder.join(name), &format!("DEBUG {name}\nINFO {name}"));
     }
     let config = agent_config(folder, &first, otlp_port);
-    let agent = AgentProcess::start(folder, &config, otlp_port).await;
+    let agent = Agent::listening(&config, otlp_port).await;
     for (number, service, status) in [(1, "clicked", 0), (2, "untouched", 0), (3, "clicked", 2)] {
         send_span(otlp_port, number, service, status).await;
     }
@@ -120,24 +116,24 @@ async fn a_click_a_query_and_an_alert_fetch_detail_through_any_node() {
         wait_for("other lines", async || (lines(&second, tenant, "INFO").await.len() == count).then_some(()))
             .await;
         wait_for("a report", async || {
-            (second.get(tenant, DETAIL).await.ok()?["isKept"] == true).then_some(())
+            (second.get_as(tenant, DETAIL).await.ok()?["isKept"] == true).then_some(())
         })
         .await;
         wait_for_debug(&second, tenant, &[]).await;
     }
     assert_eq!(trace(&second, 1).await, None);
     assert_eq!(click(&second, "c").await, 404, "this tenant has no agents");
-    assert_eq!(second.get("b", "/trefoil/api/v1/agents").await.unwrap()["agents"], json!([]));
+    assert_eq!(second.get_as("b", "/trefoil/api/v1/agents").await.unwrap()["agents"], json!([]));
 
     // Detail outlives `kill -9`.
     drop(agent);
-    let _agent = AgentProcess::start(folder, &config, otlp_port).await;
+    let _agent = Agent::listening(&config, otlp_port).await;
     assert_eq!(click(&second, "a").await, 200);
     wait_for_debug(&second, "a", &["DEBUG clicked"]).await;
     let fetched = wait_for("the unsampled trace", async || trace(&second, 1).await).await;
     assert!(fetched.contains("visa") && !fetched.contains("hunter2"), "{fetched}");
     let counted = async || {
-        Some(first.get("a", DETAIL).await.ok()?["requests"][0].take())
+        Some(first.get_as("a", DETAIL).await.ok()?["requests"][0].take())
             .filter(|request| request["agents"] == 1)
     };
     let request = wait_for("the agent's answer", counted).await;

@@ -1,8 +1,7 @@
 //! A small incident from the push to its findings and errors, by HTTP, tools, the command line and a file.
 
-use crate::command_line::{run, run_on, trefoil};
+use crate::harness::{Server, run, run_on, trefoil};
 use crate::incident_file::Viewer;
-use crate::server::Server;
 use crate::shop_incident::{PASSWORD, call_tool, send};
 use crate::tools::check_answer;
 use base::unit::{MINUTE_NS, MS_NS, SECOND_NS};

@@ -8,7 +8,7 @@
 //! TREFOIL_BINARY=<program> TREFOIL_RELEASE=<commit> cargo test --workspace --test it write_data_directory -- --ignored
 //! ```
 
-use crate::server::Server;
+use crate::harness::Server;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -3,8 +3,7 @@
 mod old_bucket;
 mod speed;
 
-use crate::cluster::Node;
-use crate::server::Server;
+use crate::harness::Server;
 use base::unit::{DAY_NS, SECOND_NS};
 use futures_util::StreamExt as _;
 use lokifile::Encoding;
@@ -149,7 +148,7 @@ async fn rejected_lines_fail_the_command_and_arrive_after_the_limit_is_raised() 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_distributor_passes_imports_on_for_tenants_that_may_backfill() {
     let blocks = tempfile::tempdir().unwrap();
-    let node = |name, target| Node::new(name, target, blocks.path(), 0, &["bucket".to_owned()]);
+    let node = |name, target| Server::node(name, target, blocks.path(), 0, &["bucket".to_owned()]);
     let (mut main, mut distributor) = (node("main", "all"), node("distributor", "distributor"));
     main.flags.push("--set=limits_config.max_global_streams_per_user=1".to_owned());
     distributor.flags.push("--set=limits_config.backfill=always".to_owned());
@@ -164,6 +163,6 @@ async fn a_distributor_passes_imports_on_for_tenants_that_may_backfill() {
     let (is_success, text) = run(&mut bucket.import(&main));
     assert!(!is_success && text.contains("the limit backfill"), "{text}");
     succeed(bucket.import(&distributor).args(["--tenant", "a", "--tenant", "b=c"]));
-    assert_eq!(main.lines("a").await, ["1", "2", "3"]);
-    assert_eq!(main.lines("c").await, ["4"]);
+    assert_eq!(main.lines_of("a").await, ["1", "2", "3"]);
+    assert_eq!(main.lines_of("c").await, ["4"]);
 }

@@ -1,7 +1,6 @@
 //! Imports buckets that real Lokis wrote, and expects the lines that they returned.
 
-use crate::command_line::run_on;
-use crate::server::Server;
+use crate::harness::{Server, run_on};
 use serde_json::{Value, json};
 use std::fs::{self, File};
 use std::path::Path;

@@ -1,7 +1,6 @@
 //! Imports a bucket that a real Tempo wrote, and expects the traces that it returned.
 
-use crate::command_line::run_on;
-use crate::server::Server;
+use crate::harness::{Server, run_on};
 use std::collections::BTreeMap;
 use std::path::Path;
 

@@ -1,17 +1,17 @@
 //! An incident is saved as a file, and shown without its server.
 
-use crate::command_line::{run, trefoil};
-use crate::server::Server;
+use crate::harness::{Server, run, trefoil};
 use crate::shop_incident::{PASSWORD, Shop, TRACE, call_tool, send};
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::io::{BufRead as _, BufReader};
 use std::path::Path;
-use std::process::{Child, ChildStdout, Stdio};
+use std::process::{ChildStdout, Stdio};
+use testkit::ChildGuard;
 
 /// `trefoil open`. It is killed when this is dropped.
 pub struct Viewer {
-    child: Child,
+    _child: ChildGuard,
     pub url: String,
     /// The process ends if it cannot print.
     _output: BufReader<ChildStdout>,
@@ -21,13 +21,13 @@ impl Viewer {
     pub fn start(file: &Path) -> Self {
         let mut command = trefoil(&["open"]);
         command.arg(file).env("TMPDIR", file.parent().unwrap());
-        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
+        let mut child = ChildGuard::spawn(command.stdout(Stdio::piped())).unwrap();
         let mut output = BufReader::new(child.stdout.take().unwrap());
         let link = (&mut output)
             .lines()
             .find_map(|line| Some(line.unwrap().strip_prefix("  open ")?.trim().to_owned()));
         let url = link.unwrap().split_once("/ui/home?from=").unwrap().0.to_owned();
-        Self { child, url, _output: output }
+        Self { _child: child, url, _output: output }
     }
 
     async fn tool(&self, name: &str, arguments: Value) -> Value {
@@ -36,13 +36,6 @@ impl Viewer {
 
     pub async fn get(&self, path: &str) -> Value {
         send(Method::GET, &format!("{}/trefoil/api/v1/{path}", self.url), "", &Value::Null).await.1
-    }
-}
-
-impl Drop for Viewer {
-    fn drop(&mut self) {
-        self.child.kill().unwrap();
-        self.child.wait().unwrap();
     }
 }
 

@@ -1,6 +1,6 @@
 //! InfluxDB's write APIs in the real program.
 
-use crate::token_server::{Client, TokenServer, now_ns};
+use crate::harness::{Client, Server, now_ns};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -25,9 +25,9 @@ pub fn run_senders(protocol: &str, port: u16, argument: &str) {
 }
 
 /// A server, a client that can only push, and one that can read.
-async fn start(limits: &str) -> (TokenServer, Client, Client) {
-    let mut server = TokenServer::new("", &format!("auth_enabled: true\nlimits_config: {{{limits}}}"));
-    server.process.start().await;
+async fn start(limits: &str) -> (Server, Client, Client) {
+    let mut server = Server::with_tokens("", &format!("auth_enabled: true\nlimits_config: {{{limits}}}"));
+    server.start().await;
     let sender = server.token(json!({"name": "sender", "tenants": ["shop"], "permissions": ["push"]})).await;
     let reader = server.member_of("shop").await;
     (server, sender, reader)
@@ -46,8 +46,8 @@ async fn a_partial_write_survives_a_kill_and_its_retry_adds_nothing() {
             "{text}"
         );
     }
-    server.process.kill();
-    server.process.start().await;
+    server.kill();
+    server.start().await;
     let reader = Client::new(reader.url, reader.token);
     assert_eq!(value(&reader, r#"sum_over_time(cpu_idle{db="d",host="a"}[1h])"#).await, "7");
     assert_eq!(reader.lines(r#"{measurement="cpu"}"#).await, [r#"{"idle":9}"#]);
@@ -88,7 +88,7 @@ async fn statuses_tell_telegraf_when_to_retry() {
 #[ignore = "needs the Python clients"]
 async fn python_clients_of_both_versions_write() {
     let (server, sender, reader) = start("").await;
-    run_senders("influx", server.process.http_port, &sender.token);
+    run_senders("influx", server.http_port, &sender.token);
     for name in ["v1", "v2"] {
         assert_eq!(value(&reader, &format!("sum_over_time({name}_n{{db=\"d\"}}[1h])")).await, "4950");
         assert_eq!(reader.lines(&format!("{{measurement=\"{name}\"}}")).await, ["a \"b\" \\ é"; 100]);

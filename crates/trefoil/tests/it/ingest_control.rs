@@ -2,11 +2,8 @@
 
 mod accuracy;
 
-use crate::alerts::wait_for;
-use crate::cluster::Node;
 use crate::deletes::holds;
-use crate::process::free_ports;
-use crate::token_server::{Client, TokenServer};
+use crate::harness::{Client, Server, free_ports, wait_for};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -24,7 +21,7 @@ async fn expect(status: u16, client: &Client, method: Method, path: &str, body: 
     serde_json::from_str(&text).unwrap_or(text.into())
 }
 
-async fn post(node: &Node, path: &str, body: &'static str) -> Option<Value> {
+async fn post(node: &Server, path: &str, body: &'static str) -> Option<Value> {
     let request = reqwest::Client::new().post(format!("{}{path}", node.url())).header("x-scope-orgid", "t");
     let answer = request.body(body).send().await.ok()?.error_for_status().ok()?;
     serde_json::from_str(&answer.text().await.ok()?).ok()
@@ -35,12 +32,12 @@ async fn rules_and_previews_hold_in_a_cluster_with_a_killed_node() {
     let (bucket, ports) = (tempfile::tempdir().unwrap(), free_ports::<3>());
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let [mut a, mut b, mut c] =
-        [0, 1, 2].map(|at| Node::new(["a", "b", "c"][at], "all", bucket.path(), ports[at], &join));
+        [0, 1, 2].map(|at| Server::node(["a", "b", "c"][at], "all", bucket.path(), ports[at], &join));
     let active = [("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")];
-    tokio::join!(a.0.start(), b.0.start(), c.0.start());
-    tokio::join!(a.sees(&active), b.sees(&active), c.sees(&active));
+    tokio::join!(a.start(), b.start(), c.start());
+    tokio::join!(a.wait_for_ring(&active), b.wait_for_ring(&active), c.wait_for_ring(&active));
     for node in [&a, &b, &c].repeat(10) {
-        node.push("t", "paid").await;
+        node.push_as("t", "paid").await;
     }
     c.kill();
 
@@ -54,16 +51,16 @@ async fn rules_and_previews_hold_in_a_cluster_with_a_killed_node() {
         );
     }
     wait_for("the stored rule", async || post(&a, RULES, MASK).await).await;
-    a.push("t", "from secret@a.test").await;
+    a.push_as("t", "from secret@a.test").await;
     wait_for("the rule on another node", async || {
-        b.push("t", "from early@b.test").await;
-        b.lines("t").await.pop().filter(|line| !line.contains("early"))
+        b.push_as("t", "from early@b.test").await;
+        b.lines_of("t").await.pop().filter(|line| !line.contains("early"))
     })
     .await;
-    c.0.start().await;
-    c.push("t", "back with secret@c.test").await;
-    c.sees(&active).await;
-    let lines = a.lines("t").await.join("\n");
+    c.start().await;
+    c.push_as("t", "back with secret@c.test").await;
+    c.wait_for_ring(&active).await;
+    let lines = a.lines_of("t").await.join("\n");
     assert!(lines.contains("back with") && !lines.contains("secret@"), "{lines}");
     assert!([&a, &b, &c].iter().all(|node| !holds(&node.dir().join("data"), "secret@")));
 }
@@ -71,8 +68,8 @@ async fn rules_and_previews_hold_in_a_cluster_with_a_killed_node() {
 #[tokio::test(flavor = "multi_thread")]
 async fn only_admins_change_rules_and_each_change_is_audited() {
     let mut server =
-        TokenServer::new("audit_tenant: t", &format!("limits_config: {{ingest_rules: [{DROP}]}}"));
-    server.process.start().await;
+        Server::with_tokens("audit_tenant: t", &format!("limits_config: {{ingest_rules: [{DROP}]}}"));
+    server.start().await;
     let (admin, other) = (server.member_of("t").await, server.member_of("other").await);
     let editor = server
         .token(json!({"name": "editor", "tenants": ["t"], "permissions": ["read", "push", "rules"]}))
@@ -112,8 +109,8 @@ async fn only_admins_change_rules_and_each_change_is_audited() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rules_are_read_as_windows_saves_them_and_previews_limit_their_size() {
-    let mut server = TokenServer::new("", "");
-    server.process.start().await;
+    let mut server = Server::with_tokens("", "");
+    server.start().await;
     let admin = server.member_of("t").await;
     let text = format!("\u{feff}{MASK}description: Größe\n").replace('\n', "\r\n");
     let wide = |unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect::<Vec<u8>>();
@@ -127,8 +124,8 @@ async fn rules_are_read_as_windows_saves_them_and_previews_limit_their_size() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_slow_rule_does_not_hold_up_the_pushes_of_other_tenants() {
-    let mut server = TokenServer::new("threads: 1", "");
-    server.process.start().await;
+    let mut server = Server::with_tokens("threads: 1", "");
+    server.start().await;
     let (slow, other) = (server.member_of("slow").await, server.member_of("other").await);
     let stage = json!({"template": {"source": "a", "template": "{{ range until 100000 }}{{ end }}"}});
     let rule = json!({"name": "slow", "signal": "logs", "selector": "{}", "action": "parse", "stages": vec![stage; 1000]});
@@ -150,11 +147,11 @@ async fn a_slow_rule_does_not_hold_up_the_pushes_of_other_tenants() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_preview_shows_a_restricted_reader_nothing_of_other_teams() {
-    let mut server = TokenServer::new(
+    let mut server = Server::with_tokens(
         "audit_tenant: audit, audit_queries: true, hidden_fields: {mail: {values: [email]}}",
         "",
     );
-    server.process.start().await;
+    server.start().await;
     let admin = server.member_of("t").await;
     let token = json!({"name": "shop", "tenants": ["t"], "permissions": ["read", "rules"], "selectors": ["{app=\"shop\"}"], "hide": ["mail"]});
     let shop = server.token(token).await;

@@ -1,12 +1,9 @@
 //! Ingest rules from files hold on every way into a server, and in a cluster.
 
-use crate::cluster::Node;
-use crate::process::program;
-use crate::server::Server;
+use crate::harness::{Server, program, wait_for};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
-use std::time::{Duration, Instant};
 use wire::series::Series;
 
 const EMAIL: &str = "buyer@example.com";
@@ -14,14 +11,6 @@ const HASH_KEY: &str = "a-key-that-no-page-shows";
 
 fn now_ns() -> i64 {
     base::Clock::System.now_ns()
-}
-
-async fn wait_until(what: &str, is_done: impl AsyncFn() -> bool) {
-    let started = Instant::now();
-    while !is_done().await {
-        assert!(started.elapsed() < Duration::from_secs(60), "waited in vain for {what}");
-        tokio::time::sleep(Duration::from_millis(100)).await;
-    }
 }
 
 async fn post(server: &Server, path: &str, headers: &[(&str, &str)], body: Vec<u8>) -> (u16, String) {
@@ -170,7 +159,7 @@ async fn no_protocol_stores_what_a_rule_removes() {
         "round(traces_spanmetrics_calls_total{{service='shop', span_name='mail ***'}}) == {estimate}"
     );
     for query in [&calls, "count by (to) ({to=~'[0-9a-f]{16}'}) == 3"] {
-        wait_until(query, async || promql(&server, query).await != json!([])).await;
+        wait_for(query, async || promql(&server, query).await != json!([])).await;
     }
     let series = server
         .get(
@@ -254,34 +243,33 @@ async fn a_push_that_is_repeated_at_another_node_is_stored_once() {
     write_rules(0.5);
     let names = ["n1", "n2", "n3"];
     let mut nodes =
-        names.map(|name| Node::new(name, "all", &folder.path().join("bucket"), 0, &["bucket".to_owned()]));
+        names.map(|name| Server::node(name, "all", &folder.path().join("bucket"), 0, &["bucket".to_owned()]));
     for node in &mut nodes {
-        let mut config: Value = serde_json::from_slice(&std::fs::read(node.config()).unwrap()).unwrap();
-        config["runtime_config"] = json!({"file": runtime, "period": "100ms"});
-        config["distributor"] = json!({"ingest_rules_hash_key": HASH_KEY});
-        std::fs::write(node.config(), config.to_string()).unwrap();
-        node.0.start().await;
+        node.change_config(|config| {
+            config["runtime_config"] = json!({"file": runtime, "period": "100ms"});
+            config["distributor"] = json!({"ingest_rules_hash_key": HASH_KEY});
+        });
+        node.start().await;
     }
     for node in &nodes {
-        node.sees(&names.map(|name| (name, "ACTIVE"))).await;
+        node.wait_for_ring(&names.map(|name| (name, "ACTIVE"))).await;
     }
     let values: Vec<_> = (0..400).map(|at| json!([now_ns().to_string(), format!("{at} {EMAIL}")])).collect();
     let body = json!({"streams": [{"stream": {"app": "shop"}, "values": values}]}).to_string();
-    let push = async |node: &Node, tenant: &str| {
+    let push = async |node: &Server, tenant: &str| {
         let request =
             reqwest::Client::new().post(format!("{}/loki/api/v1/push", node.url())).body(body.clone());
         let request = request.header("x-scope-orgid", tenant).header("content-type", "application/json");
-        wait_until("a push", async || request.try_clone().unwrap().send().await.unwrap().status() == 204)
-            .await;
-        node.lines(tenant).await
+        wait_for("a push", async || request.try_clone().unwrap().send().await.unwrap().status() == 204).await;
+        node.lines_of(tenant).await
     };
     let first = push(&nodes[0], "a").await;
     assert!((120..280).contains(&first.len()) && !first.concat().contains(EMAIL), "{first:?}");
     assert_eq!(push(&nodes[0], "b").await.len(), 400);
     write_rules(50.0);
-    wait_until("the failed reload", async || nodes[1].log_tail().contains("the rate is 50")).await;
+    wait_for("the failed reload", async || nodes[1].log_tail().contains("the rate is 50")).await;
     nodes[0].kill();
     assert_eq!(push(&nodes[1], "a").await, first);
     write_rules(1.0);
-    wait_until("the new rate", async || push(&nodes[2], "a").await.len() == 400).await;
+    wait_for("the new rate", async || push(&nodes[2], "a").await.len() == 400).await;
 }

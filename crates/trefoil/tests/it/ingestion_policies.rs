@@ -1,6 +1,6 @@
 //! Loki's ingestion policies in a running server.
 
-use crate::server::Server;
+use crate::harness::Server;
 use serde_json::json;
 
 const LIMITS: &str = r#"max_global_streams_per_user: 4,

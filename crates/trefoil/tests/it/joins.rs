@@ -1,8 +1,6 @@
 //! Joins in a cluster: in queries over rows in memory and in blocks, in explanations and in alerts.
 
-use crate::alerts::wait_for;
-use crate::cluster::Node;
-use crate::process::free_ports;
+use crate::harness::{Server, free_ports, wait_for};
 use base::unit::SECOND_NS;
 use serde_json::{Value, json};
 
@@ -12,7 +10,7 @@ const REQUESTS: i64 = 3000;
 const SLOW: &str = r#"sum(count_over_time({app="checkout"} | trace.duration > 2s [10m]))"#;
 const DECLINED: &str = r#"{ trace:id in logql({app="payment"} |= "declined") }"#;
 
-async fn post(node: &Node, tenant: &str, path: &str, body: Value) {
+async fn post(node: &Server, tenant: &str, path: &str, body: Value) {
     let request =
         reqwest::Client::new().post(format!("{}{path}", node.url())).header("x-scope-orgid", tenant);
     let answer =
@@ -22,7 +20,7 @@ async fn post(node: &Node, tenant: &str, path: &str, body: Value) {
 
 /// Sends requests of which each `one_in`th is slow, and each second one is declined. `checkout` has its trace ids in
 /// metadata, `payment` in its text.
-async fn send(node: &Node, tenant: &str, one_in: i64) {
+async fn send(node: &Server, tenant: &str, one_in: i64) {
     let start_ns = base::Clock::System.now_ns() - 60 * SECOND_NS;
     let (mut checkout, mut payment, mut spans) = (Vec::new(), Vec::new(), Vec::new());
     for number in 1..=REQUESTS {
@@ -43,12 +41,12 @@ async fn send(node: &Node, tenant: &str, one_in: i64) {
         .await;
 }
 
-async fn ask(node: &Node, tenant: &str, path: &str, query: &str) -> Value {
+async fn ask(node: &Server, tenant: &str, path: &str, query: &str) -> Value {
     let url = reqwest::Url::parse_with_params("http://node/", [("query", query), ("q", query)]).unwrap();
-    node.get(tenant, &format!("{path}?since=10m&limit=7&{}", url.query().unwrap())).await.unwrap()
+    node.get_as(tenant, &format!("{path}?since=10m&limit=7&{}", url.query().unwrap())).await.unwrap()
 }
 
-async fn check_answers(node: &Node) {
+async fn check_answers(node: &Server) {
     let value = |answer: Value| answer["data"]["result"][0]["value"][1].clone();
     assert_eq!(value(ask(node, "t", "/loki/api/v1/query", SLOW).await), "300");
     assert_eq!(value(ask(node, "other", "/loki/api/v1/query", SLOW).await), "3000");
@@ -78,17 +76,16 @@ async fn every_node_joins_the_rows_of_a_tenant() {
     let ports: [u16; 3] = free_ports();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let [mut a, mut b, mut c] = [("a", ports[0]), ("b", ports[1]), ("c", ports[2])].map(|(name, port)| {
-        let node = Node::new(name, "all", bucket.path(), port, &join);
-        let mut config: Value =
-            serde_json::from_str(&std::fs::read_to_string(node.config()).unwrap()).unwrap();
-        config["ruler_storage"] = json!({"local": {"directory": rules.path()}});
-        std::fs::write(node.config(), config.to_string()).unwrap();
+        let node = Server::node(name, "all", bucket.path(), port, &join);
+        node.change_config(|config| {
+            config["ruler_storage"] = json!({"local": {"directory": rules.path()}});
+        });
         node
     });
-    tokio::join!(a.0.start(), b.0.start(), c.0.start());
+    tokio::join!(a.start(), b.start(), c.start());
     let nodes = [&a, &b, &c];
     for node in nodes {
-        node.sees(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
+        node.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
     }
     send(&a, "t", 10).await;
     send(&b, "other", 1).await;
@@ -96,7 +93,7 @@ async fn every_node_joins_the_rows_of_a_tenant() {
         check_answers(node).await;
     }
     wait_for("both alerts", async || {
-        let alerts = c.get("t", "/prometheus/api/v1/alerts").await.ok()?;
+        let alerts = c.get_as("t", "/prometheus/api/v1/alerts").await.ok()?;
         (alerts["data"]["alerts"].as_array()?.len() == 2).then_some(())
     })
     .await;

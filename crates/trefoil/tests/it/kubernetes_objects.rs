@@ -1,35 +1,19 @@
 //! Agents and a server that follow the objects of the Prometheus operator.
 
+use crate::harness::{Agent, Server, wait_for_value};
 use crate::kubernetes_api::{FORBIDDEN, TestCluster};
-use crate::process::program;
-use crate::server::Server;
 use axum::extract::Query;
 use axum::http::{HeaderMap, StatusCode};
 use base64::Engine as _;
 use parking_lot::Mutex;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
-use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-const TIMEOUT: Duration = Duration::from_secs(60);
 /// Addresses behind the service. They are never asked: rules send each scrape to the exporter of the test.
 const ADDRESSES: usize = 12;
-
-/// Waits until `state` gives `wanted`.
-async fn wait_for<T: PartialEq + std::fmt::Debug>(wanted: T, state: impl AsyncFn() -> T) {
-    let started = Instant::now();
-    loop {
-        let found = state().await;
-        if found == wanted {
-            return;
-        }
-        assert!(started.elapsed() < TIMEOUT, "{found:?} is not {wanted:?}");
-        tokio::time::sleep(Duration::from_millis(200)).await;
-    }
-}
 
 /// A program with metrics that notes which agent asks about which target. The path `/secret` needs a token.
 #[derive(Clone, Default)]
@@ -71,63 +55,48 @@ impl Exporter {
 
     /// Waits until there are so many targets, each with one agent, and all these agents have some.
     async fn wait_for(&self, targets: usize, agents: &str) {
-        wait_for((targets, targets, agents.to_owned()), async || {
-            let owners = self.owners().await;
-            let all: BTreeSet<&str> = owners.values().flatten().map(String::as_str).collect();
-            (owners.len(), owners.values().flatten().count(), all.into_iter().collect())
-        })
+        wait_for_value(
+            "targets, their agents, and the names of these",
+            (targets, targets, agents.to_owned()),
+            async || {
+                let owners = self.owners().await;
+                let all: BTreeSet<&str> = owners.values().flatten().map(String::as_str).collect();
+                (owners.len(), owners.values().flatten().count(), all.into_iter().collect())
+            },
+        )
         .await;
     }
 }
 
-/// An agent that ends with the test.
-struct AgentProcess {
-    child: Child,
-    _folder: tempfile::TempDir,
+/// Starts the member `name` of a group of agents.
+fn spawn_member(name: &str, cluster: &TestCluster, server: &Server, exporter: &str) -> Agent {
+    let (namespace, kubeconfig) = (&cluster.namespace, &cluster.kubeconfig);
+    let kind = json!({
+        "namespaces": [namespace, FORBIDDEN], "selector": "release=test", "namespace_selector": format!("test={namespace}"),
+        "relabel_configs": [{"target_label": "__param_agent", "replacement": name}],
+    });
+    let events =
+        json!({"kubeconfig_file": kubeconfig, "namespaces": [namespace], "labels": {"reader": name}});
+    spawn_agent(json!({
+        "clients": [{"url": server.url(), "batchwait": "200ms", "report_interval": "0s"}],
+        "scrape_configs": [{"job_name": "events", "kubernetes_events": events}],
+        "kubernetes_group": {
+            "enabled": true, "member": name, "namespace": namespace, "lease_duration": "4s", "kubeconfig_file": kubeconfig,
+        },
+        "prometheus": {"global": {"scrape_interval": "500ms"}},
+        "prometheus_operator": {
+            "enabled": true, "kubeconfig_file": kubeconfig, "secret_refresh_interval": "1s", "local_prober": exporter,
+            "service_monitors": kind, "pod_monitors": kind, "probes": kind, "scrape_configs": kind,
+        },
+    }))
 }
 
-impl AgentProcess {
-    fn start(name: &str, cluster: &TestCluster, server: &Server, exporter: &str) -> Self {
-        let (namespace, kubeconfig) = (&cluster.namespace, &cluster.kubeconfig);
-        let kind = json!({
-            "namespaces": [namespace, FORBIDDEN], "selector": "release=test", "namespace_selector": format!("test={namespace}"),
-            "relabel_configs": [{"target_label": "__param_agent", "replacement": name}],
-        });
-        let events =
-            json!({"kubeconfig_file": kubeconfig, "namespaces": [namespace], "labels": {"reader": name}});
-        Self::with(json!({
-            "clients": [{"url": server.url(), "batchwait": "200ms", "report_interval": "0s"}],
-            "scrape_configs": [{"job_name": "events", "kubernetes_events": events}],
-            "kubernetes_group": {
-                "enabled": true, "member": name, "namespace": namespace, "lease_duration": "4s", "kubeconfig_file": kubeconfig,
-            },
-            "prometheus": {"global": {"scrape_interval": "500ms"}},
-            "prometheus_operator": {
-                "enabled": true, "kubeconfig_file": kubeconfig, "secret_refresh_interval": "1s", "local_prober": exporter,
-                "service_monitors": kind, "pod_monitors": kind, "probes": kind, "scrape_configs": kind,
-            },
-        }))
-    }
-
-    fn with(mut config: Value) -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        config["server"] = json!({"disable": true, "log_level": "error"});
-        config["outbox"] = json!({"directory": folder.path()});
-        let file = folder.path().join("agent.yaml");
-        std::fs::write(&file, config.to_string()).unwrap();
-        let config = format!("-config.file={}", file.display());
-        Self {
-            child: Command::new(program()).args(["agent", &config]).stdout(Stdio::null()).spawn().unwrap(),
-            _folder: folder,
-        }
-    }
-}
-
-impl Drop for AgentProcess {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
+fn spawn_agent(mut config: Value) -> Agent {
+    config["server"] = json!({"disable": true, "log_level": "error"});
+    config["outbox"] = json!({"directory": "outbox"});
+    let mut agent = Agent::new(&config);
+    agent.spawn();
+    agent
 }
 
 fn monitor(spec: Value) -> Value {
@@ -194,7 +163,7 @@ async fn expect_event(cluster: &TestCluster, server: &Server, name: &str, reader
     let object = json!({"kind": "Pod", "name": "on-a", "namespace": cluster.namespace});
     cluster.apply("Event", name, json!({"involvedObject": object, "message": name})).await;
     let query = format!("{{reader=~\".+\"}} |= \"{name}\"");
-    wait_for(vec![json!(reader)], async || {
+    wait_for_value("the readers of the event", vec![json!(reader)], async || {
         let data = server.get("/loki/api/v1/query_range", &[("query", &query)]).await;
         data["result"].as_array().unwrap().iter().map(|stream| stream["stream"]["reader"].clone()).collect()
     })
@@ -214,7 +183,7 @@ async fn agents_divide_the_targets(cluster: TestCluster) {
     }
     set_token(&cluster, &exporter, "one").await;
     create_objects(&cluster, &address).await;
-    let start = |name: &str| AgentProcess::start(name, &cluster, &server, &address);
+    let start = |name: &str| spawn_member(name, &cluster, &server, &address);
     let first = start("a");
     exporter.wait_for(ADDRESSES + 4, "a").await;
     let others = [start("b"), start("c")];
@@ -225,9 +194,15 @@ async fn agents_divide_the_targets(cluster: TestCluster) {
     exporter.wait_for(ADDRESSES + 5, "abc").await;
     let is_local =
         |(target, agents): (&String, &BTreeSet<String>)| agents.iter().eq([&target.replace("on-", "")]);
-    wait_for(3, async || exporter.owners().await.iter().filter(|owner| is_local(*owner)).count()).await;
+    wait_for_value("targets with their local agent", 3, async || {
+        exporter.owners().await.iter().filter(|owner| is_local(*owner)).count()
+    })
+    .await;
     let labels = format!("job='web', service='web', endpoint='metrics', namespace='{}'", cluster.namespace);
-    wait_for(ADDRESSES, async || count(&server, &format!("orders{{{labels}}}")).await).await;
+    wait_for_value("series of the service", ADDRESSES, async || {
+        count(&server, &format!("orders{{{labels}}}")).await
+    })
+    .await;
     expect_event(&cluster, &server, "early", "a").await;
 
     // The elected agent is killed, and the secret changes.
@@ -235,13 +210,13 @@ async fn agents_divide_the_targets(cluster: TestCluster) {
     set_token(&cluster, &exporter, "two").await;
     exporter.wait_for(ADDRESSES + 5, "bc").await;
     let (leaving, staying) = if elected(&cluster).await == "b" { (0, "c") } else { (1, "b") };
-    kill_process(Pid::from_child(&others[leaving].child), Signal::TERM).unwrap();
+    others[leaving].process().signal(Signal::TERM);
     exporter.wait_for(ADDRESSES + 5, staying).await;
     expect_event(&cluster, &server, "late", staying).await;
 
     cluster.delete_unseen("ServiceMonitor", "web").await;
     exporter.wait_for(5, staying).await;
-    wait_for(5, async || count(&server, "orders").await).await;
+    wait_for_value("series of orders", 5, async || count(&server, "orders").await).await;
 }
 
 async fn the_server_follows_rules_and_dashboards(cluster: TestCluster) {
@@ -266,25 +241,30 @@ async fn the_server_follows_rules_and_dashboards(cluster: TestCluster) {
         .await;
     cluster.apply("ConfigMap", "other", json!({"data": data})).await;
     server.start().await;
-    wait_for(2, async || count(&server, "answer == 42 or ALERTS{alertname='Always'}").await).await;
+    wait_for_value("results of rules", 2, async || {
+        count(&server, "answer == 42 or ALERTS{alertname='Always'}").await
+    })
+    .await;
     let get = async |path: &str| {
         reqwest::get(format!("{}{path}", server.url())).await.unwrap().text().await.unwrap()
     };
     let boards = async || get("/api/search").await.matches("\"Shop\"").count();
-    wait_for(1, boards).await;
+    wait_for_value("dashboards", 1, boards).await;
     assert!(get("/api/dashboards/uid/shop").await.contains("\"Shop\""));
 
     let groups =
         async || server.get("/prometheus/api/v1/rules", &[]).await["groups"].as_array().unwrap().len();
     cluster.apply("PrometheusRule", "web", rules("sum(".into())).await;
-    wait_for(1.0, async || server.metric("trefoil_kubernetes_rejected_objects", "PrometheusRule").await)
-        .await;
+    wait_for_value("rejected rules", 1.0, async || {
+        server.metric("trefoil_kubernetes_rejected_objects", "PrometheusRule").await
+    })
+    .await;
     assert_eq!(groups().await, 1, "the last valid rules stay");
     cluster.apply("PrometheusRule", "web", rules(43.into())).await;
-    wait_for(1, async || count(&server, "answer == 43").await).await;
+    wait_for_value("the result of the changed rule", 1, async || count(&server, "answer == 43").await).await;
     cluster.delete_unseen("PrometheusRule", "web").await;
     cluster.delete("ConfigMap", "boards").await;
-    wait_for((0, 0), async || (groups().await, boards().await)).await;
+    wait_for_value("groups and dashboards", (0, 0), async || (groups().await, boards().await)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -308,7 +288,7 @@ async fn objects_need_neither_the_port_nor_the_token_of_the_agent() {
         cluster.define(kind).await;
         cluster.apply(kind, "web", monitor(spec)).await;
     }
-    let _agent = AgentProcess::with(json!({
+    let _agent = spawn_agent(json!({
         "clients": [{"name": "store", "url": server.url(), "batchwait": "200ms"}],
         "prometheus": {"global": {"scrape_interval": "2s", "external_labels": {"cluster": "eu", "zone": "a"}}},
         "host_metrics": {"enabled": true, "collectors": ["time"]},
@@ -324,7 +304,7 @@ async fn objects_need_neither_the_port_nor_the_token_of_the_agent() {
         "probe_success{cluster='eu', zone='a'} == 1",
         "node_time_seconds{cluster='eu', zone='a'}",
     ] {
-        wait_for((query, 1), async || (query, count(&server, query).await)).await;
+        wait_for_value(query, 1, async || count(&server, query).await).await;
     }
 }
 

@@ -1,15 +1,13 @@
 //! Label aggregation in a cluster that loses a node.
 
-use crate::alerts::wait_for;
-use crate::cluster::Node;
-use crate::process::free_ports;
+use crate::harness::{Server, free_ports, wait_for};
 use serde_json::{Value, json};
 
 const DAY_S: i64 = 86_400;
 const PODS: i64 = 12;
 
 /// Pushes ten minutes on both sides of a midnight. Each series counts one request a second, and restarts once.
-async fn push(node: &Node, name: &str, label: &str, midnight_s: i64) {
+async fn push(node: &Server, name: &str, label: &str, midnight_s: i64) {
     let point = |pod: i64, at: i64| {
         let ts_s = midnight_s - 600 + 15 * at + pod;
         json!({
@@ -27,9 +25,9 @@ async fn push(node: &Node, name: &str, label: &str, midnight_s: i64) {
     assert!(answer.status().is_success(), "{}", answer.text().await.unwrap());
 }
 
-async fn value(node: &Node, query: &str, time_s: i64) -> Option<f64> {
+async fn value(node: &Server, query: &str, time_s: i64) -> Option<f64> {
     let answer =
-        node.get("t", &format!("/prometheus/api/v1/query?query={query}&time={time_s}")).await.ok()?;
+        node.get_as("t", &format!("/prometheus/api/v1/query?query={query}&time={time_s}")).await.ok()?;
     answer["data"]["result"][0]["value"][1].as_str()?.parse().ok()
 }
 
@@ -39,27 +37,26 @@ async fn rates_stay_right_when_a_node_is_killed() {
     let ports: [u16; 3] = free_ports();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let node = |name, port| {
-        let node = Node::new(name, "all", bucket.path(), port, &join);
-        let mut config: Value =
-            serde_json::from_str(&std::fs::read_to_string(node.config()).unwrap()).unwrap();
+        let node = Server::node(name, "all", bucket.path(), port, &join);
+        node.change_config(|config| {
         config["compactor"] = json!({"compaction_interval": "1s"});
         // The policies of a gateway use the namespace.
         config["lbac"] = json!({"enabled": true});
         config["limits_config"] = json!({"label_aggregation": [
             {"selector": "{__name__=~\".+_total\"}", "after": "1d", "without": ["pod", "k8s_namespace_name"]},
         ]});
-        std::fs::write(node.config(), config.to_string()).unwrap();
+        });
         node
     };
     let [mut a, mut b, mut c] = [node("a", ports[0]), node("b", ports[1]), node("c", ports[2])];
-    tokio::join!(a.0.start(), b.0.start(), c.0.start());
+    tokio::join!(a.start(), b.start(), c.start());
     for node in [&a, &b, &c] {
-        node.sees(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
+        node.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
     }
     let midnight_s = (base::Clock::System.now_ns() / 1_000_000_000 / DAY_S - 3) * DAY_S;
     push(&a, "teams_total", "k8s_namespace_name", midnight_s).await;
     push(&a, "requests_total", "pod", midnight_s).await;
-    let check = async |node: &Node| {
+    let check = async |node: &Server| {
         wait_for("sum", async || {
             let series = value(node, "count(last_over_time(requests_total[1h]))", midnight_s + 900).await?;
             (series == 1.0).then_some(())
@@ -78,7 +75,7 @@ async fn rates_stay_right_when_a_node_is_killed() {
     check(&a).await;
     // An import that is repeated after the failure reaches other nodes than before.
     push(&b, "requests_total", "pod", midnight_s).await;
-    c.0.start().await;
+    c.start().await;
     tokio::join!(a.flush(), b.flush(), c.flush());
     check(&c).await;
 }

@@ -1,6 +1,6 @@
 //! Lists of labels are those of their time range: in heads, in blocks and in label summaries.
 
-use crate::server::Server;
+use crate::harness::Server;
 use base::unit::{DAY_NS, HOUR_NS, SECOND_NS};
 use serde_json::{Value, json};
 

@@ -1,7 +1,6 @@
 //! Log queries whose limit cuts through the lines that pass a filter on fields.
 
-use crate::server::Server;
-use crate::token_server::now_ns;
+use crate::harness::{Server, now_ns};
 use base::unit::SECOND_NS;
 use serde_json::{Value, json};
 

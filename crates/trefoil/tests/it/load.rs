@@ -1,7 +1,6 @@
 //! Loads log files into a server and reads their lines back.
 
-use crate::command_line::{run, run_on, trefoil};
-use crate::server::Server;
+use crate::harness::{Server, run, run_on, trefoil};
 use serde_json::Value;
 use std::io::Write as _;
 use std::process::Stdio;

@@ -1,6 +1,6 @@
 //! Elasticsearch's `_bulk`, JSON lines and Splunk HEC in the real program. Headers and bodies have the forms that real senders use.
 
-use crate::token_server::{Client, TokenServer, now_ns};
+use crate::harness::{Client, Server, now_ns};
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::process::Command;
@@ -9,10 +9,10 @@ const BULK: &str = "/elasticsearch/shop/_bulk";
 const EVENT: &str = "/services/collector/event";
 const SHOP: &str = r#"{service_name="shop"}"#;
 
-async fn start(limits: &str) -> (TokenServer, Client) {
+async fn start(limits: &str) -> (Server, Client) {
     let sections = format!("limits_config: {{{limits}}}\ndistributor: {{elasticsearch_version: 9.9.9}}");
-    let mut server = TokenServer::new("", &sections);
-    server.process.start().await;
+    let mut server = Server::with_tokens("", &sections);
+    server.start().await;
     let client = server.member_of("fake").await;
     (server, client)
 }
@@ -81,8 +81,8 @@ async fn repeats_are_kept_and_retries_are_not() {
     let with_ids = [1, 2].map(|id| format!("{}\n{document}\n", json!({"index": {"_id": id}}))).concat();
     for round in 1..=3 {
         if round == 3 {
-            server.process.terminate().await;
-            server.process.start().await;
+            server.terminate().await;
+            server.start().await;
         }
         for (path, body) in [
             (BULK, bulk(&[document.clone(), document.clone()])),

@@ -2,23 +2,21 @@
 //! SDK (see `.ci/clients`). Prometheus sends its samples by remote write. Both servers then have the same
 //! samples and must return the same results.
 
-use crate::server::Server;
+use crate::harness::{Log, Process, Server, free_ports, wait_for};
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::process::{Command, Stdio};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 /// Length of the queried time range.
 const RANGE_SECONDS: u64 = 15;
 
-/// Longest wait for Prometheus.
-const PROMETHEUS_TIMEOUT: Duration = Duration::from_secs(60);
-
 /// A Prometheus process. It is killed when this is dropped.
 struct Prometheus {
-    dir: tempfile::TempDir,
     url: String,
-    child: Child,
+    _process: Process,
+    _log: Log,
+    _dir: tempfile::TempDir,
 }
 
 impl Prometheus {
@@ -26,7 +24,7 @@ impl Prometheus {
     fn start(server: &Server) -> Self {
         let program = program().expect("there is no program prometheus on the PATH (see .ci/servers)");
         let dir = tempfile::tempdir().unwrap();
-        let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let [port] = free_ports();
         let config = format!(
             "global: {{scrape_interval: 1s}}\n\
              scrape_configs:\n\
@@ -42,21 +40,22 @@ impl Prometheus {
             server.url()
         );
         std::fs::write(dir.path().join("prometheus.yml"), config).unwrap();
-        let log = std::fs::File::create(dir.path().join("stderr")).unwrap();
-        let child = Command::new(program)
+        let log = Log::new("Prometheus", dir.path().join("stderr"));
+        let mut command = Command::new(program);
+        command
             .current_dir(&dir)
             .arg("--config.file=prometheus.yml")
             .arg("--storage.tsdb.path=data")
             .arg("--enable-feature=exemplar-storage,native-histograms")
             .arg(format!("--web.listen-address=127.0.0.1:{port}"))
             .stdout(Stdio::null())
-            .stderr(log)
-            .spawn();
-        Self { dir, url: format!("http://127.0.0.1:{port}"), child: child.unwrap() }
-    }
-
-    fn log(&self) -> String {
-        std::fs::read_to_string(self.dir.path().join("stderr")).unwrap_or_default()
+            .stderr(log.open());
+        Self {
+            url: format!("http://127.0.0.1:{port}"),
+            _process: Process::spawn(&mut command),
+            _log: log,
+            _dir: dir,
+        }
     }
 
     /// Largest value of one of Prometheus' own metrics, or 0.
@@ -71,23 +70,11 @@ impl Prometheus {
 
     /// Waits until all samples up to `unix_seconds` are sent.
     async fn wait_until_sent(&self, unix_seconds: u64) {
-        let started = Instant::now();
-        while self.metric("prometheus_remote_storage_queue_highest_sent_timestamp_seconds").await
-            < unix_seconds as f64
-        {
-            assert!(started.elapsed() < PROMETHEUS_TIMEOUT, "no samples are sent:\n{}", self.log());
-            tokio::time::sleep(Duration::from_millis(200)).await;
-        }
-    }
-}
-
-impl Drop for Prometheus {
-    fn drop(&mut self) {
-        if std::thread::panicking() {
-            eprintln!("Prometheus' log:\n{}", self.log());
-        }
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        let newest_sent = "prometheus_remote_storage_queue_highest_sent_timestamp_seconds";
+        wait_for("Prometheus sends its samples", async || {
+            self.metric(newest_sent).await >= unix_seconds as f64
+        })
+        .await;
     }
 }
 
@@ -165,11 +152,7 @@ async fn results_equal_those_of_prometheus() {
     let mut server = Server::new("");
     server.start().await;
     let prometheus = Prometheus::start(&server);
-    let started = Instant::now();
-    while prometheus.metric("prometheus_ready").await < 1.0 {
-        assert!(started.elapsed() < PROMETHEUS_TIMEOUT, "Prometheus is not ready:\n{}", prometheus.log());
-        tokio::time::sleep(Duration::from_millis(200)).await;
-    }
+    wait_for("Prometheus is ready", async || prometheus.metric("prometheus_ready").await >= 1.0).await;
     let start = now_seconds() + 2;
     let end = start + RANGE_SECONDS;
     prometheus.wait_until_sent(end + 3).await;

@@ -1,6 +1,6 @@
 //! One tenant fills every kind of objects up to its limit and sends many times more, while another one pushes and queries.
 
-use crate::token_server::{Client, TokenServer, now_ns};
+use crate::harness::{Client, Server, now_ns};
 use base::unit::{DAY_NS, HOUR_NS};
 use futures_util::future::join_all;
 use model::time::rfc3339;
@@ -116,18 +116,18 @@ struct Scale {
     has_default_limits: bool,
 }
 
-fn cpu_seconds(server: &TokenServer) -> f64 {
-    let stat = server.process.proc_file("stat");
+fn cpu_seconds(server: &Server) -> f64 {
+    let stat = server.proc_file("stat");
     let fields = stat.rsplit(')').next().unwrap().split_whitespace();
     fields.skip(11).take(2).map(|ticks| ticks.parse::<f64>().unwrap() / 100.0).sum()
 }
 
-fn peak_memory(server: &TokenServer) -> String {
-    server.process.proc_file("status").lines().find(|line| line.starts_with("VmHWM")).unwrap().to_owned()
+fn peak_memory(server: &Server) -> String {
+    server.proc_file("status").lines().find(|line| line.starts_with("VmHWM")).unwrap().to_owned()
 }
 
 /// Sends objects until one is rejected. Returns the CPU seconds of the server after each accepted request.
-async fn fill(server: &TokenServer, client: &Client, flood: &Flood) -> Vec<f64> {
+async fn fill(server: &Server, client: &Client, flood: &Flood) -> Vec<f64> {
     let (before, mut cpu) = (cpu_seconds(server), Vec::new());
     loop {
         let (method, path, body) = (flood.request)(cpu.len());
@@ -188,11 +188,11 @@ async fn list_bytes(client: &Client, flood: &Flood) -> usize {
     bytes
 }
 
-async fn run(mut server: TokenServer, scale: Scale) {
-    server.process.start().await;
+async fn run(mut server: Server, scale: Scale) {
+    server.start().await;
     let (tenant, other) = (server.member_of("flood").await, server.member_of("calm").await);
     assert_eq!(tenant.send(Method::POST, "/api/v1/alerts", ALERTMANAGER_CONFIG.to_owned()).await.0, 201);
-    let admin = server.admin.clone();
+    let admin = server.admin().clone();
     let client = |flood: &Flood| if flood.name == "tokens" { &admin } else { &tenant };
     let is_reached =
         |flood: &&Flood| scale.has_default_limits || !matches!(flood.name, "overrides" | "tokens");
@@ -233,8 +233,8 @@ async fn run(mut server: TokenServer, scale: Scale) {
     let stored = ["rule groups", "silences", "dashboards", "tokens"];
     let stored = floods.iter().zip(&counts).filter(|(flood, _)| stored.contains(&flood.name));
     let before = join_all(stored.clone().map(|(flood, _)| list_bytes(client(flood), flood))).await;
-    server.process.kill();
-    server.process.start().await;
+    server.kill();
+    server.start().await;
     for ((flood, count), bytes) in stored.zip(before) {
         let started = Instant::now();
         while client(flood).request(Method::GET, flood.list).send().await.unwrap().status() == 503 {
@@ -256,7 +256,7 @@ async fn every_kind_of_objects_ends_at_its_limit_and_other_tenants_go_on() {
         alertmanager_max_silences_count: 100, alertmanager_max_alerts_count: 500, max_dashboards_count: 30, max_agents_count: 50, \
         object_preview_rate: 0.2}";
     let scale = Scale { excess_factor: 2, answer_time: Duration::from_secs(20), has_default_limits: false };
-    run(TokenServer::new("", limits), scale).await;
+    run(Server::with_tokens("", limits), scale).await;
 }
 
 /// `TREFOIL_TEST_CGROUP` names the directory of a control group with a limit of 1 GB. `TREFOIL_FLOOD_FACTOR` shortens the run.
@@ -264,8 +264,8 @@ async fn every_kind_of_objects_ends_at_its_limit_and_other_tenants_go_on() {
 #[ignore = "needs a control group of 1 GB"]
 async fn the_default_limits_fit_into_a_gigabyte() {
     let mut server =
-        TokenServer::new("", "alertmanager: {enable_api: true}\nlimits_config: {object_change_rate: 0}");
-    server.process.cgroup = Some(std::env::var_os("TREFOIL_TEST_CGROUP").unwrap().into());
+        Server::with_tokens("", "alertmanager: {enable_api: true}\nlimits_config: {object_change_rate: 0}");
+    server.cgroup = Some(std::env::var_os("TREFOIL_TEST_CGROUP").unwrap().into());
     let excess_factor = std::env::var("TREFOIL_FLOOD_FACTOR").map_or(100, |factor| factor.parse().unwrap());
     run(server, Scale { excess_factor, answer_time: Duration::from_secs(1), has_default_limits: true }).await;
 }

@@ -1,7 +1,6 @@
 //! Data in S3 and Azure Blob Storage survives the loss of the server and its disk.
 
-use crate::command_line::{run, trefoil};
-use crate::server::Server;
+use crate::harness::{Server, run, trefoil};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;

@@ -1,14 +1,12 @@
 //! Exports of Parquet files from a running server.
 
-use crate::process::program;
-use crate::token_server::{Client, TokenServer, now_ns};
+use crate::harness::{Client, Server, now_ns, program, wait_for};
 use base::unit::{DAY_NS, MINUTE_NS};
 use reqwest::Method;
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
-use std::time::{Duration, Instant};
 
 const ALL: &str = r#"{app=~".+"}"#;
 
@@ -37,29 +35,23 @@ fn run(client: &Client, query: &str) -> Result<Vec<String>, String> {
 }
 
 /// Restarts `server` with a daily export to `folder` in the place of its audit log, and returns the rows of the day of `ts_ns`.
-async fn daily_rows(server: &mut TokenServer, folder: &Path, ts_ns: i64) -> Vec<String> {
-    server.process.kill();
+async fn daily_rows(server: &mut Server, folder: &Path, ts_ns: i64) -> Vec<String> {
+    server.kill();
     let day = &model::time::rfc3339(ts_ns)[..10];
     let daily = json!({"enabled": true, "directory": folder, "tenants": ["acme"], "from": day, "check_interval": "1s"});
-    let config = std::fs::read_to_string(server.process.config()).unwrap();
-    std::fs::write(
-        server.process.config(),
-        config.replace("audit_tenant: audit", &format!("daily_export: {daily}")),
-    )
-    .unwrap();
-    server.process.start().await;
-    let (folder, started) = (folder.join(format!("tenant=acme/signal=logs/day={day}")), Instant::now());
-    while !folder.join("_SUCCESS").exists() {
-        assert!(started.elapsed() < Duration::from_secs(60), "{}", server.process.log_tail());
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+    let config = std::fs::read_to_string(server.config()).unwrap();
+    std::fs::write(server.config(), config.replace("audit_tenant: audit", &format!("daily_export: {daily}")))
+        .unwrap();
+    server.start().await;
+    let folder = folder.join(format!("tenant=acme/signal=logs/day={day}"));
+    wait_for("the daily export", async || folder.join("_SUCCESS").exists()).await;
     read(&folder.join("part-00000.parquet"))
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn exports_follow_policies_and_delete_requests() {
-    let mut server = TokenServer::new("hidden_fields: {mail: {values: [email]}}, audit_tenant: audit", "");
-    server.process.start().await;
+    let mut server = Server::with_tokens("hidden_fields: {mail: {values: [email]}}, audit_tenant: audit", "");
+    server.start().await;
     let client = server.member_of("acme").await;
     let ts_ns = now_ns() - 2 * DAY_NS;
     for app in ["shop", "bank", "deleted"] {
@@ -82,7 +74,7 @@ async fn exports_follow_policies_and_delete_requests() {
         .lines(r#"{job="trefoil/audit"} |= "/v1/export" |= "query={app""#)
         .await;
     assert_eq!(audit.len(), 2);
-    let folder = server.process.dir().join("out");
+    let folder = server.dir().join("out");
     assert_eq!(BTreeSet::from_iter(daily_rows(&mut server, &folder, ts_ns).await), all);
 }
 
@@ -90,13 +82,13 @@ async fn exports_follow_policies_and_delete_requests() {
 async fn lines_of_one_timestamp_may_exceed_the_memory_of_a_query() {
     let limits =
         "limits_config: {max_query_memory: 8MB, ingestion_burst_size_mb: 100, discover_log_levels: false}";
-    let mut server = TokenServer::new("hidden_fields: {pins: {fields: [pin]}}", limits);
-    server.process.start().await;
+    let mut server = Server::with_tokens("hidden_fields: {pins: {fields: [pin]}}", limits);
+    server.start().await;
     let (client, ts_ns) = (server.member_of("acme").await, now_ns() - MINUTE_NS);
     // Neighbouring blocks have some lines in common.
     for block in 0..20 {
         push(&client, "shop", ts_ns, (block * 50..block * 50 + 55).map(|n| format!("{n:10000}"))).await;
-        assert_eq!(server.admin.send(Method::POST, "/flush", String::new()).await.0, 204);
+        assert_eq!(server.admin().send(Method::POST, "/flush", String::new()).await.0, 204);
     }
     let reader = server.token(json!({"tenants": ["acme"], "permissions": ["read"], "hide": ["pins"]})).await;
     let rows = run(&reader, ALL).unwrap();
@@ -106,8 +98,8 @@ async fn lines_of_one_timestamp_may_exceed_the_memory_of_a_query() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failed_export_leaves_no_file_and_frees_its_slot() {
     let mut server =
-        TokenServer::new("", "limits_config: {max_querier_bytes_read: 1KB}\nquerier: {max_concurrent: 1}");
-    server.process.start().await;
+        Server::with_tokens("", "limits_config: {max_querier_bytes_read: 1KB}\nquerier: {max_concurrent: 1}");
+    server.start().await;
     let client = server.member_of("acme").await;
     push(&client, "shop", now_ns() - MINUTE_NS, ["x".repeat(2000)]).await;
     let error = run(&client, ALL).unwrap_err();
@@ -118,8 +110,8 @@ async fn a_failed_export_leaves_no_file_and_frees_its_slot() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_lookback_rejects_an_export_and_does_not_limit_the_daily_one() {
     let (folder, ts_ns) = (tempfile::tempdir().unwrap(), now_ns() - 2 * DAY_NS);
-    let mut server = TokenServer::new("audit_tenant: audit", "limits_config: {max_query_lookback: 1h}");
-    server.process.start().await;
+    let mut server = Server::with_tokens("audit_tenant: audit", "limits_config: {max_query_lookback: 1h}");
+    server.start().await;
     let client = server.member_of("acme").await;
     push(&client, "shop", ts_ns, ["old".to_owned()]).await;
     let error = run(&client, ALL).unwrap_err();

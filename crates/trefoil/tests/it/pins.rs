@@ -1,9 +1,6 @@
 //! The data of an alert and of a team's pin outlives retention in a cluster that loses a node.
 
-use crate::alerts::wait_for;
-use crate::cluster::Node;
-use crate::process::{Process, free_ports, program};
-use crate::token_server::{Client, TokenServer, now_ns};
+use crate::harness::{Client, Server, free_ports, now_ns, program, wait_for};
 use base::unit::{MINUTE_NS, MS_NS, SECOND_NS};
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -27,14 +24,14 @@ const DATA: [(&str, &str, &str, i64); 4] = [
 ];
 
 /// Configures three nodes that share their tokens and overrides.
-fn configure(folder: &Path) -> Vec<Node> {
+fn configure(folder: &Path) -> Vec<Server> {
     let (ports, overrides) = (free_ports::<3>(), folder.join("overrides.yaml"));
     std::fs::write(&overrides, "overrides: {}").unwrap();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let mut nodes = Vec::new();
     for (name, port) in ["a", "b", "c"].into_iter().zip(ports) {
-        let node = Node::new(name, "all", &folder.join("bucket"), port, &join);
-        let mut config: Value = serde_json::from_slice(&std::fs::read(node.config()).unwrap()).unwrap();
+        let node = Server::node(name, "all", &folder.join("bucket"), port, &join);
+        node.change_config(|config| {
         config["compactor"] =
             json!({"retention_enabled": true, "compaction_interval": "1s", "retention_delete_delay": "1s"});
         config["limits_config"] = json!({"max_pinned_size_bytes": "1MB"});
@@ -42,14 +39,14 @@ fn configure(folder: &Path) -> Vec<Node> {
         config["ruler"] = json!({"poll_interval": "1s", "resend_delay": "1s"});
         config["trefoil"]["require_token"] = true.into();
         config["trefoil"]["token_file"] = json!(folder.join("tokens.json"));
-        std::fs::write(node.config(), config.to_string()).unwrap();
+        });
         nodes.push(node);
     }
     nodes
 }
 
 /// Runs a command with the configuration of `node`, and returns its output.
-fn run(node: &Process, command: &str) -> String {
+fn run(node: &Server, command: &str) -> String {
     let output = Command::new(program())
         .args(command.split(' '))
         .arg("--config.file")
@@ -191,8 +188,8 @@ async fn only_pinned_data_outlives_retention_in_a_cluster_with_a_killed_node() {
     let mut nodes = configure(folder.path());
     let tokens = ["operator --admin --write", r#"bank --selector {namespace="bank"}"#]
         .map(|name| run(&nodes[0], &format!("token create --tenant t --read --dashboards --name {name}")));
-    let clients = |node: &Node| tokens.clone().map(|token| Client::new(node.url(), token));
-    futures_util::future::join_all(nodes.iter_mut().map(|node| node.0.start())).await;
+    let clients = |node: &Server| tokens.clone().map(|token| Client::new(node.url(), token));
+    futures_util::future::join_all(nodes.iter_mut().map(|node| node.start())).await;
     for [operator, _] in nodes.iter().map(clients) {
         let is_whole = |ring: &Value| ring["shards"].to_string().matches("ACTIVE").count() == 3;
         wait_for("a ring of three", async || get(&operator, "/ring", &[]).await.filter(is_whole)).await;
@@ -231,8 +228,8 @@ async fn only_pinned_data_outlives_retention_in_a_cluster_with_a_killed_node() {
 async fn a_delete_request_wins_and_pins_are_audited_and_backed_up() {
     let settings = "limits_config: {max_pinned_size_bytes: 1MB}\n\
         compactor: {delete_request_cancel_period: 0s, compaction_interval: 1s, retention_delete_delay: 0s}";
-    let mut server = TokenServer::new("", settings);
-    server.process.start().await;
+    let mut server = Server::with_tokens("", settings);
+    server.start().await;
     let (shop, auditor) = (server.member_of("shop").await, server.member_of("fake").await);
     assert_eq!(shop.push(json!({"app": "till"}), &["paid".to_owned()]).await.0, 204);
     let request =
@@ -248,8 +245,8 @@ async fn a_delete_request_wins_and_pins_are_audited_and_backed_up() {
     let is_done = |requests: &Value| requests[0]["deleted_lines"] == 1;
     wait_for("the deletion", async || get(&shop, "/loki/api/v1/delete", &[]).await.filter(is_done)).await;
     assert_eq!(shop.lines(r#"{app="till"}"#).await, [""; 0]);
-    server.process.terminate().await;
-    let backup = server.process.dir().join("backup");
-    run(&server.process, &format!("backup {}", backup.display()));
+    server.terminate().await;
+    let backup = server.dir().join("backup");
+    run(&server, &format!("backup {}", backup.display()));
     assert!(backup.join("pins/shop").is_dir());
 }

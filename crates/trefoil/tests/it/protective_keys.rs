@@ -1,13 +1,8 @@
 //! A misspelt protective key stops the start, and no page shows a secret of the configuration.
 
-use crate::process::program;
-use crate::server::Server;
+use crate::harness::{Server, program, wait_for, wait_for_text};
 use serde_json::Value;
 use std::process::Command;
-use std::time::{Duration, Instant};
-
-/// Longest wait for something that the server does in the background.
-const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs a command with the configuration of `server`. Returns whether it has succeeded, and all that it has printed.
 fn run(server: &Server, args: &[&str], variables: &[(&str, &str)]) -> (bool, String) {
@@ -21,15 +16,6 @@ async fn get(server: &Server, path: &str, token: &str) -> (u16, String) {
     let request = reqwest::Client::new().get(format!("{}{path}", server.url())).bearer_auth(token);
     let answer = request.send().await.unwrap();
     (answer.status().as_u16(), answer.text().await.unwrap())
-}
-
-/// Waits until `is_done` holds.
-async fn until(mut is_done: impl AsyncFnMut() -> bool) {
-    let started = Instant::now();
-    while !is_done().await {
-        assert!(started.elapsed() < TIMEOUT, "no change in {TIMEOUT:?}");
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
 }
 
 #[test]
@@ -60,7 +46,7 @@ async fn a_misspelt_key_in_a_changed_file_leaves_the_last_one_in_force() {
     std::fs::write(&changed, "overrides: {fake: {required_label: [team]}}").unwrap();
     std::fs::rename(changed, overrides).unwrap();
     let error = "overrides.fake.required_label: unknown key; did you mean `required_labels`?";
-    until(async || server.log_tail().contains(error)).await;
+    wait_for_text(error, async || server.log_tail()).await;
     let (_, limits) = get(&server, "/config/tenant/v1/limits", "").await;
     assert_eq!(config::yaml::parse(&limits).unwrap()["required_labels"][0], "team");
 
@@ -94,7 +80,10 @@ async fn pages_show_no_secret_and_only_administrators_learn_about_the_host() {
     let admin = token(&["--admin", "--name", "admin"]);
     let reader = token(&["--tenant", "fake", "--read", "--name", "reader"]);
     server.start().await;
-    until(async || get(&server, "/api/v1/targets", &reader).await.1.contains("\"down\"")).await;
+    wait_for("a target is down", async || {
+        get(&server, "/api/v1/targets", &reader).await.1.contains("\"down\"")
+    })
+    .await;
 
     for (path, token) in [
         ("/config", &admin),

@@ -1,9 +1,6 @@
 //! The Pushgateway's API in a running server and in a cluster.
 
-use crate::alerts::wait_for;
-use crate::cluster::Node;
-use crate::process::free_ports;
-use crate::server::Server;
+use crate::harness::{Server, free_ports, wait_for};
 use base64::Engine as _;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -74,18 +71,17 @@ async fn another_distributor_takes_over_the_groups_until_the_tenant_is_deleted()
     let [mut store, mut a, mut b] =
         [("store", "ingester,querier", 0), ("a", "distributor", 1), ("b", "distributor", 2)].map(
             |(name, target, at)| {
-                let node = Node::new(name, target, bucket.path(), ports[at], &join);
-                let mut config: Value =
-                    serde_json::from_slice(&std::fs::read(node.config()).unwrap()).unwrap();
-                config["common"]["replication_factor"] = 1.into();
-                std::fs::write(node.config(), config.to_string()).unwrap();
+                let node = Server::node(name, target, bucket.path(), ports[at], &join);
+                node.change_config(|config| {
+                    config["common"]["replication_factor"] = 1.into();
+                });
                 node
             },
         );
-    tokio::join!(store.0.start(), a.0.start(), b.0.start());
+    tokio::join!(store.start(), a.start(), b.start());
     for node in [&store, &a, &b] {
         wait_for("ring with both distributors", async || {
-            (node.get("t", "/distributor/ring").await.ok()?.to_string().matches("ACTIVE").count() == 2)
+            (node.get_as("t", "/distributor/ring").await.ok()?.to_string().matches("ACTIVE").count() == 2)
                 .then_some(())
         })
         .await;
@@ -96,7 +92,7 @@ async fn another_distributor_takes_over_the_groups_until_the_tenant_is_deleted()
         request.body("m 1").send().await.unwrap().status().as_u16()
     };
     wait_for("accepted push", async || (push("first").await == 200).then_some(())).await;
-    let samples = async |node: &Node| {
+    let samples = async |node: &Server| {
         let metrics = client.get(format!("{}/metrics", node.url())).send().await.unwrap();
         metrics.text().await.unwrap().contains(r#"trefoil_pushgateway_groups{tenant="t"} 1"#)
     };
@@ -111,21 +107,21 @@ async fn another_distributor_takes_over_the_groups_until_the_tenant_is_deleted()
     // Clients do not retry, so the first attempt must succeed.
     assert_eq!(push("second").await, 200);
     wait_for("new samples of both groups", async || {
-        (store.get("t", &query).await.ok()?["data"]["result"][0]["value"][1] == "2").then_some(())
+        (store.get_as("t", &query).await.ok()?["data"]["result"][0]["value"][1] == "2").then_some(())
     })
     .await;
     for (tenant, count) in [("t", 2), ("other", 0)] {
-        let list = store.get(tenant, "/trefoil/api/v1/pushgateway/groups").await.unwrap();
+        let list = store.get_as(tenant, "/trefoil/api/v1/pushgateway/groups").await.unwrap();
         assert_eq!(list["groups"].as_array().unwrap().len(), count);
     }
 
     let request =
         client.post(format!("{}/compactor/delete_tenant", store.url())).header("x-scope-orgid", "t");
     assert_eq!(request.send().await.unwrap().status(), 200);
-    let list = store.get("t", "/trefoil/api/v1/pushgateway/groups").await.unwrap();
+    let list = store.get_as("t", "/trefoil/api/v1/pushgateway/groups").await.unwrap();
     assert_eq!(list["groups"], serde_json::json!([]));
     wait_for("deletion of the earlier samples", async || {
-        let answer = store.get("t", "/api/v1/query?query=m[1h]").await.ok()?;
+        let answer = store.get_as("t", "/api/v1/query?query=m[1h]").await.ok()?;
         answer["data"]["result"].as_array()?.is_empty().then_some(())
     })
     .await;

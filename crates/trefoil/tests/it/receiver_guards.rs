@@ -1,7 +1,6 @@
 //! Receivers of tenants reach no file, identity or forbidden address, show no secret, and keep log text as text.
 
-use crate::process::program;
-use crate::server::Server;
+use crate::harness::{Server, program};
 use reqwest::Method;
 use serde_json::{Value, json};
 

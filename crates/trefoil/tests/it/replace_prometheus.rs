@@ -1,16 +1,11 @@
 //! Takes the place of a Prometheus (the program `prometheus` on the PATH, see `.ci/servers`): the same file, flags and port, and
 //! its history.
 
-use crate::command_line::{run, trefoil};
-use crate::process::{Process, free_ports};
-use crate::server::Server;
+use crate::harness::{Process, Server, run, trefoil, wait_for};
 use serde_json::Value;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
-
-/// Longest wait for an expected answer.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
+use std::process::{Command, Stdio};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 /// Queries whose results must be the same before and after.
 const QUERIES: [&str; 5] = [
@@ -35,14 +30,14 @@ fn config(port: u16) -> String {
 const RULES: &str = "groups: [{name: jobs, rules: [{record: 'job:up:sum', expr: sum by (job) (up)}]}]";
 
 /// Prometheus with the configuration and the data below `directory`.
-fn prometheus(directory: &Path, port: u16) -> Child {
-    let child = Command::new("prometheus")
+fn prometheus(directory: &Path, port: u16) -> Process {
+    let mut command = Command::new("prometheus");
+    command
         .arg(format!("--config.file={}", directory.join("trefoil.yaml").display()))
         .arg(format!("--storage.tsdb.path={}", directory.join("metrics2").display()))
         .arg(format!("--web.listen-address=127.0.0.1:{port}"))
-        .stderr(Stdio::null())
-        .spawn();
-    child.expect("there is no program prometheus on the PATH (see .ci/servers)")
+        .stderr(Stdio::null());
+    Process::spawn(&mut command)
 }
 
 async fn get(url: &str, path: &str, params: &[(&str, &str)]) -> Option<Value> {
@@ -52,17 +47,12 @@ async fn get(url: &str, path: &str, params: &[(&str, &str)]) -> Option<Value> {
 }
 
 /// Repeats `query` until `is_done` accepts its result.
-async fn wait_for(url: &str, query: &str, is_done: impl Fn(&Value) -> bool) -> Value {
-    let started = Instant::now();
-    let mut last = None;
-    while started.elapsed() < ANSWER_TIMEOUT {
-        last = get(url, "/api/v1/query", &[("query", query)]).await;
-        if let Some(data) = last.as_mut().filter(|data| is_done(&data["result"])) {
-            return data["result"].take();
-        }
-        tokio::time::sleep(Duration::from_millis(100)).await;
-    }
-    panic!("{query} did not become as expected: {last:?}");
+async fn wait_for_result(url: &str, query: &str, is_done: impl Fn(&Value) -> bool) -> Value {
+    wait_for(query, async || match get(url, "/api/v1/query", &[("query", query)]).await {
+        Some(mut data) if is_done(&data["result"]) => Ok(data["result"].take()),
+        other => Err(format!("{other:?}")),
+    })
+    .await
 }
 
 /// Results of all queries from `start` to `end`, with their series in one order.
@@ -105,23 +95,18 @@ fn is_same(left: &Value, right: &Value) -> bool {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Prometheus"]
 async fn a_prometheus_is_replaced_in_place() {
-    let [port] = free_ports();
-    let mut server = Process::new(port);
-    std::fs::write(server.config(), config(port)).unwrap();
+    let mut server = Server::unconfigured();
+    let port = server.http_port;
+    server.write_config(&config(port));
     std::fs::write(server.dir().join("rules.yml"), RULES).unwrap();
     let mut child = prometheus(server.dir(), port);
     let url = server.url();
     let count = "count_over_time(job:up:sum{job=\"prometheus\"}[1h])";
-    wait_for(&url, count, |result| is_value(result, |count| count >= 16.0)).await;
+    wait_for_result(&url, count, |result| is_value(result, |count| count >= 16.0)).await;
     // By now all windows of rates are full. At the start of a counter, versions of Prometheus estimate differently.
     let end = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() - 1;
     let before = results(&url, end - 5, end).await;
-    rustix::process::kill_process(
-        rustix::process::Pid::from_raw(child.id() as i32).unwrap(),
-        rustix::process::Signal::TERM,
-    )
-    .unwrap();
-    child.wait().unwrap();
+    child.terminate().await;
 
     let data = server.dir().join("metrics2");
     server.flags = vec![
@@ -130,7 +115,8 @@ async fn a_prometheus_is_replaced_in_place() {
         "--web.enable-lifecycle".to_owned(),
     ];
     server.start().await;
-    wait_for(&url, "job:up:sum", |result| result.as_array().is_some_and(|series| series.len() == 2)).await;
+    wait_for_result(&url, "job:up:sum", |result| result.as_array().is_some_and(|series| series.len() == 2))
+        .await;
     let import = || run(trefoil(&["import", "--addr", &url]).env("XDG_STATE_HOME", server.dir()).arg(&data));
     let printed = import();
     assert!(printed.err.contains("samples imported in "), "{}", printed.err);
@@ -141,7 +127,7 @@ async fn a_prometheus_is_replaced_in_place() {
     let more = config(port) + "- {job_name: more, static_configs: [{targets: ['127.0.0.1:1']}]}\n";
     std::fs::write(server.config(), more).unwrap();
     server.signal(rustix::process::Signal::HUP);
-    wait_for(&url, "up{job=\"more\"}", |result| is_value(result, |value| value == 0.0)).await;
+    wait_for_result(&url, "up{job=\"more\"}", |result| is_value(result, |value| value == 0.0)).await;
     std::fs::write(server.config(), "scrape_configs: [{job_name: more, scrape_interval: soon}]").unwrap();
     let answer = reqwest::Client::new().post(format!("{url}/-/reload")).send().await.unwrap();
     assert_eq!(answer.status(), 500);

@@ -1,7 +1,6 @@
 //! Role bindings and restricted service tokens in the real program.
 
-use crate::process::program;
-use crate::token_server::{Client, TokenServer};
+use crate::harness::{Client, Server, program};
 use reqwest::Method;
 use serde_json::json;
 use std::process::Command;
@@ -19,8 +18,8 @@ fn run(args: &str) -> Result<String, String> {
 
 #[tokio::test]
 async fn restricted_tokens_stay_restricted_after_a_restart() {
-    let mut server = TokenServer::new(SETTINGS, "");
-    server.process.start().await;
+    let mut server = Server::with_tokens(SETTINGS, "");
+    server.start().await;
     let writer = server.member_of("fake").await;
     for namespace in ["shop", "pay"] {
         assert_eq!(
@@ -28,8 +27,8 @@ async fn restricted_tokens_stay_restricted_after_a_restart() {
             204
         );
     }
-    let in_file = format!("--config.file {}", server.process.config().display());
-    let at_server = format!("--addr {} --token {}", server.admin.url, server.admin.token);
+    let in_file = format!("--config.file {}", server.config().display());
+    let at_server = format!("--addr {} --token {}", server.admin().url, server.admin().token);
     let readers: [Client; 2] = [(in_file, "--boards"), (at_server, "--dashboards")].map(|(place, flag)| {
         let create = format!(
             "token create {place} --tenant fake --read {flag} --selector {{namespace=\"shop\",a=\"\"}}"
@@ -41,8 +40,8 @@ async fn restricted_tokens_stay_restricted_after_a_restart() {
         assert!(run(&format!("token list {place}")).unwrap().contains("namespace=\"shop\""));
         reader
     });
-    server.process.terminate().await;
-    server.process.start().await;
+    server.terminate().await;
+    server.start().await;
     for reader in readers {
         let lines = reader.lines("{namespace=~\".+\"}").await;
         assert!(
@@ -54,12 +53,12 @@ async fn restricted_tokens_stay_restricted_after_a_restart() {
 
 #[tokio::test]
 async fn changed_bindings_are_checked_and_need_a_restart() {
-    let mut server = TokenServer::new(SETTINGS, "");
-    server.process.start().await;
-    assert_eq!(server.admin.send(Method::POST, "/-/reload", String::new()).await.0, 200);
-    let (file, text) = (server.process.config(), std::fs::read_to_string(server.process.config()).unwrap());
+    let mut server = Server::with_tokens(SETTINGS, "");
+    server.start().await;
+    assert_eq!(server.admin().send(Method::POST, "/-/reload", String::new()).await.0, 200);
+    let (file, text) = (server.config(), std::fs::read_to_string(server.config()).unwrap());
     std::fs::write(&file, text.replace("viewer", "editor")).unwrap();
-    let (status, error) = server.admin.send(Method::POST, "/-/reload", String::new()).await;
+    let (status, error) = server.admin().send(Method::POST, "/-/reload", String::new()).await;
     assert!(status >= 400 && error.contains("trefoil.role_bindings; restart"), "{status} {error}");
     for (right, wrong) in [("viewer", "reader"), ("hide:", "hides:"), ("email", "postcard")] {
         std::fs::write(&file, text.replace(right, wrong)).unwrap();

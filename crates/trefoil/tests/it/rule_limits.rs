@@ -1,6 +1,6 @@
 //! Limits on the rules, SLOs and rule alerts of a tenant.
 
-use crate::server::Server;
+use crate::harness::{Server, wait_for};
 use reqwest::{Client, Method, Response};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
@@ -57,11 +57,10 @@ async fn long_lists_are_complete_and_say_what_is_truncated() {
             json!({"name": name, "interval": "200ms", "rules": [rule, {"record": name, "expr": "1"}]});
         assert_eq!(call(&server, Method::POST, "/ns", "", &group).await.status(), 202);
     }
-    let deadline = Instant::now() + Duration::from_secs(30);
-    while server.get("/prometheus/api/v1/alerts", &[]).await["alerts"].as_array().unwrap().len() < 3 {
-        assert!(Instant::now() < deadline, "{}", server.log_tail());
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
+    wait_for("three alerts", async || {
+        server.get("/prometheus/api/v1/alerts", &[]).await["alerts"].as_array().unwrap().len() >= 3
+    })
+    .await;
     let all = server.get("/trefoil/api/v1/rules", &[]).await;
     let group = &all["groups"][2];
     assert_eq!((&group["source"], &group["definition"]["rules"][0]), (&json!("prometheus"), &rule));

@@ -1,7 +1,7 @@
 //! The requests that `mimirtool`, `lokitool`, `cortextool` and Grafana's rule editor send for rules and for the configuration of
 //! the Alertmanager.
 
-use crate::server::Server;
+use crate::harness::Server;
 use reqwest::Method;
 use serde_json::{Value, json};
 

@@ -1,16 +1,11 @@
 //! Requests and failures are counted right when the OpenTelemetry SDK (`tests/clients/sampling.py`) or the agent samples them.
 
-use crate::agents::AgentProcess;
-use crate::process::free_ports;
-use crate::server::Server;
+use crate::harness::{Agent, Server, free_ports, wait_for};
 use serde_json::{Value, json};
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/clients/sampling.py");
 const REFERENCES_SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/clients/references.py");
-
-const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Sends `requests` of `service` to an OTLP port. A fifth of them fail.
 async fn send(port: u16, service: &str, requests: u32, ratio: f64) {
@@ -52,15 +47,15 @@ async fn counts(server: &Server, service: &str) -> Vec<f64> {
 
 /// Waits until all counts are within 5 % of the truth.
 async fn expect_right_counts(server: &Server, service: &str, requests: u32) {
-    let (started, truths) = (Instant::now(), [f64::from(requests), f64::from(requests / 5)]);
-    loop {
+    let truths = [f64::from(requests), f64::from(requests / 5)];
+    let counts = wait_for(service, async || {
         let counts = counts(server, service).await;
-        if counts.iter().zip(truths.iter().cycle()).all(|(count, truth)| (count / truth - 1.0).abs() < 0.05) {
-            return println!("{service}: {counts:.0?} for {truths:?}");
-        }
-        assert!(started.elapsed() < TIMEOUT, "{service}: {counts:?}, not {truths:?}");
-        tokio::time::sleep(Duration::from_millis(500)).await;
-    }
+        let is_right =
+            counts.iter().zip(truths.iter().cycle()).all(|(count, truth)| (count / truth - 1.0).abs() < 0.05);
+        if is_right { Ok(counts) } else { Err(format!("{counts:?}, not {truths:?}")) }
+    })
+    .await;
+    println!("{service}: {counts:.0?} for {truths:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -76,7 +71,7 @@ async fn sampled_requests_are_counted_within_five_percent() {
         "clients": [{"url": server.url(), "batchwait": "50ms", "report_interval": "0s"}],
         "otlp": {"http_port": port, "sampling": {"percent": 10, "decision_wait": "1s"}},
     });
-    let _agent = AgentProcess::start(folder.path(), &config, port).await;
+    let _agent = Agent::listening(&config, port).await;
     let cases = [
         (server.otlp_http_port, "head", 100_000, 0.1),
         (port, "tail", 30_000, 1.0),
@@ -110,14 +105,6 @@ async fn references(server: &Server, metrics: &[&str]) -> Vec<Vec<String>> {
     answers.iter().map(ids).collect()
 }
 
-async fn wait_until(what: &str, condition: impl AsyncFn() -> bool) {
-    let started = Instant::now();
-    while !condition().await {
-        assert!(started.elapsed() < TIMEOUT, "{what}");
-        tokio::time::sleep(Duration::from_millis(200)).await;
-    }
-}
-
 /// Runs an agent with the receiver `otlp` and `processors`, which keep a tenth of 500 traces.
 async fn expect_references_to_open(mut otlp: Value, processors: Value, metrics: &[&str]) {
     let (folder, mut server, [port]) = (tempfile::tempdir().unwrap(), Server::new(""), free_ports());
@@ -130,7 +117,7 @@ async fn expect_references_to_open(mut otlp: Value, processors: Value, metrics: 
         "otlp": otlp,
         "processors": processors,
     });
-    let _agent = AgentProcess::start(folder.path(), &config, port).await;
+    let _agent = Agent::listening(&config, port).await;
     let mut command = Command::new(std::env::var_os("TREFOIL_TEST_PYTHON").unwrap());
     command.args([REFERENCES_SCRIPT, &format!("http://127.0.0.1:{port}"), "500"]);
     let mut client = command.stdin(Stdio::piped()).spawn().unwrap();
@@ -139,15 +126,15 @@ async fn expect_references_to_open(mut otlp: Value, processors: Value, metrics: 
         answer["series"][0]["value"].as_f64().unwrap_or(0.0).round()
     };
     // One request has all spans, so the agent has decided on all traces then.
-    wait_until("sampled spans", async || count("").await > 0.0).await;
+    wait_for("sampled spans", async || count("").await > 0.0).await;
     let estimate = count("").await;
     assert!(tokio::task::spawn_blocking(move || client.wait()).await.unwrap().unwrap().success());
-    wait_until("references", async || references(&server, metrics).await.iter().all(|ids| !ids.is_empty()))
+    wait_for("references", async || references(&server, metrics).await.iter().all(|ids| !ids.is_empty()))
         .await;
     let ids = references(&server, metrics).await.concat();
     for id in &ids {
         let url = format!("{}/tempo/api/traces/{id}", server.url());
-        wait_until(id, async || reqwest::get(&url).await.unwrap().status() == 200).await;
+        wait_for(id, async || reqwest::get(&url).await.unwrap().status() == 200).await;
     }
     let stored = count("with(extrapolate=false)").await;
     println!("{} references, {stored} stored spans, an estimate of {estimate}", ids.len());

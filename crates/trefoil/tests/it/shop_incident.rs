@@ -1,11 +1,9 @@
 //! A server whose tenant `acme` has a failing service, for the tests of tools and of files of incidents.
 
-use crate::command_line::{run, trefoil};
-use crate::server::Server;
+use crate::harness::{Server, run, trefoil, wait_for};
 use base::unit::{MINUTE_NS, SECOND_NS};
 use reqwest::Method;
 use serde_json::{Value, json};
-use std::time::{Duration, Instant};
 
 /// A failed trace from `web` to `cart`.
 pub const TRACE: &str = "0bf92f3577b34da6a3ce929d0e0e4736";
@@ -46,15 +44,13 @@ impl Shop {
         server.start().await;
         let shop = Self { server, reader, writer, other };
         shop.fill(base::Clock::System.now_ns()).await;
-        let started = Instant::now();
         let query = json!({"query": "ALERTS{alertstate=\"firing\"}", "since": "1m"});
         let history = json!({"service": "trefoil", "text": "active_since"});
-        while shop.tool("ask", &query).await["series"] == json!([])
-            || shop.tool("search", &history).await["lines"] == 0
-        {
-            assert!(started.elapsed() < Duration::from_secs(60), "the alert does not fire");
-            tokio::time::sleep(Duration::from_millis(200)).await;
-        }
+        wait_for("the alert fires", async || {
+            shop.tool("ask", &query).await["series"] != json!([])
+                && shop.tool("search", &history).await["lines"] != 0
+        })
+        .await;
         shop
     }
 

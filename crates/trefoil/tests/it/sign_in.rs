@@ -1,8 +1,6 @@
 //! Sign-in over HTTP: cookies, proxy headers, three nodes with different roles, and `trefoil login`.
 
-use crate::cluster::Node;
-use crate::process::{Process, program};
-use crate::token_server::TokenServer;
+use crate::harness::{Server, free_ports, program};
 use futures_util::StreamExt as _;
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
@@ -28,11 +26,11 @@ fn settings() -> (Value, Value) {
     )
 }
 
-async fn start(change: impl FnOnce(&mut Value)) -> TokenServer {
+async fn start(change: impl FnOnce(&mut Value)) -> Server {
     let (mut sign_in, bindings) = settings();
     change(&mut sign_in);
-    let mut server = TokenServer::new(&format!("sign_in: {sign_in}, role_bindings: {bindings}"), "");
-    server.process.start().await;
+    let mut server = Server::with_tokens(&format!("sign_in: {sign_in}, role_bindings: {bindings}"), "");
+    server.start().await;
     server
 }
 
@@ -49,7 +47,7 @@ impl Browser {
     }
 
     /// Sends `call`, a method and a path. A path without a slash at its start lies below Trefoil's own API.
-    async fn send(&self, server: &Process, call: &str, body: Value) -> Response {
+    async fn send(&self, server: &Server, call: &str, body: Value) -> Response {
         let (method, path) = call.split_once(' ').unwrap();
         let url =
             format!("{}{}{path}", server.url(), if path.starts_with('/') { "" } else { "/trefoil/api/v1/" });
@@ -68,18 +66,18 @@ impl Browser {
             .unwrap()
     }
 
-    async fn status(&self, server: &Process, call: &str) -> u16 {
+    async fn status(&self, server: &Server, call: &str) -> u16 {
         self.send(server, call, Value::Null).await.status().as_u16()
     }
 
-    async fn json(&self, server: &Process, call: &str, body: Value) -> Value {
+    async fn json(&self, server: &Server, call: &str, body: Value) -> Value {
         let response = self.send(server, call, body).await;
         let (status, text) = (response.status(), response.text().await.unwrap());
         assert_eq!(status, 200, "{call}: {text}");
         serde_json::from_str(&text).unwrap()
     }
 
-    async fn sign_in(server: &Process, form: Value) -> Self {
+    async fn sign_in(server: &Server, form: Value) -> Self {
         let response = Self::default().send(server, "POST session", form).await;
         let (cookie, attributes) =
             response.headers()["set-cookie"].to_str().unwrap().split_once(';').unwrap();
@@ -88,14 +86,15 @@ impl Browser {
         Self::default().with("cookie", &format!("other=1; {cookie}"))
     }
 
-    async fn of(server: &Process, user: &str) -> Self {
+    async fn of(server: &Server, user: &str) -> Self {
         Self::sign_in(server, json!({"user": user, "password": "secret"})).await
     }
 }
 
 #[tokio::test]
 async fn each_call_of_sign_in_admits_only_its_callers_and_is_audited() {
-    let TokenServer { process: server, admin: operator } = &start(|_| {}).await;
+    let server = &start(|_| {}).await;
+    let operator = server.admin();
     let (nobody, editor, admin) =
         (Browser::default(), Browser::of(server, "shop-editor").await, Browser::of(server, "admin").await);
     assert_eq!(
@@ -153,13 +152,13 @@ async fn each_call_of_sign_in_admits_only_its_callers_and_is_audited() {
 
 #[tokio::test]
 async fn a_server_starts_without_its_provider_and_tells_each_client_how_to_sign_in() {
-    let issuer = format!("http://127.0.0.1:{}", crate::process::free_ports::<1>()[0]);
+    let issuer = format!("http://127.0.0.1:{}", free_ports::<1>()[0]);
     let server = start(|sign_in| {
         sign_in["external_url"] = "https://trefoil.example.org".into();
         sign_in["oidc"] =
             json!({"issuer": issuer, "client_id": "trefoil", "access_token_audiences": ["api"]});
     });
-    let (server, nobody) = (&server.await.process, Browser::default());
+    let (server, nobody) = (&server.await, Browser::default());
     assert_eq!(nobody.status(server, "GET oidc/start").await, 503);
     assert_eq!(nobody.status(server, "GET oidc/callback?code=a&state=b").await, 400);
     let admin = Browser::of(server, "admin").await;
@@ -190,12 +189,12 @@ async fn a_server_starts_without_its_provider_and_tells_each_client_how_to_sign_
 async fn identities_pass_between_three_nodes_and_a_sign_out_ends_a_tail() {
     let bucket = tempfile::tempdir().unwrap();
     let mut nodes = [("a", "all"), ("b", "read"), ("c", "distributor")]
-        .map(|(name, target)| Node::new(name, target, bucket.path(), 0, &["bucket".to_owned()]));
+        .map(|(name, target)| Server::node(name, target, bucket.path(), 0, &["bucket".to_owned()]));
     for node in &mut nodes {
-        let mut config: Value = serde_json::from_slice(&std::fs::read(node.config()).unwrap()).unwrap();
-        (config["trefoil"]["sign_in"], config["trefoil"]["role_bindings"]) = settings();
-        config["lbac"] = json!({"enabled": true});
-        std::fs::write(node.config(), config.to_string()).unwrap();
+        node.change_config(|config| {
+            (config["trefoil"]["sign_in"], config["trefoil"]["role_bindings"]) = settings();
+            config["lbac"] = json!({"enabled": true});
+        });
         node.start().await;
     }
     let editor = Browser::of(&nodes[1], "shop-editor").await;
@@ -231,7 +230,7 @@ async fn identities_pass_between_three_nodes_and_a_sign_out_ends_a_tail() {
 
 #[tokio::test]
 async fn login_stores_a_token_for_one_address_and_logout_revokes_it() {
-    let server = &start(|_| {}).await.process;
+    let server = &start(|_| {}).await;
     let command = |name: &str, url: &str| {
         let mut command = Command::new(program());
         command.args([name, "--addr", url]).env("XDG_CONFIG_HOME", server.dir()).stdout(Stdio::piped());
@@ -258,7 +257,7 @@ async fn login_stores_a_token_for_one_address_and_logout_revokes_it() {
 #[tokio::test]
 async fn an_open_server_says_so_and_a_half_configured_one_fails_the_check() {
     for (address, is_open) in [("127.0.0.1", false), ("0.0.0.0", true)] {
-        let mut server = crate::server::Server::new("");
+        let mut server = Server::new("");
         server.flags = vec!["--set".to_owned(), format!("server.http_listen_address={address}")];
         server.start().await;
         assert_eq!(server.log_tail().contains("without authentication"), is_open);
@@ -277,13 +276,13 @@ async fn an_open_server_says_so_and_a_half_configured_one_fails_the_check() {
 
 #[tokio::test]
 async fn cookies_and_proxy_headers_stay_on_the_main_port_and_out_of_caches() {
-    let ((sign_in, bindings), zipkin) = (settings(), Process::new(crate::process::free_ports::<1>()[0]));
+    // `zipkin` is never started: it stands for the second port of the server.
+    let ((sign_in, bindings), zipkin) = (settings(), Server::unconfigured());
     let receivers = json!({"receivers": {"zipkin": {"endpoint": format!("127.0.0.1:{}", zipkin.http_port)}}});
-    let mut server = TokenServer::new(
+    let mut server = Server::with_tokens(
         &format!("sign_in: {sign_in}, role_bindings: {bindings}"),
         &format!("distributor: {receivers}"),
-    )
-    .process;
+    );
     server.start().await;
     let proxied = Browser { is_proxy: true, ..Browser::default() }.with("x-webauth-user", "admin");
     for caller in [&proxied, &Browser::of(&server, "admin").await] {
@@ -306,7 +305,7 @@ async fn wrong_passwords_behind_a_load_balancer_delay_only_their_client() {
     let attempt = async |is_proxy: bool, forwarded_for: &str, password: &str| {
         let browser = Browser { is_proxy, ..Browser::default() }.with("x-forwarded-for", forwarded_for);
         let form = json!({"user": "admin", "password": password});
-        browser.send(&server.process, "POST session", form).await.status()
+        browser.send(&server, "POST session", form).await.status()
     };
     for number in 0..5 {
         // The client writes the first entry, and two load balancers append the others.

@@ -1,7 +1,7 @@
 //! Traces, metrics and logs of a program with the OpenTelemetry SDK (`tests/clients/signals.py`). Each signal
 //! is queried in its own API, from memory and from blocks.
 
-use crate::server::Server;
+use crate::harness::Server;
 use serde_json::{Value, json};
 use std::process::Command;
 

@@ -1,6 +1,6 @@
 //! Burn rates of SLOs equal those that are computed from the spans themselves.
 
-use crate::cluster::Node;
+use crate::harness::Server;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -33,9 +33,9 @@ fn burn_rates() -> BTreeMap<String, f64> {
 }
 
 /// A node that has the rule file only if it is a ruler.
-fn node(name: &str, target: &str, bucket: &Path, join: &[String]) -> Node {
-    let node = Node::new(name, target, bucket, 0, join);
-    let mut config: Value = serde_json::from_str(&std::fs::read_to_string(node.config()).unwrap()).unwrap();
+fn node(name: &str, target: &str, bucket: &Path, join: &[String]) -> Server {
+    let node = Server::node(name, target, bucket, 0, join);
+    node.change_config(|config| {
     config["auth_enabled"] = json!(false);
     config["limits_config"] = json!({"metrics_generator_collection_interval": "1s"});
     if target != "distributor" {
@@ -47,11 +47,11 @@ fn node(name: &str, target: &str, bucket: &Path, join: &[String]) -> Node {
             .unwrap();
         config["rule_files"] = json!([path]);
     }
-    std::fs::write(node.config(), config.to_string()).unwrap();
+    });
     node
 }
 
-async fn push(node: &Node, service: &str, durations: &[i64]) -> bool {
+async fn push(node: &Server, service: &str, durations: &[i64]) -> bool {
     let now_ns = base::Clock::System.now_ns();
     let span = |ns: &i64| {
         json!({
@@ -70,14 +70,14 @@ async fn push(node: &Node, service: &str, durations: &[i64]) -> bool {
 }
 
 /// The single value of `query`.
-async fn value(node: &Node, query: &str) -> Option<usize> {
-    let answer = node.get("a", &format!("/prometheus/api/v1/query?query={query}")).await.ok()?;
+async fn value(node: &Server, query: &str) -> Option<usize> {
+    let answer = node.get_as("a", &format!("/prometheus/api/v1/query?query={query}")).await.ok()?;
     answer["data"]["result"][0]["value"][1].as_str()?.parse().ok()
 }
 
 /// The burn rates in the alerts, by SLO.
-async fn alert_values(node: &Node) -> BTreeMap<String, f64> {
-    let answer = node.get("a", "/prometheus/api/v1/alerts").await.unwrap_or_default();
+async fn alert_values(node: &Server) -> BTreeMap<String, f64> {
+    let answer = node.get_as("a", "/prometheus/api/v1/alerts").await.unwrap_or_default();
     let alerts = answer["data"]["alerts"].as_array().into_iter().flatten();
     let text = |value: &Value| value.as_str().unwrap().to_owned();
     alerts
@@ -86,7 +86,7 @@ async fn alert_values(node: &Node) -> BTreeMap<String, f64> {
         .collect()
 }
 
-async fn check(ruler: &Node, distributors: &[&Node]) {
+async fn check(ruler: &Server, distributors: &[&Server]) {
     let started = Instant::now();
     while value(ruler, "count(traces_slo_requests_total)").await != Some(distributors.len()) {
         assert!(started.elapsed() < PATIENCE, "a distributor does not count for SLOs");
@@ -119,7 +119,7 @@ async fn check(ruler: &Node, distributors: &[&Node]) {
 async fn burn_rates_equal_those_of_the_spans() {
     let bucket = tempfile::tempdir().unwrap();
     let mut server = node("a", "all", bucket.path(), &[]);
-    server.0.start().await;
+    server.start().await;
     check(&server, &[&server]).await;
 }
 
@@ -128,7 +128,7 @@ async fn a_distributor_without_the_rule_file_counts_for_its_slos() {
     let (bucket, join) = (tempfile::tempdir().unwrap(), ["bucket".to_owned()]);
     let mut ruler = node("a", "all", bucket.path(), &join);
     let mut distributor = node("b", "distributor", bucket.path(), &join);
-    ruler.0.start().await;
-    distributor.0.start().await;
+    ruler.start().await;
+    distributor.start().await;
     check(&ruler, &[&ruler, &distributor]).await;
 }

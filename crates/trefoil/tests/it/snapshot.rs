@@ -1,7 +1,6 @@
 //! A snapshot of metrics, as people make them with Prometheus: another server is filled from it.
 
-use crate::command_line::{run, trefoil};
-use crate::server::Server;
+use crate::harness::{Server, run, trefoil};
 use serde_json::{Value, json};
 
 /// Sends one sample of the metric `name` with the present time.

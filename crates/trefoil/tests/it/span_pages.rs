@@ -1,7 +1,6 @@
 //! Queries over pages of spans that have many streams.
 
-use crate::server::Server;
-use crate::token_server::now_ns;
+use crate::harness::{Server, now_ns};
 use base::unit::SECOND_NS;
 use serde_json::{Value, json};
 

@@ -1,11 +1,8 @@
 //! StatsD from a sender through the agent to a server.
 
-use crate::agent_sources::{Agent, wait_for};
+use crate::harness::{Agent, Client, Server, free_ports, wait_for_text};
 use crate::influx::{run_senders, value};
-use crate::process::free_ports;
-use crate::server::Server;
-use crate::token_server::Client;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use std::io::Write as _;
 use std::net::{TcpStream, UdpSocket};
@@ -32,8 +29,9 @@ impl Setup {
             "statsd": {"listen_udp": address, "listen_tcp": address, "listen_unixgram": "../socket", "interval": interval},
         });
         std::fs::create_dir(&folder).unwrap();
-        let (agent, reader) =
-            (Agent::start(&folder, &config), Client::new(server.url(), "unused".to_owned()));
+        let (mut agent, reader) = (Agent::new(&config), Client::new(server.url(), "unused".to_owned()));
+        agent.command.current_dir(folder);
+        agent.spawn();
         let setup = Self { agent, server, reader, config, port };
         setup.wait_for_metric("trefoil_agent_statsd_series{").await;
         setup
@@ -43,13 +41,13 @@ impl Setup {
         let url = format!("http://127.0.0.1:{}/metrics", self.config["server"]["http_listen_port"]);
         let metrics = async || match reqwest::get(&url).await {
             Ok(response) => response.text().await.unwrap(),
-            Err(_) => std::fs::read_to_string(self.server.dir().join("agent/log")).unwrap(),
+            Err(_) => self.agent.log(),
         };
-        wait_for(text, metrics).await;
+        wait_for_text(text, metrics).await;
     }
 
     async fn wait_for_value(&self, query: &str, expected: &str) {
-        wait_for(&format!("<{expected}>"), async || {
+        wait_for_text(&format!("<{expected}>"), async || {
             format!("{query} <{}>", value(&self.reader, query).await)
         })
         .await;
@@ -57,7 +55,7 @@ impl Setup {
 
     async fn wait_for_error_line(&self, line: &str) {
         let query = r#"{service_name="till"} | detected_level="error""#;
-        wait_for(&format!("{line:?}"), async || format!("{:?}", self.reader.lines(query).await)).await;
+        wait_for_text(&format!("{line:?}"), async || format!("{:?}", self.reader.lines(query).await)).await;
     }
 }
 
@@ -75,13 +73,12 @@ async fn counters_and_connections_survive_a_reload_and_are_flushed_at_shutdown()
     setup.wait_for_metric("reason=\"malformed\"} 3").await;
 
     setup.config["statsd"]["mapping_config"] = json!({"mappings": [{"match": "old", "name": "new"}]});
-    std::fs::write(setup.server.dir().join("agent/agent.yaml"), setup.config.to_string()).unwrap();
-    kill_process(Pid::from_child(&setup.agent.0), Signal::HUP).unwrap();
+    setup.agent.write_config(&setup.config);
+    setup.agent.process().signal(Signal::HUP);
     setup.wait_for_value("max_over_time(old[1h]) unless old", "3").await;
 
     send(b"kept:10|c\nold:10|c\n_e{1,1}:a|b|t:error|#service:till\n");
-    kill_process(Pid::from_child(&setup.agent.0), Signal::TERM).unwrap();
-    assert!(setup.agent.0.wait().unwrap().success() && !path.exists());
+    assert!(setup.agent.process_mut().terminate().await.success() && !path.exists());
     setup.wait_for_value("kept - min_over_time(kept[1h])", "33").await;
     setup.wait_for_value("new", "30").await;
     setup.wait_for_error_line("a: b").await;

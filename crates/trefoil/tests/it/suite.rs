@@ -1,5 +1,7 @@
 //! Lets the crash tests, the chaos tests and all other tests take turns. The first two put the host under load, and all three have
 //! time limits. Tests of the same suite run side by side.
+//!
+//! This concerns `cargo test`. A runner that gives each test a process must keep the suites apart by the names of their modules.
 
 use std::cell::OnceCell;
 use std::sync::{Condvar, Mutex};

@@ -1,10 +1,7 @@
 //! The targets of a real agent, as each node of a cluster lists them.
 
-use crate::agents::AgentProcess;
-use crate::alerts::wait_for;
-use crate::cluster::Node;
+use crate::harness::{Agent, Server, free_ports, wait_for};
 use crate::kubernetes_api::TestCluster;
-use crate::process::free_ports;
 use axum::http::StatusCode;
 use serde_json::json;
 use std::sync::Arc;
@@ -39,9 +36,9 @@ async fn every_node_tells_the_tenant_why_its_targets_are_down_or_missing() {
     let (cluster, [first_port, second_port, agent_port]) = (TestCluster::stand_in().await, free_ports());
     create_monitors(&cluster, agent_port).await;
     let join = [first_port, second_port].map(|port| format!("127.0.0.1:{port}"));
-    let mut first = Node::new("first", "all", bucket.path(), first_port, &join);
-    let mut second = Node::new("second", "all", bucket.path(), second_port, &join);
-    tokio::join!(first.0.start(), second.0.start());
+    let mut first = Server::node("first", "all", bucket.path(), first_port, &join);
+    let mut second = Server::node("second", "all", bucket.path(), second_port, &join);
+    tokio::join!(first.start(), second.start());
     let client = |tenant: &str| json!({"name": tenant, "url": first.url(), "tenant_id": tenant, "report_interval": "200ms"});
     let config = json!({
         "server": {"http_listen_address": "127.0.0.1", "http_listen_port": agent_port, "log_level": "error"},
@@ -52,7 +49,7 @@ async fn every_node_tells_the_tenant_why_its_targets_are_down_or_missing() {
             "enabled": true, "kubeconfig_file": cluster.kubeconfig, "pod_monitors": {"send_to": ["a"], "selector": "release=shop"},
         },
     });
-    let _agent = AgentProcess::start(folder.path(), &config, agent_port).await;
+    let _agent = Agent::listening(&config, agent_port).await;
     let expected = [
         ("/data/activeTargets/0/lastError", "status 404"),
         ("/data/pools/1/emptyReason", "matches the selector app=card"),
@@ -67,13 +64,13 @@ async fn every_node_tells_the_tenant_why_its_targets_are_down_or_missing() {
     for node in [&first, &second] {
         for (path, text) in expected {
             let attempt = async || {
-                let answer = node.get("a", "/api/v1/targets").await.ok()?;
+                let answer = node.get_as("a", "/api/v1/targets").await.ok()?;
                 answer.pointer(path)?.as_str()?.contains(text).then(|| answer.to_string())
             };
             assert!(!wait_for(text, attempt).await.contains("hunter2"));
         }
         for (tenant, path) in [("b", "/api/v1/targets"), ("a", "/api/v1/targets?health=up")] {
-            assert_eq!(node.get(tenant, path).await.unwrap()["data"]["activeTargets"], json!([]));
+            assert_eq!(node.get_as(tenant, path).await.unwrap()["data"]["activeTargets"], json!([]));
         }
     }
 }
@@ -101,7 +98,7 @@ async fn a_server_gets_targets_only_after_it_has_accepted_an_empty_report() {
         "clients": [{"url": format!("http://{address}"), "report_interval": "100ms"}],
         "prometheus": {"scrape_configs": [{"job_name": "checkout", "static_configs": [{"targets": [address]}]}]},
     });
-    let _agent = AgentProcess::start(folder.path(), &config, port).await;
+    let _agent = Agent::listening(&config, port).await;
     for has_job in [false, false, false, true] {
         let report = wait_for("a report", async || reports.try_recv().ok()).await;
         assert_eq!(report.contains("checkout"), has_job, "{report}");

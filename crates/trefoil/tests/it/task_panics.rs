@@ -1,7 +1,6 @@
 //! A background task panics in a real process. `TREFOIL_TEST_PANIC` names the task, which only debug builds honour.
 
-use crate::process::{free_ports, program};
-use crate::server::Server;
+use crate::harness::{Server, free_ports, program, wait_for};
 use serde_json::json;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
@@ -9,11 +8,7 @@ use std::time::{Duration, Instant};
 const DEADLINE: Duration = Duration::from_secs(60);
 
 async fn wait_for_metric(server: &Server, name: &str, label: &str) {
-    let started = Instant::now();
-    while server.metric(name, label).await < 1.0 {
-        assert!(started.elapsed() < DEADLINE, "{name} with {label} stays 0");
-        tokio::time::sleep(Duration::from_millis(100)).await;
-    }
+    wait_for(&format!("{name} with {label}"), async || server.metric(name, label).await >= 1.0).await;
 }
 
 #[tokio::test]

@@ -3,11 +3,8 @@
 mod bindings;
 mod people;
 
-use crate::alerts::{wait_for, webhook};
-use crate::cluster::Node;
-use crate::process::free_ports;
-use crate::server::Server;
-use crate::token_server::now_ns;
+use crate::alerts::webhook;
+use crate::harness::{Server, free_ports, now_ns, wait_for};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -358,13 +355,13 @@ async fn policies_move_between_nodes_with_their_rules_and_silences() {
     let (bucket, ports) = (tempfile::tempdir().unwrap(), free_ports::<2>());
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let [mut a, mut b] = [("a", ports[0]), ("b", ports[1])].map(|(name, port)| {
-        let node = Node::new(name, "all", bucket.path(), port, &join);
-        let mut config: Value = serde_json::from_slice(&std::fs::read(node.config()).unwrap()).unwrap();
-        (config["lbac"], config["ruler"]) = (json!({"enabled": true}), json!({"poll_interval": "1s"}));
-        std::fs::write(node.config(), config.to_string()).unwrap();
+        let node = Server::node(name, "all", bucket.path(), port, &join);
+        node.change_config(|config| {
+            (config["lbac"], config["ruler"]) = (json!({"enabled": true}), json!({"poll_interval": "1s"}));
+        });
         node
     });
-    a.0.start().await;
+    a.start().await;
     let on_a @ [admin, shop, bank] = &Caller::all(&a.url());
     admin.push("shop", 2).await;
     admin.push("bank", 5).await;
@@ -372,8 +369,8 @@ async fn policies_move_between_nodes_with_their_rules_and_silences() {
     shop.save(202, group_of("shop")).await;
     bank.save(202, group_of("bank")).await;
     check_separation(on_a).await;
-    b.0.start().await;
-    b.sees(&[("a", "ACTIVE"), ("b", "ACTIVE")]).await;
+    b.start().await;
+    b.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE")]).await;
     check_separation(&Caller::all(&b.url())).await;
     a.flush().await;
     a.terminate().await;

@@ -1,6 +1,6 @@
 //! Tools for models and programs: as plain HTTP, against their description in OpenAPI, and over MCP.
 
-use crate::command_line::trefoil;
+use crate::harness::trefoil;
 use crate::shop_incident::{Shop, TRACE, call_tool, send};
 use base::unit::{HOUR_NS, SECOND_NS};
 use reqwest::Method;

@@ -1,14 +1,10 @@
 //! Spans of clients of Jaeger and Zipkin (`tests/clients/tracers.py`) and of OpenTelemetry's SDK for Node, queried in Jaeger's and
 //! Tempo's API, in the terminal and in the metrics that are made of them.
 
-use crate::agents::AgentProcess;
-use crate::process::free_ports;
-use crate::server::Server;
+use crate::harness::{Agent, Server, free_ports, wait_for};
 use serde_json::{Value, json};
 use std::process::Command;
-use std::time::{Duration, Instant};
-
-const TIMEOUT: Duration = Duration::from_secs(60);
+use std::time::Duration;
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/clients/tracers.py");
 
@@ -141,21 +137,18 @@ async fn an_agent_passes_on_spans_of_other_clients() {
         "clients": [{"url": server.url(), "batchwait": "50ms", "report_interval": "0s"}],
         "otlp": {"http_port": http, "zipkin_port": zipkin, "jaeger_udp_port": jaeger},
     });
-    let _agent = AgentProcess::start(folder.path(), &config, zipkin).await;
+    let _agent = Agent::listening(&config, zipkin).await;
     let zipkin = format!("http://127.0.0.1:{zipkin}/api/v2/spans");
     for (protocol, address, service) in
         [("zipkin-json", zipkin, "by-zipkin"), ("jaeger-client", format!("127.0.0.1:{jaeger}"), "by-jaeger")]
     {
         let id = send(protocol, &address, service);
-        let started = Instant::now();
-        loop {
+        let answer = wait_for("both spans", async || {
             let answer = get(&server, &format!("/jaeger/api/traces/{id}")).await;
-            if answer["data"][0]["spans"].as_array().is_some_and(|spans| spans.len() == 2) {
-                assert_eq!(answer["data"][0]["processes"]["p1"]["serviceName"], service, "{answer}");
-                break;
-            }
-            assert!(started.elapsed() < TIMEOUT, "{answer}");
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
+            let is_complete = answer["data"][0]["spans"].as_array().is_some_and(|spans| spans.len() == 2);
+            if is_complete { Ok(answer) } else { Err(answer.to_string()) }
+        })
+        .await;
+        assert_eq!(answer["data"][0]["processes"]["p1"]["serviceName"], service, "{answer}");
     }
 }

@@ -1,24 +1,14 @@
 //! Usage reports of a server and of a cluster.
 
-use crate::cluster::Node;
-use crate::token_server::{Client, TokenServer, now_ns};
+use crate::harness::{Client, Server, now_ns, wait_for};
 use reqwest::Method;
 use serde_json::{Value, json};
-use std::time::{Duration, Instant};
 
 const USAGE: &str = "/trefoil/api/v1/usage";
 const LOGQL: &str = "/loki/api/v1/query_range";
 const STATS: &str = "/api/v1/status/metric_names_stats";
 const DASHBOARD: (&str, &str) = ("x-dashboard-uid", "shop");
 const BY_HAND: (&str, &str) = ("x-dashboard-uid", "");
-
-async fn eventually(what: &str, holds: impl AsyncFn() -> bool) {
-    let started = Instant::now();
-    while !holds().await {
-        assert!(started.elapsed() < Duration::from_secs(90), "{what}");
-        tokio::time::sleep(Duration::from_millis(100)).await;
-    }
-}
 
 async fn text(client: &Client, path: &str) -> String {
     let (status, text) = client.send(Method::GET, path, String::new()).await;
@@ -57,10 +47,10 @@ async fn rows(client: &Client, params: &str) -> Vec<String> {
 }
 
 /// Starts a server with two lines, two samples and a span of each of two teams.
-async fn start(trefoil: &str, sections: &str) -> (TokenServer, Client) {
+async fn start(trefoil: &str, sections: &str) -> (Server, Client) {
     let sections = format!("{sections}\nlimits_config:\n  metrics_generator_processors: []\n");
-    let mut server = TokenServer::new(trefoil, &sections);
-    server.process.start().await;
+    let mut server = Server::with_tokens(trefoil, &sections);
+    server.start().await;
     let client = server.member_of("acme").await;
     for (id, service, team) in [(1, "shop", "a"), (2, "bank", "b")] {
         let lines = [1, 2].map(|order| format!("order {order} of ann@{service}.test (paid)"));
@@ -112,17 +102,16 @@ async fn reads_are_told_apart_and_survive_a_restart() {
     let replay = json!({"groups": [{"name": "g", "rules": group("bank == 0")["rules"]}]}).to_string();
     assert_eq!(client.send(Method::POST, "/trefoil/api/v1/noise/replay", replay).await.0, 200);
     assert_eq!(client.send(Method::POST, "/config/v1/rules/a", group("up == 0").to_string()).await.0, 202);
-    eventually("the rule reads", async || rows(&client, "by=metric").await.contains(&"up 2 rule".into()))
-        .await;
+    wait_for("the rule reads", async || rows(&client, "by=metric").await.contains(&"up 2 rule".into())).await;
     let since = get(&client, USAGE).await["readsSinceMs"].as_i64().unwrap();
 
-    server.process.terminate().await;
-    server.process.start().await;
+    server.terminate().await;
+    server.start().await;
     assert_eq!(rows(&client, "").await, ["bank 2", "shop 2 query"]);
     assert_eq!(rows(&client, "by=team&unread=true").await, ["b 2"]);
     assert_eq!(rows(&client, "by=metric&team=a").await, ["shop 1 query dashboard", "up 1 rule"]);
     // The ruler writes a metric of its own.
-    eventually("there are four metrics", async || rows(&client, "by=metric").await.len() == 4).await;
+    wait_for("there are four metrics", async || rows(&client, "by=metric").await.len() == 4).await;
     assert_eq!(rows(&client, "signal=traces&by=team").await, ["a 1 query", "b 1 dashboard"]);
     assert_eq!(rows(&client, "by=pattern&team=b").await, ["order <_> of ann@bank.test (paid) 2"]);
     let unused = json!([{"metricName": "bank", "queryRequestsCount": 0, "lastRequestTimestamp": 0}]);
@@ -172,7 +161,7 @@ async fn data_that_an_alert_waits_for_is_read() {
     let group =
         json!({"name": "g", "interval": "1s", "rules": [{"alert": "New", "expr": "trefoil_new_errors"}]});
     assert_eq!(client.send(Method::POST, "/config/v1/rules/a", group.to_string()).await.0, 202);
-    eventually("the rule reads all spans", async || {
+    wait_for("the rule reads all spans", async || {
         rows(&client, "signal=traces").await == ["bank 1 rule", "shop 1 rule"]
     })
     .await;
@@ -221,12 +210,12 @@ async fn proposals_are_valid_settings_and_recording_can_be_off() {
     }
     assert_eq!((retention.len(), rules.len()), (4, 5));
     assert_eq!(client.lines(rules[1]["selector"].as_str().unwrap()).await.len(), 2);
-    let config = std::fs::read_to_string(server.process.config()).unwrap();
+    let config = std::fs::read_to_string(server.config()).unwrap();
     let config =
         format!("{config}  retention_stream: {}\n  ingest_rules: {}\n", json!(retention), json!(rules));
-    std::fs::write(server.process.config(), config).unwrap();
-    server.process.kill();
-    server.process.start().await;
+    std::fs::write(server.config(), config).unwrap();
+    server.kill();
+    server.start().await;
     let report = get(&client, &format!("{USAGE}?service=bank")).await;
     assert_eq!(report["rows"][0]["proposals"]["retention"][0]["period"], "3d");
 }
@@ -234,22 +223,22 @@ async fn proposals_are_valid_settings_and_recording_can_be_off() {
 #[tokio::test]
 async fn the_monthly_table_outlives_retention() {
     let compactor = "compactor: {retention_enabled: true, compaction_interval: 1s}";
-    let mut server = TokenServer::new("usage_save_interval: 1s", &format!("{compactor}\n"));
-    server.process.start().await;
+    let mut server = Server::with_tokens("usage_save_interval: 1s", &format!("{compactor}\n"));
+    server.start().await;
     let (client, old_ns) = (server.member_of("acme").await, now_ns() - 3 * base::unit::DAY_NS);
     let push = json!({"streams": [{"stream": {"app": "shop", "team": "a"}, "values": [[old_ns.to_string(), "paid"]]}]});
     assert_eq!(client.send(Method::POST, "/loki/api/v1/push", push.to_string()).await.0, 204);
-    assert_eq!(server.admin.send(Method::POST, "/flush", String::new()).await.0, 204);
+    assert_eq!(server.admin().send(Method::POST, "/flush", String::new()).await.0, 204);
     let month = &model::time::rfc3339(old_ns)[..7];
-    let document = server.process.dir().join(format!("data/bucket/usage/acme/logs-{month}/{:020}", 1));
-    eventually("the month is saved", async || document.exists()).await;
+    let document = server.dir().join(format!("data/bucket/usage/acme/logs-{month}/{:020}", 1));
+    wait_for("the month is saved", async || document.exists()).await;
     let bytes = get(&client, &format!("{USAGE}?since=7d")).await["total"]["bytes"].clone();
 
-    let config = std::fs::read_to_string(server.process.config()).unwrap();
-    std::fs::write(server.process.config(), config + "limits_config: {retention_period: 60h}").unwrap();
-    server.process.kill();
-    server.process.start().await;
-    eventually("retention removes the line", async || rows(&client, "since=7d").await.is_empty()).await;
+    let config = std::fs::read_to_string(server.config()).unwrap();
+    std::fs::write(server.config(), config + "limits_config: {retention_period: 60h}").unwrap();
+    server.kill();
+    server.start().await;
+    wait_for("retention removes the line", async || rows(&client, "since=7d").await.is_empty()).await;
     let table = text(&client, &format!("{USAGE}/csv?month={month}")).await;
     assert!(
         table.contains(&format!("\n{month},logs,\"a\",\"shop\",{bytes},1,1,{month}-01T00:00:00Z,")),
@@ -261,25 +250,25 @@ async fn the_monthly_table_outlives_retention() {
 async fn a_cluster_counts_rows_once_and_keeps_the_reads_of_a_killed_node() {
     let bucket = tempfile::tempdir().unwrap();
     let mut nodes =
-        ["a", "b", "c"].map(|name| Node::new(name, "all", bucket.path(), 0, &["bucket".to_owned()]));
+        ["a", "b", "c"].map(|name| Server::node(name, "all", bucket.path(), 0, &["bucket".to_owned()]));
     for node in &mut nodes {
         node.flags.push("-trefoil.usage-save-interval=1s".to_owned());
-        node.0.start().await;
+        node.start().await;
     }
     for node in &nodes {
-        node.sees(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
+        node.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
     }
     // With several tenants, some have the killed node as their leader.
     let tenants = ["a", "b", "c", "d"];
     for (node, tenant) in nodes.iter().flat_map(|node| tenants.map(|tenant| (node, tenant))) {
-        node.push(tenant, "paid").await;
-        node.lines(tenant).await;
+        node.push_as(tenant, "paid").await;
+        node.lines_of(tenant).await;
     }
     let [victim, survivors @ ..] = &mut nodes;
     // Only reads may take time to arrive. Volumes must be right in every answer, also while the survivors have only copies.
     let is_complete = async || {
         for (node, tenant) in survivors.iter().flat_map(|node| tenants.map(|tenant| (node, tenant))) {
-            let Ok(report) = node.get(tenant, USAGE).await else { return false };
+            let Ok(report) = node.get_as(tenant, USAGE).await else { return false };
             assert_eq!(summary(&report), ["shop 3 query"], "{report}");
             if report["rows"][0]["lastRead"]["count"].as_u64() < Some(3) {
                 return false;
@@ -287,7 +276,7 @@ async fn a_cluster_counts_rows_once_and_keeps_the_reads_of_a_killed_node() {
         }
         true
     };
-    eventually("all reads are merged", &is_complete).await;
+    wait_for("all reads are merged", &is_complete).await;
     victim.kill();
-    eventually("the others know the same", &is_complete).await;
+    wait_for("the others know the same", &is_complete).await;
 }

@@ -1,7 +1,7 @@
 //! The nodes, and what they share.
 
+use super::client::ClusterClient;
 use super::node::{Node, SharedSettings};
-use super::server::Server;
 use super::{clock, network};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use serde_json::{Value, json};
@@ -20,7 +20,7 @@ pub struct Cluster {
     pub nodes: Vec<Node>,
     pub shared: SharedSettings,
     /// All nodes behind one name, as a load balancer shows them.
-    pub server: Server,
+    pub server: ClusterClient,
     disk_lost: Option<Instant>,
     dir: TempDir,
 }
@@ -41,7 +41,7 @@ impl Cluster {
             node
         };
         let nodes: Vec<Node> = (0..count).map(node).collect();
-        let server = Server::new(nodes.iter().map(|node| node.url()).collect(), ANSWER_TIMEOUT);
+        let server = ClusterClient::new(nodes.iter().map(|node| node.url()).collect(), ANSWER_TIMEOUT);
         // In the place of the bucket while that is away.
         std::fs::write(dir.path().join("nothing"), "").unwrap();
         Self { nodes, shared, server, disk_lost: None, dir }

@@ -1,8 +1,8 @@
 //! Health of the cluster as it tells it, and waiting for it.
 
+use super::client::ClusterClient;
 use super::cluster::Cluster;
 use super::machine::{ProcessorTime, check_time};
-use super::server::Server;
 use serde_json::Value;
 use std::fmt;
 use std::time::{Duration, Instant};
@@ -33,7 +33,7 @@ impl fmt::Display for Status {
 
 impl Status {
     /// Asks the next node that answers. `None` if the program does not tell its health.
-    pub async fn ask(server: &Server) -> Option<Self> {
+    pub async fn ask(server: &ClusterClient) -> Option<Self> {
         let began = ProcessorTime::now();
         loop {
             let error = match server.try_get("/cluster/status", &[]).await {

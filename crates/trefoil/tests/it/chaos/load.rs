@@ -2,7 +2,7 @@
 //!
 //! Rows belong to epochs, one for each fault, so that the check after a fault does not have to read everything again.
 
-use super::server::Server;
+use super::client::ClusterClient;
 use crate::traffic::QueryTarget;
 use crate::traffic::ledger::Ledger;
 use crate::traffic::lines::Lines;
@@ -85,7 +85,7 @@ pub struct Load {
 }
 
 struct State {
-    server: Server,
+    server: ClusterClient,
     tenants: u64,
     begin_ns: i64,
     epochs: Mutex<Vec<Arc<Epoch>>>,
@@ -97,7 +97,7 @@ struct State {
 impl Load {
     /// Starts one client for each signal against the nodes of `server`. The rows belong to `tenants` tenants. Each has one leader for
     /// each signal as long as it is small.
-    pub fn start(server: Server, tenants: u64) -> Self {
+    pub fn start(server: ClusterClient, tenants: u64) -> Self {
         let state = Arc::new(State {
             server,
             tenants,
@@ -128,14 +128,14 @@ impl Load {
     }
 
     /// Checks that `server` returns each row of the last `epochs` epochs once.
-    pub async fn verify(&self, server: &Server, epochs: usize) {
+    pub async fn verify(&self, server: &ClusterClient, epochs: usize) {
         for epoch in (0..self.epochs()).rev().take(epochs) {
             self.verify_epoch(server, epoch).await;
         }
     }
 
     /// Checks that `server` returns each row of the epoch `number` once.
-    pub async fn verify_epoch(&self, server: &Server, number: usize) {
+    pub async fn verify_epoch(&self, server: &ClusterClient, number: usize) {
         for group in &*self.state.epoch(number) {
             let server = self.state.of_tenant(server, group.writer);
             group.ledger.verify(group.signal, &server, self.state.begin_ns).await;
@@ -146,7 +146,7 @@ impl Load {
     /// on. Returns their number, after `check` was called with some of them.
     pub async fn forget_missing(
         &self,
-        server: &Server,
+        server: &ClusterClient,
         number: usize,
         check: impl AsyncFn(Missing),
     ) -> usize {
@@ -166,7 +166,7 @@ impl Load {
     }
 
     /// Number of rows of the last `epochs` epochs that `server` does not return although it gives no warning.
-    pub async fn count_silently_missing(&self, server: &Server, epochs: usize) -> usize {
+    pub async fn count_silently_missing(&self, server: &ClusterClient, epochs: usize) -> usize {
         let epochs: Vec<_> =
             (0..self.epochs()).rev().take(epochs).map(|number| self.state.epoch(number)).collect();
         // Groups are read side by side, because each query may wait for a bucket that hangs.
@@ -185,7 +185,7 @@ impl Load {
     }
 
     /// Whether `server` returns the row.
-    pub async fn finds(&self, server: &Server, Missing { signal, row, .. }: &Missing) -> bool {
+    pub async fn finds(&self, server: &ClusterClient, Missing { signal, row, .. }: &Missing) -> bool {
         let server = self.state.of_tenant(server, row.writer);
         signal.find(&server, &BTreeSet::from([*row]), self.state.begin_ns).await.contains_key(row)
     }
@@ -237,7 +237,7 @@ impl State {
     }
 
     /// `server` as the tenant of `writer` sees it.
-    fn of_tenant(&self, server: &Server, writer: u64) -> Server {
+    fn of_tenant(&self, server: &ClusterClient, writer: u64) -> ClusterClient {
         server.of_tenant(format!("tenant-{}", writer % self.tenants))
     }
 
@@ -278,7 +278,7 @@ pub fn push_client() -> reqwest::Client {
 }
 
 /// Sends `request` to one node after the other until it is acknowledged. Returns a line for each of the first failures.
-pub async fn deliver(client: &reqwest::Client, server: &Server, request: &Request) -> String {
+pub async fn deliver(client: &reqwest::Client, server: &ClusterClient, request: &Request) -> String {
     let mut failures = String::new();
     loop {
         server.turn();
@@ -292,7 +292,12 @@ pub async fn deliver(client: &reqwest::Client, server: &Server, request: &Reques
 }
 
 /// Sends `request` once. Returns why the node did not acknowledge it.
-async fn push(client: &reqwest::Client, server: &Server, url: &str, request: &Request) -> Result<(), String> {
+async fn push(
+    client: &reqwest::Client,
+    server: &ClusterClient,
+    url: &str,
+    request: &Request,
+) -> Result<(), String> {
     let builder = server.sign(client.post(format!("{url}{}", request.path))).body(request.body.clone());
     let builder =
         request.headers.iter().fold(builder, |builder, (name, value)| builder.header(*name, *value));

@@ -1,15 +1,16 @@
 //! Nodes as processes in their namespaces, each with a small disk.
 
+use super::client::ClusterClient;
 use super::clock::NodeClock;
 use super::machine::{ProcessorTime, check_time};
 use super::network::{address, namespace, run};
-use super::server::Server;
-use rustix::process::{Pid, Signal, kill_process};
+use crate::harness::{Process, program};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use std::io::{ErrorKind, Write as _};
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 /// Longest wait until a node is ready. The host may be busy.
@@ -29,17 +30,17 @@ pub struct Node {
     pub name: String,
     /// Roles of the node.
     pub target: &'static str,
-    server: Server,
+    server: ClusterClient,
     dir: PathBuf,
     /// `None` if it cannot jump.
     clock: Option<NodeClock>,
-    child: Option<Child>,
+    process: Option<Process>,
 }
 
 impl Deref for Node {
-    type Target = Server;
+    type Target = ClusterClient;
 
-    fn deref(&self) -> &Server {
+    fn deref(&self) -> &ClusterClient {
         &self.server
     }
 }
@@ -105,8 +106,8 @@ impl Node {
     pub fn new(number: usize, dir: PathBuf, clock_library: Option<PathBuf>) -> Self {
         std::fs::create_dir(&dir).unwrap();
         let clock = clock_library.map(|library| NodeClock::new(library, &dir));
-        let server = Server::new(vec![format!("http://{}:3100", address(number))], ANSWER_TIMEOUT);
-        let node = Self { number, name: String::new(), target: "all", server, dir, clock, child: None };
+        let server = ClusterClient::new(vec![format!("http://{}:3100", address(number))], ANSWER_TIMEOUT);
+        let node = Self { number, name: String::new(), target: "all", server, dir, clock, process: None };
         std::fs::create_dir(node.disk()).unwrap();
         let size = format!("size={DISK_MIB}m");
         run("mount", &["-t", "tmpfs", "-o", &size, "tmpfs", node.disk().to_str().unwrap()]);
@@ -139,21 +140,19 @@ impl Node {
 
     /// Whether the node has a process.
     pub fn is_running(&self) -> bool {
-        self.child.is_some()
+        self.process.is_some()
     }
 
     /// Starts the process.
     pub fn spawn(&mut self) {
         let log = std::fs::OpenOptions::new().create(true).append(true).open(self.log()).unwrap();
-        let program = std::env::var_os("TREFOIL_BINARY")
-            .map_or_else(|| env!("CARGO_BIN_EXE_trefoil").into(), PathBuf::from);
         let mut command = Command::new("ip");
-        command.args(["netns", "exec", &namespace(self.number)]).arg(program);
+        command.args(["netns", "exec", &namespace(self.number)]).arg(program());
         command.arg(format!("-config.file={}", self.config().display())).stdout(Stdio::null()).stderr(log);
         if let Some(clock) = &self.clock {
             clock.apply(&mut command);
         }
-        self.child = Some(command.spawn().unwrap());
+        self.process = Some(Process::spawn(&mut command));
     }
 
     /// Starts the process and waits until it is ready.
@@ -169,7 +168,7 @@ impl Node {
 
     /// Fails when the process has ended by itself.
     pub fn check_process(&mut self) {
-        let ended = self.child.as_mut().and_then(|child| child.try_wait().unwrap());
+        let ended = self.process.as_mut().and_then(Process::exit_status);
         assert!(
             ended.is_none(),
             "node {} ({}) has ended: {ended:?}: {}",
@@ -192,29 +191,23 @@ impl Node {
 
     /// `kill -9`.
     pub fn kill(&mut self) {
-        if let Some(mut child) = self.child.take() {
-            child.kill().unwrap();
-            child.wait().unwrap();
-        }
+        self.process = None;
     }
 
     pub fn signal(&self, signal: Signal) {
-        let pid = self.child.as_ref().and_then(|child| Pid::from_raw(child.id() as i32));
-        kill_process(pid.unwrap(), signal).unwrap();
+        self.process.as_ref().unwrap().signal(signal);
     }
 
     /// Asks the process to end, and waits until it has.
     pub async fn terminate(&mut self) {
-        self.signal(Signal::TERM);
-        let mut child = self.child.take().unwrap();
-        tokio::task::spawn_blocking(move || child.wait()).await.unwrap().unwrap();
+        self.process.take().unwrap().terminate().await;
     }
 
     /// Asks the process to end, and kills it if it has not after `grace`.
     pub async fn terminate_within(&mut self, grace: Duration) {
         self.signal(Signal::TERM);
         let began = Instant::now();
-        while began.elapsed() < grace && self.child.as_mut().unwrap().try_wait().unwrap().is_none() {
+        while began.elapsed() < grace && self.process.as_mut().unwrap().exit_status().is_none() {
             tokio::time::sleep(PAUSE).await;
         }
         self.kill();

@@ -1,13 +1,13 @@
 //! Nodes and disks go for good, one as soon as the cluster calls itself healthy after the other.
 
 use super::change::Change;
+use super::client::ClusterClient;
 use super::cluster::Cluster;
 use super::fault::Random;
 use super::health;
 use super::load::{self, Load};
 use super::machine::ProcessorTime;
 use super::node::Node;
-use super::server::Server;
 use futures_util::future::join_all;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -93,7 +93,7 @@ struct Reader {
 }
 
 impl Reader {
-    fn start(load: Arc<Load>, server: Server, seed: u64) -> Self {
+    fn start(load: Arc<Load>, server: ClusterClient, seed: u64) -> Self {
         let stop = Arc::<AtomicBool>::default();
         let (stopped, mut random) = (stop.clone(), Random(!seed | 1));
         let task = tokio::spawn(async move {

@@ -1,16 +1,17 @@
 //! An agent follows a log that is rotated in every way, while it and the server are killed and the server hangs. Each line must
 //! arrive once, and in order.
 
-use super::server::{DataLocation, Server};
+use super::server::{DataLocation, single_server};
 use super::{Random, rounds, seed};
-use crate::process::program;
+use crate::harness::{Agent, Server};
+use crate::traffic::QueryTarget;
 use rustix::process::Signal;
 use serde_json::json;
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::Write as _;
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::path::Path;
+use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread::JoinHandle;
@@ -30,60 +31,22 @@ const LEAD_MAX: u64 = 5_000_000;
 /// Wrong lines that are described.
 const WRONG_MAX: usize = 10;
 
-/// A process of `trefoil agent`.
-struct AgentProcess {
-    config: PathBuf,
-    log: PathBuf,
-    child: Option<Child>,
-}
-
-impl AgentProcess {
-    fn new(dir: &Path, server: &str, logs: &Path) -> Self {
-        let config = dir.join("agent.yaml");
-        let text = json!({
-            "server": {"disable": true, "log_level": "debug"},
-            "outbox": {"directory": dir.join("outbox")},
-            "clients": [{
-                "url": server, "timeout": "2s", "batchwait": "50ms",
-                "backoff_config": {"min_period": "20ms", "max_period": "200ms"},
-            }],
-            "target_config": {"sync_period": "100ms"},
-            "global": {"file_watch_config": {"min_poll_frequency": "20ms", "max_poll_frequency": "50ms"}},
-            "scrape_configs": [{
-                "job_name": "test",
-                "static_configs": [{"labels": {"job": "test", "__path__": logs.join("a.log")}}],
-            }],
-        });
-        fs::write(&config, text.to_string()).unwrap();
-        Self { config, log: dir.join("agent.stderr"), child: None }
-    }
-
-    fn start(&mut self) {
-        let log = File::options().create(true).append(true).open(&self.log).unwrap();
-        let config = format!("-config.file={}", self.config.display());
-        let child =
-            Command::new(program()).args(["agent", &config]).stdout(Stdio::null()).stderr(log).spawn();
-        self.child = Some(child.unwrap());
-    }
-
-    /// `kill -9`.
-    fn kill(&mut self) {
-        if let Some(mut child) = self.child.take() {
-            child.kill().unwrap();
-            child.wait().unwrap();
-        }
-    }
-}
-
-impl Drop for AgentProcess {
-    fn drop(&mut self) {
-        if std::thread::panicking() {
-            let text = fs::read_to_string(&self.log).unwrap_or_default();
-            let lines: Vec<&str> = text.lines().collect();
-            eprintln!("the agent's log:\n{}", lines[lines.len().saturating_sub(60)..].join("\n"));
-        }
-        self.kill();
-    }
+/// Configures an agent that follows `a.log` in `logs`.
+fn following_agent(dir: &Path, server: &str, logs: &Path) -> Agent {
+    Agent::new(&json!({
+        "server": {"disable": true, "log_level": "debug"},
+        "outbox": {"directory": dir.join("outbox")},
+        "clients": [{
+            "url": server, "timeout": "2s", "batchwait": "50ms",
+            "backoff_config": {"min_period": "20ms", "max_period": "200ms"},
+        }],
+        "target_config": {"sync_period": "100ms"},
+        "global": {"file_watch_config": {"min_poll_frequency": "20ms", "max_poll_frequency": "50ms"}},
+        "scrape_configs": [{
+            "job_name": "test",
+            "static_configs": [{"labels": {"job": "test", "__path__": logs.join("a.log")}}],
+        }],
+    }))
 }
 
 /// Writes numbered lines and rotates their file.
@@ -237,7 +200,7 @@ impl Arrivals {
                 ("limit", PAGE.to_string()),
                 ("direction", "forward".to_owned()),
             ];
-            let answer = server.get("/loki/api/v1/query_range", &params).await.unwrap();
+            let answer = QueryTarget::get(server, "/loki/api/v1/query_range", &params).await.unwrap();
             let streams = answer["data"]["result"].as_array().unwrap();
             let values = streams.iter().flat_map(|stream| stream["values"].as_array().unwrap());
             let mut page: Vec<(i64, u64)> = values
@@ -277,10 +240,10 @@ async fn each_line_arrives_once_and_in_order() {
     let dir = tempfile::tempdir().unwrap();
     let logs = dir.path().join("logs");
     fs::create_dir(&logs).unwrap();
-    let mut server = Server::new("", DataLocation::Temporary);
+    let mut server = single_server("", DataLocation::Temporary);
     server.start().await;
-    let mut agent = AgentProcess::new(dir.path(), &server.url(), &logs);
-    agent.start();
+    let mut agent = following_agent(dir.path(), &server.url(), &logs);
+    agent.spawn();
     let begin = Instant::now();
     let writer = Writer::start(&logs, Random(seed.rotate_left(7) | 1));
     let mut arrivals = Arrivals::since(begin_ns);
@@ -299,7 +262,7 @@ async fn each_line_arrives_once_and_in_order() {
             0 | 1 => {
                 agent.kill();
                 tokio::time::sleep(pause).await;
-                agent.start();
+                agent.spawn();
             }
             2 => {
                 server.kill();

@@ -1,8 +1,9 @@
 //! Nodes of a cluster fail one after the other under load.
 
 use super::load::Load;
-use super::server::Server;
+use super::server::{cluster_nodes, start_flush};
 use super::{Random, seed};
+use crate::harness::Server;
 use crate::traffic::ledger::Ledger;
 use crate::traffic::rows::{self, Traffic};
 use futures_util::future::join_all;
@@ -18,7 +19,7 @@ const AWAY_MS: u64 = 3000;
 pub async fn fail_nodes(traffic: impl Traffic, rounds: u32) {
     let mut random = Random(seed() | 1);
     let bucket = tempfile::tempdir().unwrap();
-    let mut nodes: [Server; NODES] = Server::cluster(bucket.path());
+    let mut nodes: [Server; NODES] = cluster_nodes(bucket.path());
     join_all(nodes.iter_mut().map(|node| node.start())).await;
     let (ledger, begin_ns) = (Arc::new(Ledger::default()), rows::begin_ns());
     let urls = nodes.iter().map(|node| node.url()).collect();
@@ -35,7 +36,7 @@ pub async fn fail_nodes(traffic: impl Traffic, rounds: u32) {
             _ => nodes[number].terminate().await,
         }
         if random.below(2) == 0 {
-            nodes[other].start_flush();
+            start_flush(&nodes[other]);
         }
         tokio::time::sleep(Duration::from_millis(random.below(AWAY_MS))).await;
         ledger.verify(traffic, &nodes[other], begin_ns).await;

@@ -1,5 +1,6 @@
 //! Load on a server. Like agents, writers retry each push until it is acknowledged.
 
+use crate::harness::wait_for;
 use crate::traffic::ledger::Ledger;
 use crate::traffic::rows::{Request, Row, Traffic};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,9 +12,6 @@ const ROWS_PER_BATCH: u64 = 40;
 /// Pause between two pushes. The tests are about kills, and reading everything back takes the most time.
 const PUSH_PAUSE: Duration = Duration::from_millis(25);
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
-/// Longest wait of a test for an event.
-const TIMEOUT: Duration = Duration::from_secs(60);
-const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Writers that push until they are stopped.
 pub struct Load {
@@ -57,29 +55,17 @@ impl Load {
 
     /// Waits until the ledger has this many rows.
     pub async fn wait_until_acknowledged(&self, rows: usize) {
-        let done = async {
-            while self.state.ledger.count() < rows {
-                tokio::time::sleep(CHECK_INTERVAL).await;
-            }
-        };
-        let acknowledged = || self.state.ledger.count();
-        tokio::time::timeout(TIMEOUT, done)
-            .await
-            .unwrap_or_else(|_| panic!("{} of {rows} rows acknowledged in {TIMEOUT:?}", acknowledged()));
+        wait_for(&format!("{rows} acknowledged rows"), async || {
+            let acknowledged = self.state.ledger.count();
+            if acknowledged >= rows { Ok(()) } else { Err(format!("there are {acknowledged}")) }
+        })
+        .await;
     }
 
     /// Waits for the next rejected push and returns its error.
     pub async fn wait_until_rejected(&self) -> String {
         *self.state.last_error.lock().unwrap() = None;
-        let rejected = async {
-            loop {
-                if let Some(text) = self.state.last_error.lock().unwrap().clone() {
-                    return text;
-                }
-                tokio::time::sleep(CHECK_INTERVAL).await;
-            }
-        };
-        tokio::time::timeout(TIMEOUT, rejected).await.expect("no push was rejected")
+        wait_for("a rejected push", async || self.state.last_error.lock().unwrap().clone()).await
     }
 }
 

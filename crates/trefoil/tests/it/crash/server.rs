@@ -1,10 +1,9 @@
-//! The server of these tests, and a small disk that can be filled.
+//! Servers with small blocks for these tests, and a small disk that can be filled.
 
-use crate::process::{Process, free_ports};
+use crate::harness::{Server, free_ports};
 use crate::traffic::QueryTarget;
 use serde_json::json;
 use std::io::Write;
-use std::ops::{Deref, DerefMut};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -16,82 +15,52 @@ pub enum DataLocation {
     Below(PathBuf),
 }
 
-/// A server with small blocks.
-pub struct Server(Process);
-
-impl Deref for Server {
-    type Target = Process;
-
-    fn deref(&self) -> &Process {
-        &self.0
-    }
+/// Configures a single server. `trefoil_keys` are added to the section `trefoil`. No metrics are made of spans, because each span has a
+/// name of its own and would be a series.
+pub fn single_server(trefoil_keys: &str, location: DataLocation) -> Server {
+    let server = Server::unconfigured();
+    let data = match location {
+        DataLocation::Temporary => server.data(),
+        DataLocation::Below(path) => path.join("data"),
+    };
+    server.write_config(&format!(
+        "server: {{http_listen_address: 127.0.0.1, http_listen_port: {}, otlp_http_port: 0, otlp_grpc_port: 0, log_level: warn}}\n\
+         common: {{path_prefix: {}}}\n\
+         limits_config: {{ingestion_rate_mb: 1000, ingestion_burst_size_mb: 1000, per_stream_rate_limit: 1GB, per_stream_rate_limit_burst: 1GB, query_timeout: 5m, metrics_generator_processors: []}}\n\
+         trefoil:\n  flush_bytes: 300KB\n{trefoil_keys}",
+        server.http_port,
+        data.display()
+    ));
+    server
 }
 
-impl DerefMut for Server {
-    fn deref_mut(&mut self) -> &mut Process {
-        &mut self.0
-    }
-}
-
-impl Server {
-    /// Configures a server. `trefoil_keys` are added to the section `trefoil`. No metrics are made of spans, because each span has a
-    /// name of its own and would be a series.
-    pub fn new(trefoil_keys: &str, location: DataLocation) -> Self {
-        let [port] = free_ports();
-        let process = Process::new(port);
-        let data = match location {
-            DataLocation::Temporary => process.dir().join("data"),
-            DataLocation::Below(path) => path.join("data"),
-        };
-        let text = format!(
-            "server: {{http_listen_address: 127.0.0.1, http_listen_port: {port}, otlp_http_port: 0, otlp_grpc_port: 0, log_level: warn}}\n\
-             common: {{path_prefix: {}}}\n\
-             limits_config: {{ingestion_rate_mb: 1000, ingestion_burst_size_mb: 1000, per_stream_rate_limit: 1GB, per_stream_rate_limit_burst: 1GB, query_timeout: 5m, metrics_generator_processors: []}}\n\
-             trefoil:\n  flush_bytes: 300KB\n{trefoil_keys}",
-            data.display()
-        );
-        std::fs::write(process.config(), text).unwrap();
-        Self(process)
-    }
-
-    /// Configures the nodes of a cluster, whose blocks are in `bucket`. Each row is in the logs of three nodes.
-    pub fn cluster<const N: usize>(bucket: &Path) -> [Self; N] {
-        let join_ports = free_ports::<N>();
-        let join: Vec<String> = join_ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
-        join_ports.map(|join_port| {
-            let [http_port, port] = free_ports();
-            let process = Process::new(http_port);
-            let text = json!({
-                "server": {
-                    "http_listen_address": "127.0.0.1", "http_listen_port": http_port, "grpc_listen_port": port,
-                    "otlp_http_port": 0, "otlp_grpc_port": 0, "log_level": "warn",
-                },
-                "common": {
-                    "path_prefix": process.dir().join("data"),
-                    "ring": {"instance_id": format!("node-{join_port}")},
-                    "storage": {"filesystem": {"chunks_directory": bucket}},
-                },
-                "memberlist": {"bind_port": join_port, "join_members": join},
-                "limits_config": {
-                    "ingestion_rate_mb": 1000, "ingestion_burst_size_mb": 1000, "per_stream_rate_limit": "1GB",
-                    "per_stream_rate_limit_burst": "1GB", "query_timeout": "5m", "metrics_generator_processors": [],
-                },
-                "trefoil": {"flush_bytes": "300KB"},
+/// Configures the nodes of a cluster, whose blocks are in `bucket`. Each row is in the logs of three nodes.
+pub fn cluster_nodes<const N: usize>(bucket: &Path) -> [Server; N] {
+    let join_ports = free_ports::<N>();
+    let join = join_ports.map(|port| format!("127.0.0.1:{port}"));
+    join_ports.map(|join_port| {
+        let node = Server::node(&format!("node-{join_port}"), "all", bucket, join_port, &join);
+        node.change_config(|config| {
+            config["auth_enabled"] = json!(false);
+            config["server"]["log_level"] = json!("warn");
+            config["limits_config"] = json!({
+                "ingestion_rate_mb": 1000, "ingestion_burst_size_mb": 1000, "per_stream_rate_limit": "1GB",
+                "per_stream_rate_limit_burst": "1GB", "query_timeout": "5m", "metrics_generator_processors": [],
             });
-            // JSON is YAML.
-            std::fs::write(process.config(), text.to_string()).unwrap();
-            Self(process)
-        })
-    }
+            config["trefoil"] = json!({"flush_bytes": "300KB"});
+        });
+        node
+    })
+}
 
-    /// Starts to write all rows in memory to blocks.
-    pub fn start_flush(&self) {
-        let url = format!("{}/flush", self.url());
-        tokio::spawn(async move { reqwest::Client::new().post(url).send().await });
-    }
+/// Starts to write all rows in memory to blocks.
+pub fn start_flush(server: &Server) {
+    let url = format!("{}/flush", server.url());
+    tokio::spawn(async move { reqwest::Client::new().post(url).send().await });
+}
 
-    /// JSON response to a GET request. `None` for status 404.
-    pub async fn get(&self, path: &str, params: &[(&str, String)]) -> Option<serde_json::Value> {
+impl QueryTarget for Server {
+    async fn get(&self, path: &str, params: &[(&str, String)]) -> Option<serde_json::Value> {
         for _ in 0..50 {
             // Queries can fail because of injected faults.
             let url = format!("{}{path}", self.url());
@@ -104,12 +73,6 @@ impl Server {
             }
         }
         panic!("{path} {params:?} failed 50 times:\n{}", self.log_tail());
-    }
-}
-
-impl QueryTarget for Server {
-    async fn get(&self, path: &str, params: &[(&str, String)]) -> Option<serde_json::Value> {
-        Server::get(self, path, params).await
     }
 }
 

@@ -1,6 +1,6 @@
 //! A generated bucket of Loki behind a small S3 server that only reads.
 
-use crate::process::{Process, program};
+use crate::harness::{Server, program};
 use axum::extract::Query;
 use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use axum::response::{IntoResponse as _, Response};
@@ -111,7 +111,7 @@ pub struct ServedBucket {
 
 impl ServedBucket {
     /// Returns the command that imports the bucket into `server`.
-    pub fn import(&self, server: &Process) -> Command {
+    pub fn import(&self, server: &Server) -> Command {
         let mut command = Command::new(program());
         command.args(["import", "--loki", "s3://old", "--addr", &server.url()]).env_clear();
         command.env("XDG_STATE_HOME", server.dir()).envs([

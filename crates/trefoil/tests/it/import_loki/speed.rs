@@ -1,7 +1,7 @@
 //! Speed and memory of an import, from its start with the plan to its end.
 
 use super::old_bucket::OldBucket;
-use crate::server::Server;
+use crate::harness::Server;
 use base::unit::{DAY_NS, MS_NS};
 use lokifile::Encoding;
 use std::time::{Duration, Instant};

@@ -1,7 +1,7 @@
 //! The predicted saving of a rule against the real one: a day of data goes to one tenant as it is, and to another through the rule.
 
 use super::{PREVIEW, RULES, expect};
-use crate::token_server::{Client, TokenServer, now_ns};
+use crate::harness::{Client, Server, now_ns};
 use base::unit::{DAY_NS, MINUTE_NS, SECOND_NS};
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -106,8 +106,9 @@ async fn stored(client: &Client, signal: &str, range: &str) -> [f64; 3] {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn predicted_savings_are_within_a_tenth_of_the_real_ones() {
-    let mut server = TokenServer::new("", "distributor: {ingest_rules_hash_key: a key for this test only}");
-    server.process.start().await;
+    let mut server =
+        Server::with_tokens("", "distributor: {ingest_rules_hash_key: a key for this test only}");
+    server.start().await;
     let start_ns = (now_ns() - DAY_NS) / MINUTE_NS * MINUTE_NS;
     let range = format!("start={}&end={}", start_ns / SECOND_NS, (start_ns + DAY_NS) / SECOND_NS);
     for (signal, rules) in [("logs", LOG_RULES), ("metrics", METRIC_RULES), ("traces", TRACE_RULES)] {

@@ -2,10 +2,19 @@
 
 use super::*;
 
+/// Starts an agent with the file of another program, whose name says which.
+fn spawn_agent_with_file(name: &str, text: &str) -> Agent {
+    let mut agent =
+        Agent::with_args(&[&format!("-config.file={name}"), "--data=data", "--set=server.disable=true"]);
+    std::fs::write(agent.dir().join(name), text).unwrap();
+    agent.spawn();
+    agent
+}
+
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs kcat"]
 async fn the_collector_writes_what_alloy_reads() {
-    let broker = Program::mock_broker().await;
+    let broker = Broker::mock().await;
     let (address, [port], server) = (broker.address(), free_ports(), server_with(&[]).await);
     let (url, now_ns) = (server.url(), Clock::System.now_ns());
     broker.produce("text", &[], b"card=4711\ncard=4712\n");
@@ -29,7 +38,7 @@ service:
     traces: {{receivers: [otlp], exporters: [kafka]}}
 "#
     );
-    let _collector = Program::agent_with_file("otel.yaml", &collector).await;
+    let _collector = spawn_agent_with_file("otel.yaml", &collector);
     post_json(port, "/v1/traces", &spans(0, now_ns)).await;
     let gauge = json!({"name": "queue", "gauge": {"dataPoints": [{"timeUnixNano": now_ns.to_string(), "asInt": "1"}]}});
     post_json(port, "/v1/metrics", &json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": [gauge]}]}]}))
@@ -37,7 +46,7 @@ service:
     for (topic, text, count) in
         [("spans", "traceId", 60), ("otlp_logs", "card=hidden", 2), ("otlp_metrics", "queue", 1)]
     {
-        wait_for(topic, count, async || broker.consume(topic, "%s").matches(text).count()).await;
+        wait_for_value(topic, count, async || broker.consume(topic, "%s").matches(text).count()).await;
     }
 
     let alloy = format!(
@@ -82,10 +91,11 @@ otelcol.exporter.kafka "copy" {{
 }}
 "#
     );
-    let _alloy = Program::agent_with_file("config.alloy", &alloy).await;
-    wait_for("lines", 3, async || lines(&server, "{job=\"app\", from=\"app\"}").await).await;
-    wait_for("logs", 2, async || lines(&server, "{service_name=~\".+\"} |= \"card=hidden\"").await).await;
-    wait_for("samples", 1, async || stored_samples(&server).await).await;
-    wait_for("spans", 60, async || stored_spans(&server).await).await;
-    wait_for("copies", 60, async || broker.consume("copy", "%s").matches("traceId").count()).await;
+    let _alloy = spawn_agent_with_file("config.alloy", &alloy);
+    wait_for_value("lines", 3, async || lines(&server, "{job=\"app\", from=\"app\"}").await).await;
+    wait_for_value("logs", 2, async || lines(&server, "{service_name=~\".+\"} |= \"card=hidden\"").await)
+        .await;
+    wait_for_value("samples", 1, async || stored_samples(&server).await).await;
+    wait_for_value("spans", 60, async || stored_spans(&server).await).await;
+    wait_for_value("copies", 60, async || broker.consume("copy", "%s").matches("traceId").count()).await;
 }

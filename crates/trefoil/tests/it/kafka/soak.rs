@@ -3,12 +3,12 @@
 //! An agent gets lines, samples and spans, and writes them to topics. The server reads these, apart from one with raw lines, which a
 //! second agent reads and pushes.
 
-use super::programs::{Program, wait_for};
+use super::broker::Broker;
 use super::{
-    consumer, lines, post, post_json, post_samples, server_with, spans, stored_samples, stored_spans, value,
+    consumer, lines, post, post_json, post_samples, server_with, spans, start_agent, stored_samples,
+    stored_spans, value,
 };
-use crate::process::free_ports;
-use crate::server::Server;
+use crate::harness::{Agent, Server, free_ports, wait_for, wait_for_value};
 use base::Clock;
 use serde_json::{Value, json};
 use std::fmt::Write as _;
@@ -61,35 +61,35 @@ async fn load([port, raw_port]: [u16; 2], ticks: u64) -> Duration {
 }
 
 /// An agent whose first port leads to the client `all`, and the second to `raw`.
-async fn writer(ports: [u16; 2], mut all: Value, mut raw: Value) -> Program {
+async fn writer(ports: [u16; 2], mut all: Value, mut raw: Value) -> Agent {
     (all["name"], raw["name"], raw["signals"]) = ("all".into(), "raw".into(), json!(["logs"]));
     (all["batchwait"], raw["batchwait"]) = ("100ms".into(), "100ms".into());
     let receivers = [("all", ports[0]), ("raw", ports[1])]
         .map(|(name, port)| json!({"name": name, "http_port": port, "send_to": [name]}));
-    Program::agent(json!({"receivers": receivers, "clients": [all, raw]})).await
+    start_agent(json!({"receivers": receivers, "clients": [all, raw]})).await
 }
 
-fn producer(broker: &Program, logs: Value) -> Value {
+fn producer(broker: &Broker, logs: Value) -> Value {
     json!({"kafka_producer": {"brokers": [broker.address()], "logs": logs}})
 }
 
 /// Waits for all rows of `ticks`, and checks that there are no others.
 async fn check(server: &Server, ticks: u64) {
-    wait_for("samples", ticks * SAMPLES, async || stored_samples(server).await).await;
+    wait_for_value("samples", ticks * SAMPLES, async || stored_samples(server).await).await;
     for (job, count) in [("shop", ticks * LINES), ("raw", ticks * RAW_LINES)] {
-        wait_for(job, count, async || lines(server, &format!("{{job=\"{job}\"}}")).await).await;
+        wait_for_value(job, count, async || lines(server, &format!("{{job=\"{job}\"}}")).await).await;
         // A line that is missing and another that is there twice would leave the count as it is.
         let query = format!("sum(sum_over_time({{job=\"{job}\"}} | logfmt n | unwrap n [1h]))");
         assert_eq!(value(server, "/loki/api/v1/query", &query).await, count * (count - 1) / 2, "{job}");
     }
-    wait_for("spans", ticks * SPANS, async || stored_spans(server).await).await;
+    wait_for_value("spans", ticks * SPANS, async || stored_spans(server).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a long run: cargo x kafka"]
 async fn each_row_is_stored_once_while_all_are_killed_in_turn() {
     let minutes: u64 = std::env::var("TREFOIL_KAFKA_MINUTES").map_or(10, |text| text.parse().unwrap());
-    let mut broker = Program::apache_kafka(3, TOPICS);
+    let mut broker = Broker::apache_kafka(3, TOPICS);
     let mut server = server_with(&[consumer(&broker, json!({}))]).await;
     let (ports, ticks) = (free_ports(), minutes * 600);
     let raw = producer(&broker, json!({"topic": "raw", "encoding": "raw"}));
@@ -97,7 +97,7 @@ async fn each_row_is_stored_once_while_all_are_killed_in_turn() {
     let topic = json!({"brokers": [broker.address()], "topics": ["raw"], "labels": {"job": "raw"}, "use_incoming_timestamp": true});
     let client = json!({"url": server.url(), "backoff_config": {"max_period": "2s"}});
     let mut reader =
-        Program::agent(json!({"clients": [client], "scrape_configs": [{"job_name": "raw", "kafka": topic}]}))
+        start_agent(json!({"clients": [client], "scrape_configs": [{"job_name": "raw", "kafka": topic}]}))
             .await;
     let (is_sent, mut kills) = (tokio::sync::Notify::new(), 0);
     let sending = async {
@@ -162,18 +162,18 @@ async fn delays(server: &Server, port: u16) -> Vec<Duration> {
 async fn cost_beside_the_direct_way() {
     println!("| way | agent | server | broker | median delay | longest delay |");
     for is_direct in [true, false] {
-        let mut broker = Program::apache_kafka(1, TOPICS);
+        let mut broker = Broker::apache_kafka(1, TOPICS);
         let server = server_with(&Vec::from_iter((!is_direct).then(|| consumer(&broker, json!({}))))).await;
         let client = if is_direct { json!({"url": server.url()}) } else { producer(&broker, json!({})) };
         let ports = free_ports();
         let agent = writer(ports, client.clone(), client).await;
-        wait_for("the group", true, async || {
+        wait_for("the group", async || {
             is_direct || server.metric("trefoil_kafka_partitions{", "").await > 0.0
         })
         .await;
         let mut cpu = async || {
             let of_broker: f64 = broker.execute("cpu").parse().unwrap();
-            [agent.cpu_seconds(), server.metric("process_cpu_seconds_total", "").await, of_broker]
+            [agent.process().cpu_seconds(), server.metric("process_cpu_seconds_total", "").await, of_broker]
         };
         let before = cpu().await;
         let (_, delays) = tokio::join!(load(ports, COMPARED_TICKS), delays(&server, ports[0]));

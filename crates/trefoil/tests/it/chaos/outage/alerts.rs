@@ -6,9 +6,9 @@ use super::documents::{self, GROUP_WAIT, QUIET_TENANT, TENANTS};
 use super::receiver::{Alert, Receiver};
 use super::report::{Outcome, Report};
 use super::rule_watch::{Health, MemberChange, RuleWatch};
+use crate::chaos::client::ClusterClient;
 use crate::chaos::load;
 use crate::chaos::machine::ProcessorTime;
-use crate::chaos::server::Server;
 use crate::traffic::samples;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -37,7 +37,7 @@ pub struct Alerts {
 }
 
 struct Inner {
-    server: Server,
+    server: ClusterClient,
     client: reqwest::Client,
     interval: Duration,
     watch: Arc<RuleWatch>,
@@ -47,7 +47,7 @@ struct Inner {
 
 impl Alerts {
     /// Stores the documents, and waits until the alerts that are always true have arrived.
-    pub async fn start(server: Server, interval: Duration, report: Arc<Report>) -> Self {
+    pub async fn start(server: ClusterClient, interval: Duration, report: Arc<Report>) -> Self {
         let (watch, mut background) = (Arc::<RuleWatch>::default(), JoinSet::new());
         let (receiver, url) = Receiver::start(watch.clone(), report.clone(), &mut background).await;
         let (client, is_finishing) = (load::push_client(), AtomicBool::new(false));

@@ -5,11 +5,11 @@ use super::alerts::Alerts;
 use super::documents;
 use super::minio::Storage;
 use super::report::{Outcome, Report, attempt, print_step};
+use crate::chaos::client::ClusterClient;
 use crate::chaos::cluster::Cluster;
 use crate::chaos::health::{self, Status};
 use crate::chaos::load::{self, Load};
 use crate::chaos::node::Node;
-use crate::chaos::server::Server;
 use bucket::Bucket;
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
@@ -174,7 +174,7 @@ impl<'a> Deployment<'a> {
 
     /// Checks that each node returns all documents.
     pub async fn check_documents(&self) -> Outcome {
-        let nodes: Vec<&Server> = self.cluster.nodes.iter().map(|node| &**node).collect();
+        let nodes: Vec<&ClusterClient> = self.cluster.nodes.iter().map(|node| &**node).collect();
         documents::check(&nodes).await
     }
 

@@ -1,7 +1,7 @@
 //! Rules, routes, silences and dashboards of the tenants with alerts, and the check that nodes still have them.
 
 use super::report::Outcome;
-use crate::chaos::server::Server;
+use crate::chaos::client::ClusterClient;
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
@@ -25,7 +25,7 @@ const READS: [(&str, &str); 4] = [
 ];
 
 /// Stores the documents of `tenant`. The rules come last, so that their first alerts meet the route and the silence.
-pub async fn store(server: &Server, tenant: &str, webhook_url: &str, interval: Duration) {
+pub async fn store(server: &ClusterClient, tenant: &str, webhook_url: &str, interval: Duration) {
     let wait = format!("{}s", GROUP_WAIT.as_secs());
     let routes = json!({
         "route": {"receiver": "chaos-receiver", "group_by": ["alertname", "pulse"], "group_wait": wait, "group_interval": wait},
@@ -67,7 +67,7 @@ pub fn prefixes() -> Vec<String> {
 }
 
 /// Waits until each of `nodes` returns each document.
-pub async fn check(nodes: &[&Server]) -> Outcome {
+pub async fn check(nodes: &[&ClusterClient]) -> Outcome {
     let began = Instant::now();
     loop {
         let mut missing = Vec::new();

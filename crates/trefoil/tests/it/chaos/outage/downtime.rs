@@ -4,10 +4,10 @@ use super::deployment::{Deployment, Stop};
 use super::minio::Blockade;
 use super::report::{Outcome, attempt, print_step};
 use crate::chaos::LONGEST_WAIT;
+use crate::chaos::client::ClusterClient;
 use crate::chaos::fault::Random;
 use crate::chaos::load;
 use crate::chaos::machine::ProcessorTime;
-use crate::chaos::server::Server;
 use futures_util::FutureExt as _;
 use std::time::{Duration, Instant};
 
@@ -85,7 +85,7 @@ async fn query_during_outage(deployment: &Deployment<'_>, node: usize) {
     let end = tokio::time::Instant::now() + deployment.interval * INTERVALS;
     tokio::time::sleep(deployment.interval).await;
     let (node, load) = (&deployment.cluster.nodes[node], &deployment.load);
-    let server = Server::new(vec![node.url()], PATIENCE);
+    let server = ClusterClient::new(vec![node.url()], PATIENCE);
     let queries = load.count_silently_missing(&server, load::RECENT_EPOCHS);
     match attempt("queries get no answer", QUERIES_LIMIT, queries.boxed_local()).await {
         Ok(missing) => deployment.report_missing_rows(&node.name, missing),

@@ -1,8 +1,8 @@
 //! Follows the rules API, to know when rules were frozen or had no owner.
 
 use super::report::Report;
+use crate::chaos::client::ClusterClient;
 use crate::chaos::health::NOTICED;
-use crate::chaos::server::Server;
 use serde_json::Value;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -58,7 +58,7 @@ impl Drop for MemberChange {
 
 impl RuleWatch {
     /// Observes the rules of `tenant` for ever.
-    pub async fn follow(&self, server: &Server, tenant: &'static str, report: &Report) {
+    pub async fn follow(&self, server: &ClusterClient, tenant: &'static str, report: &Report) {
         let (server, mut frozen_since) = (server.of_tenant(tenant.to_owned()), None);
         loop {
             let health = tokio::time::timeout(REQUEST_TIMEOUT, read_health(&server)).await;
@@ -121,7 +121,7 @@ impl RuleWatch {
     }
 }
 
-async fn read_health(server: &Server) -> Health {
+async fn read_health(server: &ClusterClient) -> Health {
     let answer =
         match server.try_get("/prometheus/api/v1/rules", &[("exclude_alerts", "true".to_owned())]).await {
             Ok(answer) => answer,

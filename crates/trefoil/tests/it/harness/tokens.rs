@@ -1,16 +1,9 @@
 //! A server that requires tokens, with clients for them.
 
-use crate::process::{Process, free_ports, program};
+use super::{Server, now_ns, program, run};
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::process::Command;
-use std::time::{SystemTime, UNIX_EPOCH};
-
-/// A server, and the client of its administrator.
-pub struct TokenServer {
-    pub process: Process,
-    pub admin: Client,
-}
 
 /// The holder of a token.
 #[derive(Clone)]
@@ -20,37 +13,37 @@ pub struct Client {
     pub token: String,
 }
 
-pub fn now_ns() -> i64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos() as i64
-}
-
-impl TokenServer {
-    /// A server that is not started yet. `trefoil` has further keys of that section, and `sections` further sections.
-    pub fn new(trefoil: &str, sections: &str) -> Self {
-        let process = Process::new(free_ports::<1>()[0]);
-        let text = format!(
+impl Server {
+    /// Configures a single server that requires tokens, and creates that of its administrator. `trefoil` has further keys of that
+    /// section, and `sections` further sections.
+    pub fn with_tokens(trefoil: &str, sections: &str) -> Self {
+        let mut server = Self::unconfigured();
+        server.write_config(&format!(
             "server: {{http_listen_address: 127.0.0.1, http_listen_port: {}, grpc_listen_port: 0, otlp_http_port: 0, otlp_grpc_port: 0}}\n\
              common: {{path_prefix: {}}}\ntrefoil: {{require_token: true, {trefoil}}}\n{sections}",
-            process.http_port,
-            process.dir().join("data").display()
-        );
-        std::fs::write(process.config(), text).unwrap();
+            server.http_port,
+            server.data().display()
+        ));
         let mut create = Command::new(program());
         create
             .args(["token", "create", "--admin", "--name", "operator", "--config.file"])
-            .arg(process.config());
-        let token = String::from_utf8(create.output().unwrap().stdout).unwrap().trim().to_owned();
-        let admin = Client { http: reqwest::Client::new(), url: process.url(), token };
-        Self { process, admin }
+            .arg(server.config());
+        server.admin = Some(Client::new(server.url(), run(&mut create).out.trim().to_owned()));
+        server
+    }
+
+    /// The client of the administrator of a server from [`Server::with_tokens`].
+    pub fn admin(&self) -> &Client {
+        self.admin.as_ref().expect("the server requires no tokens")
     }
 
     /// Creates the token that `request` describes.
     pub async fn token(&self, request: Value) -> Client {
         let (status, text) =
-            self.admin.send(Method::POST, "/trefoil/api/v1/tokens", request.to_string()).await;
+            self.admin().send(Method::POST, "/trefoil/api/v1/tokens", request.to_string()).await;
         assert_eq!(status, 200, "{text}");
         let token = serde_json::from_str::<Value>(&text).unwrap()["token"].as_str().unwrap().to_owned();
-        Client { token, ..self.admin.clone() }
+        Client { token, ..self.admin().clone() }
     }
 
     /// Creates a token called `tenant` that may do everything there.

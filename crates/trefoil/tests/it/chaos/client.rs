@@ -13,7 +13,7 @@ const SLOW: Duration = Duration::from_secs(30);
 
 /// Addresses at which requests are answered. A request that one does not answer goes to the next. Clones share them.
 #[derive(Clone)]
-pub struct Server {
+pub struct ClusterClient {
     urls: Arc<Mutex<Vec<String>>>,
     /// Tenant of all requests that concern one.
     tenant: String,
@@ -25,7 +25,7 @@ pub struct Server {
     incomplete: Option<Arc<AtomicU64>>,
 }
 
-impl Server {
+impl ClusterClient {
     /// Asks the servers at `urls`, for a complete answer up to `patience`.
     pub fn new(urls: Vec<String>, patience: Duration) -> Self {
         let (next, incomplete) = (Arc::default(), None);
@@ -127,7 +127,7 @@ impl Server {
         serde_json::from_str(&text).map_err(|e| format!("{e}: {text}"))
     }
 
-    /// Like [`Server::try_get`], for a response in any format.
+    /// Like [`ClusterClient::try_get`], for a response in any format.
     pub async fn try_get_text(&self, path: &str, params: &[(&str, String)]) -> Result<String, String> {
         let request = self.sign(client().get(format!("{}{path}", self.url())).query(params));
         let answer =
@@ -146,9 +146,9 @@ impl Server {
     }
 }
 
-impl QueryTarget for Server {
+impl QueryTarget for ClusterClient {
     async fn get(&self, path: &str, params: &[(&str, String)]) -> Option<Value> {
-        Server::get(self, path, params).await
+        ClusterClient::get(self, path, params).await
     }
 }
 
