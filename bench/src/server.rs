@@ -10,8 +10,9 @@ use anyhow::{Result, bail, ensure};
 use reqwest::{Method, RequestBuilder};
 use rustix::process::{Pid, Signal, kill_process};
 use std::path::PathBuf;
-use std::process::{Child, ExitStatus};
+use std::process::ExitStatus;
 use std::time::{Duration, Instant};
+use testkit::ChildGuard;
 
 /// File with the standard error of a peer.
 const PEER_LOG: &str = "stderr.log";
@@ -37,8 +38,9 @@ impl Kind {
 
 /// A running server. It is killed when this is dropped.
 pub struct Server {
+    /// Comes first, so that the process is killed before its temporary folder is removed.
+    child: ChildGuard,
     launch: Launch,
-    child: Child,
     url: String,
     http: reqwest::Client,
 }
@@ -115,7 +117,7 @@ impl Server {
 
     /// Starts a process that has ended over the same directory.
     pub async fn start_again(&mut self) -> Result<()> {
-        self.child = self.launch.command.spawn()?;
+        self.child = ChildGuard::spawn(&mut self.launch.command)?;
         self.wait_until_ready().await
     }
 
@@ -162,21 +164,4 @@ impl Server {
     pub async fn sql(&self, statement: impl Into<reqwest::Body>) -> Result<String> {
         self.send(self.request(Method::POST, "").body(statement)).await
     }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ = self.kill();
-    }
-}
-
-/// Different ports that nobody listens on.
-pub fn free_ports<const COUNT: usize>() -> Result<[u16; COUNT]> {
-    let (mut ports, mut listeners) = ([0; COUNT], Vec::new());
-    for port in &mut ports {
-        let listener = std::net::TcpListener::bind("127.0.0.1:0")?;
-        *port = listener.local_addr()?.port();
-        listeners.push(listener);
-    }
-    Ok(ports)
 }

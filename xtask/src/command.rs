@@ -2,7 +2,8 @@
 
 use crate::source;
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
+use testkit::ChildGuard;
 
 /// Runs `command` in the folder of the project. Fails if it does.
 pub fn run(command: &mut Command) -> Result<(), String> {
@@ -51,19 +52,13 @@ pub fn is_root() -> bool {
 }
 
 /// A server process. It is killed when this is dropped.
-pub struct Server(Child);
+pub struct Server {
+    _child: ChildGuard,
+}
 
 impl Server {
     /// Starts `command`.
     pub fn start(command: &mut Command) -> Result<Self, String> {
-        command.spawn().map(Self).map_err(|error| format!("{command:?} cannot be started: {error}"))
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        // Both fail when the server has already exited.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
+        Ok(Self { _child: ChildGuard::spawn(command).map_err(|error| error.to_string())? })
     }
 }

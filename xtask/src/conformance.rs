@@ -5,7 +5,7 @@
 use crate::command::{self, Server};
 use crate::source;
 use std::io::{Read as _, Write as _};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -31,7 +31,7 @@ pub fn run(args: &[String]) -> Result<(), String> {
     let roles = if is_cluster { ROLES } else { &["all"] };
     let (mut servers, mut port) = (Vec::new(), 0);
     for role in roles {
-        port = free_port()?;
+        [port] = testkit::free_ports().map_err(|error| format!("no free port: {error}"))?;
         let mut server = server(&program, &recordings, &data, port);
         server.arg(format!("-target={role}"));
         if is_cluster {
@@ -62,11 +62,6 @@ fn recordings_directory() -> Option<PathBuf> {
     let shared = shared.or_else(|| Some(source::root().parent()?.join("shared")))?;
     let recordings = shared.join("conformance/loki");
     recordings.join("diff.py").is_file().then_some(recordings)
-}
-
-fn free_port() -> Result<u16, String> {
-    let listener = TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr());
-    listener.map(|address| address.port()).map_err(|e| format!("no free port: {e}"))
 }
 
 /// Command that runs a server with the configuration of the recorded Loki.

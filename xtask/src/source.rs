@@ -47,7 +47,7 @@ pub fn root() -> PathBuf {
 
 /// Reads all Rust files of the crates, the benchmarks and xtask.
 pub fn all() -> Vec<Source> {
-    below(&["crates", "bench", "xtask"], &["rs"])
+    below(&["crates", "bench", "testkit", "xtask"], &["rs"])
 }
 
 /// Reads the Markdown files of the root, and those below `docs` and `tests`.

@@ -1,11 +1,12 @@
 //! Command line and configuration of each kind of server.
 
-use super::{Kind, PEER_LOG, Server, free_ports};
-use anyhow::{Context as _, Result};
+use super::{Kind, PEER_LOG, Server};
+use anyhow::Result;
 use serde_json::{Value, json};
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use testkit::{ChildGuard, free_ports};
 
 const SERVE_CHDB: &str = include_str!("../../../deploy/tests/serve_chdb.py");
 
@@ -112,8 +113,7 @@ impl Launch {
             self.command.stderr(std::fs::File::create(self.folder.join(PEER_LOG))?);
         }
         let (arguments, http) = (self.arguments()?, reqwest::Client::builder().no_proxy().build()?);
-        let child = self.command.args(arguments).stdout(Stdio::null()).spawn();
-        let child = child.with_context(|| format!("{:?} cannot be started", self.command))?;
+        let child = ChildGuard::spawn(self.command.args(arguments).stdout(Stdio::null()))?;
         let url = format!("http://127.0.0.1:{}", self.ports[0]);
         let mut server = Server { launch: self, child, url, http };
         server.wait_until_ready().await?;

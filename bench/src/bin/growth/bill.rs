@@ -5,8 +5,8 @@
 //! timer are counted for an hour.
 
 use crate::Options;
+use crate::deployment::Deployment;
 use crate::questions::{Period, Request};
-use crate::server::Server;
 use anyhow::Result;
 use base::unit::DAY_NS;
 use bench::corpus::{self, Corpus};
@@ -60,7 +60,7 @@ fn dashboard(signal: Signal, day: Period) -> [Request; PANELS as usize] {
 
 pub async fn run(options: &Options) -> Result<()> {
     let (bucket, now_ns) = (tempfile::tempdir()?, base::Clock::System.now_ns());
-    let server = Server::start(&options.server, bucket.path()).await?;
+    let deployment = Deployment::start(&options.server, bucket.path()).await?;
     let lines = corpus::generate((2 << 20) * options.percent, 1000);
     let scrapes = scrapes::Scrapes::new(options.percent.div_ceil(12), 24 * 60);
     let traces = shop::Traces::between(now_ns - DAY_NS, now_ns, 250 * options.percent, 1);
@@ -72,7 +72,9 @@ pub async fn run(options: &Options) -> Result<()> {
     ];
     let mut bills: BTreeMap<&str, Bill> = BTreeMap::new();
     let mut book = |phase: usize, times: u64| {
-        for (signal, Traffic { writes, reads, bytes }) in std::mem::take(&mut *server.store.traffic.lock()) {
+        for (signal, Traffic { writes, reads, bytes }) in
+            std::mem::take(&mut *deployment.store.traffic.lock())
+        {
             bills.entry(signal).or_default()[phase] += traffic(writes * times, reads * times, bytes * times);
         }
     };
@@ -81,19 +83,19 @@ pub async fn run(options: &Options) -> Result<()> {
         for (signal, count, bodies) in &mut bodies {
             let until = |flush: u64| *count * flush as usize / FLUSHES as usize;
             for body in bodies.take(until(flush) - until(flush - 1)) {
-                server.write(*signal, body).await?;
+                deployment.write(*signal, body).await?;
             }
         }
-        server.post("flush").await?;
+        deployment.post("flush").await?;
         book(0, 1);
         for request in
             Signal::ALL.into_iter().flat_map(|signal| dashboard(signal, Period::until(now_ns, DAY_NS)))
         {
-            server.ask(&request).await?;
+            deployment.ask(&request).await?;
         }
         book(2, 1);
         if flush % FLUSHES_PER_MERGE == 0 {
-            server.post("compact").await?;
+            deployment.post("compact").await?;
             book(1, 1);
         }
     }

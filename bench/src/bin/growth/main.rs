@@ -6,17 +6,17 @@
 
 mod bill;
 mod copies;
+mod deployment;
 mod questions;
 mod scale;
-mod server;
 
 use anyhow::{Context as _, Result, bail};
 use base::unit::HOUR_NS;
 use bench::{corpus, pushes, scrapes, shop, usage};
 use copies::Day;
+use deployment::{Cost, Deployment};
 use model::Signal;
 use questions::Question;
-use server::{Cost, Server};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -98,12 +98,12 @@ fn bodies(signal: Signal, percent: usize) -> Vec<Vec<u8>> {
 /// Reads the first day from `folder`. A server writes it there if it is missing.
 async fn first_day(signal: Signal, folder: &Path, options: &Options) -> Result<Day> {
     if !folder.exists() {
-        let server = Server::start(&options.server, folder).await?;
+        let deployment = Deployment::start(&options.server, folder).await?;
         for body in bodies(signal, options.percent) {
-            server.write(signal, body).await?;
+            deployment.write(signal, body).await?;
         }
-        server.post("flush").await?;
-        server.post("compact").await?;
+        deployment.post("flush").await?;
+        deployment.post("compact").await?;
     }
     Day::read(signal, folder).await
 }
@@ -116,21 +116,21 @@ async fn bench_signal(signal: Signal, data: &Path, options: &Options) -> Result<
     for days in &options.days {
         let bucket = folder(&days.to_string());
         let blocks = day.copy(*days, &folder("copies"), &bucket)?;
-        let mut server = Server::start(&options.server, &bucket).await?;
-        let indexing = server.post("compact").await?;
-        let start = server.restart().await?;
+        let mut deployment = Deployment::start(&options.server, &bucket).await?;
+        let indexing = deployment.post("compact").await?;
+        let start = deployment.restart().await?;
         let size_mb = |folder: &str| usage::size_of_directory(&bucket.join(folder)).unwrap_or(0) as f64 / 1e6;
         println!(
             "  {days} days: {blocks} blocks of {:.1} MB; {:.1} MB of key indexes, written in {:.1} CPU s; \
              a start takes {:.0} CPU ms and {} requests",
             size_mb(model::Tenant::single().as_str()),
-            server.index_bytes(signal) as f64 / 1e6,
+            deployment.index_bytes(signal) as f64 / 1e6,
             indexing.cpu_ms / 1e3,
             start.cpu_ms,
             start.requests,
         );
         for (at, question) in questions::all(signal, &day, *days).iter().enumerate() {
-            let figures = measure(&mut server, question).await.context(question.name)?;
+            let figures = measure(&mut deployment, question).await.context(question.name)?;
             match rows.get_mut(at) {
                 Some((_, row)) => row.push(figures),
                 None => rows.push((question.name, vec![figures])),
@@ -148,14 +148,14 @@ const COLUMNS: [&str; 8] =
     ["cold: CPU ms", "requests", "MB", "wall ms", "at 30 ms", "later: CPU ms", "requests", "again: CPU ms"];
 
 /// Measures a query after a start with empty caches, then for other ids, and then for these once more.
-async fn measure(server: &mut Server, question: &Question) -> Result<Figures> {
+async fn measure(deployment: &mut Deployment, question: &Question) -> Result<Figures> {
     let mut variants = question.variants.iter().cycle();
     let mut cold = Vec::new();
     for (run, variant) in variants.by_ref().take(COLD_RUNS + 1).enumerate() {
-        server.restart().await?;
-        server.set_latency(if run == 0 { LATENCY } else { Duration::ZERO });
-        cold.push(server.ask(variant).await?);
-        server.set_latency(Duration::ZERO);
+        deployment.restart().await?;
+        deployment.set_latency(if run == 0 { LATENCY } else { Duration::ZERO });
+        cold.push(deployment.ask(variant).await?);
+        deployment.set_latency(Duration::ZERO);
     }
     let distant = cold.remove(0);
     cold.sort_by(|one, other| one.cpu_ms.total_cmp(&other.cpu_ms));
@@ -164,7 +164,7 @@ async fn measure(server: &mut Server, question: &Question) -> Result<Figures> {
     let mut sums = [Cost::default(); 2];
     for sum in &mut sums {
         for variant in &later {
-            *sum += server.ask(variant).await?;
+            *sum += deployment.ask(variant).await?;
         }
     }
     let [later_ms, later_requests, again_ms] =

@@ -4,8 +4,8 @@
 //! them fails.
 
 use crate::copies::Day;
+use crate::deployment::{Cost, Deployment};
 use crate::questions::{self, Period, Request};
-use crate::server::{Cost, Server};
 use crate::{Options, bodies, first_day, measure};
 use anyhow::{Result, ensure};
 use base::unit::{DAY_NS, HOUR_NS};
@@ -51,8 +51,8 @@ async fn bench_catalogue(
     bucket: &Path,
     (blocks, days): (usize, i64),
 ) -> Result<()> {
-    let mut server = Server::start(&options.server, bucket).await?;
-    server.post("compact").await?;
+    let mut deployment = Deployment::start(&options.server, bucket).await?;
+    deployment.post("compact").await?;
     println!("\n{blocks} blocks of {days} days");
     let end_ns = (day.end_ns / DAY_NS - REAL_DAYS as i64) * DAY_NS;
     add_blocks(bucket, blocks, TimeRange::new(end_ns - days * DAY_NS, end_ns)).await?;
@@ -65,37 +65,37 @@ async fn bench_catalogue(
         }
         let search = Period::until(old_ns, length_ns).search("{ span.request.id = \"0123456789abcdef\" }");
         let search = Request { results: 0..=0, ..search };
-        server.restart().await?;
-        let (first, again) = (server.ask(&search).await?, server.ask(&search).await?);
+        deployment.restart().await?;
+        let (first, again) = (deployment.ask(&search).await?, deployment.ask(&search).await?);
         println!(
             "  an id in an old {name}: {:.1} CPU ms, {} requests, {:.1} MB; again: {:.1} CPU ms; memory: {:.0} MB",
             first.cpu_ms,
             first.requests,
             first.bytes as f64 / 1e6,
             again.cpu_ms,
-            server.usage()?.memory_mb
+            deployment.usage()?.memory_mb
         );
     }
-    let Cost { cpu_ms, requests, bytes, .. } = server.restart().await?;
-    let (mb, memory_mb) = (bytes as f64 / 1e6, server.usage()?.memory_mb);
+    let Cost { cpu_ms, requests, bytes, .. } = deployment.restart().await?;
+    let (mb, memory_mb) = (bytes as f64 / 1e6, deployment.usage()?.memory_mb);
     println!("  start: {cpu_ms:.0} CPU ms, {requests} requests, {mb:.1} MB read; memory: {memory_mb:.0} MB");
     let search = Period::until(day.end_ns, HOUR_NS).search("{ status = error }");
-    let (first, again) = (server.ask(&search).await?, server.ask(&search).await?);
+    let (first, again) = (deployment.ask(&search).await?, deployment.ask(&search).await?);
     println!(
         "  errors of the last hour: {:.1} CPU ms, {} requests; again: {:.1} CPU ms",
         first.cpu_ms, first.requests, again.cpu_ms
     );
     let [cold_ms, requests, mb, _, distant_ms, later_ms, later_requests, again_ms] =
-        measure(&mut server, &questions::trace_by_id(day, REAL_DAYS)).await?;
+        measure(&mut deployment, &questions::trace_by_id(day, REAL_DAYS)).await?;
     println!(
         "  a trace by id, cold: {cold_ms:.1} CPU ms, {requests} requests, {mb:.1} MB, {distant_ms:.0} ms at 30 ms"
     );
     println!("  later: {later_ms:.1} CPU ms, {later_requests:.1} requests; again: {again_ms:.1} CPU ms");
     for body in bodies(Signal::Span, 1) {
-        server.write(Signal::Span, body).await?;
+        deployment.write(Signal::Span, body).await?;
     }
-    println!("  a flush: {:.1} CPU ms", server.post("flush").await?.cpu_ms);
-    let usage = server.usage()?;
+    println!("  a flush: {:.1} CPU ms", deployment.post("flush").await?.cpu_ms);
+    let usage = deployment.usage()?;
     println!("  memory with all blocks: {:.0} MB, at most {:.0} MB", usage.memory_mb, usage.peak_memory_mb);
     Ok(())
 }

@@ -5,16 +5,16 @@
 //! `cargo x bench [--mb 200] [--streams 1000] [--lines FOLDER] [--keep] [--write-path] [--trefoil PROGRAM]`; see
 //! `docs/design/speed.md`.
 
+mod cost;
 mod measure;
-mod server;
 
 use anyhow::{Context, Result};
 use bench::corpus::Corpus;
 use bench::queries::logs as queries;
 use bench::row::Row;
+use bench::server::Server;
 use bench::{corpus, pushes, write_path};
 use measure::Yardsticks;
-use server::Server;
 use std::path::{Path, PathBuf};
 
 /// The write path runs in this process, so it needs the allocator of the server.
@@ -99,18 +99,18 @@ async fn bench_server(program: &Path, name: &str, corpus: &Corpus, keep: bool) -
         corpus.streams.len(),
         raw as f64 / 1e6
     );
-    let mut server = Server::start(program, &[]).await?;
+    let mut server = cost::start_server(program, &[]).await?;
     let yardsticks = bench_storing(&server, corpus).await?;
     let needles = queries::needle_queries(corpus);
-    Row::new("restart to ready", "ms", server.restart().await? * 1e3).print();
+    Row::new("restart to ready", "ms", cost::restart(&mut server).await? * 1e3).print();
     for query in &needles {
-        server.restart().await?;
-        let cost = server.query_once(query, corpus).await?;
+        cost::restart(&mut server).await?;
+        let cost = cost::query_once(&server, query, corpus).await?;
         let row = Row::new(format!("{}, cold", query.name), "ms", cost.wall_seconds * 1e3);
         row.with_note(format!("{:.1} MB fetched", cost.fetched_bytes as f64 / 1e6)).print();
     }
     for query in needles.iter().chain(&queries::scan_queries(corpus)) {
-        let cost = server.query(query, corpus).await?;
+        let cost = cost::query(&server, query, corpus).await?;
         let ns_per_kib = cost.cpu_seconds * 1e9 / (raw as f64 / 1024.0);
         let row = Row::new(query.name, "ms CPU", cost.cpu_seconds * 1e3);
         row.with_note(format!(
@@ -125,8 +125,8 @@ async fn bench_server(program: &Path, name: &str, corpus: &Corpus, keep: bool) -
         .print();
     }
     if keep {
-        server.process.keep_data();
-        println!("the data is kept; start a server with {}", server.process.command_line());
+        server.keep_data();
+        println!("the data is kept; start a server with {}", server.command_line());
     }
     Ok(())
 }
@@ -156,15 +156,16 @@ async fn bench_memory_queries(program: &Path, corpus: &Corpus) -> Result<()> {
     println!("\nthe same lines in memory, no block");
     let raw = corpus.raw_bytes() as f64;
     let server =
-        Server::start(program, &[("trefoil.head_memory", "16GB"), ("trefoil.flush_bytes", "16GB")]).await?;
-    let empty = server.resident_memory_mb()?;
-    server.push(corpus).await?;
-    let memory = server.resident_memory_mb()? - empty;
+        cost::start_server(program, &[("trefoil.head_memory", "16GB"), ("trefoil.flush_bytes", "16GB")])
+            .await?;
+    let empty = cost::resident_memory_mb(&server)?;
+    cost::push(&server, corpus).await?;
+    let memory = cost::resident_memory_mb(&server)? - empty;
     Row::new("memory", "MB", memory).with_note(format!("{:.3} of the text", memory * 1e6 / raw)).print();
     let memmem = measure::memmem_in_memory(corpus);
     Row::new("baseline: memmem over memory", "ns/KiB", memmem).print();
     for query in queries::needle_queries(corpus) {
-        let cost = server.query(&query, corpus).await?;
+        let cost = cost::query(&server, &query, corpus).await?;
         let row = Row::new(query.name, "ms CPU", cost.cpu_seconds * 1e3);
         let ns_per_kib = cost.cpu_seconds * 1e9 / (raw / 1024.0);
         row.with_note(format!("{ns_per_kib:.1} ns/KiB, {:.2}x memmem", ns_per_kib / memmem)).print();
@@ -187,10 +188,10 @@ async fn bench_stream_overhead(program: &Path, streams: usize) -> Result<()> {
 
 /// Memory that a server needs for the lines of `corpus`.
 async fn memory_mb_for(program: &Path, corpus: &Corpus) -> Result<f64> {
-    let server = Server::start(program, &[]).await?;
-    let empty = server.resident_memory_mb()?;
-    server.push(corpus).await?;
-    Ok(server.resident_memory_mb()? - empty)
+    let server = cost::start_server(program, &[]).await?;
+    let empty = cost::resident_memory_mb(&server)?;
+    cost::push(&server, corpus).await?;
+    Ok(cost::resident_memory_mb(&server)? - empty)
 }
 
 /// Measures pushes, flushes and compactions.
@@ -200,30 +201,30 @@ async fn bench_storing(server: &Server, corpus: &Corpus) -> Result<Yardsticks> {
     Row::new("baseline: memmem over raw", "ns/KiB", yardsticks.memmem_ns_per_kib).print();
     Row::new("baseline: zstd -1 and a regex", "ns/KiB", yardsticks.regex_ns_per_kib).print();
     Row::new("baseline: zstd -1", "CPU s/GB", yardsticks.zstd_seconds / (raw / 1e9)).print();
-    let pushed = server.push(corpus).await?;
+    let pushed = cost::push(server, corpus).await?;
     let wall = format!("{:.1} MB/s", raw / 1e6 / pushed.wall_seconds);
     Row::new("push, flushes meanwhile", "CPU s/GB", pushed.cpu_seconds / (raw / 1e9)).with_note(wall).print();
     let needle = &queries::needle_queries(corpus)[0];
-    let head = server.query(needle, corpus).await?;
+    let head = cost::query(server, needle, corpus).await?;
     Row::new("rare token, last lines in the head", "ms CPU", head.cpu_seconds * 1e3).print();
-    let flushed = server.operate("flush").await?;
+    let flushed = cost::operate(server, "flush").await?;
     let both = pushed.cpu_seconds + flushed.cpu_seconds;
     let times = format!("{:.2} times zstd -1", both / yardsticks.zstd_seconds);
     Row::new("push and flush", "CPU s/GB", both / (raw / 1e9)).with_note(times).print();
-    Row::new("peak memory of the server", "MB", server.process.usage()?.peak_memory_mb).print();
-    let (objects, bytes) = server.stored_objects()?;
+    Row::new("peak memory of the server", "MB", server.usage()?.peak_memory_mb).print();
+    let (objects, bytes) = cost::stored_objects(server)?;
     Row::new("stored, before compaction", "MB", bytes as f64 / 1e6)
         .with_note(format!("{objects} objects"))
         .print();
-    let merged = server.operate("compact").await?;
+    let merged = cost::operate(server, "compact").await?;
     Row::new("merging", "CPU s/GB", merged.cpu_seconds / (raw / 1e9)).print();
-    let (objects, bytes) = server.stored_objects()?;
+    let (objects, bytes) = cost::stored_objects(server)?;
     let stored = bytes as f64;
     let note = format!("{objects} objects, including the compacted ones");
     Row::new("stored, all parts", "MB", stored / 1e6).with_note(note).print();
     Row::new("blocks with snappy / stored", "ratio", yardsticks.snappy_bytes as f64 / stored).print();
     Row::new("blocks with gzip / stored", "ratio", yardsticks.gzip_bytes as f64 / stored).print();
     Row::new("text with zstd -1 / stored", "ratio", yardsticks.zstd_bytes as f64 / stored).print();
-    Row::new("memory after that", "MB", server.resident_memory_mb()?).print();
+    Row::new("memory after that", "MB", cost::resident_memory_mb(server)?).print();
     Ok(yardsticks)
 }

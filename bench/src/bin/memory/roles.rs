@@ -3,10 +3,11 @@
 use crate::container::Container;
 use crate::load::{Client, Rates};
 use anyhow::{Result, bail, ensure};
-use bench::server::{Server, free_ports};
+use bench::server::Server;
 use futures_util::future::{select_all, try_join_all};
 use std::path::Path;
 use std::time::Duration;
+use testkit::free_ports;
 
 /// Role and megabytes of each process. The ruler is last.
 const PROCESSES: [(&str, u64); 8] = [

@@ -2,9 +2,10 @@
 //!
 //! `cargo x bench --policy`; see `docs/design/access-by-label.md`. With `--usage` it measures the recording of reads instead.
 
+mod administrator;
 mod queries;
-mod server;
 
+use administrator::Administrator;
 use anyhow::{Result, ensure};
 use bench::row::Row;
 use bench::scrapes::Scrapes;
@@ -13,7 +14,6 @@ use clap::Parser;
 use model::LabelsBuilder;
 use queries::{Query, WORKLOADS, Workload};
 use serde_json::Value;
-use server::Server;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -44,7 +44,7 @@ struct Options {
 
 /// A server with data.
 struct Bench {
-    server: Server,
+    admin: Administrator,
     trace_ids: Vec<String>,
     end_ns: i64,
 }
@@ -52,17 +52,16 @@ struct Bench {
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<()> {
     let options = Options::parse();
-    let server = Server::start(&options.trefoil.map_or_else(bench::built_server, Ok)?).await?;
-    let bench = Bench::fill(server, options.size.into()).await?;
-    let (free, hidden) =
-        (bench.server.reader(&[], &[]).await?, bench.server.reader(&[], &["private"]).await?);
+    let admin = Administrator::of_new_server(&options.trefoil.map_or_else(bench::built_server, Ok)?).await?;
+    let bench = Bench::fill(admin, options.size.into()).await?;
+    let (free, hidden) = (bench.admin.reader(&[], &[]).await?, bench.admin.reader(&[], &["private"]).await?);
     if options.usage {
         return compare_recording(&bench, &free, options.seconds).await;
     }
     let mut missed = Vec::new();
     for workload in &WORKLOADS {
         let (matcher, mut sums) = (format!("{},", workload.matcher), [0.0; 3]);
-        let team = bench.server.reader(&[&format!("{{{}}}", workload.matcher)], &[]).await?;
+        let team = bench.admin.reader(&[&format!("{{{}}}", workload.matcher)], &[]).await?;
         println!("{} under {{{}}}", workload.name, workload.matcher);
         for query in workload.queries {
             let pair = bench
@@ -121,7 +120,7 @@ fn print(name: &str, [free, team, hidden]: [f64; 3]) {
 
 impl Bench {
     /// Puts three quarters of the data into blocks, and the newest quarter into heads.
-    async fn fill(server: Server, size: usize) -> Result<Self> {
+    async fn fill(admin: Administrator, size: usize) -> Result<Self> {
         let mut corpus = bench::corpus::generate(size * 2_000_000, (size * 5).max(20));
         for (stream, team) in corpus.streams.iter_mut().zip(["bank", "shop"].into_iter().cycle()) {
             stream.labels = LabelsBuilder::from(stream.labels.as_ref()).set("namespace", team).build();
@@ -139,14 +138,14 @@ impl Bench {
             for (path, bodies) in &mut pushes {
                 let count = if is_flushed { bodies.len() * 3 / 4 } else { bodies.len() };
                 for body in bodies.drain(..count) {
-                    server.post(path, "application/x-protobuf", body).await?;
+                    admin.post(path, "application/x-protobuf", body).await?;
                 }
             }
             for path in ["/flush", "/compact"].into_iter().filter(|_| is_flushed) {
-                server.post(path, "application/json", Vec::new()).await?;
+                admin.post(path, "application/json", Vec::new()).await?;
             }
         }
-        Ok(Self { server, trace_ids: traces.ids, end_ns })
+        Ok(Self { admin, trace_ids: traces.ids, end_ns })
     }
 
     /// Returns the median CPU seconds of `query` for each reader, which is a token, the text for `TEAM`, and whether its reads are
@@ -174,11 +173,11 @@ impl Bench {
                     ("end", model::time::rfc3339(end_ns)),
                     ("step", (workload.range_seconds / 120).to_string()),
                 ];
-                let before = self.server.cpu_seconds()?;
-                let answer = self.server.get(token, is_recorded, &path, &params).await?;
+                let before = self.admin.server_cpu_seconds()?;
+                let answer = self.admin.get(token, is_recorded, &path, &params).await?;
                 // The kernel adds the time of a thread only when the thread pauses.
                 tokio::time::sleep(Duration::from_millis(1)).await;
-                costs[at].push(self.server.cpu_seconds()? - before);
+                costs[at].push(self.admin.server_cpu_seconds()? - before);
                 let answer: Value = serde_json::from_str(&answer)?;
                 counts.push(answer.pointer(pointer).and_then(Value::as_array).map_or(0, Vec::len));
             }

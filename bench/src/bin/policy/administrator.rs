@@ -1,20 +1,21 @@
-//! A server that requires tokens.
+//! The administrator of a server that requires tokens.
 
 use anyhow::{Context as _, Result, ensure};
-use bench::server::{Kind, Launch};
+use bench::server::{Kind, Launch, Server};
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
 
-/// A running server with the token of its administrator.
-pub struct Server {
-    process: bench::server::Server,
-    admin: String,
+/// The holder of the token that pushes rows and creates the tokens of readers.
+pub struct Administrator {
+    server: Server,
+    token: String,
 }
 
-impl Server {
-    pub async fn start(program: &Path) -> Result<Self> {
+impl Administrator {
+    /// Starts `program` as a server that requires tokens.
+    pub async fn of_new_server(program: &Path) -> Result<Self> {
         let launch = Launch::new(Kind::Trefoil, program)?
             .without_span_metrics()
             .set("trefoil.require_token", true)
@@ -25,12 +26,12 @@ impl Server {
             .output();
         let token = token.with_context(|| format!("{} cannot be started", program.display()))?;
         ensure!(token.status.success(), "{}", String::from_utf8_lossy(&token.stderr));
-        let admin = String::from_utf8(token.stdout)?.trim().to_owned();
-        Ok(Self { process: launch.start().await?, admin })
+        let token = String::from_utf8(token.stdout)?.trim().to_owned();
+        Ok(Self { server: launch.start().await?, token })
     }
 
-    pub fn cpu_seconds(&self) -> Result<f64> {
-        Ok(self.process.usage()?.thread_seconds)
+    pub fn server_cpu_seconds(&self) -> Result<f64> {
+        Ok(self.server.usage()?.thread_seconds)
     }
 
     /// Creates a token that reads, and returns its secret.
@@ -44,8 +45,8 @@ impl Server {
     }
 
     pub async fn post(&self, path: &str, content_type: &str, body: Vec<u8>) -> Result<String> {
-        let request = self.process.request(Method::POST, path).header("content-type", content_type);
-        self.process.send(request.bearer_auth(&self.admin).body(body)).await
+        let request = self.server.request(Method::POST, path).header("content-type", content_type);
+        self.server.send(request.bearer_auth(&self.token).body(body)).await
     }
 
     pub async fn get(
@@ -55,8 +56,8 @@ impl Server {
         path: &str,
         params: &[(&str, String)],
     ) -> Result<String> {
-        let request = self.process.request(Method::GET, path).bearer_auth(token).query(params);
-        self.process
+        let request = self.server.request(Method::GET, path).bearer_auth(token).query(params);
+        self.server
             .send(request.header("x-trefoil-reader", if is_recorded { "query" } else { "background" }))
             .await
     }

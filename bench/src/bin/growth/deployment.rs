@@ -3,7 +3,7 @@
 use crate::questions::Request;
 use anyhow::{Result, ensure};
 use bench::object_store::{ObjectStore, Traffic};
-use bench::server::{Kind, Launch};
+use bench::server::{Kind, Launch, Server};
 use bench::usage::{Usage, size_of_directory};
 use model::Signal;
 use serde_json::Value;
@@ -11,10 +11,10 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// A running server. It is killed when this is dropped.
-pub struct Server {
+/// A running server and its object store.
+pub struct Deployment {
     pub store: Arc<ObjectStore>,
-    process: bench::server::Server,
+    server: Server,
 }
 
 /// Cost of a request to the server. `requests` and `bytes` are those to the object store.
@@ -35,7 +35,7 @@ impl std::ops::AddAssign for Cost {
     }
 }
 
-impl Server {
+impl Deployment {
     /// Starts `program` with the objects in the folder `bucket`.
     pub async fn start(program: &Path, bucket: &Path) -> Result<Self> {
         // The server would miss the disk of an earlier one.
@@ -48,15 +48,15 @@ impl Server {
             .set("limits_config.max_query_length", "0s")
             .set("limits_config.max_search_duration", "0s")
             .set("limits_config.max_metrics_duration", "0s");
-        Ok(Self { store, process: launch.start().await? })
+        Ok(Self { store, server: launch.start().await? })
     }
 
     /// Restarts the server with empty caches. Returns the cost until shortly after it is ready.
     pub async fn restart(&mut self) -> Result<Cost> {
-        self.process.kill()?;
-        std::fs::remove_dir_all(self.process.data())?;
+        self.server.kill()?;
+        std::fs::remove_dir_all(self.server.data())?;
         let (before, began) = (self.traffic(), Instant::now());
-        self.process.start_again().await?;
+        self.server.start_again().await?;
         // Work that follows belongs to the start, not to the first query.
         tokio::time::sleep(Duration::from_millis(100)).await;
         Ok(Cost { cpu_ms: self.usage()?.thread_seconds * 1e3, ..self.cost_since(before, began) })
@@ -67,7 +67,7 @@ impl Server {
     }
 
     pub fn usage(&self) -> Result<Usage> {
-        self.process.usage()
+        self.server.usage()
     }
 
     /// Size of the key indexes of `signal`, without parts that wait for their deletion.
@@ -103,18 +103,18 @@ impl Server {
 
     /// Sends a body with rows of `signal`.
     pub async fn write(&self, signal: Signal, body: Vec<u8>) -> Result<()> {
-        self.process.write(signal, body).await
+        self.server.write(signal, body).await
     }
 
     /// Executes an administrative operation, such as `flush`.
     pub async fn post(&self, operation: &str) -> Result<Cost> {
-        Ok(self.measure(self.process.post(operation)).await?.1)
+        Ok(self.measure(self.server.post(operation)).await?.1)
     }
 
     /// Runs a query, and checks the number of its results.
     pub async fn ask(&self, request: &Request) -> Result<Cost> {
         let Request { path, parameters, list, results } = request;
-        let (text, cost) = self.measure(self.process.get(path, parameters)).await?;
+        let (text, cost) = self.measure(self.server.get(path, parameters)).await?;
         let answer: Value = serde_json::from_str(&text)?;
         let found = answer.pointer(list).and_then(Value::as_array).map_or(0, Vec::len);
         ensure!(results.contains(&found), "{path} {parameters:?}: {found} results instead of {results:?}");
