@@ -31,7 +31,7 @@ enum Origin {
 
 /// Origins for a target, in addition to `fuzz/seeds`. Targets without any make valid inputs on their own, or find them soon.
 fn origins(target: &str) -> &'static [Origin] {
-    use Origin::{Files, Manual, Pages, Records, Scripts, Tests};
+    use Origin::{Files, Manual, Pages, Records, Tests};
     match target {
         "agent_config" => &[Tests("crates/collect/stages"), Tests("crates/app/migrate"), Manual],
         "aggregation_record" => &[Tests("crates/engine/aggregation/src/coverage")],
@@ -64,12 +64,6 @@ fn origins(target: &str) -> &'static [Origin] {
         "label_policy" => &[Tests("crates/serve/auth/src/label_policy")],
         "token_file" => &[Files("crates/serve/auth/src/token/golden", ".json")],
         "log_file" => &[Tests("crates/collect/logfile")],
-        "logql" => &[
-            Scripts("tests/scripts/logql"),
-            Tests("crates/engine/logql_syntax"),
-            Tests("crates/engine/logql"),
-        ],
-        "logql_pipeline" => &[Scripts("tests/scripts/logql/eval"), Tests("crates/engine/logql/src/run")],
         "long_query" => &[Tests("crates/serve/api/src/long_query")],
         "metric_file" => &[Files("crates/collect/metricfile/golden", ""), Tests("crates/collect/metricfile")],
         "log_operators" => &[Tests("crates/collect/operators")],
@@ -79,25 +73,39 @@ fn origins(target: &str) -> &'static [Origin] {
             Files("crates/serve/alertmanager/src/silence/golden", ".json"),
         ],
         "page" => &[Pages("crates/engine/page/src")],
-        "promql" => &[
-            Scripts("tests/scripts/promql"),
-            Tests("crates/engine/promql_syntax"),
-            Tests("crates/engine/promql"),
-        ],
         "rule_file" => &[Tests("crates/serve/rules"), Manual],
         "docker_log" | "log_splitter" | "syslog_message" => &[Tests("crates/collect/agent/src/source")],
         "stack_trace" => {
             &[Files("crates/serve/exceptions/src/tests", ".txt"), Tests("crates/serve/exceptions")]
         }
         "tempo_block" => &[Files("crates/collect/tempofile/golden", ".json")],
+        "wal_segment" => {
+            &[Files("crates/core/wal/src/segment", ".wal"), Files("tests/data_directories", ".wal")]
+        }
+        _ => query_origins(target),
+    }
+}
+
+/// Origins for the targets of the query languages.
+fn query_origins(target: &str) -> &'static [Origin] {
+    use Origin::{Scripts, Tests};
+    match target {
+        "logql" => &[
+            Scripts("tests/scripts/logql"),
+            Tests("crates/engine/logql_syntax"),
+            Tests("crates/engine/logql"),
+        ],
+        "promql" => &[
+            Scripts("tests/scripts/promql"),
+            Tests("crates/engine/promql_syntax"),
+            Tests("crates/engine/promql"),
+        ],
         "traceql" => &[
             Scripts("tests/scripts/traceql"),
             Tests("crates/engine/traceql_syntax"),
             Tests("crates/engine/traceql"),
         ],
-        "wal_segment" => {
-            &[Files("crates/core/wal/src/segment", ".wal"), Files("tests/data_directories", ".wal")]
-        }
+        "logql_pipeline" => &[Scripts("tests/scripts/logql/eval"), Tests("crates/engine/logql/src/run")],
         _ => protocol_origins(target),
     }
 }

@@ -19,6 +19,7 @@ use model::{Matcher, RowSelector};
 use query_shared::join::JoinedQuery;
 
 pub use pretty::pretty;
+pub use print::grouping_text;
 
 /// Parses a query and checks all rules that do not depend on data.
 ///

@@ -76,7 +76,7 @@ impl Display for RangeAggregation {
             write!(f, " offset {}", go_duration_text(offset_ns))?;
         }
         f.write_str(")")?;
-        self.grouping.as_ref().map_or(Ok(()), |grouping| grouping.fmt(f))
+        self.grouping.as_ref().map_or(Ok(()), |grouping| f.write_str(&grouping_text(grouping)))
     }
 }
 
@@ -100,17 +100,16 @@ impl Display for Unwrap {
     }
 }
 
-impl Display for Grouping {
-    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
-        write!(f, " {} ({})", if self.without { "without" } else { "by" }, JoinedItems(&self.labels, ","))
-    }
+/// Text of the grouping of an aggregation, with a space before it.
+pub fn grouping_text(grouping: &Grouping) -> String {
+    format!(" {} ({})", if grouping.without { "without" } else { "by" }, JoinedItems(&grouping.labels, ","))
 }
 
 impl Display for VectorAggregation {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         f.write_str(self.op.text())?;
         if let Some(grouping) = &self.grouping {
-            grouping.fmt(f)?;
+            f.write_str(&grouping_text(grouping))?;
         }
         match self.parameter {
             Some(parameter) => write!(f, "({parameter},{})", self.inner),
@@ -127,7 +126,7 @@ impl Display for Binary {
         }
         let right = self.right.to_string();
         if let Some(matching) = &self.matching {
-            write!(f, " {matching}")?;
+            write_matching(matching, f)?;
             // Without parentheses of its own, `group_left` would take those of the operand.
             let has_no_list = matches!(&matching.group, Some((_, include)) if include.is_empty());
             if has_no_list && right.starts_with('(') {
@@ -138,17 +137,15 @@ impl Display for Binary {
     }
 }
 
-impl Display for Matching {
-    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
-        write!(f, "{} ({}) ", if self.on { "on" } else { "ignoring" }, JoinedItems(&self.labels, ","))?;
-        if let Some((side, include)) = &self.group {
-            f.write_str(side.name())?;
-            if !include.is_empty() {
-                write!(f, " ({})", JoinedItems(include, ","))?;
-            }
+fn write_matching(matching: &Matching, f: &mut Formatter<'_>) -> Result {
+    write!(f, " {} ({}) ", if matching.on { "on" } else { "ignoring" }, JoinedItems(&matching.labels, ","))?;
+    if let Some((side, include)) = &matching.group {
+        f.write_str(side.name())?;
+        if !include.is_empty() {
+            write!(f, " ({})", JoinedItems(include, ","))?;
         }
-        Ok(())
     }
+    Ok(())
 }
 
 impl Display for LabelReplace {

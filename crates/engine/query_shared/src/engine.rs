@@ -1,4 +1,4 @@
-//! What the engines of all languages share: the memory of a query, and its statistics.
+//! Parts that the engines of all languages share: the memory of a query, and its statistics.
 
 use super::syntax::byte_size;
 use base::{ByteBudget, Error, Result};

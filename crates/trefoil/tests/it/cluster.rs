@@ -2,7 +2,7 @@
 
 use crate::harness::{Server, TIMEOUT, free_ports, now_ns, wait_for, wait_for_value};
 use futures_util::StreamExt as _;
-use serde_json::{Value, json};
+use serde_json::json;
 use std::path::Path;
 use std::process::Command;
 

@@ -2,7 +2,7 @@
 
 use crate::deletes::holds;
 use crate::harness::{Server, free_ports, wait_for};
-use serde_json::{Value, json};
+use serde_json::json;
 
 const SECRET: &str = "user-7f3a";
 

@@ -160,7 +160,7 @@ async fn results_equal_those_of_prometheus() {
     // Prometheus has sent all samples without errors.
     for lost in ["failed", "dropped", "retried"] {
         let name = format!("prometheus_remote_storage_samples_{lost}_total");
-        assert_eq!(prometheus.metric(&name).await, 0.0, "{lost}\n{}", prometheus.log());
+        assert_eq!(prometheus.metric(&name).await, 0.0, "{lost}");
     }
     let sent = prometheus.metric("prometheus_remote_storage_samples_total").await;
     let received = server.metric("cortex_distributor_received_samples_total", "fake").await;

@@ -212,7 +212,8 @@ fn draw(expr: &MetricExpr, (prefix, inner_prefix): (&str, &str), lines: &mut Vec
             (call.function.signature().name.to_owned(), call.args.iter().collect())
         }
         MetricExpr::Aggregation(aggregation) => {
-            let grouping = aggregation.grouping.as_ref().map_or_else(String::new, ToString::to_string);
+            let grouping =
+                aggregation.grouping.as_ref().map_or_else(String::new, logql::parse::grouping_text);
             let inner = aggregation.parameter.iter().chain([&aggregation.inner]);
             (format!("{}{grouping}", aggregation.op.text()), inner.collect())
         }

@@ -83,7 +83,7 @@ impl SpanScan {
                 return self.evaluate_traces(range).await;
             }
             let fetcher = self.engine.fetcher(&self.tenants, &self.limits);
-            let prefilters = plan::filter_prefilters(&local_condition(&self.pipeline));
+            let prefilters = prefilter::filter_prefilters(&local_condition(&self.pipeline));
             let (prefilters, lease) = match version_prefilters(&fetcher, prefilters, range).await {
                 // Prefilters only save time.
                 Err(error) if error.kind() == ErrorKind::Limit => {
@@ -99,7 +99,7 @@ impl SpanScan {
     async fn evaluate_traces(&self, range: TimeRange) -> Result<SpanMatches> {
         let fetcher = self.engine.fetcher(&self.tenants, &self.limits);
         let searched = if selects_only_prefiltered(&self.pipeline) { range } else { with_margin(range) };
-        let prefilters = plan::pipeline_prefilters(&self.pipeline);
+        let prefilters = prefilter::pipeline_prefilters(&self.pipeline);
         let columns = NeededColumns::of(&self.pipeline.fields());
         let mut reader = TraceReader::new(&fetcher, &prefilters, searched, columns, None);
         let mut keys: HashSet<SpanKey> = HashSet::new();

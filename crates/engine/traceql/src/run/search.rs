@@ -60,7 +60,7 @@ impl TraceEngine {
             let fetcher = self.fetcher(&request.tenants, limits);
             let mut request = request.clone();
             self.join(&fetcher, &mut request.pipeline, request.range).await?;
-            let prefilters = plan::pipeline_prefilters(&request.pipeline);
+            let prefilters = prefilter::pipeline_prefilters(&request.pipeline);
             let columns = NeededColumns::of(&request.pipeline.fields());
             let mut reader =
                 TraceReader::new(&fetcher, &prefilters, request.range, columns, Some(request.limit))

@@ -175,7 +175,7 @@ impl TraceEngine {
 
 /// Condition on single spans in an unfinished query; `None` if all spans fulfil it.
 fn span_condition(query: &str) -> Option<FieldExpr> {
-    plan::span_local_part(&lenient::condition(query)?)
+    prefilter::span_local_part(&lenient::condition(query)?)
 }
 
 /// All values of a field with a fixed set of values; `None` for other fields.
@@ -237,7 +237,7 @@ async fn visit_spans(
     columns: NeededColumns,
     mut visit: impl FnMut(&SpanRun, &[u32]) -> bool,
 ) -> Result<()> {
-    let prefilters = condition.map_or_else(|| vec![Prefilter::default()], plan::filter_prefilters);
+    let prefilters = condition.map_or_else(|| vec![Prefilter::default()], prefilter::filter_prefilters);
     let filter = condition.map(|condition| Arc::new(RunFilter::new(condition)));
     let mut runs = fetcher.prefiltered_runs(&prefilters, range, &columns, None);
     loop {

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 
 /// `trefoil agent` with a temporary working directory. It is killed, and the directory is removed, when this is dropped.
 pub struct Agent {
-    /// What each start runs. Its standard input is a pipe.
+    /// The command that each start runs. Its standard input is a pipe.
     pub command: Command,
     /// Port on which it listens when it is ready. Without one, a start waits for nothing.
     pub port: Option<u16>,

@@ -9,7 +9,7 @@ const TAIL_LINES: usize = 40;
 /// A log that grows over all starts of a program. Its end is printed when a failing test drops it, so it must be dropped before its
 /// directory.
 pub struct Log {
-    /// Who writes it, such as "the server".
+    /// The program that writes it, such as "the server".
     writer: &'static str,
     path: PathBuf,
 }

@@ -4,6 +4,7 @@ use super::ExplainedStage;
 use crate::plan::pushdown::Placement;
 use crate::plan::{Leaf, MetricPlan, Node};
 use logql_syntax::ast::{LabelFilter, LineFilter, LineOp, LineOperand, Stage};
+use logql_syntax::grouping_text;
 use logql_syntax::properties::{Evaluation, LabelEffect, StageProperties, TextEffect};
 use model::Projection;
 use query_shared::join::{Join, trace_id};
@@ -126,7 +127,7 @@ pub fn leaf(leaf: &Leaf) -> String {
         Some(grouping) if grouping.labels.is_empty() && !grouping.without => {
             format!("{}, all in one", leaf.range)
         }
-        Some(grouping) => format!("{}, grouped{grouping}", leaf.range),
+        Some(grouping) => format!("{}, grouped{}", leaf.range, grouping_text(grouping)),
         None => leaf.range.to_string(),
     }
 }
@@ -147,7 +148,7 @@ fn draw(node: &Node, prefix: &str, inner_prefix: &str, lines: &mut Vec<String>) 
         Node::Leaf(at) => (format!("leaf {}", at + 1), vec![]),
         Node::Aggregate { op, k, grouping, inner } => {
             let k = if *k > 0 { format!("({k})") } else { String::new() };
-            let grouping = grouping.as_ref().map_or_else(String::new, ToString::to_string);
+            let grouping = grouping.as_ref().map_or_else(String::new, grouping_text);
             (format!("{}{k}{grouping}", op.text()), vec![&**inner])
         }
         Node::Binary { op, return_bool, left, right, .. } => {

@@ -212,7 +212,7 @@ impl SpanAccumulation<'_> {
         let filter =
             (condition != FieldExpr::Literal(Literal::Bool(true))).then(|| RunFilter::new(&condition));
         let (prefilters, _lease) =
-            version_prefilters(self.fetcher, plan::filter_prefilters(&condition), range).await?;
+            version_prefilters(self.fetcher, prefilter::filter_prefilters(&condition), range).await?;
         let filter = filter.and_then(|filter| filter.after(&prefilters)).map(Arc::new);
         let columns = self.aggregate.columns();
         let mut runs = self.fetcher.prefiltered_runs(&prefilters, range, &columns, None);
@@ -275,7 +275,7 @@ impl SpanAccumulation<'_> {
         let (window, pipeline) = (self.aggregate.windows().time_range(), self.aggregate.pipeline());
         // The span that passes a prefilter may lie outside of the windows if another span of its trace counts.
         let range = if selects_only_prefiltered(pipeline) { window } else { with_margin(window) };
-        let prefilters = plan::pipeline_prefilters(pipeline);
+        let prefilters = prefilter::pipeline_prefilters(pipeline);
         let mut reader = TraceReader::new(self.fetcher, &prefilters, range, self.aggregate.columns(), None);
         let mut evaluated = 0;
         while let Some(batch) = reader.next_batch(usize::MAX).await? {

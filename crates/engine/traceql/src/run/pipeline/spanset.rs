@@ -37,7 +37,7 @@ fn combine(trace: &Trace<'_>, op: SpansetOp, left: &[usize], right: &[usize]) ->
                     marked_spans(&unrelated.collect::<Vec<_>>())
                 }
                 Form::Union => {
-                    let related_left = related_to(trace, relation.inverse(), &right);
+                    let related_left = related_to(trace, inverse(relation), &right);
                     marked_spans(&union(&related, &intersection(&related_left, &left)))
                 }
             }
@@ -45,16 +45,14 @@ fn combine(trace: &Trace<'_>, op: SpansetOp, left: &[usize], right: &[usize]) ->
     }
 }
 
-impl Relation {
-    /// Returns the relation of the left span to the right one.
-    fn inverse(self) -> Self {
-        match self {
-            Self::Child => Self::Parent,
-            Self::Descendant => Self::Ancestor,
-            Self::Parent => Self::Child,
-            Self::Ancestor => Self::Descendant,
-            Self::Sibling => Self::Sibling,
-        }
+/// Returns the relation of the left span to the right one.
+fn inverse(relation: Relation) -> Relation {
+    match relation {
+        Relation::Child => Relation::Parent,
+        Relation::Descendant => Relation::Ancestor,
+        Relation::Parent => Relation::Child,
+        Relation::Ancestor => Relation::Descendant,
+        Relation::Sibling => Relation::Sibling,
     }
 }
 
