@@ -2,6 +2,7 @@
 //! finding.
 
 mod banned;
+mod clocks;
 mod cycles;
 mod dependencies;
 mod layers;
@@ -31,6 +32,7 @@ fn findings() -> Vec<String> {
     let markdown = source::markdown();
     let mut findings = layers::check(&source::root());
     findings.extend(banned::check(&sources));
+    findings.extend(clocks::check(&sources));
     findings.extend(cycles::check(&sources));
     findings.extend(dependencies::check(&source::root(), &sources));
     findings.extend(test_switches::check(&source::root(), &sources));

@@ -8,8 +8,8 @@ use alertmanager::alert::ServiceFailure;
 use alertmanager::tenant::{ConfigFiles, Environment, PostedAlert};
 use anyhow::{Context as _, Result, bail};
 use api::context::SignalStore;
+use base::Reload;
 use base::metrics::Registry;
-use base::{Clock, Reload};
 use bucket::{Bucket, Documents};
 use config::Config;
 use config::alerting::AlertmanagerConfig;
@@ -46,7 +46,7 @@ pub fn start(
         append: logs.append.clone(),
         select: logs.select.clone(),
         documents: Documents::urgent(bucket.with_prefix("alerts")?),
-        clock: Clock::System,
+        clock: bucket.clock().clone(),
         external_url: match settings.external_url.trim_end_matches('/') {
             "" => format!("{}/alertmanager", external_url(config)),
             url => url.to_owned(),

@@ -39,7 +39,7 @@ use cluster::rpc::{Client, Security, Server, Services};
 use cluster::transport::{NoTransport, Transport};
 use config::Config;
 use disk_watch::DiskWatch;
-use model::{PerSignal, Signal, TenantLimits};
+use model::{BoxFuture, PerSignal, Signal, TenantLimits};
 use spanmetrics::SpanMetrics;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -71,6 +71,7 @@ const COPIES_WARNING: Duration = Duration::from_secs(300);
 /// This process among the others, of which there may be none.
 pub struct ClusterNode {
     members: Members,
+    clock: Clock,
     metrics: MemberMetrics,
     /// Number of ingesters that should have each row.
     copies: usize,
@@ -119,9 +120,10 @@ impl ClusterNode {
         if has_others || roles != Role::ALL {
             return Self::join(config, bucket, registry, roles).await;
         }
+        let clock = bucket.clock();
         let address = format!("127.0.0.1:{}", config.server.http_listen_port);
         let members =
-            Members::new(own_record(config, own_name(config).into(), address, roles), Clock::System);
+            Members::new(own_record(config, own_name(config).into(), address, roles, clock), clock.clone());
         let presence = Some(crate::storage::claim_for_single_server(bucket, &members).await?);
         let node = Self::new(config, bucket, registry, members, Arc::new(NoTransport));
         find_lost(&node.disks, &node.members).await;
@@ -137,11 +139,13 @@ impl ClusterNode {
         members: Members,
         transport: Arc<dyn Transport>,
     ) -> Self {
-        let disks = DiskList::new(bucket.clone(), Clock::System).with_cluster(transport.has_others());
+        let disks =
+            DiskList::new(bucket.clone(), bucket.clock().clone()).with_cluster(transport.has_others());
         Self {
             own_disk: Arc::new(OwnDisk::new(members.clone(), transport)),
             original: None,
             members,
+            clock: bucket.clock().clone(),
             metrics: MemberMetrics::new(registry),
             // Nobody takes copies, also if the bucket lists disks of earlier or other servers.
             copies: 1,
@@ -157,7 +161,7 @@ impl ClusterNode {
 
     async fn join(config: &Config, bucket: &Bucket, registry: &Registry, roles: Vec<Role>) -> Result<Self> {
         let (name, copies): (Arc<str>, _) = (own_name(config).into(), config.common.replication_factor);
-        let kvstore = &config.common.ring.kvstore;
+        let (kvstore, clock) = (&config.common.ring.kvstore, bucket.clock());
         check_name(&name)?;
         if copies == 0 {
             bail!(
@@ -168,11 +172,11 @@ impl ClusterNode {
         crate::storage::check_bucket(bucket, bucket.check_concurrent_creates()).await?;
         let security = Security::open(config)?;
         let join = JoinAddresses::new(&config.memberlist.join_members, &name, bucket)?;
-        let join = join.with_key_value_store(kvstore, &name)?;
+        let join = join.with_key_value_store(kvstore, &name, clock.clone())?;
         let server = Server::bind(&listen_addresses(config), security.clone()).await?;
         let address = own_address(config, &server.addresses(), &join).await?;
         check_protection(config, &security, &address)?;
-        let members = Members::new(own_record(config, name, address, roles), Clock::System);
+        let members = Members::new(own_record(config, name, address, roles, clock), clock.clone());
         let client = Arc::new(Client::new(security.clone()));
         let identity = Identity::new(bucket, &config.memberlist.cluster_label)
             .with_keys(security.key_names())
@@ -326,7 +330,7 @@ impl ClusterNode {
     /// Tells which node runs the Alertmanager of each tenant.
     pub fn alertmanager_owners(&self) -> AlertmanagerOwners {
         let network = self.network.as_ref().map(|network| (network.client.clone(), network.services.clone()));
-        AlertmanagerOwners::new(self.members.clone(), network)
+        AlertmanagerOwners::new(self.members.clone(), network, &self.clock)
     }
 
     /// Lets other nodes pass requests of clients to `server`.
@@ -467,8 +471,8 @@ impl ClusterNode {
     }
 
     /// Tells the others that this node leaves, so that they send it no more rows, and writes its rows to blocks. A process without
-    /// others does that if `flush_on_shutdown`.
-    pub async fn leave(&self, handoff: &Handoff, flush_on_shutdown: bool) {
+    /// others does that if `flush_on_shutdown`. `abort` ends the wait.
+    pub async fn leave(&self, handoff: &Handoff, flush_on_shutdown: bool, abort: BoxFuture<'_, ()>) {
         let leaving = async {
             match &self.network {
                 Some(network) => {
@@ -490,7 +494,7 @@ impl ClusterNode {
             },
             // The others must hear of this node until it has written its rows.
             _ = self.gossip() => {}
-            () = crate::stop_signal::os_signal() => tracing::warn!("stopping at once; some data is not flushed yet"),
+            () = abort => tracing::warn!("stopping at once; some data is not flushed yet"),
         }
     }
 
@@ -536,8 +540,8 @@ async fn find_lost(disks: &DiskList, members: &Members) {
     }
 }
 
-fn own_record(config: &Config, name: Arc<str>, address: String, roles: Vec<Role>) -> Member {
-    let now_ns = Clock::System.now_ns();
+fn own_record(config: &Config, name: Arc<str>, address: String, roles: Vec<Role>, clock: &Clock) -> Member {
+    let now_ns = clock.now_ns();
     Member {
         incarnation: u64::try_from(now_ns).unwrap_or(0),
         zone: config.common.ring.instance_availability_zone.clone(),

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use api::context::SignalStore;
-use base::{Clock, Pool};
+use base::Pool;
 use bucket::Bucket;
 use config::Config;
 use model::{PerSignal, Signal, Tenant};
@@ -28,7 +28,7 @@ pub fn start(
     maintains: Maintains,
 ) -> Result<Arc<DeleteRequests>> {
     let operate = stores.as_ref().map(|store| store.operate.clone());
-    let requests = DeleteRequests::new(bucket, Clock::System)?.with_quotas(quotas.clone());
+    let requests = DeleteRequests::new(bucket, bucket.clock().clone())?.with_quotas(quotas.clone());
     let requests = Arc::new(requests.with_stores(operate.clone()));
     for signal in Signal::ALL {
         // The requests hold the stores.

@@ -18,12 +18,13 @@ const WAITING_MAX: usize = 256;
 pub struct DetailOfAlerts<S> {
     requests: Arc<DetailRequests>,
     waiting: Arc<Semaphore>,
+    clock: Clock,
     next: S,
 }
 
 impl<S> DetailOfAlerts<S> {
-    pub fn new(requests: Arc<DetailRequests>, next: S) -> Self {
-        Self { requests, waiting: Arc::new(Semaphore::new(WAITING_MAX)), next }
+    pub fn new(requests: Arc<DetailRequests>, clock: Clock, next: S) -> Self {
+        Self { requests, waiting: Arc::new(Semaphore::new(WAITING_MAX)), clock, next }
     }
 }
 
@@ -37,7 +38,7 @@ impl<S: AlertSink> AlertSink for DetailOfAlerts<S> {
     }
 
     fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>) {
-        let now_ns = Clock::System.now_ns();
+        let now_ns = self.clock.now_ns();
         // Messages about an alert are repeated while it fires, and find the request of the first.
         let is_new =
             |alert: &&AlertMessage| alert.ends_ns > now_ns && now_ns - alert.starts_ns < RANGE_MS * MS_NS;

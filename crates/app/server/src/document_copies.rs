@@ -1,7 +1,6 @@
 //! Rules, alerting, dashboards and other documents of tenants in a backup (`docs/format/document.md`).
 
 use anyhow::{Context as _, Result};
-use base::Clock;
 use bucket::{Bucket, Documents};
 use model::Tenant;
 use retention::deletes::DeleteRequests;
@@ -57,9 +56,9 @@ pub async fn restore(folder: &Bucket, storage: &Bucket, tenant: Option<&Tenant>)
 
 /// Adds the requests to delete rows, and applies all of them again: restored blocks may have their rows.
 pub async fn restore_deletes(folder: &Bucket, storage: &Bucket, tenant: Option<&Tenant>) -> Result<()> {
-    let backup = DeleteRequests::new(folder, Clock::System)?;
+    let backup = DeleteRequests::new(folder, storage.clock().clone())?;
     backup.refresh().await.context("the delete requests in the backup cannot be read")?;
-    let requests = DeleteRequests::new(storage, Clock::System)?;
+    let requests = DeleteRequests::new(storage, storage.clock().clone())?;
     requests.refresh().await?;
     let tenants: BTreeSet<Tenant> = backup.tenants().into_iter().chain(requests.tenants()).collect();
     for name in tenants.iter().filter(|name| tenant.is_none_or(|tenant| tenant == *name)) {

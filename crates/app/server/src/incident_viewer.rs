@@ -5,7 +5,7 @@ use crate::stop_signal::stop_signal;
 use crate::stores::Stores;
 use anyhow::{Context as _, Result, bail};
 use api::cluster::SingleProcess;
-use api::context::{Access, ContextParts, Core, Incidents, Services};
+use api::context::{Access, ContextParts, Core, Incidents, Process, Services};
 use base::metrics::Registry;
 use base::{Clock, Pool};
 use bucket::{Bucket, Documents};
@@ -81,7 +81,7 @@ async fn open(file: &Path, port: Option<u16>) -> Result<IncidentViewer> {
         config.clone(),
         bucket.clone(),
         limits,
-        Clock::System,
+        bucket.clock().clone(),
         registry.clone(),
         pool.clone(),
     );
@@ -90,7 +90,7 @@ async fn open(file: &Path, port: Option<u16>) -> Result<IncidentViewer> {
     // Queries without times are about the incident.
     let clock = Clock::manual(manifest.range().end_ns);
     let context = api::Context::new(ContextParts {
-        core: Core { registry, clock, ..Core::new(config, stores.by_signal(), pool) },
+        core: Core { registry, clock, ..Core::new(config, stores.by_signal(), pool, bucket.clock().clone()) },
         access: Access::default(),
         services: Services {
             dashboards: Some(DashboardStore::new(bucket.with_prefix("web")?, "", Quotas::default())),
@@ -98,7 +98,7 @@ async fn open(file: &Path, port: Option<u16>) -> Result<IncidentViewer> {
             ..Services::default()
         },
         cluster: Arc::new(SingleProcess),
-        process: Arc::default(),
+        process: Arc::new(Process { start_ns: bucket.clock().now_ns(), ..Process::default() }),
     });
     Ok(IncidentViewer { http: api::Server::bind(context).await?, stores, manifest, _data: data })
 }

@@ -41,5 +41,5 @@ pub use config_source::ConfigSource;
 pub use incident_viewer::IncidentViewer;
 pub use process::{RunningServer, ServerOptions, start};
 pub use runtime_limits::RuntimeLimits;
-pub use stop_signal::stop_signal;
+pub use stop_signal::{StopSignals, stop_signal};
 pub use stores::StartupProgress;

@@ -2,9 +2,10 @@
 
 use crate::config_source::ConfigSource;
 use crate::error_text;
+use api::context::Core;
 use api::context::Lifecycle;
 use auth::audit::{AuditEntry, AuditLog};
-use base::metrics::{Gauge, Metric, Registry};
+use base::metrics::{Gauge, Metric};
 use base::unit::SECOND_NS;
 use base::{Clock, Error, Result};
 use config::Config;
@@ -58,6 +59,7 @@ impl ReloadedParts {
 pub struct Reloader {
     source: ConfigSource,
     parts: ReloadedParts,
+    clock: Clock,
     /// Configuration in force, and the result of the last reload.
     state: Mutex<ReloadState>,
     successful: Gauge,
@@ -71,18 +73,19 @@ struct ReloadState {
 }
 
 impl Reloader {
-    /// A reloader for a process that runs with `config`, which comes from `source`. It waits for `SIGHUP` from now on.
+    /// A reloader for a process that runs with the configuration of `core`, which comes from `source`. It waits for `SIGHUP` from now on.
     pub fn start(
         source: ConfigSource,
-        config: &Arc<Config>,
+        core: &Core,
         parts: ReloadedParts,
-        registry: &Registry,
         audit: Option<Arc<AuditLog>>,
     ) -> Arc<Self> {
+        let Core { config, registry, clock, .. } = core;
         let state = ReloadState { config: config.clone(), is_successful: true, time_ns: 0 };
         let reloader = Arc::new(Self {
             source,
             parts,
+            clock: clock.clone(),
             state: Mutex::new(state),
             successful: registry.gauge(&SUCCESSFUL, &[]),
             success_time: registry.gauge(&SUCCESS_TIME, &[]),
@@ -107,7 +110,7 @@ impl Reloader {
 
     fn report(&self, is_successful: bool) {
         self.successful.set(f64::from(u8::from(is_successful)));
-        let now_ns = Clock::System.now_ns();
+        let now_ns = self.clock.now_ns();
         if is_successful {
             self.success_time.set((now_ns / SECOND_NS) as f64);
         }

@@ -7,7 +7,6 @@ use crate::document_copies as documents;
 use crate::stores::Stores;
 use anyhow::{Result, bail};
 use api::context::SignalStore;
-use base::Clock;
 use bucket::{Bucket, Documents};
 use config::Config;
 pub use missing_rows::MissingRows;
@@ -16,8 +15,9 @@ use model::{PerSignal, Signal};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use store::BlockCopy;
+use tokio::time::Instant;
 
 /// Part of the local storage that tells where its blocks went.
 const MARKER_FOLDER: &str = "moved";
@@ -115,7 +115,7 @@ pub async fn finish_copy(local: &Bucket, bucket: &Bucket) -> Result<()> {
         return Ok(());
     };
     publish(bucket, &marker.node, &Ranges::default()).await?;
-    write_marker(local, &Marker { finished_ns: Some(Clock::System.now_ns()), ..marker }).await
+    write_marker(local, &Marker { finished_ns: Some(bucket.clock().now_ns()), ..marker }).await
 }
 
 /// The local storage that the server had before.

@@ -5,7 +5,7 @@ use crate::config_source::ConfigSource;
 use crate::process_info::process_info;
 use crate::runtime_limits::RuntimeLimits;
 use crate::services::{self, Foundation, RunningServices};
-use crate::stop_signal::stop_signal;
+use crate::stop_signal::StopSignals;
 use crate::storage::{create_data_directory, open_bucket};
 use crate::stores::{StartupProgress, Stores};
 use anyhow::Result;
@@ -32,6 +32,8 @@ pub struct ServerOptions {
     pub build: Build,
     /// Level of the process's own log.
     pub log_level: Box<dyn LogLevel>,
+    /// The clock of all components. Their timers follow that of the runtime.
+    pub clock: Clock,
 }
 
 /// A server whose ports are bound. Its stores may still replay their write-ahead logs.
@@ -54,7 +56,9 @@ pub fn start(options: ServerOptions) -> BoxFuture<'static, Result<RunningServer>
 }
 
 async fn start_all(options: ServerOptions) -> Result<RunningServer> {
-    let ServerOptions { config, product, source, build, log_level } = options;
+    let ServerOptions { config, product, source, build, log_level, clock } = options;
+    // Later steps of the clock are measured against this reading.
+    let start_ns = clock.confirmed_ns();
     let config = Arc::new(config);
     let data = create_data_directory(&config)?;
     let runtime_limits = RuntimeLimits::open(&config)?;
@@ -63,7 +67,7 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let (watched, period, metrics) =
         (runtime_limits.clone(), config.runtime_config.period.duration(), registry.clone());
     task::spawn_restarting("runtime_config", move || watched.clone().watch(period, metrics.clone()));
-    let bucket = open_bucket(&config, &registry).await?;
+    let bucket = open_bucket(&config, &registry, &clock).await?;
     let node = ClusterNode::open(&config, &bucket, &registry).await?;
     let limits = runtime_limits.by_tenant();
     let pins = Arc::new(pins::PinStore::new(&bucket)?);
@@ -71,7 +75,7 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
         config.clone(),
         bucket.clone(),
         limits.clone(),
-        Clock::System,
+        clock.clone(),
         registry.clone(),
         pool.clone(),
     )
@@ -86,9 +90,9 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     task::spawn_restarting("cache_cleanup", move || cleaned.clone().clean_caches(interval));
     let watched = stores.clone();
     task::spawn_restarting("disk_space", move || watched.clone().watch_disks());
-    let process = process_info(&config, product, build, log_level, stores.clone());
+    let process = process_info(&config, product, build, log_level, stores.clone(), start_ns);
     let flush_on_shutdown = config.ingester.wal.flush_on_shutdown;
-    let foundation = Foundation { config, registry, pool, bucket, limits, node, stores };
+    let foundation = Foundation { config, clock, registry, pool, bucket, limits, node, stores };
     let (context, services, handoff) = services::start(&foundation, pins, process, source).await?;
     let Foundation { node, stores, .. } = foundation;
     if let Some(audit) = context.access().audit.clone() {
@@ -116,15 +120,19 @@ impl RunningServer {
         self.stores.startup_progress()
     }
 
-    /// Serves until [`stop_signal`], or until this process must leave its cluster. Then runs `after_requests` and stops all components.
+    /// Serves until `signals` stop it, or until this process must leave its cluster. Then runs `after_requests` and stops all components.
     ///
     /// # Errors
     /// The reason for which the process had to leave its cluster.
-    pub fn run(self, after_requests: BoxFuture<'static, ()>) -> BoxFuture<'static, Result<()>> {
+    pub fn run(
+        self,
+        signals: StopSignals,
+        after_requests: BoxFuture<'static, ()>,
+    ) -> BoxFuture<'static, Result<()>> {
         let Self { http, node, stores, services, handoff, flush_on_shutdown, .. } = self;
         Box::pin(async move {
             let result = tokio::select! {
-                result = run_until_stopped(http, &node, &stores, &handoff, flush_on_shutdown) => result,
+                result = run_until_stopped(http, signals, &node, &stores, &handoff, flush_on_shutdown) => result,
                 () = services.run() => Ok(()),
             };
             tracing::info!("shutting down");
@@ -137,9 +145,10 @@ impl RunningServer {
     }
 }
 
-/// Serves until [`stop_signal`], or until this process must leave its cluster. `flush_on_shutdown` is that of [`ClusterNode::leave`].
+/// Serves until `signals` stop it, or until this process must leave its cluster. `flush_on_shutdown` is that of [`ClusterNode::leave`].
 async fn run_until_stopped(
     server: api::Server,
+    signals: StopSignals,
     node: &ClusterNode,
     stores: &Stores,
     handoff: &Handoff,
@@ -149,7 +158,7 @@ async fn run_until_stopped(
     let (shutdown, delay) = (server.shutdown_sender(), server.shutdown_delay());
     let stop = async {
         tokio::select! {
-            () = stop_signal() => {
+            () = signals.stop => {
                 shutdown.announce();
                 // After a panic the time for the shutdown is short, and the stores need it.
                 if task::check().is_ok() {
@@ -158,7 +167,7 @@ async fn run_until_stopped(
             }
             error = node.run(stores.startup_progress(), handoff) => result = Err(error.into()),
         }
-        node.leave(handoff, flush_on_shutdown).await;
+        node.leave(handoff, flush_on_shutdown, signals.abort).await;
     };
     server.run(stop).await;
     result

@@ -2,7 +2,6 @@
 
 use crate::stores::Stores;
 use api::context::{Build, ConfigMode, LogLevel, Process};
-use base::Clock;
 use config::Config;
 use migrate::flags::prometheus;
 use migrate::{Product, changes_to_yaml, to_prometheus_yaml, to_public_yaml};
@@ -16,6 +15,7 @@ pub fn process_info(
     build: Build,
     log_level: Box<dyn LogLevel>,
     stores: Stores,
+    start_ns: i64,
 ) -> Process {
     let flags = prometheus::of_process(&config.common.path_prefix);
     let config = config.clone();
@@ -31,7 +31,7 @@ pub fn process_info(
         build,
         config_text: Box::new(text),
         flags,
-        start_ns: Clock::System.now_ns(),
+        start_ns,
         log_level,
         services: Box::new(move || services(&stores)),
     }

@@ -53,12 +53,13 @@ pub fn start(
     config: &Config,
     metrics: &mut SignalStore,
     registry: &Registry,
+    clock: &Clock,
 ) -> anyhow::Result<Arc<Forwarder>> {
     if config.auth_enabled && !config.remote_write.is_empty() {
         anyhow::bail!("remote_write would mix the samples of all tenants; it needs auth_enabled: false");
     }
     let directory = Path::new(&config.common.path_prefix).join(DIRECTORY);
-    let forwarder = Arc::new(Forwarder::new(directory, registry.clone(), Clock::System));
+    let forwarder = Arc::new(Forwarder::new(directory, registry.clone(), clock.clone()));
     forwarder.apply(&config.global, &config.remote_write)?;
     metrics.append =
         Arc::new(ForwardingAppend { inner: metrics.append.clone(), forwarder: forwarder.clone() });
@@ -73,6 +74,7 @@ pub fn for_rules(
     config: &Config,
     append: Arc<dyn Append>,
     registry: &Registry,
+    clock: &Clock,
 ) -> anyhow::Result<Arc<dyn Append>> {
     let settings = &config.ruler.remote_write;
     if !settings.enabled || settings.clients.is_empty() {
@@ -92,7 +94,7 @@ pub fn for_rules(
         client
     });
     let directory = Path::new(&config.common.path_prefix).join(RULES_DIRECTORY);
-    let forwarder = Arc::new(Forwarder::new(directory, registry.clone(), Clock::System));
+    let forwarder = Arc::new(Forwarder::new(directory, registry.clone(), clock.clone()));
     forwarder.apply(&config.global, &clients.collect::<Vec<_>>())?;
     Ok(Arc::new(ForwardingAppend { inner: append, forwarder }))
 }

@@ -48,6 +48,7 @@ pub struct RulerParts<'a> {
     /// Bucket with the rules of the API.
     pub bucket: &'a Bucket,
     pub limits: &'a TenantLimits,
+    pub clock: &'a Clock,
     /// Metrics of the process.
     pub registry: &'a base::metrics::Registry,
     /// Compute threads.
@@ -85,7 +86,7 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
     let notifier = Notifier::start(&config, parts.registry).context("cannot send alerts")?;
     let sink =
         AlertDistributor::new(&config, parts.alertmanager.clone(), parts.owners.clone(), notifier.clone())?;
-    let sink = crate::detail::DetailOfAlerts::new(parts.detail.clone(), sink);
+    let sink = crate::detail::DetailOfAlerts::new(parts.detail.clone(), parts.clock.clone(), sink);
     let ambiguous = Ambiguous::preferring(config.ruler.prefer_promql);
     let sink = pins::PinningSink::start(parts.pins.clone(), ambiguous, Arc::new(sink));
     let environment = environment(parts, Arc::new(sink))?;
@@ -136,13 +137,17 @@ fn of_chosen_tenants(config: &Config, ownership: Ownership) -> Ownership {
 
 fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Environment> {
     let ruler = &parts.config.ruler;
-    let append =
-        remote_write::for_rules(parts.config, parts.by_signal.metrics.append.clone(), parts.registry)?;
+    let append = remote_write::for_rules(
+        parts.config,
+        parts.by_signal.metrics.append.clone(),
+        parts.registry,
+        parts.clock,
+    )?;
     let stores = parts.by_signal.as_ref().map(|store| store.select.clone());
     let labels = ruler.external_labels.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     // Rules do not wait for the evaluation of other queries.
     let pool = parts.pool.sibling();
-    let mut engines = Engines::new(stores, parts.limits.clone(), pool.clone(), Clock::System);
+    let mut engines = Engines::new(stores, parts.limits.clone(), pool.clone(), parts.clock.clone());
     if let Some(recorder) = parts.recorder.cloned() {
         engines = engines
             .with_recorder(Arc::new(move |store, policy| recorder.wrap(store, usage::Reader::Rule, policy)));
@@ -157,7 +162,7 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
         sink,
         external: Arc::new(External { labels: Labels::from_pairs(labels), url: external_url(parts.config) }),
         pool,
-        clock: Clock::System,
+        clock: parts.clock.clone(),
         shares: Shares::new(ruler.max_concurrent_evals),
         quotas: parts.quotas.clone(),
         resend_ns: ruler.resend_delay.ns(),

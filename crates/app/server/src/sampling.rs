@@ -3,7 +3,6 @@
 use crate::stores::Stores;
 use anyhow::Result;
 use api::context::SignalStore;
-use base::Clock;
 use bucket::{Bucket, Documents};
 use model::{PerSignal, Signal, TenantLimits};
 use retention::sampling::{Sampler, SamplerParts};
@@ -28,7 +27,7 @@ pub fn start(
         pins,
         documents: Documents::unwatched(bucket.with_prefix("sampling")?),
         limits: limits.clone(),
-        clock: Clock::System,
+        clock: bucket.clock().clone(),
         tenants: Box::new(move || store.tenants_with_blocks()),
         is_active: Box::new(move || maintains(Signal::Span)),
     });

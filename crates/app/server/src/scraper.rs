@@ -3,7 +3,7 @@
 use crate::stores::Stores;
 use anyhow::Result;
 use api::context::Core;
-use base::{Clock, Error, Pool};
+use base::{Error, Pool};
 use config::Config;
 use ingest::AdmissionState;
 use ingest::samples::CachedMetadata;
@@ -75,7 +75,7 @@ pub fn start(core: &Core, stores: &Stores, rules: Arc<TenantRules>) -> Result<Ar
         receiver: Arc::new(receiver),
         tenant: Tenant::single(),
         pool: core.pool.clone(),
-        clock: Clock::System,
+        clock: core.clock.clone(),
         registry: core.registry.clone(),
         seed: seed(config),
     }));

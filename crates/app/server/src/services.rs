@@ -41,6 +41,8 @@ const ACCESS_FOLDER: &str = "access";
 pub struct Foundation {
     /// Configuration of the process.
     pub config: Arc<Config>,
+    /// The clock of all components.
+    pub clock: Clock,
     /// Metrics of the process.
     pub registry: Registry,
     /// Compute threads.
@@ -92,20 +94,20 @@ pub async fn start(
     process: Process,
     source: ConfigSource,
 ) -> Result<(Context, RunningServices, Arc<Handoff>)> {
-    let Foundation { config, registry, pool, bucket, limits, node, stores } = foundation;
+    let Foundation { config, clock, registry, pool, bucket, limits, node, stores } = foundation;
     share_pseudonyms(config)?;
     let (mut by_signal, handoff) = node.connect(stores, pool, registry);
     let older_blocks = older_blocks::start(config, bucket, stores, &mut by_signal, &node.name()).await?;
-    let forwarder = remote_write::start(config, &mut by_signal.metrics, registry)?;
+    let forwarder = remote_write::start(config, &mut by_signal.metrics, registry, clock)?;
     let quotas =
-        Quotas::new(limits.clone(), config.memory_plan().object_bytes, Clock::System, registry.clone());
+        Quotas::new(limits.clone(), config.memory_plan().object_bytes, clock.clone(), registry.clone());
     let deletes = deletes::start(config, &mut by_signal, bucket, &quotas, pool, node.maintenance())?;
     sampling::start(stores, &by_signal, bucket, limits, pins.clone(), node.maintenance())?;
     let mut core = Core {
         config: config.clone(),
         stores: by_signal,
         limits: node.limits(limits.clone()),
-        clock: Clock::System,
+        clock: clock.clone(),
         registry: registry.clone(),
         pool: pool.clone(),
         query_memory: api::context::query_memory(config),
@@ -146,7 +148,7 @@ pub async fn start(
         deletes: Some(deletes),
         detail: Some(detail),
         pins: Some(pins),
-        lifecycle: Some(Reloader::start(source, config, reloaded.clone(), registry, access.audit.clone())),
+        lifecycle: Some(Reloader::start(source, &core, reloaded.clone(), access.audit.clone())),
         incidents: Incidents { encoder: Some(incident_viewer::ENCODER), opened: None },
     };
     let context = Context::new(ContextParts { core, access, services, cluster, process: Arc::new(process) });
@@ -167,11 +169,12 @@ struct SharedWithRuler {
 impl SharedWithRuler {
     fn start(foundation: &Foundation, core: &Core, pins: Arc<pins::PinStore>) -> Result<Self> {
         let Foundation { bucket, node, stores, .. } = foundation;
-        let detail = DetailRequests::new(documents(bucket, "detail")?, Clock::System, core.quotas.clone());
+        let detail =
+            DetailRequests::new(documents(bucket, "detail")?, core.clock.clone(), core.quotas.clone());
         Ok(Self {
             detail: Arc::new(detail),
             pins: crate::pinning::start(core, pins, node.maintenance()),
-            marks: MarkStore::new(bucket.with_prefix("marks")?, core.quotas.clone(), Clock::System),
+            marks: MarkStore::new(bucket.with_prefix("marks")?, core.quotas.clone(), core.clock.clone()),
             usage: crate::usage_records::start(core, stores, bucket, node.maintenance())?,
         })
     }
@@ -208,7 +211,7 @@ fn start_alerting(
     objects: Option<&kubernetes::ClusterObjects>,
     files: watch::Receiver<RuleFiles>,
 ) -> Result<(Arc<AlertmanagerService>, RuleServices)> {
-    let Foundation { config, registry, pool, bucket, limits, node, stores } = foundation;
+    let Foundation { config, clock, registry, pool, bucket, limits, node, stores } = foundation;
     let owners = node.alertmanager_owners();
     let alertmanager =
         alertmanager::start(config, &core.stores.logs, bucket, registry, &core.quotas, &owners, objects)?;
@@ -219,6 +222,7 @@ fn start_alerting(
         ownership: node.rule_ownership(),
         bucket,
         limits,
+        clock,
         registry,
         pool,
         query_memory: &core.query_memory,
@@ -239,7 +243,13 @@ fn start_alerting(
 fn span_metrics(node: &ClusterNode, core: &Core) -> Arc<SpanMetrics> {
     let (append, limits) = (core.stores.metrics.append.clone(), core.limits.clone());
     let name = node.name_in_cluster();
-    node.join_service_graphs(SpanMetrics::new(append, limits, Clock::System, core.registry.clone(), name))
+    node.join_service_graphs(SpanMetrics::new(
+        append,
+        limits,
+        core.clock.clone(),
+        core.registry.clone(),
+        name,
+    ))
 }
 
 fn open_dashboards(
@@ -272,14 +282,14 @@ fn open_access(foundation: &Foundation, core: &Core, cluster: Arc<dyn Cluster>) 
         tenant => {
             let tenant = Tenant::new(tenant).context("invalid trefoil.audit_tenant")?;
             let append = core.stores.logs.append.clone();
-            Some(Arc::new(AuditLog::new(append, tenant, Clock::System, node.name_in_cluster())))
+            Some(Arc::new(AuditLog::new(append, tenant, core.clock.clone(), node.name_in_cluster())))
         }
     };
-    let access = Access::open(config, Some(shared_tokens), audit, Clock::System, core.quotas.clone())?;
+    let access = Access::open(config, Some(shared_tokens), audit, core.clock.clone(), core.quotas.clone())?;
     Ok(access.with_sign_in(
         config,
         documents(bucket, ACCESS_FOLDER)?,
-        Clock::System,
+        core.clock.clone(),
         core.registry.clone(),
     )?)
 }

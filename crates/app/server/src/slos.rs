@@ -6,7 +6,8 @@ use rules::sli::SpanSli;
 use spanmetrics::SpanMetrics;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use tokio::time::Instant;
 
 /// Time between two requests to the other rulers. It is shorter after the start, while the node joins its cluster.
 const POLL_INTERVAL_MAX: Duration = Duration::from_secs(10);

@@ -1,5 +1,22 @@
 //! The events that end a process in order.
 
+use model::BoxFuture;
+
+/// The requests to end a server.
+pub struct StopSignals {
+    /// Returns when the server is to stop in order.
+    pub stop: BoxFuture<'static, ()>,
+    /// Returns when it is not to wait for its flush any longer. It is first polled when the server begins to stop.
+    pub abort: BoxFuture<'static, ()>,
+}
+
+impl StopSignals {
+    /// [`stop_signal`] stops the server, and a further Ctrl-C or SIGTERM aborts its flush.
+    pub fn of_process() -> Self {
+        Self { stop: Box::pin(stop_signal()), abort: Box::pin(os_signal()) }
+    }
+}
+
 /// Returns after Ctrl-C or SIGTERM, or after the panic of a task that the process needs.
 pub async fn stop_signal() {
     tokio::select! {
@@ -9,7 +26,7 @@ pub async fn stop_signal() {
 }
 
 /// Returns after Ctrl-C or SIGTERM.
-pub(crate) async fn os_signal() {
+async fn os_signal() {
     use tokio::signal::unix::{SignalKind, signal};
     let Ok(mut terminate) = signal(SignalKind::terminate()) else {
         // Without a handler SIGTERM kills the process, which loses no acknowledged rows.

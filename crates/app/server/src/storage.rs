@@ -2,6 +2,7 @@
 
 use crate::older_blocks;
 use anyhow::{Context as _, Result};
+use base::Clock;
 use base::metrics::Registry;
 use bucket::Bucket;
 use cluster::Members;
@@ -24,8 +25,9 @@ pub fn create_data_directory(config: &Config) -> Result<PathBuf> {
 }
 
 /// Opens the bucket with the blocks.
-pub async fn open_bucket(config: &Config, registry: &Registry) -> Result<Bucket> {
+pub async fn open_bucket(config: &Config, registry: &Registry, clock: &Clock) -> Result<Bucket> {
     let bucket = Bucket::open(config, registry)?;
+    bucket.set_clock(clock.clone());
     bucket.open_local_copy(config)?;
     check_bucket(&bucket, bucket.check_create_only()).await?;
     older_blocks::refuse_moved(&bucket).await?;

@@ -3,7 +3,6 @@
 use crate::cluster::ClusterNode;
 use anyhow::Result;
 use api::context::Core;
-use base::Clock;
 use bucket::Bucket;
 use ingest_control::IngestRuleStore;
 use ingest_rules::{HashKey, TenantRules};
@@ -19,7 +18,7 @@ pub fn start(
     node: &ClusterNode,
 ) -> Result<(Arc<IngestRuleStore>, Arc<TenantRules>)> {
     let Core { config, registry, quotas, .. } = core;
-    let store = Arc::new(IngestRuleStore::new(bucket, quotas.clone(), Clock::System)?);
+    let store = Arc::new(IngestRuleStore::new(bucket, quotas.clone(), core.clock.clone())?);
     node.share_ingest_rules(&store);
     let followed = store.clone();
     task::spawn_restarting("ingest_rule_store", move || followed.clone().run());

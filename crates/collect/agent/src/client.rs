@@ -28,7 +28,7 @@ use ::kafka::Producer;
 use ::outbox::{Answer, Attempt, Portion, Verdict, retry};
 use agent_config::ClientConfig;
 use base::metrics::Registry;
-use base::{Backoff, Clock, Error, Result, masked};
+use base::{Backoff, Error, Result, masked};
 use connect::{HttpClient, IdentityOptions};
 use detail::DetailWork;
 use file::FileExporter;
@@ -307,7 +307,7 @@ impl Client {
     /// Sends a request until it is accepted or permanently rejected. Of a rejected request, only the smallest
     /// part that the server does not take is lost.
     async fn deliver(&self, mut request: Request<'_>) {
-        if self.takes_old_lines.load(Ordering::Relaxed) && request.is_old(Clock::System.now_ns()) {
+        if self.takes_old_lines.load(Ordering::Relaxed) && request.is_old(self.outbox.clock().now_ns()) {
             request.is_backfill = true;
         }
         let mut open = vec![request];
@@ -347,7 +347,7 @@ impl Client {
 
     /// Parts of a rejected request that are sent again, the first one last.
     fn rest<'r>(&self, mut request: Request<'r>, status: u16, text: &str) -> Vec<Request<'r>> {
-        if !request.is_backfill && request.has_old_lines(Clock::System.now_ns()) {
+        if !request.is_backfill && request.has_old_lines(self.outbox.clock().now_ns()) {
             // Their age may be the reason. A server that knows this mark takes lines of any age.
             request.is_backfill = true;
             return vec![request];

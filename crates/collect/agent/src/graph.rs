@@ -570,15 +570,15 @@ impl Graph {
                 self.lines(&route, entries, now_ns, out);
             }
             Step::Series(options) if data.signal == Signal::Sample => {
-                let rows = options.rows(&data.encode());
+                let rows = options.rows(&data.encode(), now_ns);
                 self.series(next, rows, tenant, now_ns, out);
             }
             Step::Relabel(rules) if data.signal == Signal::Sample => {
-                let rows = SeriesOptions::default().rows(&data.encode());
+                let rows = SeriesOptions::default().rows(&data.encode(), now_ns);
                 self.series(next, rules.apply(rows), tenant, now_ns, out);
             }
             Step::PodLabels(step) if data.signal == Signal::Sample => {
-                let rows = SeriesOptions::default().rows(&data.encode());
+                let rows = SeriesOptions::default().rows(&data.encode(), now_ns);
                 self.series(next, step.apply(rows), tenant, now_ns, out);
             }
             Step::Sampling(_) if data.signal == Signal::Span => {

@@ -253,6 +253,11 @@ impl Outbox {
         references
     }
 
+    /// The agent's clock.
+    pub fn clock(&self) -> &Clock {
+        &self.options.clock
+    }
+
     /// Directory of the outbox.
     pub fn directory(&self) -> &Path {
         &self.options.directory

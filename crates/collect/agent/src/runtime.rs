@@ -312,7 +312,7 @@ impl Agent {
     pub fn metrics(&self) -> String {
         self.outbox.update_metrics();
         let mut out = self.options.registry.render();
-        out.push_str(&self.stages.metrics.render());
+        out.push_str(&self.stages.metrics.render(self.options.clock.now_ns()));
         out.push_str(&self.push_memory.metrics());
         out.push_str(&status::metrics(&self.facts.sources.all()));
         out

@@ -94,12 +94,19 @@ trait Stage: Send {
 }
 
 /// State that stages share with the rest of the agent.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct StageContext {
     /// Clock for times of reading and for ages.
     pub clock: Clock,
     /// Numbers about lines.
     pub metrics: LineMetrics,
+}
+
+impl Default for StageContext {
+    /// A context for checks and dry runs, which have no agent.
+    fn default() -> Self {
+        Self { clock: Clock::System, metrics: LineMetrics::default() }
+    }
 }
 
 /// Stages in their order, and what comes behind them.

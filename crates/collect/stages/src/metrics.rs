@@ -33,8 +33,8 @@ impl LineMetrics {
         }
     }
 
-    /// All metrics in Prometheus' text format.
-    pub fn render(&self) -> String {
+    /// All metrics in Prometheus' text format, without the series that are idle at `now_ns`.
+    pub fn render(&self, now_ns: i64) -> String {
         let mut out = String::new();
         let dropped = self.dropped.lock().clone();
         if !dropped.is_empty() {
@@ -46,7 +46,7 @@ impl LineMetrics {
             // Writing to a string cannot fail.
             let _ = writeln!(out, "logentry_dropped_lines_total{{reason={reason}}} {count}");
         }
-        self.custom.render(&mut out);
+        self.custom.render(now_ns, &mut out);
         out
     }
 }
@@ -99,8 +99,7 @@ impl CustomMetrics {
         change(series, buckets);
     }
 
-    fn render(&self, out: &mut String) {
-        let now_ns = Clock::System.now_ns();
+    fn render(&self, now_ns: i64, out: &mut String) {
         for (name, metric) in self.0.lock().iter_mut() {
             let idle_ns_max = metric.idle_ns_max;
             metric.series.retain(|_, series| now_ns.saturating_sub(series.changed_ns) <= idle_ns_max);

@@ -31,7 +31,8 @@ impl Operators {
     pub fn new(keys: &Keys, parser: Option<Keys>, journal: Option<JournalFormat>) -> Self {
         let operators: Vec<Keys> = parser.into_iter().chain(keys.items("operators")).collect();
         Self {
-            clock: Clock::default(),
+            // `Pipeline::of_job` sets the real one before the operators run.
+            clock: Clock::manual(0),
             pipeline: Pipeline::new(&operators),
             journal,
             attributes: templates(&keys.section("attributes")),

@@ -212,7 +212,7 @@ fn lines_are_dropped_and_counted() {
     assert!(!apply(r#"[{match: {selector: '{job="test"} |= "noisy"', action: drop}}]"#, "noisy"));
     assert!(apply(r#"[{match: {selector: '{job="other"} |= "noisy"', action: drop}}]"#, "noisy"));
     assert!(apply("[{sampling: {rate: 1}}]", "a") && !apply("[{sampling: {rate: 0}}]", "a"));
-    let metrics = context.metrics.render();
+    let metrics = context.metrics.render(context.clock.now_ns());
     assert!(metrics.contains("logentry_dropped_lines_total{reason=\"long\"} 1"), "{metrics}");
     assert!(metrics.contains("logentry_dropped_lines_total{reason=\"match_stage\"} 1"), "{metrics}");
 }
@@ -286,7 +286,7 @@ fn lines_are_limited_and_measured() {
     for line in ["ms=5 status=200", "ms=50 status=500"] {
         metrics.apply(entry(line));
     }
-    let text = context.metrics.render();
+    let text = context.metrics.render(context.clock.now_ns());
     for line in [
         "promtail_custom_lines_total{job=\"test\"} 2",
         "promtail_custom_failed_total{job=\"test\"} 1",

@@ -275,7 +275,7 @@ impl Documents {
     }
 
     fn now_ns(&self) -> i64 {
-        self.bucket.inner.document_parts.clock.lock().now_ns()
+        self.bucket.clock().now_ns()
     }
 
     /// Deletes ascending `versions`. The writers of a journal rely on its snapshot going before its changes. The snapshot is the

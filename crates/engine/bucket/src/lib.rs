@@ -48,7 +48,7 @@ pub use write_failures::WriteFailure;
 
 use backend::Backend;
 use base::metrics::Registry;
-use base::{Error, ErrorKind, Result};
+use base::{Clock, Error, ErrorKind, Result};
 use bytes::Bytes;
 use changes::Changes;
 use config::Config;
@@ -87,11 +87,12 @@ struct Inner {
     write_failures: write_failures::WriteFailures,
     peer_caches: OnceLock<Arc<dyn PeerCaches>>,
     document_parts: documents::Parts,
+    clock: OnceLock<Clock>,
 }
 
 impl Inner {
     fn new(backend: Backend, requests: RequestExecutor) -> Self {
-        let (cache, changes, local_copy, repairs, write_failures, peer_caches, document_parts) =
+        let (cache, changes, local_copy, repairs, write_failures, peer_caches, document_parts, clock) =
             Default::default();
         Self {
             backend,
@@ -103,6 +104,7 @@ impl Inner {
             write_failures,
             peer_caches,
             document_parts,
+            clock,
         }
     }
 }
@@ -143,6 +145,16 @@ impl Bucket {
             "" => Ok(bucket),
             prefix => bucket.with_prefix(prefix),
         }
+    }
+
+    /// Makes `clock` that of this bucket and its clones. Only the first call counts.
+    pub fn set_clock(&self, clock: Clock) {
+        let _ = self.inner.clock.set(clock);
+    }
+
+    /// The clock of the server that has opened this bucket. A command's bucket has the system's.
+    pub fn clock(&self) -> &Clock {
+        self.inner.clock.get().unwrap_or(&Clock::System)
     }
 
     /// An empty bucket in memory, for tests.

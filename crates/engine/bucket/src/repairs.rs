@@ -2,7 +2,6 @@
 
 use crate::Bucket;
 use crate::metrics::RepairKind;
-use base::Clock;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 
@@ -34,7 +33,7 @@ impl Bucket {
         self.inner.requests.count_repair(kind);
         let mut log = self.inner.repairs.0.lock();
         let count = log.get(&kind).map_or(0, |repairs| repairs.count) + 1;
-        log.insert(kind, Repairs { kind, count, last_name, last_ns: Clock::System.now_ns() });
+        log.insert(kind, Repairs { kind, count, last_name, last_ns: self.clock().now_ns() });
     }
 
     /// Objects that this process has put back, by their kind.

@@ -29,7 +29,8 @@ use rand::seq::IteratorRandom as _;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use tokio::time::Instant;
 
 /// Name of the operation by which nodes exchange what they know.
 pub const OPERATION: &str = "gossip";

@@ -4,7 +4,7 @@
 mod bucket_list;
 mod key_value_list;
 
-use base::{Error, Result};
+use base::{Clock, Error, Result};
 use bucket::Bucket;
 use bucket_list::BucketList;
 use config::cluster::KvStoreConfig;
@@ -87,8 +87,13 @@ impl JoinAddresses {
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for unusable settings.
-    pub fn with_key_value_store(mut self, config: &KvStoreConfig, own_name: &Arc<str>) -> Result<Self> {
-        if let Some(list) = KeyValueList::open(config, own_name)? {
+    pub fn with_key_value_store(
+        mut self,
+        config: &KvStoreConfig,
+        own_name: &Arc<str>,
+        clock: Clock,
+    ) -> Result<Self> {
+        if let Some(list) = KeyValueList::open(config, own_name, clock)? {
             self.lists.push(Box::new(list));
             self.needs_store = self.settings.is_empty();
             self.settings.push(format!("{} {}", config.store, config.prefix));

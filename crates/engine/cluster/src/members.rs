@@ -10,7 +10,6 @@ use parking_lot::Mutex;
 use rand::seq::SliceRandom as _;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Instant;
 use tokio::sync::watch;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
@@ -32,20 +31,17 @@ struct Inner {
 struct SteadyClock {
     clock: Clock,
     start_ns: i64,
-    started: Instant,
+    monotonic_start_ns: i64,
 }
 
 impl SteadyClock {
     fn new(clock: Clock) -> Self {
-        Self { start_ns: clock.now_ns(), clock, started: Instant::now() }
+        Self { start_ns: clock.now_ns(), monotonic_start_ns: clock.monotonic_ns(), clock }
     }
 
-    /// Time in Unix nanoseconds. Manual clocks are steady already.
+    /// Time in Unix nanoseconds.
     fn now_ns(&self) -> i64 {
-        match &self.clock {
-            Clock::System => self.start_ns.saturating_add(self.started.elapsed().as_nanos() as i64),
-            clock @ Clock::Manual(_) => clock.now_ns(),
-        }
+        self.start_ns.saturating_add(self.clock.monotonic_ns() - self.monotonic_start_ns)
     }
 }
 

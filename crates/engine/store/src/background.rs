@@ -166,10 +166,10 @@ fn rewriting_interval(engine: &Engine) -> Period {
 }
 
 async fn run_retention_loop(engine: &Engine) {
-    let now_ns = engine.clock.now_ns();
+    let now_ns = engine.clock.confirmed_ns();
     let mut retention = Schedule::new(retention_interval(engine), now_ns);
     loop {
-        let now_ns = engine.clock.now_ns();
+        let now_ns = engine.clock.confirmed_ns();
         if retention.is_due(now_ns)
             && (engine.maintains)(engine.signal)
             && let Err(error) = engine.retain(now_ns).await
@@ -197,7 +197,7 @@ async fn run_copies_loop(engine: &Engine) {
 
 /// Separate from the retention loop because compacting and rewriting blocks can take long.
 async fn run_compaction_loop(engine: &Engine) {
-    let now_ns = engine.clock.now_ns();
+    let now_ns = engine.clock.confirmed_ns();
     let mut compaction = Schedule::new(engine.config.compactor.compaction_interval, now_ns);
     let mut orphans = Schedule::new(ORPHAN_INTERVAL, now_ns.saturating_sub(ORPHAN_INTERVAL.ns()));
     let mut retention = Schedule::new(retention_interval(engine), now_ns);
@@ -205,7 +205,7 @@ async fn run_compaction_loop(engine: &Engine) {
     let mut aggregation = Schedule::new(rewriting_interval(engine), now_ns);
     let mut downsampling = Schedule::new(rewriting_interval(engine), now_ns);
     loop {
-        let now_ns = engine.clock.now_ns();
+        let now_ns = engine.clock.confirmed_ns();
         if retention.is_due(now_ns)
             && (engine.maintains)(engine.signal)
             && let Err(error) = engine.drop_expired_streams(now_ns, CompactionMode::Background).await

@@ -7,7 +7,7 @@ use crate::block::BlockMeta;
 use crate::catalogue::{Catalogue, Change, unless_missing};
 use base::metrics::Registry;
 use base::unit::DAY_NS;
-use base::{Clock, Error, ErrorKind, Result};
+use base::{Error, ErrorKind, Result};
 use bucket::Bucket;
 use config::Config;
 use futures_util::{StreamExt as _, TryStreamExt as _};
@@ -91,7 +91,7 @@ impl BlockCopy {
         Box::pin(async move {
             let catalogue = |bucket: &Bucket| {
                 let writer = format!("{:032x}", rand::random::<u128>());
-                Catalogue::new(bucket.clone(), signal, writer, Clock::System)
+                Catalogue::new(bucket.clone(), signal, writer, bucket.clock().clone())
             };
             let (source, target) = (catalogue(from), catalogue(to));
             source.open().await?;

@@ -65,7 +65,7 @@ pub fn free<'a>(engines: &'a [&'a Arc<Engine>], missing_bytes: u64) -> BoxFuture
         let engines = engines.iter().filter(|engine| (engine.maintains)(engine.signal));
         let (mut blocks, mut freed_bytes) = (Vec::new(), 0);
         for engine in engines {
-            let now_ns = engine.clock.now_ns();
+            let now_ns = engine.clock.confirmed_ns();
             engine.catalogue.complete_state().await?;
             engine.catalogue.refresh().await?;
             // Before the deletion: the missing bytes were counted when these objects were there.
@@ -83,7 +83,7 @@ pub fn free<'a>(engines: &'a [&'a Arc<Engine>], missing_bytes: u64) -> BoxFuture
             if freed_bytes >= missing_bytes {
                 break;
             }
-            let new_reader = || PinReader::new(engine, engine.clock.now_ns());
+            let new_reader = || PinReader::new(engine, engine.clock.confirmed_ns());
             let pins = readers[engine.signal].get_or_insert_with(new_reader);
             let Some(pinned) = pins.overlapping(&meta).await else { continue };
             if !pinned.is_empty() {
@@ -91,7 +91,7 @@ pub fn free<'a>(engines: &'a [&'a Arc<Engine>], missing_bytes: u64) -> BoxFuture
                 continue;
             }
             freed_bytes += meta.size_bytes;
-            let (tenant, name, at_ns) = (meta.tenant.clone(), meta.name.clone(), engine.clock.now_ns());
+            let (tenant, name, at_ns) = (meta.tenant.clone(), meta.name.clone(), engine.clock.confirmed_ns());
             tracing::warn!(
                 %tenant, block = name, rows = meta.rows, bytes = meta.size_bytes,
                 "removing the oldest block, because less than compactor.retention_free_space is free"

@@ -2,7 +2,7 @@
 
 use crate::block::{Block, BlockMeta, FOOTER_BYTES, object_name, read_meta, tail_len};
 use crate::catalogue::{Catalogue, Change};
-use base::{ByteBudget, Clock, Error, Lease, Result};
+use base::{ByteBudget, Error, Lease, Result};
 use bucket::Bucket;
 use bytes::Bytes;
 use model::{BoxFuture, ScanStats, Signal, Tenant, TimeRange};
@@ -49,7 +49,7 @@ pub fn import_blocks<'a>(
         }
         for signal in Signal::ALL {
             let writer = format!("{:032x}", rand::random::<u128>());
-            let catalogue = Catalogue::new(bucket.clone(), signal, writer, Clock::System);
+            let catalogue = Catalogue::new(bucket.clone(), signal, writer, bucket.clock().clone());
             catalogue.refresh().await?;
             let added = metas.iter().filter(|meta| meta.signal == signal).cloned().collect();
             catalogue.commit(&Change { added, ..Change::default() }).await?;

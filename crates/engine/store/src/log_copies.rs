@@ -23,8 +23,9 @@ use parking_lot::Mutex;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::{OnceCell, RwLock};
+use tokio::time::Instant;
 use wal::{Options, Position, Replay, Wal};
 
 /// Time without a query after which the heads of a log are dropped.

@@ -429,7 +429,7 @@ impl Operate for Store {
         Box::pin(async move {
             let merging = task::spawn_job("forced_compaction", async move {
                 store.compact_now().await?;
-                store.engine.delete_removed(store.engine.clock.now_ns()).await.map(drop)
+                store.engine.delete_removed(store.engine.clock.confirmed_ns()).await.map(drop)
             });
             merging.await.map_err(|e| Error::bug("a compaction panicked").with_source(e))?
         })

@@ -80,7 +80,7 @@ pub struct Core {
 
 impl Core {
     /// The core of a server that shares nothing with other components: the limits of `config` hold for all tenants.
-    pub fn new(config: Arc<Config>, stores: PerSignal<SignalStore>, pool: Pool) -> Self {
+    pub fn new(config: Arc<Config>, stores: PerSignal<SignalStore>, pool: Pool, clock: Clock) -> Self {
         let (limits, registry): (TenantLimits, _) =
             (config.limits_config.clone().fixed(), Registry::default());
         Self {
@@ -88,11 +88,11 @@ impl Core {
             quotas: Quotas::new(
                 limits.clone(),
                 config.memory_plan().object_bytes,
-                Clock::System,
+                clock.clone(),
                 registry.clone(),
             ),
             limits,
-            clock: Clock::System,
+            clock,
             registry,
             pool,
             query_memory: query_memory(&config),

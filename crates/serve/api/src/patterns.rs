@@ -80,6 +80,7 @@ async fn run(
 ) {
     let mut batches = batches.lock().await;
     let mut cleanup = tokio::time::interval(CLEANUP_INTERVAL);
+    cleanup.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         let miners = miners.clone();
         let result = tokio::select! {

@@ -36,6 +36,11 @@ impl PinService {
         self.clock.now_ns() / MS_NS
     }
 
+    /// The time by which expired pins are removed, after which retention deletes their data.
+    fn confirmed_ms(&self) -> i64 {
+        self.clock.confirmed_ns() / MS_NS
+    }
+
     /// Returns the pins that have not expired, newest first.
     ///
     /// # Errors
@@ -93,7 +98,7 @@ impl PinService {
                 pins.retain(|pin| pin.id != id);
                 Ok(())
             };
-            self.store.change(tenant, self.now_ms(), &remove).await?;
+            self.store.change(tenant, self.confirmed_ms(), &remove).await?;
             Ok(found)
         })
     }
@@ -123,7 +128,7 @@ impl PinService {
             }
             Ok(())
         };
-        self.store.change(tenant, self.now_ms(), &put).await.map(drop)
+        self.store.change(tenant, self.confirmed_ms(), &put).await.map(drop)
     }
 
     /// Checks that `pin` fits beside `pins`. Alerts get half of each limit, so that they cannot keep people from pinning.
@@ -185,7 +190,7 @@ impl PinService {
 
     async fn maintain_tenant(&self, tenant: &Tenant) -> Result<()> {
         let now_ms = self.now_ms();
-        let mut pins = self.store.change(tenant, now_ms, &|_| Ok(())).await?;
+        let mut pins = self.store.change(tenant, self.confirmed_ms(), &|_| Ok(())).await?;
         let mut result = Ok(());
         for pin in &mut pins {
             if pin.measured_ms < pin.end_ms && pin.end_ms < now_ms - ARRIVAL_MS {

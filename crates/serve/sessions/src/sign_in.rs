@@ -108,7 +108,7 @@ impl SignIn {
             roles,
             store: SessionStore::new(documents, clock.clone()),
             oidc: oidc::Oidc::open(config, &clock)?,
-            passwords: password::Passwords::new(&config.trefoil.sign_in)?,
+            passwords: password::Passwords::new(&config.trefoil.sign_in, clock.now_ns())?,
             limits: AttemptLimits::default(),
             renewals: renewal::Renewals::default(),
             visitors: proxy::Visitors::default(),

@@ -5,9 +5,10 @@ use crate::greeting::Greeting;
 use crate::{allocator, server_log};
 use anyhow::{Result, bail};
 use api::context::Build;
+use base::Clock;
 use migrate::LoadedConfig;
 use migrate::agent::Collector;
-use server::{ConfigSource, ServerOptions};
+use server::{ConfigSource, ServerOptions, StopSignals};
 
 /// Runs the server until it is stopped. With `is_demo` it also follows this host's log files.
 pub async fn run(options: RunOptions, is_demo: bool) -> Result<()> {
@@ -42,7 +43,8 @@ async fn serve(loaded: LoadedConfig, source: ConfigSource, is_demo: bool) -> Res
         tracing::warn!(%warning, "configuration key is not used");
     }
     let log_level = Box::new(log_level);
-    let server = server::start(ServerOptions { config, product, source, build: build(), log_level }).await?;
+    let options = ServerOptions { config, product, source, build: build(), log_level, clock: Clock::System };
+    let server = server::start(options).await?;
     task::spawn_restarting("free_memory", allocator::wake_threads);
     let (http, data) = (server.http(), server.data());
     let mut greeting = Greeting::new(http, data);
@@ -58,7 +60,7 @@ async fn serve(loaded: LoadedConfig, source: ConfigSource, is_demo: bool) -> Res
             demo.stop().await;
         }
     };
-    server.run(Box::pin(stop_demo)).await
+    server.run(StopSignals::of_process(), Box::pin(stop_demo)).await
 }
 
 fn build() -> Build {

@@ -6,7 +6,7 @@ use alertmanager::AlertmanagerService;
 use alertmanager::alert::Alert;
 use alertmanager::tenant::PostedAlert;
 use api::alerts::work_name;
-use base::{Error, ErrorKind, Result};
+use base::{Clock, Error, ErrorKind, Result};
 use bytes::Bytes;
 use cluster::Members;
 use cluster::member::Role;
@@ -75,8 +75,10 @@ pub struct AlertmanagerOwners {
 }
 
 impl AlertmanagerOwners {
-    pub(super) fn new(members: Members, network: Option<(Arc<Client>, Services)>) -> Self {
-        let copies = network.as_ref().map(|(client, _)| AlertCopies::new(members.clone(), client.clone()));
+    pub(super) fn new(members: Members, network: Option<(Arc<Client>, Services)>, clock: &Clock) -> Self {
+        let copies = network
+            .as_ref()
+            .map(|(client, _)| AlertCopies::new(members.clone(), client.clone(), clock.clone()));
         Self { members, network, copies }
     }
 

@@ -161,7 +161,7 @@ impl Cluster for HttpCluster {
             let mut problems = notices.problems();
             problems.extend(health.problems.iter().map(ToString::to_string));
             let view = self.members.view();
-            let mut notes = notices.notes();
+            let mut notes = notices.notes(self.members.read(|_, now_ns| now_ns));
             if handoff.copies() <= 1 || view.ingester_count() <= 1 {
                 notes.push("unflushed data is on the disk of a single ingester".to_owned());
             }

@@ -12,7 +12,8 @@ use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use tokio::time::Instant;
 
 /// Part of the bucket with one document for each node that had a local storage.
 const FOLDER: &str = "older-blocks";

@@ -5,7 +5,7 @@ use super::{Client, OutboxPart};
 use crate::outbox::CLIENT_TENANT;
 use crate::outbox::detail::{Detail, DetailSelection, START};
 use base::unit::{MS_NS, SECOND_NS};
-use base::{Clock, Error, Result};
+use base::{Error, Result};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -106,8 +106,8 @@ impl Client {
     /// Sends the next rows of a request. Returns whether there are no more at the moment.
     async fn send_portion(&self, detail: &Arc<Detail>, tenant: &str, mut open: OpenRequest) -> Result<bool> {
         let selection = DetailSelection::new(&open.request, &self.config, tenant)?;
-        let is_over =
-            Clock::System.now_ns() > open.request.end_ms.saturating_mul(MS_NS).saturating_add(LATE_ROWS_NS);
+        let is_over = self.outbox.clock().now_ns()
+            > open.request.end_ms.saturating_mul(MS_NS).saturating_add(LATE_ROWS_NS);
         let (log, from) = (detail.clone(), open.next);
         let read = task::spawn_blocking_job("detail_read", move || log.read(&selection, from)).await;
         let portion = read.map_err(|error| Error::bug("reading detail panicked").with_source(error))??;

@@ -263,12 +263,12 @@ impl SeriesOptions {
         })
     }
 
-    /// The series of an encoded request.
-    pub fn rows(&self, body: &[u8]) -> Vec<SeriesRow> {
+    /// The series of an encoded request that arrives at `now_ns`.
+    pub fn rows(&self, body: &[u8], now_ns: i64) -> Vec<SeriesRow> {
         let mut rows = Rows::default();
         let translated = proto::metrics(body).and_then(|mut metrics| {
             if let Some(exporter) = &self.exporter {
-                return exporter.translate(metrics, &mut rows);
+                return exporter.translate(metrics, now_ns, &mut rows);
             }
             // Scraped series that have passed a processor keep their labels.
             let scopes = metrics.resources.iter_mut().flat_map(|resource| &mut resource.scopes);

@@ -37,14 +37,14 @@ pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
 }
 
 impl HealthCheck {
-    fn answer(&self, asked: &str, started: Timestamp) -> Response {
+    fn answer(&self, asked: &str, started: Timestamp, now: Timestamp) -> Response {
         let path = self.0.path.as_str();
         let is_own = if path.ends_with('/') { asked.starts_with(path) } else { asked == path };
         match &self.0.response_body {
             _ if !is_own => StatusCode::NOT_FOUND.into_response(),
             Some(body) => body.clone().into_response(),
             None => {
-                let uptime = format!("{}s", Timestamp::now().as_second() - started.as_second());
+                let uptime = format!("{}s", now.as_second() - started.as_second());
                 Json(json!({"status": "Server available", "upSince": started.to_string(), "uptime": uptime}))
                     .into_response()
             }
@@ -55,9 +55,11 @@ impl HealthCheck {
 #[async_trait::async_trait]
 impl Source for HealthCheck {
     async fn run(&self, job: Arc<Job>, mut stop: Stop) -> Result<()> {
-        let (check, started) = (self.clone(), Timestamp::now());
-        let router =
-            Router::new().fallback(move |uri: Uri| std::future::ready(check.answer(uri.path(), started)));
+        let clock = job.clock.clone();
+        let now = move || Timestamp::from_nanosecond(clock.now_ns().into()).unwrap_or_default();
+        let (check, started) = (self.clone(), now());
+        let router = Router::new()
+            .fallback(move |uri: Uri| std::future::ready(check.answer(uri.path(), started, now())));
         serve_with_tls(
             &self.0.endpoint,
             tls::open(&self.0.tls)?,

@@ -7,7 +7,7 @@ use super::copy::DocumentCopy;
 use super::listing::{Listing, by_document, repair_mark_name};
 use super::{Announcement, Documents};
 use crate::{Bucket, ChangeMark};
-use base::{Clock, ErrorKind, Result};
+use base::{ErrorKind, Result};
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, FuturesUnordered, StreamExt as _, TryStreamExt as _};
 use parking_lot::Mutex;
@@ -39,8 +39,6 @@ type PartEntry = (Announcement, Arc<Part>);
 #[derive(Debug, Default)]
 pub(crate) struct Parts {
     by_prefix: Mutex<BTreeMap<Arc<str>, PartEntry>>,
-    /// Clock of the repair marks.
-    pub(super) clock: Mutex<Clock>,
 }
 
 impl Parts {

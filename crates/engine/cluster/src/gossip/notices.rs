@@ -2,7 +2,6 @@
 
 use super::{Gossip, Message, PRESENCE_PROTOCOL};
 use crate::identity::presence::Presence;
-use base::Clock;
 use base::unit::{SECOND_NS, go_duration_text};
 use futures_util::future::join_all;
 use model::BoxFuture;
@@ -97,7 +96,7 @@ impl Notices {
     }
 
     /// Sentences about everything else. Acknowledged rows are as safe during an outage of the bucket as before.
-    pub fn notes(&self) -> Vec<String> {
+    pub fn notes(&self, now_ns: i64) -> Vec<String> {
         let mut notes = Vec::from_iter(self.flush_failure());
         if let Some(cause) = self.outages.values().next() {
             let nodes = names(self.outages.keys());
@@ -112,7 +111,7 @@ impl Notices {
             ));
         }
         for (kind, RepairCount { objects, nodes, last_ns }) in &self.repairs {
-            let age_ns = Clock::System.now_ns().saturating_sub(*last_ns).max(SECOND_NS);
+            let age_ns = now_ns.saturating_sub(*last_ns).max(SECOND_NS);
             notes.push(format!(
                 "the bucket had lost {kind} objects, and {} put {objects} back, the last one {} ago; if a lifecycle rule deletes old \
                  objects, remove it",
@@ -162,6 +161,7 @@ mod tests {
     use super::*;
     use crate::member::Member;
     use crate::members::Members;
+    use base::Clock;
 
     #[tokio::test(start_paused = true)]
     async fn other_nodes_report_a_failing_flush_after_two_minutes() {

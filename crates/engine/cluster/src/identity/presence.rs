@@ -15,7 +15,7 @@ pub use record::Record;
 use super::OBJECT;
 use super::place::Place;
 use crate::members::Members;
-use base::{Clock, Error, ErrorKind, Result};
+use base::{Error, ErrorKind, Result};
 use bucket::{Bucket, Object};
 use model::BoxFuture;
 use parking_lot::Mutex;
@@ -195,7 +195,7 @@ impl Presence {
                     found => was_removed = found.is_err(),
                 }
             }
-            let name = format!("{PREFIX}/{:020}-{:016x}", Clock::System.now_ns(), rand::random::<u64>());
+            let name = format!("{PREFIX}/{:020}-{:016x}", bucket.clock().now_ns(), rand::random::<u64>());
             bucket.unless_away(bucket.put(&name, record.encode()?)).await?;
             let mut known = listed.clone().unwrap_or_default();
             known.insert(name.clone());

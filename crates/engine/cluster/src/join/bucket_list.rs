@@ -44,7 +44,7 @@ struct MemberObject {
 impl BucketList {
     /// The list in `bucket`, with an entry for the node called `own_name`.
     pub fn new(bucket: Bucket, own_name: Arc<str>) -> Self {
-        Self { bucket, own_name, clock: Clock::System, state: Mutex::default() }
+        Self { clock: bucket.clock().clone(), bucket, own_name, state: Mutex::default() }
     }
 
     async fn renew_and_read(&self, own_address: &str) -> Result<Vec<String>> {

@@ -63,7 +63,7 @@ impl KeyValueList {
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for unusable settings.
-    pub fn open(config: &KvStoreConfig, own_name: &Arc<str>) -> Result<Option<Self>> {
+    pub fn open(config: &KvStoreConfig, own_name: &Arc<str>, clock: Clock) -> Result<Option<Self>> {
         let etcd = &config.etcd;
         let tls_config = TlsClientConfig {
             ca_file: etcd.tls_ca_path.clone().into(),
@@ -82,7 +82,7 @@ impl KeyValueList {
             _ => return Ok(None),
         };
         let (prefix, own_name) = (format!("{}trefoil/", config.prefix), own_name.clone());
-        Ok(Some(Self { store, prefix, own_name, clock: Clock::System, read: Mutex::default() }))
+        Ok(Some(Self { store, prefix, own_name, clock, read: Mutex::default() }))
     }
 
     async fn read(&self, own_address: &str) -> Result<Vec<String>> {

@@ -530,7 +530,7 @@ impl DeleteRequests {
 
     /// Requests that are not finished and were created at least `period_ns` ago, with their deletions.
     pub fn due(&self, period_ns: i64) -> Vec<(Tenant, DeleteRequest, Arc<dyn Deletion>)> {
-        let latest_ns = self.clock.now_ns().saturating_sub(period_ns);
+        let latest_ns = self.clock.confirmed_ns().saturating_sub(period_ns);
         let loaded = self.loaded.read();
         let all = loaded
             .iter()
@@ -558,7 +558,7 @@ impl DeleteRequests {
         for _ in 0..CHANGE_ATTEMPTS {
             let (version, mut requests) = (known.version, known.requests.to_vec());
             edit(&mut requests)?;
-            let now_ns = self.clock.now_ns();
+            let now_ns = self.clock.confirmed_ns();
             requests.retain(|parsed| !parsed.request.is_expired(now_ns));
             let content: Vec<_> = requests.iter().map(|parsed| &parsed.request).collect();
             // First, because without it a request would hide rows that were loaded again.

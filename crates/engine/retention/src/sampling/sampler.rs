@@ -110,7 +110,8 @@ impl Sampler {
         let document = self.0.documents.read(tenant.as_str()).await?;
         let (mut version, content) = document.map_or_else(Default::default, |one| (one.version, one.content));
         let after_ns = limits.trace_sampling_after.ns().max(AGE_MIN_NS);
-        let sampled_ns = self.0.clock.now_ns().saturating_sub(after_ns).div_euclid(WINDOW_NS) * WINDOW_NS;
+        let sampled_ns =
+            self.0.clock.confirmed_ns().saturating_sub(after_ns).div_euclid(WINDOW_NS) * WINDOW_NS;
         let mut progress = match content.as_ref() {
             [] => Progress { sampled_until_ns: sampled_ns },
             json => serde_json::from_slice(json)
@@ -175,7 +176,7 @@ impl Sampler {
 
     /// Adds the traces that have a pinned span in `range` to `kept`. Returns false when there are too many.
     async fn add_pinned(&self, tenant: &Tenant, range: TimeRange, kept: &mut KeptTraces) -> Result<bool> {
-        let pinned = self.0.pins.pinned_rows(tenant, Signal::Span, self.0.clock.now_ns()).await?;
+        let pinned = self.0.pins.pinned_rows(tenant, Signal::Span, self.0.clock.confirmed_ns()).await?;
         for pin in pinned.overlapping(range.start_ns, range.end_ns - 1).0 {
             let range =
                 TimeRange::new(range.start_ns.max(pin.range.start_ns), range.end_ns.min(pin.range.end_ns));

@@ -4,7 +4,7 @@ use super::tenant_rules::RulesByTenant;
 use crate::block::{Block, BlockMeta};
 use crate::catalogue::Catalogue;
 use crate::retention_rules::{BlockRetention, RetentionRules, SelectorParser};
-use base::{Clock, Error, Result};
+use base::{Error, Result};
 use bucket::Bucket;
 use model::{BoxFuture, PinnedRows, ReadPins, RunStats, Signal, Tenant, TenantLimits, TimeRange};
 
@@ -37,7 +37,7 @@ pub fn expired_rows<'a>(
     now_ns: i64,
 ) -> BoxFuture<'a, Result<Vec<ExpiredRows>>> {
     Box::pin(async move {
-        let catalogue = Catalogue::new(bucket.clone(), signal, String::new(), Clock::System);
+        let catalogue = Catalogue::new(bucket.clone(), signal, String::new(), bucket.clock().clone());
         catalogue.open().await?;
         let (state, mut rules_by_tenant) =
             (catalogue.state(), RulesByTenant::new(limits, signal, parse_selector));

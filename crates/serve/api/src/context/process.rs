@@ -1,6 +1,5 @@
 //! The process around a server, as the endpoints for administration see it.
 
-use base::Clock;
 use model::BoxFuture;
 use std::collections::BTreeMap;
 
@@ -96,7 +95,7 @@ impl Default for Process {
             build: Build { version: env!("CARGO_PKG_VERSION").to_owned(), ..Build::default() },
             config_text: Box::new(|_| String::new()),
             flags: BTreeMap::new(),
-            start_ns: Clock::System.now_ns(),
+            start_ns: 0,
             log_level: Box::new(FixedLevel),
             services: Box::new(Vec::new),
         }

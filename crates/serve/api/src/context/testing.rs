@@ -12,7 +12,12 @@ impl Context {
     pub fn with_store<S: Append + Select + Follow + Operate + 'static>(store: Arc<S>, pool: Pool) -> Self {
         let store = SignalStore::new(store);
         Self::new(ContextParts {
-            core: Core::new(Arc::new(Config::for_tests()), PerSignal::new(|_| store.clone()), pool),
+            core: Core::new(
+                Arc::new(Config::for_tests()),
+                PerSignal::new(|_| store.clone()),
+                pool,
+                base::Clock::System,
+            ),
             access: Access::default(),
             services: Services::default(),
             cluster: Arc::new(SingleProcess),

@@ -4,7 +4,7 @@
 //! password after the other, and the last correct password of each user is remembered as a SHA-256.
 
 use super::{Permission, Token, TokenRequest, hash};
-use base::{Clock, Error, Result};
+use base::{Error, Result};
 use config::Secret;
 use hashbrown::HashMap;
 use model::Tenant;
@@ -46,7 +46,7 @@ impl PasswordUsers {
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for a text that is not a bcrypt hash.
-    pub fn new(hashes: &BTreeMap<String, Secret>) -> Result<Option<Self>> {
+    pub fn new(hashes: &BTreeMap<String, Secret>, now_ns: i64) -> Result<Option<Self>> {
         if hashes.is_empty() {
             return Ok(None);
         }
@@ -57,7 +57,7 @@ impl PasswordUsers {
                 permissions: [Permission::Read, Permission::Write, Permission::Admin].into(),
                 ..TokenRequest::default()
             };
-            let (_, token) = Token::create(request, Clock::System.now_ns())?;
+            let (_, token) = Token::create(request, now_ns)?;
             Ok((user.clone(), Arc::new(Token { name: user.clone(), ..token })))
         };
         let tokens = hashes.keys().map(token).collect::<Result<_>>()?;
@@ -101,7 +101,7 @@ mod tests {
     #[tokio::test]
     async fn only_the_right_password_of_a_user_is_accepted() {
         let users = BTreeMap::from([("admin".to_owned(), Secret::new(HASH))]);
-        let users = PasswordUsers::new(&users).unwrap().unwrap();
+        let users = PasswordUsers::new(&users, 0).unwrap().unwrap();
         for _ in 0..2 {
             let token = users.authenticate("admin", "secret").await.unwrap();
             assert_eq!(token.permissions.to_string(), "read, write, admin");
@@ -113,8 +113,8 @@ mod tests {
     #[test]
     fn a_text_that_is_no_hash_is_refused() {
         let users = BTreeMap::from([("admin".to_owned(), Secret::new("secret"))]);
-        let error = PasswordUsers::new(&users).unwrap_err().to_string();
+        let error = PasswordUsers::new(&users, 0).unwrap_err().to_string();
         assert!(error.contains("admin") && !error.contains("secret"), "{error}");
-        assert!(PasswordUsers::new(&BTreeMap::new()).unwrap().is_none());
+        assert!(PasswordUsers::new(&BTreeMap::new(), 0).unwrap().is_none());
     }
 }

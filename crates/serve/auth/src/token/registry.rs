@@ -41,7 +41,7 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 const BUCKET_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Tokens that a running server accepts. The default accepts none.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct TokenRegistry {
     clock: Clock,
     file: Option<TokenFile>,
@@ -58,6 +58,24 @@ pub struct TokenRegistry {
     audit: Option<Arc<AuditLog>>,
 }
 
+impl Default for TokenRegistry {
+    fn default() -> Self {
+        Self {
+            // Without tokens, nothing can expire.
+            clock: Clock::manual(0),
+            file: None,
+            shared: None,
+            known: RwLock::default(),
+            quotas: Quotas::default(),
+            charge: Mutex::default(),
+            last_look: tokio::sync::Mutex::default(),
+            own: None,
+            users: None,
+            audit: None,
+        }
+    }
+}
+
 impl TokenRegistry {
     /// Reads the tokens in the file that `config` names, if it requires tokens. Those in `shared` are accepted from the first
     /// [`TokenRegistry::look`] on.
@@ -66,7 +84,7 @@ impl TokenRegistry {
     /// The file exists but cannot be used.
     pub fn open(config: &Config, shared: Option<SharedTokens>, clock: Clock) -> Result<Self> {
         if !config.trefoil.require_token {
-            return Ok(Self::default());
+            return Ok(Self { clock, ..Self::default() });
         }
         let file = TokenFile::new(config.token_file());
         let request = TokenRequest {
@@ -75,7 +93,7 @@ impl TokenRegistry {
             ..TokenRequest::default()
         };
         let (secret, own) = Token::create(request, clock.now_ns())?;
-        let users = PasswordUsers::new(&config.trefoil.basic_auth_users)?;
+        let users = PasswordUsers::new(&config.trefoil.basic_auth_users, clock.now_ns())?;
         let own = Some((Secret::new(secret), Arc::new(own)));
         let registry = Self { clock, shared, own, users, ..Self::default() };
         registry.set_file(file.read()?)?;

@@ -24,10 +24,10 @@ pub(super) struct Passwords {
 }
 
 impl Passwords {
-    pub fn new(settings: &SignInConfig) -> Result<Self> {
+    pub fn new(settings: &SignInConfig, now_ns: i64) -> Result<Self> {
         let directory = (!settings.ldap.url.is_empty()).then(|| Directory::new(&settings.ldap));
         Ok(Self {
-            local: PasswordUsers::new(&password_hashes(settings))?,
+            local: PasswordUsers::new(&password_hashes(settings), now_ns)?,
             directory,
             waiting: Semaphore::new(WAITING_MAX),
         })

@@ -48,16 +48,18 @@ pub struct AlertCopies {
     members: Members,
     client: Arc<Client>,
     store: Arc<Mutex<CopyStore>>,
+    clock: Clock,
 }
 
 impl AlertCopies {
-    pub(super) fn new(members: Members, client: Arc<Client>) -> Self {
-        Self { members, client, store: Arc::default() }
+    pub(super) fn new(members: Members, client: Arc<Client>, clock: Clock) -> Self {
+        Self { members, client, store: Arc::default(), clock }
     }
 
     /// Lets other nodes keep copies in this process.
     pub(super) fn serve(&self, services: &Services) {
-        services.add(COPIES, Arc::new(CopiesService(self.store.clone())));
+        services
+            .add(COPIES, Arc::new(CopiesService { store: self.store.clone(), clock: self.clock.clone() }));
     }
 
     /// Keeps copies of the firing `alerts`, and removes those of the resolved ones. Rules repeat both, so there is only one attempt.
@@ -100,7 +102,7 @@ impl AlertCopies {
 
     async fn ask(&self, holder: &Member, message: &CopiesMessage) -> Result<Vec<PostedAlert>> {
         if self.members.view().is_own(&holder.name) {
-            return Ok(apply(&self.store, message));
+            return Ok(apply(&self.store, message, &self.clock));
         }
         let body =
             serde_json::to_vec(message).map_err(|e| Error::bug("alerts have no JSON").with_source(e))?;
@@ -111,8 +113,8 @@ impl AlertCopies {
     }
 }
 
-fn apply(store: &Mutex<CopyStore>, message: &CopiesMessage) -> Vec<PostedAlert> {
-    let (mut store, now_ns) = (store.lock(), Clock::System.now_ns());
+fn apply(store: &Mutex<CopyStore>, message: &CopiesMessage, clock: &Clock) -> Vec<PostedAlert> {
+    let (mut store, now_ns) = (store.lock(), clock.now_ns());
     store.sweep(now_ns);
     store.update(&message.tenant, &message.alerts, now_ns);
     store.prolong(&message.tenant, &message.rules, now_ns)
@@ -202,15 +204,18 @@ impl CopyStore {
 }
 
 /// Answers the operation [`COPIES`].
-struct CopiesService(Arc<Mutex<CopyStore>>);
+struct CopiesService {
+    store: Arc<Mutex<CopyStore>>,
+    clock: Clock,
+}
 
 impl Service for CopiesService {
     fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
-        let store = self.0.clone();
+        let (store, clock) = (self.store.clone(), self.clock.clone());
         Box::pin(task::run_blocking(move || -> Result<Bytes> {
             let message: CopiesMessage = serde_json::from_slice(&body)
                 .map_err(|e| Error::invalid("cannot read the alerts of another node").with_source(e))?;
-            let alerts = serde_json::to_vec(&apply(&store, &message));
+            let alerts = serde_json::to_vec(&apply(&store, &message, &clock));
             alerts.map(Bytes::from).map_err(|e| Error::bug("alerts have no JSON").with_source(e))
         }))
     }

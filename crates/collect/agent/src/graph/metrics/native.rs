@@ -122,7 +122,7 @@ mod tests {
     fn there_and_back(histogram: &Histogram) -> Vec<Histogram> {
         let labels = Labels::from_pairs([("__name__", "h"), ("job", "a"), ("le_x", "1")]);
         let row = SeriesRow { labels, histograms: vec![(5, histogram.clone())], ..SeriesRow::default() };
-        let rows = SeriesOptions::default().rows(&of_series(&[row], MetricOptions::default()).encode());
+        let rows = SeriesOptions::default().rows(&of_series(&[row], MetricOptions::default()).encode(), 0);
         rows.into_iter().flat_map(|row| row.histograms).map(|(_, histogram)| histogram).collect()
     }
 

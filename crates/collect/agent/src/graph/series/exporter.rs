@@ -2,7 +2,6 @@
 
 use super::{Rows, SeriesRow};
 use crate::client::naming::{self, Conventions, LabelMap, Naming};
-use base::Clock;
 use model::Labels;
 use std::sync::Arc;
 use wire::WireError;
@@ -39,11 +38,12 @@ impl SeriesExporter {
     pub(super) fn translate(
         &self,
         data: MetricsData<'_>,
+        now_ns: i64,
         rows: &mut Rows,
     ) -> Result<RejectedPoints, WireError> {
         let mut rejected = RejectedPoints::default();
         for mut resource in data.resources {
-            self.add_info(&resource, rows);
+            self.add_info(&resource, now_ns, rows);
             for scope in &mut resource.scopes {
                 let metrics = std::mem::take(&mut scope.metrics);
                 let common = self.naming.common_labels(&resource.attributes, scope);
@@ -72,11 +72,11 @@ impl SeriesExporter {
     }
 
     /// Adds `target_info` and `otel_scope_info`.
-    fn add_info(&self, resource: &ResourceMetrics<'_>, rows: &mut Rows) {
+    fn add_info(&self, resource: &ResourceMetrics<'_>, now_ns: i64, rows: &mut Rows) {
         let is_alloy = self.naming.conventions == Conventions::Alloy;
         let metrics = resource.scopes.iter().flat_map(|scope| &scope.metrics);
         let ts_ms = match is_alloy {
-            true => Clock::System.now_ns() / 1_000_000,
+            true => now_ns / 1_000_000,
             false => {
                 metrics.flat_map(|metric| metric.data.headers()).map(PointHeader::ts_ms).max().unwrap_or(0)
             }

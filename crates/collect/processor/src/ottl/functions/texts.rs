@@ -256,7 +256,8 @@ fn format_text<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Valu
     }));
     let printf = PRINT_FUNCTIONS.iter().find(|function| function.name == "printf");
     let printf = printf.ok_or_else(|| Error::invalid("Format: the function is missing"))?;
-    let (clock, mut regexes) = (base::Clock::System, Regexes::default());
+    // `printf` does not read the time.
+    let (clock, mut regexes) = (base::Clock::manual(0), Regexes::default());
     let mut context =
         TemplateContext { line: "", ts_ns: 0, clock: &clock, regexes: &mut regexes, host: None };
     let printed = (printf.call)(&mut context, &arguments)?;

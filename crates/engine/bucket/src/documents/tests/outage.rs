@@ -43,7 +43,7 @@ impl World {
         bucket.set_other_servers(move || others);
         bucket.set_all_read_journals(|| true);
         bucket.set_connection(connection);
-        *bucket.inner.document_parts.clock.lock() = self.clock.clone();
+        bucket.set_clock(self.clock.clone());
         let documents = Documents::new(bucket.with_prefix("rules").unwrap());
         let journal = Collection::new(documents.clone(), JOURNAL, Frame::JSON_LIST);
         Server { background: tokio::spawn(bucket.keep_documents()), bucket, copy, documents, journal }

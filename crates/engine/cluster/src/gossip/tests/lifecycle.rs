@@ -63,8 +63,11 @@ impl World {
             incarnation: self.starts.fetch_add(1, Ordering::Relaxed),
             ..Member::new(setup.name, &address, vec![Role::Ingester])
         };
-        let join = JoinAddresses::new(&setup.join, &own.name, bucket)?
-            .with_key_value_store(&setup.store, &own.name)?;
+        let join = JoinAddresses::new(&setup.join, &own.name, bucket)?.with_key_value_store(
+            &setup.store,
+            &own.name,
+            Clock::System,
+        )?;
         let identity =
             Identity::new(bucket, "").with_keys(vec![setup.key.to_owned()]).with_home(setup.disk.path());
         let (members, transport) = (Members::new(own, Clock::manual(0)), self.network.transport(&address));
@@ -118,12 +121,15 @@ async fn running_nodes_put_a_lost_id_back_and_every_status_tells() {
     let (a, b) = (world.setup("a", 1, &[1]), world.setup("b", 2, &[1]));
     let (_a, b, id) = (world.run(&a).await, world.run(&b).await, world.id().await);
     sleep(Duration::from_secs(100)).await;
-    assert_eq!(b.gossip.notices().await.notes(), [""; 0]);
+    assert_eq!(b.gossip.notices().await.notes(Clock::System.now_ns()), [""; 0]);
     world.bucket.delete(ID).await.unwrap();
     sleep(Duration::from_secs(61)).await;
     assert_eq!(world.id().await, id);
     let notices = b.gossip.notices().await;
-    assert!(notices.notes()[0].contains("lost cluster objects, and a put 1 back"), "{notices:?}");
+    assert!(
+        notices.notes(Clock::System.now_ns())[0].contains("lost cluster objects, and a put 1 back"),
+        "{notices:?}"
+    );
     assert_eq!(notices.problems(), [""; 0]);
 }
 
@@ -199,12 +205,15 @@ async fn a_node_rejoins_by_its_disk_while_the_bucket_is_away() {
         assert_eq!(a.gossip.members.view().member("b").unwrap().member.address, address(3));
         assert!(restarted.gossip.identity().has_id());
         let notices = a.gossip.notices().await;
-        assert!(notices.notes()[0].starts_with("the bucket cannot be reached from b,"), "{notices:?}");
+        assert!(
+            notices.notes(Clock::System.now_ns())[0].starts_with("the bucket cannot be reached from b,"),
+            "{notices:?}"
+        );
         assert_eq!(notices.problems(), [""; 0]);
         b.bucket.set_connection(Connection::Works);
         sleep(Duration::from_secs(35)).await;
         assert!(restarted.gossip.identity().is_complete());
-        assert_eq!(a.gossip.notices().await.notes(), [""; 0]);
+        assert_eq!(a.gossip.notices().await.notes(Clock::System.now_ns()), [""; 0]);
     }
 }
 
@@ -329,7 +338,7 @@ async fn a_node_does_not_start_alone_while_consul_refuses_it() {
     let a = Setup { store, ..world.setup("a", 1, &[]) };
 
     let join = JoinAddresses::new(&[], &"a".into(), &a.bucket).unwrap();
-    let join = join.with_key_value_store(&a.store, &"a".into()).unwrap();
+    let join = join.with_key_value_store(&a.store, &"a".into(), Clock::System).unwrap();
     join.resolve("a:1", &[]).await;
     assert!(join.failure().unwrap().contains("403 Forbidden: ACL not found"), "{:?}", join.failure());
 

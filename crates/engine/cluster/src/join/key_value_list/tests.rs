@@ -13,7 +13,7 @@ use std::time::Instant;
 async fn check_list(config: &KvStoreConfig) {
     let clock = Clock::manual(1_700_000_000_000_000_000);
     let list = |name: &str| {
-        let list = KeyValueList::open(config, &name.into()).unwrap().unwrap();
+        let list = KeyValueList::open(config, &name.into(), Clock::System).unwrap().unwrap();
         KeyValueList { clock: clock.clone(), ..list }
     };
     let (a, b) = (list("a"), list("b"));
@@ -57,7 +57,7 @@ async fn check_etcd(scheme: &str, options: &[String], client: EtcdConfig) {
     let _server = Server(server);
     let etcd = EtcdConfig { endpoints: vec!["127.0.0.1:9".to_owned(), client_address], ..client };
     let config = KvStoreConfig { store: "etcd".to_owned(), etcd, ..KvStoreConfig::default() };
-    let list = KeyValueList::open(&config, &"probe".into()).unwrap().unwrap();
+    let list = KeyValueList::open(&config, &"probe".into(), Clock::System).unwrap().unwrap();
     let started = Instant::now();
     while let Err(error) = list.store.list("probe").await {
         assert!(started.elapsed().as_secs() < 30, "{error}");
@@ -122,9 +122,9 @@ async fn consul_has_the_list() {
 fn other_places_have_no_list() {
     for store in ["memberlist", "inmemory"] {
         let config = KvStoreConfig { store: store.to_owned(), ..KvStoreConfig::default() };
-        assert!(KeyValueList::open(&config, &"a".into()).unwrap().is_none());
+        assert!(KeyValueList::open(&config, &"a".into(), Clock::System).unwrap().is_none());
     }
     let config = KvStoreConfig { store: "etcd".to_owned(), ..KvStoreConfig::default() };
-    let error = KeyValueList::open(&config, &"a".into()).err().unwrap().to_string();
+    let error = KeyValueList::open(&config, &"a".into(), Clock::System).err().unwrap().to_string();
     assert!(error.contains("common.ring.kvstore.etcd.endpoints"), "{error}");
 }

@@ -2,7 +2,6 @@
 
 use super::labels::LabelSet;
 use super::stage::JsonScratch;
-use base::Clock;
 use template::TemplateScratch;
 
 /// Buffers of one thread for [`super::StreamPipeline::line`] and [`super::StreamPipeline::sample`].
@@ -29,6 +28,4 @@ pub(super) struct Buffers {
     /// Output of a template.
     pub(super) formatted: String,
     pub(super) template: TemplateScratch,
-    /// Clock of the template function `now`.
-    pub(super) clock: Clock,
 }

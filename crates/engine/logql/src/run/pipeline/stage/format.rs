@@ -70,7 +70,7 @@ fn execute_on(
     buffers: &mut Buffers,
 ) -> Result<()> {
     let line = go::decode_utf8(text);
-    let input = Input { fields: labels, line: &line, ts_ns, clock: &buffers.clock };
+    let input = Input { fields: labels, line: &line, ts_ns, clock: &base::Clock::System };
     buffers.formatted.clear();
     template.run(&input, &mut buffers.template, &mut buffers.formatted)
 }

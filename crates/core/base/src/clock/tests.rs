@@ -1,0 +1,56 @@
+use super::Clock;
+use crate::unit::{DAY_NS, HOUR_NS, MINUTE_NS};
+
+const YEAR_NS: i64 = 365 * DAY_NS;
+
+/// A clock whose present time is confirmed.
+fn started() -> Clock {
+    let clock = Clock::shifted();
+    clock.confirmed_ns();
+    clock
+}
+
+/// Whole minutes by which the confirmed time is behind the wall clock.
+fn lag_minutes(clock: &Clock) -> i64 {
+    let confirmed_ns = clock.confirmed_ns();
+    (clock.now_ns() - confirmed_ns + MINUTE_NS / 2) / MINUTE_NS
+}
+
+#[test]
+fn time_that_passes_and_small_corrections_are_confirmed_at_once() {
+    let clock = started();
+    clock.advance(YEAR_NS);
+    assert_eq!(lag_minutes(&clock), 0);
+    clock.step(4 * MINUTE_NS);
+    assert_eq!(lag_minutes(&clock), 0);
+}
+
+#[test]
+fn a_step_forward_is_confirmed_after_a_day() {
+    let clock = started();
+    clock.step(HOUR_NS);
+    assert_eq!(lag_minutes(&clock), 60);
+    clock.advance(23 * HOUR_NS);
+    assert_eq!(lag_minutes(&clock), 60);
+    clock.advance(HOUR_NS);
+    assert_eq!(lag_minutes(&clock), 0);
+}
+
+#[test]
+fn each_new_step_waits_for_its_own_day() {
+    let clock = started();
+    for (step_ns, lag) in [(HOUR_NS, 60), (HOUR_NS, 120), (-2 * HOUR_NS, 0), (2 * HOUR_NS, 120)] {
+        clock.step(step_ns);
+        assert_eq!(lag_minutes(&clock), lag);
+        clock.advance(23 * HOUR_NS);
+    }
+}
+
+#[test]
+fn a_step_back_is_followed_and_its_correction_is_no_step() {
+    let clock = started();
+    for step_ns in [-YEAR_NS, YEAR_NS] {
+        clock.step(step_ns);
+        assert_eq!(lag_minutes(&clock), 0);
+    }
+}
