@@ -1,12 +1,13 @@
 //! A small incident from the push to its findings and errors, by HTTP, tools, the command line and a file.
 
-use crate::harness::{Server, run, run_on, trefoil};
+use crate::harness::{Server, TestClock, now_ns, run, run_on, trefoil};
 use crate::incident_file::Viewer;
 use crate::shop_incident::{PASSWORD, call_tool, send};
 use crate::tools::check_answer;
 use base::unit::{MINUTE_NS, MS_NS, SECOND_NS};
 use reqwest::Method;
 use serde_json::{Value, json};
+use std::time::Duration;
 
 const STACK_TRACE: &str = "java.lang.IllegalStateException: pool exhausted\n\
     \tat com.shop.Pool.take(Pool.java:41)\n\tat com.shop.Payment.charge(Payment.java:12)";
@@ -32,7 +33,7 @@ async fn get(server: &Server, path: &str) -> Value {
 
 /// Pushes half an hour in which `web` calls `payment`, which fails in the last six minutes.
 async fn push_incident(server: &Server) {
-    let now_ns = base::Clock::System.now_ns();
+    let now_ns = now_ns();
     let (mut of_web, mut of_payment, mut lines) = (Vec::new(), Vec::new(), Vec::new());
     for number in (1..=450_i64).rev() {
         let start_ns = now_ns - number * 4 * SECOND_NS;
@@ -159,4 +160,18 @@ async fn an_incident_is_diagnosed_and_marks_outlive_a_restart() {
     assert_eq!(ask(&server, Method::PUT, &state, json!({"state": "unresolved"})).await.0, 204);
     assert_eq!(get(&server, "findings").await["findings"][0]["section"], "now");
     assert_eq!(get(&server, &format!("errors/{error_id}")).await["state"], "unresolved");
+}
+
+#[tokio::test]
+async fn an_incident_is_in_the_present_only_until_time_has_passed() {
+    const DAY: Duration = Duration::from_hours(24);
+    let clock = TestClock::start();
+    let mut server = Server::with_defaults();
+    server.start().await;
+    clock.advance_in_steps(100 * DAY, 100 * DAY).await;
+    push_incident(&server).await;
+    let first = get(&server, "findings").await["findings"][0].take();
+    assert_eq!(json!([first["service"], first["section"]]), json!(["payment", "now"]));
+    clock.advance_in_steps(2 * DAY, DAY).await;
+    assert_eq!(get(&server, "findings").await["findings"], json!([]));
 }

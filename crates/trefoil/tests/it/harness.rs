@@ -1,8 +1,11 @@
-//! What all tests share: servers, agents, commands, ports and waiting.
+//! Parts that all tests share: servers, agents, commands, ports, time and waiting.
 
 mod agent;
+mod clock;
 mod command;
 mod config;
+mod idle;
+mod in_process;
 mod log;
 mod process;
 mod requests;
@@ -11,6 +14,7 @@ mod tokens;
 mod wait;
 
 pub use agent::Agent;
+pub use clock::TestClock;
 pub use command::{program, run, run_on, trefoil};
 pub use log::Log;
 pub use process::Process;
@@ -27,6 +31,7 @@ pub fn free_ports<const COUNT: usize>() -> [u16; COUNT] {
     testkit::free_ports().unwrap()
 }
 
+/// The time of the calling test: that of its [`TestClock`], or else of the system.
 pub fn now_ns() -> i64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos() as i64
+    (SystemTime::now().duration_since(UNIX_EPOCH).unwrap() + clock::advanced()).as_nanos() as i64
 }

@@ -50,6 +50,7 @@ mod metrics;
 mod object_flood;
 mod object_stores;
 mod parquet_export;
+mod passing_time;
 mod pins;
 mod protective_keys;
 mod pushgateway;

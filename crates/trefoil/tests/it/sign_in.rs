@@ -1,6 +1,6 @@
 //! Sign-in over HTTP: cookies, proxy headers, three nodes with different roles, and `trefoil login`.
 
-use crate::harness::{Server, free_ports, program};
+use crate::harness::{Server, TestClock, free_ports, program};
 use futures_util::StreamExt as _;
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
@@ -88,6 +88,18 @@ impl Browser {
 
     async fn of(server: &Server, user: &str) -> Self {
         Self::sign_in(server, json!({"user": user, "password": "secret"})).await
+    }
+}
+
+#[tokio::test]
+async fn a_session_ends_after_a_week() {
+    const HOUR: Duration = Duration::from_hours(1);
+    let clock = TestClock::start();
+    let server = &start(|_| {}).await;
+    let editor = Browser::of(server, "shop-editor").await;
+    for (hours, status) in [(7 * 24 - 1, 200), (2, 401)] {
+        clock.advance_in_steps(hours * HOUR, 12 * HOUR).await;
+        assert_eq!(editor.status(server, LABELS).await, status);
     }
 }
 

@@ -5,6 +5,18 @@ use serde_json::{Value, json};
 use std::path::Path;
 
 impl Server {
+    /// Configures a single server that has only its directory and its ports set.
+    pub fn with_defaults() -> Self {
+        let server = Self::unconfigured();
+        server.write_config(&format!(
+            "server: {{http_listen_address: 127.0.0.1, http_listen_port: {}, otlp_http_port: 0, otlp_grpc_port: 0}}\n\
+             common: {{path_prefix: {}}}\n",
+            server.http_port,
+            server.data().display()
+        ));
+        server
+    }
+
     /// Configures a single server with all ports. `common` is added to the section `common`, in YAML's flow style.
     pub fn new(common: &str) -> Self {
         Self::single(common, "")

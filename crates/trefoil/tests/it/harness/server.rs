@@ -1,11 +1,15 @@
 //! A server: its directory, its ports, and its start and end. `config.rs` has the usual configurations, and `requests.rs` the calls.
 
-use super::{Client, Log, Process, free_ports, program, wait_for};
+use super::in_process::InProcess;
+use super::{Client, Log, Process, clock, free_ports, program, wait_for};
 use rustix::process::Signal;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 /// A single server or a node of a cluster. It is killed, and its directory is removed, when this is dropped.
+///
+/// It runs as a child process, or inside this one if the test has a [`super::TestClock`]. Only a child process can be killed or get
+/// signals, flags, an environment and a control group.
 pub struct Server {
     pub http_port: u16,
     /// 0 if the configuration does not open it.
@@ -20,11 +24,18 @@ pub struct Server {
     pub cgroup: Option<PathBuf>,
     /// `None` unless the server requires tokens.
     pub(super) admin: Option<Client>,
+    /// Sum of the steps of its wall clock.
+    clock_ahead_ns: i64,
     // Fields are dropped in this order, and the process and the log need the directory.
     /// `None` while the server is stopped.
-    process: Option<Process>,
+    running: Option<Running>,
     log: Log,
     dir: tempfile::TempDir,
+}
+
+enum Running {
+    Child(Process),
+    InProcess(InProcess),
 }
 
 impl Server {
@@ -39,7 +50,8 @@ impl Server {
             environment: Vec::new(),
             cgroup: None,
             admin: None,
-            process: None,
+            clock_ahead_ns: 0,
+            running: None,
             log: Log::new("the server", dir.path().join("stderr")),
             dir,
         }
@@ -73,7 +85,7 @@ impl Server {
     pub async fn start(&mut self) {
         self.spawn();
         wait_for("the server is ready", async || {
-            assert_eq!(self.process_mut().exit_status(), None, "the server exited at its start");
+            assert!(!self.has_ended(), "the server exited at its start");
             self.is_ready().await
         })
         .await;
@@ -83,14 +95,32 @@ impl Server {
     pub async fn refusal(&mut self) -> String {
         let earlier_bytes = self.log.text().len();
         self.spawn();
-        wait_for("the server refuses to start", async || self.process_mut().exit_status()).await;
-        self.process = None;
+        wait_for("the server refuses to start", async || self.has_ended()).await;
+        self.running = None;
         self.log.text().split_off(earlier_bytes)
     }
 
     /// Starts the server without waiting for it.
     pub fn spawn(&mut self) {
-        assert!(self.process.is_none(), "the server runs already");
+        assert!(self.running.is_none(), "the server runs already");
+        self.running = Some(if clock::exists() {
+            Running::InProcess(self.spawn_in_process())
+        } else {
+            Running::Child(self.spawn_child())
+        });
+    }
+
+    fn spawn_in_process(&self) -> InProcess {
+        let needs_process = !self.flags.is_empty() || !self.environment.is_empty() || self.cgroup.is_some();
+        assert!(!needs_process, "a server under a test clock has no process of its own");
+        let own_clock = clock::for_server();
+        own_clock.step(self.clock_ahead_ns);
+        let (server, time) = InProcess::spawn(self.config(), own_clock, self.log.open());
+        clock::add(time);
+        server
+    }
+
+    fn spawn_child(&self) -> Process {
         let mut command = Command::new(program());
         if let Some(cgroup) = &self.cgroup {
             command = Command::new("sh");
@@ -102,18 +132,36 @@ impl Server {
             .envs(self.environment.iter().map(|(name, value)| (name, value)))
             .stdout(Stdio::null())
             .stderr(self.log.open());
-        self.process = Some(Process::spawn(&mut command));
+        Process::spawn(&mut command)
     }
 
     /// Asks the server to end, and waits until it has.
     pub async fn terminate(&mut self) {
-        self.process_mut().terminate().await;
-        self.process = None;
+        match self.running.as_mut().expect("the server does not run") {
+            Running::Child(process) => {
+                process.terminate().await;
+            }
+            Running::InProcess(server) => {
+                server.stop();
+                wait_for("the server ends", async || server.has_ended()).await;
+            }
+        }
+        self.running = None;
     }
 
     /// `kill -9`.
     pub fn kill(&mut self) {
-        self.process = None;
+        assert!(!clock::exists(), "a server under a test clock cannot be killed");
+        self.running = None;
+    }
+
+    /// Sets the wall clock of this server forward or back, also for its later starts. The test must have a [`super::TestClock`].
+    pub fn step_clock(&mut self, by_ns: i64) {
+        assert!(clock::exists(), "the clock of a child process cannot be set");
+        self.clock_ahead_ns += by_ns;
+        if let Some(Running::InProcess(server)) = &self.running {
+            server.clock().step(by_ns);
+        }
     }
 
     pub fn signal(&self, signal: Signal) {
@@ -126,10 +174,14 @@ impl Server {
     }
 
     fn process(&self) -> &Process {
-        self.process.as_ref().expect("the server does not run")
+        let Some(Running::Child(process)) = &self.running else { panic!("the server has no process") };
+        process
     }
 
-    fn process_mut(&mut self) -> &mut Process {
-        self.process.as_mut().expect("the server does not run")
+    fn has_ended(&mut self) -> bool {
+        match self.running.as_mut().expect("the server does not run") {
+            Running::Child(process) => process.exit_status().is_some(),
+            Running::InProcess(server) => server.has_ended(),
+        }
     }
 }

@@ -1,5 +1,6 @@
 //! Waiting for a condition.
 
+use super::clock;
 use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
@@ -40,8 +41,10 @@ impl<T> Outcome for Result<T, String> {
 }
 
 /// Repeats `check` until its condition is met, and returns its value. `what` names the condition if the test fails.
+///
+/// A [`super::TestClock`] is advanced between the checks, by at most [`TIMEOUT`]. What does not follow it gets that long in real time.
 pub async fn wait_for<O: Outcome>(what: &str, mut check: impl AsyncFnMut() -> O) -> O::Value {
-    let started = Instant::now();
+    let (started, advanced_max) = (Instant::now(), clock::advanced() + TIMEOUT);
     loop {
         match check().await.into_result() {
             Ok(value) => return value,
@@ -49,7 +52,11 @@ pub async fn wait_for<O: Outcome>(what: &str, mut check: impl AsyncFnMut() -> O)
                 assert!(started.elapsed() < TIMEOUT, "timed out after {TIMEOUT:?}: {what}: {found}")
             }
         }
-        tokio::time::sleep((started.elapsed() / 10).clamp(SHORTEST_PAUSE, LONGEST_PAUSE)).await;
+        if clock::exists() && clock::advanced() < advanced_max {
+            clock::tick().await;
+        } else {
+            tokio::time::sleep((started.elapsed() / 10).clamp(SHORTEST_PAUSE, LONGEST_PAUSE)).await;
+        }
     }
 }
 

@@ -1,0 +1,222 @@
+//! Whole servers under a clock that the test advances: months that pass, and clocks that are wrong.
+
+use crate::alerts::webhook;
+use crate::harness::{Server, TestClock, free_ports, now_ns, wait_for};
+use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, MS_NS, SECOND_NS};
+use serde_json::{Value, json};
+use std::time::Duration;
+
+const MINUTE: Duration = Duration::from_secs(60);
+const HOUR: Duration = Duration::from_hours(1);
+const DAY: Duration = Duration::from_hours(24);
+const SIGNALS: [&str; 3] = ["logs", "metrics", "traces"];
+
+const RULES: &str =
+    "groups: [{name: shop, rules: [{alert: Orders, expr: 'count_over_time(orders[40d]) > 2', for: 1h}]}]";
+
+/// A server that keeps all signals for `period`, and has default settings otherwise.
+fn server_with_retention(period: &str) -> Server {
+    let server = Server::with_defaults();
+    server.add_config(&format!(
+        "compactor: {{retention_enabled: true}}\n\
+         limits_config: {{retention_period: {period}, compactor_blocks_retention_period: {period}, block_retention: {period}, \
+         max_pinned_size_bytes: 1GB}}\n"
+    ));
+    server
+}
+
+fn add_rules(server: &Server, rules: &str, webhook_url: &str) {
+    let file = server.dir().join("rules.yaml");
+    std::fs::write(&file, rules).unwrap();
+    server.add_config(&format!(
+        "rule_files: ['{}']\nalertmanager: {{webhook_url: '{webhook_url}'}}\n",
+        file.display()
+    ));
+}
+
+async fn post(server: &Server, path: &str, body: Value) {
+    let request = reqwest::Client::new().post(format!("{}{path}", server.url()));
+    let answer =
+        request.header("content-type", "application/json").body(body.to_string()).send().await.unwrap();
+    assert!(answer.status().is_success(), "{path}: {}", answer.text().await.unwrap());
+}
+
+/// Pushes a line, a sample and a span of the service `shop`, and returns their time.
+async fn push_order(server: &Server) -> i64 {
+    let time_ns = now_ns();
+    let time = time_ns.to_string();
+    server.push(&json!({"streams": [{"stream": {"app": "shop"}, "values": [[time, "an order"]]}]})).await;
+    let resource = json!({"attributes": [{"key": "service.name", "value": {"stringValue": "shop"}}]});
+    let metric = json!({"name": "orders", "gauge": {"dataPoints": [{"timeUnixNano": time, "asDouble": 1}]}});
+    let metrics = json!([{"resource": resource, "scopeMetrics": [{"metrics": [metric]}]}]);
+    post(server, "/otlp/v1/metrics", json!({"resourceMetrics": metrics})).await;
+    let span = json!({
+        "traceId": format!("{time_ns:032x}"), "spanId": format!("{time_ns:016x}"), "name": "order",
+        "startTimeUnixNano": time, "endTimeUnixNano": time,
+    });
+    let spans = json!([{"resource": resource, "scopeSpans": [{"spans": [span]}]}]);
+    post(server, "/v1/traces", json!({"resourceSpans": spans})).await;
+    time_ns
+}
+
+/// Numbers of the lines, samples and traces of [`push_order`] in the twelve hours around `time_ns`.
+async fn orders_around(server: &Server, time_ns: i64) -> [usize; 3] {
+    let [start, end] = [-6, 6].map(|hours| (time_ns + hours * HOUR_NS) / SECOND_NS);
+    let range = format!("start={start}&end={end}");
+    let count = async |path: String, list: &str| {
+        let answer = server.get_as("fake", &path).await.unwrap();
+        answer.pointer(list).and_then(Value::as_array).map_or(0, Vec::len)
+    };
+    [
+        count(format!(r#"/loki/api/v1/query_range?query={{app="shop"}}&{range}"#), "/data/result/0/values")
+            .await,
+        count(format!("/prometheus/api/v1/query?query=orders[12h]&time={end}"), "/data/result/0/values")
+            .await,
+        count(format!("/tempo/api/search?q={{}}&{range}"), "/traces").await,
+    ]
+}
+
+/// Number of the objects in the bucket that are blocks of traces. The other signals also have rows that the server writes itself.
+fn trace_blocks(server: &Server) -> usize {
+    let (mut paths, mut count) = (vec![server.data()], 0);
+    while let Some(path) = paths.pop() {
+        let name = path.to_string_lossy();
+        count += usize::from(name.contains("/traces/") && name.ends_with(".block"));
+        paths.extend(path.read_dir().into_iter().flatten().flatten().map(|entry| entry.path()));
+    }
+    count
+}
+
+/// The time that `server` takes for the present, in Unix nanoseconds.
+async fn time_of(server: &Server) -> i64 {
+    let answer = server.get_as("a", "/prometheus/api/v1/query?query=time()").await.unwrap();
+    (answer["data"]["result"][0].as_f64().unwrap() * 1e9) as i64
+}
+
+#[tokio::test]
+async fn thirteen_months_pass_with_retention_compaction_and_a_firing_rule() {
+    let clock = TestClock::start();
+    // Blocks of different days are not compacted, so each month's pushes begin at midnight.
+    let until_midnight = Duration::from_nanos((DAY_NS - now_ns() % DAY_NS) as u64);
+    clock.advance_in_steps(until_midnight, DAY).await;
+    let (mut server, (webhook_url, mut notifications)) = (server_with_retention("1y"), webhook().await);
+    add_rules(&server, RULES, &webhook_url);
+    server.start().await;
+
+    let mut months_ns = Vec::new();
+    for _ in 0..13 {
+        months_ns.push(push_order(&server).await);
+        // The idle streams are flushed meanwhile, so the next order gets blocks of its own.
+        clock.advance_in_steps(HOUR, HOUR).await;
+        push_order(&server).await;
+        clock.advance_in_steps(31 * DAY - HOUR, 3 * DAY).await;
+    }
+
+    // The first two months are more than a year old.
+    for (month, time_ns) in months_ns.iter().enumerate() {
+        let expected = if month < 2 { 0 } else { 2 };
+        assert_eq!(orders_around(&server, *time_ns).await, [expected; 3], "month {month}");
+    }
+    assert_eq!(trace_blocks(&server), 11, "each month has one block after compaction");
+    for signal in SIGNALS {
+        assert!(server.metric("trefoil_store_compactions_total", signal).await >= 13.0, "{signal}");
+    }
+
+    push_order(&server).await;
+    while notifications.try_recv().is_ok() {}
+    let pushed_ns = now_ns();
+    clock.advance_in_steps(HOUR + 5 * MINUTE, MINUTE).await;
+    let notification = wait_for("a notification", async || notifications.try_recv().ok()).await;
+    let alert = &notification["alerts"][0];
+    assert_eq!((&alert["labels"]["alertname"], &alert["status"]), (&json!("Orders"), &json!("firing")));
+    let started: jiff::Timestamp = alert["startsAt"].as_str().unwrap().parse().unwrap();
+    assert_eq!((started.as_nanosecond() as i64 - pushed_ns) / HOUR_NS, 1, "{alert}");
+}
+
+#[tokio::test]
+async fn a_notification_is_repeated_after_four_hours() {
+    let clock = TestClock::start();
+    let (mut server, (webhook_url, mut notifications)) = (Server::with_defaults(), webhook().await);
+    add_rules(&server, "groups: [{name: g, rules: [{alert: Always, expr: vector(1)}]}]", &webhook_url);
+    server.start().await;
+    clock.advance(MINUTE).await;
+    wait_for("the first notification", async || notifications.try_recv().ok()).await;
+    clock.advance_in_steps(4 * HOUR - 6 * MINUTE, 2 * MINUTE).await;
+    assert_eq!(notifications.try_recv().ok(), None);
+    clock.advance_in_steps(12 * MINUTE, 2 * MINUTE).await;
+    let repeated = wait_for("the second notification", async || notifications.try_recv().ok()).await;
+    assert_eq!(repeated["status"], "firing");
+}
+
+#[tokio::test]
+async fn a_clock_that_is_a_year_ahead_for_some_hours_deletes_nothing() {
+    let clock = TestClock::start();
+    let mut server = server_with_retention("30d");
+    server.start().await;
+    let time_ns = push_order(&server).await;
+    server.flush().await;
+    let pin = json!({"startMs": time_ns / MS_NS - 60_000, "endMs": time_ns / MS_NS, "services": ["other"]});
+    post(&server, "/trefoil/api/v1/pins", pin).await;
+
+    server.step_clock(365 * DAY_NS);
+    clock.advance_in_steps(6 * HOUR, HOUR).await;
+    server.step_clock(-365 * DAY_NS);
+    clock.advance_in_steps(2 * HOUR, HOUR).await;
+
+    assert_eq!(orders_around(&server, time_ns).await, [1; 3]);
+    let pins = server.get_as("fake", "/trefoil/api/v1/pins").await.unwrap();
+    assert_eq!(pins["pins"].as_array().unwrap().len(), 1, "{pins}");
+    assert!(server.log_tail().contains("the system clock has stepped"), "{}", server.log_tail());
+}
+
+#[tokio::test]
+async fn retention_follows_a_step_that_lasts_and_a_month_without_power() {
+    let clock = TestClock::start();
+    let mut server = server_with_retention("30d");
+    server.start().await;
+    push_order(&server).await;
+    server.flush().await;
+    server.terminate().await;
+    clock.advance_in_steps(31 * DAY, 31 * DAY).await;
+    assert_eq!(trace_blocks(&server), 1);
+    server.start().await;
+    clock.advance_in_steps(3 * HOUR, HOUR).await;
+    assert_eq!(trace_blocks(&server), 0);
+
+    push_order(&server).await;
+    server.flush().await;
+    server.step_clock(31 * DAY_NS);
+    clock.advance_in_steps(23 * HOUR, HOUR).await;
+    assert_eq!(trace_blocks(&server), 1);
+    clock.advance_in_steps(5 * HOUR, HOUR).await;
+    assert_eq!(trace_blocks(&server), 0);
+}
+
+#[tokio::test]
+async fn a_cluster_stays_together_while_time_passes_and_one_clock_is_set_apart() {
+    let clock = TestClock::start();
+    let (bucket, ports) = (tempfile::tempdir().unwrap(), free_ports::<3>());
+    let join = ports.map(|port| format!("127.0.0.1:{port}"));
+    let node = |name, port| Server::node(name, "all", bucket.path(), port, &join);
+    let [mut a, mut b, mut c] = [node("a", ports[0]), node("b", ports[1]), node("c", ports[2])];
+    for node in [&mut a, &mut b, &mut c] {
+        node.start().await;
+    }
+    let ring = [("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")];
+    a.wait_for_ring(&ring).await;
+    a.push_as("a", "before").await;
+
+    c.step_clock(3 * MINUTE_NS);
+    clock.advance_in_steps(10 * MINUTE, Duration::from_secs(3)).await;
+    for (node, ahead_minutes) in [(&a, 0), (&b, 0), (&c, 3)] {
+        let ahead_ns = time_of(node).await - now_ns();
+        assert_eq!((ahead_ns + MINUTE_NS / 2) / MINUTE_NS, ahead_minutes);
+        assert_eq!(node.get_as("a", "/cluster/status").await.unwrap()["problems"], json!([]));
+    }
+
+    a.terminate().await;
+    b.push_as("a", "meanwhile").await;
+    a.start().await;
+    a.wait_for_ring(&ring).await;
+    assert_eq!(a.lines_of("a").await, ["before", "meanwhile"]);
+}
