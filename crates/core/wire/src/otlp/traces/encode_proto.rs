@@ -1,4 +1,7 @@
 //! Encoder for traces in protobuf: `TracesData` of OTLP, which has the same fields as Tempo's `Trace`.
+//!
+//! The messages of resource, scope and status are written even if they are empty, as in JSON. Tempo always sends them, and Grafana
+//! cannot open a trace that lacks one.
 
 use crate::protobuf::{put_bytes, put_message, put_varint};
 use model::attribute::Value;
@@ -61,12 +64,10 @@ fn span(out: &mut Vec<u8>, span: &Span) {
         put_message(out, 13, |out| link(out, item));
     }
     put_varint(out, 14, u64::from(details.dropped_links));
-    if span.status != 0 || !span.status_message.is_empty() {
-        put_message(out, 15, |out| {
-            put_bytes(out, 2, span.status_message.as_bytes());
-            put_varint(out, 3, u64::from(span.status));
-        });
-    }
+    put_message(out, 15, |out| {
+        put_bytes(out, 2, span.status_message.as_bytes());
+        put_varint(out, 3, u64::from(span.status));
+    });
     put_fixed32(out, 16, details.flags);
 }
 

@@ -183,3 +183,37 @@ fn tags_and_values() {
         )
     );
 }
+
+/// The contents of the fields `number` in each of `messages`.
+fn fields<'a>(messages: &[&'a [u8]], number: u32) -> Vec<&'a [u8]> {
+    let mut found = Vec::new();
+    for message in messages {
+        let mut reader = crate::protobuf::FieldReader::new(message, "message");
+        while let Some((own, value)) = reader.next_field().unwrap() {
+            if own == number {
+                found.push(value.bytes("field").unwrap());
+            }
+        }
+    }
+    found
+}
+
+/// Grafana reads these three messages without testing whether they are there.
+#[test]
+fn resource_scope_and_status_are_sent_even_if_they_are_empty() {
+    let span = |id, status| Span { trace_id: [7; 16], span_id: [id; 8], status, ..Span::default() };
+    let scopes = [ScopeSpans { origin: Origin::default(), spans: vec![span(1, 2), span(2, 0), span(3, 1)] }];
+    let (v1, v2) = (trace_proto(&scopes), trace_v2_proto(&scopes, &ResponseStatus::default()));
+    for trace in [&v1[..], fields(&[&v2], 1)[0]] {
+        let resource_spans = fields(&[trace], 1);
+        let scope_spans = fields(&resource_spans, 2);
+        assert_eq!(fields(&resource_spans, 1), [b""]);
+        assert_eq!(fields(&scope_spans, 1), [b""]);
+        assert_eq!(fields(&fields(&scope_spans, 2), 15), [&[3 << 3, 2][..], &[], &[3 << 3, 1]]);
+        assert_eq!(crate::otlp::traces::proto::traces(trace).unwrap().scopes, scopes);
+    }
+    let json: serde_json::Value = serde_json::from_slice(&trace(&scopes)).unwrap();
+    for path in ["resource", "scopeSpans/0/scope", "scopeSpans/0/spans/1/status"] {
+        assert_eq!(json.pointer(&format!("/batches/0/{path}")), Some(&serde_json::json!({})), "{path}");
+    }
+}
