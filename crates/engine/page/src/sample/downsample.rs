@@ -3,18 +3,38 @@
 //! Queries see a line between the samples that remain. So these are the ones at which the line would otherwise be wrong:
 //!
 //! - the first sample of the series and the last one of each interval;
-//! - those before and after each fall, since a counter was reset there. The other samples of a counter lie on its way up;
-//! - of an interval in which the series falls often, which a counter does not, only the least and the greatest sample, and up to
-//!   two with which the average stays right.
+//! - both sides of each fall, if the series may be a counter, since it was reset there;
+//! - both sides of each step, up or down, unless the interval has too many;
+//! - the least and the greatest sample of a gauge, and up to two samples with which the average stays right.
+//!
+//! Neither the name nor the samples tell a counter from a gauge for certain, so a series that may be either keeps what both need.
 
+use base::unit::MINUTE_NS;
 use model::sample::{Sample, decode_float, is_stale};
 use model::{LabelsRef, RowColumns};
 
 /// Falls within an interval that are taken for resets of a counter whose name does not tell.
 const RESETS_MAX: usize = 2;
 
+/// A step is a change between two samples that is more than so many times the median change in its interval. In a series that is
+/// mostly constant, that is every change.
+const STEP_FACTOR: f64 = 10.0;
+
+/// An interval keeps one step for each such period of its length. Without a limit, a slow counter would hardly shrink.
+const STEP_PERIOD_NS: i64 = 5 * MINUTE_NS;
+
+/// Steps that even the shortest interval keeps.
+const STEP_LIMIT_MIN: usize = 4;
+
 /// Samples of an interval that are kept only for its average.
 const BALANCES: usize = 2;
+
+/// Relative error of the average that is accepted in a series that may be a counter. Most counters rise evenly enough for it, and so
+/// keep one sample of each interval.
+const COUNTER_TOLERANCE: f64 = 0.01;
+
+/// Relative error of the average that is accepted in a gauge. It only covers rounding.
+const GAUGE_TOLERANCE: f64 = 1e-9;
 
 /// Label with the name of the metric.
 const METRIC_NAME: &str = "__name__";
@@ -77,40 +97,61 @@ fn keep_samples(points: &[Point], interval_ns: i64, is_counter: bool, keep: &mut
     for stretch in points.split(|point| is_stale(point.value)) {
         let mut before: Option<&Point> = None;
         for interval in intervals(stretch, interval_ns) {
-            let (Some(first), Some(last)) = (interval.first(), interval.last()) else { continue };
-            if before.is_none_or(|before| first.ts_ns - before.ts_ns > interval_ns) {
-                keep(first);
-            }
-            keep(last);
-            let line: Vec<&Point> = before.into_iter().chain(interval).collect();
-            let falls = || line.windows(2).filter(|pair| pair[1].value < pair[0].value);
-            match is_counter || falls().count() <= RESETS_MAX {
-                true => falls().flatten().copied().for_each(&mut *keep),
-                false => keep_shape(&line, keep),
-            }
-            before = Some(last);
+            let Some(first) = interval.first() else { continue };
+            // The line does not cross a gap of the series.
+            let start = before.filter(|before| first.ts_ns - before.ts_ns <= interval_ns);
+            let line: Vec<&Point> = start.into_iter().chain(interval).collect();
+            choose(&line, interval_ns, is_counter).into_iter().for_each(|at| keep(line[at]));
+            before = interval.last();
         }
     }
 }
 
-/// Keeps the least and the greatest sample of an interval, and those with which the area below the line stays nearly as it was. `line`
-/// also has the sample before the interval.
-fn keep_shape(line: &[&Point], keep: &mut impl FnMut(&Point)) {
-    let positions = || 0..line.len();
-    let by_value = |a: &usize, b: &usize| line[*a].value.total_cmp(&line[*b].value);
-    let (Some(least), Some(greatest)) = (positions().min_by(by_value), positions().max_by(by_value)) else {
-        return;
-    };
-    keep(line[least]);
-    keep(line[greatest]);
-    let mut kept = vec![0, least, greatest, line.len() - 1];
+/// Returns the ascending positions of the samples that remain of `line`: an interval, and the sample before it unless there is a gap.
+/// `line` is not empty.
+fn choose(line: &[&Point], interval_ns: i64, is_counter: bool) -> Vec<usize> {
+    let falls: Vec<usize> = (1..line.len()).filter(|at| line[*at].value < line[at - 1].value).collect();
+    let may_be_counter = is_counter || falls.len() <= RESETS_MAX;
+    let resets = if may_be_counter { falls } else { Vec::new() };
+    let mut steps = steps(line);
+    // Resets stay in any case. If they are falls of a gauge, each needs the rise that follows it.
+    if steps.len() > STEP_LIMIT_MIN.max((interval_ns / STEP_PERIOD_NS) as usize) + 2 * resets.len() {
+        steps.clear();
+    }
+    let mut kept = vec![0, line.len() - 1];
+    kept.extend(resets.iter().chain(&steps).flat_map(|at| [at - 1, *at]));
+    // With all falls, the extremes are kept already.
+    if !may_be_counter {
+        let by_value = |a: &usize, b: &usize| line[*a].value.total_cmp(&line[*b].value);
+        kept.extend((0..line.len()).min_by(by_value));
+        kept.extend((0..line.len()).max_by(by_value));
+    }
     kept.sort_unstable();
     kept.dedup();
+    add_balances(line, &mut kept, if may_be_counter { COUNTER_TOLERANCE } else { GAUGE_TOLERANCE });
+    kept
+}
+
+/// Returns the position in `line` of the second sample of each step.
+fn steps(line: &[&Point]) -> Vec<usize> {
+    let change = |at: usize| (line[at].value - line[at - 1].value).abs();
+    let mut changes: Vec<f64> = (1..line.len()).map(change).collect();
+    let Some(last) = changes.len().checked_sub(1) else { return Vec::new() };
+    let (_, median, _) = changes.select_nth_unstable_by(last / 2, f64::total_cmp);
+    (1..line.len()).filter(|at| change(*at) > STEP_FACTOR * *median).collect()
+}
+
+/// Adds the samples to `kept` with which the area below the line stays nearly as it was, unless its relative error is within
+/// `tolerance`.
+fn add_balances(line: &[&Point], kept: &mut Vec<usize>, tolerance: f64) {
     let whole: f64 = line.windows(2).map(|pair| area(pair[0], pair[1])).sum();
     for _ in 0..BALANCES {
         let kept_area: f64 = kept.windows(2).map(|pair| area(line[pair[0]], line[pair[1]])).sum();
-        let Some((at, sample)) = balance(line, &kept, whole - kept_area) else { break };
-        keep(line[sample]);
+        let missing = whole - kept_area;
+        if missing.abs() <= whole.abs() * tolerance {
+            break;
+        }
+        let Some((at, sample)) = balance(line, kept, missing) else { break };
         kept.insert(at, sample);
     }
 }

@@ -2,9 +2,14 @@ use super::*;
 use model::sample::{STALE_BITS, float_body};
 use model::{Labels, RowRef};
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 
 const SECOND_NS: i64 = 1_000_000_000;
 const INTERVAL_NS: i64 = 300 * SECOND_NS;
+const HOUR_NS: i64 = 3600 * SECOND_NS;
+
+/// Names of a gauge. The second one ends like that of a counter.
+const GAUGE_NAMES: [&str; 2] = ["replicas", "replica_count"];
 
 /// Samples every 15 seconds, as (seconds, value).
 fn every_15_seconds(values: &[f64]) -> Vec<(i64, f64)> {
@@ -13,6 +18,11 @@ fn every_15_seconds(values: &[f64]) -> Vec<(i64, f64)> {
 
 /// Samples that remain of a series called `name`.
 fn thinned(name: &str, samples: &[(i64, f64)]) -> Vec<(i64, f64)> {
+    downsampled(name, samples, INTERVAL_NS)
+}
+
+/// Samples that remain of a series called `name` with intervals of `interval_ns`.
+fn downsampled(name: &str, samples: &[(i64, f64)], interval_ns: i64) -> Vec<(i64, f64)> {
     let bodies: Vec<_> = samples.iter().map(|(_, value)| float_body(*value)).collect();
     let rows = samples.iter().zip(&bodies).map(|((seconds, _), body)| RowRef {
         ts_ns: seconds * SECOND_NS,
@@ -20,7 +30,7 @@ fn thinned(name: &str, samples: &[(i64, f64)]) -> Vec<(i64, f64)> {
         metadata: LabelsRef::EMPTY,
     });
     let labels = Labels::from_pairs([("__name__", name)]);
-    match downsample(labels.as_ref(), &RowColumns::from_rows(rows), INTERVAL_NS) {
+    match downsample(labels.as_ref(), &RowColumns::from_rows(rows), interval_ns) {
         None => samples.to_vec(),
         Some(rows) => {
             rows.rows().map(|row| (row.ts_ns / SECOND_NS, decode_float(row.body).unwrap())).collect()
@@ -44,6 +54,17 @@ fn average(samples: &[(i64, f64)]) -> f64 {
 /// The samples up to the last one of the interval `number`.
 fn until(samples: &[(i64, f64)], number: i64) -> &[(i64, f64)] {
     &samples[..samples.partition_point(|(seconds, _)| seconds / 300 <= number)]
+}
+
+/// Largest distance of one of `samples` from the line through `kept`, which is what queries see.
+fn largest_error(samples: &[(i64, f64)], kept: &[(i64, f64)]) -> f64 {
+    let error = |(seconds, value): &(i64, f64)| {
+        let next = kept.partition_point(|sample| sample.0 < *seconds).max(1);
+        let (start, end) = (kept[next - 1], kept[next]);
+        let part = (seconds - start.0) as f64 / (end.0 - start.0) as f64;
+        (start.1 + (end.1 - start.1) * part - value).abs()
+    };
+    samples.iter().map(error).fold(0.0, f64::max)
 }
 
 #[test]
@@ -81,6 +102,88 @@ fn the_average_stays_where_it_is_far_from_the_middle() {
     let kept = thinned("queue_length", &samples);
     let (before, after) = (average(&samples), average(&kept));
     assert!((before - after).abs() < before * 0.05, "{before} became {after}");
+}
+
+#[test]
+fn an_outage_of_a_minute_stays_one() {
+    let samples: Vec<_> = (0..960).map(|at| (3 + 15 * at, f64::from(!(243..247).contains(&at)))).collect();
+    let kept = downsampled("up", &samples, HOUR_NS);
+    let outage = [(3633, 1.0), (3648, 0.0), (3693, 0.0), (3708, 1.0)];
+    assert_eq!(kept[2..6], outage);
+    assert_eq!(kept.len(), outage.len() + 5);
+}
+
+#[test]
+fn a_step_out_of_noise_keeps_both_sides() {
+    for name in GAUGE_NAMES {
+        for (before, after) in [(10.0, 100.0), (100.0, 10.0)] {
+            let value = |at: i32| if at < 100 { before } else { after } + f64::from(at * 7919 % 101) / 100.0;
+            let samples = every_15_seconds(&(0..240).map(value).collect::<Vec<_>>());
+            let error = largest_error(&samples, &downsampled(name, &samples, HOUR_NS));
+            assert!(error <= 1.0, "{name} from {before} to {after} is wrong by {error}");
+        }
+    }
+}
+
+#[test]
+fn a_gauge_with_too_many_steps_keeps_its_average() {
+    let values: Vec<f64> = (0..960).map(|at| f64::from(at % 12 >= 2)).collect();
+    let samples = every_15_seconds(&values);
+    for name in GAUGE_NAMES {
+        let (before, after) = (average(&samples), average(&downsampled(name, &samples, HOUR_NS)));
+        assert!((before - after).abs() < 0.01, "{name}: {before} became {after}");
+    }
+    assert!(downsampled("up", &samples, HOUR_NS).len() <= 1 + 4 * 5);
+}
+
+#[test]
+fn a_gauge_that_never_falls_keeps_its_average() {
+    let values: Vec<f64> = (0..240).map(|at| f64::from(at).powi(2)).collect();
+    let samples = every_15_seconds(&values);
+    for name in GAUGE_NAMES {
+        let (before, after) = (average(&samples), average(&downsampled(name, &samples, HOUR_NS)));
+        assert!((before - after).abs() < before * 0.1, "{name}: {before} became {after}");
+    }
+}
+
+#[test]
+fn a_counter_with_many_steps_keeps_one_sample_of_each_interval() {
+    let values: Vec<f64> = (0..960).map(|at| f64::from(1000 + at / 5)).collect();
+    for name in ["requests_total", "requests"] {
+        assert_eq!(downsampled(name, &every_15_seconds(&values), HOUR_NS).len(), 1 + 4, "{name}");
+    }
+}
+
+/// Four hours of a gauge that takes another level up to four times in each hour, also in consecutive samples.
+fn step_series() -> impl Strategy<Value = Vec<(i64, f64)>> {
+    let hour =
+        prop::collection::btree_map(prop_oneof![0..240usize, 0..4usize, 236..240usize], -3..10i32, 0..=4);
+    prop::collection::vec(hour, 4).prop_map(|hours| {
+        let mut level = 1;
+        let values = (0..960).map(|at| {
+            level = hours[at / 240].get(&(at % 240)).copied().unwrap_or(level);
+            f64::from(level)
+        });
+        every_15_seconds(&values.collect::<Vec<_>>())
+    })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn steps_of_gauges_stay_exact(samples in step_series(), name in prop::sample::select(&GAUGE_NAMES[..])) {
+        // A second rule finds only the samples that the first one has left.
+        for intervals_ns in [&[INTERVAL_NS][..], &[HOUR_NS], &[INTERVAL_NS, HOUR_NS]] {
+            let kept = intervals_ns.iter().fold(samples.clone(), |kept, ns| downsampled(name, &kept, *ns));
+            prop_assert_eq!(largest_error(&samples, &kept), 0.0);
+            prop_assert_eq!(average(&kept), average(&samples));
+            prop_assert_eq!(increase(&kept), increase(&samples));
+            let intervals = (4 * HOUR_NS / intervals_ns[intervals_ns.len() - 1]) as usize;
+            let steps = samples.windows(2).filter(|pair| pair[0].1 != pair[1].1).count();
+            prop_assert!(kept.len() <= 1 + intervals + 2 * steps);
+        }
+    }
 }
 
 proptest! {
