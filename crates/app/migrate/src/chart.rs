@@ -2,6 +2,7 @@
 //!
 //! Such a file contains keys of the product's configuration, which go the way of a configuration file, and settings of pods.
 
+mod exposure;
 mod stacks;
 mod tables;
 pub mod umbrella;
@@ -159,6 +160,9 @@ fn translate_store(chart: Chart, file: &Value) -> TranslatedValues {
     texts.extend(add_receivers(&mut rest, &mut values));
     texts.extend(take_unknown_mode(&mut rest));
     texts.extend(take_own_zones(&mut rest));
+    tree::remove_empty(&mut rest);
+    texts.extend(exposure::take_all(&mut rest, &mut values));
+    // The steps above may have taken the only key of a section.
     tree::remove_empty(&mut rest);
     let pods = pods(is_distributed);
     let pods = pods.iter().map(|(path, effect)| (path.as_str(), effect.clone()));

@@ -3,6 +3,7 @@
 mod limits;
 mod objects;
 
+use super::exposure::{INGRESS_OFF, OPEN_TO_ALL_PODS, SERVICE_INTERNAL};
 use super::{Chart, TranslatedValues};
 use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
 use crate::tree::{self, at, is_empty, take};
@@ -62,6 +63,10 @@ const PROMETHEUS_STACK: &Table<'_> = &[
         "alertmanager.alertmanagerSpec.alertmanagerConfigMatcherStrategy.type",
         used_as("agent.operator.alertmanagerConfigs.matcherStrategy"),
     ),
+    ("alertmanager.ingress", INGRESS_OFF),
+    ("alertmanager.service", SERVICE_INTERNAL),
+    ("alertmanager.networkPolicy.enabled", OPEN_TO_ALL_PODS),
+    ("alertmanager.alertmanagerSpec.listenLocal", OPEN_TO_ALL_PODS),
     ("alertmanager.alertmanagerSpec.web", NO_PROTECTION),
     ("alertmanager.alertmanagerSpec.externalUrl", LINKS),
     (
@@ -145,10 +150,10 @@ const PROMETHEUS_STACK: &Table<'_> = &[
     ("prometheus-node-exporter.tolerations", used_as("agent.tolerations")),
     ("kubeControllerManager|kubeScheduler|kubeProxy|kubeEtcd|coreDns|kubeDns", CONTROL_PLANE),
     ("prometheus.enabled", KeyEffect::Used),
-    (
-        "prometheus.ingress",
-        ignored("the server also takes data and settings there: require tokens, then set ingress.enabled"),
-    ),
+    ("prometheus.ingress", INGRESS_OFF),
+    ("prometheus.service", SERVICE_INTERNAL),
+    ("prometheus.networkPolicy.enabled", OPEN_TO_ALL_PODS),
+    ("prometheus.prometheusSpec.listenLocal", OPEN_TO_ALL_PODS),
     ("prometheus.serviceAccount.annotations", used_as("serviceAccount.annotations")),
     ("prometheus.prometheusSpec.web", NO_PROTECTION),
     ("prometheus.prometheusSpec.scrapeInterval", used_as("agent.interval")),

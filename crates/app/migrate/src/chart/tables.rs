@@ -177,7 +177,6 @@ pub const POD: &Table<'_> = &[
         not_needed("from Kubernetes 1.35 on, the replicas of data are in different zones"),
     ),
     ("extraArgs", ignored("set the keys in config")),
-    ("ingress", ignored("set ingress.enabled and ingress.host")),
     ("basicAuth", not_needed("tokens take the place of passwords")),
 ];
 
@@ -236,12 +235,6 @@ pub const COMMON: &Table<'_> = &[
     ("serviceAccount.name", used_as("serviceAccount.name")),
     ("serviceAccount.annotations", used_as("serviceAccount.annotations")),
     ("serviceAccount.automountServiceAccountToken", used_as("serviceAccount.automountToken")),
-    ("ingress.enabled", used_as("ingress.enabled")),
-    ("ingress.ingressClassName", used_as("ingress.className")),
-    ("ingress.annotations", used_as("ingress.annotations")),
-    ("ingress.hosts", ignored("name the host in ingress.host")),
-    ("ingress.tls", ignored("name the secret in ingress.tlsSecret")),
-    ("ingress.paths", not_needed("one service answers all paths")),
     ("networkPolicy.enabled", used_as("networkPolicy.enabled")),
     ("networkPolicy", ignored("name the clients in networkPolicy.clients")),
     ("monitoring.serviceMonitor.enabled", used_as("monitoring.serviceMonitor")),

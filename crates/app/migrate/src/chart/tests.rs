@@ -219,3 +219,132 @@ fn zones_and_receivers_that_would_be_lost_are_refused() {
         "alertmanager.fallbackConfig"
     );
 }
+
+/// The keys whose effect passes `is_wanted`.
+fn keys_with(effects: &Effects, is_wanted: fn(&KeyEffect) -> bool) -> Vec<&str> {
+    effects.iter().filter(|(_, effect)| is_wanted(effect)).map(|(key, _)| key.as_str()).collect()
+}
+
+fn ignored_keys(effects: &Effects) -> Vec<&str> {
+    keys_with(effects, |effect| matches!(effect, KeyEffect::Ignored(_)))
+}
+
+const STORE_CHARTS: [Chart; 4] = [Chart::Loki, Chart::LokiDistributed, Chart::Mimir, Chart::Tempo];
+
+#[test]
+fn an_ingress_for_some_paths_stays_off_and_keeps_its_host_and_certificate() {
+    let file = parse(
+        r"
+deploymentMode: SingleBinary
+loki: {auth_enabled: false, storage: {type: filesystem}}
+singleBinary: {replicas: 1}
+ingress:
+  enabled: true
+  ingressClassName: nginx
+  hosts: [logs.internal.example]
+  tls: [{secretName: logs-certificate, hosts: [logs.internal.example]}]
+  paths: {singleBinary: [/loki/api/v1/push]}
+",
+    );
+    let TranslatedValues { values, effects, .. } = translate(Chart::of(&file).unwrap(), &file);
+    let expected =
+        "{enabled: false, className: nginx, host: logs.internal.example, tlsSecret: logs-certificate}";
+    assert_eq!(values["ingress"], parse(expected));
+    assert_eq!(ignored_keys(&effects), ["ingress.enabled", "ingress.paths"]);
+}
+
+#[test]
+fn the_ingress_of_any_pods_stays_off_and_keeps_its_authentication() {
+    let ingress = parse(
+        r"
+enabled: true
+annotations: {nginx.ingress.kubernetes.io/auth-secret: passwords}
+hosts: [{host: a.example, paths: [{path: /}]}]
+tls: [{secretName: other, hosts: [b.example]}, {secretName: own, hosts: [a.example]}]
+",
+    );
+    let expected = parse(
+        "{enabled: false, host: a.example, tlsSecret: own, annotations: {nginx.ingress.kubernetes.io/auth-secret: passwords}}",
+    );
+    let schema = read("chart/values.yaml");
+    for chart in STORE_CHARTS {
+        for place in ["ingress", "gateway.ingress", "nginx.ingress", "queryFrontend.ingress"] {
+            let mut file = parse("{ingress: {enabled: false, ingressClassName: unused}}");
+            tree::set(&mut file, place, ingress.clone());
+            let TranslatedValues { values, effects, .. } = translate(chart, &file);
+            assert_eq!(values["ingress"], expected, "{chart}: {place}");
+            assert_eq!(ignored_keys(&effects), [format!("{place}.enabled")], "{chart}");
+            for (_, effect) in &effects {
+                assert!(
+                    !matches!(effect, KeyEffect::UsedAs(target) if !exists(&schema, target)),
+                    "{effect:?}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn what_one_ingress_of_one_host_cannot_express_is_reported() {
+    for (text, expected, reported) in [
+        ("ingress: {enabled: true, hosts: [a, b]}", "host: a", "ingress.hosts"),
+        ("ingress: {enabled: true, hosts: ['{{ .Values.host }}']}", "", "ingress.hosts"),
+        ("ingress: {enabled: true, tls: [{secretName: a}]}", "", "ingress.tls"),
+        ("ingress: {enabled: true, hosts: [a], tls: [{hosts: [a]}]}", "host: a", "ingress.tls"),
+        (
+            "ingress: {enabled: true, hosts: [a], tls: [{secretName: b, hosts: [b]}]}",
+            "host: a",
+            "ingress.tls",
+        ),
+        (
+            "{ingress: {enabled: true}, gateway: {ingress: {enabled: true, hosts: [a]}}}",
+            "",
+            "gateway.ingress",
+        ),
+    ] {
+        let TranslatedValues { values, effects, .. } = translate(Chart::Loki, &parse(text));
+        assert_eq!(values["ingress"], parse(&format!("{{enabled: false, {expected}}}")), "{text}");
+        assert_eq!(ignored_keys(&effects), ["ingress.enabled", reported], "{text}");
+    }
+}
+
+#[test]
+fn services_and_the_ingresses_of_the_stack_are_reported_and_not_exposed() {
+    let service = "service: {type: LoadBalancer, loadBalancerSourceRanges: [10.0.0.0/8]}";
+    let of_stores = STORE_CHARTS.map(|chart| (chart, "gateway", service));
+    let of_stack = ["prometheus", "alertmanager"].into_iter().flat_map(|pods| {
+        [service, "ingress: {enabled: true}"].map(|value| (Chart::PrometheusStack, pods, value))
+    });
+    for (chart, pods, value) in of_stores.into_iter().chain(of_stack) {
+        let TranslatedValues { values, effects, .. } =
+            translate(chart, &parse(&format!("{pods}: {{{value}}}")));
+        assert_eq!((values.get("service"), values.get("ingress")), (None, None), "{chart}");
+        let (key, _) = value.split_once(':').unwrap();
+        assert_eq!(ignored_keys(&effects), [format!("{pods}.{key}")], "{chart}");
+    }
+}
+
+#[test]
+fn restrictions_of_clients_that_would_be_lost_are_refused() {
+    let policy = "networkPolicy: {enabled: true, ingress: {namespaceSelector: {matchLabels: {team: a}}}}";
+    let of_stack = [
+        ("prometheus: {networkPolicy: {enabled: true}}", "prometheus.networkPolicy.enabled"),
+        ("alertmanager: {networkPolicy: {enabled: true}}", "alertmanager.networkPolicy.enabled"),
+        ("prometheus: {prometheusSpec: {listenLocal: true}}", "prometheus.prometheusSpec.listenLocal"),
+        (
+            "alertmanager: {alertmanagerSpec: {listenLocal: true}}",
+            "alertmanager.alertmanagerSpec.listenLocal",
+        ),
+    ];
+    let refused = |chart, text: &str| {
+        let effects = translate(chart, &parse(text)).effects;
+        keys_with(&effects, |effect| matches!(effect, KeyEffect::Refused(_))).concat()
+    };
+    let of_stores = STORE_CHARTS.map(|chart| (chart, policy, "networkPolicy.ingress"));
+    let of_stack = of_stack.map(|(text, key)| (Chart::PrometheusStack, text, key));
+    for (chart, text, key) in of_stores.into_iter().chain(of_stack) {
+        assert_eq!(refused(chart, text), key, "{chart}");
+        assert_eq!(refused(chart, &text.replace("true", "false")), "", "{chart}");
+    }
+    assert_eq!(refused(Chart::Loki, "networkPolicy: {enabled: true, ingress: {namespaceSelector: {}}}"), "");
+}
