@@ -135,3 +135,27 @@ fn only_admins_and_unrestricted_tokens_read_the_audit_log() {
     );
     assert_eq!(token(Some("removed")).unwrap_err().status(), 403);
 }
+
+#[test]
+fn the_bindings_of_the_keycloak_guide_match_only_the_full_path_of_a_group() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/guide/identity-providers.md");
+    let guide = std::fs::read_to_string(path).unwrap();
+    let section = guide.split("\n## ").find(|section| section.starts_with("Keycloak")).unwrap();
+    let example = section.split("```").find_map(|block| block.strip_prefix("yaml"));
+    let example = config::yaml::parse(example.expect("the section has an example")).unwrap();
+    let roles = Roles::new(&Config::from_value(example).unwrap()).unwrap();
+    for (group, expected) in [
+        ("/platform", &[Read, Dashboards, Deletes][..]),
+        ("/billing/platform", &[]),
+        ("/platform/interns", &[]),
+        ("platform", &[]),
+        ("/shop", &[Read, Dashboards]),
+        ("/shop/backend", &[Read, Dashboards]),
+        ("/shop/frontend", &[]),
+    ] {
+        let principal = roles.principal(&person(&[group]));
+        let mut given = vec![Read, Dashboards, Deletes];
+        given.retain(|permission| permits(&principal, "fake", *permission, ("namespace", "shop")));
+        assert_eq!(given, expected, "{group}");
+    }
+}
