@@ -1,50 +1,100 @@
-//! `cargo x ci [STEPS...]`: runs the checks of continuous integration and stops at the first failure.
+//! `cargo x ci [STEPS...]`: runs the steps of continuous integration side by side, and reports their failures and times.
+
+mod budget;
+mod job;
+mod report;
+mod scheduler;
+pub mod steps;
+mod times;
 
 use crate::command;
-use std::process::Command;
-use std::time::Instant;
+use budget::{Budget, Calibration};
+use job::Job;
+use report::{Outcome, Report, StepResult};
+use scheduler::Scheduler;
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::thread;
+use std::time::{Duration, Instant};
+use steps::{STEPS, Step, Task};
 
-/// Name and command of each step.
-const STEPS: &[(&str, &[&str])] = &[
-    ("format", &["cargo", "fmt", "--all", "--check"]),
-    (
-        "lints",
-        &[
-            "cargo",
-            "clippy",
-            "--workspace",
-            "--all-targets",
-            "--features",
-            "bench/programs",
-            "--",
-            "-D",
-            "warnings",
-        ],
-    ),
-    // They are a workspace of their own, for which no other step looks.
-    ("fuzz-targets", &["cargo", "check", "--manifest-path", "fuzz/Cargo.toml"]),
-    ("code-size", &["cargo", "x", "code-size"]),
-    ("tests", &["cargo", "test", "--workspace"]),
-];
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Runs the steps with the given names, or all if there is none.
-pub fn run(chosen: &[String]) -> Result<(), String> {
-    let names: Vec<&str> = STEPS.iter().map(|(name, _)| *name).collect();
-    if let Some(unknown) = chosen.iter().find(|one| !names.contains(&one.as_str())) {
-        return Err(format!("there is no step `{unknown}`; choose among {}", names.join(", ")));
+/// Runs the steps in `names` and those that they need. Without names, all steps run, and their CPU time must be within the budget.
+pub fn run(names: &[String]) -> Result<(), String> {
+    let task = |step: &Step| Task { step: *step, args: Vec::new() };
+    if !names.is_empty() {
+        let tasks: Result<_, _> = names.iter().map(|name| steps::find(name).map(task)).collect();
+        return run_tasks(tasks?);
     }
-    for (name, step) in STEPS {
-        if !chosen.is_empty() && !chosen.iter().any(|one| one == name) {
-            continue;
-        }
-        let started = Instant::now();
-        eprintln!("== {name}: {}", step.join(" "));
-        let (program, args) = step.split_first().ok_or("a step without a command")?;
-        command::run(Command::new(program).args(args)).map_err(|error| format!("{name} failed: {error}"))?;
-        eprintln!("== {name}: done in {:.0}s", started.elapsed().as_secs_f64());
+    let (budget, folder) = (Budget::read()?, RunFolder::create()?);
+    let calibration = Calibration::start(&folder.path);
+    let report = execute(&STEPS.iter().map(task).collect::<Vec<_>>(), &folder.path)?;
+    report.print();
+    let verdict = calibration.finish().and_then(|seconds| budget.check(report.own_cpu_seconds(), seconds));
+    match &verdict {
+        Ok(text) | Err(text) => println!("{text}"),
     }
-    Ok(())
+    report.verdict()?;
+    verdict.map(drop).map_err(|_| "all steps passed, but the check of their CPU time did not".to_owned())
 }
 
-#[cfg(test)]
-mod tests;
+/// Runs `tasks` and the steps that they need.
+pub fn run_tasks(tasks: Vec<Task>) -> Result<(), String> {
+    let folder = RunFolder::create()?;
+    let report = execute(&steps::with_needs(tasks)?, &folder.path)?;
+    report.print();
+    report.verdict()
+}
+
+/// The folder with the logs and times of a run, and with its copy of the program. It stays until the next run.
+struct RunFolder {
+    path: PathBuf,
+    _lock: File,
+}
+
+impl RunFolder {
+    fn create() -> Result<Self, String> {
+        let path = command::target_folder().join("ci");
+        let failed = |error: std::io::Error| format!("{}: {error}", path.display());
+        fs::create_dir_all(&path).map_err(failed)?;
+        let lock = File::create(path.with_extension("lock")).map_err(failed)?;
+        lock.try_lock().map_err(|error| format!("another run seems to use {}: {error}", path.display()))?;
+        fs::remove_dir_all(&path).and_then(|()| fs::create_dir(&path)).map_err(failed)?;
+        Ok(Self { path, _lock: lock })
+    }
+}
+
+/// Runs every task whose needs pass, and prints the log of each when it ends.
+fn execute(tasks: &[Task], folder: &Path) -> Result<Report, String> {
+    println!("The logs of running steps are in {}.", folder.display());
+    let mut scheduler = Scheduler::new(tasks.iter().map(|task| task.step));
+    let (mut report, mut jobs, mut last_progress) = (Report::start(), Vec::new(), Instant::now());
+    loop {
+        while let Some(index) = scheduler.start_next() {
+            println!("== {} {} starts", report.clock(), tasks[index].step.name);
+            jobs.push((index, Job::start(&tasks[index], folder)?));
+        }
+        if jobs.is_empty() {
+            return Ok(report);
+        }
+        thread::sleep(POLL_INTERVAL);
+        for (index, mut job) in std::mem::take(&mut jobs) {
+            let Some(result) = job.poll()? else {
+                jobs.push((index, job));
+                continue;
+            };
+            let skipped = scheduler.finish(index, result.outcome == Outcome::Passed);
+            print!("{}", job.titled_log());
+            report.add(result);
+            skipped.into_iter().for_each(|step| report.add(StepResult::skipped(step)));
+        }
+        if last_progress.elapsed() >= PROGRESS_INTERVAL {
+            last_progress = Instant::now();
+            for (_, job) in &jobs {
+                println!("== {} {}", report.clock(), job.progress());
+            }
+        }
+    }
+}

@@ -1,13 +1,18 @@
 //! Running of other programs.
 
 use crate::source;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use testkit::ChildGuard;
 
 /// Runs `command` in the folder of the project. Fails if it does.
 pub fn run(command: &mut Command) -> Result<(), String> {
-    match command.current_dir(source::root()).status() {
+    run_in(command, &source::root())
+}
+
+/// Runs `command` in `folder`. Fails if it does.
+pub fn run_in(command: &mut Command, folder: &Path) -> Result<(), String> {
+    match command.current_dir(folder).status() {
         Ok(status) if status.success() => Ok(()),
         Ok(status) => Err(format!("{command:?} ended with {status}")),
         Err(error) => Err(format!("{command:?} cannot be started: {error}")),
@@ -49,6 +54,11 @@ pub fn output(command: &mut Command) -> Result<String, String> {
 /// Whether this process runs as root.
 pub fn is_root() -> bool {
     output(Command::new("id").arg("-u")).is_ok_and(|user| user.trim() == "0")
+}
+
+/// Number of cores that this process may use.
+pub fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
 }
 
 /// A server process. It is killed when this is dropped.

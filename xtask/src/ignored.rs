@@ -52,25 +52,58 @@ const NEEDS: &[(&str, When)] = &[
 /// Names of tests by their row in [`NEEDS`].
 type TestsByNeed = BTreeMap<usize, Vec<String>>;
 
+/// The ignored tests of one program that have the same need.
+pub struct Group {
+    /// Its row in [`NEEDS`].
+    need: usize,
+    pub program: Program,
+    pub tests: Vec<String>,
+}
+
+impl Group {
+    /// Why the tests do not run unless their need is named.
+    pub fn reason_to_skip(&self) -> Option<&'static str> {
+        match NEEDS[self.need].1 {
+            When::ByHand => Some("not run: by hand"),
+            When::AsRoot if !command::is_root() => Some("not run: not root"),
+            _ => None,
+        }
+    }
+
+    /// Whether the tests need a process with fewer rights than this one has.
+    pub fn drops_file_rights(&self) -> bool {
+        NEEDS[self.need].1 == When::WithFilePermissions && command::is_root()
+    }
+
+    /// Runs the tests in one process.
+    pub fn run(&self) -> Result<(), String> {
+        let mut run = Command::new(&self.program.path);
+        if self.drops_file_rights() {
+            run = Command::new("setpriv");
+            let rights = "-dac_override,-dac_read_search";
+            run.args([format!("--bounding-set={rights}"), format!("--inh-caps={rights}")])
+                .arg(&self.program.path);
+        }
+        run.args(["--color=never", "--ignored", "--exact"])
+            .args(&self.tests)
+            .current_dir(&self.program.package);
+        let report = command::output(run.envs([test_build::NO_METADATA_SERVICE]))?;
+        print!("{report}");
+        check_passed(&report, self.tests.len())
+    }
+}
+
 /// Runs the tests with the needs in `args`, by default those of continuous integration. `--list` runs none.
 pub fn run(args: &[String]) -> Result<(), String> {
     let named: Vec<usize> =
         args.iter().filter(|arg| *arg != "--list").map(|arg| find_need(arg)).collect::<Result<_, _>>()?;
-    let (is_root, is_listing) = (command::is_root(), named.len() < args.len());
-    let mut groups = Vec::new();
-    let programs = test_build::programs()?;
-    for program in programs.iter().filter(|program| program.has_tests) {
-        groups.extend(ignored_tests(program)?.into_iter().map(|(row, tests)| (row, program, tests)));
-    }
-    let (mut summary, mut has_failed) = (Vec::new(), false);
-    for (row, program, tests) in groups {
-        let (need, when) = NEEDS[row];
-        let outcome = match when {
-            _ if !named.is_empty() && !named.contains(&row) => continue,
-            When::ByHand if named.is_empty() => "not run: by hand",
-            When::AsRoot if named.is_empty() && !is_root => "not run: not root",
+    let (groups, is_listing) = (groups()?, named.len() < args.len());
+    let (mut outcomes, mut has_failed) = (Vec::new(), false);
+    for group in groups.iter().filter(|group| named.is_empty() || named.contains(&group.need)) {
+        let outcome = match group.reason_to_skip() {
+            Some(reason) if named.is_empty() => reason,
             _ if is_listing => "would run",
-            _ => match run_tests(program, &tests, is_root && when == When::WithFilePermissions) {
+            _ => match group.run() {
                 Ok(()) => "passed",
                 Err(error) => {
                     eprintln!("{error}");
@@ -79,16 +112,35 @@ pub fn run(args: &[String]) -> Result<(), String> {
                 }
             },
         };
-        let package = program.package.file_name().unwrap_or_default().display();
-        summary.push(format!("{outcome:<18}{:>3} in {package}: needs {need}", tests.len()));
+        outcomes.push((outcome, group));
     }
-    summary.sort_unstable();
-    println!("{}", summary.join("\n"));
+    print_summary(outcomes.into_iter());
     if has_failed {
         Err("ignored tests failed; .ci/servers and .ci/clients provide what they need".to_owned())
     } else {
         Ok(())
     }
+}
+
+/// Builds the test programs, and asks them for their ignored tests.
+pub fn groups() -> Result<Vec<Group>, String> {
+    let mut groups = Vec::new();
+    for program in test_build::programs()?.into_iter().filter(|program| program.has_tests) {
+        let group = |(need, tests)| Group { need, program: program.clone(), tests };
+        groups.extend(ignored_tests(&program)?.into_iter().map(group));
+    }
+    Ok(groups)
+}
+
+/// Prints a line for each group with its outcome.
+pub fn print_summary<'a>(outcomes: impl Iterator<Item = (&'a str, &'a Group)>) {
+    let line = |(outcome, group): (&str, &Group)| {
+        let (count, package) = (group.tests.len(), group.program.package_name());
+        format!("{outcome:<18}{count:>3} in {package}: needs {}", NEEDS[group.need].0)
+    };
+    let mut lines: Vec<String> = outcomes.map(line).collect();
+    lines.sort_unstable();
+    println!("{}", lines.join("\n"));
 }
 
 fn find_need(need: &str) -> Result<usize, String> {
@@ -123,19 +175,6 @@ fn group_by_need(names: &[&str], report: &str) -> Result<TestsByNeed, String> {
             .push((*name).to_owned());
     }
     Ok(tests)
-}
-
-fn run_tests(program: &Program, tests: &[String], drops_file_rights: bool) -> Result<(), String> {
-    let mut run = Command::new(&program.path);
-    if drops_file_rights {
-        run = Command::new("setpriv");
-        let rights = "-dac_override,-dac_read_search";
-        run.args([format!("--bounding-set={rights}"), format!("--inh-caps={rights}")]).arg(&program.path);
-    }
-    run.args(["--color=never", "--ignored", "--exact"]).args(tests).current_dir(&program.package);
-    let report = command::output(&mut run)?;
-    print!("{report}");
-    check_passed(&report, tests.len())
 }
 
 fn check_passed(report: &str, count: usize) -> Result<(), String> {

@@ -3,27 +3,31 @@
 mod bench;
 mod canary;
 mod chaos;
+mod check;
 mod ci;
-mod code_size;
 mod command;
 mod conformance;
 mod crash;
 mod fuzz;
 mod ignored;
+mod junit;
 mod kafka;
 mod monitoring;
+mod packages;
 mod signals;
 mod simulate;
 mod source;
 mod test_build;
+mod test_run;
 mod tidy;
 
 use std::process::ExitCode;
 
 const USAGE: &str = "\
 cargo x tidy                  check imports between crates and modules, names, file sizes and format pages
-cargo x ci [STEPS...]         check format, lints, fuzz-targets and code-size, and run the tests; or only the named steps
-cargo x code-size             compare the machine code of the test build with its budget
+cargo x test [PARTS...]       run the Rust tests: all, or those of packages and of trefoil/MODULE; --include-ignored: all that CI runs
+cargo x check [BASE]          run the steps and tests that the changes since main, or since BASE, can have broken; --plan: only list them
+cargo x ci [STEPS...]         run all steps of continuous integration, or the named ones with those that they need
 cargo x ignored [NEEDS...]    run the ignored tests whose needs come from packages, or those with NEEDS; --list: only count them
 cargo x conformance [ARGS...] compare responses with recorded ones of Loki, if they are available; --cluster: of five processes
 cargo x crash [ROUNDS]        kill the release binary under load and check that it loses no acknowledged rows
@@ -49,7 +53,8 @@ fn main() -> ExitCode {
     let result = match command {
         "tidy" => tidy::run(),
         "ci" => ci::run(rest),
-        "code-size" => code_size::run(),
+        "check" => check::run(rest),
+        "test" => test_run::run(rest),
         "ignored" => ignored::run(rest),
         "conformance" => conformance::run(rest),
         "chaos" => chaos::run(rest),

@@ -4,14 +4,24 @@ use crate::{command, source};
 use std::path::PathBuf;
 use std::process::Command;
 
+/// No test may ask the metadata service of the machine for credentials.
+pub const NO_METADATA_SERVICE: (&str, &str) = ("AWS_METADATA_ENDPOINT", "http://127.0.0.1:9");
+
 /// A program of the test build.
-#[derive(Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Program {
     pub path: PathBuf,
     /// Folder of its package, in which cargo runs it.
     pub package: PathBuf,
     /// Whether it runs tests. The server does not.
     pub has_tests: bool,
+}
+
+impl Program {
+    /// Name of its package, which is that of the folder.
+    pub fn package_name(&self) -> String {
+        self.package.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    }
 }
 
 /// Builds all programs and returns them.
