@@ -18,7 +18,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 use steps::{STEPS, Step, Task};
 
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Runs the steps in `names` and those that they need. Without names, all steps run, and their CPU time must be within the budget.
@@ -82,6 +82,7 @@ fn execute(tasks: &[Task], folder: &Path) -> Result<Report, String> {
         thread::sleep(POLL_INTERVAL);
         for (index, mut job) in std::mem::take(&mut jobs) {
             let Some(result) = job.poll()? else {
+                job.new_failures().iter().for_each(|line| println!("== {} {line}", report.clock()));
                 jobs.push((index, job));
                 continue;
             };

@@ -40,7 +40,11 @@ impl Package {
 /// All members of the workspace.
 pub fn all() -> Vec<Package> {
     let (root, mut packages) = (source::root(), Vec::new());
-    let mut folders = ["crates", "bench", "xtask"].map(str::to_owned).to_vec();
+    let workspace = fs::read_to_string(root.join("Cargo.toml")).unwrap_or_default();
+    let members = workspace.split_once("\nmembers = [").and_then(|(_, rest)| rest.split(']').next());
+    let patterns = members.unwrap_or_default().split('"').skip(1).step_by(2);
+    let mut folders: Vec<String> =
+        patterns.map(|pattern| pattern.trim_end_matches("/*").to_owned()).collect();
     while let Some(folder) = folders.pop() {
         let path = root.join(&folder);
         if let Ok(manifest) = fs::read_to_string(path.join("Cargo.toml")) {

@@ -20,6 +20,12 @@ pub struct Project {
     pub exists: fn(&str) -> bool,
 }
 
+impl Project {
+    fn package_of(&self, file: &str) -> Option<&Package> {
+        self.packages.iter().find(|package| file.starts_with(&package.folder))
+    }
+}
+
 /// How much of a step runs.
 #[derive(Debug, PartialEq)]
 pub enum Scope {
@@ -48,6 +54,10 @@ impl Selection {
         selection.add("tidy", Scope::All);
         for file in files {
             let is_for_steps = selection.add_steps(file, project);
+            if file.starts_with("crates/") || project.package_of(file).is_some() {
+                selection.add("format", Scope::All);
+                selection.add("lints", Scope::All);
+            }
             let is_for_tests = selection.add_tests(file, project);
             if !is_for_steps && !is_for_tests && !is_documentation(file) {
                 selection.unknown_files.push(file.clone());
@@ -95,11 +105,12 @@ impl Selection {
         let readers = project.sources.iter().filter(|source| reads(&source.text, file));
         let mut is_known = false;
         for path in readers.filter_map(|source| source.path.to_str()).chain([file]) {
-            if let Some(package) = project.packages.iter().find(|package| path.starts_with(&package.folder)) {
+            if let Some(package) = project.package_of(path) {
                 is_known = true;
                 self.add("tests", Scope::of(tests(path, package, project)));
             } else if path.starts_with("crates/") {
                 // Its package has been removed or moved.
+                is_known = true;
                 self.add("tests", Scope::All);
             }
         }

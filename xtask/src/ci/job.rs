@@ -2,7 +2,7 @@
 
 use super::report::{Outcome, StepResult};
 use super::steps::{Kind, Step, Task};
-use super::times;
+use super::times::{self, Timing};
 use crate::{command, source, test_build, test_run};
 use std::ffi::OsString;
 use std::fs::{self, File};
@@ -13,12 +13,16 @@ use std::time::Instant;
 
 /// Characters of the log's last line that a progress line shows.
 const PROGRESS_CHARACTERS: usize = 120;
+/// Starts of the lines in which nextest, the guides, vitest and the compiler report a failure while they go on. Only the exit status
+/// decides the outcome of a step.
+const FAILURE_STARTS: &[&str] = &["FAIL [", "TIMEOUT [", "FALSE ", "× ", "error: could not compile"];
 
 /// A step under `.ci/supervise`, which ends all of its processes when this is dropped.
 pub struct Job {
     step: Step,
     supervisor: Child,
     started: Instant,
+    announced_failures: usize,
     /// The step's files have this path, with an extension each.
     stem: PathBuf,
 }
@@ -43,7 +47,7 @@ impl Job {
         }
         command.stdin(Stdio::piped()).stdout(log.try_clone().map_err(failed)?).stderr(log);
         let supervisor = command.current_dir(source::root()).spawn().map_err(failed)?;
-        Ok(Self { step, supervisor, started: Instant::now(), stem })
+        Ok(Self { step, supervisor, started: Instant::now(), announced_failures: 0, stem })
     }
 
     /// The result, once the step has ended. Ends a step that has used up its time.
@@ -60,8 +64,7 @@ impl Job {
             (Some(_), true) => Outcome::Passed,
             (Some(_), false) => Outcome::Failed,
         };
-        let mut parts = times::parse(&self.read("times"));
-        parts.retain(|part| !part.name.is_empty());
+        let mut parts = self.measured_parts();
         parts.extend(times::parse_junit(&self.read("xml")));
         let total = times::parse(&self.read("total")).pop();
         Ok(Some(StepResult {
@@ -86,7 +89,29 @@ impl Job {
         let log = self.read("log");
         let last_line = log.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
         let last_line: String = last_line.trim().chars().take(PROGRESS_CHARACTERS).collect();
-        format!("{} has run for {} s: {last_line}", self.step.name, self.started.elapsed().as_secs())
+        let count = match self.measured_parts().len() {
+            0 => String::new(),
+            count => format!(" and finished {count} tests or crates"),
+        };
+        format!("{} has run for {} s{count}: {last_line}", self.step.name, self.started.elapsed().as_secs())
+    }
+
+    /// The lines about failed tests and compile errors that the log has gained since the last call.
+    pub fn new_failures(&mut self) -> Vec<String> {
+        let log = self.read("log");
+        let lines = log.lines().map(str::trim);
+        let failures = lines.filter(|line| FAILURE_STARTS.iter().any(|start| line.starts_with(start)));
+        let announce = |line| format!("{} reports: {line}", self.step.name);
+        let new: Vec<String> = failures.skip(self.announced_failures).map(announce).collect();
+        self.announced_failures += new.len();
+        new
+    }
+
+    fn measured_parts(&self) -> Vec<Timing> {
+        let mut parts = times::parse(&self.read("times"));
+        // Cargo asks the compiler for its version, and nextest the programs for their tests.
+        parts.retain(|part| !part.name.is_empty());
+        parts
     }
 
     /// A file of the step. Most steps write only some of them.

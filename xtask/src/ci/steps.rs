@@ -178,8 +178,8 @@ pub const STEPS: &[Step] = &[
     },
 ];
 
-const RUST: &[&str] =
-    &["crates/", "bench/", "testkit/", "xtask/", "Cargo.toml", "Cargo.lock", "clippy.toml", "rustfmt.toml"];
+/// The settings of the workspace. `cargo x check` finds the folders of its members in the manifest.
+const RUST: &[&str] = &[".cargo/", "Cargo.toml", "Cargo.lock", "clippy.toml", "rustfmt.toml"];
 
 /// The step with this name.
 pub fn find(name: &str) -> Result<&'static Step, String> {
