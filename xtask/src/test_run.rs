@@ -30,7 +30,7 @@ pub fn run(args: &[String]) -> Result<(), String> {
     let results = match (command::run(&mut version).is_ok(), parts.is_all()) {
         (true, _) if includes_ignored => vec![run_doc_tests(&parts, &packages), run_with_ignored()],
         (true, _) => {
-            vec![run_doc_tests(&parts, &packages), command::run(nextest().args(["-E", &parts.filter()]))]
+            vec![run_doc_tests(&parts, &packages), run_queue(&parts)]
         }
         (false, false) => vec![run_doc_tests(&parts, &packages), run_programs(&parts)],
         (false, true) => {
@@ -121,6 +121,12 @@ fn run_doc_tests(parts: &Parts, packages: &[Package]) -> Result<(), String> {
     }
     // With the program among the packages, libraries have the features of the whole workspace.
     command::run(cargo().args(["test", "--doc", "--no-fail-fast", "-p", PROGRAM]).args(options))
+}
+
+fn run_queue(parts: &Parts) -> Result<(), String> {
+    // Some packages, such as that of the benchmarks, have no tests.
+    let without_tests = if parts.is_all() { "fail" } else { "warn" };
+    command::run(nextest().args(["-E", &parts.filter(), "--no-tests", without_tests]))
 }
 
 /// Runs the test programs of `parts` one after the other, as `cargo test` would.
