@@ -60,7 +60,7 @@ public final class Cluster {
             var advertised = new StringJoiner(",", "advertised.listeners=", "");
             ports.put(node, new HashMap<>());
             for (var listener : Listener.values()) {
-                int port = Network.freePort();
+                int port = Ports.free();
                 bound.add(listener + "://127.0.0.1:" + port);
                 boolean isInner = listener == Listener.INTERNAL || listener == Listener.CONTROLLER;
                 ports.get(node).put(listener, isInner ? network.proxy(node, port) : port);

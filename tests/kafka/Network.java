@@ -12,34 +12,9 @@ final class Network {
     /** Size, API, version, number and length of the client id of a request. */
     private static final int HEADER_BYTES = 14;
     private static final Pattern NODE_ID = Pattern.compile("\\d");
-    private static final int BLOCK_PORTS = 40;
-    /** Holds the first port of a block, so that no other cluster chooses the same ports before the nodes listen. */
-    private static final ServerSocket RESERVATION = reserveBlock();
-    private static int nextPort = RESERVATION.getLocalPort() + 1;
 
     /** The node that is cut off; 0 for none. */
     volatile int isolated;
-
-    /** Ports below the range of outgoing connections stay free while a node is down. */
-    private static ServerSocket reserveBlock() {
-        for (int port = 30_000; ; port += BLOCK_PORTS) {
-            try {
-                return new ServerSocket(port, 1, HOST);
-            } catch (IOException taken) {
-                continue;
-            }
-        }
-    }
-
-    static synchronized int freePort() {
-        while (true) {
-            try (var socket = new ServerSocket(nextPort++, 1, HOST)) {
-                return socket.getLocalPort();
-            } catch (IOException taken) {
-                continue;
-            }
-        }
-    }
 
     /** Starts a proxy for a port of a node, and returns the port of the proxy. */
     int proxy(int node, int port) throws IOException {

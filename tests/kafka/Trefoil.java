@@ -20,7 +20,7 @@ final class Trefoil {
     private static final HttpClient HTTP = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    final int port = Network.freePort();
+    final int port = Ports.free();
     private final ProcessBuilder command;
     private final Path log;
     private Process process;

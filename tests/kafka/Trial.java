@@ -55,9 +55,9 @@ public final class Trial {
             common: {path_prefix: DATA}
             limits_config: {ingestion_rate: 0, per_stream_rate_limit: 1GB, per_stream_rate_limit_burst: 1GB}
             kafka_consumers: [{%s, client_id: server, logs: {topics: ["^logs-"], encoding: raw}}]
-            """.formatted(Network.freePort(), Network.freePort(), Network.freePort(), connection("SCRAM-SHA-512")), program);
+            """.formatted(Ports.free(), Ports.free(), Ports.free(), connection("SCRAM-SHA-512")), program);
         String agent = "server: {http_listen_address: 127.0.0.1, http_listen_port: PORT}\noutbox: {directory: DATA}\n";
-        int pushPort = Network.freePort();
+        int pushPort = Ports.free();
         writer = new Trefoil(folder.resolve("writer"), agent + """
             otlp: {http_port: %d}
             clients: [{batchwait: 100ms, kafka_producer: {%s, client_id: writer, logs: {topic: %s, encoding: raw}}}]
