@@ -15,13 +15,14 @@ import socket
 import subprocess
 import sys
 import threading
-import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
+
+from harness import free_port, wait_for
 
 PROGRAM = Path(os.environ.get("TREFOIL_CI_CACHE", Path.home() / ".cache" / "trefoil-ci")) / "bin" / "s3s-fs"
 # Headers that concern one connection only.
@@ -82,14 +83,13 @@ def serve(folder: Path, host: str, port: int, *keys: str) -> Iterator[int]:
     """Serves the folders in `folder` as buckets, and returns the port. `keys` are options of s3s-fs."""
     if not PROGRAM.exists():
         sys.exit(f"{PROGRAM} is missing: .ci/servers installs it")
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        port_behind = free.getsockname()[1]
+    port_behind = free_port()
     command = [str(PROGRAM), "--host", "127.0.0.1", "--port", str(port_behind), *keys, str(folder)]
     process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     front = Front((host, port), port_behind, folder)
     threading.Thread(target=front.serve_forever, daemon=True).start()
     try:
-        await_port(port_behind)
+        wait_for("the start of s3s-fs", lambda: accepts_connections(port_behind), timeout_s=60, interval_s=0.05)
         yield front.server_port
     finally:
         front.shutdown()
@@ -98,15 +98,9 @@ def serve(folder: Path, host: str, port: int, *keys: str) -> Iterator[int]:
         process.wait()
 
 
-def await_port(port: int) -> None:
-    deadline = time.monotonic() + 10
-    while True:
-        try:
-            return socket.create_connection(("127.0.0.1", port)).close()
-        except ConnectionRefusedError:
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(0.05)
+def accepts_connections(port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
 def main() -> None:

@@ -9,6 +9,8 @@ import helm_python as helm
 import yaml
 
 CHART = Path(__file__).parent.parent / "chart"
+# The loader in C is ten times as fast, but not every build of PyYAML has it.
+LOADER = yaml.CSafeLoader if yaml.__with_libyaml__ else yaml.SafeLoader
 
 Object = dict[str, Any]
 
@@ -20,7 +22,7 @@ def render(values: Object, name: str = "trefoil", namespace: str = "observabilit
     objects: list[Object] = []
     for path, text in sorted(files.items()):
         if path.endswith(".yaml"):
-            objects += [document for document in yaml.safe_load_all(text) if document]
+            objects += [document for document in yaml.load_all(text, LOADER) if document]
     return objects
 
 

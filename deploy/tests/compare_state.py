@@ -19,8 +19,8 @@ from pathlib import Path
 import yaml
 
 from chart import Object
-from control_plane import ControlPlane, free_port, programs, wait_for
-from test_alerts import PROGRAM, Server
+from control_plane import ControlPlane, programs, wait_for
+from harness import PROGRAM, Server, free_port
 from test_kubernetes_state import APPLY, OBJECTS, Metrics
 
 # The differences that docs/guide/kubernetes-state.md lists.
@@ -119,7 +119,7 @@ def main() -> None:
     tools = programs()
     assert tools and PROGRAM and len(sys.argv) == 2, __doc__
     with tempfile.TemporaryDirectory() as folder, ControlPlane(tools, Path(folder)) as plane:
-        server = Server(plane.folder / "server", "server.grpc_listen_address=127.0.0.1", f"server.grpc_listen_port={free_port()}")
+        server = Server(plane.folder / "server")
         try:
             theirs, ours = collect(plane, server, sys.argv[1])
         finally:

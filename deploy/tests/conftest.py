@@ -1,4 +1,4 @@
-"""Fails every test that is skipped for want of something that a package or the build provides."""
+"""Divides the tests among the workers. Fails a test that is skipped for want of what a package or the build provides."""
 
 from collections.abc import Generator
 
@@ -14,6 +14,16 @@ ALLOWED_SKIPS = {
     "needs the chart in TREFOIL_TEST_OPERATOR_CRDS",
     "needs the chart in TREFOIL_PREVIOUS_CHART",
 }
+# The tests of these files share nothing, and mostly wait.
+SPREAD_FILES = {"test_alerts.py"}
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Gives each file to one worker, because its tests share fixtures, caches, an API server or the folder of a release."""
+    for item in items:
+        if item.path.name not in SPREAD_FILES:
+            item.add_marker(pytest.mark.xdist_group(item.path.stem))
 
 
 @pytest.hookimpl(wrapper=True)

@@ -8,7 +8,6 @@ from __future__ import annotations
 import json
 import os
 import secrets
-import socket
 import ssl
 import subprocess
 import time
@@ -19,6 +18,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from chart import CHART, Object
+from harness import free_port
 
 VARIABLE = "TREFOIL_TEST_KUBERNETES"
 # Those that the chart's objects need. Without that for the life cycle of nodes, kubelets need no heartbeat.
@@ -28,13 +28,6 @@ root-ca-cert-publisher serviceaccount statefulset"""
 
 def programs() -> Path | None:
     return Path(os.environ[VARIABLE]) if os.environ.get(VARIABLE) else None
-
-
-def free_port() -> int:
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        port: int = free.getsockname()[1]
-        return port
 
 
 def wait_for(what: str, problem: Callable[[], object], timeout_s: float = 180) -> None:

@@ -12,7 +12,6 @@ import http.client
 import http.server
 import os
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -21,6 +20,8 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 from typing import ClassVar, TextIO
+
+from harness import free_port
 
 CONFIG = """
 server: {disable: true}
@@ -37,7 +38,7 @@ PROGRAMS = 10
 FINISH_SECONDS = 30
 
 
-class Server(http.server.BaseHTTPRequestHandler):
+class Sink(http.server.BaseHTTPRequestHandler):
     """Takes everything, and counts the bytes by path."""
 
     protocol_version = "HTTP/1.1"
@@ -145,11 +146,9 @@ def main() -> None:
     parser.add_argument("--config", type=Path)
     parser.add_argument("command", nargs=argparse.REMAINDER)
     options = parser.parse_args()
-    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Server)
+    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Sink)
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        otlp = free.getsockname()[1]
+    otlp = free_port()
     with tempfile.TemporaryDirectory() as folder:
         logs, data, config = Path(folder, "logs"), Path(folder, "data"), Path(folder, "config.yaml")
         logs.mkdir()
@@ -187,15 +186,15 @@ def measure(options: argparse.Namespace, pid: int, files: Sequence[TextIO], otlp
         sender.join()
     # What waits belongs to the work, too.
     seen: dict[str, tuple[int, int]] = {}
-    while seen != Server.received:
-        seen = dict(Server.received)
+    while seen != Sink.received:
+        seen = dict(Sink.received)
         time.sleep(2)
     cpu, memory, peak = usage(pid)
     print(
         f"{lines / options.seconds:,.0f} lines/s, {sum(spans) / options.seconds:,.0f} spans/s in {options.files} files: "
         f"{(cpu - before) / options.seconds:.2f} CPU seconds a second, {memory:.0f} MB, at most {peak:.0f} MB"
     )
-    for path, (count, size) in Server.received.items():
+    for path, (count, size) in Sink.received.items():
         print(f"  {path}: {count} requests, {size / 1e6:.1f} MB")
 
 

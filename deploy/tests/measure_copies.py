@@ -11,17 +11,15 @@ from __future__ import annotations
 
 import argparse
 import contextlib
-import http.client
 import json
-import os
 import random
 import re
-import socket
-import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
 from pathlib import Path
+
+from harness import HOST, Server, free_port
 
 NODES = 3
 STREAMS = 2000
@@ -30,16 +28,12 @@ PUSH_STREAMS, PUSH_LINES = 100, 80
 # Share of the lines after which loads are compared: at first, a tenant has one leader.
 WARM_UP = 0.3
 
-# Settings of the section `trefoil`.
-Sizes = dict[str, str]
-
-
-def free_ports(count: int) -> list[int]:
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [int(open_socket.getsockname()[1]) for open_socket in sockets]
-    for open_socket in sockets:
-        open_socket.close()
-    return ports
+LIMITS = (
+    "limits_config.ingestion_rate_mb=1000",
+    "limits_config.ingestion_burst_size_mb=1000",
+    "limits_config.per_stream_rate_limit=1GB",
+    "limits_config.per_stream_rate_limit_burst=1GB",
+)
 
 
 def pushes(megabytes: int) -> Iterator[tuple[int, bytes]]:
@@ -66,103 +60,48 @@ def pushes(megabytes: int) -> Iterator[tuple[int, bytes]]:
         yield size, f'{{"streams":[{",".join(streams)}]}}'.encode()
 
 
-class Node:
-    def __init__(
-        self, program: str, folder: Path, name: str, ports: list[int], join: list[int], factor: int, sizes: Sizes
-    ) -> None:
-        self.port = ports[0]
-        # JSON is YAML.
-        config = {
-            "server": {
-                "http_listen_address": "127.0.0.1",
-                "http_listen_port": ports[0],
-                "grpc_listen_port": ports[1],
-                "otlp_http_port": 0,
-                "otlp_grpc_port": 0,
-                "log_level": "warn",
-            },
-            "common": {
-                "path_prefix": str(folder / name),
-                "replication_factor": factor,
-                "ring": {"instance_id": name},
-                "storage": {"filesystem": {"chunks_directory": str(folder / "bucket")}},
-            },
-            "memberlist": {"bind_port": ports[2], "join_members": [f"127.0.0.1:{port}" for port in join]},
-            "trefoil": sizes,
-            "limits_config": {
-                "ingestion_rate_mb": 1000,
-                "ingestion_burst_size_mb": 1000,
-                "per_stream_rate_limit": "1GB",
-                "per_stream_rate_limit_burst": "1GB",
-            },
-        }
-        file = folder / f"{name}.yaml"
-        file.write_text(json.dumps(config))
-        environment = os.environ | {"AWS_METADATA_ENDPOINT": "http://127.0.0.1:9"}
-        self.process = subprocess.Popen([program, f"-config.file={file}"], env=environment, stdout=subprocess.DEVNULL)
+def metric(node: Server, name: str) -> float:
+    """Sum of all series of a metric."""
+    return sum(map(float, re.findall(rf"^{name}(?:{{.*}})? (\S+)$", node.call("/metrics").decode(), re.MULTILINE)))
 
-    def call(self, method: str, path: str, body: bytes | None = None) -> str:
-        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=300)
-        connection.request(method, path, body, {"content-type": "application/json"})
-        answer = connection.getresponse()
-        text = answer.read().decode()
-        if answer.status >= 300:
-            raise OSError(f"{path}: {answer.status} {text}")
-        return text
 
-    def wait_until_ready(self) -> None:
-        started = time.monotonic()
-        while True:
-            try:
-                self.call("GET", "/ready")
-                return
-            except OSError:
-                if time.monotonic() - started > 120:
-                    raise
-                time.sleep(0.1)
-
-    def cpu_s(self) -> float:
-        fields = Path(f"/proc/{self.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-    def metric(self, name: str) -> float:
-        """Sum of all series of a metric."""
-        return sum(map(float, re.findall(rf"^{name}(?:{{.*}})? (\S+)$", self.call("GET", "/metrics"), re.MULTILINE)))
-
-    def logged_bytes(self) -> float:
-        """Bytes of its own rows, without copies for others."""
-        return self.metric("loki_ingester_wal_logged_bytes_total")
+def logged_bytes(node: Server) -> float:
+    """Bytes of a node's own rows, without copies for others."""
+    return metric(node, "loki_ingester_wal_logged_bytes_total")
 
 
 @contextlib.contextmanager
-def cluster(program: str, factor: int, sizes: Sizes) -> Iterator[tuple[list[Node], Path]]:
+def cluster(program: str, factor: int, *settings: str) -> Iterator[tuple[list[Server], Path]]:
     """Nodes that are ready, and their bucket."""
-    with tempfile.TemporaryDirectory(prefix="copies-") as name:
-        folder, ports = Path(name), free_ports(3 * NODES)
-        nodes = [
-            Node(program, folder, f"node-{at}", ports[3 * at : 3 * at + 3], ports[2::3], factor, sizes) for at in range(NODES)
+    with tempfile.TemporaryDirectory(prefix="copies-") as name, contextlib.ExitStack() as running:
+        folder, gossip_ports = Path(name), [free_port() for _ in range(NODES)]
+        shared = [
+            f"common.replication_factor={factor}",
+            f"common.storage.filesystem.chunks_directory={folder / 'bucket'}",
+            f"memberlist.join_members={json.dumps([f'{HOST}:{port}' for port in gossip_ports])}",
+            *LIMITS,
+            *settings,
         ]
-        try:
-            for node in nodes:
-                node.wait_until_ready()
-            yield nodes, folder / "bucket"
-        finally:
-            for node in nodes:
-                node.process.kill()
-                node.process.wait()
+        nodes = []
+        for number, port in enumerate(gossip_ports):
+            own = [f"common.ring.instance_id=node-{number}", f"memberlist.bind_port={port}"]
+            nodes.append(running.enter_context(Server(folder / f"node-{number}", *shared, *own, program=program, waits=False)))
+        for node in nodes:
+            node.wait_until_ready()
+        yield nodes, folder / "bucket"
 
 
 def measure(program: str, factor: int, megabytes: int) -> tuple[float, float]:
     """Returns CPU seconds per GB, and megabytes of blocks."""
-    with cluster(program, factor, {}) as (nodes, bucket):
+    with cluster(program, factor) as (nodes, bucket):
         start_s, written, early = sum(node.cpu_s() for node in nodes), 0, [0.0] * NODES
         for number, (size, body) in enumerate(pushes(megabytes)):
-            nodes[number % NODES].call("POST", "/loki/api/v1/push", body)
+            nodes[number % NODES].call("/loki/api/v1/push", body)
             if written < WARM_UP * megabytes * 1_000_000 <= written + size:
-                early = [node.logged_bytes() for node in nodes]
+                early = [logged_bytes(node) for node in nodes]
             written += size
-        loads = [node.logged_bytes() - before for node, before in zip(nodes, early, strict=True)]
-        nodes[0].call("POST", "/flush")
+        loads = [logged_bytes(node) - before for node, before in zip(nodes, early, strict=True)]
+        nodes[0].call("/flush", b"")
         cpu_s = (sum(node.cpu_s() for node in nodes) - start_s) / written * 1e9
         sizes = [file.stat().st_size for file in bucket.rglob("*.block")]
         others = sum(file.is_file() for file in bucket.rglob("*")) - len(sizes)
@@ -176,15 +115,15 @@ def measure(program: str, factor: int, megabytes: int) -> tuple[float, float]:
 
 
 def measure_healing(program: str, megabytes: int) -> None:
-    with cluster(program, NODES, {"flush_bytes": "3GB", "head_memory": "6GB"}) as (nodes, _):
+    with cluster(program, NODES, "trefoil.flush_bytes=3GB", "trefoil.head_memory=6GB") as (nodes, _):
         for number, (_, body) in enumerate(pushes(NODES * megabytes * 2)):
-            nodes[number % NODES].call("POST", "/loki/api/v1/push", body)
-            if number % 20 == 0 and min(node.metric("trefoil_store_head_bytes") for node in nodes) >= megabytes << 20:
+            nodes[number % NODES].call("/loki/api/v1/push", body)
+            if number % 20 == 0 and min(metric(node, "trefoil_store_head_bytes") for node in nodes) >= megabytes << 20:
                 break
-        heads = ", ".join(f"{node.metric('trefoil_store_head_bytes') / (1 << 20):.0f}" for node in nodes)
-        nodes[-1].process.kill()
+        heads = ", ".join(f"{metric(node, 'trefoil_store_head_bytes') / (1 << 20):.0f}" for node in nodes)
+        nodes[-1].kill()
         started, was_at_risk = time.monotonic(), False
-        while not (is_healthy := json.loads(nodes[0].call("GET", "/cluster/status"))["healthy"]) or not was_at_risk:
+        while not (is_healthy := json.loads(nodes[0].call("/cluster/status"))["healthy"]) or not was_at_risk:
             was_at_risk |= not is_healthy
             assert time.monotonic() - started < 600, f"after ten minutes, healthy is {is_healthy}"
             time.sleep(0.2)

@@ -11,9 +11,7 @@ import argparse
 import json
 import random
 import re
-import socket
 import statistics
-import subprocess
 import tempfile
 import time
 import urllib.error
@@ -24,6 +22,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from harness import Server
+
 SECOND_NS = 10**9
 MS_NS = 10**6
 HOUR_S = 3600
@@ -31,6 +31,14 @@ RUNS = 15
 QUESTIONS = Path(__file__).parents[2] / "docs/guide/example-queries.md"
 SHOP = '{namespace="shop"}'
 EXHAUSTED = '{service_name="payment"} |= "exhausted"'
+SETTINGS = (
+    "query_range.cache_results=false",
+    "limits_config.ingestion_rate_mb=10000",
+    "limits_config.ingestion_burst_size_mb=10000",
+    "limits_config.per_stream_rate_limit=10GB",
+    "limits_config.per_stream_rate_limit_burst=10GB",
+    "limits_config.metrics_generator_processors=[]",
+)
 
 Answer = dict[str, Any]
 
@@ -76,52 +84,18 @@ def comparisons(ids: str) -> list[tuple[str, Query, Query, Query]]:
     ]
 
 
-class Server:
-    """A server on an empty directory."""
+class Client:
+    """Asks a server about the hour before the present minute."""
 
-    def __init__(self, program: str, directory: Path, is_demo: bool) -> None:
-        with socket.create_server(("127.0.0.1", 0)) as http, socket.create_server(("127.0.0.1", 0)) as grpc:
-            port, grpc_port = http.getsockname()[1], grpc.getsockname()[1]
-        listen = {"http_listen_address": "127.0.0.1", "http_listen_port": port, "grpc_listen_port": grpc_port}
-        config = {
-            "server": {**listen, "otlp_http_port": 0, "otlp_grpc_port": 0, "log_level": "warn"},
-            "common": {"path_prefix": str(directory / "data")},
-            "query_range": {"cache_results": False},
-            "limits_config": {
-                "ingestion_rate_mb": 10000,
-                "ingestion_burst_size_mb": 10000,
-                "per_stream_rate_limit": "10GB",
-                "per_stream_rate_limit_burst": "10GB",
-                "metrics_generator_processors": [],
-            },
-        }
-        (directory / "config.yaml").write_text(json.dumps(config))
-        command = [program, *(["demo"] if is_demo else []), f"--config.file={directory}/config.yaml"]
-        self.process = subprocess.Popen(command, stdout=subprocess.DEVNULL)
-        self.url = f"http://127.0.0.1:{port}"
+    def __init__(self, server: Server) -> None:
+        self.server = server
         self.end_s = int(time.time()) // 60 * 60
 
-    def wait_until_ready(self) -> None:
-        for _ in range(300):
-            try:
-                self.call("/ready")
-                return
-            except (OSError, RuntimeError):
-                time.sleep(0.1)
-        raise RuntimeError("the server did not start")
-
     def call(self, path: str, body: str | None = None) -> bytes:
-        data = None if body is None else body.encode()
-        request = urllib.request.Request(self.url + path, data, {"content-type": "application/json"})
-        try:
-            with urllib.request.urlopen(request) as response:
-                return bytes(response.read())
-        except urllib.error.HTTPError as error:
-            raise RuntimeError(f"{path}: {error.code}: {error.read().decode()}") from error
+        return self.server.call(path, None if body is None else body.encode())
 
     def cpu_ms(self) -> float:
-        """CPU time of the process with all its threads, by the clock that Linux keeps for it."""
-        return time.clock_gettime_ns(~self.process.pid << 3 | 2) / MS_NS
+        return self.server.cpu_s() * 1000
 
     def ask(self, query: Query) -> Answer:
         """Answer for the last hour."""
@@ -219,18 +193,18 @@ class Shop:
         self.line("checkout", ts_ns + ms * MS_NS, f'{{"level":"{level}","msg":"{message}","order":{order}}}')
         return outer, ms + 20
 
-    def send(self, server: Server, second: int, is_faulty: bool) -> None:
+    def send(self, client: Client, second: int, is_faulty: bool) -> None:
         streams = (
             f'{{"stream":{{"namespace":"shop","service_name":"{service}"}},"values":[{",".join(lines)}]}}'
             for service, lines in self.lines.items()
         )
-        server.call("/loki/api/v1/push", f'{{"streams":[{",".join(streams)}]}}')
+        client.call("/loki/api/v1/push", f'{{"streams":[{",".join(streams)}]}}')
         resources = (
             f'{{"resource":{{"attributes":{json.dumps(attributes({"service.name": service}))}}},'
             f'"scopeSpans":[{{"spans":[{",".join(rows)}]}}]}}'
             for service, rows in self.spans.items()
         )
-        server.call("/otlp/v1/traces", f'{{"resourceSpans":[{",".join(resources)}]}}')
+        client.call("/otlp/v1/traces", f'{{"resourceSpans":[{",".join(resources)}]}}')
         self.lines.clear()
         self.spans.clear()
         samples = [
@@ -244,23 +218,23 @@ class Shop:
             points = [{**point, "attributes": attributes(labels)}]
             metrics.append({"name": name, "gauge": {"dataPoints": points}})
         body = {"resourceMetrics": [{"scopeMetrics": [{"metrics": metrics}]}]}
-        server.call("/otlp/v1/metrics", json.dumps(body))
+        client.call("/otlp/v1/metrics", json.dumps(body))
 
 
 def attributes(pairs: dict[str, str]) -> list[dict[str, Any]]:
     return [{"key": key, "value": {"stringValue": value}} for key, value in pairs.items()]
 
 
-def fill(server: Server, ids: str, per_second: int) -> None:
+def fill(client: Client, ids: str, per_second: int) -> None:
     shop = Shop(ids)
     for offset in range(HOUR_S):
-        second, is_faulty = server.end_s - HOUR_S + offset, 400 <= offset % 720 < 580
+        second, is_faulty = client.end_s - HOUR_S + offset, 400 <= offset % 720 < 580
         for at in range(per_second):
             shop.request(second * SECOND_NS + at * SECOND_NS // per_second + 1, is_faulty)
         if offset % 5 == 4:
-            shop.send(server, second, is_faulty)
+            shop.send(client, second, is_faulty)
     for path in ["/flush", "/compact"]:
-        server.call(path, "")
+        client.call(path, "")
     print(f"{shop.totals['lines']} lines, {shop.totals['bytes'] / 1e9:.2f} GB, {shop.totals['spans']} spans")
 
 
@@ -277,23 +251,23 @@ def summary(answer: Answer) -> str:
     return "; ".join(f"{' '.join(labels)} {float(value):.7g}".strip() for labels, value in cells)
 
 
-def ask_questions(server: Server) -> None:
+def ask_questions(client: Client) -> None:
     blocks = re.findall(r"```(logql|promql|traceql)\n(.*?)\n```", QUESTIONS.read_text(), re.DOTALL)
     for number, (language, text) in enumerate(blocks, 1):
-        cpu_ms, wall_ms, answer = server.measure(Query(language, text))
+        cpu_ms, wall_ms, answer = client.measure(Query(language, text))
         print(f"question {number}: {cpu_ms:.0f} ms CPU, {wall_ms:.0f} ms wall: {summary(answer)}")
 
 
-def compare(server: Server, ids: str) -> None:
+def compare(client: Client, ids: str) -> None:
     """Prints the cost of each join, and its ratio to that of two separate queries."""
     for name, join, first, second in comparisons(ids):
-        cpu_ms, _, answer = server.measure(join)
-        first_ms, second_ms = server.measure(first)[0], server.measure(second)[0]
+        cpu_ms, _, answer = client.measure(join)
+        first_ms, second_ms = client.measure(first)[0], client.measure(second)[0]
         ratio = cpu_ms / (first_ms + second_ms)
         memory = ""
         if join.language == "logql":
-            parameters = urllib.parse.urlencode({"query": join.text, "time": server.end_s, "run": "true"})
-            actual = json.loads(server.call(f"/loki/api/v1/explain?{parameters}"))["data"]["actual"]
+            parameters = urllib.parse.urlencode({"query": join.text, "time": client.end_s, "run": "true"})
+            actual = json.loads(client.call(f"/loki/api/v1/explain?{parameters}"))["data"]["actual"]
             memory = f", {actual['peakMemoryBytes'] / 1e6:.0f} MB"
         separate = f"{first_ms:.0f} + {second_ms:.0f} ms"
         print(f"{name}: {cpu_ms:.0f} ms CPU{memory}; apart {separate}; {ratio:.2f}; {summary(answer)}")
@@ -306,22 +280,21 @@ def main() -> None:
     parser.add_argument("--requests-per-second", type=int, default=93)
     parser.add_argument("--demo", action="store_true")
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory() as directory:
-        server = Server(options.program, Path(directory), options.demo)
-        try:
-            server.wait_until_ready()
-            if options.demo:
-                # The demo sends the rows of the last hour first.
-                time.sleep(20)
-                ask_questions(server)
-                return
-            fill(server, options.ids, options.requests_per_second)
-            if options.ids == "metadata":
-                ask_questions(server)
-            compare(server, options.ids)
-        finally:
-            server.process.kill()
-            server.process.wait()
+    arguments = ["demo"] if options.demo else []
+    with (
+        tempfile.TemporaryDirectory() as directory,
+        Server(Path(directory), *SETTINGS, program=options.program, arguments=arguments) as server,
+    ):
+        client = Client(server)
+        if options.demo:
+            # The demo sends the rows of the last hour first.
+            time.sleep(20)
+            ask_questions(client)
+            return
+        fill(client, options.ids, options.requests_per_second)
+        if options.ids == "metadata":
+            ask_questions(client)
+        compare(client, options.ids)
 
 
 if __name__ == "__main__":

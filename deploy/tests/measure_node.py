@@ -23,9 +23,10 @@ from pathlib import Path
 from typing import TextIO
 
 from chart import Object, of_kind, render
-from control_plane import VARIABLE, ControlPlane, free_port, programs, wait_for
+from control_plane import VARIABLE, ControlPlane, programs, wait_for
+from harness import free_port
 from kubelet import timestamp
-from measure_agent import LINE, Server, usage
+from measure_agent import LINE, Sink, usage
 from pods import is_isolated, isolate, run
 
 PODS = 100
@@ -132,7 +133,7 @@ def write_lines(files: list[TextIO], seconds: int) -> None:
 
 def prepare(api: ControlPlane, folder: Path, other_nodes: int) -> tuple[Object, list[TextIO]]:
     """Returns the values of the agent, and the logs of its node."""
-    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Server)
+    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Sink)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     agent = {"enabled": True, "client": {"url": f"http://127.0.0.1:{server.server_port}"}, "kubelet": {"enabled": False}}
     for namespace in (NAMESPACE, "shop", "web"):
@@ -155,7 +156,7 @@ def prepare(api: ControlPlane, folder: Path, other_nodes: int) -> tuple[Object, 
 def measure(api: ControlPlane, program: str, folder: Path, agent: Object, files: list[TextIO]) -> None:
     for file in files:
         file.truncate(0)
-    Server.received.clear()
+    Sink.received.clear()
     api.request("DELETE", f"{LEASES}/trefoil-agent")
     without_node = {part: {"enabled": False} for part in ("logs", "hostMetrics", "containers")}
     agents = {"elected": start_agent(api, program, folder, "idle", agent | without_node, free_port())}
@@ -177,7 +178,7 @@ def measure(api: ControlPlane, program: str, folder: Path, agent: Object, files:
     for process in agents.values():
         process.kill()
         process.wait()
-    for path, (count, size) in Server.received.items():
+    for path, (count, size) in Sink.received.items():
         print(f"  {path}: {count} requests, {size / 1e6:.1f} MB")
 
 

@@ -21,8 +21,8 @@ from functools import partial
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-from control_plane import ControlPlane, free_port, programs, wait_for
-from test_alerts import PROGRAM, Server
+from control_plane import ControlPlane, programs, wait_for
+from harness import PROGRAM, Server
 
 CONTAINERS = ("a", "b", "c", "d", "e")
 
@@ -166,7 +166,7 @@ def main() -> None:
     tools = programs()
     assert tools and PROGRAM, __doc__
     with tempfile.TemporaryDirectory() as folder, ControlPlane(tools, Path(folder)) as plane:
-        server = Server(plane.folder / "server", "server.grpc_listen_address=127.0.0.1", f"server.grpc_listen_port={free_port()}")
+        server = Server(plane.folder / "server")
         try:
             run(plane, server)
         finally:

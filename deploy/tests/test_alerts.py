@@ -12,18 +12,16 @@ import os
 import random
 import re
 import shutil
-import signal
-import socket
 import subprocess
 import time
-import urllib.error
-import urllib.request
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import pytest
 import yaml
+
+from harness import PROGRAM, Server, free_port, wait_for
 
 RULES = Path(__file__).parent.parent / "chart" / "monitoring" / "rules.yaml"
 # Half an hour of metrics.
@@ -53,7 +51,6 @@ LOKI_GAUGES = {
     "up": ({}, 0),
 }
 
-PROGRAM = os.environ.get("TREFOIL_BINARY", "")
 pytestmark = pytest.mark.skipif(not PROGRAM, reason="TREFOIL_BINARY is not set")
 
 IS_ROOT = os.geteuid() == 0
@@ -69,12 +66,6 @@ def empty_disk(tmp_path: Path) -> Iterator[None]:
         subprocess.run(["umount", "--lazy", str(tmp_path)], check=True)
 
 
-def free_port() -> int:
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
-        return int(listener.getsockname()[1])
-
-
 def series(name: str, *labels: dict[str, str]) -> str:
     """A series as it stands in a test of rules."""
     pairs = [f'{label}="{value}"' for part in labels for label, value in part.items()]
@@ -87,52 +78,23 @@ def loki(reading: int) -> dict[str, str]:
     return counters | {series(name, labels, LOKI): str(value) for name, (labels, value) in LOKI_GAUGES.items()}
 
 
-class Server:
-    """A process with its data in a folder."""
+class Target(Server):
+    """A server as Prometheus sees it."""
 
     def __init__(self, folder: Path, *settings: str, prefix: tuple[str, ...] = (), waits: bool = True) -> None:
-        port = free_port()
-        self.url = f"http://127.0.0.1:{port}"
-        self.labels = RELEASE | {"pod": folder.name, "instance": f"10.0.0.1:{port}", "job": "observability/trefoil"}
-        fixed = ["server.http_listen_address=127.0.0.1", "server.otlp_grpc_port=0", "server.otlp_http_port=0"]
-        options = [part for setting in (*fixed, *settings) for part in ("--set", setting)]
-        command = [*prefix, PROGRAM, "--data", str(folder), "--port", str(port), *options]
-        self.process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
-        if waits:
-            self.wait_until_ready()
-
-    def wait_until_ready(self) -> None:
-        started = time.monotonic()
-        while self.get("/ready") != 200:
-            assert self.process.poll() is None and time.monotonic() - started < 60, "the server does not start"
-            time.sleep(0.05)
-
-    def get(self, path: str, body: bytes | None = None, timeout_s: float = 10) -> int:
-        try:
-            with urllib.request.urlopen(f"{self.url}{path}", body, timeout=timeout_s) as answer:
-                return int(answer.status)
-        except urllib.error.HTTPError as error:
-            return error.code
-        except OSError:
-            return 0
+        super().__init__(folder, *settings, prefix=prefix, waits=waits)
+        self.labels = RELEASE | {"pod": folder.name, "instance": f"10.0.0.1:{self.port}", "job": "observability/trefoil"}
 
     def push(self, text: str = "x", age_s: int = 0) -> int:
         line = [str(time.time_ns() - age_s * 10**9), text]
         return self.post("/loki/api/v1/push", {"streams": [{"stream": {"app": "shop"}, "values": [line]}]})
 
     def post(self, path: str, body: object) -> int:
-        content = {"content-type": "application/json"}
-        request = urllib.request.Request(f"{self.url}{path}", json.dumps(body).encode(), content)
-        try:
-            with urllib.request.urlopen(request, timeout=30) as answer:
-                return int(answer.status)
-        except urllib.error.HTTPError as error:
-            return error.code
+        return self.request(path, json.dumps(body).encode())[0]
 
     def metrics(self) -> dict[str, str]:
         """What Prometheus reads, with the labels of the process."""
-        with urllib.request.urlopen(f"{self.url}/metrics", timeout=30) as answer:
-            found = SERIES.findall(answer.read().decode())
+        found = SERIES.findall(self.call("/metrics").decode())
         if not IS_ROOT:
             # The data are on the disk of the host, whose free space no test controls.
             found = [(name, value) for name, value in found if not name.startswith("trefoil_disk_free_bytes")]
@@ -143,7 +105,7 @@ class Server:
     def series(self, name: str) -> str:
         return series(name, self.labels)
 
-    def observe(self, load: Callable[[Server], object]) -> Readings:
+    def observe(self, load: Callable[[Target], object]) -> Readings:
         """Readings of the metrics, with `load` between them."""
         readings = []
         for _ in range(READINGS):
@@ -151,21 +113,6 @@ class Server:
             readings.append(self.metrics())
             time.sleep(READING_S)
         return readings
-
-    def kill(self) -> None:
-        """Ends the process, and the one that a prefix started."""
-        with suppress(ProcessLookupError):
-            os.killpg(self.process.pid, signal.SIGKILL)
-        self.process.wait()
-
-
-@contextmanager
-def server(folder: Path, *settings: str, prefix: tuple[str, ...] = ()) -> Iterator[Server]:
-    running = Server(folder, *settings, prefix=prefix)
-    try:
-        yield running
-    finally:
-        running.kill()
 
 
 def firing(readings: Readings, folder: Path) -> set[str]:
@@ -178,7 +125,8 @@ def firing(readings: Readings, folder: Path) -> set[str]:
     silence = {"expr": 'ALERTS{alertstate="firing"}', "eval_time": "29m", "exp_samples": []}
     tests = [{"interval": "30s", "input_series": inputs, "promql_expr_test": [silence]}]
     file = folder / "test.yaml"
-    file.write_text(yaml.safe_dump({"rule_files": [str(RULES)], "evaluation_interval": "30s", "tests": tests}))
+    # JSON is YAML, and much quicker to write.
+    file.write_text(json.dumps({"rule_files": [str(RULES)], "evaluation_interval": "30s", "tests": tests}))
     done = subprocess.run([PROGRAM, "rules", "test", str(file)], capture_output=True, text=True, check=False)
     alerts = [dict(LABEL.findall(alert)) for alert in re.findall(r'\{__name__="ALERTS", .*\}', done.stdout)]
     assert done.returncode == 0 or alerts, done.stdout + done.stderr
@@ -188,13 +136,13 @@ def firing(readings: Readings, folder: Path) -> set[str]:
     return {alert["alertname"] for alert in alerts}
 
 
-def use(running: Server) -> None:
+def use(running: Target) -> None:
     running.push()
-    running.get(QUERY)
+    running.status(QUERY)
 
 
 def test_silence(tmp_path: Path) -> None:
-    with server(tmp_path / "data") as running:
+    with Target(tmp_path / "data") as running:
         readings = running.observe(use)
     assert firing(readings, tmp_path) == set()
 
@@ -205,7 +153,7 @@ def test_missing(tmp_path: Path) -> None:
 
 def test_one_of_two_releases_is_missing(tmp_path: Path) -> None:
     """A release of another team goes on."""
-    with server(tmp_path / "data") as running:
+    with Target(tmp_path / "data") as running:
         first = running.metrics()
     other = {series("loki_build_info", {"goversion": "rustc 1.95", "cluster": "other", "namespace": "other"}): "1"}
     readings = [first | other] * 5 + [other] * (READINGS - 5)
@@ -213,7 +161,7 @@ def test_one_of_two_releases_is_missing(tmp_path: Path) -> None:
 
 
 def test_lines_refused(tmp_path: Path) -> None:
-    with server(tmp_path / "data", "limits_config.max_line_size=10") as running:
+    with Target(tmp_path / "data", "limits_config.max_line_size=10") as running:
         readings = running.observe(lambda running: running.push("longer than ten bytes"))
     assert firing(readings, tmp_path) == {"TrefoilLinesRefused"}
 
@@ -221,26 +169,26 @@ def test_lines_refused(tmp_path: Path) -> None:
 def test_samples_refused(tmp_path: Path) -> None:
     """A tenant sends more than it may."""
 
-    def flood(running: Server) -> None:
+    def flood(running: Target) -> None:
         points = [{"timeUnixNano": str(time.time_ns() + number), "asDouble": 1} for number in range(100)]
         metrics = [{"name": "orders", "gauge": {"dataPoints": points}}]
         running.post("/otlp/v1/metrics", {"resourceMetrics": [{"scopeMetrics": [{"metrics": metrics}]}]})
 
     limits = ("limits_config.ingestion_rate=10", "limits_config.ingestion_burst_size=10")
-    with server(tmp_path / "data", *limits) as running:
+    with Target(tmp_path / "data", *limits) as running:
         readings = running.observe(flood)
     assert firing(readings, tmp_path) == {"TrefoilSamplesRefused"}
 
 
 def test_spans_refused(tmp_path: Path) -> None:
-    def flood(running: Server) -> None:
+    def flood(running: Target) -> None:
         now_ns = time.time_ns()
         times = {"startTimeUnixNano": str(now_ns), "endTimeUnixNano": str(now_ns + 1000)}
         spans = [{"traceId": f"{now_ns:032x}", "spanId": f"{number + 1:016x}", "name": "order", **times} for number in range(100)]
         running.post("/otlp/v1/traces", {"resourceSpans": [{"scopeSpans": [{"spans": spans}]}]})
 
     limits = ("limits_config.ingestion_rate_limit_bytes=100B", "limits_config.ingestion_burst_size_bytes=100B")
-    with server(tmp_path / "data", *limits) as running:
+    with Target(tmp_path / "data", *limits) as running:
         readings = running.observe(flood)
     assert firing(readings, tmp_path) == {"TrefoilSpansRefused"}
 
@@ -249,14 +197,14 @@ def test_limit_used_up(tmp_path: Path) -> None:
     """An application makes a new stream for each line. The others of the tenant go on."""
     answers: list[int] = []
 
-    def flood(running: Server) -> None:
+    def flood(running: Target) -> None:
         line = [[str(time.time_ns()), "x"]]
         streams = [{"stream": {"app": "shop", "user": str(time.time_ns() + number)}, "values": line} for number in range(5)]
         running.post("/loki/api/v1/push", {"streams": streams})
         new = {"app": f"other{len(answers) // 5}"}
         answers.append(running.post("/loki/api/v1/push", {"streams": [{"stream": new, "values": line}]}))
 
-    with server(tmp_path / "data", "limits_config.max_global_streams_per_user=100") as running:
+    with Target(tmp_path / "data", "limits_config.max_global_streams_per_user=100") as running:
         readings = running.observe(flood)
     assert set(answers) == {204}
     assert firing(readings, tmp_path) == {"TrefoilLimitUsedUp", "TrefoilLinesRefused"}
@@ -265,10 +213,10 @@ def test_limit_used_up(tmp_path: Path) -> None:
 def test_objects_refused(tmp_path: Path) -> None:
     """A sender makes a new alert with each request."""
 
-    def flood(running: Server) -> None:
+    def flood(running: Target) -> None:
         running.post("/api/v2/alerts", [{"labels": {"alertname": "Down", "id": str(time.time_ns())}}])
 
-    with server(tmp_path / "data", "limits_config.alertmanager_max_alerts_count=3") as running:
+    with Target(tmp_path / "data", "limits_config.alertmanager_max_alerts_count=3") as running:
         readings = running.observe(flood)
     assert firing(readings, tmp_path) == {"TrefoilObjectsRefused"}
 
@@ -277,7 +225,7 @@ def test_limits_not_loaded(tmp_path: Path) -> None:
     """The file becomes invalid while the server runs."""
     limits = tmp_path / "limits.yaml"
     limits.write_text("overrides: {shop: {max_line_size: 10KB}}")
-    with server(tmp_path / "data", f"runtime_config.file={limits}", "runtime_config.period=20ms") as running:
+    with Target(tmp_path / "data", f"runtime_config.file={limits}", "runtime_config.period=20ms") as running:
         assert firing(running.observe(use), tmp_path) == set()
         limits.write_text("overrides: {shop: {max_line_size: many}}")
         readings = running.observe(use)
@@ -287,15 +235,15 @@ def test_limits_not_loaded(tmp_path: Path) -> None:
 def test_object_store(tmp_path: Path) -> None:
     """Where blocks should be there is a file: no row is lost, but nothing is written."""
 
-    def load(running: Server) -> None:
+    def load(running: Target) -> None:
         running.push()
         # A flush goes on until the store takes the rows.
-        running.get("/flush", b"", timeout_s=0.1)
-        running.get(f"{QUERY}&limit=1&direction=forward")
+        running.status("/flush", b"", timeout_s=0.1)
+        running.status(f"{QUERY}&limit=1&direction=forward")
 
-    with server(tmp_path / "data") as running:
+    with Target(tmp_path / "data") as running:
         running.push()
-        running.get("/flush", b"")
+        running.status("/flush", b"")
         (tmp_path / "data" / "bucket").rename(tmp_path / "away")
         (tmp_path / "data" / "bucket").write_text("")
         readings = running.observe(load)
@@ -304,9 +252,9 @@ def test_object_store(tmp_path: Path) -> None:
 
 def test_object_store_unavailable_and_objects_put_back(tmp_path: Path) -> None:
     """The series are those of a real server. Their values are those of an outage, and of a repair before the first scrape."""
-    with server(tmp_path / "data") as running:
+    with Target(tmp_path / "data") as running:
         # One reading stands for half an hour, so it must not be from the start, when gauges may still lack their values.
-        wait_until(lambda: firing([running.metrics()] * READINGS, tmp_path) == set())
+        wait_for("gauges without an alert", lambda: firing([running.metrics()] * READINGS, tmp_path) == set())
         quiet = running.metrics()
     for name, value, alert in [
         ("trefoil_bucket_available", "0", "TrefoilObjectStoreUnavailable"),
@@ -323,12 +271,12 @@ def test_rules_frozen(tmp_path: Path) -> None:
     rules.parent.mkdir(parents=True)
     settings = [f"ruler.storage.local.directory={tmp_path / 'rules'}"]
     rules.write_text(yaml.safe_dump({"groups": [{"name": "own", "interval": "1s", "rules": [rule]}]}))
-    with server(tmp_path / "data", *settings, "trefoil.page_cache=0") as running:
+    with Target(tmp_path / "data", *settings, "trefoil.page_cache=0") as running:
         running.push()
-        running.get("/flush", b"")
+        running.status("/flush", b"")
         (tmp_path / "data" / "bucket").rename(tmp_path / "away")
         (tmp_path / "data" / "bucket").write_text("")
-        wait_until(lambda: any("frozen_rules" in key and value == "1" for key, value in running.metrics().items()))
+        wait_for("a frozen rule", lambda: any("frozen_rules" in key and value == "1" for key, value in running.metrics().items()))
         readings = running.observe(lambda _: None)
     assert "TrefoilRulesFrozen" in firing(readings, tmp_path)
 
@@ -336,7 +284,7 @@ def test_rules_frozen(tmp_path: Path) -> None:
 def test_clock_behind(tmp_path: Path) -> None:
     """All senders agree that it is an hour later than the server thinks. Only the pushes that raise the doubt are refused."""
     answers: list[int] = []
-    with server(tmp_path / "data") as running:
+    with Target(tmp_path / "data") as running:
         readings = running.observe(lambda running: answers.append(running.push(age_s=-3600)))
     assert answers[2:] == [204] * (READINGS - 2)
     assert firing(readings, tmp_path) == {"TrefoilClockBehind"}
@@ -348,7 +296,7 @@ def test_disk_filling(tmp_path: Path) -> None:
     data = tmp_path / "data"
     data.mkdir()
     fill = 'mount -t tmpfs -o size=128m tmpfs "$0" && head -c 118m /dev/zero > "$0/other" && exec "$@"'
-    with server(data, prefix=("unshare", "--mount", "sh", "-c", fill, str(data))) as running:
+    with Target(data, prefix=("unshare", "--mount", "sh", "-c", fill, str(data))) as running:
         readings = running.observe(use)
     assert firing(readings, tmp_path) == {"TrefoilDiskFilling"}
 
@@ -359,7 +307,7 @@ def test_full_disk(tmp_path: Path) -> None:
     data.mkdir()
     mount = 'mount -t tmpfs -o size=16m tmpfs "$0" && exec "$@"'
     text = random.Random(1).randbytes(100_000).hex()
-    with server(data, prefix=("unshare", "--mount", "sh", "-c", mount, str(data))) as running:
+    with Target(data, prefix=("unshare", "--mount", "sh", "-c", mount, str(data))) as running:
         for _ in range(200):
             if running.push(text) == 503:
                 break
@@ -369,7 +317,7 @@ def test_full_disk(tmp_path: Path) -> None:
 
 def test_damaged_log(tmp_path: Path) -> None:
     data = tmp_path / "data"
-    with server(data) as running:
+    with Target(data) as running:
         for _ in range(50):
             running.push("x" * 1000)
         running.kill()
@@ -378,7 +326,7 @@ def test_damaged_log(tmp_path: Path) -> None:
     middle = len(damaged.rstrip(b"\0")) // 2
     damaged[middle : middle + 100] = bytes(100)
     log.write_bytes(damaged)
-    with server(data) as running:
+    with Target(data) as running:
         readings = running.observe(use)
     assert firing(readings, tmp_path) == {"TrefoilLogDamaged"}
 
@@ -386,14 +334,14 @@ def test_damaged_log(tmp_path: Path) -> None:
 @pytest.mark.skipif(not shutil.which("strace"), reason="strace is missing")
 def test_slow_disk(tmp_path: Path) -> None:
     slow = ("strace", "--follow-forks", "--quiet=all", "--output=/dev/null", "--trace=fdatasync")
-    with server(tmp_path / "data", prefix=(*slow, "--inject=fdatasync:delay_enter=600000")) as running:
+    with Target(tmp_path / "data", prefix=(*slow, "--inject=fdatasync:delay_enter=600000")) as running:
         readings = running.observe(lambda running: running.push())
     assert "TrefoilSlowDisk" in firing(readings, tmp_path)
 
 
 def test_panic(tmp_path: Path) -> None:
     """No input is known that hits a defect, so its count is written into the metrics of a real server."""
-    with server(tmp_path / "data") as running:
+    with Target(tmp_path / "data") as running:
         readings = running.observe(use)
     for reading in readings[-5:]:
         reading[running.series("loki_panic_total")] = "1"
@@ -403,7 +351,7 @@ def test_panic(tmp_path: Path) -> None:
 @pytest.mark.parametrize("task", ["flush", "scan"])
 def test_task_panic(task: str, tmp_path: Path) -> None:
     """The counter of `flush` is there from the start; that of `scan` appears with its first panic."""
-    with server(tmp_path / "data") as running:
+    with Target(tmp_path / "data") as running:
         readings = running.observe(use)
     flush = next(name for name in readings[-1] if name.startswith("trefoil_task_panics_total") and '"flush"' in name)
     for reading in readings[-5:]:
@@ -412,7 +360,7 @@ def test_task_panic(task: str, tmp_path: Path) -> None:
 
 
 @contextmanager
-def three_nodes(folder: Path) -> Iterator[list[Server]]:
+def three_nodes(folder: Path) -> Iterator[list[Target]]:
     """A cluster over one bucket."""
     ports = [free_port() for _ in range(3)]
     shared = [
@@ -422,22 +370,14 @@ def three_nodes(folder: Path) -> Iterator[list[Server]]:
     nodes = []
     with ExitStack() as running:
         for number, port in enumerate(ports):
-            own = [f"common.ring.instance_id=node-{number}", f"memberlist.bind_port={port}", "server.grpc_listen_port=0"]
-            nodes.append(Server(folder / f"node-{number}", *shared, *own, waits=False))
-            running.callback(nodes[-1].kill)
+            own = [f"common.ring.instance_id=node-{number}", f"memberlist.bind_port={port}"]
+            nodes.append(running.enter_context(Target(folder / f"node-{number}", *shared, *own, waits=False)))
         for node in nodes:
             node.wait_until_ready()
         yield nodes
 
 
-def wait_until(is_done: Callable[[], bool]) -> None:
-    started = time.monotonic()
-    while not is_done():
-        assert time.monotonic() - started < 120, "nothing changes"
-        time.sleep(0.5)
-
-
-def is_missed(node: Server) -> bool:
+def is_missed(node: Target) -> bool:
     """Whether `node` knows one that does not answer."""
     return any("UNHEALTHY" in name and value != "0" for name, value in node.metrics().items())
 
@@ -451,7 +391,7 @@ def test_rows_at_risk(tmp_path: Path) -> None:
         (tmp_path / "bucket").write_text("")
         # A node checks the health every five seconds, which is longer than the readings take.
         healthy = nodes[0].series("trefoil_cluster_healthy")
-        wait_until(lambda: is_missed(nodes[0]) and nodes[0].metrics()[healthy] == "0")
+        wait_for("an unhealthy cluster", lambda: is_missed(nodes[0]) and nodes[0].metrics()[healthy] == "0")
         readings = nodes[0].observe(lambda node: node.push())
     assert {"TrefoilNodeAway", "TrefoilCopiesMissing", "TrefoilRowsAtRisk"} <= firing(readings, tmp_path)
 
@@ -462,10 +402,13 @@ def test_node_stays_away(witness: str, tmp_path: Path) -> None:
     with three_nodes(tmp_path) as nodes:
         before = nodes[0].metrics() | nodes[2].metrics()
         nodes[2].kill()
-        wait_until(lambda: is_missed(nodes[0]) and nodes[0].get("/cluster/status?wait=30", timeout_s=60) == 200)
+        wait_for(
+            "a healthy cluster without the node",
+            lambda: is_missed(nodes[0]) and nodes[0].status("/cluster/status?wait=30", timeout_s=60) == 200,
+        )
         for node in nodes[:2]:
-            node.get("/ring?forget=node-2", b"")
-        wait_until(lambda: not is_missed(nodes[0]))
+            node.status("/ring?forget=node-2", b"")
+        wait_for("the node is forgotten", lambda: not is_missed(nodes[0]))
         readings = nodes[0].observe(use)
     # Prometheus cannot scrape it, or Kubernetes finds no node for the pod, which then has no address to scrape.
     labels = nodes[2].labels if witness == "up" else {"condition": "true", "namespace": "observability", "pod": "node-2"}
@@ -497,21 +440,21 @@ def consumers(broker: str, encoding: str) -> str:
     return f"kafka_consumers={json.dumps([consumer])}"
 
 
-def kafka_metric(running: Server, name: str) -> float:
+def kafka_metric(running: Target, name: str) -> float:
     return sum(float(value) for key, value in running.metrics().items() if key.startswith(f"trefoil_kafka_{name}{{"))
 
 
 def test_kafka_is_away(tmp_path: Path) -> None:
     """The readings are so slow that each ten of them see an attempt."""
-    with server(tmp_path / "data", consumers(f"127.0.0.1:{free_port()}", "raw")) as running:
+    with Target(tmp_path / "data", consumers(f"127.0.0.1:{free_port()}", "raw")) as running:
         readings = running.observe(lambda _: time.sleep(0.4))
     assert firing(readings, tmp_path) == {"TrefoilKafkaFailing"}
 
 
 def test_kafka_has_broken_records(tmp_path: Path) -> None:
-    with kafka() as broker, server(tmp_path / "data", consumers(broker, "otlp_json")) as running:
+    with kafka() as broker, Target(tmp_path / "data", consumers(broker, "otlp_json")) as running:
         produce(broker, "{}\n")
-        wait_until(lambda: kafka_metric(running, "partitions") > 0)
+        wait_for("a partition", lambda: kafka_metric(running, "partitions") > 0)
         readings = running.observe(lambda _: produce(broker, "no JSON\n"))
     assert firing(readings, tmp_path) == {"TrefoilKafkaRecordsBroken"}
 
@@ -521,15 +464,15 @@ def test_kafka_is_ahead_and_removes_records(tmp_path: Path) -> None:
     with kafka() as broker:
         produce(broker, f"{'x' * 600}\n" * 2)
         limits = ("limits_config.per_stream_rate_limit=1", "limits_config.per_stream_rate_limit_burst=1KB")
-        with server(tmp_path / "data", consumers(broker, "raw"), *limits) as running:
-            wait_until(lambda: kafka_metric(running, "lag_seconds") > 1)
+        with Target(tmp_path / "data", consumers(broker, "raw"), *limits) as running:
+            wait_for("a lag", lambda: kafka_metric(running, "lag_seconds") > 1)
             readings = running.observe(use)
         # Ages grow as fast as the time of the readings.
         aged = [{k: str(float(v) * 30 / READING_S) if "lag_seconds" in k else v for k, v in r.items()} for r in readings]
         assert "TrefoilKafkaBehind" in firing(aged, tmp_path)
         produce(broker, f"{'x' * 50_000}\n" * 140)
-        with server(tmp_path / "data", consumers(broker, "raw")) as running:
-            wait_until(lambda: kafka_metric(running, "lost_rows_total") > 0)
+        with Target(tmp_path / "data", consumers(broker, "raw")) as running:
+            wait_for("lost rows", lambda: kafka_metric(running, "lost_rows_total") > 0)
             readings = running.observe(use)
     assert "TrefoilKafkaRecordsLost" in firing(readings, tmp_path)
     assert "TrefoilKafkaBehind" not in firing(readings, tmp_path)

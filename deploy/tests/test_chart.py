@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import copy
+import functools
+import json
 import os
 import subprocess
 from pathlib import Path
@@ -87,19 +90,30 @@ MATRIX: dict[str, Object] = {
 CUSTOM_KINDS = ("ServiceMonitor", "PodMonitor", "PrometheusRule", "HTTPRoute", "GRPCRoute")
 
 
+@functools.cache
+def rendered(name: str) -> list[Object]:
+    return render(MATRIX[name])
+
+
 @pytest.fixture(params=list(MATRIX), ids=list(MATRIX))
 def objects(request: pytest.FixtureRequest) -> list[Object]:
-    return render(MATRIX[request.param])
+    return copy.deepcopy(rendered(request.param))
 
 
 def test_lint() -> None:
     assert helm.lint(str(CHART))["errors"] == []
 
 
+@functools.cache
+def check_schema(object_json: str, version: str) -> None:
+    """Most objects are the same in many releases, and the library reads all schemas again for each one."""
+    kubernetes_validate.validate(json.loads(object_json), version, strict=True)
+
+
 def check_schemas(objects: list[Object], version: str) -> None:
     for found in objects:
         if found["kind"] not in CUSTOM_KINDS:
-            kubernetes_validate.validate(found, version, strict=True)
+            check_schema(json.dumps(found), version)
 
 
 def test_schemas(objects: list[Object]) -> None:

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from test_alerts import PROGRAM, Server
-from test_kubernetes_state import Metrics, wait_for
+from harness import PROGRAM, Server, wait_for
+from test_kubernetes_state import Metrics
 
 CONTROLLERS = ("cpu", "cpuacct", "memory")
 # Waits until it is in its cgroup, takes 32 MiB and 0.2 seconds of a processor, and waits again.
@@ -49,11 +49,11 @@ def compare(metrics: Metrics, roots: Path, cgroup: str) -> None:
         words = (roots / file.split(".")[0] / cgroup / file).read_text().split()
         return float(words[words.index(key) + 1] if key else words[0])
 
-    wait_for(lambda: measured("cpu_usage_seconds_total") == kernel("cpuacct.usage") / 1e9)
+    wait_for("the CPU time", lambda: measured("cpu_usage_seconds_total") == kernel("cpuacct.usage") / 1e9)
     assert measured("cpu_usage_seconds_total") > 0.05
     assert measured("cpu_cfs_throttled_periods_total") == kernel("cpu.stat", "nr_throttled") > 0
     # The kernel adds up the counts of memory with a delay.
-    wait_for(lambda: measured("memory_rss") == kernel("memory.stat", "total_rss") >= 30 << 20)
+    wait_for("the memory", lambda: measured("memory_rss") == kernel("memory.stat", "total_rss") >= 30 << 20)
     assert measured("memory_working_set_bytes") == pytest.approx(kernel("memory.usage_in_bytes"), rel=0.1)
     assert (measured("spec_cpu_quota"), measured("spec_memory_limit_bytes")) == (5000, 128 << 20)
 

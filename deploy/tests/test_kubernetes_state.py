@@ -25,7 +25,7 @@ from typing import Any
 import pytest
 import yaml
 
-from test_alerts import PROGRAM, Server
+from harness import PROGRAM, Server, wait_for
 
 HERE = Path(__file__).parent
 RECORDS = HERE.parent / "chart" / "monitoring" / "kubernetes-records.yaml"
@@ -65,13 +65,6 @@ def kubectl(*arguments: str, given: object = None) -> str:
     done = subprocess.run(command, input=json.dumps(given), capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     return done.stdout
-
-
-def wait_for(condition: Callable[[], object]) -> None:
-    started = time.monotonic()
-    while not condition():
-        assert time.monotonic() - started < 90
-        time.sleep(0.3)
 
 
 @contextmanager
@@ -180,7 +173,7 @@ def metrics(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Metrics]:
             with subprocess.Popen(command, env=os.environ | {"NODE_NAME": "state-1"}) as agent:
                 try:
                     found = Metrics(server.url)
-                    wait_for(lambda: found.series(RECORDED))
+                    wait_for("the recorded series", lambda: found.series(RECORDED))
                     yield found
                 finally:
                     agent.terminate()
@@ -207,8 +200,8 @@ def test_series_end_with_their_object(metrics: Metrics) -> None:
         "spec": {"clusterIP": "None"},
     }
     with existing(service):
-        wait_for(lambda: metrics.series('kube_service_info{service="brief"}'))
-    wait_for(lambda: not metrics.series('{service="brief"}'))
+        wait_for("the new service", lambda: metrics.series('kube_service_info{service="brief"}'))
+    wait_for("the end of the service", lambda: not metrics.series('{service="brief"}'))
 
 
 def manifest(name: str) -> Json:
@@ -279,7 +272,7 @@ def test_kubernetes_mixin_fills_with_the_series_of_containers(metrics: Metrics) 
     queries = board_queries() | {rule["expr"] for rule in mixin_rules()}
     queries = {query for query in queries if re.search(r"(?<!_)container_(cpu|memory|network|fs)_", query)}
     assert len(queries) > 100
-    wait_for(lambda: metrics.series("rate(container_network_receive_bytes_total[1m])"))
+    wait_for("a rate of the network", lambda: metrics.series("rate(container_network_receive_bytes_total[1m])"))
     time.sleep(5)
     empty = sorted(query for query in queries if not metrics.series(query))
     assert not empty, "\n".join(empty)
@@ -331,8 +324,8 @@ def test_kube_state_metrics_is_scraped_while_it_answers(metrics: Metrics) -> Non
         "ports": [{"name": "http", "port": exporter.server_port}],
     }
     with existing(endpoints):
-        wait_for(lambda: pods() == {"of-the-exporter"})
+        wait_for("only the series of the exporter", lambda: pods() == {"of-the-exporter"})
         assert metrics.series('kube_pod_info{job="kube-state-metrics", cluster="test", namespace="state"}')
         exporter.shutdown()
         exporter.server_close()
-        wait_for(lambda: pods() == made)
+        wait_for("the series of the agent", lambda: pods() == made)

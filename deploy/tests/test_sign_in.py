@@ -7,15 +7,14 @@ import hashlib
 import json
 import os
 import re
-import socket
 import subprocess
 import threading
 import time
 import urllib.error
 import urllib.parse
 import urllib.request
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -24,6 +23,7 @@ import pytest
 import yaml
 
 from chart import CHART, Object, of_kind, render, workloads
+from harness import PROGRAM, free_port, wait_for
 from test_agent import agent_pod, with_agent
 from test_chart import S3, check_schemas, config_of
 from test_secret import Kubernetes
@@ -151,21 +151,6 @@ def test_job_keeps_and_rotates_tokens(tmp_path: Path) -> None:
             run_job(api)
 
 
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return int(listener.getsockname()[1])
-
-
-def wait_for(condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + 90
-    while True:
-        with suppress(OSError):
-            if condition():
-                return
-        assert time.monotonic() < deadline, "timed out; the captured output has the logs"
-        time.sleep(0.2)
-
-
 @dataclass
 class Release:
     """Runs the containers of a release on the loopback interface, each with the Secrets that its pod names."""
@@ -197,7 +182,7 @@ class Release:
                         (folder / item["path"]).write_text(keys[item["key"]])
         (root / "etc/trefoil/runtime.yaml").write_text(self.config("runtime.yaml"))
         (root / "config.yaml").write_text(re.sub(r" (/etc/trefoil|/data)", rf" {root}\1", self.localize(config)))
-        command = [os.environ["TREFOIL_BINARY"], *arguments, f"-config.file={root}/config.yaml", "-config.expand-env=true"]
+        command = [PROGRAM, *arguments, f"-config.file={root}/config.yaml", "-config.expand-env=true"]
         with subprocess.Popen(command, env=self.environment(pod), cwd=root) as process:
             try:
                 yield
@@ -231,7 +216,7 @@ def release(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Release]:
         started = Release(api.objects, run_job(api) | OWN_SECRETS, port)
     pod = workloads(started.objects)[0]["spec"]["template"]["spec"]
     with started.run(pod, started.config("trefoil.yaml"), tmp_path_factory.mktemp("server")):
-        wait_for(lambda: started.call("/ready", {})[0] == 200)
+        wait_for("the start of the server", lambda: started.call("/ready", {})[0] == 200)
         yield started
 
 
@@ -270,7 +255,8 @@ def test_agent_scrapes_the_server_and_pushes(release: Release, tmp_path: Path) -
         "prometheus": {"global": {"scrape_interval": "1s"}, "scrape_configs": [job]},
     }
     with agents.run(agent_pod(agents.objects)["spec"], yaml.safe_dump(config), tmp_path, "agent"):
-        wait_for(lambda: '"job":"trefoil"' in release.call("/api/v1/query?query=up==1", release.token("grafana"))[1])
+        token = release.token("grafana")
+        wait_for("a scrape", lambda: '"job":"trefoil"' in release.call("/api/v1/query?query=up==1", token)[1])
 
 
 def test_teams_see_their_namespace(release: Release) -> None:

@@ -6,7 +6,6 @@ The server restarts before the exports, so the printed peak memory is that of th
 import argparse
 import json
 import re
-import socket
 import subprocess
 import tempfile
 import time
@@ -19,6 +18,8 @@ from typing import Any
 
 import duckdb
 import pyarrow.parquet
+
+from harness import Server
 
 SECOND_NS = 10**9
 END = int(time.time()) - 60
@@ -38,30 +39,17 @@ def call(url: str, body: bytes | None = None, content_type: str = "application/j
 
 @contextmanager
 def server(program: str, folder: Path, query_memory: str) -> Iterator[tuple[str, int]]:
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        port = probe.getsockname()[1]
-    ports = {"http_listen_port": port, "grpc_listen_port": 0, "otlp_http_port": 0, "otlp_grpc_port": 0}
-    rates = {"ingestion_rate_mb": 10_000, "ingestion_burst_size_mb": 10_000, "per_stream_rate_limit": "10GB"}
-    config = {
-        "server": {"http_listen_address": "127.0.0.1", "log_level": "warn", **ports},
-        "common": {"path_prefix": str(folder / "data")},
-        "ingester": {"wal": {"flush_on_shutdown": True}},
-        "limits_config": {"max_query_memory": query_memory, "query_timeout": "10m", **rates},
-    }
-    (folder / "config.yaml").write_text(json.dumps(config))
-    url, deadline = f"http://127.0.0.1:{port}", time.monotonic() + 120
-    with subprocess.Popen([program, f"-config.file={folder}/config.yaml"], stdout=subprocess.DEVNULL) as process:
-        try:
-            while True:
-                try:
-                    call(f"{url}/ready")
-                    break
-                except OSError:
-                    assert process.poll() is None and time.monotonic() < deadline, "the server did not start"
-                    time.sleep(0.05)
-            yield url, process.pid
-        finally:
-            process.terminate()
+    settings = [
+        "ingester.wal.flush_on_shutdown=true",
+        f"limits_config.max_query_memory={query_memory}",
+        "limits_config.query_timeout=10m",
+        "limits_config.ingestion_rate_mb=10000",
+        "limits_config.ingestion_burst_size_mb=10000",
+        "limits_config.per_stream_rate_limit=10GB",
+    ]
+    with Server(folder / "data", *settings, program=program) as running:
+        yield running.url, running.process.pid
+        running.stop()
 
 
 def varint(number: int) -> bytes:

@@ -13,7 +13,6 @@ import contextlib
 import gzip
 import json
 import random
-import socket
 import subprocess
 import sys
 import tempfile
@@ -24,6 +23,8 @@ import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
+
+from harness import HOST, free_port
 
 Step = dict[str, Any]
 
@@ -103,13 +104,8 @@ def wait_for_scrape(prometheus: str) -> None:
     sys.exit("Prometheus cannot scrape the Pushgateway")
 
 
-def free_address() -> str:
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return f"127.0.0.1:{server.getsockname()[1]}"
-
-
 def real_answers(steps: list[Step]) -> Iterator[tuple[Step, int, set[str]]]:
-    gateway, prometheus = free_address(), free_address()
+    gateway, prometheus = f"{HOST}:{free_port()}", f"{HOST}:{free_port()}"
     job = {"job_name": "gateway", "honor_labels": True, "static_configs": [{"targets": [gateway]}]}
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
         Path(folder, "config").write_text(json.dumps({"global": {"scrape_interval": "200ms"}, "scrape_configs": [job]}))

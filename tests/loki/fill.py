@@ -6,7 +6,9 @@ from contextlib import ExitStack
 from pathlib import Path
 from random import Random
 
-from servers import HOST, Json, Scenario, call, loki, loki_config, wait_for
+from servers import Json, Scenario, call, loki, loki_config
+
+from harness import HOST, wait_for
 
 START, DAY, NS = 1_704_067_200, 86_400, 10**9
 TENANTS = ("team-a", "29")

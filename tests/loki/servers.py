@@ -1,4 +1,4 @@
-"""Runs Loki, Trefoil and object stores on the loopback interface."""
+"""Runs Loki and object stores on the loopback interface."""
 
 import base64
 import hmac
@@ -6,7 +6,6 @@ import json
 import os
 import socket
 import subprocess
-import time
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -17,11 +16,9 @@ from email.utils import formatdate
 from pathlib import Path
 from typing import Any
 
-HOST = "127.0.0.1"
+from harness import ENVIRONMENT, HOST, OPENER, free_port, wait_for
+
 USER, SECRET = "trial", base64.b64encode(b"only for the loopback").decode()
-# The programs inherit neither proxies nor credentials.
-ENVIRONMENT = {"PATH": os.environ["PATH"], "AWS_METADATA_ENDPOINT": f"http://{HOST}:9", "AWS_EC2_METADATA_DISABLED": "true"}
-OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 Json = dict[str, Any]
 
 
@@ -38,12 +35,6 @@ class Scenario:
     delimiter: str = ""
 
 
-def free_port() -> int:
-    with socket.socket() as listener:
-        listener.bind((HOST, 0))
-        return int(listener.getsockname()[1])
-
-
 def call(port: int, path: str, tenant: str = "", body: Json | None = None, method: str = "GET", **query: object) -> bytes:
     url = f"http://{HOST}:{port}{path}?{urllib.parse.urlencode(query)}"
     headers = {"X-Scope-OrgID": tenant, "Content-Type": "application/json"}
@@ -53,18 +44,6 @@ def call(port: int, path: str, tenant: str = "", body: Json | None = None, metho
             return bytes(response.read())
     except urllib.error.HTTPError as error:
         raise OSError(f"{url}: {error.code} {error.read()[:500]!r}") from None
-
-
-def wait_for(subject: str, condition: Callable[[], object]) -> None:
-    deadline, failure = time.monotonic() + 240, None
-    while time.monotonic() < deadline:
-        try:
-            if condition():
-                return
-        except OSError as error:
-            failure = error
-        time.sleep(0.3)
-    raise TimeoutError(f"{subject}: {failure}")
 
 
 @contextmanager
@@ -191,26 +170,4 @@ def loki(scenario: Scenario, config: Json) -> Iterator[int]:
     (folder / "loki.yaml").write_text(json.dumps(config, indent=1))
     command = [os.environ[f"TREFOIL_TEST_LOKI_{scenario.major}"], "-config.file=loki.yaml"]
     with running(command, folder / "loki.log", lambda: call(port, "/ready")):
-        yield port
-
-
-@contextmanager
-def trefoil(folder: Path) -> Iterator[int]:
-    port = free_port()
-    config = {
-        "auth_enabled": True,
-        "common": {"path_prefix": str(folder / "data")},
-        "server": {
-            "http_listen_address": HOST,
-            "http_listen_port": port,
-            "grpc_listen_port": 0,
-            "otlp_http_port": 0,
-            "otlp_grpc_port": 0,
-        },
-        "limits_config": {"backfill": "always", "max_entries_limit_per_query": 1_000_000},
-    }
-    (folder / "trefoil.yaml").write_text(json.dumps(config))
-    with running(
-        [os.environ["TREFOIL_BINARY"], "-config.file=trefoil.yaml"], folder / "trefoil.log", lambda: call(port, "/ready")
-    ):
         yield port

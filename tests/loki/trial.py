@@ -6,7 +6,6 @@ README.md says how to run it.
 import argparse
 import io
 import json
-import os
 import subprocess
 import tarfile
 import tempfile
@@ -15,7 +14,9 @@ from pathlib import Path
 from random import Random
 
 from fill import DAY, DELETE, NS, START, TENANTS, WORDS, fill
-from servers import ENVIRONMENT, HOST, Json, Scenario, call, loki, loki_config, object_store, trefoil
+from servers import Json, Scenario, call, loki, loki_config, object_store
+
+from harness import ENVIRONMENT, PROGRAM, Server
 
 ENCODINGS = ("gzip", "none", "lz4-64k", "lz4-256k", "lz4-1M", "lz4", "flate", "zstd", "snappy")
 SCHEMAS = ("v11", "v12", "v13", "v14")
@@ -79,16 +80,17 @@ def random_query(scenario: Scenario, random: Random) -> Json:
 
 
 def compare(scenario: Scenario, loki_port: int, folder: Path, random: Random, count: int) -> bool:
-    with trefoil(folder) as port:
-        command = [os.environ["TREFOIL_BINARY"], "import", "--loki", str(folder / "loki.yaml"), "--detection", "off"]
-        command += ["--addr", f"http://{HOST}:{port}", "--state-dir", str(folder / "state")]
+    settings = ["auth_enabled=true", "limits_config.backfill=always", "limits_config.max_entries_limit_per_query=1000000"]
+    with Server(folder / "data", *settings, log=folder / "trefoil.log") as server:
+        command = [PROGRAM, "import", "--loki", str(folder / "loki.yaml"), "--detection", "off"]
+        command += ["--addr", server.url, "--state-dir", str(folder / "state")]
         command += [] if scenario.index == "tsdb" else ["--list-chunks"]
         subprocess.run(command, check=True, env=ENVIRONMENT | {"HOME": str(folder)})
         queries = [(tenant, all_lines(scenario)) for tenant in TENANTS]
         queries += [(random.choices(TENANTS, [4, 1])[0], random_query(scenario, random)) for _ in range(count)]
         differences = answered = 0
         for tenant, query in queries:
-            expected, actual = Counter(ask(loki_port, tenant, query)), Counter(ask(port, tenant, query))
+            expected, actual = Counter(ask(loki_port, tenant, query)), Counter(ask(server.port, tenant, query))
             answered += bool(expected)
             if expected != actual:
                 differences += 1

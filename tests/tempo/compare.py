@@ -9,11 +9,9 @@ import argparse
 import json
 import os
 import shutil
-import socket
 import subprocess
-import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from pathlib import Path
 from random import Random
 from urllib.parse import urlencode
@@ -21,22 +19,9 @@ from urllib.request import Request, urlopen
 
 from traces import START_SECONDS, Json, dedicated_columns, generate, query
 
+from harness import PROGRAM, Server, free_port, wait_for
+
 FOREVER = "500000h"
-
-
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return int(listener.getsockname()[1])
-
-
-def wait_for(what: str, is_done: Callable[[], object]) -> None:
-    deadline = time.monotonic() + 300
-    while time.monotonic() < deadline:
-        with suppress(OSError):
-            if is_done():
-                return
-        time.sleep(0.3)
-    raise TimeoutError(what)
 
 
 def normalize(value: object) -> object:
@@ -59,30 +44,30 @@ class Trial:
         self.folder = folder.resolve() / self.tenant
         self.folder.mkdir(parents=True)
         self.bucket = self.folder / "bucket"
-        self.tempo, self.otlp, self.trefoil = free_port(), free_port(), free_port()
+        self.tempo, self.otlp = free_port(), free_port()
 
     def request(self, port: int, path: str, body: Json | None = None, kind: str = "json") -> bytes:
         headers = {"X-Scope-OrgID": self.tenant, "Content-Type": "application/json"}
         headers["Accept"] = f"application/{kind}"
-        if port == self.trefoil and path.startswith("/api/"):
+        if port != self.tempo and path.startswith("/api/"):
             path = f"/tempo{path}"
         data = json.dumps(body).encode() if body else None
         with urlopen(Request(f"http://127.0.0.1:{port}{path}", data, headers), timeout=120) as reply:
             return bytes(reply.read())
 
     @contextmanager
-    def run(self, name: str, port: int, config: Json) -> Iterator[None]:
-        server = {"http_listen_address": "127.0.0.1", "http_listen_port": port}
+    def run_tempo(self, config: Json) -> Iterator[None]:
+        server = {"http_listen_address": "127.0.0.1", "http_listen_port": self.tempo}
         server |= {"grpc_listen_address": "127.0.0.1", "grpc_listen_port": free_port()}
-        path = self.folder / f"{name}.yaml"
-        path.write_text(json.dumps(config | {"server": server | config.get("server", {})}))
-        command = [os.environ[f"{name.upper()}_BINARY"], f"-config.file={path}"]
+        path = self.folder / "tempo.yaml"
+        path.write_text(json.dumps(config | {"server": server}))
+        command = [os.environ["TEMPO_BINARY"], f"-config.file={path}"]
         with (
-            (self.folder / f"{name}.log").open("a") as log,
+            (self.folder / "tempo.log").open("a") as log,
             subprocess.Popen(command, stdout=log, stderr=log, cwd=self.folder) as process,
         ):
             try:
-                wait_for(name, lambda: process.poll() or self.request(port, "/ready"))
+                wait_for("the start of Tempo", lambda: process.poll() or self.request(self.tempo, "/ready"))
                 assert process.poll() is None, f"see {log.name}"
                 yield
             finally:
@@ -155,22 +140,16 @@ class Trial:
 
     def compare(self, ids: list[str], queries: list[str]) -> int:
         """Returns the number of differences."""
-        config = {
-            "auth_enabled": True,
-            "server": {"otlp_http_port": 0, "otlp_grpc_port": 0},
-            "common": {"path_prefix": str(self.folder / "data")},
-            "limits_config": {"backfill": "always"},
-        }
-        with self.run("trefoil", self.trefoil, config):
-            command = [os.environ["TREFOIL_BINARY"], "import", "--tempo", "tempo.yaml"]
-            command += ["--addr", f"http://127.0.0.1:{self.trefoil}", "--state-dir", "state"]
+        settings = ["auth_enabled=true", "limits_config.backfill=always"]
+        with Server(self.folder / "data", *settings, log=self.folder / "trefoil.log") as server:
+            command = [PROGRAM, "import", "--tempo", "tempo.yaml", "--addr", server.url, "--state-dir", "state"]
             subprocess.run(command, check=True, cwd=self.folder)
-            return self.differences(self.trace, ids) + self.differences(self.search, queries)
+            return self.differences(server, self.trace, ids) + self.differences(server, self.search, queries)
 
-    def differences(self, ask: Callable[[int, str], object], questions: list[str]) -> int:
+    def differences(self, server: Server, ask: Callable[[int, str], object], questions: list[str]) -> int:
         different = filled = 0
         for question in questions:
-            expected, found = ask(self.tempo, question), ask(self.trefoil, question)
+            expected, found = ask(self.tempo, question), ask(server.port, question)
             filled += bool(expected)
             if expected != found:
                 different += 1
@@ -187,12 +166,12 @@ def run_trial(options: argparse.Namespace, version: int) -> int:
     traces = list(by_id.values())
     third, row_group_bytes = len(traces) // 3, options.traces * 420
     # The compactor joins traces that are split between two blocks.
-    with trial.run("tempo", trial.tempo, trial.tempo_config(row_group_bytes, True)):
+    with trial.run_tempo(trial.tempo_config(row_group_bytes, True)):
         trial.write_block([trace[:2] for trace in traces[: 2 * third]])
         trial.write_block([trace[1:] for trace in traces[: 2 * third]])
         wait_for("a compaction", lambda: len(trial.blocks()) == 1)
     # One third of the traces stays in two blocks, as replicas do before their compaction.
-    with trial.run("tempo", trial.tempo, trial.tempo_config(row_group_bytes, False)):
+    with trial.run_tempo(trial.tempo_config(row_group_bytes, False)):
         trial.write_block(traces[third:])
         wait_for("a poll", lambda: trial.trace(trial.tempo, list(by_id)[-1]))
         if options.golden:
