@@ -28,7 +28,9 @@ const tests = (name: string, include: string[]) => ({
     // Scenes take some seconds each; on a machine with other work it may be minutes. Random clicks have their own end.
     testTimeout: name === 'clicks' ? 0 : 300_000,
     expect: { poll: { timeout: 60_000, interval: 50 } },
-    fileParallelism: name === 'unit',
+    fileParallelism: name === 'unit' || name === 'scenes',
+    // Scenes often wait for a server, so three at once keep two cores busy.
+    ...(name === 'scenes' && { maxWorkers: 3, setupFiles: ['tests/selection/check.ts'], sequence: { groupOrder: 1 } }),
     // Scenes share their modules, and with them the connection to the browser.
     isolate: name === 'unit',
     globalSetup: name === 'unit' ? [] : ['tests/setup.ts'],
@@ -53,7 +55,7 @@ export default defineConfig({
   },
   test: {
     projects: [
-      tests('unit', ['src/**/*.test.ts']),
+      tests('unit', ['src/**/*.test.ts', 'tests/selection/*.test.ts']),
       tests('scenes', ['tests/*.test.ts']),
       tests('screenshots', ['tests/screenshots.ts']),
       tests('speed', ['tests/speed.ts']),

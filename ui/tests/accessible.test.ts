@@ -2,52 +2,55 @@
 
 import { expect, test } from 'vitest'
 import { violations } from './axe.ts'
-import { expectNoErrors, firstErrorId, openPage, openShop } from './harness.ts'
+import { expectNoErrors, firstErrorId, openPage, openShop, type Shop } from './harness.ts'
 
-test.each(['light', 'dark'] as const)('every page is accessible in %s', async (colorScheme) => {
-  const { url, data, startMs, endMs } = openShop()
-  const times = `from=${startMs}&to=${endMs}`
-  const slow = data.spans.find((span) => span.service === 'payment' && span.error !== '')
-  const error = data.lines.find((line) => line.text.includes('charge failed'))
-  const places = [
-    `home?${times}`,
-    `service?${times}&name=payment`,
-    `errors?${times}`,
-    `errors?${times}&id=${await firstErrorId(url, startMs, endMs)}`,
-    `logs?${times}`,
-    `logs?${times}&q={service_name="payment"}&open=${Math.round((error?.ms ?? 0) * 1000)}000`,
-    `logs?${times}&view=patterns`,
-    `logs?${times}&view=differs`,
-    `metrics?${times}`,
-    `metrics?${times}&q=sum by (job) (rate(http_server_request_duration_seconds_count[1m]))`,
-    `traces?${times}`,
-    `traces?${times}&id=${slow?.traceId}&span=${slow?.id}`,
-    `timeline?${times}&q=${/"order":(\d+)/.exec(error?.text ?? '')?.[1]}`,
-    'kubernetes',
-    'boards',
-    'alerts',
-    'alerts?new=1',
-    'alerts?view=routes&labels=severity=page',
-    'alerts?view=receivers',
-    'alerts?view=notifications',
-    'alerts?view=noise',
-    'alerts?view=on-call',
-    'slos',
-    'alerts?view=acknowledge',
-    'targets',
-    'usage',
-    'server',
-    'server?view=agents',
-    'server?view=queries',
-    'server?view=space',
-  ]
+/** The views of each page, as the parameters of their addresses. */
+const VIEWS: Record<string, (shop: Shop, times: string) => string[] | Promise<string[]>> = {
+  home: (_, times) => [times],
+  service: (_, times) => [`${times}&name=payment`],
+  errors: async ({ url, startMs, endMs }, times) => [times, `${times}&id=${await firstErrorId(url, startMs, endMs)}`],
+  logs: (shop, times) => [
+    times,
+    `${times}&q={service_name="payment"}&open=${Math.round((failedCharge(shop)?.ms ?? 0) * 1000)}000`,
+    `${times}&view=patterns`,
+    `${times}&view=differs`,
+  ],
+  metrics: (_, times) => [times, `${times}&q=sum by (job) (rate(http_server_request_duration_seconds_count[1m]))`],
+  traces: ({ data }, times) => {
+    const failed = data.spans.find((span) => span.service === 'payment' && span.error !== '')
+    return [times, `${times}&id=${failed?.traceId}&span=${failed?.id}`]
+  },
+  timeline: (shop, times) => [`${times}&q=${/"order":(\d+)/.exec(failedCharge(shop)?.text ?? '')?.[1]}`],
+  kubernetes: () => [''],
+  boards: () => [''],
+  alerts: () => [
+    '',
+    'new=1',
+    'view=routes&labels=severity=page',
+    ...['receivers', 'notifications', 'noise', 'on-call', 'acknowledge'].map((view) => `view=${view}`),
+  ],
+  slos: () => [''],
+  targets: () => [''],
+  usage: () => [''],
+  server: () => ['', 'view=agents', 'view=queries', 'view=space'],
+}
+
+const failedCharge = ({ data }: Shop) => data.lines.find((line) => line.text.includes('charge failed'))
+
+test.each(Object.entries(VIEWS))('the page %s is accessible in both colour schemes', async (name, viewsOf) => {
+  const shop = openShop()
   // The policy of the page lets no other program run, so the checker needs a page without it.
-  const page = await openPage(`${url}/ui/home?${times}`, { colorScheme, bypassCSP: true })
+  const page = await openPage('about:blank', { bypassCSP: true })
   const found: string[] = []
-  for (const place of places) {
-    await page.goto(`${url}/ui/${place}`)
+  for (const view of await viewsOf(shop, `from=${shop.startMs}&to=${shop.endMs}`)) {
+    await page.goto(`${shop.url}/ui/${name}?${view}`)
     await page.waitForLoadState('networkidle')
-    found.push(...(await violations(page)).map((text) => `${place.replace(`${times}&`, '')}: ${text}`))
+    for (const colorScheme of ['light', 'dark'] as const) {
+      await page.emulateMedia({ colorScheme })
+      // The page learns of the change, and repaints, with its next frame.
+      await page.evaluate(() => new Promise(requestAnimationFrame))
+      found.push(...(await violations(page)).map((text) => `${view} in ${colorScheme}: ${text}`))
+    }
   }
   expect(found).toEqual([])
   expectNoErrors(page)

@@ -1,15 +1,17 @@
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { openPage, openShop } from './harness.ts'
+import { freePort } from './ports.ts'
 
 /** A way to a server that can be cut and mended. */
 class Way {
   readonly #target: URL
   readonly #sockets = new Set<Socket>()
   #server: Server | undefined
-  port = 0
+  readonly port: number
 
-  constructor(url: string) {
+  constructor(url: string, port: number) {
+    this.port = port
     this.#target = new URL(url)
   }
 
@@ -26,8 +28,6 @@ class Way {
       }
     })
     await new Promise<void>((resolve) => server.listen(this.port, '127.0.0.1', resolve))
-    const address = server.address()
-    this.port = typeof address === 'object' && address ? address.port : 0
     this.#server = server
   }
 
@@ -40,7 +40,7 @@ class Way {
 
 test('while the server is down, the page keeps its numbers and says so, and then resumes', async () => {
   const shop = openShop()
-  const way = new Way(shop.url)
+  const way = new Way(shop.url, await freePort())
   await way.open()
   onTestFinished(() => way.cut())
   const page = await openPage(`http://127.0.0.1:${way.port}/ui/home?from=${shop.startMs}&to=${shop.endMs}`)

@@ -10,7 +10,7 @@ const RULES = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa']
 
 /** Violations with the elements that have them. */
 export async function violations(page: Page): Promise<string[]> {
-  await page.evaluate(AXE)
+  if (!(await page.evaluate(() => 'axe' in globalThis))) await page.evaluate(AXE)
   const result = await page.evaluate(async (values) => {
     const { axe } = globalThis as unknown as { axe: { run: (node: Document, options: unknown) => Promise<AxeResults> } }
     return axe.run(document, { runOnly: { type: 'tag', values }, resultTypes: ['violations'] })

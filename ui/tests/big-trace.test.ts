@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { pushSpans } from '../shop/push.ts'
 import type { ShopSpan } from '../shop/shop.ts'
 import { expectNoErrors, openPage, startServer } from './harness.ts'
+import { startStopwatch } from './stopwatch.ts'
 
 const SPANS = 10_000
 const LEVELS = 15
@@ -33,11 +34,11 @@ test('ten thousand spans open quickly and are read by keyboard', async () => {
   const startMs = Date.now() - 60_000
   await pushSpans(server.url, bigTrace(startMs))
   const page = await openPage(`${server.url}/ui/traces`)
-  const began = Date.now()
+  const expectWithin = await startStopwatch(server.url)
   await page.goto(`${server.url}/ui/traces?id=${TRACE}`)
   const grid = page.getByRole('grid', { name: 'Spans' })
   await grid.getByText('work 0', { exact: true }).waitFor()
-  expect(Date.now() - began).toBeLessThan(30_000)
+  await expectWithin(page, 30_000)
   expect(Number(await grid.getAttribute('aria-rowcount'))).toBe(SPANS)
 
   // The critical path ends in the slow leaf.

@@ -82,6 +82,7 @@ const DASHBOARD = {
 test('a dashboard of Grafana is imported, used, edited and given back', async () => {
   const { url, startMs, endMs } = openShop()
   const page = await openPage(`${url}/ui/dashboards?from=${startMs}&to=${endMs}`)
+  await page.getByRole('button', { name: 'Import from Grafana' }).click()
   await page.getByPlaceholder('or paste the JSON').fill(JSON.stringify(DASHBOARD))
   await page.getByRole('button', { name: 'Import', exact: true }).click()
   await page.getByText('“World”: the panel type geomap is not supported').waitFor()
@@ -114,6 +115,14 @@ test('a dashboard of Grafana is imported, used, edited and given back', async ()
   const expected = structuredClone(DASHBOARD)
   if (expected.panels[1]) expected.panels[1].title = 'Refused'
   expect(JSON.parse(await savedText(download))).toEqual(expected)
+  expectNoErrors(page)
+})
+
+test('a server without dashboards offers the import by itself', async () => {
+  const page = await openPage(`${(await startServer()).url}/ui/dashboards`)
+  await page.getByPlaceholder('or paste the JSON').fill(JSON.stringify(DASHBOARD))
+  await page.getByRole('button', { name: 'Import', exact: true }).click()
+  await page.getByRole('link', { name: DASHBOARD.title }).first().waitFor()
   expectNoErrors(page)
 })
 
@@ -166,6 +175,6 @@ test('the minimum step of a query widens $__rate_interval', async () => {
   page.on('request', (request) => asked.push(decodeURIComponent(request.url() + (request.postData() ?? ''))))
   await page.goto(`${server.url}/ui/dashboards?dashboard=rare&from=${Date.now() - 600_000}&to=${Date.now()}`)
   const sent = () => asked.find((text) => text.includes('query_range') && text.includes('rate(a['))
-  await expect.poll(sent, { timeout: 30_000 }).toContain('rate(a[120s])')
+  await expect.poll(sent).toContain('rate(a[120s])')
   expectNoErrors(page)
 })

@@ -13,6 +13,7 @@ import {
 } from 'playwright-core'
 import { expect, inject, onTestFinished } from 'vitest'
 import { makeShop, type ShopData, type ShopOptions } from '../shop/shop.ts'
+import { pageAt } from './selection/visits.ts'
 import { launchServer, type TestServer } from './server.ts'
 
 export const VIEW = { width: 1280, height: 800 }
@@ -29,6 +30,16 @@ export async function startServer(settings: string[] = []): Promise<TestServer> 
 
 let browser: Promise<Browser> | undefined
 const errors = new WeakMap<BrowserContext, string[]>()
+
+/** The pages of the UI that the running scene has shown. */
+export const visitedPages = new Set<string>()
+
+function noteVisits(page: Page): void {
+  page.on('framenavigated', (frame) => {
+    const name = pageAt(frame.url())
+    if (name) visitedPages.add(name)
+  })
+}
 
 const BUILT_FILES = join(import.meta.dirname, '../../crates/serve/api/src/web/files')
 const TYPES: Record<string, string> = { js: 'text/javascript', css: 'text/css', svg: 'image/svg+xml' }
@@ -58,6 +69,7 @@ export async function openPage(url: string, options: BrowserContextOptions = {})
   const context = await (await browser).newContext({ viewport: VIEW, timezoneId: 'UTC', ...options })
   onTestFinished(() => Promise.race([context.close(), sleep(CLOSE_MS_MAX)]))
   if (process.env.BUILT_UI) await serveBuiltFiles(context)
+  context.on('page', noteVisits)
   const found: string[] = []
   errors.set(context, found)
   const page = await context.newPage()
@@ -92,14 +104,17 @@ export interface Shop extends ShopOptions {
   incident: { startMs: number; endMs: number }
 }
 
-/** The server that is filled once for a run, and the rows that it has. */
+let shopData: ShopData | undefined
+
+/** The server that is filled once for a run, and the rows that it has. Other scenes use it at the same time. */
 export function openShop(): Shop {
   const options = inject('shopOptions')
+  shopData ??= makeShop(options)
   return {
     ...options,
     incident: options.incident ?? { startMs: 0, endMs: 0 },
     url: inject('shopUrl'),
-    data: makeShop(options),
+    data: shopData,
   }
 }
 

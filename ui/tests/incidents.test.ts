@@ -5,6 +5,7 @@ import { INCIDENTS, quietHour } from '../shop/incidents.ts'
 import { pushSystem } from '../shop/otlp.ts'
 import type { SystemData } from '../shop/system.ts'
 import { expectNoErrors, openPage, rangeBefore, startServer, thisMinute } from './harness.ts'
+import { startStopwatch } from './stopwatch.ts'
 
 const NAMED_WITHIN_MS = 10_000
 
@@ -13,13 +14,13 @@ async function openAfter(make: (endMs: number) => SystemData) {
   const server = await startServer()
   const endMs = thisMinute()
   await pushSystem(server.url, make(endMs))
-  const openedMs = performance.now()
+  const expectWithin = await startStopwatch(server.url)
   const page = await openPage(`${server.url}/ui/home?tz=utc&${rangeBefore(endMs)}`)
   const findings = page.locator('.finding')
   return {
     page,
     endMs,
-    openedMs,
+    expectWithin,
     texts: async () => (await findings.allInnerTexts()).map((text) => text.replace(/\s+/g, ' ')),
   }
 }
@@ -29,10 +30,10 @@ const clock = (ms: number) => new Date(ms).toISOString().slice(11, 16)
 const near = (ms: number) => [-60_000, 0, 60_000].map((shift) => clock(ms + shift))
 
 test.each(INCIDENTS)('the page names the cause: $name', async ({ make, says, begins, ends }) => {
-  const { page, endMs, openedMs, texts } = await openAfter(make)
+  const { page, endMs, expectWithin, texts } = await openAfter(make)
   await page.getByRole('region', { name: 'Now' }).waitFor()
   const [named = ''] = await texts()
-  expect.soft(performance.now() - openedMs).toBeLessThan(NAMED_WITHIN_MS)
+  await expectWithin(page, NAMED_WITHIN_MS)
   for (const pattern of says) expect.soft(named).toMatch(pattern)
   const [, since, until] = /(?:since|from) (\d\d:\d\d)(?: to (\d\d:\d\d))?/.exec(named) ?? []
   if (begins !== undefined) expect(near(endMs - begins * 60_000)).toContain(since)

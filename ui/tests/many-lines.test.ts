@@ -59,9 +59,12 @@ test('fifty thousand lines scroll, wrap, and are copied', async () => {
     })
   }
   await check()
+  const height = () => grid.evaluate((list) => list.scrollHeight)
+  const unwrappedHeight = await height()
   await page.keyboard.press('w')
+  await expect.poll(height).toBeGreaterThan(unwrappedHeight)
   await grid.evaluate((list) => list.scrollTo(0, 300_000))
-  await page.waitForTimeout(100)
+  await expect.poll(() => number('first')).toBeGreaterThan(LINES / 2)
   await check()
 
   // Processor time, because other programs share the machine.

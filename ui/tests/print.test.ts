@@ -3,7 +3,7 @@ import { createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { expectNoErrors, openPage, savedBytes, startServer } from './harness.ts'
+import { expectNoErrors, openPage, savedBytes, startServer, visitedPages } from './harness.ts'
 import { CHROMIUM } from './server.ts'
 
 /** Panels, of which the last lies far below the first screen. */
@@ -77,6 +77,8 @@ test('a dashboard is printed whole, in its time zone, and a panel is saved as a 
 })
 
 test('a dashboard is sent by mail at its time, and when somebody asks', async () => {
+  // The server opens the page, in a browser of its own.
+  visitedPages.add('dashboards')
   const [port, mails] = await mailServer()
   const at = new Date(Date.now() + 95_000).toISOString().slice(11, 16)
   const reports = ['shop', 'missing'].map((board) => ({ board, receiver: 'anna', at: board === 'shop' ? at : '00:00' }))
@@ -103,6 +105,8 @@ test('a dashboard is sent by mail at its time, and when somebody asks', async ()
 })
 
 test('with sign-in, each report shows what the token of its receiver may read', async () => {
+  // The server opens the page, in a browser of its own.
+  visitedPages.add('dashboards')
   const [port, mails] = await mailServer()
   const tokens = mkdtempSync(join(tmpdir(), 'trefoil-reports-'))
   onTestFinished(() => {

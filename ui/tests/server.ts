@@ -2,9 +2,9 @@
 
 import { spawn, type ChildProcess } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
-import { createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { freePort } from './ports.ts'
 
 const TARGET = process.env.CARGO_TARGET_DIR ?? join(import.meta.dirname, '../../target')
 export const BINARY = process.env.TREFOIL_BINARY ?? join(TARGET, 'debug/trefoil')
@@ -21,20 +21,13 @@ export interface TestServer {
   stop(): Promise<void>
 }
 
-export async function freePort(): Promise<number> {
-  const server = createServer()
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  const { port } = server.address() as AddressInfo
-  await new Promise((resolve) => server.close(resolve))
-  return port
-}
-
 /** Starts an empty server with settings such as `pattern_ingester.enabled=true`. */
 export async function launchServer(settings: string[] = [], flags: string[] = []): Promise<TestServer> {
   const [port, data] = [await freePort(), mkdtempSync(join(tmpdir(), 'trefoil-ui-'))]
   const own = [
     'server.http_listen_address=127.0.0.1',
     `server.http_listen_port=${port}`,
+    'server.grpc_listen_port=0',
     'server.otlp_http_port=0',
     'server.otlp_grpc_port=0',
     'server.log_level=error',

@@ -1,10 +1,15 @@
 // Once for a run: a browser, and a server with an hour of the shop. Payments fail for some minutes before its end.
 
+import { existsSync } from 'node:fs'
 import { chromium } from 'playwright-core'
 import type { TestProject } from 'vitest/node'
 import { pushShop } from '../shop/push.ts'
 import type { ShopOptions } from '../shop/shop.ts'
 import { CHROMIUM, launchServer } from './server.ts'
+
+/** Chromium without the windows of a browser. Scenes take a quarter less processor time with it. */
+const HEADLESS_SHELL = '/usr/bin/chromium-headless-shell'
+const BROWSER = !process.env.CHROMIUM && existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : CHROMIUM
 
 declare module 'vitest' {
   interface ProvidedContext {
@@ -21,7 +26,7 @@ export default async function setup({ provide }: TestProject): Promise<() => Pro
   const args = ['--no-sandbox', '--disable-dev-shm-usage', '--disable-gpu']
   const [server, browser] = await Promise.all([
     launchServer(['pattern_ingester.enabled=true']),
-    chromium.launchServer({ executablePath: CHROMIUM, args }),
+    chromium.launchServer({ executablePath: BROWSER, args }),
   ])
   await pushShop(server.url, options)
   provide('browser', browser.wsEndpoint())
