@@ -64,13 +64,23 @@ def start(program: str, case: Case) -> subprocess.Popen[bytes]:
 
 
 def wait_until(condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + 15
+    deadline = time.monotonic() + 60
     while not condition() and time.monotonic() < deadline:
         time.sleep(0.1)
 
 
 def await_port(port: int) -> None:
     wait_until(lambda: is_listening(port))
+
+
+def is_idle(pid: int) -> bool:
+    """Whether no thread of a process runs, or waits for a processor or the disk."""
+    try:
+        states = [stat.read_text().rsplit(") ", 1)[1][0] for stat in Path(f"/proc/{pid}/task").glob("*/stat")]
+    except OSError:
+        # A thread has just ended.
+        return False
+    return not {"R", "D"} & set(states)
 
 
 def post(url: str, body: bytes, headers: dict[str, str]) -> None:
@@ -92,7 +102,7 @@ def send_otlp(step: dict[str, Any], request: dict[str, Any]) -> None:
         export(otlp.encode(request), timeout=30, metadata=[(name.lower(), value) for name, value in headers.items()])
 
 
-def send(step: dict[str, Any], stand_ins: StandIns) -> None:
+def send(step: dict[str, Any], stand_ins: StandIns, pid: int) -> None:
     body = step.get("body", "")
     data = body if isinstance(body, bytes) else (body if isinstance(body, str) else json.dumps(body)).encode()
     if "otlp" in step or "grpc" in step:
@@ -116,6 +126,8 @@ def send(step: dict[str, Any], stand_ins: StandIns) -> None:
         write(step["append"], data)
     else:
         time.sleep(step["sleep"])
+        # On a busy machine, the agent may not have got to the work for which the pause is meant.
+        wait_until(lambda: is_idle(pid))
 
 
 def pull(case: Case) -> list[Record]:
@@ -136,7 +148,7 @@ def run(program: str, case: Case, expected: list[Record] | None, patience: float
     for step in case.send:
         try:
             if process.poll() is None:
-                send(step, stand_ins)
+                send(step, stand_ins, process.pid)
         except OSError as error:
             write(str(LOG), f"The harness could not send its input: {error}\n")
     pushed: list[Record] = []

@@ -56,6 +56,8 @@ def main() -> bool:
     folders = [folder for folder in sorted((HERE / "cases").iterdir()) if folder.name.startswith(names)]
     if not folders:
         parser.error(f"no case begins with {' or '.join(names)}")
+    # The slowest cases start first, so that none of them runs alone at the end.
+    folders.sort(key=lambda folder: -load(folder).wait)
     with ThreadPoolExecutor(options.jobs) as pool:
         results = list(
             pool.map(record if options.command == "record" else lambda folder: replay(folder, options.patience), folders)

@@ -5,8 +5,6 @@ import { expectNoErrors, openPage, startServer } from './harness.ts'
 
 /** Rules that are made or copied. */
 const RULES = 50
-/** Their hundred steps take a minute, and several on a machine with other work. */
-const RULES_TIMEOUT_MS = 900_000
 
 /** Numbers below `limit` in an order that is the same in each run. */
 function seeded(seed: number): (limit: number) => number {
@@ -94,106 +92,101 @@ async function fetchSilenced(url: string): Promise<string[]> {
   return matchers.flatMap(({ name, value }) => (name === 'alertname' ? [value] : [])).toSorted()
 }
 
-test(
-  'fifty rules are made, changed, copied, paused, silenced and deleted, and none of the others changes',
-  async () => {
-    const server = await startServer(['ruler.evaluation_interval=2s'])
-    const random = seeded(7)
-    const pick = <T>(values: readonly T[]): T => values[random(values.length)] as T
-    // Two groups of one name, one with keys that the page does not offer.
-    const neighbour = { alert: 'Neighbour', expr: 'vector(0) > 1', keep_firing_for: '15m', labels: { team: 'db' } }
-    const group = { name: 'alerts', interval: '10s', limit: 7, rules: [neighbour] }
-    for (const path of ['loki/api/v1/rules', 'prometheus/config/v1/rules']) {
-      const body = JSON.stringify(group)
-      const headers = { 'Content-Type': 'application/yaml' }
-      const answer = await fetch(`${server.url}/${path}/web`, { method: 'POST', headers, body })
-      expect(answer.status).toBe(202)
+// The steps take a minute, and several on a machine with other work.
+test('fifty rules are made, changed, copied, paused, silenced and deleted, and none of the others changes', async () => {
+  const server = await startServer(['ruler.evaluation_interval=2s'])
+  const random = seeded(7)
+  const pick = <T>(values: readonly T[]): T => values[random(values.length)] as T
+  // Two groups of one name, one with keys that the page does not offer.
+  const neighbour = { alert: 'Neighbour', expr: 'vector(0) > 1', keep_firing_for: '15m', labels: { team: 'db' } }
+  const group = { name: 'alerts', interval: '10s', limit: 7, rules: [neighbour] }
+  for (const path of ['loki/api/v1/rules', 'prometheus/config/v1/rules']) {
+    const body = JSON.stringify(group)
+    const headers = { 'Content-Type': 'application/yaml' }
+    const answer = await fetch(`${server.url}/${path}/web`, { method: 'POST', headers, body })
+    expect(answer.status).toBe(202)
+  }
+  // Recording rules begin as copies of others.
+  const recorded = { name: 'records', rules: [{ record: 'Rule0x', expr: 'vector(1)' }] }
+  await fetch(`${server.url}/prometheus/config/v1/rules/web`, { method: 'POST', body: JSON.stringify(recorded) })
+  const first = { name: 'Rule0x', group: 'records', source: 'prometheus', expr: 'vector(1)', for: '' } as const
+  const expected: Expected[] = [{ ...first, labels: {}, paused: false, isRecorded: true }]
+  const silenced: string[] = []
+  const actions = new Set<string>()
+  const page = await openPage(`${server.url}/ui/alerts?view=all&refresh=5s`)
+  page.on('dialog', (dialog) => void dialog.accept())
+  let [named, made] = [0, 0]
+  const make = (isRecorded = false): Expected => {
+    const source = pick(['loki', 'prometheus'] as const)
+    const expr = pick(QUERIES[source])
+    const own = { for: pick(['', '30s', '5m']), labels: { severity: pick(['critical', 'warning', 'info']) } }
+    named += 1
+    const rule = { name: `Rule${named}x`, group: pick(['alerts', 'shop']), source, expr, paused: false, isRecorded }
+    return { ...rule, ...(isRecorded ? { for: '', labels: {} } : own) }
+  }
+  for (let step = 0; made < RULES; step++) {
+    // Only a rule with alerts can be silenced.
+    const isLoud = (rule: Expected) =>
+      rule.expr === QUERIES.prometheus[0] && !rule.isRecorded && !rule.paused && !silenced.includes(rule.name)
+    const loud = step % 8 === 7 ? expected.findIndex(isLoud) : -1
+    const at = loud >= 0 ? loud : step === 0 ? 0 : random(expected.length)
+    const one = expected[at]
+    const choices = one?.isRecorded ? (['change', 'copy'] as const) : (['change', 'copy', 'pause', 'delete'] as const)
+    const action = loud >= 0 ? 'silence' : step === 0 ? 'copy' : one && random(10) > 3 ? pick(choices) : 'make'
+    actions.add(action)
+    if (action === 'make' || !one) {
+      const rule = make()
+      await page.locator('button.primary', { hasText: 'New rule' }).click()
+      await fill(page, 'New rule', rule)
+      expected.push(rule)
+      made += 1
+    } else if (action === 'change') {
+      const { name, group, expr, for: hold, labels } = make(one.isRecorded)
+      await choose(page, one.name, 'Edit')
+      expected[at] = { ...one, name, group, expr, for: hold, labels }
+      await fill(page, 'Edit rule', expected[at])
+    } else if (action === 'copy') {
+      const rule = { ...make(one.isRecorded), paused: one.paused }
+      await choose(page, one.name, 'Copy')
+      await fill(page, 'Copy of a rule', rule)
+      expected.push(rule)
+      made += 1
+    } else if (action === 'pause') {
+      await choose(page, one.name, one.paused ? 'Resume' : 'Pause')
+      expected[at] = { ...one, paused: !one.paused }
+    } else if (action === 'silence') {
+      const card = cardOf(page, one.name)
+      await card.getByRole('button', { name: `Silence ${one.name}` }).click()
+      await card.getByRole('button', { name: 'for 1 hour' }).click()
+      silenced.push(one.name)
+    } else {
+      await choose(page, one.name, 'Delete')
+      expected.splice(at, 1)
     }
-    // Recording rules begin as copies of others.
-    const recorded = { name: 'records', rules: [{ record: 'Rule0x', expr: 'vector(1)' }] }
-    await fetch(`${server.url}/prometheus/config/v1/rules/web`, { method: 'POST', body: JSON.stringify(recorded) })
-    const first = { name: 'Rule0x', group: 'records', source: 'prometheus', expr: 'vector(1)', for: '' } as const
-    const expected: Expected[] = [{ ...first, labels: {}, paused: false, isRecorded: true }]
-    const silenced: string[] = []
-    const actions = new Set<string>()
-    const page = await openPage(`${server.url}/ui/alerts?view=all&refresh=5s`)
-    page.on('dialog', (dialog) => void dialog.accept())
-    let [named, made] = [0, 0]
-    const make = (isRecorded = false): Expected => {
-      const source = pick(['loki', 'prometheus'] as const)
-      const expr = pick(QUERIES[source])
-      const own = { for: pick(['', '30s', '5m']), labels: { severity: pick(['critical', 'warning', 'info']) } }
-      named += 1
-      const rule = { name: `Rule${named}x`, group: pick(['alerts', 'shop']), source, expr, paused: false, isRecorded }
-      return { ...rule, ...(isRecorded ? { for: '', labels: {} } : own) }
-    }
-    for (let step = 0; made < RULES; step++) {
-      // Only a rule with alerts can be silenced.
-      const isLoud = (rule: Expected) =>
-        rule.expr === QUERIES.prometheus[0] && !rule.isRecorded && !rule.paused && !silenced.includes(rule.name)
-      const loud = step % 8 === 7 ? expected.findIndex(isLoud) : -1
-      const at = loud >= 0 ? loud : step === 0 ? 0 : random(expected.length)
-      const one = expected[at]
-      const choices = one?.isRecorded ? (['change', 'copy'] as const) : (['change', 'copy', 'pause', 'delete'] as const)
-      const action = loud >= 0 ? 'silence' : step === 0 ? 'copy' : one && random(10) > 3 ? pick(choices) : 'make'
-      actions.add(action)
-      if (action === 'make' || !one) {
-        const rule = make()
-        await page.locator('button.primary', { hasText: 'New rule' }).click()
-        await fill(page, 'New rule', rule)
-        expected.push(rule)
-        made += 1
-      } else if (action === 'change') {
-        const { name, group, expr, for: hold, labels } = make(one.isRecorded)
-        await choose(page, one.name, 'Edit')
-        expected[at] = { ...one, name, group, expr, for: hold, labels }
-        await fill(page, 'Edit rule', expected[at])
-      } else if (action === 'copy') {
-        const rule = { ...make(one.isRecorded), paused: one.paused }
-        await choose(page, one.name, 'Copy')
-        await fill(page, 'Copy of a rule', rule)
-        expected.push(rule)
-        made += 1
-      } else if (action === 'pause') {
-        await choose(page, one.name, one.paused ? 'Resume' : 'Pause')
-        expected[at] = { ...one, paused: !one.paused }
-      } else if (action === 'silence') {
-        const card = cardOf(page, one.name)
-        await card.getByRole('button', { name: `Silence ${one.name}` }).click()
-        await card.getByRole('button', { name: 'for 1 hour' }).click()
-        silenced.push(one.name)
-      } else {
-        await choose(page, one.name, 'Delete')
-        expected.splice(at, 1)
-      }
-      await expect.poll(() => fetchSilenced(server.url)).toEqual(silenced.toSorted())
-      const neighbours = (['loki', 'prometheus'] as const).map((source) => ({
-        name: 'Neighbour',
-        group: 'alerts',
-        source,
-        expr: neighbour.expr,
-        for: '',
-        labels: neighbour.labels,
-        paused: false,
-        isRecorded: false,
-      }))
-      const all = [...neighbours, ...expected].toSorted((a, b) => a.name.localeCompare(b.name))
-      await expect
-        .poll(async () => stored(await fetchGroups(server.url)), { message: `${step}: ${action}` })
-        .toEqual(all)
-      await expect.poll(() => page.locator(CARDS).count()).toBe(all.length)
-    }
-    expect(actions.size).toBe(6)
-    const groups = (await fetchGroups(server.url)).filter(({ name }) => name === 'alerts')
-    for (const { definition, interval } of groups) {
-      expect(definition).toMatchObject({ interval: '10s', limit: 7 })
-      expect(interval).toBe(10)
-      expect(definition.rules[0]).toMatchObject(neighbour)
-    }
-    expectNoErrors(page)
-  },
-  RULES_TIMEOUT_MS,
-)
+    await expect.poll(() => fetchSilenced(server.url)).toEqual(silenced.toSorted())
+    const neighbours = (['loki', 'prometheus'] as const).map((source) => ({
+      name: 'Neighbour',
+      group: 'alerts',
+      source,
+      expr: neighbour.expr,
+      for: '',
+      labels: neighbour.labels,
+      paused: false,
+      isRecorded: false,
+    }))
+    const all = [...neighbours, ...expected].toSorted((a, b) => a.name.localeCompare(b.name))
+    await expect.poll(async () => stored(await fetchGroups(server.url)), { message: `${step}: ${action}` }).toEqual(all)
+    await expect.poll(() => page.locator(CARDS).count()).toBe(all.length)
+  }
+  expect(actions.size).toBe(6)
+  const groups = (await fetchGroups(server.url)).filter(({ name }) => name === 'alerts')
+  for (const { definition, interval } of groups) {
+    expect(definition).toMatchObject({ interval: '10s', limit: 7 })
+    expect(interval).toBe(10)
+    expect(definition.rules[0]).toMatchObject(neighbour)
+  }
+  expectNoErrors(page)
+}, 900_000)
 
 test('alerts are silenced one by one, and Home counts the others', async () => {
   const server = await startServer()
