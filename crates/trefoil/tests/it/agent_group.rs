@@ -1,6 +1,6 @@
 //! A group of agents that choose traces together: spans of one trace come to different agents, and one of these is killed.
 
-use crate::harness::{Agent, Server, free_ports, wait_for_value};
+use crate::harness::{Agent, Server, free_ports, http_client, wait_for_value};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::sync::LazyLock;
@@ -58,7 +58,7 @@ async fn send(agent: &Agent, traces: &[u8], span: u8, start_ms: u64, status: u64
     put_bytes(&mut resource, 2, &scope);
     put_bytes(&mut body, 1, &resource);
     let url = format!("http://127.0.0.1:{}/v1/traces", agent.port.unwrap());
-    let post = reqwest::Client::new().post(url).header("content-type", PROTOBUF).body(body);
+    let post = http_client().post(url).header("content-type", PROTOBUF).body(body);
     let answer = post.send().await.unwrap();
     assert_eq!(answer.status(), 200, "{}", answer.text().await.unwrap());
 }
@@ -66,7 +66,7 @@ async fn send(agent: &Agent, traces: &[u8], span: u8, start_ms: u64, status: u64
 /// Number of spans of a trace that the server has.
 async fn spans(server: &Server, trace: u8) -> usize {
     let url = format!("{}/tempo/api/v2/traces/{}", server.url(), format!("{trace:02x}").repeat(16));
-    let text = reqwest::get(url).await.unwrap().text().await.unwrap();
+    let text = http_client().get(url).send().await.unwrap().text().await.unwrap();
     text.matches("\"spanId\"").count()
 }
 

@@ -1,6 +1,6 @@
 //! An agent runs no program for a remote configuration, and its push ports share a memory budget.
 
-use crate::harness::{Agent, free_ports, wait_for, wait_for_text};
+use crate::harness::{Agent, free_ports, http_client, wait_for, wait_for_text};
 use axum::http::HeaderMap;
 use rustix::process::Signal;
 use serde_json::json;
@@ -71,13 +71,19 @@ async fn all_push_ports_share_one_budget() {
         .await;
     }
     let push = async |port: u16, path: &str, content_type: &str, bytes: usize| {
-        let request = reqwest::Client::new().post(format!("http://127.0.0.1:{port}{path}"));
+        let request = http_client().post(format!("http://127.0.0.1:{port}{path}"));
         let body = format!("{{{}}}", " ".repeat(bytes));
         request.header("content-type", content_type).body(body).send().await.unwrap()
     };
     let reserves = async |bytes: u64| {
-        let metrics =
-            reqwest::get(format!("http://127.0.0.1:{status}/metrics")).await.unwrap().text().await.unwrap();
+        let metrics = http_client()
+            .get(format!("http://127.0.0.1:{status}/metrics"))
+            .send()
+            .await
+            .unwrap()
+            .text()
+            .await
+            .unwrap();
         metrics.contains(&format!("trefoil_agent_push_memory_bytes {bytes}\n"))
     };
     let too_large = push(otlp, "/v1/traces", "application/json", 1 << 20).await;

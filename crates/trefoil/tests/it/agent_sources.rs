@@ -1,6 +1,6 @@
 //! The driver of the agent's sources in a real process: held lines survive SIGKILL, and errors of `journalctl` are shown.
 
-use crate::harness::{Agent, free_ports, wait_for_text};
+use crate::harness::{Agent, free_ports, http_client, wait_for_text};
 use serde_json::{Value, json};
 use std::io::Write as _;
 use std::os::unix::fs::PermissionsExt as _;
@@ -74,7 +74,7 @@ fn all_sources(folder: &Path, url: &str, [status, push, tcp, udp, otlp]: [u16; 5
 }
 
 async fn post(port: u16, path: &str, body: Value) {
-    let request = reqwest::Client::new().post(format!("http://127.0.0.1:{port}{path}"));
+    let request = http_client().post(format!("http://127.0.0.1:{port}{path}"));
     let response = request.header("content-type", "application/json").body(body.to_string()).send().await;
     response.unwrap().error_for_status().unwrap();
 }
@@ -93,7 +93,8 @@ async fn lines_that_stages_hold_survive_a_kill() {
         std::fs::write(folder.join(name), format!("<{name}> released\n<{name}> held\n")).unwrap();
     }
     let mut agent = spawn_agent(folder, &all_sources(folder, &url, ports, "1h"));
-    let metrics = async || match reqwest::get(format!("http://127.0.0.1:{status}/metrics")).await {
+    let metrics = async || match http_client().get(format!("http://127.0.0.1:{status}/metrics")).send().await
+    {
         Ok(response) => response.text().await.unwrap(),
         Err(_) => agent.log(),
     };

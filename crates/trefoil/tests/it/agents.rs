@@ -1,6 +1,6 @@
 //! Agents and their servers: one that configures and lists them, and one of OTLP that rejects spans.
 
-use crate::harness::{Agent, Server, free_ports, run, trefoil, wait_for, wait_for_text};
+use crate::harness::{Agent, Server, free_ports, http_client, run, trefoil, wait_for, wait_for_text};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use std::path::Path;
@@ -24,7 +24,14 @@ fn configure(folder: &Path, server: &Server, logs: &[&str]) {
 /// Waits until the only agent in the server's list fulfils `condition`.
 async fn wait_for_agent(server: &Server, condition: impl Fn(&Value) -> bool) -> Value {
     wait_for("the agent in the server's list", async || {
-        let list = reqwest::get(format!("{}/{AGENTS}", server.url())).await.unwrap().text().await.unwrap();
+        let list = http_client()
+            .get(format!("{}/{AGENTS}", server.url()))
+            .send()
+            .await
+            .unwrap()
+            .text()
+            .await
+            .unwrap();
         let list: Value = serde_json::from_str(&list).unwrap();
         if condition(&list["agents"][0]) { Ok(list["agents"][0].clone()) } else { Err(list.to_string()) }
     })
@@ -87,11 +94,11 @@ async fn an_agent_tells_what_an_otlp_server_has_refused() {
     let _agent = Agent::listening(&config, otlp_port).await;
     for id in [&[1; 8][..], &[2; 3]] {
         let url = format!("http://127.0.0.1:{otlp_port}/v1/traces");
-        let post = reqwest::Client::new().post(url).header("content-type", "application/x-protobuf");
+        let post = http_client().post(url).header("content-type", "application/x-protobuf");
         assert_eq!(post.body(span(id)).send().await.unwrap().status(), 200);
     }
     let status = async || {
-        let answer = reqwest::get(format!("http://127.0.0.1:{port}/agent/status")).await.unwrap();
+        let answer = http_client().get(format!("http://127.0.0.1:{port}/agent/status")).send().await.unwrap();
         answer.text().await.unwrap()
     };
     wait_for_text("its span id has 3 bytes instead of 8", status).await;

@@ -1,19 +1,19 @@
 //! Limits on the alerts, silences and on-call data of a tenant.
 
-use crate::harness::Server;
+use crate::harness::{Server, http_client};
 use serde_json::{Value, json};
 
 const API: &str = "/alertmanager/api/v2";
 
 async fn post(server: &Server, path: &str, body: &Value) -> (u16, String) {
-    let request = reqwest::Client::new().post(format!("{}{API}/{path}", server.url()));
+    let request = http_client().post(format!("{}{API}/{path}", server.url()));
     let answer =
         request.header("content-type", "application/json").body(body.to_string()).send().await.unwrap();
     (answer.status().as_u16(), answer.text().await.unwrap())
 }
 
 async fn list(server: &Server, path: &str) -> Vec<Value> {
-    let answer = reqwest::get(format!("{}{API}/{path}", server.url())).await.unwrap();
+    let answer = http_client().get(format!("{}{API}/{path}", server.url())).send().await.unwrap();
     serde_json::from_str(&answer.text().await.unwrap()).unwrap()
 }
 

@@ -1,6 +1,6 @@
 //! Rules that fire too often: how often they have fired, and what a longer `for` would have changed.
 
-use crate::harness::{Server, run_on};
+use crate::harness::{Server, http_client, run_on};
 use serde_json::json;
 
 const MINUTE_NS: i64 = 60_000_000_000;
@@ -36,7 +36,7 @@ async fn a_longer_time_keeps_short_alerts_quiet() {
         ("/otlp/v1/metrics", "application/json", body),
         ("/prometheus/config/v1/rules/n", "application/yaml", rules),
     ] {
-        let request = reqwest::Client::new().post(format!("{}{path}", server.url()));
+        let request = http_client().post(format!("{}{path}", server.url()));
         let answer = request.header("content-type", content).body(body.to_string()).send().await.unwrap();
         assert!(answer.status().is_success(), "{}", answer.text().await.unwrap());
     }

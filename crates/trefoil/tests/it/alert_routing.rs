@@ -1,6 +1,6 @@
 //! The Alertmanager's configuration as the UI reads and changes it: without its secrets.
 
-use crate::harness::Server;
+use crate::harness::{Server, http_client};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -16,7 +16,7 @@ receivers:
 "#;
 
 async fn send(server: &Server, method: Method, path: &str, body: &Value) -> (u16, Value) {
-    let request = reqwest::Client::new().request(method, format!("{}{path}", server.url()));
+    let request = http_client().request(method, format!("{}{path}", server.url()));
     let answer = request.header("accept", "application/json").body(body.to_string()).send().await.unwrap();
     let status = answer.status().as_u16();
     (status, serde_json::from_str(&answer.text().await.unwrap()).unwrap_or_default())
@@ -58,7 +58,7 @@ async fn a_configuration_is_changed_without_its_secrets() {
     let (status, answer) = send(&server, Method::PUT, PATH, &edited(&changed, &before["version"])).await;
     assert!(status == 409 && answer.to_string().contains("read it again"), "{status} {answer}");
     assert_eq!(send(&server, Method::PUT, PATH, &edited(&changed, &stored["version"])).await.0, 204);
-    let yaml = reqwest::Client::new().get(format!("{}/api/v1/alerts", server.url()));
+    let yaml = http_client().get(format!("{}/api/v1/alerts", server.url()));
     let yaml = yaml.header("accept", "application/yaml").send().await.unwrap().text().await.unwrap();
     assert!(yaml.contains("/hidden") && yaml.contains("#all"), "{yaml}");
 }

@@ -1,7 +1,7 @@
 //! A server that routes alerts by AlertmanagerConfig objects.
 
 use crate::alerts::webhook;
-use crate::harness::{Server, wait_for};
+use crate::harness::{Server, http_client, wait_for};
 use crate::kubernetes_api::TestCluster;
 use base64::Engine as _;
 use serde_json::{Value, json};
@@ -30,7 +30,7 @@ async fn expect_rejected(server: &Server, expected: &[(&str, &str)]) {
 async fn preview(server: &Server) -> String {
     let main = json!({"route": {"receiver": "new"}, "receivers": [{"name": "new"}]});
     let body = json!({"config": {"text": main.to_string(), "version": 0}});
-    let post = reqwest::Client::new().post(format!("{}/trefoil/api/v1/alertmanager/preview", server.url()));
+    let post = http_client().post(format!("{}/trefoil/api/v1/alertmanager/preview", server.url()));
     post.body(body.to_string()).send().await.unwrap().text().await.unwrap()
 }
 
@@ -71,7 +71,7 @@ async fn objects_route_the_alerts_of_their_namespace(cluster: TestCluster) {
 
     let own = cluster.namespace.as_str();
     for (namespace, receiver) in [(own, format!("{own}/good/team")), ("other", "main".to_owned())] {
-        let post = reqwest::Client::new()
+        let post = http_client()
             .post(format!("{}/api/v2/alerts", server.url()))
             .header("content-type", "application/json");
         let alerts = json!([{"labels": {"alertname": "Down", "namespace": namespace}}]);

@@ -1,7 +1,7 @@
 //! Rules and alerts: over a kill, with a real Alertmanager, and with `amtool` (the programs `prometheus-alertmanager` and
 //! `amtool` on the PATH, see `.ci/servers`).
 
-use crate::harness::{Process, Server, TIMEOUT, free_ports, run_on, wait_for};
+use crate::harness::{Process, Server, TIMEOUT, free_ports, http_client, run_on, wait_for};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::process::{Command, Stdio};
@@ -34,7 +34,7 @@ async fn push_load_of(server: &Server, hosts: std::ops::Range<usize>) {
     let points: Vec<_> = hosts.map(point).collect();
     let metrics = json!([{"name": "load", "gauge": {"dataPoints": points}}]);
     let body = json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": metrics}]}]});
-    let request = reqwest::Client::new().post(format!("{}/otlp/v1/metrics", server.url()));
+    let request = http_client().post(format!("{}/otlp/v1/metrics", server.url()));
     let answer =
         request.header("content-type", "application/json").body(body.to_string()).send().await.unwrap();
     assert_eq!(answer.status(), 200, "{}", answer.text().await.unwrap());
@@ -130,7 +130,7 @@ async fn alertmanager_gets_the_alerts() {
     server.start().await;
     push_load(&server).await;
     let alerts = wait_for("alerts in Alertmanager", async || {
-        let answer = reqwest::get(format!("{}/api/v2/alerts", alertmanager.url)).await.ok()?;
+        let answer = http_client().get(format!("{}/api/v2/alerts", alertmanager.url)).send().await.ok()?;
         let alerts: Value = serde_json::from_str(&answer.text().await.ok()?).ok()?;
         Some(alerts.as_array()?.clone()).filter(|alerts| alerts.len() == SERIES)
     })

@@ -1,6 +1,6 @@
 //! Settings, flags and parameters that have a standard name and an alias.
 
-use crate::harness::{Server, run, trefoil};
+use crate::harness::{Server, http_client, run, trefoil};
 use crate::shop_incident::send;
 use incident::IncidentFile;
 use reqwest::Method;
@@ -111,7 +111,7 @@ async fn an_incident_file_takes_both_names_of_its_parameters() {
         assert_eq!(send(Method::PUT, &url, "", &json!({"title": name})).await.0, 204);
     }
     let get = async |params: &str| {
-        reqwest::get(format!("{}/trefoil/api/v1/incident?{params}", server.url())).await.unwrap()
+        http_client().get(format!("{}/trefoil/api/v1/incident?{params}", server.url())).send().await.unwrap()
     };
     for (params, dashboards) in [
         ("dashboard=a", 1),

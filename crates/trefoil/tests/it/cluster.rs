@@ -1,6 +1,6 @@
 //! Several processes over one bucket directory as one system.
 
-use crate::harness::{Server, TIMEOUT, free_ports, now_ns, wait_for, wait_for_value};
+use crate::harness::{Server, TIMEOUT, free_ports, http_client, now_ns, wait_for, wait_for_value};
 use futures_util::StreamExt as _;
 use serde_json::json;
 use std::path::Path;
@@ -16,7 +16,7 @@ async fn start_node(name: &str, target: &str, bucket: &Path) -> Server {
 }
 
 async fn flush_as(node: &Server, tenant: &str) {
-    let request = reqwest::Client::new().post(format!("{}/flush", node.url()));
+    let request = http_client().post(format!("{}/flush", node.url()));
     let answer = request.header("x-scope-orgid", tenant).send().await.unwrap();
     assert_eq!(answer.status(), 204, "{}", answer.text().await.unwrap());
 }
@@ -186,7 +186,7 @@ async fn push_span(node: &Server, service: &str, trace: u8, kind: u8, ids: [u8; 
             "name": "pay", "startTimeUnixNano": now_ns, "endTimeUnixNano": now_ns,
         }]}],
     }]});
-    let request = reqwest::Client::new()
+    let request = http_client()
         .post(format!("{}/v1/traces", node.url()))
         .header("x-scope-orgid", "a")
         .header("content-type", "application/json");

@@ -1,7 +1,7 @@
 //! Rules and notifications in a cluster: each group is evaluated by one node, and each receiver is notified by one.
 
 use crate::alerts::webhook;
-use crate::harness::{Server, free_ports, wait_for};
+use crate::harness::{Server, free_ports, http_client, wait_for};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -48,7 +48,8 @@ async fn notified(
 
 /// Evaluations of the group of each tenant by one node.
 async fn evaluations(node: &Server) -> BTreeMap<String, f64> {
-    let text = reqwest::get(format!("{}/metrics", node.url())).await.unwrap().text().await.unwrap();
+    let text =
+        http_client().get(format!("{}/metrics", node.url())).send().await.unwrap().text().await.unwrap();
     let rows = text.lines().filter(|row| row.starts_with("cortex_prometheus_rule_evaluations_total"));
     let value = |row: &str| {
         let tenant = row.split("user=\"").nth(1)?.split('"').next()?.to_owned();
@@ -115,7 +116,7 @@ async fn one_node_evaluates_and_one_notifies() {
         "startsAt": "2020-01-01T00:00:00Z", "endsAt": "2100-01-01T00:00:00Z", "createdBy": "me", "comment": "",
     });
     for (number, node) in [&a, &b, &c].into_iter().enumerate() {
-        let request = reqwest::Client::new().post(format!("{}/alertmanager/api/v2/silences", node.url()));
+        let request = http_client().post(format!("{}/alertmanager/api/v2/silences", node.url()));
         let request = request.header("x-scope-orgid", "a").header("content-type", "application/json");
         assert_eq!(request.body(silence.to_string()).send().await.unwrap().status(), 200);
         for node in [&a, &b, &c] {

@@ -1,7 +1,7 @@
 //! Deletion of lines in a cluster while a node is down.
 
 use crate::deletes::holds;
-use crate::harness::{Server, free_ports, wait_for};
+use crate::harness::{Server, free_ports, http_client, wait_for};
 use serde_json::json;
 
 const SECRET: &str = "user-7f3a";
@@ -36,7 +36,7 @@ async fn deleted_lines_leave_the_log_of_a_node_that_was_down() {
     };
     down.kill();
 
-    let request = reqwest::Client::new().post(format!("{}/loki/api/v1/delete", up[0].url()));
+    let request = http_client().post(format!("{}/loki/api/v1/delete", up[0].url()));
     let query = format!("{{app=\"shop\"}} |= \"{SECRET}\"");
     let start = (base::Clock::System.now_ns() / 1_000_000_000 - 3600).to_string();
     let request = request.header("x-scope-orgid", "t").query(&[("query", &query), ("start", &start)]);

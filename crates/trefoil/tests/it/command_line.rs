@@ -1,6 +1,6 @@
 //! Runs every command against a server and checks its output.
 
-use crate::harness::{Server, run, run_on, trefoil};
+use crate::harness::{Server, http_client, run, run_on, trefoil};
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -296,7 +296,8 @@ async fn loki_flags_work() {
         "7".to_owned(),
     ];
     server.start().await;
-    let config = reqwest::get(format!("{}/config", server.url())).await.unwrap().text().await.unwrap();
+    let config =
+        http_client().get(format!("{}/config", server.url())).send().await.unwrap().text().await.unwrap();
     assert!(config.contains("max_concurrent: 7") && config.contains("reject_old_samples: false"), "{config}");
     assert!(log.is_dir() && !server.data().join("wal").exists());
 }

@@ -1,6 +1,6 @@
 //! Limits on the dashboards and agents of a tenant, and what of them other tenants can see.
 
-use crate::harness::Server;
+use crate::harness::{Server, http_client};
 use auth::token::{Permission, Token, TokenFile, TokenRequest};
 use model::Tenant;
 use reqwest::Method;
@@ -11,7 +11,7 @@ const AGENTS: &str = "/trefoil/api/v1/agents";
 
 /// Status and text of the answer. `token` may be empty.
 async fn call(server: &Server, token: &str, method: Method, path: &str, body: &Value) -> (u16, String) {
-    let mut request = reqwest::Client::new().request(method, format!("{}{path}", server.url()));
+    let mut request = http_client().request(method, format!("{}{path}", server.url()));
     if !token.is_empty() {
         request = request.bearer_auth(token);
     }

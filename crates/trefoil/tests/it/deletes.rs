@@ -1,6 +1,6 @@
 //! Deletion of rows: they are hidden at once, and afterwards no byte of them is on the disk.
 
-use crate::harness::{Server, wait_for};
+use crate::harness::{Server, http_client, wait_for};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
@@ -57,7 +57,7 @@ fn server_without_delays(common: &str) -> Server {
 }
 
 async fn requests(server: &Server) -> Value {
-    let answer = reqwest::get(format!("{}/loki/api/v1/delete", server.url())).await.unwrap();
+    let answer = http_client().get(format!("{}/loki/api/v1/delete", server.url())).send().await.unwrap();
     serde_json::from_str(&answer.text().await.unwrap()).unwrap()
 }
 
@@ -66,14 +66,14 @@ async fn deleted_lines_are_hidden_at_once_and_gone_later() {
     let mut server = server_without_delays("");
     server.start().await;
     push(&server, &["user=7 one", "user=8 two"]).await;
-    let flush = reqwest::Client::new().post(format!("{}/flush", server.url())).send().await.unwrap();
+    let flush = http_client().post(format!("{}/flush", server.url())).send().await.unwrap();
     assert_eq!(flush.status(), 204);
     // These are only in memory and in the write-ahead log.
     push(&server, &["user=7 three", "user=9 four"]).await;
     assert_eq!(lines(&server).await.len(), 4);
 
     let start = (base::Clock::System.now_ns() / 1_000_000_000 - 3600).to_string();
-    let request = reqwest::Client::new().post(format!("{}/loki/api/v1/delete", server.url()));
+    let request = http_client().post(format!("{}/loki/api/v1/delete", server.url()));
     let query = format!("{SELECTOR} |= \"user=7\"");
     let answer = request.query(&[("query", query.as_str()), ("start", &start)]).send().await.unwrap();
     assert_eq!(answer.status(), 204);
@@ -122,7 +122,7 @@ async fn push_signals(server: &Server, user: &str) {
         ("metrics", json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": metrics}]}]})),
         ("traces", json!({"resourceSpans": [{"scopeSpans": [{"spans": [span]}]}]})),
     ] {
-        let request = reqwest::Client::new().post(format!("{}/otlp/v1/{path}", server.url()));
+        let request = http_client().post(format!("{}/otlp/v1/{path}", server.url()));
         let request = request.header("content-type", "application/json").body(body.to_string());
         let answer = request.send().await.unwrap();
         assert_eq!(answer.status(), 200, "{}", answer.text().await.unwrap());
@@ -132,7 +132,11 @@ async fn push_signals(server: &Server, user: &str) {
 /// Numbers of lines, series and traces.
 async fn counts(server: &Server) -> [usize; 3] {
     let series = server.get("/prometheus/api/v1/query", &[("query", "logins")]).await;
-    let traces = reqwest::get(format!("{}/tempo/api/search?q=%7B%7D&limit=100", server.url())).await.unwrap();
+    let traces = http_client()
+        .get(format!("{}/tempo/api/search?q=%7B%7D&limit=100", server.url()))
+        .send()
+        .await
+        .unwrap();
     let traces: Value = serde_json::from_str(&traces.text().await.unwrap()).unwrap();
     let length = |list: &Value| list.as_array().map_or(0, Vec::len);
     [lines(server).await.len(), length(&series["result"]), length(&traces["traces"])]
@@ -141,7 +145,8 @@ async fn counts(server: &Server) -> [usize; 3] {
 /// Waits until the parts of the request `id` are finished, and returns how many rows each has deleted.
 async fn deleted_rows(server: &Server, id: &str) -> Vec<u64> {
     wait_for("all parts are processed", async || {
-        let answer = reqwest::get(format!("{}/trefoil/api/v1/deletes?request_id={id}", server.url()));
+        let answer =
+            http_client().get(format!("{}/trefoil/api/v1/deletes?request_id={id}", server.url())).send();
         let parts: Value = serde_json::from_str(&answer.await.unwrap().text().await.unwrap()).unwrap();
         let parts = parts.as_array().unwrap();
         if parts.iter().any(|part| part["status"] != "processed") {
@@ -153,7 +158,7 @@ async fn deleted_rows(server: &Server, id: &str) -> Vec<u64> {
 }
 
 async fn delete_secret(server: &Server) -> String {
-    let request = reqwest::Client::new().post(format!("{}/trefoil/api/v1/deletes", server.url()));
+    let request = http_client().post(format!("{}/trefoil/api/v1/deletes", server.url()));
     let queries = [
         ("logs", format!("{SELECTOR} |= \"{SECRET}\"")),
         ("metrics", format!("{{user=\"{SECRET}\"}}")),
@@ -178,7 +183,7 @@ async fn one_request_deletes_rows_of_all_signals_also_from_merged_blocks() {
         push_signals(&server, &format!("other-{round}")).await;
         server.flush().await;
     }
-    let merged = reqwest::Client::new().post(format!("{}/compact", server.url())).send().await.unwrap();
+    let merged = http_client().post(format!("{}/compact", server.url())).send().await.unwrap();
     assert!(merged.status().is_success(), "{}", merged.text().await.unwrap());
     push_signals(&server, SECRET).await;
     assert_eq!(counts(&server).await, [11, 6, 11]);

@@ -1,6 +1,6 @@
 //! Detail on demand: a real agent keeps debug lines and unsampled spans, and sends them when a cluster asks.
 
-use crate::harness::{Agent, Server, free_ports, wait_for};
+use crate::harness::{Agent, Server, free_ports, http_client, wait_for};
 use crate::shop_incident::send;
 use base::Clock;
 use reqwest::Method;
@@ -50,7 +50,7 @@ async fn send_span(otlp_port: u16, number: u8, service: &str, status: u8) {
     });
     let resource = json!({"attributes": [text("service.name", service)]});
     let body = json!({"resourceSpans": [{"resource": resource, "scopeSpans": [{"spans": [span]}]}]});
-    let post = reqwest::Client::new().post(format!("http://127.0.0.1:{otlp_port}/v1/traces"));
+    let post = http_client().post(format!("http://127.0.0.1:{otlp_port}/v1/traces"));
     let answer = post.header("content-type", "application/json").body(body.to_string()).send().await.unwrap();
     assert_eq!(answer.status(), 200);
 }
@@ -83,7 +83,7 @@ async fn wait_for_debug(node: &Server, tenant: &str, expected: &[&str]) {
 }
 
 async fn click(node: &Server, tenant: &str) -> u16 {
-    let post = reqwest::Client::new().post(format!("{}{DETAIL}", node.url())).header("x-scope-orgid", tenant);
+    let post = http_client().post(format!("{}{DETAIL}", node.url())).header("x-scope-orgid", tenant);
     post.query(&[("query", r#"{service_name="clicked"}"#)]).send().await.unwrap().status().as_u16()
 }
 
@@ -152,9 +152,8 @@ async fn a_click_a_query_and_an_alert_fetch_detail_through_any_node() {
 
     let rule = json!({"alert": "Failing", "expr": "vector(1)", "labels": {"service": "alerting"}});
     let group = json!({"name": "g", "interval": "1s", "rules": [rule]});
-    let post = reqwest::Client::new()
-        .post(format!("{}/loki/api/v1/rules/n", second.url()))
-        .header("x-scope-orgid", "a");
+    let post =
+        http_client().post(format!("{}/loki/api/v1/rules/n", second.url())).header("x-scope-orgid", "a");
     assert_eq!(post.body(group.to_string()).send().await.unwrap().status(), 202);
     wait_for_debug(&second, "a", &["DEBUG alerting", "DEBUG clicked", "DEBUG queried"]).await;
     // The range of an alert goes on for a while.

@@ -8,7 +8,7 @@
 //! TREFOIL_BINARY=<program> TREFOIL_RELEASE=<commit> cargo test --workspace --test it write_data_directory -- --ignored
 //! ```
 
-use crate::harness::Server;
+use crate::harness::{Server, http_client};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -84,7 +84,7 @@ impl Rows {
 }
 
 async fn push(server: &Server, path: &str, body: &Value) {
-    let request = reqwest::Client::new().post(format!("{}{path}", server.url()));
+    let request = http_client().post(format!("{}{path}", server.url()));
     let answer =
         request.header("content-type", "application/json").body(body.to_string()).send().await.unwrap();
     assert!(answer.status().is_success(), "{path}: {}", answer.text().await.unwrap());
@@ -97,7 +97,7 @@ fn range() -> [(&'static str, String); 2] {
 
 async fn get(server: &Server, path: &str, params: &[(&str, &str)]) -> Value {
     let range = range();
-    let request = reqwest::Client::new().get(format!("{}{path}", server.url())).query(params).query(&range);
+    let request = http_client().get(format!("{}{path}", server.url())).query(params).query(&range);
     let answer = request.header("x-loki-response-encoding-flags", "categorize-labels").send().await.unwrap();
     let (status, text) = (answer.status(), answer.text().await.unwrap());
     assert_eq!(status, 200, "{path} {params:?}: {text}");

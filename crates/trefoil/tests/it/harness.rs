@@ -31,6 +31,11 @@ pub fn free_ports<const COUNT: usize>() -> [u16; COUNT] {
     testkit::free_ports().unwrap()
 }
 
+/// A new client for plain HTTP. `reqwest::Client::new` would first parse the system's certificates, which costs more than most requests.
+pub fn http_client() -> reqwest::Client {
+    reqwest::Client::builder().tls_certs_only([]).build().unwrap()
+}
+
 /// The time of the calling test: that of its [`TestClock`], or else of the system.
 pub fn now_ns() -> i64 {
     (SystemTime::now().duration_since(UNIX_EPOCH).unwrap() + clock::advanced()).as_nanos() as i64

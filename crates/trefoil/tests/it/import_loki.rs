@@ -3,7 +3,7 @@
 mod old_bucket;
 mod speed;
 
-use crate::harness::Server;
+use crate::harness::{Server, http_client};
 use base::unit::{DAY_NS, SECOND_NS};
 use futures_util::StreamExt as _;
 use lokifile::Encoding;
@@ -111,7 +111,7 @@ async fn lines_that_were_deleted_on_the_server_return_only_on_request() {
         assert!(!succeed(&mut bucket.import(&server)).contains("--restore-deleted"));
         let (query, start) =
             (format!(r#"{{user="{user}"}} |= "erased""#), (time_ns / SECOND_NS - 60).to_string());
-        let request = reqwest::Client::new().post(format!("{}/loki/api/v1/delete", server.url()));
+        let request = http_client().post(format!("{}/loki/api/v1/delete", server.url()));
         assert_eq!(request.query(&[("query", query), ("start", start)]).send().await.unwrap().status(), 204);
         let text = succeed(bucket.import(&server).arg("--again"));
         assert!(

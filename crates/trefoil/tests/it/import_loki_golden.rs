@@ -1,6 +1,6 @@
 //! Imports buckets that real Lokis wrote, and expects the lines that they returned.
 
-use crate::harness::{Server, run_on};
+use crate::harness::{Server, http_client, run_on};
 use serde_json::{Value, json};
 use std::fs::{self, File};
 use std::path::Path;
@@ -13,7 +13,7 @@ async fn lines(server: &Server, tenant: &str) -> Vec<Value> {
         ("end", "2024-01-05T00:00:00Z"),
         ("limit", "5000"),
     ];
-    let request = reqwest::Client::new().get(format!("{}/loki/api/v1/query_range", server.url()));
+    let request = http_client().get(format!("{}/loki/api/v1/query_range", server.url()));
     let response = request.query(&query).header("X-Scope-OrgID", tenant).send().await.unwrap();
     let answer: Value = serde_json::from_slice(&response.bytes().await.unwrap()).unwrap();
     let mut lines = Vec::new();

@@ -1,6 +1,6 @@
 //! Imports a bucket that a real Tempo wrote, and expects the traces that it returned.
 
-use crate::harness::{Server, run_on};
+use crate::harness::{Server, http_client, run_on};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -29,7 +29,7 @@ async fn all_formats_arrive_and_replicas_count_once() {
         [golden.join("bucket"), server.dir().join("state")].map(|path| path.display().to_string());
     run_on(&server, &["import", "--tempo", &bucket, "--state-dir", &state]);
 
-    let client = reqwest::Client::new();
+    let client = http_client();
     for tenant in ["v3", "v4", "v5"] {
         let expected = traces(&std::fs::read(golden.join(format!("{tenant}.pb"))).unwrap());
         assert_eq!(expected.len(), 6);
@@ -60,7 +60,7 @@ async fn spans_that_were_deleted_on_the_server_return_only_on_request() {
             &[&["import", "--tempo", bucket, "--tenant", "v4", "--state-dir", &state], flags].concat(),
         )
     };
-    let client = reqwest::Client::new();
+    let client = http_client();
     let count = async || {
         let query = [("q", "{} | count_over_time()"), ("start", "1699999000"), ("end", "1700001000")];
         let response = client.get(format!("{}/api/metrics/query", server.url())).query(&query).send().await;

@@ -1,6 +1,6 @@
 //! InfluxDB's write APIs in the real program.
 
-use crate::harness::{Client, Server, now_ns};
+use crate::harness::{Client, Server, http_client, now_ns};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -70,8 +70,7 @@ async fn statuses_tell_telegraf_when_to_retry() {
         ("write?db=a", "first v=\"a\"", 204),
         ("write?db=a", "second v=\"a\"", 400),
     ] {
-        let request =
-            reqwest::Client::new().post(format!("{}/influx/{path}&u=shop&p={}", sender.url, sender.token));
+        let request = http_client().post(format!("{}/influx/{path}&u=shop&p={}", sender.url, sender.token));
         let answer = request.body(body).send().await.unwrap();
         let found = (answer.status().as_u16(), answer.headers().contains_key("retry-after"));
         let text = answer.text().await.unwrap();

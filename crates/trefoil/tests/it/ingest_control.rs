@@ -3,7 +3,7 @@
 mod accuracy;
 
 use crate::deletes::holds;
-use crate::harness::{Client, Server, free_ports, wait_for};
+use crate::harness::{Client, Server, free_ports, http_client, wait_for};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -22,7 +22,7 @@ async fn expect(status: u16, client: &Client, method: Method, path: &str, body: 
 }
 
 async fn post(node: &Server, path: &str, body: &'static str) -> Option<Value> {
-    let request = reqwest::Client::new().post(format!("{}{path}", node.url())).header("x-scope-orgid", "t");
+    let request = http_client().post(format!("{}{path}", node.url())).header("x-scope-orgid", "t");
     let answer = request.body(body).send().await.ok()?.error_for_status().ok()?;
     serde_json::from_str(&answer.text().await.ok()?).ok()
 }

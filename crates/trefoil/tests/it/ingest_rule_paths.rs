@@ -1,6 +1,6 @@
 //! Ingest rules from files hold on every way into a server, and in a cluster.
 
-use crate::harness::{Server, program, wait_for};
+use crate::harness::{Server, http_client, program, wait_for};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
@@ -14,7 +14,7 @@ fn now_ns() -> i64 {
 }
 
 async fn post(server: &Server, path: &str, headers: &[(&str, &str)], body: Vec<u8>) -> (u16, String) {
-    let request = reqwest::Client::new().post(format!("{}{path}", server.url())).body(body);
+    let request = http_client().post(format!("{}{path}", server.url())).body(body);
     let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
     let answer = request.send().await.unwrap();
     (answer.status().as_u16(), answer.text().await.unwrap())
@@ -43,7 +43,9 @@ async fn remote_write(server: &Server, series: &[String]) -> (u16, String) {
 }
 
 async fn text_of(server: &Server, path: &str) -> String {
-    reqwest::get(format!("{}{path}", server.url()))
+    http_client()
+        .get(format!("{}{path}", server.url()))
+        .send()
         .await
         .unwrap()
         .error_for_status()
@@ -257,8 +259,7 @@ async fn a_push_that_is_repeated_at_another_node_is_stored_once() {
     let values: Vec<_> = (0..400).map(|at| json!([now_ns().to_string(), format!("{at} {EMAIL}")])).collect();
     let body = json!({"streams": [{"stream": {"app": "shop"}, "values": values}]}).to_string();
     let push = async |node: &Server, tenant: &str| {
-        let request =
-            reqwest::Client::new().post(format!("{}/loki/api/v1/push", node.url())).body(body.clone());
+        let request = http_client().post(format!("{}/loki/api/v1/push", node.url())).body(body.clone());
         let request = request.header("x-scope-orgid", tenant).header("content-type", "application/json");
         wait_for("a push", async || request.try_clone().unwrap().send().await.unwrap().status() == 204).await;
         node.lines_of(tenant).await

@@ -1,6 +1,6 @@
 //! Loki's ingestion policies in a running server.
 
-use crate::harness::Server;
+use crate::harness::{Server, http_client};
 use serde_json::json;
 
 const LIMITS: &str = r#"max_global_streams_per_user: 4,
@@ -22,7 +22,7 @@ async fn push(server: &Server, policy: &str, streams: &str, bytes: usize, (statu
     let labels = config::yaml::parse(&format!("[{streams}]")).unwrap();
     let all: Vec<_> =
         labels.as_array().unwrap().iter().map(|one| json!({"stream": one, "values": values})).collect();
-    let request = reqwest::Client::new().post(format!("{}/loki/api/v1/push", server.url()));
+    let request = http_client().post(format!("{}/loki/api/v1/push", server.url()));
     let request =
         request.header("content-type", "application/json").header("x-loki-ingestion-policy", policy);
     let response = request.body(json!({"streams": all}).to_string()).send().await.unwrap();

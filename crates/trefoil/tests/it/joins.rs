@@ -1,6 +1,6 @@
 //! Joins in a cluster: in queries over rows in memory and in blocks, in explanations and in alerts.
 
-use crate::harness::{Server, free_ports, wait_for};
+use crate::harness::{Server, free_ports, http_client, wait_for};
 use base::unit::SECOND_NS;
 use serde_json::{Value, json};
 
@@ -11,8 +11,7 @@ const SLOW: &str = r#"sum(count_over_time({app="checkout"} | trace.duration > 2s
 const DECLINED: &str = r#"{ trace:id in logql({app="payment"} |= "declined") }"#;
 
 async fn post(node: &Server, tenant: &str, path: &str, body: Value) {
-    let request =
-        reqwest::Client::new().post(format!("{}{path}", node.url())).header("x-scope-orgid", tenant);
+    let request = http_client().post(format!("{}{path}", node.url())).header("x-scope-orgid", tenant);
     let answer =
         request.header("content-type", "application/json").body(body.to_string()).send().await.unwrap();
     assert!(answer.status().is_success(), "{}", answer.text().await.unwrap());

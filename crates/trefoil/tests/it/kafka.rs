@@ -4,7 +4,7 @@ mod broker;
 mod files;
 mod soak;
 
-use crate::harness::{Agent, Server, free_ports, wait_for, wait_for_value};
+use crate::harness::{Agent, Server, free_ports, http_client, wait_for, wait_for_value};
 use base::Clock;
 use broker::Broker;
 use serde_json::{Value, json};
@@ -86,7 +86,7 @@ fn spans(first: u64, start_ns: i64) -> Value {
 async fn stored_spans(server: &Server) -> u64 {
     let now = Clock::System.now_ns() / 1_000_000_000;
     let (start, end) = ((now - 3600).to_string(), (now + 120).to_string());
-    let request = reqwest::Client::new().get(format!("{}/tempo/api/metrics/query_range", server.url()));
+    let request = http_client().get(format!("{}/tempo/api/metrics/query_range", server.url()));
     let request =
         request.query(&[("q", "{} | count_over_time()"), ("start", &start), ("end", &end), ("step", "60s")]);
     let text = request.send().await.unwrap().text().await.unwrap();
@@ -284,8 +284,14 @@ async fn the_nodes_of_a_cluster_share_a_topic_and_outlast_a_kill() {
     };
     for node in &nodes {
         let has_partitions = async || {
-            let metrics =
-                reqwest::get(format!("{}/metrics", node.url())).await.unwrap().text().await.unwrap();
+            let metrics = http_client()
+                .get(format!("{}/metrics", node.url()))
+                .send()
+                .await
+                .unwrap()
+                .text()
+                .await
+                .unwrap();
             metrics
                 .lines()
                 .any(|line| line.starts_with("trefoil_kafka_partitions{") && line.ends_with(['1', '2']))
@@ -378,9 +384,8 @@ async fn a_rate_limit_holds_records_back_for_their_tenant() {
     wait_for_value("records", 600.0, async || server.metric("trefoil_kafka_records_total", "").await).await;
     assert!(server.metric("trefoil_kafka_errors_total", "store").await > 0.0);
     assert_eq!(server.metric("trefoil_kafka_broken_records_total", "").await, 1.0);
-    let request = reqwest::Client::new()
-        .get(format!("{}/loki/api/v1/query", server.url()))
-        .header("X-Scope-OrgID", "shop");
+    let request =
+        http_client().get(format!("{}/loki/api/v1/query", server.url())).header("X-Scope-OrgID", "shop");
     let answer = request.query(&[("query", "sum(count_over_time({job=\"app\"}[1h]))")]).send().await.unwrap();
     let answer = answer.text().await.unwrap();
     assert!(answer.contains(",\"600\"]"), "{answer}");

@@ -1,6 +1,6 @@
 //! Agents and a server that follow the objects of the Prometheus operator.
 
-use crate::harness::{Agent, Server, wait_for_value};
+use crate::harness::{Agent, Server, http_client, wait_for_value};
 use crate::kubernetes_api::{FORBIDDEN, TestCluster};
 use axum::extract::Query;
 use axum::http::{HeaderMap, StatusCode};
@@ -246,7 +246,7 @@ async fn the_server_follows_rules_and_dashboards(cluster: TestCluster) {
     })
     .await;
     let get = async |path: &str| {
-        reqwest::get(format!("{}{path}", server.url())).await.unwrap().text().await.unwrap()
+        http_client().get(format!("{}{path}", server.url())).send().await.unwrap().text().await.unwrap()
     };
     let boards = async || get("/api/search").await.matches("\"Shop\"").count();
     wait_for_value("dashboards", 1, boards).await;

@@ -1,6 +1,6 @@
 //! Label aggregation in a cluster that loses a node.
 
-use crate::harness::{Server, free_ports, wait_for};
+use crate::harness::{Server, free_ports, http_client, wait_for};
 use serde_json::{Value, json};
 
 const DAY_S: i64 = 86_400;
@@ -19,7 +19,7 @@ async fn push(node: &Server, name: &str, label: &str, midnight_s: i64) {
     let points: Vec<Value> = (0..PODS).flat_map(|pod| (0..80).map(move |at| point(pod, at))).collect();
     let metric = json!({"name": name, "sum": {"aggregationTemporality": 2, "isMonotonic": true, "dataPoints": points}});
     let body = json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": [metric]}]}]});
-    let request = reqwest::Client::new().post(format!("{}/otlp/v1/metrics", node.url()));
+    let request = http_client().post(format!("{}/otlp/v1/metrics", node.url()));
     let request = request.header("x-scope-orgid", "t").header("content-type", "application/json");
     let answer = request.body(body.to_string()).send().await.unwrap();
     assert!(answer.status().is_success(), "{}", answer.text().await.unwrap());

@@ -1,6 +1,6 @@
 //! Lists of labels are those of their time range: in heads, in blocks and in label summaries.
 
-use crate::harness::Server;
+use crate::harness::{Server, http_client};
 use base::unit::{DAY_NS, HOUR_NS, SECOND_NS};
 use serde_json::{Value, json};
 
@@ -27,7 +27,7 @@ async fn write(server: &Server, day: i64) {
     let point = json!({"timeUnixNano": ts_ns, "asDouble": 1, "attributes": attributes});
     let metrics = json!([{"name": "up", "gauge": {"dataPoints": [point]}}]);
     let body = json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": metrics}]}]});
-    let request = reqwest::Client::new().post(format!("{}/otlp/v1/metrics", server.url()));
+    let request = http_client().post(format!("{}/otlp/v1/metrics", server.url()));
     let answer = request.header("content-type", "application/json").body(body.to_string()).send().await;
     assert_eq!(answer.unwrap().status(), 200);
 }
@@ -66,7 +66,7 @@ async fn quiet_server() -> Server {
 
 /// Has key indexes written, and starts the server again with empty caches.
 async fn index(server: &mut Server) {
-    let answer = reqwest::Client::new().post(format!("{}/compact", server.url())).send().await.unwrap();
+    let answer = http_client().post(format!("{}/compact", server.url())).send().await.unwrap();
     assert_eq!(answer.status(), 204);
     server.kill();
     server.start().await;

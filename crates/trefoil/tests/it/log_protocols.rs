@@ -1,6 +1,6 @@
 //! Elasticsearch's `_bulk`, JSON lines and Splunk HEC in the real program. Headers and bodies have the forms that real senders use.
 
-use crate::harness::{Client, Server, now_ns};
+use crate::harness::{Client, Server, http_client, now_ns};
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::process::Command;
@@ -118,7 +118,7 @@ async fn each_sender_gets_the_rejection_after_which_it_retries() {
         let (status, answer) = post(&client, agent, BULK, body.clone()).await;
         assert_eq!((status, statuses(&answer)), (200, vec![429]));
     }
-    let rsyslog = reqwest::Client::new().post(format!("{}{BULK}", client.url)).bearer_auth(&client.token);
+    let rsyslog = http_client().post(format!("{}{BULK}", client.url)).bearer_auth(&client.token);
     let rsyslog = rsyslog.header("content-type", "application/json; charset=utf-8").body(body);
     assert!(async { rsyslog.send().await?.text().await }.await.is_err());
     assert_eq!(post(&client, "", "/jsonline", document.to_string()).await.0, 429);
@@ -130,7 +130,7 @@ async fn each_sender_gets_the_rejection_after_which_it_retries() {
 #[tokio::test]
 async fn handshakes_take_tokens_in_every_scheme() {
     let (server, client) = start("").await;
-    let http = reqwest::Client::new();
+    let http = http_client();
     let request = |method: Method, path: &str| http.request(method, format!("{}{path}", client.url));
     let reader = server.token(json!({"name": "reader", "tenants": ["fake"], "permissions": ["read"]})).await;
     for (token, status) in [(client.token.as_str(), 200), (reader.token.as_str(), 403), ("wrong", 401)] {

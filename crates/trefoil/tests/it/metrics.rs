@@ -2,7 +2,7 @@
 //! SDK (see `.ci/clients`). Prometheus sends its samples by remote write. Both servers then have the same
 //! samples and must return the same results.
 
-use crate::harness::{Log, Process, Server, free_ports, wait_for};
+use crate::harness::{Log, Process, Server, free_ports, http_client, wait_for};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::process::{Command, Stdio};
@@ -60,7 +60,7 @@ impl Prometheus {
 
     /// Largest value of one of Prometheus' own metrics, or 0.
     async fn metric(&self, name: &str) -> f64 {
-        let Ok(answer) = reqwest::get(format!("{}/metrics", self.url)).await else { return 0.0 };
+        let Ok(answer) = http_client().get(format!("{}/metrics", self.url)).send().await else { return 0.0 };
         let text = answer.text().await.unwrap();
         let rows = text
             .lines()
@@ -106,7 +106,7 @@ fn points(result: &Value) -> Points {
 }
 
 async fn get(url: &str, path: &str, params: &[(&str, String)]) -> Value {
-    let answer = reqwest::Client::new().get(format!("{url}{path}")).query(params).send().await.unwrap();
+    let answer = http_client().get(format!("{url}{path}")).query(params).send().await.unwrap();
     let (status, text) = (answer.status(), answer.text().await.unwrap());
     assert_eq!(status, 200, "{url}{path} {params:?}: {text}");
     serde_json::from_str::<Value>(&text).unwrap()["data"].take()

@@ -1,7 +1,7 @@
 //! Whole servers under a clock that the test advances: months that pass, and clocks that are wrong.
 
 use crate::alerts::webhook;
-use crate::harness::{Server, TestClock, free_ports, now_ns, wait_for};
+use crate::harness::{Server, TestClock, free_ports, http_client, now_ns, wait_for};
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, MS_NS, SECOND_NS};
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -35,7 +35,7 @@ fn add_rules(server: &Server, rules: &str, webhook_url: &str) {
 }
 
 async fn post(server: &Server, path: &str, body: Value) {
-    let request = reqwest::Client::new().post(format!("{}{path}", server.url()));
+    let request = http_client().post(format!("{}{path}", server.url()));
     let answer =
         request.header("content-type", "application/json").body(body.to_string()).send().await.unwrap();
     assert!(answer.status().is_success(), "{path}: {}", answer.text().await.unwrap());
@@ -106,10 +106,10 @@ async fn thirteen_months_pass_with_retention_compaction_and_a_firing_rule() {
     let mut months_ns = Vec::new();
     for _ in 0..13 {
         months_ns.push(push_order(&server).await);
-        // The idle streams are flushed meanwhile, so the next order gets blocks of its own.
-        clock.advance_in_steps(HOUR, HOUR).await;
+        // The rows are flushed for their age meanwhile, so the next order gets blocks of its own.
+        clock.advance_in_steps(3 * HOUR, 3 * HOUR).await;
         push_order(&server).await;
-        clock.advance_in_steps(31 * DAY - HOUR, 3 * DAY).await;
+        clock.advance_in_steps(31 * DAY - 3 * HOUR, 5 * DAY).await;
     }
 
     // The first two months are more than a year old.
@@ -119,7 +119,8 @@ async fn thirteen_months_pass_with_retention_compaction_and_a_firing_rule() {
     }
     assert_eq!(trace_blocks(&server), 11, "each month has one block after compaction");
     for signal in SIGNALS {
-        assert!(server.metric("trefoil_store_compactions_total", signal).await >= 13.0, "{signal}");
+        let compactions = server.metric("trefoil_store_compactions_total", signal).await;
+        assert!(compactions >= 13.0, "{compactions} compactions of {signal}");
     }
 
     push_order(&server).await;

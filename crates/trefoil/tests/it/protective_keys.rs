@@ -1,6 +1,6 @@
 //! A misspelt protective key stops the start, and no page shows a secret of the configuration.
 
-use crate::harness::{Server, program, wait_for, wait_for_text};
+use crate::harness::{Server, http_client, program, wait_for, wait_for_text};
 use serde_json::Value;
 use std::process::Command;
 
@@ -13,7 +13,7 @@ fn run(server: &Server, args: &[&str], variables: &[(&str, &str)]) -> (bool, Str
 }
 
 async fn get(server: &Server, path: &str, token: &str) -> (u16, String) {
-    let request = reqwest::Client::new().get(format!("{}{path}", server.url())).bearer_auth(token);
+    let request = http_client().get(format!("{}{path}", server.url())).bearer_auth(token);
     let answer = request.send().await.unwrap();
     (answer.status().as_u16(), answer.text().await.unwrap())
 }
@@ -51,7 +51,7 @@ async fn a_misspelt_key_in_a_changed_file_leaves_the_last_one_in_force() {
     assert_eq!(config::yaml::parse(&limits).unwrap()["required_labels"][0], "team");
 
     server.add_config("auth_enable: true\n");
-    let answer = reqwest::Client::new().post(format!("{}/-/reload", server.url())).send().await.unwrap();
+    let answer = http_client().post(format!("{}/-/reload", server.url())).send().await.unwrap();
     assert!(!answer.status().is_success());
     assert!(answer.text().await.unwrap().contains("did you mean `auth_enabled`?"));
 }

@@ -1,6 +1,6 @@
 //! The Pushgateway's API in a running server and in a cluster.
 
-use crate::harness::{Server, free_ports, wait_for};
+use crate::harness::{Server, free_ports, http_client, wait_for};
 use base64::Engine as _;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,7 +31,7 @@ async fn series(server: &Server) -> BTreeSet<String> {
 async fn recorded_requests_have_the_effects_that_they_have_in_the_pushgateway() {
     let mut server = Server::new("");
     server.start().await;
-    let (client, mut expected) = (reqwest::Client::new(), BTreeSet::<String>::new());
+    let (client, mut expected) = (http_client(), BTreeSet::<String>::new());
     for line in RECORDED.lines() {
         let step: Value = serde_json::from_str(line).unwrap();
         let [method, path, body] = ["method", "path", "body"].map(|key| step[key].as_str().unwrap());
@@ -86,7 +86,7 @@ async fn another_distributor_takes_over_the_groups_until_the_tenant_is_deleted()
         })
         .await;
     }
-    let client = reqwest::Client::new();
+    let client = http_client();
     let push = async |job: &str| {
         let request = client.put(format!("{}/metrics/job/{job}", store.url())).header("x-scope-orgid", "t");
         request.body("m 1").send().await.unwrap().status().as_u16()
@@ -132,7 +132,7 @@ async fn a_refused_deletion_of_the_tenant_keeps_its_groups() {
     let mut server = Server::new("");
     server.start().await;
     let post = async |path: &str, body: String| {
-        let request = reqwest::Client::new().post(format!("{}{path}", server.url()));
+        let request = http_client().post(format!("{}{path}", server.url()));
         let request = request.header("content-type", "application/x-www-form-urlencoded");
         request.body(body).send().await.unwrap().status().as_u16()
     };
@@ -140,6 +140,10 @@ async fn a_refused_deletion_of_the_tenant_keeps_its_groups() {
     let selectors = Vec::from_iter((0..1000).map(|number| format!("match[]=other{number}")));
     assert_eq!(post("/api/v1/admin/tsdb/delete_series", selectors.join("&")).await, 204);
     assert_eq!(post("/compactor/delete_tenant", String::new()).await, 400);
-    let groups = reqwest::get(format!("{}/trefoil/api/v1/pushgateway/groups", server.url())).await.unwrap();
+    let groups = http_client()
+        .get(format!("{}/trefoil/api/v1/pushgateway/groups", server.url()))
+        .send()
+        .await
+        .unwrap();
     assert!(groups.text().await.unwrap().contains("backup"));
 }

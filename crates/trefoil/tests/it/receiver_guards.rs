@@ -1,6 +1,6 @@
 //! Receivers of tenants reach no file, identity or forbidden address, show no secret, and keep log text as text.
 
-use crate::harness::{Server, program};
+use crate::harness::{Server, http_client, program};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -22,8 +22,7 @@ async fn only_a_token_that_may_change_receivers_sees_their_secrets() {
         (token(&server, "reader", &["--read"]), token(&server, "editor", &["--read", "--rules"]));
     server.start().await;
     let send = async |token: &str, method: Method, path: &str, body: Value| {
-        let request =
-            reqwest::Client::new().request(method, format!("{}{path}", server.url())).bearer_auth(token);
+        let request = http_client().request(method, format!("{}{path}", server.url())).bearer_auth(token);
         let answer = request.header("user-agent", "mimirtool").body(body.to_string()).send().await.unwrap();
         (answer.status().as_u16(), answer.text().await.unwrap())
     };

@@ -1,7 +1,7 @@
 //! Takes the place of a Prometheus (the program `prometheus` on the PATH, see `.ci/servers`): the same file, flags and port, and
 //! its history.
 
-use crate::harness::{Process, Server, run, trefoil, wait_for};
+use crate::harness::{Process, Server, http_client, run, trefoil, wait_for};
 use serde_json::Value;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -41,7 +41,7 @@ fn prometheus(directory: &Path, port: u16) -> Process {
 }
 
 async fn get(url: &str, path: &str, params: &[(&str, &str)]) -> Option<Value> {
-    let answer = reqwest::Client::new().get(format!("{url}{path}")).query(params).send().await.ok()?;
+    let answer = http_client().get(format!("{url}{path}")).query(params).send().await.ok()?;
     let mut answer: Value = serde_json::from_slice(&answer.bytes().await.ok()?).ok()?;
     Some(answer["data"].take())
 }
@@ -129,7 +129,7 @@ async fn a_prometheus_is_replaced_in_place() {
     server.signal(rustix::process::Signal::HUP);
     wait_for_result(&url, "up{job=\"more\"}", |result| is_value(result, |value| value == 0.0)).await;
     std::fs::write(server.config(), "scrape_configs: [{job_name: more, scrape_interval: soon}]").unwrap();
-    let answer = reqwest::Client::new().post(format!("{url}/-/reload")).send().await.unwrap();
+    let answer = http_client().post(format!("{url}/-/reload")).send().await.unwrap();
     assert_eq!(answer.status(), 500);
     let targets = get(&url, "/api/v1/targets", &[]).await.unwrap();
     assert_eq!(targets["activeTargets"].as_array().unwrap().len(), 3, "{targets}");

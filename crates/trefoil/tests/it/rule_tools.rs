@@ -1,7 +1,7 @@
 //! The requests that `mimirtool`, `lokitool`, `cortextool` and Grafana's rule editor send for rules and for the configuration of
 //! the Alertmanager.
 
-use crate::harness::Server;
+use crate::harness::{Server, http_client};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -10,7 +10,7 @@ const GROUP: &str = "name: g\ninterval: 1m\nrules:\n    - record: up:sum\n      
 
 /// Sends a request as `tool`, and returns status and text of the answer.
 async fn send(server: &Server, tool: &str, method: Method, path: &str, body: &str) -> (u16, String) {
-    let request = reqwest::Client::new().request(method, format!("{}{path}", server.url()));
+    let request = http_client().request(method, format!("{}{path}", server.url()));
     let request = request.header("user-agent", tool).header("x-scope-orgid", "fake").body(body.to_owned());
     let answer = request.send().await.unwrap();
     (answer.status().as_u16(), answer.text().await.unwrap())

@@ -1,6 +1,6 @@
 //! Requests and failures are counted right when the OpenTelemetry SDK (`tests/clients/sampling.py`) or the agent samples them.
 
-use crate::harness::{Agent, Server, free_ports, wait_for};
+use crate::harness::{Agent, Server, free_ports, http_client, wait_for};
 use serde_json::{Value, json};
 use std::process::{Command, Stdio};
 
@@ -19,7 +19,7 @@ async fn send(port: u16, service: &str, requests: u32, ratio: f64) {
 }
 
 async fn traceql(server: &Server, query: &str) -> Value {
-    let request = reqwest::Client::new().get(format!("{}/tempo/api/metrics/query", server.url()));
+    let request = http_client().get(format!("{}/tempo/api/metrics/query", server.url()));
     let text = request.query(&[("q", query)]).send().await.unwrap().text().await.unwrap();
     serde_json::from_str(&text).unwrap_or_else(|_| panic!("{query}: {text}"))
 }
@@ -134,7 +134,7 @@ async fn expect_references_to_open(mut otlp: Value, processors: Value, metrics: 
     let ids = references(&server, metrics).await.concat();
     for id in &ids {
         let url = format!("{}/tempo/api/traces/{id}", server.url());
-        wait_for(id, async || reqwest::get(&url).await.unwrap().status() == 200).await;
+        wait_for(id, async || http_client().get(&url).send().await.unwrap().status() == 200).await;
     }
     let stored = count("with(extrapolate=false)").await;
     println!("{} references, {stored} stored spans, an estimate of {estimate}", ids.len());

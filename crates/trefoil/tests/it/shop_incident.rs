@@ -1,6 +1,6 @@
 //! A server whose tenant `acme` has a failing service, for the tests of tools and of files of incidents.
 
-use crate::harness::{Server, run, trefoil, wait_for};
+use crate::harness::{Server, http_client, run, trefoil, wait_for};
 use base::unit::{MINUTE_NS, SECOND_NS};
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -22,7 +22,7 @@ pub struct Shop {
 
 /// Sends `body` as JSON. Returns the status, and the answer as JSON or else as a text.
 pub async fn send(method: Method, url: &str, token: &str, body: &Value) -> (u16, Value) {
-    let request = reqwest::Client::new().request(method, url).bearer_auth(token);
+    let request = http_client().request(method, url).bearer_auth(token);
     let answer =
         request.header("content-type", "application/json").body(body.to_string()).send().await.unwrap();
     let (status, text) = (answer.status().as_u16(), answer.text().await.unwrap());

@@ -1,7 +1,7 @@
 //! Traces, metrics and logs of a program with the OpenTelemetry SDK (`tests/clients/signals.py`). Each signal
 //! is queried in its own API, from memory and from blocks.
 
-use crate::harness::Server;
+use crate::harness::{Server, http_client};
 use serde_json::{Value, json};
 use std::process::Command;
 
@@ -18,7 +18,7 @@ fn send_signals(protocol: &str, url: &str, service: &str) -> String {
 
 /// Response of Tempo's API.
 async fn get_tempo(server: &Server, path: &str, params: &[(&str, &str)]) -> Value {
-    let request = reqwest::Client::new().get(format!("{}/tempo/api{path}", server.url())).query(params);
+    let request = http_client().get(format!("{}/tempo/api{path}", server.url())).query(params);
     let answer = request.send().await.unwrap();
     let (status, text) = (answer.status(), answer.text().await.unwrap());
     assert_eq!(status, 200, "{path} {params:?}: {text}");
@@ -95,7 +95,7 @@ async fn one_program_sends_three_signals() {
     }
     for flushed in [false, true] {
         if flushed {
-            let answer = reqwest::Client::new().post(format!("{}/flush", server.url())).send().await.unwrap();
+            let answer = http_client().post(format!("{}/flush", server.url())).send().await.unwrap();
             assert_eq!(answer.status(), 204);
         }
         for (trace, service) in &sent {

@@ -1,6 +1,6 @@
 //! Burn rates of SLOs equal those that are computed from the spans themselves.
 
-use crate::harness::Server;
+use crate::harness::{Server, http_client};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -64,7 +64,7 @@ async fn push(node: &Server, service: &str, durations: &[i64]) -> bool {
         "resource": {"attributes": [{"key": "service.name", "value": {"stringValue": service}}]},
         "scopeSpans": [{"spans": durations.iter().map(span).collect::<Vec<_>>()}],
     }]});
-    let request = reqwest::Client::new().post(format!("{}/v1/traces", node.url()));
+    let request = http_client().post(format!("{}/v1/traces", node.url()));
     request.header("content-type", "application/json").body(body.to_string()).send().await.unwrap().status()
         == 200
 }

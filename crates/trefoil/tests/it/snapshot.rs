@@ -1,6 +1,6 @@
 //! A snapshot of metrics, as people make them with Prometheus: another server is filled from it.
 
-use crate::harness::{Server, run, trefoil};
+use crate::harness::{Server, http_client, run, trefoil};
 use serde_json::{Value, json};
 
 /// Sends one sample of the metric `name` with the present time.
@@ -10,7 +10,7 @@ async fn write_sample(server: &Server, name: &str, value: f64) {
     let body =
         json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": [{"name": name, "gauge": gauge}]}]}]});
     let url = format!("{}/otlp/v1/metrics", server.url());
-    let post = reqwest::Client::new().post(url).header("content-type", "application/json");
+    let post = http_client().post(url).header("content-type", "application/json");
     let answer = post.body(body.to_string()).send().await.unwrap();
     assert_eq!(answer.status(), 200, "{}", answer.text().await.unwrap());
 }
@@ -18,7 +18,7 @@ async fn write_sample(server: &Server, name: &str, value: f64) {
 /// Makes a snapshot and returns its name.
 async fn snapshot(server: &Server, parameters: &str) -> String {
     let url = format!("{}/api/v1/admin/tsdb/snapshot?{parameters}", server.url());
-    let answer = reqwest::Client::new().post(url).send().await.unwrap();
+    let answer = http_client().post(url).send().await.unwrap();
     let text = answer.text().await.unwrap();
     let answer: Value = serde_json::from_str(&text).unwrap();
     answer["data"]["name"].as_str().unwrap_or_else(|| panic!("{text}")).to_owned()

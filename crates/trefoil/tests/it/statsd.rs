@@ -1,6 +1,6 @@
 //! StatsD from a sender through the agent to a server.
 
-use crate::harness::{Agent, Client, Server, free_ports, wait_for_text};
+use crate::harness::{Agent, Client, Server, free_ports, http_client, wait_for_text};
 use crate::influx::{run_senders, value};
 use rustix::process::Signal;
 use serde_json::{Value, json};
@@ -39,7 +39,7 @@ impl Setup {
 
     async fn wait_for_metric(&self, text: &str) {
         let url = format!("http://127.0.0.1:{}/metrics", self.config["server"]["http_listen_port"]);
-        let metrics = async || match reqwest::get(&url).await {
+        let metrics = async || match http_client().get(&url).send().await {
             Ok(response) => response.text().await.unwrap(),
             Err(_) => self.agent.log(),
         };

@@ -1,6 +1,6 @@
 //! A background task panics in a real process. `TREFOIL_TEST_PANIC` names the task, which only debug builds honour.
 
-use crate::harness::{Server, free_ports, program, wait_for};
+use crate::harness::{Server, free_ports, http_client, program, wait_for};
 use serde_json::json;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
@@ -23,7 +23,7 @@ async fn flushes_go_on_after_a_panic_of_their_loop() {
     let now_ns = base::Clock::System.now_ns().to_string();
     server.push(&json!({"streams": [{"stream": {"app": "shop"}, "values": [[now_ns, "paid"]]}]})).await;
     wait_for_metric(&server, "trefoil_store_runs_flushed_total", "logs").await;
-    assert_eq!(reqwest::get(format!("{}/ready", server.url())).await.unwrap().status(), 200);
+    assert_eq!(http_client().get(format!("{}/ready", server.url())).send().await.unwrap().status(), 200);
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@ mod bindings;
 mod people;
 
 use crate::alerts::webhook;
-use crate::harness::{Server, free_ports, now_ns, wait_for};
+use crate::harness::{Server, free_ports, http_client, now_ns, wait_for};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -47,7 +47,7 @@ struct Caller {
 
 impl Caller {
     fn new(url: &str, headers: Vec<(&'static str, String)>) -> Self {
-        Self { http: reqwest::Client::new(), url: url.to_owned(), headers }
+        Self { http: http_client(), url: url.to_owned(), headers }
     }
 
     /// An unrestricted caller, and callers whom a gateway restricts to the shop and to the bank.

@@ -1,6 +1,6 @@
 //! Tools for models and programs: as plain HTTP, against their description in OpenAPI, and over MCP.
 
-use crate::harness::trefoil;
+use crate::harness::{http_client, trefoil};
 use crate::shop_incident::{Shop, TRACE, call_tool, send};
 use base::unit::{HOUR_NS, SECOND_NS};
 use reqwest::Method;
@@ -164,8 +164,7 @@ async fn rights_and_limits_apply(shop: &Shop) {
         assert_eq!(send(Method::POST, &url(path), "wrong", body).await.0, 401, "{path}");
         assert_eq!(send(Method::POST, &url(path), &shop.writer, body).await.0, 403, "{path}");
         for (name, value) in [("x-scope-orgid", "other"), ("origin", "https://other.example")] {
-            let request =
-                reqwest::Client::new().post(url(path)).bearer_auth(&shop.reader).header(name, value);
+            let request = http_client().post(url(path)).bearer_auth(&shop.reader).header(name, value);
             assert_eq!(request.body(body.to_string()).send().await.unwrap().status(), 403, "{path} {name}");
         }
     }

@@ -1,7 +1,7 @@
 //! Spans of clients of Jaeger and Zipkin (`tests/clients/tracers.py`) and of OpenTelemetry's SDK for Node, queried in Jaeger's and
 //! Tempo's API, in the terminal and in the metrics that are made of them.
 
-use crate::harness::{Agent, Server, free_ports, wait_for};
+use crate::harness::{Agent, Server, free_ports, http_client, wait_for};
 use serde_json::{Value, json};
 use std::process::Command;
 use std::time::Duration;
@@ -31,7 +31,8 @@ fn send_from_node(protocol: &str, address: &str, service: &str) -> String {
 }
 
 async fn get(server: &Server, path: &str) -> Value {
-    let text = reqwest::get(format!("{}{path}", server.url())).await.unwrap().text().await.unwrap();
+    let text =
+        http_client().get(format!("{}{path}", server.url())).send().await.unwrap().text().await.unwrap();
     serde_json::from_str(&text).unwrap_or_else(|_| panic!("{path}: {text}"))
 }
 

@@ -1,6 +1,6 @@
 //! Servers with small blocks for these tests, and a small disk that can be filled.
 
-use crate::harness::{Server, free_ports};
+use crate::harness::{Server, free_ports, http_client};
 use crate::traffic::QueryTarget;
 use serde_json::json;
 use std::io::Write;
@@ -56,7 +56,7 @@ pub fn cluster_nodes<const N: usize>(bucket: &Path) -> [Server; N] {
 /// Starts to write all rows in memory to blocks.
 pub fn start_flush(server: &Server) {
     let url = format!("{}/flush", server.url());
-    tokio::spawn(async move { reqwest::Client::new().post(url).send().await });
+    tokio::spawn(async move { http_client().post(url).send().await });
 }
 
 impl QueryTarget for Server {
@@ -64,7 +64,7 @@ impl QueryTarget for Server {
         for _ in 0..50 {
             // Queries can fail because of injected faults.
             let url = format!("{}{path}", self.url());
-            let answer = reqwest::Client::new().get(&url).query(params).send().await.unwrap();
+            let answer = http_client().get(&url).query(params).send().await.unwrap();
             let (status, text) = (answer.status(), answer.text().await.unwrap());
             match status.as_u16() {
                 200 => return Some(serde_json::from_str(&text).unwrap()),

@@ -8,6 +8,10 @@ use std::time::{Duration, Instant};
 /// Names of the threads of a server: its runtime, `base::Pool`, and the writers of write-ahead logs.
 const THREAD_NAMES: [&str; 3] = [THREAD_NAME, "compute", "wal"];
 
+/// Pauses between two readings. They grow while the servers work, so that the readings take little of their CPU.
+const SHORTEST_PAUSE: Duration = Duration::from_micros(500);
+const LONGEST_PAUSE: Duration = Duration::from_millis(20);
+
 /// Time that the servers get where the system does not show the states of threads.
 const PAUSE_WITHOUT_PROC: Duration = Duration::from_millis(50);
 
@@ -26,7 +30,7 @@ pub async fn wait() {
     let Some(mut previous) = threads() else { return tokio::time::sleep(PAUSE_WITHOUT_PROC).await };
     loop {
         // Mock servers on the test's runtime answer meanwhile.
-        tokio::time::sleep(Duration::from_millis(1)).await;
+        tokio::time::sleep((started.elapsed() / 10).clamp(SHORTEST_PAUSE, LONGEST_PAUSE)).await;
         // Threads are read one by one, so only two equal readings show that none has woken another in between.
         let current = threads().unwrap();
         if current == previous && current.iter().all(|thread| thread.is_sleeping) {

@@ -1,22 +1,26 @@
 //! The common HTTP calls of a server. They need nothing but its URL.
 
-use super::{Server, now_ns, wait_for_value};
+use super::{Server, http_client, now_ns, wait_for_value};
 use serde_json::{Value, json};
 
 impl Server {
     pub(super) async fn is_ready(&self) -> bool {
-        reqwest::get(format!("{}/ready", self.url())).await.is_ok_and(|answer| answer.status() == 200)
+        http_client()
+            .get(format!("{}/ready", self.url()))
+            .send()
+            .await
+            .is_ok_and(|answer| answer.status() == 200)
     }
 
     /// Writes all rows in memory to blocks.
     pub async fn flush(&self) {
-        let answer = reqwest::Client::new().post(format!("{}/flush", self.url())).send().await.unwrap();
+        let answer = http_client().post(format!("{}/flush", self.url())).send().await.unwrap();
         assert_eq!(answer.status(), 204, "{}", answer.text().await.unwrap());
     }
 
     /// Pushes lines in Loki's JSON format.
     pub async fn push(&self, body: &Value) {
-        let request = reqwest::Client::new()
+        let request = http_client()
             .post(format!("{}/loki/api/v1/push", self.url()))
             .header("content-type", "application/json");
         let answer = request.body(body.to_string()).send().await.unwrap();
@@ -25,7 +29,7 @@ impl Server {
 
     /// The `data` of a response, with structured metadata separated from labels.
     pub async fn get(&self, path: &str, params: &[(&str, &str)]) -> Value {
-        let request = reqwest::Client::new()
+        let request = http_client()
             .get(format!("{}{path}", self.url()))
             .header("x-loki-response-encoding-flags", "categorize-labels")
             .query(params);
@@ -37,14 +41,15 @@ impl Server {
 
     /// Sum of a server metric over all series whose labels contain `label`.
     pub async fn metric(&self, name: &str, label: &str) -> f64 {
-        let text = reqwest::get(format!("{}/metrics", self.url())).await.unwrap().text().await.unwrap();
+        let text =
+            http_client().get(format!("{}/metrics", self.url())).send().await.unwrap().text().await.unwrap();
         let rows = text.lines().filter(|row| row.starts_with(name) && row.contains(label));
         rows.map(|row| row.rsplit(' ').next().unwrap().parse::<f64>().unwrap()).sum()
     }
 
     /// The JSON response to a GET request of `tenant`, or why there is none.
     pub async fn get_as(&self, tenant: &str, path: &str) -> Result<Value, String> {
-        let request = reqwest::Client::new().get(format!("{}{path}", self.url()));
+        let request = http_client().get(format!("{}{path}", self.url()));
         let request = request.header("x-scope-orgid", tenant).header("accept", "application/json");
         let answer = request.send().await.map_err(|e| e.to_string())?;
         let (status, text) = (answer.status(), answer.text().await.map_err(|e| e.to_string())?);
@@ -58,7 +63,7 @@ impl Server {
     pub async fn push_as(&self, tenant: &str, text: &str) {
         let body =
             json!({"streams": [{"stream": {"app": "shop"}, "values": [[now_ns().to_string(), text]]}]});
-        let request = reqwest::Client::new()
+        let request = http_client()
             .post(format!("{}/loki/api/v1/push", self.url()))
             .header("x-scope-orgid", tenant)
             .header("content-type", "application/json");

@@ -1,6 +1,6 @@
 //! A server that requires tokens, with clients for them.
 
-use super::{Server, now_ns, program, run};
+use super::{Server, http_client, now_ns, program, run};
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::process::Command;
@@ -54,7 +54,7 @@ impl Server {
 
 impl Client {
     pub fn new(url: String, token: String) -> Self {
-        Self { http: reqwest::Client::new(), url, token }
+        Self { http: http_client(), url, token }
     }
 
     pub fn request(&self, method: Method, path: &str) -> reqwest::RequestBuilder {

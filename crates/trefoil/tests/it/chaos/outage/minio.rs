@@ -2,6 +2,7 @@
 
 use crate::chaos::machine::{ProcessorTime, check_time};
 use crate::chaos::network;
+use crate::harness::http_client;
 use base::metrics::Registry;
 use bucket::Bucket;
 use serde_json::{Value, json};
@@ -44,7 +45,7 @@ impl Minio {
         let child = child.expect("needs `minio` on the PATH, or its absolute path in TREFOIL_TEST_MINIO");
         let (minio, began) = (Self { child, _dir: dir }, ProcessorTime::now());
         let url = format!("http://{}/minio/health/cluster", endpoint());
-        while !reqwest::get(&url).await.is_ok_and(|answer| answer.status() == 200) {
+        while !http_client().get(&url).send().await.is_ok_and(|answer| answer.status() == 200) {
             check_time(began, START_TIMEOUT, || "MinIO is not ready".to_owned());
             tokio::time::sleep(PAUSE).await;
         }
