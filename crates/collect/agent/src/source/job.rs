@@ -73,12 +73,12 @@ impl JobContext {
             bytes_max: 1 << 30,
             drops_when_full: true,
             registry: base::metrics::Registry::default(),
-            clock: Clock::System,
+            clock: stages.clock.clone(),
         })
         .unwrap();
         outbox.set_clients(&["test".to_owned()]);
         Self {
-            clock: Clock::System,
+            clock: stages.clock.clone(),
             intake,
             outbox,
             sources: SourceRegistry::default(),
