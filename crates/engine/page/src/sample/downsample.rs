@@ -4,7 +4,7 @@
 //!
 //! - the first sample of the series and the last one of each interval;
 //! - both sides of each fall, if the series may be a counter, since it was reset there;
-//! - both sides of each step, up or down, unless the interval has too many;
+//! - both sides of each step, up or down; of too many steps, those whose loss would matter most;
 //! - the least and the greatest sample of a gauge, and up to two samples with which the average stays right.
 //!
 //! Neither the name nor the samples tell a counter from a gauge for certain, so a series that may be either keeps what both need.
@@ -115,8 +115,10 @@ fn choose(line: &[&Point], interval_ns: i64, is_counter: bool) -> Vec<usize> {
     let resets = if may_be_counter { falls } else { Vec::new() };
     let mut steps = steps(line);
     // Resets stay in any case. If they are falls of a gauge, each needs the rise that follows it.
-    if steps.len() > STEP_LIMIT_MIN.max((interval_ns / STEP_PERIOD_NS) as usize) + 2 * resets.len() {
-        steps.clear();
+    let step_limit = STEP_LIMIT_MIN.max((interval_ns / STEP_PERIOD_NS) as usize) + 2 * resets.len();
+    if steps.len() > step_limit {
+        // A line comes close to a counter that rises in many steps.
+        steps = if may_be_counter { Vec::new() } else { weightiest_steps(line, &steps, step_limit) };
     }
     let mut kept = vec![0, line.len() - 1];
     kept.extend(resets.iter().chain(&steps).flat_map(|at| [at - 1, *at]));
@@ -139,6 +141,27 @@ fn steps(line: &[&Point]) -> Vec<usize> {
     let Some(last) = changes.len().checked_sub(1) else { return Vec::new() };
     let (_, median, _) = changes.select_nth_unstable_by(last / 2, f64::total_cmp);
     (1..line.len()).filter(|at| change(*at) > STEP_FACTOR * *median).collect()
+}
+
+/// Returns at most `count` of the ascending `steps`, which are more, so that a long outage stays among many single failures. The weight
+/// of a step is its change times the duration of the shorter level beside it.
+fn weightiest_steps(line: &[&Point], steps: &[usize], count: usize) -> Vec<usize> {
+    let level_starts: Vec<usize> = [&[0], steps, &[line.len() - 1]].concat();
+    let weigh = |starts: &[usize]| {
+        let [previous, step, next] = [0, 1, 2].map(|at| line[starts[at]]);
+        let level_ns = (step.ts_ns - previous.ts_ns).min(next.ts_ns - step.ts_ns);
+        let change = (step.value - line[starts[1] - 1].value).abs();
+        (starts[1], change * level_ns as f64)
+    };
+    let mut weights: Vec<(usize, f64)> = level_starts.windows(3).map(weigh).collect();
+    weights.sort_by(|(_, one), (_, other)| other.total_cmp(one));
+    // Keeping only some of several similar steps could part a fall from its rise.
+    let (_, first_dropped) = weights[count];
+    weights
+        .into_iter()
+        .take_while(|(_, weight)| *weight > 2.0 * first_dropped)
+        .map(|(step, _)| step)
+        .collect()
 }
 
 /// Adds the samples to `kept` with which the area below the line stays nearly as it was, unless its relative error is within

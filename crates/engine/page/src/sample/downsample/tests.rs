@@ -137,6 +137,17 @@ fn a_gauge_with_too_many_steps_keeps_its_average() {
 }
 
 #[test]
+fn a_long_outage_stays_among_too_many_single_failures() {
+    let is_down = |at: i32| (10..80).contains(&at) && at % 10 == 0 || (160..200).contains(&at);
+    let samples = every_15_seconds(&(0..240).map(|at| f64::from(!is_down(at))).collect::<Vec<_>>());
+    let kept = downsampled("up", &samples, HOUR_NS);
+    for at in [159, 160, 199, 200] {
+        assert!(kept.contains(&samples[at]), "sample {at} is not in {kept:?}");
+    }
+    assert!((average(&samples) - average(&kept)).abs() < 0.01, "{kept:?}");
+}
+
+#[test]
 fn a_gauge_that_never_falls_keeps_its_average() {
     let values: Vec<f64> = (0..240).map(|at| f64::from(at).powi(2)).collect();
     let samples = every_15_seconds(&values);
