@@ -26,6 +26,9 @@ pub const OPEN_TO_ALL_PODS: KeyEffect = refused(
      translated values",
 );
 
+/// Values of a network policy that admit only some clients, unless they are `true`.
+const POLICY_CLIENTS: [&str; 2] = ["networkPolicy.ingress", "networkPolicy.allowExternal"];
+
 /// Takes the exposing values of Loki's, Mimir's and Tempo's charts out of `file`, which has no empty values. The settings of the first
 /// enabled Ingress go into `values`.
 pub fn take_all(file: &mut Value, values: &mut Value) -> Effects {
@@ -34,7 +37,7 @@ pub fn take_all(file: &mut Value, values: &mut Value) -> Effects {
         effects.extend(take_ingress(file, &tree::joined(owner, "ingress"), values));
         effects.extend(take_external_service(file, tree::joined(owner, "service")));
     }
-    effects.extend(take_policy_clients(file));
+    effects.extend(POLICY_CLIENTS.iter().filter_map(|place| take_policy_clients(file, place)));
     effects
 }
 
@@ -105,9 +108,10 @@ fn take_external_service(file: &mut Value, place: String) -> Option<(String, Key
 }
 
 /// Rejects a network policy that admits only some clients, because Trefoil's admits everybody unless it names its own.
-fn take_policy_clients(file: &mut Value) -> Option<(String, KeyEffect)> {
-    let place = "networkPolicy.ingress";
-    take(file, place)?;
+fn take_policy_clients(file: &mut Value, place: &str) -> Option<(String, KeyEffect)> {
+    if take(file, place)? == true {
+        return Some((place.to_owned(), not_needed("it restricts no clients")));
+    }
     let is_on = tree::is_true(file, "networkPolicy.enabled");
     Some((place.to_owned(), if is_on { OPEN_TO_ALL_PODS } else { not_needed("the policy is off") }))
 }

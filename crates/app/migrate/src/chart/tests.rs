@@ -347,4 +347,8 @@ fn restrictions_of_clients_that_would_be_lost_are_refused() {
         assert_eq!(refused(chart, &text.replace("true", "false")), "", "{chart}");
     }
     assert_eq!(refused(Chart::Loki, "networkPolicy: {enabled: true, ingress: {namespaceSelector: {}}}"), "");
+    let of_tempo =
+        |external| format!("networkPolicy: {{enabled: true, ingress: true, allowExternal: {external}}}");
+    assert_eq!(refused(Chart::Tempo, &of_tempo(false)), "networkPolicy.allowExternal");
+    assert_eq!(refused(Chart::Tempo, &of_tempo(true)), "");
 }
