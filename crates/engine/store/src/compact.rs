@@ -175,7 +175,7 @@ impl Engine {
         mut outputs: Vec<BlockMeta>,
     ) -> BoxFuture<'a, Result<bool>> {
         Box::pin(async move {
-            let at_ns = self.clock.now_ns();
+            let at_ns = self.clock.confirmed_ns();
             // If one input contains all rows of the others, it equals an output and must not be removed.
             let output_names: HashSet<String> = outputs.iter().map(|meta| meta.name.clone()).collect();
             let replaced = inputs.iter().filter(|meta| !output_names.contains(&meta.name));

@@ -52,7 +52,7 @@ impl Engine {
             let unlisted: Vec<Arc<BlockMeta>> =
                 state.all_blocks().filter(|meta| !present.contains(meta.name.as_str())).cloned().collect();
             let lost = self.lost_among(&unlisted).await?;
-            let at_ns = self.clock.now_ns();
+            let at_ns = self.clock.confirmed_ns();
             let removed = lost.iter().map(|meta| Tombstone {
                 tenant: meta.tenant.clone(),
                 name: meta.name.clone(),

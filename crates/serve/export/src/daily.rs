@@ -92,7 +92,7 @@ impl DailyExport {
     /// Returns the number of days that remain due.
     async fn export_signal(&self, signal: Signal) -> Result<usize> {
         let due = self.first_day().await?.0
-            ..Day::at(self.clock.now_ns().saturating_sub(self.settings.delay.ns())).0;
+            ..Day::at(self.clock.confirmed_ns().saturating_sub(self.settings.delay.ns())).0;
         let tenants = if self.settings.tenants.is_empty() {
             self.node.tenants(signal)
         } else {
@@ -153,7 +153,7 @@ impl DailyExport {
         let stored = match day::read(&self.destination, &name).await? {
             Some(stored) => stored,
             None => {
-                let yesterday = Day::at(self.clock.now_ns() - DAY_NS);
+                let yesterday = Day::at(self.clock.confirmed_ns() - DAY_NS);
                 self.destination.create(&name, yesterday.to_string().into()).await?;
                 self.destination.get(&name).await?
             }

@@ -127,7 +127,10 @@ impl Worker {
         let limits = (self.environment.limits)(&self.tenant);
         let expired = match limits.pushgateway_group_expiry.0 {
             ..=0 => Ok(()),
-            expiry_ns => self.maintain(Change::Expire((self.sampled_ns - expiry_ns) / MS_NS)).await,
+            expiry_ns => {
+                let oldest_ns = self.environment.clock.confirmed_ns() - expiry_ns;
+                self.maintain(Change::Expire(oldest_ns / MS_NS)).await
+            }
         };
         let mut rule_ids = Vec::new();
         if let Some(rules) = self.environment.rules.get(&self.tenant, Signal::Sample, &limits).await? {

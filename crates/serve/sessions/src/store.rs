@@ -141,7 +141,7 @@ impl SessionStore {
                 if edits.is_empty() {
                     return Ok(());
                 }
-                self.entries().collect_garbage(&mut edits, self.clock.now_ns());
+                self.entries().collect_garbage(&mut edits, self.clock.confirmed_ns());
                 if collection.write(&edits.to_records(), &|| Ok(self.entries().to_records())).await? {
                     self.entries.write().apply(edits);
                     return Ok(());

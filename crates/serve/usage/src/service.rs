@@ -216,7 +216,7 @@ impl UsageService {
                     limits: limits(&tenant),
                     memory: memory.part("monthly usage", memory.limit_bytes() / 2, TOO_MANY_STREAMS),
                     pool: pool.clone(),
-                    now_ns: clock.now_ns(),
+                    now_ns: clock.confirmed_ns(),
                     tenant,
                     signal,
                 };

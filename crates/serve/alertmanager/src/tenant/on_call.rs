@@ -289,7 +289,7 @@ impl Alertmanager {
         let names_bytes =
             new.iter().map(|entry| entry.schedule.len() + entry.person.len()).max().unwrap_or(0);
         quotas.check(tenant, kind, NAMES_BYTES_MAX, names_bytes as u64, NAMES)?;
-        let oldest_ns = self.shared.environment.clock.now_ns() - OVERRIDE_RETENTION_NS;
+        let oldest_ns = self.shared.environment.clock.confirmed_ns() - OVERRIDE_RETENTION_NS;
         let add = |state: &State, is_retry: bool| {
             let Overrides { value: all, first_end_ns, .. } = &state.overrides;
             if is_retry && new.first().is_some_and(|first| all.iter().any(|entry| entry.id == first.id)) {

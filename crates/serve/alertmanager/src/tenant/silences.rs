@@ -147,7 +147,7 @@ impl Alertmanager {
     pub fn set_silence(&self, mut silence: Silence) -> BoxFuture<'_, Result<String>> {
         Box::pin(async move {
             let (shared, now_ns) = (&self.shared, self.shared.environment.clock.now_ns());
-            shared.delete_old_silences(now_ns).await?;
+            shared.delete_old_silences().await?;
             let known = shared.state.lock().silence(&silence.id).map(|(list, known)| (list, known.clone()));
             if known.is_some() {
                 silence.policy = self.silence(&silence.id, &silence.policy)?.policy.clone();
@@ -169,7 +169,7 @@ impl Alertmanager {
             let requested = task::run_blocking(move || compiler.compile(silence, older.as_ref())).await?;
             let change = SilenceChange { requested, list, new_id: new_id(), now_ns };
             let mut result = shared.write_silence(&change, true).await;
-            if is_refused(&result) && shared.delete_expired_silences(now_ns).await? {
+            if is_refused(&result) && shared.delete_expired_silences().await? {
                 result = shared.write_silence(&change, true).await;
             }
             let is_at_limit = is_refused(&result);
@@ -208,7 +208,7 @@ impl Alertmanager {
                 Ok(Edit { put: put.into_iter().collect(), ..Edit::default() })
             };
             self.shared.change_list(&SILENCES[list], &expire).await?;
-            self.shared.delete_old_silences(now_ns).await
+            self.shared.delete_old_silences().await
         })
     }
 }
@@ -257,17 +257,18 @@ impl AlertmanagerState {
 
     /// Makes room in memory, which a tenant cannot do itself: it can only expire silences. Returns whether there were any. At the
     /// limit on their number they stay, as in Mimir.
-    async fn delete_expired_silences(&self, now_ns: i64) -> Result<bool> {
+    async fn delete_expired_silences(&self) -> Result<bool> {
         let count = || self.state.lock().silence_count();
         let (before, limits) = (count(), self.environment.quotas.limits(&self.tenant));
         if limit!(limits.alertmanager_max_silences_count).allows(before as u64 + 1) {
-            self.delete_silences_ended_before(now_ns.saturating_add(1)).await?;
+            self.delete_silences_ended_before(self.environment.clock.confirmed_ns().saturating_add(1))
+                .await?;
         }
         Ok(count() < before)
     }
 
-    async fn delete_old_silences(&self, now_ns: i64) -> Result<()> {
-        self.delete_silences_ended_before(now_ns - SILENCE_RETENTION_NS).await
+    async fn delete_old_silences(&self) -> Result<()> {
+        self.delete_silences_ended_before(self.environment.clock.confirmed_ns() - SILENCE_RETENTION_NS).await
     }
 
     async fn delete_silences_ended_before(&self, time_ns: i64) -> Result<()> {
