@@ -25,8 +25,8 @@ def commands(markdown: str) -> Iterator[str]:
                     if text == marker[1]:
                         break
             if command.strip():
-                # The debug program behaves like a release build.
-                yield command.strip().replace("cargo run --release -- ", "trefoil ")
+                # The debug program behaves like an optimised one.
+                yield command.strip().replace("cargo run --profile quick -- ", "trefoil ")
             command = ""
         if command:
             raise ValueError(f"a quote is not closed in: {command}")
