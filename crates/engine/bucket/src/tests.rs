@@ -124,7 +124,7 @@ async fn real_azure_server() {
 #[tokio::test]
 async fn a_missing_server_is_unavailable() {
     // Bound and closed again, so that nothing listens on the port.
-    let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    let [port] = testkit::free_ports().unwrap();
     let bucket = open(&s3_config(format!("http://127.0.0.1:{port}")));
     let refused = bucket.get("a/name").await.unwrap_err();
     assert_eq!(refused.kind(), ErrorKind::Unavailable);

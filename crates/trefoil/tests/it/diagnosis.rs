@@ -1,13 +1,12 @@
 //! A small incident from the push to its findings and errors, by HTTP, tools, the command line and a file.
 
-use crate::harness::{Server, TestClock, now_ns, run, run_on, trefoil};
+use crate::harness::{DAY, Server, TestClock, now_ns, run, run_on, trefoil};
 use crate::incident_file::Viewer;
 use crate::shop_incident::{PASSWORD, call_tool, send};
 use crate::tools::check_answer;
 use base::unit::{MINUTE_NS, MS_NS, SECOND_NS};
 use reqwest::Method;
 use serde_json::{Value, json};
-use std::time::Duration;
 
 const STACK_TRACE: &str = "java.lang.IllegalStateException: pool exhausted\n\
     \tat com.shop.Pool.take(Pool.java:41)\n\tat com.shop.Payment.charge(Payment.java:12)";
@@ -164,7 +163,6 @@ async fn an_incident_is_diagnosed_and_marks_outlive_a_restart() {
 
 #[tokio::test]
 async fn an_incident_is_in_the_present_only_until_time_has_passed() {
-    const DAY: Duration = Duration::from_hours(24);
     let clock = TestClock::start();
     let mut server = Server::with_defaults();
     server.start().await;

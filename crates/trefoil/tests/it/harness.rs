@@ -14,7 +14,7 @@ mod tokens;
 mod wait;
 
 pub use agent::Agent;
-pub use clock::TestClock;
+pub use clock::{DAY, HOUR, MINUTE, TestClock};
 pub use command::{program, run, run_on, trefoil};
 pub use log::Log;
 pub use process::Process;

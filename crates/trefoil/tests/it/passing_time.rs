@@ -1,14 +1,11 @@
 //! Whole servers under a clock that the test advances: months that pass, and clocks that are wrong.
 
 use crate::alerts::webhook;
-use crate::harness::{Server, TestClock, free_ports, http_client, now_ns, wait_for};
+use crate::harness::{DAY, HOUR, MINUTE, Server, TestClock, free_ports, http_client, now_ns, wait_for};
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, MS_NS, SECOND_NS};
 use serde_json::{Value, json};
 use std::time::Duration;
 
-const MINUTE: Duration = Duration::from_secs(60);
-const HOUR: Duration = Duration::from_hours(1);
-const DAY: Duration = Duration::from_hours(24);
 const SIGNALS: [&str; 3] = ["logs", "metrics", "traces"];
 
 const RULES: &str =
@@ -20,7 +17,7 @@ fn server_with_retention(period: &str) -> Server {
     server.add_config(&format!(
         "compactor: {{retention_enabled: true}}\n\
          limits_config: {{retention_period: {period}, compactor_blocks_retention_period: {period}, block_retention: {period}, \
-         max_pinned_size_bytes: 1GB}}\n"
+         max_pinned_size_bytes: 1GB, pushgateway_group_expiry: {period}}}\n"
     ));
     server
 }
@@ -87,6 +84,18 @@ fn trace_blocks(server: &Server) -> usize {
     count
 }
 
+async fn silence_for_a_day(server: &Server, start_ns: i64) {
+    let [start, end] = [start_ns, start_ns + DAY_NS].map(model::time::rfc3339);
+    let matchers = json!([{"name": "app", "value": "shop", "isRegex": false}]);
+    let silence = json!({"matchers": matchers, "startsAt": start, "endsAt": end, "createdBy": "test", "comment": "test"});
+    post(server, "/alertmanager/api/v2/silences", silence).await;
+}
+
+/// Lets the next pushes fall on one day. Blocks of different days are not compacted.
+async fn wait_until_midnight(clock: &TestClock) {
+    clock.advance_in_steps(Duration::from_nanos((DAY_NS - now_ns() % DAY_NS) as u64), DAY).await;
+}
+
 /// The time that `server` takes for the present, in Unix nanoseconds.
 async fn time_of(server: &Server) -> i64 {
     let answer = server.get_as("a", "/prometheus/api/v1/query?query=time()").await.unwrap();
@@ -96,9 +105,7 @@ async fn time_of(server: &Server) -> i64 {
 #[tokio::test]
 async fn thirteen_months_pass_with_retention_compaction_and_a_firing_rule() {
     let clock = TestClock::start();
-    // Blocks of different days are not compacted, so each month's pushes begin at midnight.
-    let until_midnight = Duration::from_nanos((DAY_NS - now_ns() % DAY_NS) as u64);
-    clock.advance_in_steps(until_midnight, DAY).await;
+    wait_until_midnight(&clock).await;
     let (mut server, (webhook_url, mut notifications)) = (server_with_retention("1y"), webhook().await);
     add_rules(&server, RULES, &webhook_url);
     server.start().await;
@@ -152,21 +159,33 @@ async fn a_notification_is_repeated_after_four_hours() {
 #[tokio::test]
 async fn a_clock_that_is_a_year_ahead_for_some_hours_deletes_nothing() {
     let clock = TestClock::start();
+    wait_until_midnight(&clock).await;
     let mut server = server_with_retention("30d");
     server.start().await;
     let time_ns = push_order(&server).await;
     server.flush().await;
     let pin = json!({"startMs": time_ns / MS_NS - 60_000, "endMs": time_ns / MS_NS, "services": ["other"]});
     post(&server, "/trefoil/api/v1/pins", pin).await;
+    silence_for_a_day(&server, time_ns).await;
+    let group = http_client().put(format!("{}/metrics/job/backup", server.url())).body("last_run 1\n");
+    assert_eq!(group.send().await.unwrap().status(), 200);
+    push_order(&server).await;
+    server.flush().await;
 
     server.step_clock(365 * DAY_NS);
+    // A change of the silences removes the old ones.
+    silence_for_a_day(&server, time_ns + 365 * DAY_NS).await;
     clock.advance_in_steps(6 * HOUR, HOUR).await;
     server.step_clock(-365 * DAY_NS);
     clock.advance_in_steps(2 * HOUR, HOUR).await;
 
-    assert_eq!(orders_around(&server, time_ns).await, [1; 3]);
+    assert_eq!(orders_around(&server, time_ns).await, [2; 3]);
+    assert_eq!(trace_blocks(&server), 1, "blocks that compaction replaced under the wrong clock are deleted");
     let pins = server.get_as("fake", "/trefoil/api/v1/pins").await.unwrap();
     assert_eq!(pins["pins"].as_array().unwrap().len(), 1, "{pins}");
+    let silences = server.get_as("fake", "/alertmanager/api/v2/silences").await.unwrap();
+    assert_eq!(silences.as_array().unwrap().len(), 2, "{silences}");
+    assert_eq!(server.metric("trefoil_pushgateway_groups", "").await, 1.0);
     assert!(server.log_tail().contains("the system clock has stepped"), "{}", server.log_tail());
 }
 

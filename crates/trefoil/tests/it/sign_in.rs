@@ -1,6 +1,6 @@
 //! Sign-in over HTTP: cookies, proxy headers, three nodes with different roles, and `trefoil login`.
 
-use crate::harness::{Server, TestClock, free_ports, program};
+use crate::harness::{HOUR, Server, TestClock, free_ports, program};
 use futures_util::StreamExt as _;
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
@@ -93,7 +93,6 @@ impl Browser {
 
 #[tokio::test]
 async fn a_session_ends_after_a_week() {
-    const HOUR: Duration = Duration::from_hours(1);
     let clock = TestClock::start();
     let server = &start(|_| {}).await;
     let editor = Browser::of(server, "shop-editor").await;

@@ -1,4 +1,5 @@
 use super::*;
+use base::Clock;
 use model::{Labels, LabelsRef, PartialResponse, RowColumns, RowRef, Stream, Tenant, TimeRange};
 use store::block;
 use store::catalogue::{Catalogue, Change};

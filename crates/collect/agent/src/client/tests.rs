@@ -4,6 +4,7 @@ use crate::outbox::{Delivery, Intake, OutboxOptions};
 use axum::Router;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::IntoResponse as _;
+use base::Clock;
 use base::unit::{DAY_NS, Period};
 use model::Labels;
 use std::path::Path;

@@ -100,9 +100,7 @@ async fn an_agent_ends_although_its_outbox_is_full() {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_no_server_gets_is_refused() {
     let dir = tempfile::tempdir().unwrap();
-    let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let port = free.local_addr().unwrap().port();
-    drop(free);
+    let [port] = testkit::free_ports().unwrap();
     let with = |signals: &[&str]| {
         let clients = json!([{"url": "http://127.0.0.1:9", "signals": signals}]);
         config(json!({"clients": clients, "otlp": {"http_port": port}}))
@@ -125,9 +123,7 @@ async fn what_no_server_gets_is_refused() {
 #[tokio::test(flavor = "multi_thread")]
 async fn spans_are_received_as_soon_as_the_disk_can_take_them() {
     let dir = tempfile::tempdir().unwrap();
-    let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let port = free.local_addr().unwrap().port();
-    drop(free);
+    let [port] = testkit::free_ports().unwrap();
     // A file where the spans that wait for a decision would be.
     let obstacle = dir.path().join("outbox/sampling");
     std::fs::create_dir(dir.path().join("outbox")).unwrap();

@@ -219,9 +219,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let job =
             Job::new("test", Pipeline::default(), Importance::Normal, &JobContext::for_test(dir.path()));
-        let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let address = free.local_addr().unwrap().to_string();
-        drop(free);
+        let [port] = testkit::free_ports().unwrap();
+        let address = format!("127.0.0.1:{port}");
         let (stopping, mut stop) = Stop::new();
         let use_port = async {
             let mut client = loop {

@@ -129,9 +129,8 @@ async fn a_target_is_scraped_until_it_is_removed() {
 
 #[tokio::test]
 async fn a_target_that_does_not_listen_is_down() {
-    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = listener.local_addr().unwrap().to_string();
-    drop(listener);
+    let [port] = testkit::free_ports().unwrap();
+    let address = format!("127.0.0.1:{port}");
     let collected = Arc::new(CollectedScrapes::default());
     let scraper = scraper(&collected);
     scraper.apply(&GlobalConfig::default(), &[job("x", &address)]).unwrap();

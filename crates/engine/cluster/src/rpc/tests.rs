@@ -182,9 +182,8 @@ async fn requests_wait_until_a_starting_node_has_its_services() {
 
 #[tokio::test]
 async fn a_restarted_node_is_reached_again() {
-    let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = free.local_addr().unwrap().to_string();
-    drop(free);
+    let [port] = testkit::free_ports().unwrap();
+    let address = format!("127.0.0.1:{port}");
     let client = Client::new(Security::plain());
     let error = client.send(&address, request("a")).await.unwrap_err();
     assert!(is_refused(&error) && !is_rejected(&error), "{error}");

@@ -1,6 +1,7 @@
 use super::*;
 use crate::block;
 use crate::catalogue::Tombstone;
+use base::Clock;
 use model::{LabelsRef, RowColumns, RowRef, Stream, TimeRange};
 use std::collections::BTreeSet;
 use std::sync::Arc;

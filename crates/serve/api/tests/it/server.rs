@@ -381,8 +381,7 @@ async fn a_panic_answers_500_and_is_counted() {
 #[tokio::test]
 async fn other_protocols_have_ports_of_their_own() {
     // Both listeners stay open until both ports are known, so that these differ.
-    let free = [(); 2].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
-    let [grpc_port, http_port] = free.map(|listener| listener.local_addr().unwrap().port());
+    let [grpc_port, http_port] = testkit::free_ports().unwrap();
     let mut config = Config::for_tests();
     config.server.otlp_grpc_port = grpc_port;
     config.server.otlp_http_port = http_port;

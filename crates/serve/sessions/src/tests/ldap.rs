@@ -1,7 +1,7 @@
 //! Sign-in against Debian's OpenLDAP, which is told to accept binds without a password.
 
 use super::*;
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::process::{Child, Command};
 use std::time::Duration;
 
@@ -32,9 +32,9 @@ impl Slapd {
             directory.path().display()
         );
         std::fs::write(&config, text).unwrap();
-        let ports = [(); 2]
-            .map(|()| TcpListener::bind("127.0.0.1:0").unwrap())
-            .map(|socket| socket.local_addr().unwrap());
+        let ports = testkit::free_ports::<2>()
+            .unwrap()
+            .map(|port| std::net::SocketAddr::from(([127, 0, 0, 1], port)));
         let (url, tls_url) = (format!("ldap://{}", ports[0]), format!("ldaps://{}", ports[1]));
         let child = Command::new("/usr/sbin/slapd")
             .args(["-d", "0", "-h", &format!("{url} {tls_url}"), "-f"])

@@ -6,6 +6,10 @@ use std::cell::RefCell;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+pub const MINUTE: Duration = Duration::from_mins(1);
+pub const HOUR: Duration = Duration::from_hours(1);
+pub const DAY: Duration = Duration::from_hours(24);
+
 /// The shortest interval of a server's background work, with default settings.
 pub(super) const TICK: Duration = Duration::from_secs(1);
 

@@ -5,12 +5,15 @@ use super::{TIMEOUT, in_process::THREAD_NAME};
 use std::fs;
 use std::time::{Duration, Instant};
 
-/// Names of the threads of a server: its runtime, `base::Pool`, and the writers of write-ahead logs.
-const THREAD_NAMES: [&str; 3] = [THREAD_NAME, "compute", "wal"];
+/// Names of the threads of a server: its runtime, `base::Pool`, and the writers of write-ahead logs and of the disk cache.
+const THREAD_NAMES: [&str; 4] = [THREAD_NAME, "compute", "wal", "cache"];
 
 /// Pauses between two readings. They grow while the servers work, so that the readings take little of their CPU.
 const SHORTEST_PAUSE: Duration = Duration::from_micros(500);
 const LONGEST_PAUSE: Duration = Duration::from_millis(20);
+
+/// Turns of the test's runtime in which a mock server on it can accept, read and answer a request that has arrived.
+const MOCK_TURNS: usize = 8;
 
 /// Time that the servers get where the system does not show the states of threads.
 const PAUSE_WITHOUT_PROC: Duration = Duration::from_millis(50);
@@ -29,8 +32,10 @@ pub async fn wait() {
     let started = Instant::now();
     let Some(mut previous) = threads() else { return tokio::time::sleep(PAUSE_WITHOUT_PROC).await };
     loop {
-        // Mock servers on the test's runtime answer meanwhile.
         tokio::time::sleep((started.elapsed() / 10).clamp(SHORTEST_PAUSE, LONGEST_PAUSE)).await;
+        for _ in 0..MOCK_TURNS {
+            tokio::task::yield_now().await;
+        }
         // Threads are read one by one, so only two equal readings show that none has woken another in between.
         let current = threads().unwrap();
         if current == previous && current.iter().all(|thread| thread.is_sleeping) {

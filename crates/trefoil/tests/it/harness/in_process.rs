@@ -1,5 +1,6 @@
 //! A wired server inside the test's process. It has a runtime of its own, whose timers jump with its clock, and which ends all its tasks.
 
+use super::Log;
 use base::Clock;
 use futures_util::FutureExt;
 use server::{ConfigSource, ServerOptions, StopSignals};
@@ -22,6 +23,7 @@ pub(super) struct InProcess {
     /// The runtime ends when this is dropped.
     alive: Option<oneshot::Sender<()>>,
     thread: Option<JoinHandle<()>>,
+    log_file: PathBuf,
 }
 
 /// Advances the time of one server.
@@ -41,10 +43,10 @@ pub(super) struct Jump {
 
 impl InProcess {
     /// Starts a server as the command line does with `config_file`. Its log and the error that ends it are written to `log`.
-    pub fn spawn(config_file: PathBuf, clock: Clock, log: File) -> (Self, TimeControl) {
+    pub fn spawn(config_file: PathBuf, clock: Clock, log: &Log) -> (Self, TimeControl) {
         let ((stop, stopped), (alive, dropped)) = (oneshot::channel(), oneshot::channel());
         let (jumps, requests) = mpsc::unbounded_channel();
-        let own_clock = clock.clone();
+        let (own_clock, log_file, log) = (clock.clone(), log.path().to_owned(), log.open());
         let run = move || {
             let source = ConfigSource { config_file: Some(config_file), ..ConfigSource::default() };
             let dispatch = write_log_to(log, &source);
@@ -55,13 +57,17 @@ impl InProcess {
                         tracing::error!("{}", server::error_text::with_causes(&error));
                     },
                     () = follow(requests, &clock) => {}
+                    _ = task::failed() => {}
                     _ = dropped => {}
                 }
             });
         };
         let thread = thread::Builder::new().name(THREAD_NAME.to_owned()).stack_size(base::pool::STACK_BYTES);
         let thread = Some(thread.spawn(run).unwrap());
-        (Self { clock: own_clock, stop: Some(stop), alive: Some(alive), thread }, TimeControl(jumps))
+        (
+            Self { clock: own_clock, stop: Some(stop), alive: Some(alive), thread, log_file },
+            TimeControl(jumps),
+        )
     }
 
     pub fn clock(&self) -> &Clock {
@@ -82,7 +88,12 @@ impl Drop for InProcess {
     fn drop(&mut self) {
         self.alive = None;
         let has_panicked = self.thread.take().is_some_and(|thread| thread.join().is_err());
-        assert!(!has_panicked || thread::panicking(), "the server has panicked");
+        // The server survives the panics of most tasks, and only logs them.
+        let log = std::fs::read_to_string(&self.log_file).unwrap_or_default();
+        let task_panic = log.lines().find(|line| line.contains("ERROR") && line.contains("panicked"));
+        if !thread::panicking() {
+            assert!(!has_panicked && task_panic.is_none(), "the server has panicked: {task_panic:?}");
+        }
     }
 }
 

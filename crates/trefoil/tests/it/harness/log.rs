@@ -1,7 +1,7 @@
 //! The log file of a program.
 
 use std::fs::File;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// Lines that a failed test prints.
 const TAIL_LINES: usize = 40;
@@ -17,6 +17,10 @@ pub struct Log {
 impl Log {
     pub fn new(writer: &'static str, path: PathBuf) -> Self {
         Self { writer, path }
+    }
+
+    pub fn path(&self) -> &Path {
+        &self.path
     }
 
     /// Opens the file for appending.

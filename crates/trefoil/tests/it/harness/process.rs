@@ -1,11 +1,10 @@
 //! A child process of a test.
 
+use super::wait_for;
 use rustix::process::{Pid, Signal, kill_process};
 use std::process::{ChildStdin, ChildStdout, Command, ExitStatus};
-use std::time::Duration;
 use testkit::ChildGuard;
 
-const EXIT_CHECK_INTERVAL: Duration = Duration::from_millis(10);
 /// Unit of the times in `/proc/<pid>/stat`.
 const TICKS_PER_SECOND: f64 = 100.0;
 
@@ -29,12 +28,7 @@ impl Process {
     /// Asks the process to end, and waits until it has.
     pub async fn terminate(&mut self) -> ExitStatus {
         self.signal(Signal::TERM);
-        loop {
-            if let Some(status) = self.exit_status() {
-                return status;
-            }
-            tokio::time::sleep(EXIT_CHECK_INTERVAL).await;
-        }
+        wait_for("the process ends", async || self.exit_status()).await
     }
 
     /// Standard input, which must be piped.

@@ -115,7 +115,7 @@ impl Server {
         assert!(!needs_process, "a server under a test clock has no process of its own");
         let own_clock = clock::for_server();
         own_clock.step(self.clock_ahead_ns);
-        let (server, time) = InProcess::spawn(self.config(), own_clock, self.log.open());
+        let (server, time) = InProcess::spawn(self.config(), own_clock, &self.log);
         clock::add(time);
         server
     }

@@ -24,7 +24,7 @@ async fn server() -> (String, Arc<Mutex<Vec<u8>>>) {
 async fn one_server_gets_the_traces_that_an_earlier_processor_has_marked() {
     let dir = tempfile::tempdir().unwrap();
     let ((all_url, all), (few_url, few)) = (server().await, server().await);
-    let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    let [port] = testkit::free_ports().unwrap();
     let policy = json!({"type": "boolean_attribute", "boolean_attribute": {"key": "keep", "value": true}});
     let config = json!({
         "clients": [{"name": "all", "otlp_url": all_url}, {"name": "few", "otlp_url": few_url}],

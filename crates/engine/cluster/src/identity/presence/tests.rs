@@ -1,5 +1,6 @@
 use super::*;
 use crate::member::Member;
+use base::Clock;
 use bucket::Connection;
 
 const STORED: &str = concat!(

@@ -43,8 +43,8 @@ impl Drop for Server {
 /// Lists members in a new server of etcd that is started with `options` and speaks `scheme`. Its clients have the settings `client`.
 async fn check_etcd(scheme: &str, options: &[String], client: EtcdConfig) {
     let dir = tempfile::tempdir().unwrap();
-    let ports = [(); 2].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
-    let [client_address, peer_address] = ports.map(|port| port.local_addr().unwrap().to_string());
+    let [client_address, peer_address] =
+        testkit::free_ports().unwrap().map(|port| format!("127.0.0.1:{port}"));
     let (clients, peers) = (format!("{scheme}://{client_address}"), format!("http://{peer_address}"));
     let mut command = Command::new("etcd");
     command.arg("--data-dir").arg(dir.path()).args(options).stdout(Stdio::null()).stderr(Stdio::null());

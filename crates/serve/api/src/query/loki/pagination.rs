@@ -47,7 +47,9 @@ pub fn partial(request: &QueryRequest) -> HttpResult<Option<PartialResults>> {
             let time = if timeout.is_zero() { UNLIMITED } else { timeout * 9 / 10 };
             Ok(Some(PartialResults {
                 deadline: Instant::now() + time,
-                sleep_until: |deadline| Box::pin(tokio::time::sleep_until(deadline.into())),
+                sleep_until: |deadline| {
+                    Box::pin(tokio::time::sleep(deadline.saturating_duration_since(Instant::now())))
+                },
             }))
         }
         other => Err(HttpError::bad_request(format!("partial is {other:?}, must be true or false"))),
