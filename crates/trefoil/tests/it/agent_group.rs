@@ -16,7 +16,7 @@ const ERROR: u64 = 2;
 
 /// Time from which spans count theirs. It is the same for all, so that a busy host makes no trace slow.
 static BEGIN_NS: LazyLock<u64> =
-    LazyLock::new(|| base::Clock::System.now_ns() as u64 / 1000 * 1000 - 10_000 * MILLISECOND_NS);
+    LazyLock::new(|| crate::harness::now_ns() as u64 / 1000 * 1000 - 10_000 * MILLISECOND_NS);
 
 /// Starts the member on `port` of the group with `ports`.
 async fn start_member(folder: &Path, server: &Server, port: u16, ports: &[u16]) -> Agent {

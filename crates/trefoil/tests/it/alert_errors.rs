@@ -1,7 +1,7 @@
 //! Alerts about errors: the rule for new and returning ones, and exceptions in the evidence.
 
 use crate::alerts::webhook;
-use crate::harness::{Server, wait_for};
+use crate::harness::{Server, TestClock, wait_for};
 use crate::shop_incident::send;
 use base::unit::{MS_NS, SECOND_NS};
 use reqwest::Method;
@@ -27,7 +27,7 @@ async fn start(more: &str) -> Server {
 }
 
 fn ago_ns(seconds: i64) -> i64 {
-    base::Clock::System.now_ns() - seconds * SECOND_NS
+    crate::harness::now_ns() - seconds * SECOND_NS
 }
 
 /// A line from `seconds` ago with an exception of the type `kind` in its attributes.
@@ -58,6 +58,7 @@ async fn set_state(server: &Server, id: &str, state: &str) {
 
 #[tokio::test]
 async fn an_error_rings_when_it_is_new_and_when_it_returns() {
+    let _clock = TestClock::start();
     let (url, mut messages) = webhook().await;
     let server = start(&format!("alertmanager: {{webhook_url: '{url}'}}\n")).await;
     for service in ["other", "cart"] {

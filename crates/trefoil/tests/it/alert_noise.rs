@@ -24,7 +24,7 @@ async fn a_longer_time_keeps_short_alerts_quiet() {
     let mut server = Server::new("");
     server.add_config("alertmanager: {webhook_url: 'http://127.0.0.1:9/'}\n");
     server.start().await;
-    let last_ns = base::Clock::System.now_ns() / MINUTE_NS * MINUTE_NS;
+    let last_ns = crate::harness::now_ns() / MINUTE_NS * MINUTE_NS;
     let time_ns = |minute: i64| last_ns - (MINUTES - 1 - minute) * MINUTE_NS;
     let points = (0..MINUTES).map(|minute| {
         json!({"timeUnixNano": time_ns(minute).to_string(), "asDouble": if is_slow(minute) { 9.5 } else { 0.1 }})

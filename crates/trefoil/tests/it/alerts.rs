@@ -1,7 +1,7 @@
 //! Rules and alerts: over a kill, with a real Alertmanager, and with `amtool` (the programs `prometheus-alertmanager` and
 //! `amtool` on the PATH, see `.ci/servers`).
 
-use crate::harness::{Process, Server, TIMEOUT, free_ports, http_client, run_on, wait_for};
+use crate::harness::{Process, Server, TIMEOUT, TestClock, free_ports, http_client, run_on, wait_for};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::process::{Command, Stdio};
@@ -26,7 +26,7 @@ async fn push_load(server: &Server) {
 }
 
 async fn push_load_of(server: &Server, hosts: std::ops::Range<usize>) {
-    let now_ns = base::Clock::System.now_ns().to_string();
+    let now_ns = crate::harness::now_ns().to_string();
     let point = |host: usize| {
         json!({"timeUnixNano": now_ns, "asDouble": 1.5,
             "attributes": [{"key": "host", "value": {"stringValue": format!("h{host}")}}]})
@@ -191,7 +191,7 @@ async fn server_that_has_notified() -> Server {
     let mut server = server_with_rules(&format!("alertmanager: {{webhook_url: '{url}'}}\n"));
     server.start().await;
     push_load(&server).await;
-    let body = tokio::time::timeout(TIMEOUT, bodies.recv()).await.expect("a notification").unwrap();
+    let body = wait_for("a notification", async || bodies.try_recv().ok()).await;
     assert_eq!((&body["status"], &body["groupLabels"]), (&json!("firing"), &json!({"alertname": "Firing"})));
     assert_eq!(body["alerts"].as_array().unwrap().len(), SERIES);
     server
@@ -199,6 +199,7 @@ async fn server_that_has_notified() -> Server {
 
 #[tokio::test]
 async fn one_rule_file_and_one_webhook_are_enough() {
+    let _clock = TestClock::start();
     server_that_has_notified().await;
 }
 
@@ -296,7 +297,7 @@ async fn recording_rules_get_a_past() {
     let text = "groups: [{name: g, interval: 10s, rules: [{record: 'load:sum', expr: sum(load)}, \
         {record: 'load:twice', expr: 'load:sum * 2', labels: {team: a}}]}]";
     std::fs::write(&rules, text).unwrap();
-    let now = base::Clock::System.now_ns() / 1_000_000_000;
+    let now = crate::harness::now_ns() / 1_000_000_000;
     // Samples are valid for five minutes. The future is only meant here.
     let range = [now.to_string(), (now + 100).to_string()];
     let args = ["rules", "backfill", rules.to_str().unwrap(), "--from", &range[0], "--to", &range[1]];
@@ -312,6 +313,7 @@ async fn recording_rules_get_a_past() {
 
 #[tokio::test]
 async fn results_of_rules_are_sent_to_other_servers() {
+    let _clock = TestClock::start();
     let mut other = Server::new("");
     other.start().await;
     let client = format!("{{url: '{}/api/v1/push', queue_config: {{max_shards: 1}}}}", other.url());

@@ -41,7 +41,7 @@ fn setting(name: &str, default: u64) -> u64 {
 
 /// Seed of the random sequence.
 fn seed() -> u64 {
-    setting("TREFOIL_CHAOS_SEED", base::Clock::System.now_ns() as u64)
+    setting("TREFOIL_CHAOS_SEED", crate::harness::now_ns() as u64)
 }
 
 #[test]

@@ -138,7 +138,7 @@ async fn tail_over_a_websocket() {
         .unwrap();
     let mut printed = BufReader::new(tail.stdout.take().unwrap()).lines();
     assert_eq!(printed.next().unwrap().unwrap(), "listening");
-    let now_ns = base::Clock::System.now_ns();
+    let now_ns = crate::harness::now_ns();
     let texts = ["order 1", "nothing", "order 2", "order 3"];
     let values: Vec<Value> =
         texts.iter().zip(now_ns..).map(|(text, ts)| json!([ts.to_string(), text])).collect();

@@ -1,6 +1,6 @@
 //! Several processes over one bucket directory as one system.
 
-use crate::harness::{Server, TIMEOUT, free_ports, http_client, now_ns, wait_for, wait_for_value};
+use crate::harness::{Server, TIMEOUT, TestClock, free_ports, http_client, now_ns, wait_for, wait_for_value};
 use futures_util::StreamExt as _;
 use serde_json::json;
 use std::path::Path;
@@ -136,8 +136,9 @@ async fn the_bucket_of_a_running_cluster_refuses_another_cluster_and_a_single_se
     assert_eq!(first.get_as("a", "/cluster/status").await.unwrap()["problems"], json!([]));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test]
 async fn the_secret_is_changed_node_by_node_and_the_bucket_is_not() {
+    let _clock = TestClock::start();
     let (bucket, copy) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let ports: [u16; 2] = free_ports();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
@@ -194,8 +195,9 @@ async fn push_span(node: &Server, service: &str, trace: u8, kind: u8, ids: [u8; 
     assert_eq!(answer.status(), 200, "{}", answer.text().await.unwrap());
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test]
 async fn the_service_graph_has_requests_whose_spans_arrive_at_different_nodes() {
+    let _clock = TestClock::start();
     let bucket = tempfile::tempdir().unwrap();
     let ports: [u16; 3] = free_ports();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
@@ -219,7 +221,7 @@ async fn the_service_graph_has_requests_whose_spans_arrive_at_different_nodes() 
     let query = "sum(traces_service_graph_request_total{client=\"web\",server=\"payment\"})";
     let path = format!("/prometheus/api/v1/query?query={}", query.replace('"', "%22").replace('=', "%3D"));
     wait_for_value("requests", json!("9"), async || {
-        c.get_as("a", &path).await.unwrap()["data"]["result"][0]["value"][1].take()
+        c.get_as("a", &path).await.unwrap()["data"]["result"][0]["value"][1].clone()
     })
     .await;
 }

@@ -38,7 +38,7 @@ async fn deleted_lines_leave_the_log_of_a_node_that_was_down() {
 
     let request = http_client().post(format!("{}/loki/api/v1/delete", up[0].url()));
     let query = format!("{{app=\"shop\"}} |= \"{SECRET}\"");
-    let start = (base::Clock::System.now_ns() / 1_000_000_000 - 3600).to_string();
+    let start = (crate::harness::now_ns() / 1_000_000_000 - 3600).to_string();
     let request = request.header("x-scope-orgid", "t").query(&[("query", &query), ("start", &start)]);
     assert_eq!(request.send().await.unwrap().status(), 204);
     assert_eq!(up[0].lines_of("t").await, ["login of another"]);

@@ -394,7 +394,7 @@ fn check_inspect(server: &Server, dir: &Path) {
 async fn query_prints_tables() {
     let mut server = Server::new("");
     server.start().await;
-    let start_ns = base::Clock::System.now_ns() - 60_000_000_000;
+    let start_ns = crate::harness::now_ns() - 60_000_000_000;
     let lines =
         ["path=/a took=1s", "path=/a took=500ms", "path=/b", "path=/c took=2s"].into_iter().zip(start_ns..);
     let values: Vec<_> = lines.map(|(line, ts_ns)| [ts_ns.to_string(), line.to_owned()]).collect();

@@ -26,7 +26,7 @@ fn rounds(default: u32) -> u32 {
 /// Seed of the random kills. It is printed, so that a failed run can be repeated with `TREFOIL_CRASH_SEED`.
 fn seed() -> u64 {
     let seed = std::env::var("TREFOIL_CRASH_SEED").ok().and_then(|text| text.parse().ok());
-    let seed = seed.unwrap_or_else(|| base::Clock::System.now_ns() as u64);
+    let seed = seed.unwrap_or_else(|| crate::harness::now_ns() as u64);
     eprintln!("seed {seed}");
     seed
 }

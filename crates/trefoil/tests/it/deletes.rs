@@ -1,6 +1,6 @@
 //! Deletion of rows: they are hidden at once, and afterwards no byte of them is on the disk.
 
-use crate::harness::{Server, http_client, wait_for};
+use crate::harness::{Server, TestClock, http_client, wait_for};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
@@ -17,7 +17,7 @@ async fn lines(server: &Server) -> Vec<String> {
 }
 
 async fn push(server: &Server, lines: &[&str]) {
-    let now_ns = base::Clock::System.now_ns() - 1_000_000_000;
+    let now_ns = crate::harness::now_ns() - 1_000_000_000;
     let values: Vec<_> =
         (now_ns..).zip(lines).map(|(ts_ns, line)| json!([ts_ns.to_string(), line])).collect();
     server.push(&json!({"streams": [{"stream": {"app": "shop"}, "values": values}]})).await;
@@ -72,7 +72,7 @@ async fn deleted_lines_are_hidden_at_once_and_gone_later() {
     push(&server, &["user=7 three", "user=9 four"]).await;
     assert_eq!(lines(&server).await.len(), 4);
 
-    let start = (base::Clock::System.now_ns() / 1_000_000_000 - 3600).to_string();
+    let start = (crate::harness::now_ns() / 1_000_000_000 - 3600).to_string();
     let request = http_client().post(format!("{}/loki/api/v1/delete", server.url()));
     let query = format!("{SELECTOR} |= \"user=7\"");
     let answer = request.query(&[("query", query.as_str()), ("start", &start)]).send().await.unwrap();
@@ -109,7 +109,7 @@ const SECRET: &str = "user-7f3a";
 /// Pushes a line, a sample and a span of `user`.
 async fn push_signals(server: &Server, user: &str) {
     push(server, &[&format!("login of {user}")]).await;
-    let now_ns = base::Clock::System.now_ns() - 1_000_000_000;
+    let now_ns = crate::harness::now_ns() - 1_000_000_000;
     let attributes = json!([{"key": "user", "value": {"stringValue": user}}]);
     let point = json!({"timeUnixNano": now_ns.to_string(), "asDouble": 1.5, "attributes": attributes});
     let metrics = json!([{"name": "logins", "gauge": {"dataPoints": [point]}}]);
@@ -176,6 +176,7 @@ async fn wait_until_gone(directory: &Path) {
 
 #[tokio::test]
 async fn one_request_deletes_rows_of_all_signals_also_from_merged_blocks() {
+    let _clock = TestClock::start();
     let mut server = server_without_delays("");
     server.start().await;
     for round in 0..5 {
@@ -202,7 +203,7 @@ async fn deleted_rows_leave_the_cache() {
         .ok()
         .filter(|address| !address.is_empty())
         .expect("TREFOIL_TEST_S3_ENDPOINT is not set (see .ci/servers)");
-    let prefix = base::Clock::System.now_ns();
+    let prefix = crate::harness::now_ns();
     let mut server = server_without_delays(&format!(
         "storage: {{s3: {{endpoint: '{endpoint}', bucketnames: trefoil-test, access_key_id: trefoil, \
          secret_access_key: trefoil-secret, s3forcepathstyle: true}}, object_store: {{storage_prefix: 'deletes-{prefix}'}}}}"

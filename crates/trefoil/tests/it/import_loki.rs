@@ -45,7 +45,7 @@ async fn imported_lines_count_once_and_do_not_disturb_live_ones() {
     );
     server.add_config("compactor: {retention_enabled: true}\n");
     server.start().await;
-    let now_ns = base::Clock::System.now_ns();
+    let now_ns = crate::harness::now_ns();
     let (old_ns, mut bucket) = (now_ns - 20 * DAY_NS, OldBucket::new(Encoding::Gzip));
     bucket.add("fake", &[("app", "shop")], &[(old_ns, "one"), (old_ns, "two")]);
     bucket.add("fake", &[("__stream_shard__", "1"), ("app", "shop")], &[(old_ns, "two")]);
@@ -96,7 +96,7 @@ async fn lines_that_were_deleted_on_the_server_return_only_on_request() {
     for (limits, user) in [("", "ann"), (rule, "***")] {
         let mut server = Server::with_limits(limits);
         server.start().await;
-        let (time_ns, mut bucket) = (base::Clock::System.now_ns() - DAY_NS, OldBucket::new(Encoding::Snappy));
+        let (time_ns, mut bucket) = (crate::harness::now_ns() - DAY_NS, OldBucket::new(Encoding::Snappy));
         let lines = [(time_ns - DAY_NS, "early erased"), (time_ns, "erased"), (time_ns + 1, "kept")];
         bucket.add("fake", &[("app", "shop"), ("user", "ann")], &lines[..1]);
         bucket.add("fake", &[("app", "shop"), ("user", "ann")], &lines[1..]);
@@ -128,7 +128,7 @@ async fn lines_that_were_deleted_on_the_server_return_only_on_request() {
 async fn rejected_lines_fail_the_command_and_arrive_after_the_limit_is_raised() {
     let mut server = Server::with_limits("max_line_size: 10");
     server.start().await;
-    let (time_ns, mut bucket) = (base::Clock::System.now_ns() - DAY_NS, OldBucket::new(Encoding::Snappy));
+    let (time_ns, mut bucket) = (crate::harness::now_ns() - DAY_NS, OldBucket::new(Encoding::Snappy));
     bucket.add("a", &[("app", "shop")], &[(time_ns, "short"), (time_ns + 1, "a longer error")]);
     bucket.add("b", &[("app", "shop")], &[(time_ns, "of b")]);
     let bucket = bucket.serve(Duration::ZERO).await;
@@ -154,8 +154,7 @@ async fn a_distributor_passes_imports_on_for_tenants_that_may_backfill() {
     distributor.flags.push("--set=limits_config.backfill=always".to_owned());
     main.start().await;
     distributor.start().await;
-    let (time_ns, mut bucket) =
-        (base::Clock::System.now_ns() - 60 * SECOND_NS, OldBucket::new(Encoding::Lz4));
+    let (time_ns, mut bucket) = (crate::harness::now_ns() - 60 * SECOND_NS, OldBucket::new(Encoding::Lz4));
     for (tenant, pod) in [("a", "1"), ("a", "2"), ("a", "3"), ("b", "4")] {
         bucket.add(tenant, &[("app", "shop"), ("pod", pod)], &[(time_ns, pod)]);
     }

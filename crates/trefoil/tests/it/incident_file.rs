@@ -124,7 +124,7 @@ async fn a_file_shows_an_incident_without_its_server() {
 async fn server_with_limits(limits: &str) -> Server {
     let mut server = Server::with_limits(limits);
     server.start().await;
-    let ago = |minutes: i64| (base::Clock::System.now_ns() - minutes * base::unit::MINUTE_NS).to_string();
+    let ago = |minutes: i64| (crate::harness::now_ns() - minutes * base::unit::MINUTE_NS).to_string();
     let streams = [("cart", 1), ("cart", 180), ("payroll", 1)].map(|(service, minutes)| {
         json!({"stream": {"service_name": service, "zone": "a"}, "values": [[ago(minutes), "paid"]]})
     });
@@ -180,7 +180,7 @@ async fn samples_and_traces_behind_the_lookback_are_not_read() {
             send(method, &format!("{}{path}", server.url()), "", &body).await
         };
         for minutes in [180, 1] {
-            let time = (base::Clock::System.now_ns() - minutes * base::unit::MINUTE_NS).to_string();
+            let time = (crate::harness::now_ns() - minutes * base::unit::MINUTE_NS).to_string();
             let gauge =
                 json!({"name": "waiting", "gauge": {"dataPoints": [{"timeUnixNano": time, "asDouble": 1}]}});
             let metrics = json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": [gauge]}]}]});

@@ -1,6 +1,6 @@
 //! Ingest rules from files hold on every way into a server, and in a cluster.
 
-use crate::harness::{Server, http_client, program, wait_for};
+use crate::harness::{Server, http_client, now_ns, program, wait_for};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
@@ -8,10 +8,6 @@ use wire::series::Series;
 
 const EMAIL: &str = "buyer@example.com";
 const HASH_KEY: &str = "a-key-that-no-page-shows";
-
-fn now_ns() -> i64 {
-    base::Clock::System.now_ns()
-}
 
 async fn post(server: &Server, path: &str, headers: &[(&str, &str)], body: Vec<u8>) -> (u16, String) {
     let request = http_client().post(format!("{}{path}", server.url())).body(body);

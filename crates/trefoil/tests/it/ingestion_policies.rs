@@ -18,7 +18,7 @@ const DEFAULTS: &str = r#"distributor: {default_policy_stream_mappings: {
 
 /// Pushes a line of `bytes` to each of `streams`, and checks the status and a part of the response.
 async fn push(server: &Server, policy: &str, streams: &str, bytes: usize, (status, part): (u16, &str)) {
-    let values = json!([[base::Clock::System.now_ns().to_string(), "x".repeat(bytes)]]);
+    let values = json!([[crate::harness::now_ns().to_string(), "x".repeat(bytes)]]);
     let labels = config::yaml::parse(&format!("[{streams}]")).unwrap();
     let all: Vec<_> =
         labels.as_array().unwrap().iter().map(|one| json!({"stream": one, "values": values})).collect();

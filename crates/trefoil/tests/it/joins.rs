@@ -20,7 +20,7 @@ async fn post(node: &Server, tenant: &str, path: &str, body: Value) {
 /// Sends requests of which each `one_in`th is slow, and each second one is declined. `checkout` has its trace ids in
 /// metadata, `payment` in its text.
 async fn send(node: &Server, tenant: &str, one_in: i64) {
-    let start_ns = base::Clock::System.now_ns() - 60 * SECOND_NS;
+    let start_ns = crate::harness::now_ns() - 60 * SECOND_NS;
     let (mut checkout, mut payment, mut spans) = (Vec::new(), Vec::new(), Vec::new());
     for number in 1..=REQUESTS {
         let (id, ts_ns) = (format!("{number:032x}"), start_ns + number);

@@ -221,7 +221,7 @@ impl TestCluster {
         folder: tempfile::TempDir,
     ) -> Self {
         let config = KubernetesDiscoveryConfig { kubeconfig_file: kubeconfig.clone(), ..Default::default() };
-        let namespace = format!("trefoil-test-{}", base::Clock::System.now_ns());
+        let namespace = format!("trefoil-test-{}", crate::harness::now_ns());
         let cluster =
             Self { kubeconfig, namespace, api: KubernetesApi::new(&config).unwrap(), storage, folder };
         let object = json!({"metadata": {"name": cluster.namespace, "labels": {"test": cluster.namespace}}});

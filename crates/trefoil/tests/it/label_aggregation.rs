@@ -53,7 +53,7 @@ async fn rates_stay_right_when_a_node_is_killed() {
     for node in [&a, &b, &c] {
         node.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
     }
-    let midnight_s = (base::Clock::System.now_ns() / 1_000_000_000 / DAY_S - 3) * DAY_S;
+    let midnight_s = (crate::harness::now_ns() / 1_000_000_000 / DAY_S - 3) * DAY_S;
     push(&a, "teams_total", "k8s_namespace_name", midnight_s).await;
     push(&a, "requests_total", "pod", midnight_s).await;
     let check = async |node: &Server| {

@@ -43,7 +43,7 @@ async fn a_profile_in_the_files_of_amazon_opens_the_bucket() {
         ("AWS_METADATA_ENDPOINT", "http://127.0.0.1:9".to_owned()),
     ];
     server.start().await;
-    let stream = Stream::generate("profile", &base::Clock::System.now_ns().to_string());
+    let stream = Stream::generate("profile", &crate::harness::now_ns().to_string());
     server.push(&stream.body()).await;
     server.flush().await;
     assert!(stream.read(&server).await == stream.rows);
@@ -83,7 +83,7 @@ async fn an_idle_server_does_not_list_its_bucket_and_sees_a_restore() {
         (Server::new(&format!("storage: {{{}, {s3}}}", own_prefix("idle"))), Server::new(""));
     server.add_config("alertmanager: {poll_interval: 1s}\nruler: {enable_api: true, poll_interval: 1s}\n");
     tokio::join!(server.start(), source.start());
-    let stream = Stream::generate("restored", &base::Clock::System.now_ns().to_string());
+    let stream = Stream::generate("restored", &crate::harness::now_ns().to_string());
     source.push(&stream.body()).await;
     source.flush().await;
     let (folder, config) =
@@ -112,11 +112,11 @@ async fn an_idle_server_does_not_list_its_bucket_and_sees_a_restore() {
 
 /// Setting for objects apart from those of other tests and runs: a server that compacts theirs reads more than its own.
 fn own_prefix(name: &str) -> String {
-    format!("object_store: {{storage_prefix: {name}-{}}}", base::Clock::System.now_ns())
+    format!("object_store: {{storage_prefix: {name}-{}}}", crate::harness::now_ns())
 }
 
 async fn survives_loss_of_server(mut server: Server) {
-    let run = base::Clock::System.now_ns().to_string();
+    let run = crate::harness::now_ns().to_string();
     let streams: Vec<Stream> =
         ["web", "db", "odd"].into_iter().map(|app| Stream::generate(app, &run)).collect();
     server.start().await;

@@ -1,6 +1,6 @@
 //! The data of an alert and of a team's pin outlives retention in a cluster that loses a node.
 
-use crate::harness::{Client, Server, free_ports, now_ns, program, wait_for};
+use crate::harness::{Client, Server, TestClock, free_ports, now_ns, program, wait_for};
 use base::unit::{MINUTE_NS, MS_NS, SECOND_NS};
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -226,6 +226,7 @@ async fn only_pinned_data_outlives_retention_in_a_cluster_with_a_killed_node() {
 
 #[tokio::test]
 async fn a_delete_request_wins_and_pins_are_audited_and_backed_up() {
+    let _clock = TestClock::start();
     let settings = "limits_config: {max_pinned_size_bytes: 1MB}\n\
         compactor: {delete_request_cancel_period: 0s, compaction_interval: 1s, retention_delete_delay: 0s}";
     let mut server = Server::with_tokens("", settings);

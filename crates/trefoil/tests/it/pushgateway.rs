@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const RECORDED: &str = include_str!("pushgateway/recorded.jsonl");
 
 fn now_seconds() -> f64 {
-    base::Clock::System.now_ns() as f64 / 1e9
+    crate::harness::now_ns() as f64 / 1e9
 }
 
 /// All series in the form of the recording.

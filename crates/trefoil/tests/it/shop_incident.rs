@@ -43,7 +43,7 @@ impl Shop {
         let other = token(&["--tenant", "other", "--read", "--write"]);
         server.start().await;
         let shop = Self { server, reader, writer, other };
-        shop.fill(base::Clock::System.now_ns()).await;
+        shop.fill(crate::harness::now_ns()).await;
         let query = json!({"query": "ALERTS{alertstate=\"firing\"}", "since": "1m"});
         let history = json!({"service": "trefoil", "text": "active_since"});
         wait_for("the alert fires", async || {

@@ -52,7 +52,7 @@ fn node(name: &str, target: &str, bucket: &Path, join: &[String]) -> Server {
 }
 
 async fn push(node: &Server, service: &str, durations: &[i64]) -> bool {
-    let now_ns = base::Clock::System.now_ns();
+    let now_ns = crate::harness::now_ns();
     let span = |ns: &i64| {
         json!({
             "traceId": format!("{now_ns:032x}"), "spanId": format!("{ns:016x}"), "kind": 2, "name": "GET",

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 /// Sends one sample of the metric `name` with the present time.
 async fn write_sample(server: &Server, name: &str, value: f64) {
-    let now_ns = base::Clock::System.now_ns().to_string();
+    let now_ns = crate::harness::now_ns().to_string();
     let gauge = json!({"dataPoints": [{"timeUnixNano": now_ns, "asDouble": value}]});
     let body =
         json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": [{"name": name, "gauge": gauge}]}]}]});

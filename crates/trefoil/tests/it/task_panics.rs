@@ -20,7 +20,7 @@ async fn flushes_go_on_after_a_panic_of_their_loop() {
     wait_for_metric(&server, "trefoil_task_panics_total", "task=\"flush\"").await;
     assert!(server.log_tail().contains("a task panicked and will start again"), "{}", server.log_tail());
 
-    let now_ns = base::Clock::System.now_ns().to_string();
+    let now_ns = crate::harness::now_ns().to_string();
     server.push(&json!({"streams": [{"stream": {"app": "shop"}, "values": [[now_ns, "paid"]]}]})).await;
     wait_for_metric(&server, "trefoil_store_runs_flushed_total", "logs").await;
     assert_eq!(http_client().get(format!("{}/ready", server.url())).send().await.unwrap().status(), 200);

@@ -184,7 +184,7 @@ async fn rights_and_limits_apply(shop: &Shop) {
 
 /// Two days take two requests. Each has an extreme value that lasts for one scrape.
 async fn short_peaks_are_found(shop: &Shop) {
-    let now_ns = base::Clock::System.now_ns();
+    let now_ns = crate::harness::now_ns();
     let mut points = Vec::new();
     for (hours, values) in [(30, [1, -7, 1]), (2, [1, 900, 1])] {
         for (seconds, value) in [0, 15, 30].into_iter().zip(values) {

@@ -191,7 +191,7 @@ impl Arrivals {
 
     /// Reads all lines that have come since the last call. Later ones are left for the next: a fast writer would never let this end.
     async fn read(&mut self, server: &Server) {
-        let end_ns = base::Clock::System.now_ns();
+        let end_ns = crate::harness::now_ns();
         loop {
             let params = [
                 ("query", "{job=\"test\"}".to_owned()),
@@ -236,7 +236,7 @@ fn lines_min() -> u64 {
 #[tokio::test(flavor = "multi_thread")]
 async fn each_line_arrives_once_and_in_order() {
     let seed = seed();
-    let (mut random, begin_ns) = (Random(seed | 1), base::Clock::System.now_ns());
+    let (mut random, begin_ns) = (Random(seed | 1), crate::harness::now_ns());
     let dir = tempfile::tempdir().unwrap();
     let logs = dir.path().join("logs");
     fs::create_dir(&logs).unwrap();

@@ -40,7 +40,7 @@ fn line(number: u64) -> String {
 async fn measure(chunks: usize, chunk_lines: usize, encoding: Encoding) -> Measurement {
     let texts: Vec<String> = (0..100_003).map(line).collect();
     let (mut texts, mut bytes) = (texts.iter().map(String::as_str).cycle(), 0);
-    let (now_ns, mut bucket) = (base::Clock::System.now_ns(), OldBucket::new(encoding));
+    let (now_ns, mut bucket) = (crate::harness::now_ns(), OldBucket::new(encoding));
     for at in 0..chunks {
         let start_ns = now_ns - (1 + at as i64 % 5) * DAY_NS;
         let lines: Vec<_> =

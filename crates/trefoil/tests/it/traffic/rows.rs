@@ -32,7 +32,7 @@ impl Row {
 
 /// Timestamp of the first rows. It is an hour ago, so that no row lies in the future.
 pub fn begin_ns() -> i64 {
-    (base::Clock::System.now_ns() - HOUR_NS) / SECOND_NS * SECOND_NS
+    (crate::harness::now_ns() - HOUR_NS) / SECOND_NS * SECOND_NS
 }
 
 /// A push request.

@@ -119,7 +119,7 @@ impl Alerts {
 impl Inner {
     /// Pushes a sample with the current time until it is acknowledged.
     async fn write(&self, tenant: &str, labels: &[(&str, &str)], value: f64) {
-        let series = samples::series(labels, value, base::Clock::System.now_ns());
+        let series = samples::series(labels, value, crate::harness::now_ns());
         let (request, server) = (samples::request([series]), self.server.of_tenant(tenant.to_owned()));
         load::deliver(&self.client, &server, &request).await;
     }
