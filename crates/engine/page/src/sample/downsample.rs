@@ -143,25 +143,20 @@ fn steps(line: &[&Point]) -> Vec<usize> {
     (1..line.len()).filter(|at| change(*at) > STEP_FACTOR * *median).collect()
 }
 
-/// Returns at most `count` of the ascending `steps`, which are more, so that a long outage stays among many single failures. The weight
-/// of a step is its change times the duration of the shorter level beside it.
+/// Returns at most `count` of the ascending `steps`, which are more: those around the weightiest levels, so that a long outage stays
+/// among many single failures. A level is the samples between two steps. Its weight is the sum of their distances from the mean.
 fn weightiest_steps(line: &[&Point], steps: &[usize], count: usize) -> Vec<usize> {
-    let level_starts: Vec<usize> = [&[0], steps, &[line.len() - 1]].concat();
-    let weigh = |starts: &[usize]| {
-        let [previous, step, next] = [0, 1, 2].map(|at| line[starts[at]]);
-        let level_ns = (step.ts_ns - previous.ts_ns).min(next.ts_ns - step.ts_ns);
-        let change = (step.value - line[starts[1] - 1].value).abs();
-        (starts[1], change * level_ns as f64)
-    };
-    let mut weights: Vec<(usize, f64)> = level_starts.windows(3).map(weigh).collect();
-    weights.sort_by(|(_, one), (_, other)| other.total_cmp(one));
-    // Keeping only some of several similar steps could part a fall from its rise.
-    let (_, first_dropped) = weights[count];
-    weights
-        .into_iter()
-        .take_while(|(_, weight)| *weight > 2.0 * first_dropped)
-        .map(|(step, _)| step)
-        .collect()
+    let mean = line.iter().map(|point| point.value).sum::<f64>() / line.len() as f64;
+    let weigh = |level: &[&Point]| level.iter().map(|point| (point.value - mean).abs()).sum::<f64>();
+    let edges: Vec<usize> = [&[0], steps, &[line.len()]].concat();
+    let mut levels: Vec<(f64, &[usize])> =
+        edges.windows(2).map(|edges| (weigh(&line[edges[0]..edges[1]]), edges)).collect();
+    levels.sort_by(|(one, _), (other, _)| other.total_cmp(one));
+    // Keeping only some of many similar levels would take space and show no more.
+    let (first_dropped_weight, _) = levels[count / 2];
+    let kept =
+        levels.into_iter().take(count / 2).take_while(|(weight, _)| *weight > 2.0 * first_dropped_weight);
+    kept.flat_map(|(_, edges)| edges).copied().filter(|edge| (1..line.len()).contains(edge)).collect()
 }
 
 /// Adds the samples to `kept` with which the area below the line stays nearly as it was, unless its relative error is within

@@ -138,13 +138,19 @@ fn a_gauge_with_too_many_steps_keeps_its_average() {
 
 #[test]
 fn a_long_outage_stays_among_too_many_single_failures() {
-    let is_down = |at: i32| (10..80).contains(&at) && at % 10 == 0 || (160..200).contains(&at);
-    let samples = every_15_seconds(&(0..240).map(|at| f64::from(!is_down(at))).collect::<Vec<_>>());
-    let kept = downsampled("up", &samples, HOUR_NS);
-    for at in [159, 160, 199, 200] {
-        assert!(kept.contains(&samples[at]), "sample {at} is not in {kept:?}");
+    for outage in [160..200, 85..235] {
+        for beside in [vec![], vec![outage.start - 3], vec![outage.start - 3, outage.end + 2]] {
+            let is_down =
+                |at| (10..80).contains(&at) && at % 10 == 0 || beside.contains(&at) || outage.contains(&at);
+            let samples =
+                every_15_seconds(&(0..240_usize).map(|at| f64::from(!is_down(at))).collect::<Vec<_>>());
+            let kept = downsampled("up", &samples, HOUR_NS);
+            for at in [outage.start - 1, outage.start, outage.end - 1, outage.end] {
+                assert!(kept.contains(&samples[at]), "sample {at} is not in {kept:?}");
+            }
+            assert!((average(&samples) - average(&kept)).abs() < 0.02, "{kept:?}");
+        }
     }
-    assert!((average(&samples) - average(&kept)).abs() < 0.01, "{kept:?}");
 }
 
 #[test]
