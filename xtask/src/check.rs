@@ -29,12 +29,17 @@ pub fn run(args: &[String]) -> Result<(), String> {
     };
     let selection = Selection::of(&files, &project);
     print_plan(&selection);
+    let tasks: Vec<Task> =
+        selection.steps.into_iter().map(|(name, scope)| task(name, scope)).collect::<Result<_, _>>()?;
+    for Task { step, .. } in steps::with_needs(tasks.clone())? {
+        if step.kind == Kind::Install {
+            println!("It first installs what is missing with `{}`, which may need root.", step.command);
+        }
+    }
     if !options.is_empty() {
         return Ok(());
     }
-    ci::run_tasks(
-        selection.steps.into_iter().map(|(name, scope)| task(name, scope)).collect::<Result<_, _>>()?,
-    )
+    ci::run_tasks(tasks)
 }
 
 fn task(name: &str, scope: Scope) -> Result<Task, String> {

@@ -127,8 +127,12 @@ fn is_documentation(file: &str) -> bool {
 fn reads(code: &str, file: &str) -> bool {
     code.split('"').filter_map(|text| text.rsplit_once("../")).any(|(_, path)| {
         let start = path.split('{').next().unwrap_or_default();
-        let within_crates = file.strip_prefix("crates/").unwrap_or(file);
-        !start.is_empty() && (file.starts_with(start) || within_crates.starts_with(start))
+        // A placeholder may complete a name.
+        let is_open = start.len() < path.len() || start.ends_with('/');
+        let leads_to = |file: &str| {
+            file.strip_prefix(start).is_some_and(|rest| is_open || rest.is_empty() || rest.starts_with('/'))
+        };
+        !start.is_empty() && (leads_to(file) || file.strip_prefix("crates/").is_some_and(leads_to))
     })
 }
 
@@ -146,8 +150,7 @@ fn tests(file: &str, package: &Package, project: &Project) -> Vec<String> {
         // The module `rule_limits` is about `serve/rules/src/store.rs` and `serve/api/src/rules/list.rs`.
         let subjects = if file.ends_with(".rs") { file } else { &package.name };
         let subjects: Vec<&str> = subjects.split(['/', '_', '.']).map(singular).collect();
-        let is_about =
-            |module: &&str| module.split('_').next().is_some_and(|word| subjects.contains(&singular(word)));
+        let is_about = |module: &&str| module.split('_').any(|word| subjects.contains(&singular(word)));
         modules
             .extend(process_tests(project).map(|(module, _)| module).filter(is_about).chain([SMOKE_TESTS]));
     }

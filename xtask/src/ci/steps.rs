@@ -168,6 +168,15 @@ pub const STEPS: &[Step] = &[
         ],
         ..SUITE
     },
+    // Without nextest, tests share a process. This sample has test clocks beside each other, and suites that take turns.
+    Step {
+        name: "one-process",
+        command: "cargo test --workspace --test it -- passing_time::a_clock passing_time::retention alerts::one_rule \
+                  crash::logs::kills security::",
+        needs: &["test-programs"],
+        paths: &["crates/trefoil/tests/it/harness", "crates/trefoil/tests/it/suite.rs"],
+        ..SUITE
+    },
     // `cargo x check` finds the paths of these tests in the manifests and sources.
     Step {
         name: "tests",
