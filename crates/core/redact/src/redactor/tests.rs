@@ -328,6 +328,12 @@ fn random_texts_cause_no_panic_and_json_stays_valid() {
     }
 }
 
+/// CPU time of this thread. On a busy host, the wall clock would count the waits of long runs and not of short ones.
+fn thread_cpu_ns() -> i64 {
+    let time = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
+    time.tv_sec * base::unit::SECOND_NS + time.tv_nsec
+}
+
 #[test]
 fn repeated_pieces_take_linear_time() {
     let redactor = Redactor::new(&[]).unwrap();
@@ -347,11 +353,11 @@ fn repeated_pieces_take_linear_time() {
     for (before, piece, after) in
         pieces.chain(others.map(|(before, piece, after)| (before, piece.to_owned(), after)))
     {
-        // The least of some attempts, because other tests run at the same time.
+        // The least of some attempts, because other tests share the processor's caches.
         let time = |count: usize| {
-            let (text, start) = ([before, &piece.repeat(count), after].concat(), std::time::Instant::now());
+            let (text, start) = ([before, &piece.repeat(count), after].concat(), thread_cpu_ns());
             redactor.text(&text);
-            start.elapsed()
+            thread_cpu_ns() - start
         };
         assert!((0..5).any(|_| time(2000) < 60 * time(100)), "{piece:?}");
     }
