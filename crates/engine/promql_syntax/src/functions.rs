@@ -67,7 +67,12 @@ macro_rules! functions {
 
             /// Finds a function by its name in queries.
             pub fn from_name(name: &str) -> Option<Self> {
-                Some(match name { $($($name => Self::$variant,)*)* _ => return None })
+                Some(match name {
+                    $($($name => Self::$variant,)*)*
+                    // The name in Prometheus 2, which Grafana's query builder offers.
+                    "holt_winters" => Self::DoubleExponentialSmoothing,
+                    _ => return None,
+                })
             }
 
             /// Arguments and result type.
