@@ -16,6 +16,9 @@ const LIMIT_DEFAULT: usize = 100;
 /// Length of a range without `start`.
 const SINCE_DEFAULT_NS: i64 = HOUR_NS;
 
+/// Smallest time that is read as microseconds; it lies in April 1970. Grafana asks for a trace by id with milliseconds.
+const MICROSECONDS_MIN: i64 = 9_000_000_000_000;
+
 /// `/api/traces/{id}`
 pub async fn trace(Path(id): Path<String>, request: QueryRequest) -> HttpResult {
     let mut traces = Traces::default();
@@ -57,11 +60,12 @@ pub fn limit(request: &QueryRequest, name: &str) -> HttpResult<usize> {
     }
 }
 
-/// The range from `start` to `end`, in Unix microseconds; `None` without both.
+/// The range from `start` to `end`, in Unix microseconds or milliseconds; `None` without both.
 fn range(request: &QueryRequest) -> HttpResult<Option<TimeRange>> {
     let time = |name: &str| match request.params.get(name) {
         "" => Ok(None),
         text => match text.parse::<i64>() {
+            Ok(time_ms @ 0..MICROSECONDS_MIN) => Ok(Some(time_ms.saturating_mul(1_000_000))),
             Ok(time_us) => Ok(Some(time_us.saturating_mul(1000))),
             Err(_) => Err(HttpError::bad_request(format!("unable to parse param '{name}': {text:?}"))),
         },

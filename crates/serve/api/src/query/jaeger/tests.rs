@@ -82,6 +82,18 @@ async fn traces_are_found_by_the_properties_of_a_span() {
 }
 
 #[tokio::test]
+async fn the_range_of_a_trace_may_be_in_milliseconds() {
+    let service = service().await;
+    for (range, status) in [
+        ("start=1741640300000000&end=1741640400000000", 200),
+        ("start=1741640300000&end=1741640400000", 200),
+        ("start=1741540300000&end=1741540400000", 404),
+    ] {
+        assert_eq!(get(&service, &format!("/traces/1a?{range}")).await.0, status, "{range}");
+    }
+}
+
+#[tokio::test]
 async fn errors_have_jaegers_envelope() {
     let service = service().await;
     for (path, code, text) in [
