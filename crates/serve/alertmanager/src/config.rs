@@ -4,6 +4,7 @@ mod editable;
 pub(crate) mod fragment;
 mod inherited;
 mod masked;
+mod own_keys;
 pub(crate) mod size;
 
 pub use crate::global::GlobalConfig;
@@ -95,6 +96,8 @@ pub struct InhibitRule {
 pub struct Config {
     /// Text of the file without its secrets.
     pub masked_text: String,
+    /// Places of the keys that only Trefoil has, such as a receiver's schedule.
+    pub own_keys: Vec<String>,
     /// Defaults of receivers.
     pub global: GlobalConfig,
     /// Root of the routing tree.
@@ -132,7 +135,8 @@ impl Config {
         author: Author,
         reserve: &mut dyn FnMut(usize) -> Result<()>,
     ) -> Result<Self> {
-        let ReadFile { file, masked_text, secrets, left_out } = ReadFile::new(text, author, reserve)?;
+        let ReadFile { file, masked_text, own_keys, secrets, left_out } =
+            ReadFile::new(text, author, reserve)?;
         let route = file.route.ok_or_else(|| Error::invalid("no routes provided"))?;
         reserve(route.estimated_bytes(0))?;
         reserve(file.inhibit_rules.iter().map(InhibitRuleConfig::estimated_bytes).sum())?;
@@ -161,6 +165,7 @@ impl Config {
         check_names(&route, &receivers.keys().collect(), &intervals.keys().collect())?;
         Ok(Self {
             masked_text,
+            own_keys,
             left_out,
             author,
             secrets,
@@ -186,6 +191,7 @@ impl Config {
 struct ReadFile {
     file: ConfigFile,
     masked_text: String,
+    own_keys: Vec<String>,
     secrets: Secrets,
     left_out: Vec<String>,
 }
@@ -198,7 +204,7 @@ impl ReadFile {
         reserve(size::of_tree(&tree))?;
         let mut file = tree.read().map_err(invalid)?;
         let values = masked::values_of(&tree, text).map(|(_, values)| values).unwrap_or_default();
-        let masked_text = masked(&tree, &values);
+        let (masked_text, own_keys) = masked(&tree, &values);
         let is_operators = author == Author::Operator;
         let left_out = if is_operators { Vec::new() } else { tree.remove_local_values() };
         if let Some(place) = left_out.first() {
@@ -210,7 +216,7 @@ impl ReadFile {
         let is_file = |value: &&ConfigValue| is_operators && value.role == ValueRole::Local;
         let files = values.iter().filter(is_file).map(|value| value.text.clone()).collect();
         let texts = values.iter().filter(|value| value.is_hidden).map(|value| value.text.as_str());
-        Ok(Self { file, masked_text, secrets: Secrets::new(texts, files), left_out })
+        Ok(Self { file, masked_text, own_keys, secrets: Secrets::new(texts, files), left_out })
     }
 }
 

@@ -223,6 +223,23 @@ async fn amtool_reads_alerts_and_manages_silences() {
     assert!(config.contains("http://secret") && !config.contains("/hook"), "{config}");
 }
 
+#[tokio::test]
+#[ignore = "needs Alertmanager"]
+async fn amtool_reads_routes_beside_the_keys_that_only_trefoil_has() {
+    let mut server = Server::with_defaults();
+    let config = "route: {receiver: shop, routes: [{receiver: anna, matchers: [team=a], wait_for_cause: true}]}\n\
+        receivers:\n\
+        - {name: shop, schedule: {people: [anna], starts: 2026-01-05 09:00, shift: 1w}, escalation: [{after: 5m, receiver: anna}]}\n\
+        - {name: anna, webhook_configs: [{url: 'http://127.0.0.1:9'}]}\n";
+    let file = server.dir().join("alertmanager.yml");
+    std::fs::write(&file, config).unwrap();
+    server.add_config(&format!("alertmanager: {{fallback_config_file: {}}}\n", file.display()));
+    server.start().await;
+    assert_eq!(amtool(&server, &["config", "routes", "test", "team=a"]).trim(), "anna");
+    let shown = amtool(&server, &["config", "show"]);
+    assert!(shown.contains("# Also in force: schedule of receiver \"shop\""), "{shown}");
+}
+
 const KILL_RULES: &str = "
 groups:
 - name: g

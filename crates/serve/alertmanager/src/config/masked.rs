@@ -1,6 +1,6 @@
 //! Finds the secrets of a configuration by their types, and hides them before clients see it.
 
-use super::ConfigFile;
+use super::{ConfigFile, own_keys};
 use crate::secrets::MASK;
 use config::masked::is_secret;
 use config::yaml::{self, Scalar, Tree, ValueRole};
@@ -57,13 +57,17 @@ pub fn values_of(tree: &Tree, text: &str) -> Option<(String, Vec<ConfigValue>)> 
     Some((text, values))
 }
 
-/// The configuration in `tree` without the secrets among its `values`.
-pub fn masked(tree: &Tree, values: &[ConfigValue]) -> String {
+/// The configuration in `tree` without the secrets among its `values`, in a form that `amtool` reads, and the places of the keys that
+/// only Trefoil has. The text names those in comments.
+pub fn masked(tree: &Tree, values: &[ConfigValue]) -> (String, Vec<String>) {
     let mut file = tree.to_masked_value(&mut values.iter().map(mask));
     if let Some(sections) = file.as_object_mut() {
         sections.retain(|name, _| !UNUSED_SECTIONS.contains(&name.as_str()));
     }
-    yaml::to_string(&file).unwrap_or_default()
+    let places = own_keys::remove(&mut file);
+    let mut text = yaml::to_string(&file).unwrap_or_default();
+    text.extend(places.iter().flat_map(|place| ["\n# Also in force: ", place]));
+    (text, places)
 }
 
 /// The text that stands for `value`, in a form that `amtool` accepts at its key.

@@ -22,8 +22,11 @@ pub fn is_wanted(headers: &HeaderMap) -> bool {
 
 /// Whether Grafana's alerting asks. Other parts of Grafana accept only JSON.
 pub fn is_grafana(headers: &HeaderMap) -> bool {
+    is_from_grafana(headers) && matches!(text(headers, header::ACCEPT), "" | "*/*")
+}
+
+fn is_from_grafana(headers: &HeaderMap) -> bool {
     text(headers, header::USER_AGENT).starts_with("Grafana/")
-        && matches!(text(headers, header::ACCEPT), "" | "*/*")
 }
 
 fn text(headers: &HeaderMap, name: HeaderName) -> &str {
@@ -78,11 +81,29 @@ pub async fn get(
 }
 
 /// Replaces the configuration.
-pub async fn set(State(context): State<Context>, tenants: Tenants, body: String) -> HttpResult {
+pub async fn set(
+    State(context): State<Context>,
+    tenants: Tenants,
+    headers: HeaderMap,
+    body: String,
+) -> HttpResult {
     check_enabled(&context)?;
     let files = task::run_blocking(move || ConfigFiles::parse(&body)).await?;
-    alertmanager(&context, &tenants).await?.set_config_files(Some(files)).await?;
+    let alertmanager = alertmanager(&context, &tenants).await?;
+    if is_from_grafana(&headers) {
+        check_grafana_drops_nothing(&alertmanager.setup().config.own_keys)?;
+    }
+    alertmanager.set_config_files(Some(files)).await?;
     Ok(StatusCode::CREATED.into_response())
+}
+
+/// Grafana saves only the keys that its own types have, so it would end an on-call schedule without anybody noticing.
+fn check_grafana_drops_nothing(own_keys: &[String]) -> HttpResult<()> {
+    let Some(place) = own_keys.first() else { return Ok(()) };
+    Err(HttpError::bad_request(format!(
+        "saving from Grafana would remove the {place}, because Grafana does not know that key; change this configuration in \
+         Trefoil's UI or with mimirtool"
+    )))
 }
 
 /// Deletes the configuration, so that the one of the server is used again.
