@@ -36,6 +36,7 @@ use crate::query::tempo::streaming::HttpApi;
 use crate::query::trefoil::{deletes, documents, marks};
 use crate::query::{grafana, jaeger, loki, prometheus, tempo, trefoil, zipkin};
 use crate::reports;
+use crate::rules::data_source::DataSource;
 use crate::rules::{ingest, manage, noise, status};
 use crate::tenant::Audience::{Admins, AnyPolicy};
 use crate::tenant::RequiredPermission;
@@ -102,7 +103,7 @@ fn ingest_preview() -> Table {
         .admit(AnyPolicy)
 }
 
-/// Loki's queries. They wait in the query queue.
+/// Loki's queries, below `/loki` and without it. They wait in the query queue.
 fn loki_queries() -> Table {
     Table::new()
         .route("/loki/api/v1/query_range", get_or_post(loki::query::range))
@@ -269,7 +270,7 @@ fn linked_pages() -> Table {
         .route("/tsdb-status", get(web::server_page))
 }
 
-/// Prometheus' queries, below `/prometheus/api/v1` and `/api/v1`. They wait in the query queue.
+/// Prometheus' queries, below `/prometheus/api/v1`, `/mimir/api/v1` and `/api/v1`. They wait in the query queue.
 fn prometheus_queries() -> Table {
     Table::new()
         .route("/query", get_or_post(prometheus::query::instant))
@@ -473,6 +474,8 @@ fn agent_endpoints() -> Table {
 fn web_endpoints() -> Table {
     Table::new()
         .route("/", get(web::root))
+        .route("/prometheus/", get(web::redirect_from_api))
+        .route("/mimir/", get(web::redirect_from_api))
         .route("/ui", get(web::redirect))
         .route("/ui/", get(web::page))
         .route("/ui/{place}", get(web::page))
@@ -605,9 +608,11 @@ fn query_endpoints(context: &Context, queue: &QueryQueue) -> Table {
     let tempo = queued(tempo_queries()).merge(tempo_endpoints());
     let jaeger = |queries| queued(queries).map(|router| router.route_layer(from_fn(jaeger::error_envelope)));
     let tail_limiter = Extension(loki::tail::TailLimiter::new(context.registry()));
-    queued(loki_queries())
-        .merge(loki_endpoints().map(|router| router.layer(tail_limiter)))
+    let loki = queued(loki_queries()).merge(loki_endpoints().map(|router| router.layer(tail_limiter)));
+    loki.clone()
+        .nest("/loki", loki)
         .nest("/prometheus/api/v1", prometheus.clone())
+        .nest("/mimir/api/v1", prometheus.clone())
         .nest("/api/v1", prometheus)
         .nest("/tempo", tempo.clone().merge(queued(tempo_search())))
         .merge(tempo)
@@ -618,6 +623,18 @@ fn query_endpoints(context: &Context, queue: &QueryQueue) -> Table {
         .merge(queued(trefoil_queries()))
         .merge(mark_endpoints())
         .merge(delete_endpoints())
+}
+
+/// The rules of Grafana's data sources, at the paths that Grafana appends to their base URLs.
+fn data_source_rules() -> Table {
+    let of = |source: DataSource, table: Table| table.map(|router| router.layer(Extension(source)));
+    let loki = Table::new()
+        .nest("/loki/prometheus/api/v1", rule_states())
+        .nest("/loki/api/prom/rules", rule_endpoints(Origin::LokiApi));
+    let mimir = Table::new()
+        .nest("/mimir/api/v1", rule_states())
+        .nest("/mimir/config/v1/rules", rule_endpoints(Origin::PrometheusApi));
+    of(DataSource::Loki, loki).merge(of(DataSource::Mimir, mimir))
 }
 
 /// Endpoints of the role `ruler`.
@@ -631,7 +648,8 @@ fn ruler_endpoints(context: &Context, queue: &QueryQueue) -> Table {
         .nest("/api/prom/rules", rule_endpoints(Origin::LokiApi))
         .nest("/api/v1/rules", rule_group_endpoints(Origin::PrometheusApi))
         .nest("/prometheus/config/v1/rules", rule_endpoints(Origin::PrometheusApi))
-        .nest("/config/v1/rules", rule_endpoints(Origin::PrometheusApi));
+        .nest("/config/v1/rules", rule_endpoints(Origin::PrometheusApi))
+        .merge(data_source_rules());
     // Grafana takes the Alertmanager for one without tenants if `/api/v2/status` exists.
     let alerts = Table::new()
         .nest("/api/v2", alertmanager_endpoints())

@@ -1,5 +1,6 @@
 //! Rules and alerts, in the APIs of Loki, Mimir and Prometheus.
 
+pub mod data_source;
 pub mod ingest;
 mod listing;
 pub mod manage;

@@ -46,6 +46,11 @@ pub async fn redirect() -> Redirect {
     Redirect::temporary("ui/")
 }
 
+/// `GET /prometheus/` and `GET /mimir/`, with which some clients test their connection.
+pub async fn redirect_from_api() -> Redirect {
+    Redirect::temporary("../ui/")
+}
+
 /// `GET /status`: Prometheus' page about the server.
 pub async fn server_page() -> Redirect {
     Redirect::temporary("ui/server")

@@ -1,5 +1,6 @@
 //! Groups, rules and alerts as JSON, piece by piece: one rule can have more alerts than an answer may hold in memory.
 
+use super::data_source::RuleScope;
 use crate::context::Context;
 use crate::error::HttpResult;
 use crate::list_reply::ListReply;
@@ -55,11 +56,16 @@ impl Listing {
         Ok(listing)
     }
 
-    /// Answers with the alerts that the caller may see, whichever group has made them.
-    pub async fn reply_alerts(context: &Context, tenants: &Tenants, missing: &MissingData) -> HttpResult {
-        let (listing, items) =
-            (Self::gather_all(context, tenants, missing).await?, |listed: ListedGroup| listed.alerts());
-        listing.reply(context, tenants, ("alerts", String::new()), Box::new(items)).await
+    /// Answers with the alerts that the caller may see, whichever group in `scope` has made them.
+    pub async fn reply_alerts(
+        context: &Context,
+        tenants: &Tenants,
+        scope: RuleScope,
+        missing: &MissingData,
+    ) -> HttpResult {
+        let mut listing = Self::gather_all(context, tenants, missing).await?;
+        listing.groups.retain(|listed| scope.contains(&listed.group));
+        listing.reply(context, tenants, ("alerts", String::new()), Box::new(ListedGroup::alerts)).await
     }
 
     async fn gather_all(context: &Context, tenants: &Tenants, missing: &MissingData) -> HttpResult<Self> {

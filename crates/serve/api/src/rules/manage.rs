@@ -1,6 +1,7 @@
 //! Management of rule groups as YAML, below `/loki/api/v1/rules`, `/api/prom/rules` and `/prometheus/config/v1/rules`.
 //! Grafana's rule editor, `lokitool`, `mimirtool` and `cortextool` use it and search for some of the texts.
 
+use super::data_source::RuleScope;
 use super::listing::is_visible;
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
@@ -17,7 +18,7 @@ use model::Tenant;
 use policy::Policy;
 use quota::ObjectKind;
 use rules::file::to_yaml;
-use rules::group::Origin;
+use rules::group::{Group, Origin};
 use rules::owner::Caller;
 use rules::store::{NO_GROUPS, RuleStore, StoredGroup};
 use std::collections::BTreeSet;
@@ -41,13 +42,35 @@ const PROTECTED_HEADER: HeaderName = HeaderName::from_static("x-mimir-ruler-prot
 pub async fn all(
     State(context): State<Context>,
     Extension(origin): Extension<Origin>,
+    scope: RuleScope,
     tenants: Tenants,
 ) -> HttpResult {
     let groups = match store(&context, "ListRules") {
-        Ok(store) => store.groups(tenants.single()?, origin, None)?,
+        Ok(store) => {
+            let tenant = tenants.single()?;
+            with_files(store.groups(tenant, origin, None)?, scope.file_groups(&context, tenant, None)).await?
+        }
         Err(_) => Vec::new(),
     };
     list(&context, &tenants, origin, groups).await
+}
+
+/// `groups` and the groups of `files`, sorted by namespace.
+async fn with_files(
+    mut groups: Vec<Arc<StoredGroup>>,
+    files: Vec<Arc<Group>>,
+) -> base::Result<Vec<Arc<StoredGroup>>> {
+    if files.is_empty() {
+        return Ok(groups);
+    }
+    task::run_blocking(move || {
+        for group in files {
+            groups.push(Arc::new(StoredGroup::of_file(group)?));
+        }
+        groups.sort_by(|a, b| a.group().key.namespace.cmp(&b.group().key.namespace));
+        Ok(groups)
+    })
+    .await
 }
 
 /// Answers with the visible ones of `groups`, which are sorted by namespace.
@@ -104,14 +127,17 @@ fn protection_headers<'a>(
 ///
 /// # Errors
 /// 403 for a namespace outside the folders of the caller, and for a protected one unless the request names it in [`OVERRIDE_HEADER`].
+/// 400 for a file.
 fn writer<'a>(
     context: &Context,
     tenants: &'a Tenants,
+    scope: RuleScope,
     namespace: &str,
     headers: &HeaderMap,
 ) -> HttpResult<(&'a Tenant, Policy)> {
     let tenant = tenants.single()?;
     let policy = policy_in_namespace(tenants, namespace)?;
+    scope.check_changeable(context, tenant, namespace)?;
     let mut named = headers
         .get_all(OVERRIDE_HEADER)
         .iter()
@@ -142,11 +168,14 @@ fn no_groups() -> HttpError {
 pub async fn groups(
     State(context): State<Context>,
     Extension(origin): Extension<Origin>,
+    scope: RuleScope,
     tenants: Tenants,
     Path(namespace): Path<String>,
 ) -> HttpResult {
     let store = store(&context, "ListRules").map_err(|_| no_groups())?;
-    let groups = store.groups(tenants.single()?, origin, Some(&namespace))?;
+    let tenant = tenants.single()?;
+    let files = scope.file_groups(&context, tenant, Some(&namespace));
+    let groups = with_files(store.groups(tenant, origin, Some(&namespace))?, files).await?;
     list(&context, &tenants, origin, groups).await
 }
 
@@ -154,12 +183,15 @@ pub async fn groups(
 pub async fn group(
     State(context): State<Context>,
     Extension(origin): Extension<Origin>,
+    scope: RuleScope,
     tenants: Tenants,
     Path((namespace, name)): Path<(String, String)>,
 ) -> HttpResult {
     let (store, tenant) = (store(&context, "GetRuleGroup")?, tenants.single()?);
-    let stored =
-        store.group(tenant, origin, &namespace, &name)?.filter(|stored| is_visible(stored.group(), &tenants));
+    let mut files = scope.file_groups(&context, tenant, Some(&namespace));
+    files.retain(|group| group.key.name == name);
+    let found = with_files(Vec::from_iter(store.group(tenant, origin, &namespace, &name)?), files).await?;
+    let stored = found.into_iter().find(|stored| is_visible(stored.group(), &tenants));
     let stored = stored.ok_or_else(|| HttpError::new(StatusCode::NOT_FOUND, "group does not exist"))?;
     let protected = protection_headers(&context, tenant, [namespace.as_str()].into_iter());
     let reply = ListReply::new(&context, tenant, YAML_FACTOR * stored.item().len() as u64)?;
@@ -174,13 +206,14 @@ pub async fn group(
 pub async fn set_group(
     State(context): State<Context>,
     Extension(origin): Extension<Origin>,
+    scope: RuleScope,
     tenants: Tenants,
     Path(namespace): Path<String>,
     headers: HeaderMap,
     body: String,
 ) -> HttpResult {
     let store = store(&context, "SetRuleGroup")?;
-    let (tenant, policy) = writer(&context, &tenants, &namespace, &headers)?;
+    let (tenant, policy) = writer(&context, &tenants, scope, &namespace, &headers)?;
     let caller = Caller {
         name: tenants.principal().map_or("", |principal| principal.name()),
         policy: storable_policy(&context, &policy)?,
@@ -204,12 +237,13 @@ fn may_federate(tenants: &Tenants, source: &Tenant) -> bool {
 pub async fn delete_group(
     State(context): State<Context>,
     Extension(origin): Extension<Origin>,
+    scope: RuleScope,
     tenants: Tenants,
     Path((namespace, name)): Path<(String, String)>,
     headers: HeaderMap,
 ) -> HttpResult {
     let store = store(&context, "DeleteRuleGroup")?;
-    let (tenant, policy) = writer(&context, &tenants, &namespace, &headers)?;
+    let (tenant, policy) = writer(&context, &tenants, scope, &namespace, &headers)?;
     store.delete_group(tenant, origin, &namespace, &name, &policy).await?;
     Ok(accepted())
 }
@@ -218,12 +252,13 @@ pub async fn delete_group(
 pub async fn delete_namespace(
     State(context): State<Context>,
     Extension(origin): Extension<Origin>,
+    scope: RuleScope,
     tenants: Tenants,
     Path(namespace): Path<String>,
     headers: HeaderMap,
 ) -> HttpResult {
     let store = store(&context, "DeleteNamespace")?;
-    let (tenant, policy) = writer(&context, &tenants, &namespace, &headers)?;
+    let (tenant, policy) = writer(&context, &tenants, scope, &namespace, &headers)?;
     store.delete_namespace(tenant, origin, &namespace, &policy).await?;
     Ok(accepted())
 }

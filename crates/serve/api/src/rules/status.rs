@@ -1,5 +1,6 @@
-//! `/rules` and `/alerts` of Prometheus' API: the groups of all origins with their newest results.
+//! `/rules` and `/alerts` of Prometheus' API: the groups in the request's scope with their newest results.
 
+use super::data_source::RuleScope;
 use super::listing::{ListedGroup, Listing, Parts};
 use super::manage;
 use crate::alerts;
@@ -24,17 +25,18 @@ use serde_json::{Value, json};
 pub async fn rules(
     State(context): State<Context>,
     tenants: Tenants,
+    scope: RuleScope,
     missing: MissingData,
     headers: HeaderMap,
     params: Params,
 ) -> HttpResult {
-    if alerts::config::is_wanted(&headers) {
-        return manage::all(State(context), Extension(Origin::PrometheusApi), tenants).await;
+    if alerts::config::is_wanted(&headers) && !scope.is_of_data_source() {
+        return manage::all(State(context), Extension(Origin::PrometheusApi), scope, tenants).await;
     }
     let filter = RuleFilter::new(&params)?;
     let mut listing = Listing::gather(&context, &tenants, &missing).await?;
     let groups = &mut listing.groups;
-    groups.retain(|listed| filter.accepts_group(&listed.group));
+    groups.retain(|listed| scope.contains(&listed.group) && filter.accepts_group(&listed.group));
     let limit = match params.get("group_limit") {
         "" => usize::MAX,
         text => text.parse().map_err(|_| invalid("group_limit", text))?,
@@ -84,6 +86,7 @@ fn source_name(origin: Origin) -> &'static str {
 pub async fn alerts(
     State(context): State<Context>,
     tenants: Tenants,
+    scope: RuleScope,
     missing: MissingData,
     OriginalUri(uri): OriginalUri,
     secrets: alerts::config::Secrets,
@@ -91,10 +94,10 @@ pub async fn alerts(
 ) -> HttpResult {
     // Grafana asks for alerts only below the URL of a data source for metrics or logs.
     let is_grafana = alerts::config::is_grafana(&headers) && !uri.path().contains("/prometheus/");
-    if is_grafana || alerts::config::is_wanted(&headers) {
+    if (is_grafana || alerts::config::is_wanted(&headers)) && !scope.is_of_data_source() {
         return alerts::config::get(State(context), tenants, secrets, headers).await;
     }
-    Listing::reply_alerts(&context, &tenants, &missing).await
+    Listing::reply_alerts(&context, &tenants, scope, &missing).await
 }
 
 /// Returns the Alertmanagers that get the alerts.

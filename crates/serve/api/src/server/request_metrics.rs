@@ -119,6 +119,7 @@ fn metric_of_product(route: &str) -> Option<&'static Metric> {
     if begins_with(&["prometheus", "api_v1", "otlp_v1_metrics", "v1_metrics", "alertmanager"]) {
         Some(&MIMIR_DURATION)
     } else if begins_with(&[
+        "tempo",
         "api_search",
         "api_traces",
         "api_v2",
@@ -134,7 +135,9 @@ fn metric_of_product(route: &str) -> Option<&'static Metric> {
 }
 
 /// Value of the label `route`: `loki_api_v1_label_name_values` for `/loki/api/v1/label/{name}/values`.
+/// The base URLs `/loki` and `/mimir` do not change it, because dashboards select the routes of Loki and Mimir by name.
 fn route_name(path: &str) -> String {
+    let path = path.replacen("/loki/loki/", "/loki/", 1).replacen("/mimir/", "/prometheus/", 1);
     let words = path.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     let name = words.collect::<Vec<_>>().join("_").to_ascii_lowercase();
     if name.is_empty() { "root".to_owned() } else { name }

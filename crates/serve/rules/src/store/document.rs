@@ -33,6 +33,18 @@ pub struct StoredGroup {
 
 impl StoredGroup {
     pub(super) fn new(group: Group, size: GroupSize) -> Result<Self> {
+        Self::with_size(Arc::new(group), size)
+    }
+
+    /// A group from a file in the form of a stored one, to be listed beside those. It counts towards no limit.
+    ///
+    /// # Errors
+    /// The group cannot be written as YAML.
+    pub fn of_file(group: Arc<Group>) -> Result<Self> {
+        Self::with_size(group, GroupSize::default())
+    }
+
+    fn with_size(group: Arc<Group>, size: GroupSize) -> Result<Self> {
         let yaml = to_yaml(&BTreeMap::from([("namespace", [&group.definition])]))?;
         let item = yaml.split_once('\n').map_or("", |(_, item)| item);
         let mut content = item.to_owned();
@@ -42,7 +54,7 @@ impl StoredGroup {
             content.extend(key.lines().map(|line| format!("{indent}{line}\n")));
         }
         let record = Record::new(&group.key.name, content).under(&heading(&group.key.namespace)?);
-        Ok(Self { group: Arc::new(group), record, item_bytes: item.len(), size, replaced: Weak::new() })
+        Ok(Self { group, record, item_bytes: item.len(), size, replaced: Weak::new() })
     }
 
     /// The group as it is evaluated.
