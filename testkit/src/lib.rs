@@ -1,7 +1,8 @@
-//! Ports and child processes for the tests, the benchmarks and the development tasks.
+//! Ports, child processes and schemas for the tests, the benchmarks and the development tasks.
 
 mod child;
 mod ports;
+pub mod schemas;
 
 pub use child::ChildGuard;
 pub use ports::free_ports;

@@ -1,7 +1,7 @@
 //! Answers of Loki's API. Clients written in Go read integers of 64 bits as JSON numbers.
 
-use crate::schemas::decode::Kind::{self, *};
-use crate::schemas::decode::messages;
+use super::Kind::{self, *};
+use super::messages;
 
 const LABELS: Kind = Map(&Text);
 /// Time in seconds and value.

@@ -1,7 +1,7 @@
 //! Answers of Prometheus' HTTP API.
 
-use crate::schemas::decode::Kind::{self, *};
-use crate::schemas::decode::messages;
+use super::Kind::{self, *};
+use super::messages;
 
 const LABELS: Kind = Map(&Text);
 /// Time in seconds and value.

@@ -1,8 +1,8 @@
 //! Messages of Tempo's API and of OTLP, by the names and types of their public definitions. Fields that only the newest Tempo has are
 //! left out, because older versions of Grafana reject them.
 
-use crate::schemas::decode::Kind::{self, *};
-use crate::schemas::decode::messages;
+use super::Kind::{self, *};
+use super::messages;
 
 /// Names with values of any type.
 const ATTRIBUTES: Kind = List(&Message(key_value));

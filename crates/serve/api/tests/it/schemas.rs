@@ -2,17 +2,15 @@
 //! lacks makes a whole panel fail there.
 
 mod decode;
-mod loki;
-mod prometheus;
-mod tempo;
 
 use crate::small_store::{RANGE, S, START, send, service, small_store};
 use axum::Router;
 use axum::body::Body;
 use axum::http::{Request, header};
 use config::Config;
-use decode::{Dialect, Fields, Kind, check_protobuf, faults_of_json};
+use decode::{Dialect, check_protobuf, faults_of_json};
 use serde_json::{Value, json};
+use testkit::schemas::{Fields, Kind, loki, prometheus, tempo};
 use tower::ServiceExt as _;
 
 const TRACE_ID: &str = "0000000000000000000000000abcdef1";

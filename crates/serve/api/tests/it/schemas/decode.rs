@@ -2,35 +2,7 @@
 //! its range rejects the whole answer. In Grafana's backend protobuf's JSON decoder does so.
 
 use serde_json::Value;
-
-/// Type of a value.
-pub enum Kind {
-    Text,
-    /// Bytes; in JSON as base64.
-    Bytes,
-    Bool,
-    Double,
-    Int32,
-    Int64,
-    Uint32,
-    Uint64,
-    Fixed32,
-    Fixed64,
-    /// One of these names; in protobuf its position.
-    Enum(&'static [&'static str]),
-    /// Fields of a message. A function, because messages can contain each other.
-    Message(fn() -> &'static Fields),
-    List(&'static Kind),
-    /// Any keys with values of one type.
-    Map(&'static Kind),
-    /// A list with one value of each type. Only in JSON.
-    Tuple(&'static [Kind]),
-    /// A number as text, as in Prometheus' samples. Only in JSON.
-    NumberText,
-}
-
-/// Fields with their numbers in protobuf, which are 0 where there is only JSON.
-pub type Fields = [(u32, &'static str, Kind)];
+use testkit::schemas::{Fields, Kind};
 
 /// Spelling of integers of 64 bits in JSON.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -40,16 +12,6 @@ pub enum Dialect {
     /// Number: Go's `encoding/json` accepts no text.
     Go,
 }
-
-/// Declares messages: a function for each, with the number, name and type of its fields.
-macro_rules! messages {
-    ($($(#[doc = $doc:literal])* $message:ident { $($number:literal $field:ident: $kind:expr,)* })*) => {
-        $($(#[doc = $doc])* pub fn $message() -> &'static $crate::schemas::decode::Fields {
-            &[$(($number, stringify!($field), $kind)),*]
-        })*
-    };
-}
-pub(crate) use messages;
 
 /// Faults of `value`, each with its path.
 pub fn faults_of_json(value: &Value, kind: &Kind, dialect: Dialect) -> Vec<String> {
