@@ -5,6 +5,7 @@ mod incomplete;
 mod isolation;
 mod outage;
 mod reads;
+mod recordings;
 
 use super::methods::Row;
 use super::*;

@@ -5,7 +5,7 @@ use super::*;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// All texts that a pattern with `(a|b)` stands for.
-fn expand(pattern: &str) -> Vec<String> {
+pub fn expand(pattern: &str) -> Vec<String> {
     let Some((before, rest)) = pattern.split_once('(') else { return vec![pattern.to_owned()] };
     let (choices, after) = rest.split_once(')').unwrap();
     choices.split('|').flat_map(|choice| expand(&format!("{before}{choice}{after}"))).collect()

@@ -1,0 +1,133 @@
+//! Sends the recorded requests of Grafana's data sources, and compares the responses with those of the real servers.
+//! `tests/grafana/README.md` describes the recordings.
+
+use super::canonical::{self, Comparison};
+use crate::harness::{Server, TestClock, now_ns};
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use serde::Deserialize;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::path::Path;
+
+/// The first line of a recording.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Header {
+    now_ns: i64,
+}
+
+/// A request with the response of the real server. A body is in at most one of its three fields.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+struct Exchange {
+    method: String,
+    path: String,
+    headers: BTreeMap<String, String>,
+    body: Option<Value>,
+    body_text: Option<String>,
+    body_base64: Option<String>,
+    status: u16,
+    response: Option<Value>,
+    response_text: Option<String>,
+    response_base64: Option<String>,
+    /// Why only the names and types of the fields are compared.
+    only_shape: Option<String>,
+}
+
+fn bytes(json: Option<&Value>, text: Option<&String>, base64: Option<&String>) -> Vec<u8> {
+    let text = json.map(Value::to_string).or(text.cloned()).map(String::into_bytes);
+    text.or_else(|| base64.map(|text| BASE64_STANDARD.decode(text).unwrap())).unwrap_or_default()
+}
+
+impl Exchange {
+    fn is_push(&self) -> bool {
+        ["/loki/api/v1/push", "/api/v1/write", "/v1/traces"].contains(&self.path.as_str())
+    }
+
+    /// Sends the request, and returns how the response differs from the recorded one.
+    async fn replay(&self, client: &reqwest::Client, server: &Server) -> Option<String> {
+        let request = client.request(self.method.parse().unwrap(), format!("{}{}", server.url(), self.path));
+        let request = self.headers.iter().fold(request, |request, (name, value)| request.header(name, value));
+        let body = bytes(self.body.as_ref(), self.body_text.as_ref(), self.body_base64.as_ref());
+        let response = request.body(body).send().await.unwrap();
+        let (status, ours) = (response.status().as_u16(), response.bytes().await.unwrap());
+        if status != self.status {
+            return Some(format!(
+                "status {status} instead of {}: {}",
+                self.status,
+                String::from_utf8_lossy(&ours)
+            ));
+        }
+        let theirs =
+            bytes(self.response.as_ref(), self.response_text.as_ref(), self.response_base64.as_ref());
+        let comparison = if self.only_shape.is_some() { Comparison::Shape } else { Comparison::Values };
+        let [ours, theirs] =
+            [&ours[..], &theirs].map(|body| canonical::of(&self.path, self.response_base64.is_some(), body));
+        canonical::difference(&ours, &theirs, comparison).filter(|_| !self.is_push())
+    }
+}
+
+/// Replays a recording on a server with default settings whose clock shows the time of the recording: over the head, and over blocks.
+async fn replay(name: &str) {
+    let path =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../tests/grafana/recordings/{name}.jsonl"));
+    let text = std::fs::read_to_string(path).unwrap();
+    let mut lines = text.lines().zip(1..);
+    let header: Header = serde_json::from_str(lines.next().unwrap().0).unwrap();
+    let exchanges: Vec<(Exchange, _)> =
+        lines.map(|(line, number)| (serde_json::from_str(line).unwrap(), number)).collect();
+    assert!(!exchanges.is_empty(), "{name} has no requests");
+
+    let _clock = TestClock::start();
+    let mut server = Server::with_defaults();
+    server.step_clock(header.now_ns - now_ns());
+    server.start().await;
+    let client = reqwest::Client::builder().tls_certs_only([]).http2_prior_knowledge().build().unwrap();
+    let mut differences = Vec::new();
+    for is_flushed in [false, true] {
+        for (exchange, number) in exchanges.iter().filter(|(exchange, _)| !(is_flushed && exchange.is_push()))
+        {
+            if let Some(difference) = exchange.replay(&client, &server).await {
+                differences
+                    .push(format!("{name}.jsonl:{number} {:.200}\n  {difference:.600}", exchange.path));
+            }
+        }
+        assert!(differences.is_empty(), "after a flush: {is_flushed}\n{}", differences.join("\n"));
+        server.flush().await;
+    }
+}
+
+#[tokio::test]
+async fn loki() {
+    replay("loki").await;
+}
+
+#[tokio::test]
+async fn prometheus() {
+    replay("prometheus").await;
+}
+
+#[tokio::test]
+async fn rules() {
+    replay("rules").await;
+}
+
+#[tokio::test]
+async fn alertmanager() {
+    replay("alertmanager").await;
+}
+
+#[tokio::test]
+async fn tempo_traces() {
+    replay("tempo-traces").await;
+}
+
+#[tokio::test]
+async fn tempo_metrics() {
+    replay("tempo-metrics").await;
+}
+
+#[tokio::test]
+async fn jaeger() {
+    replay("jaeger").await;
+}
