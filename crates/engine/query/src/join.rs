@@ -204,14 +204,9 @@ impl Stores {
         range_ns: i64,
         scope: &JoinScope<'_>,
     ) -> Result<SpanMetricsOutcome> {
-        let request =
-            SpanMetricsRequest { tenants: scope.tenants.to_vec(), expr, steps, range_ns, exemplars: 0 };
+        let request = SpanMetricsRequest { tenants: scope.tenants.to_vec(), expr, steps, range_ns };
         let engine = self.traces().with_joins(self.joins(Some(scope))).with_memory(scope.budget.clone());
-        let outcome = engine.metrics(request, &inner_limits(scope)).await?;
-        match &outcome.partial {
-            Some(reason) => Err(Error::limit(reason.clone())),
-            None => Ok(outcome),
-        }
+        engine.metrics(request, &inner_limits(scope)).await
     }
 
     async fn evaluate_series(

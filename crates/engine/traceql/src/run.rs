@@ -32,7 +32,7 @@ mod trace_reader;
 pub use join::explained_joins;
 pub use metrics::NIL;
 pub use metrics::aggregates;
-pub use metrics::{SpanMetricsOutcome, SpanMetricsRequest};
+pub use metrics::{ChartOptions, SpanMetricsOutcome, SpanMetricsRequest};
 pub use scan::{SpanMatches, SpanScan};
 pub use search::{SearchOutcome, SearchRequest};
 pub use tags::{TagScope, TagsRequest};

@@ -384,13 +384,8 @@ impl Engines {
         limits: &Limits,
     ) -> Result<Vec<Series>> {
         let (tenants, range_ns) = (scope.tenants.clone(), scope.window_ns);
-        let request = SpanMetricsRequest { tenants, expr, steps, range_ns, exemplars: 0 };
-        let outcome = self.traces.metrics(request, limits).await?;
-        match outcome.partial {
-            // A rule must not act on a part of the spans.
-            Some(reason) => Err(Error::limit(reason)),
-            None => Ok(outcome.series),
-        }
+        let request = SpanMetricsRequest { tenants, expr, steps, range_ns };
+        Ok(self.traces.metrics(request, limits).await?.series)
     }
 }
 

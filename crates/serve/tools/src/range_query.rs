@@ -37,6 +37,9 @@ async fn at_step(
     if language == Language::Logql {
         params.push(("limit", call.limit().to_string()));
     }
+    if language == Language::Traceql {
+        params.push(("exemplars", "0".to_owned()));
+    }
     call.get_in(path, range, &params).await
 }
 

@@ -136,12 +136,13 @@ pub async fn range_series(
             Language::Promql => ("/api/v1/query_range", "query"),
             Language::Traceql => ("/tempo/api/metrics/query_range", "q"),
         };
-        let params = [
+        let mut params = vec![
             (name, query.to_owned()),
             ("start", seconds_text(start_ns)),
             ("end", seconds_text(end_ns)),
             ("step", seconds_text(step_ns)),
         ];
+        params.extend(matches!(language, Language::Traceql).then(|| ("exemplars", "0".to_owned())));
         let response = client.get(path, &params).await?;
         observe(&response);
         metric_result::join(&mut series, read_series(language, &response, end_ns));

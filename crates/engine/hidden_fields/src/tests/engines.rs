@@ -72,8 +72,7 @@ async fn traces(store: &Arc<dyn Select>, text: &str) -> String {
             format!("{:?}", engine.search(&request, &limits).await.unwrap().traces)
         }
         Expr::Metrics(expr) => {
-            let request =
-                SpanMetricsRequest { tenants, expr, steps: steps(), range_ns: STEP_NS, exemplars: 0 };
+            let request = SpanMetricsRequest { tenants, expr, steps: steps(), range_ns: STEP_NS };
             format!("{:?}", engine.metrics(request, &limits).await.unwrap().series)
         }
     }

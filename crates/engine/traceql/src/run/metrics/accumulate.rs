@@ -3,9 +3,11 @@
 //! A span may have several versions, of which only the last one counts. Those that lie in one run are neighbours. For the times
 //! in which several runs may have versions of a span, spans wait until all runs were read.
 
+use super::collector::{Collected, Collector};
 use super::compare::CompareAggregate;
+use super::exemplars::Exemplars;
 use super::newer_versions::NewerVersions;
-use super::partial_series::{Exemplars, PartialSeries};
+use super::partial_series::PartialSeries;
 use super::span_aggregate::{SpanAggregate, is_local_pipeline, local_condition, selects_only_prefiltered};
 use crate::run::fetch::{PrefilteredRun, SpanFetcher, SpanRun};
 use crate::run::needed_columns::NeededColumns;
@@ -13,7 +15,7 @@ use crate::run::pipeline::OriginSpan;
 use crate::run::run_filter::RunFilter;
 use crate::run::trace_reader::TraceReader;
 use crate::run::with_margin;
-use base::{ByteBudget, Lease, Result};
+use base::{ByteBudget, Error, Lease, Result};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use hashbrown::{HashMap, HashSet};
@@ -23,7 +25,7 @@ use model::{Labels, Limits, Matcher, Predicate, SpanRef, SpanRows, SpanWeights, 
 use query_shared::eval::accumulator::{Accumulator, SeriesAccumulators};
 use query_shared::eval::series::StepSeries;
 use query_shared::eval::window::{Steps, Windows};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use traceql_syntax::ast::{Field, FieldExpr, FirstStage, Literal, MetricsAggregate, Pipeline};
 use traceql_syntax::prefilter::{self, Prefilter};
 
@@ -33,6 +35,9 @@ const CONCURRENT_JOBS: usize = 8;
 /// If more than one span in this many passes a prefilter, all spans are read, because searching them by their times would take
 /// longer.
 const SELECTIVE_ONE_IN: u64 = 16;
+
+/// Most series that a job holds while it evaluates traces. The memory of the query counts them only once they are merged.
+const JOB_SERIES_MAX: usize = 4096;
 
 pub(super) struct AggregateSeries {
     /// Sorted by labels.
@@ -49,6 +54,8 @@ pub(super) struct AggregateSeries {
     pub partial: Option<String>,
     /// Whether sampled spans were weighted.
     pub is_extrapolated: bool,
+    /// Whether the groups with the fewest spans were left out.
+    pub is_cut: bool,
 }
 
 /// First stage of a metrics query.
@@ -123,7 +130,8 @@ impl Aggregate {
     }
 }
 
-/// Reads and accumulates the spans of `aggregate`. `exemplars` tells how many are wanted.
+/// Reads and accumulates the spans of `aggregate`. `exemplars` tells how many are wanted. Beyond `series_max`, the groups with the
+/// fewest spans are left out, for which the spans are read twice. For `compare()` it counts the values of all attributes.
 ///
 /// # Errors
 /// Errors of the store; [`base::ErrorKind::Limit`] beyond the limits on memory and bytes.
@@ -131,35 +139,58 @@ pub(super) async fn accumulate(
     fetcher: &SpanFetcher<'_>,
     aggregate: Aggregate,
     exemplars: usize,
+    series_max: Option<usize>,
 ) -> Result<AggregateSeries> {
-    let aggregate = Arc::new(aggregate);
-    let mut accumulation = SpanAccumulation {
-        fetcher,
-        aggregate: aggregate.clone(),
-        accumulators: SeriesAccumulators::new(fetcher.budget.lease(0)?),
-        exemplars: Exemplars::new(aggregate.windows().time_range(), exemplars),
-        partial: None,
-        is_extrapolated: false,
+    let (exemplars, accumulators_max) = match &aggregate {
+        Aggregate::Range(range) => (exemplars, series_max.map(|max| max / range.series_per_accumulator())),
+        Aggregate::Compare(_) => (0, series_max),
     };
-    let (traces, candidates) = match aggregate.is_span_local() {
-        true => accumulation.read_spans().await.map(|()| (0, 0))?,
-        false => accumulation.read_traces().await?,
-    };
-    let SpanAccumulation { accumulators, exemplars, partial, is_extrapolated, .. } = accumulation;
-    let budget = fetcher.budget.clone();
-    let (series, lease) =
-        fetcher.pool.run(move || evaluate_windows(&aggregate, accumulators, &budget)).await??;
-    Ok(AggregateSeries { series, lease, exemplars, traces, candidates, partial, is_extrapolated })
+    let no_exemplars = Exemplars::new(aggregate.windows().time_range(), exemplars);
+    let (aggregate, mut collector) =
+        (Arc::new(aggregate), Collector::new(&fetcher.budget, accumulators_max)?);
+    loop {
+        let merged = Merged { collector, exemplars: no_exemplars.clone(), is_extrapolated: false };
+        let mut accumulation = SpanAccumulation {
+            fetcher,
+            aggregate: aggregate.clone(),
+            merged: SharedMerged(Arc::new(Mutex::new(Some(merged)))),
+            no_exemplars: no_exemplars.clone(),
+            partial: None,
+        };
+        let (traces, candidates) = match aggregate.is_span_local() {
+            true => accumulation.read_spans().await.map(|()| (0, 0))?,
+            false => accumulation.read_traces().await?,
+        };
+        let Merged { collector: filled, exemplars, is_extrapolated } = accumulation.merged.take()?;
+        match filled.finish() {
+            Collected::ReadAgain(next) => collector = next,
+            Collected::Accumulators { accumulators, is_cut } => {
+                let (budget, partial) = (fetcher.budget.clone(), accumulation.partial);
+                let (series, lease) =
+                    fetcher.pool.run(move || evaluate_windows(&aggregate, accumulators, &budget)).await??;
+                return Ok(AggregateSeries {
+                    series,
+                    lease,
+                    exemplars,
+                    traces,
+                    candidates,
+                    partial,
+                    is_extrapolated,
+                    is_cut,
+                });
+            }
+        }
+    }
 }
 
 fn evaluate_windows(
     aggregate: &Aggregate,
-    accumulators: SeriesAccumulators,
+    accumulators: Vec<SeriesAccumulators>,
     budget: &ByteBudget,
 ) -> Result<(Vec<StepSeries>, Lease)> {
     let (mut lease, mut series) = (budget.lease(0)?, Vec::new());
     let mut compared: Vec<(Labels, Accumulator)> = Vec::new();
-    accumulators.try_for_each(|labels, accumulator| {
+    let mut evaluate = |labels: Labels, accumulator: Accumulator| -> Result<()> {
         match aggregate {
             Aggregate::Compare(_) => compared.push((labels, accumulator)),
             Aggregate::Range(aggregate) => {
@@ -173,7 +204,8 @@ fn evaluate_windows(
             }
         }
         Ok(())
-    })?;
+    };
+    accumulators.into_iter().try_for_each(|some| some.try_for_each(&mut evaluate))?;
     if let Aggregate::Compare(aggregate) = aggregate {
         series = aggregate.series(compared);
         lease.grow(series.iter().map(StepSeries::held_bytes).sum())?;
@@ -183,29 +215,49 @@ fn evaluate_windows(
     Ok((series, lease))
 }
 
-/// Accumulation of the spans of one aggregate while they are read.
+/// What the jobs of one reading have found so far.
+struct Merged {
+    collector: Collector,
+    exemplars: Exemplars,
+    is_extrapolated: bool,
+}
+
+/// [`Merged`] for all jobs of a reading; `None` after its end.
+#[derive(Clone)]
+struct SharedMerged(Arc<Mutex<Option<Merged>>>);
+
+impl SharedMerged {
+    fn merge(&self, part: PartialSeries) -> Result<()> {
+        let mut merged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let merged = merged.as_mut().ok_or_else(|| Error::bug("spans were added after the last"))?;
+        merged.is_extrapolated |= part.is_extrapolated;
+        let (series, exemplars) = part.into_parts();
+        merged.exemplars.merge(exemplars);
+        series.into_iter().try_for_each(|one| merged.collector.add(one))
+    }
+
+    fn take(&self) -> Result<Merged> {
+        let merged = self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
+        merged.ok_or_else(|| Error::bug("a reading of spans has ended twice"))
+    }
+}
+
+/// One reading of the spans of an aggregate.
 struct SpanAccumulation<'a> {
     fetcher: &'a SpanFetcher<'a>,
     aggregate: Arc<Aggregate>,
-    accumulators: SeriesAccumulators,
-    exemplars: Exemplars,
+    merged: SharedMerged,
+    /// The exemplars with which each job begins.
+    no_exemplars: Exemplars,
     partial: Option<String>,
-    is_extrapolated: bool,
 }
 
 /// Spans for whose times other runs may have versions, with the lease on their memory.
 type SharedSpans = (SpanRun, Lease);
 
 impl SpanAccumulation<'_> {
-    fn merge(&mut self, part: PartialSeries) -> Result<()> {
-        self.is_extrapolated |= part.is_extrapolated;
-        let (series, exemplars) = part.into_parts();
-        self.exemplars.merge(exemplars);
-        series.into_iter().try_for_each(|(labels, new)| self.accumulators.merge(labels, new))
-    }
-
     /// Accumulates spans as they are read. Runs that arrive together share a job, because most are short.
-    async fn read_spans(&mut self) -> Result<()> {
+    async fn read_spans(&self) -> Result<()> {
         let range = self.aggregate.windows().time_range();
         debug_assert!(is_local_pipeline(self.aggregate.pipeline()), "spans do not decide alone");
         let condition = local_condition(self.aggregate.pipeline());
@@ -242,9 +294,9 @@ impl SpanAccumulation<'_> {
                 }
                 newer.advance(runs.bound_ns().unwrap_or(i64::MAX));
                 let (aggregate, filter) = (self.aggregate.clone(), filter.clone());
-                let exemplars = self.exemplars.to_empty();
+                let exemplars = self.no_exemplars.clone();
                 let add = move || {
-                    let (mut part, mut leases) = (PartialSeries::new(&exemplars), Vec::new());
+                    let (mut part, mut leases) = (PartialSeries::new(exemplars), Vec::new());
                     for (run, replaced, lease) in own {
                         add_own_spans(&aggregate, filter.as_deref(), (&run, replaced), &mut part);
                         leases.push(lease);
@@ -255,19 +307,19 @@ impl SpanAccumulation<'_> {
             }
             let Some(part) = jobs.next().await else { break };
             let (part, _leases) = part?;
-            self.merge(part)?;
+            self.merged.merge(part)?;
         }
         if shared.is_empty() {
             return Ok(());
         }
-        let (aggregate, exemplars) = (self.aggregate.clone(), self.exemplars.to_empty());
+        let (aggregate, exemplars) = (self.aggregate.clone(), self.no_exemplars.clone());
         let job = self.fetcher.pool.run(move || {
-            let mut part = PartialSeries::new(&exemplars);
+            let mut part = PartialSeries::new(exemplars);
             add_shared_spans(&aggregate, filter.as_deref(), &shared, &mut part);
             part
         });
         let part = job.await?;
-        self.merge(part)
+        self.merged.merge(part)
     }
 
     /// Accumulates complete traces. Returns the number of evaluated traces and of candidates.
@@ -281,14 +333,21 @@ impl SpanAccumulation<'_> {
         while let Some(batch) = reader.next_batch(usize::MAX).await? {
             evaluated += batch.len() as u64;
             self.partial = self.partial.take().or(batch.partial.clone());
-            let (aggregate, exemplars) = (self.aggregate.clone(), self.exemplars.to_empty());
-            let parts = batch.fold(
-                self.fetcher.pool,
-                move || PartialSeries::new(&exemplars),
-                move |part, spans| aggregate.add_trace(spans, part),
-            );
-            for part in parts.await? {
-                self.merge(part)?;
+            let (aggregate, merged) = (self.aggregate.clone(), self.merged.clone());
+            let exemplars = self.no_exemplars.clone();
+            let new = move || PartialSeries::new(exemplars.clone());
+            let first = new.clone();
+            let add = move |result: &mut Result<PartialSeries>, spans: &[OriginSpan<'_>]| {
+                let Ok(part) = result else { return };
+                aggregate.add_trace(spans, part);
+                if part.entry_count() > JOB_SERIES_MAX
+                    && let Err(error) = merged.merge(std::mem::replace(part, new()))
+                {
+                    *result = Err(error);
+                }
+            };
+            for part in batch.fold(self.fetcher.pool, move || Ok(first()), add).await? {
+                self.merged.merge(part?)?;
             }
         }
         Ok((evaluated, reader.candidate_count()))

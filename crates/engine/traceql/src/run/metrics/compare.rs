@@ -1,30 +1,40 @@
 //! `compare({selection})`: counts the values of all attributes, apart for the spans of the selection and for all others.
 //!
 //! Each attribute gives series with its most frequent values, and one with the number of spans that have it. The label
-//! [`META_TYPE_LABEL`] tells which spans a series counts. Ids, times and durations are left out, as hardly two are equal.
+//! [`META_TYPE_LABEL`] tells which spans a series counts. Ids, times and durations are left out, as hardly two are equal. A total that
+//! exceeds the sum of the values shows that the attribute has further values.
 
 use super::partial_series::PartialSeries;
-use super::span_aggregate::{NIL, fill_with_zeros, set_label};
+use super::span_aggregate::{NIL, fill_with_zeros, is_local_pipeline, local_condition, set_label};
 use crate::run::fetch::SpanRun;
 use crate::run::pipeline::{GroupKey, OriginSpan, Trace, Value};
 use crate::run::search::to_attribute;
 use hashbrown::HashMap;
 use model::attribute;
-use model::span::Attributes;
 use model::{Labels, LabelsBuilder, SpanRef, SpanWeights};
 use query_shared::eval::accumulator::{Accumulator, AccumulatorKind};
 use query_shared::eval::series::StepSeries;
 use query_shared::eval::window::{Steps, Windows};
 use query_shared::eval::window_function::WindowFunction;
 use query_shared::operators::RangeOp;
-use traceql_syntax::ast::{Compare, FieldExpr, Intrinsic, Pipeline, Scope};
-use traceql_syntax::prefilter::is_span_local;
+use smallvec::SmallVec;
+use traceql_syntax::ast::{Compare, Field, FieldExpr, FieldOp, Intrinsic, Pipeline};
+use traceql_syntax::prefilter::{is_root_condition, is_span_local};
 
 /// Label that tells which spans a series counts.
 pub const META_TYPE_LABEL: &str = "__meta_type";
 
-/// Label of the message that an attribute has more values than the result.
-const META_ERROR_LABEL: &str = "__meta_error";
+/// Intrinsic fields whose values are counted.
+const INTRINSICS: [Intrinsic; 8] = [
+    Intrinsic::Name,
+    Intrinsic::Kind,
+    Intrinsic::Status,
+    Intrinsic::StatusMessage,
+    Intrinsic::RootName,
+    Intrinsic::RootServiceName,
+    Intrinsic::InstrumentationName,
+    Intrinsic::InstrumentationVersion,
+];
 
 /// Comparison of the attributes of selected spans with those of all others.
 pub(super) struct CompareAggregate {
@@ -58,9 +68,12 @@ impl CompareAggregate {
         Self { pipeline: pipeline.clone(), windows, weights, compare: compare.clone(), kind }
     }
 
-    /// Whether each single span decides to which group it belongs.
+    /// Whether each single span decides to which group it belongs, and has all values that are counted. Only a root span has the name
+    /// and the service of the root.
     pub fn is_span_local(&self) -> bool {
-        super::span_aggregate::is_local_pipeline(&self.pipeline) && is_span_local(&self.compare.selection)
+        is_local_pipeline(&self.pipeline)
+            && is_span_local(&self.compare.selection)
+            && holds_only_for_roots(&local_condition(&self.pipeline))
     }
 
     /// Adds `rows` of `run` to `out`.
@@ -95,41 +108,59 @@ impl CompareAggregate {
         if weight == 0.0 {
             return;
         }
-        let mut count = |scope: &str, name: &str, value: Value<'_>| {
-            if matches!(value, Value::Nil | Value::Opaque | Value::Duration(_)) {
-                return;
-            }
-            for value in [Some(value), None] {
-                let keys = [
-                    GroupKey(Value::Bool(is_selection)),
-                    GroupKey(Value::Text(scope.into())),
-                    GroupKey(Value::Text(name.into())),
-                    GroupKey(value.clone().unwrap_or(Value::Nil)),
-                ];
-                let labels = || series_labels(is_selection, value.clone(), &format!("{scope}{name}"));
-                let number = out.number(&keys, self.kind, labels);
-                out.update(number, self.kind, pane, (1.0, weight), &span, None);
-            }
-        };
+        let update =
+            |number, out: &mut PartialSeries| out.update(number, self.kind, pane, (1.0, weight), &span, None);
         for (name, text) in span.span.attributes() {
-            count("span.", &name, Value::from_text(text));
+            let numbers = self.numbers(is_selection, ("span.", &name), Value::from_text(text), out);
+            numbers.into_iter().flatten().for_each(|number| update(number, out));
         }
-        let mut of_origin = |scope: Scope, attributes: &Attributes| {
-            for (name, value) in attributes {
-                count(&format!("{}.", scope.text()), name, Value::from_attribute(value));
+        // Many spans share all other values, so their series are looked up together. The origins of a job are all held when it
+        // begins, so their addresses tell them apart.
+        let intrinsics = INTRINSICS.map(|intrinsic| trace.field(&Field::Intrinsic(intrinsic), at));
+        let origin = Value::Int(std::ptr::from_ref(span.origin).addr() as i64);
+        let shared: SmallVec<[GroupKey<'_>; 10]> =
+            intrinsics.into_iter().chain([Value::Bool(is_selection), origin]).map(GroupKey).collect();
+        let numbers = out.number_list(&shared, |out| {
+            let mut numbers = Vec::new();
+            for (intrinsic, GroupKey(value)) in INTRINSICS.iter().zip(&shared) {
+                numbers.extend(self.numbers(is_selection, ("", intrinsic.text()), value.clone(), out));
             }
-        };
-        of_origin(Scope::Resource, &span.origin.resource.attributes);
-        of_origin(Scope::Instrumentation, &span.origin.scope.attributes);
-        let is_root = span.span.parent_id() == [0; 8];
-        let of_root = [Intrinsic::RootName, Intrinsic::RootServiceName].into_iter().filter(|_| is_root);
-        let of_span = [Intrinsic::Name, Intrinsic::Kind, Intrinsic::Status, Intrinsic::StatusMessage];
-        for intrinsic in of_span.into_iter().chain(of_root) {
-            let value = trace.field(&traceql_syntax::ast::Field::Intrinsic(intrinsic), at);
-            if value != Value::Text("".into()) {
-                count("", intrinsic.text(), value);
+            let (resource, scope) = (&span.origin.resource.attributes, &span.origin.scope.attributes);
+            for (prefix, attributes) in [("resource.", resource), ("instrumentation.", scope)] {
+                for (name, value) in attributes {
+                    numbers.extend(self.numbers(
+                        is_selection,
+                        (prefix, name),
+                        Value::from_attribute(value),
+                        out,
+                    ));
+                }
             }
+            numbers.concat()
+        });
+        numbers.iter().for_each(|number| update(*number, out));
+    }
+
+    /// Numbers of the series of an attribute's value and of its total; `None` for a value that is not counted.
+    fn numbers(
+        &self,
+        is_selection: bool,
+        (prefix, name): (&str, &str),
+        value: Value<'_>,
+        out: &mut PartialSeries,
+    ) -> Option<[u32; 2]> {
+        if matches!(value, Value::Nil | Value::Opaque | Value::Duration(_)) {
+            return None;
         }
+        Some([Some(value), None].map(|value| {
+            let keys = [
+                GroupKey(Value::Bool(is_selection)),
+                GroupKey(Value::Text(prefix.into())),
+                GroupKey(Value::Text(name.into())),
+                GroupKey(value.clone().unwrap_or(Value::Nil)),
+            ];
+            out.number(&keys, self.kind, || series_labels(is_selection, value, &format!("{prefix}{name}")))
+        }))
     }
 
     /// Series of the result: for each attribute and group the most frequent values, and the totals.
@@ -154,21 +185,20 @@ impl CompareAggregate {
             }
         }
         let top = usize::try_from(self.compare.top).unwrap_or(0);
-        for (AttributeKey { name, .. }, mut values) in by_attribute {
+        for mut values in by_attribute.into_values() {
             values.sort_by(|(a, one), (b, other)| b.total_cmp(a).then_with(|| one.labels.cmp(&other.labels)));
-            if values.len() > top {
-                let mut builder = LabelsBuilder::default();
-                builder.set(META_ERROR_LABEL, "__too_many_values__");
-                builder.set(&name, NIL);
-                results.push(StepSeries::new(builder.build(), vec![(0, 0.0)]));
-            }
             results.extend(values.into_iter().take(top).map(|(_, one)| one));
         }
-        // An attribute may have too many values in both groups.
-        results.sort_by(|a, b| a.labels.cmp(&b.labels));
-        results.dedup_by(|a, b| a.labels == b.labels);
         results
     }
+}
+
+/// Whether `condition` requires `nestedSetParent < 0`.
+fn holds_only_for_roots(condition: &FieldExpr) -> bool {
+    let FieldExpr::Binary(binary) = condition else { return false };
+    is_root_condition(binary)
+        || binary.op == FieldOp::And
+            && (holds_only_for_roots(&binary.left) || holds_only_for_roots(&binary.right))
 }
 
 /// Labels of the series that counts spans with `value`, or all spans that have the attribute.

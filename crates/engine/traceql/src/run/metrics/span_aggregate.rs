@@ -53,7 +53,6 @@ impl SpanAggregate {
         weights: SpanWeights,
     ) -> Self {
         let windows = Windows::new(steps, range_ns, 0);
-        let has_own_label = matches!(function, RangeFunction::Quantile(..) | RangeFunction::Histogram(_));
         let window_function = WindowFunction::new(range_op(function), None, windows.range_ns());
         Self {
             pipeline: pipeline.clone(),
@@ -63,7 +62,7 @@ impl SpanAggregate {
             function: function.clone(),
             by: by.iter().map(|field| (field.to_string(), field.clone())).collect(),
             decisive: by.iter().map(Decisive::of_field).max().unwrap_or(Decisive::Origin),
-            name: (by.is_empty() && !has_own_label).then(|| function_name(function)),
+            name: series_name(function, by),
         }
     }
 
@@ -80,6 +79,14 @@ impl SpanAggregate {
     pub fn fields(&self) -> Vec<Field> {
         let own = self.by.iter().map(|(_, field)| field).chain(self.value_field()).cloned();
         self.pipeline.fields().into_iter().chain(own).collect()
+    }
+
+    /// Number of series that each accumulator gives.
+    pub fn series_per_accumulator(&self) -> usize {
+        match &self.function {
+            RangeFunction::Quantile(_, quantiles) => quantiles.len().max(1),
+            _ => 1,
+        }
     }
 
     /// Whether each single span decides if and where it counts, without the rest of its trace.
@@ -130,7 +137,7 @@ impl SpanAggregate {
         let has_forms = self.decisive == Decisive::Form;
         let mut numbers: Vec<Option<u32>> =
             vec![None; if has_forms { columns.forms.values.len() } else { 1 }];
-        let (mut group, mut next_exemplar_ns) = (SpanCount::default(), i64::MIN);
+        let mut group = SpanCount::default();
         for row in rows {
             let spans = [OriginSpan { span: SpanRef::new(columns, row), origin }];
             let weight = out.weigh(&self.weights, &spans[0]);
@@ -139,10 +146,10 @@ impl SpanAggregate {
             }
             let start_ns = columns.starts_ns[row];
             let form = columns.forms.numbers.get(row).filter(|_| has_forms).map_or(0, |form| *form as usize);
-            if start_ns > group.end_ns || form != group.form || start_ns >= next_exemplar_ns {
+            if start_ns > group.end_ns || form != group.form {
                 out.add_count(&group, self.accumulator_kind);
                 let (pane, end_ns) = (self.windows.pane(start_ns), self.windows.pane_end(start_ns));
-                group = SpanCount { form, end_ns, place: None, weight: 0.0 };
+                group = SpanCount { form, end_ns, ..SpanCount::default() };
                 if let Some(pane) = pane {
                     let known = numbers.get(form).copied().flatten();
                     let number =
@@ -151,12 +158,13 @@ impl SpanAggregate {
                         *known = Some(number);
                     }
                     group.place = Some((number, pane));
-                    if start_ns >= next_exemplar_ns {
-                        next_exemplar_ns = out.add_exemplar(number, &spans[0], None);
-                    }
                 }
             }
             group.weight += weight;
+            group.spans += 1;
+            if let Some((number, _)) = group.place {
+                out.add_exemplar(number, &spans[0], None);
+            }
         }
         out.add_count(&group, self.accumulator_kind);
     }
@@ -328,14 +336,14 @@ fn range_op(function: &RangeFunction) -> RangeOp {
     }
 }
 
-/// Name of the function in queries.
-fn function_name(function: &RangeFunction) -> String {
+/// Name of the series of `function`, as in queries; `None` if they have other labels.
+pub(super) fn series_name(function: &RangeFunction, by: &[Field]) -> Option<String> {
     match function {
-        RangeFunction::Rate => "rate".to_owned(),
-        RangeFunction::Count => "count_over_time".to_owned(),
-        RangeFunction::Over(op, _) => format!("{}_over_time", op.text()),
-        RangeFunction::Quantile(..) => "quantile_over_time".to_owned(),
-        RangeFunction::Histogram(_) => "histogram_over_time".to_owned(),
+        _ if !by.is_empty() => None,
+        RangeFunction::Rate => Some("rate".to_owned()),
+        RangeFunction::Count => Some("count_over_time".to_owned()),
+        RangeFunction::Over(op, _) => Some(format!("{}_over_time", op.text())),
+        RangeFunction::Quantile(..) | RangeFunction::Histogram(_) => None,
     }
 }
 

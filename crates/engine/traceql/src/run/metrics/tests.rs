@@ -10,6 +10,8 @@ use std::collections::BTreeMap;
 use traceql_syntax::ast::{Expr, Pipeline};
 use traceql_syntax::parse;
 
+mod charts;
+
 fn request(query: &str, minutes: i64, step: i64) -> SpanMetricsRequest {
     let Expr::Metrics(expr) = parse(query).unwrap().expr else { panic!("{query}") };
     let (end_ns, range_ns) = (BASE_NS + minutes * MINUTE_NS, step * MINUTE_NS);
@@ -18,7 +20,6 @@ fn request(query: &str, minutes: i64, step: i64) -> SpanMetricsRequest {
         expr,
         steps: Steps { start_ns: BASE_NS, end_ns, step_ns: range_ns },
         range_ns,
-        exemplars: 0,
     }
 }
 
@@ -159,7 +160,6 @@ async fn queries_return_series() {
         for store in [store.clone(), store.shuffled(3)] {
             let found = run(&store, query).await.unwrap();
             assert_eq!(series_texts(&found), expected, "{query}");
-            assert_eq!(found.partial, None);
         }
     }
 }
@@ -218,12 +218,27 @@ async fn compare_counts_values_apart() {
         "__meta_type=baseline_total,resource.service.name=nil: 1 1 0 1 0",
         "__meta_type=selection_total,resource.service.name=nil: 0 1 0 0 0",
         "__meta_type=baseline,name=op1: 1 0 0 1 0",
-        "__meta_error=__too_many_values__,name=nil: 0 - - - -",
+        "__meta_type=baseline_total,name=nil: 1 1 0 1 0",
+        "__meta_type=selection,rootName=op1: 0 1 0 0 0",
+        "__meta_type=baseline,rootServiceName=shop: 1 1 0 1 0",
+        "__meta_type=baseline,statusMessage=: 1 1 0 1 0",
+        "__meta_type=selection,instrumentation:name=lib: 0 1 0 0 0",
     ] {
         assert!(found.iter().any(|series| series == expected), "{expected} is not in {found:#?}");
     }
     let is_second_name = |series: &String| series.starts_with("__meta_type=baseline,name=op3");
     assert!(!found.iter().any(is_second_name), "only the most frequent value");
+    assert!(found.iter().all(|series| series.contains("__meta_type=")), "{found:#?}");
+}
+
+#[tokio::test]
+async fn compare_reads_no_complete_traces_for_root_spans() {
+    let store = store_with_traces().await;
+    let compare = async |spans| run(&store, &format!("{spans} | compare({{ .n = 8 }})")).await.unwrap();
+    let by_span = compare("{ nestedSetParent < 0 && true }").await;
+    let by_trace = compare("{ nestedSetParent < 0 || false }").await;
+    assert_eq!((by_span.stats.traces, by_trace.stats.traces), (0, 2));
+    assert_eq!(series_texts(&by_span), series_texts(&by_trace));
 }
 
 #[tokio::test]
@@ -238,8 +253,7 @@ async fn exemplars_belong_to_their_series() {
             vec![(0, 1, Some(1.0)), (0, 1, Some(3.0)), (0, 2, Some(8.0))],
         ),
     ] {
-        let query_with_exemplars = SpanMetricsRequest { exemplars: 5, ..request(query, 4, 1) };
-        let found = engine(&store).metrics(query_with_exemplars, &Limits::default()).await.unwrap();
+        let (found, _) = charts::chart(&store, query, 0, &Limits::default()).await;
         let exemplars = found.exemplars.iter().enumerate().flat_map(|(series, exemplars)| {
             exemplars.iter().map(move |exemplar| (series, exemplar.trace_id[0], exemplar.value))
         });
@@ -257,7 +271,7 @@ async fn all_traces_are_counted() {
         let query = request("{} | count_over_time() by(rootName)", 4, 1);
         let found = engine(&store).metrics(query, &limits).await.unwrap();
         assert_eq!(series_texts(&found), ["rootName=op1: 50 50 50 50 0"]);
-        assert_eq!((found.stats.traces, found.stats.candidates, found.partial), (200, 200, None));
+        assert_eq!((found.stats.traces, found.stats.candidates), (200, 200));
     }
 }
 

@@ -7,27 +7,40 @@ use crate::query::QueryRequest;
 use crate::query::tempo::params::{self, SINCE_DEFAULT_NS};
 use crate::query::tempo::reply_format::ReplyFormat;
 use crate::query::tempo::{engine, response_metrics};
+use base::unit::{HOUR_NS, MINUTE_NS, SECOND_NS};
 use model::trace::SpanExemplar;
 use model::{Series, TimeRange};
 use query::shared::eval::window::Steps;
 use query::traceql;
 use query::traceql::parse::ast::{Expr, Hint, Literal, MetricsExpr};
-use query::traceql::run::SpanMetricsRequest;
+use query::traceql::run::{ChartOptions, SpanMetricsRequest};
 use wire::response::tempo::{ResponseStatus, instant_series, proto, range_series};
 
-/// Most exemplars of a response.
+/// Most exemplars of a response, and their number by default.
 const EXEMPLARS_MAX: usize = 100;
+
+/// Fewest steps of a query without `step`, if its range is long enough.
+const STEPS_DEFAULT: i64 = 240;
+
+/// The default step of a range below a minute is a multiple of this, in nanoseconds.
+const SHORT_STEP_UNIT_NS: i64 = 50_000_000;
+
+/// The default step of a longer range is a multiple of one of these, in nanoseconds.
+const STEP_UNITS_NS: [i64; 6] = [HOUR_NS, 5 * MINUTE_NS, MINUTE_NS, 15 * SECOND_NS, 5 * SECOND_NS, SECOND_NS];
 
 /// `/api/metrics/query_range`
 pub async fn range(request: QueryRequest) -> HttpResult {
     let ((expr, hints), range) = (parse(&request)?, time_range(&request)?);
-    let step_ns = request.params.step(range)?;
+    let step_ns = match request.params.get("step") {
+        "" => default_step_ns(range.length_ns()),
+        _ => request.params.step(range)?,
+    };
     check_steps(range, step_ns)?;
     let steps = Steps { start_ns: range.start_ns, end_ns: range.end_ns, step_ns }.aligned();
     let tenants = request.tenants.all().to_vec();
     let exemplars = exemplar_count(&request, &hints)?;
-    let query = SpanMetricsRequest { tenants, expr, steps, range_ns: step_ns, exemplars };
-    run(&request, query, range_series, proto::range_series).await
+    let query = SpanMetricsRequest { tenants, expr, steps, range_ns: step_ns };
+    run(&request, query, exemplars, range_series, proto::range_series).await
 }
 
 /// `/api/metrics/query`
@@ -35,9 +48,19 @@ pub async fn instant(request: QueryRequest) -> HttpResult {
     let ((expr, _), range) = (parse(&request)?, time_range(&request)?);
     let (tenants, steps) = (request.tenants.all().to_vec(), Steps::instant(range.end_ns));
     let range_ns = range.length_ns();
-    let query = SpanMetricsRequest { tenants, expr, steps, range_ns, exemplars: 0 };
+    let query = SpanMetricsRequest { tenants, expr, steps, range_ns };
     let encode_json: Encode = |series, _, status| instant_series(series, status);
-    run(&request, query, encode_json, |series, _, status| proto::instant_series(series, status)).await
+    run(&request, query, 0, encode_json, |series, _, status| proto::instant_series(series, status)).await
+}
+
+/// Step for a range of `length_ns`: a round duration, as Tempo chooses it. Grafana leaves the step to the server.
+fn default_step_ns(length_ns: i64) -> i64 {
+    let exact_ns = length_ns / STEPS_DEFAULT;
+    let unit_ns = match length_ns < MINUTE_NS {
+        true => SHORT_STEP_UNIT_NS,
+        false => STEP_UNITS_NS.into_iter().find(|unit_ns| *unit_ns < exact_ns).unwrap_or(SECOND_NS),
+    };
+    (exact_ns / unit_ns).max(1) * unit_ns
 }
 
 /// Encodes series with the exemplars of each.
@@ -46,11 +69,14 @@ type Encode = fn(&[Series], &[Vec<SpanExemplar>], &ResponseStatus) -> Vec<u8>;
 async fn run(
     request: &QueryRequest,
     query: SpanMetricsRequest,
+    exemplars: usize,
     encode_json: Encode,
     encode_proto: Encode,
 ) -> HttpResult {
-    let result = engine(request).metrics(query, &request.limits()).await?;
-    let reasons: Vec<String> = result.partial.into_iter().chain(request.missing.tell()).collect();
+    let series_max = params::number(request, "maxSeries", 0, usize::MAX)?;
+    let options = ChartOptions { exemplars, series_max, completeness: request.missing.completeness() };
+    let result = engine(request).chart(query, &options, &request.limits()).await?;
+    let reasons = request.missing.tell();
     let partial = (!reasons.is_empty()).then(|| reasons.join("; "));
     let status = ResponseStatus {
         metrics: response_metrics(&result.stats),
@@ -82,7 +108,7 @@ fn parse(request: &QueryRequest) -> HttpResult<(MetricsExpr, Vec<Hint>)> {
 
 /// Number of exemplars that the request wants. The hint `with(exemplars=…)` wins over the parameter.
 fn exemplar_count(request: &QueryRequest, hints: &[Hint]) -> HttpResult<usize> {
-    let wanted = params::number(request, "exemplars", 0, usize::MAX)?.min(EXEMPLARS_MAX);
+    let wanted = params::number(request, "exemplars", EXEMPLARS_MAX, usize::MAX)?.min(EXEMPLARS_MAX);
     let hint = hints.iter().find(|hint| hint.name == "exemplars").map(|hint| &hint.value);
     Ok(match hint {
         Some(Literal::Bool(false)) => 0,
@@ -92,14 +118,15 @@ fn exemplar_count(request: &QueryRequest, hints: &[Hint]) -> HttpResult<usize> {
     })
 }
 
-/// The range from `start`, or `since` before the end, to `end`, within the limits of the tenant.
+/// The range from `start`, or `since` before the earlier of the end and now, to `end`, within the limits of the tenant.
 fn time_range(request: &QueryRequest) -> HttpResult<TimeRange> {
     let since_ns = match request.params.get("since") {
         "" => SINCE_DEFAULT_NS,
         text => duration(text).map_err(|error| HttpError::bad_request(format!("since: {error}")))?,
     };
     let end_ns = params::time(request, "end")?.unwrap_or(request.now_ns);
-    let start_ns = params::time(request, "start")?.unwrap_or_else(|| end_ns.saturating_sub(since_ns));
+    let start_ns = params::time(request, "start")?
+        .unwrap_or_else(|| end_ns.min(request.now_ns).saturating_sub(since_ns));
     let limits = request.limits();
     let range = params::apply_lookback(TimeRange::new(start_ns, end_ns), &limits, request.now_ns);
     if range.start_ns >= range.end_ns {
@@ -109,3 +136,6 @@ fn time_range(request: &QueryRequest) -> HttpResult<TimeRange> {
     params::check_length(range, limits.max_metrics_duration, "max_metrics_duration")?;
     Ok(range)
 }
+
+#[cfg(test)]
+mod tests;

@@ -172,6 +172,7 @@ fn endpoint(method: &str, message: &[u8]) -> Result<Option<Endpoint>, WireError>
             fields.add_range([2, 3]);
             fields.add_number("step", 4, |step_ns| (step_ns as f64 / SECOND_NS).to_string());
             fields.add_number("exemplars", 16, |exemplars| exemplars.to_string());
+            fields.add_number("maxSeries", 17, |series| series.to_string());
         }
     }
     Ok(Some(Endpoint { path, query: fields.query }))

@@ -339,7 +339,9 @@ async fn series_of_spans() {
     let q = query("{} | count_over_time() by(resource.service.name)");
     let times = format!("&start={}&end={NOW_S}", NOW_S - 60);
     for prefix in ["/tempo", ""] {
-        let answer = get(&context, &format!("{prefix}/api/metrics/query_range?q={q}{times}&step=30s")).await;
+        let answer =
+            get(&context, &format!("{prefix}/api/metrics/query_range?q={q}{times}&step=30s&exemplars=0"))
+                .await;
         assert_eq!((answer.status, answer.content_type.as_str()), (200, "application/json; charset=UTF-8"));
         let samples = |values: [i64; 3]| {
             let sample = |(at, value): (i64, i64)| json!({"timestampMs": ((NOW_S - 60 + at * 30) * 1000).to_string(), "value": value});
@@ -370,7 +372,7 @@ async fn series_of_spans() {
     assert_eq!(default["series"][0]["labels"], name);
     let samples = default["series"][0]["samples"].as_array().unwrap();
     let total: f64 = samples.iter().map(|sample| sample["value"].as_f64().unwrap()).sum();
-    assert!((total * 14.0 - 1.0).abs() < 1e-9, "an hour has 258 steps of 14 s, one has a span: {total}");
+    assert!((total * 15.0 - 1.0).abs() < 1e-9, "an hour has 240 steps of 15 s, one has a span: {total}");
 }
 
 #[tokio::test]
