@@ -112,7 +112,7 @@ export async function fetchSpanSeries(
   stepS: number,
   options: RequestOptions = {},
 ): Promise<Frame> {
-  const params = { q: query, start: range.startMs / 1000, end: range.endMs / 1000, step: `${stepS}s` }
+  const params = { q: query, start: range.startMs / 1000, end: range.endMs / 1000, step: `${stepS}s`, exemplars: 0 }
   const { series = [] } = await getJson<{ series?: SpanSeries[] }>(`${API}metrics/query_range`, params, options)
   const times = [...new Set(series.flatMap((one) => one.samples?.map((sample) => Number(sample.timestampMs)) ?? []))]
   times.sort((a, b) => a - b)
