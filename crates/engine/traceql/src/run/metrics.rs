@@ -50,7 +50,7 @@ pub const BUCKET_LABEL: &str = "__bucket";
 /// Memory of a query for each value that `compare()` counts, in bytes. A value takes a fraction of it; the rest is for the spans.
 const COMPARED_VALUE_BYTES: u64 = 2048;
 
-/// What users can do about too many series.
+/// Advice for a query with too many series.
 const FEWER_SERIES: &str = "group by fewer values, select fewer spans, or keep the greatest with topk()";
 
 /// Metrics query over spans.
@@ -66,7 +66,7 @@ pub struct SpanMetricsRequest {
     pub range_ns: i64,
 }
 
-/// What a client of Tempo's API wants besides the series.
+/// Options of a query from a client of Tempo's API.
 #[derive(Clone, Debug)]
 pub struct ChartOptions {
     /// Most exemplars in the result.
@@ -105,7 +105,7 @@ impl TraceEngine {
     ) -> BoxFuture<'a, Result<SpanMetricsOutcome>> {
         Box::pin(async move {
             let limit = SeriesLimit::new(limits, 0).filter(|_| !request.expr.is_compare());
-            let Evaluated { series, is_extrapolated, stats, memory, .. } =
+            let Evaluation { series, is_extrapolated, stats, memory, .. } =
                 self.evaluate(request, limits, None).await?;
             match limit.filter(|limit| series.len() > limit.count) {
                 Some(SeriesLimit { count, name }) => Err(Error::limit(format!(
@@ -133,7 +133,7 @@ impl TraceEngine {
         Box::pin(async move {
             let (expr, range_ns) = (request.expr.clone(), request.range_ns);
             let limit = SeriesLimit::new(limits, options.series_max).filter(|_| !expr.is_compare());
-            let Evaluated { mut series, mut exemplars, is_extrapolated, stats, memory } =
+            let Evaluation { mut series, mut exemplars, is_extrapolated, stats, memory } =
                 self.evaluate(request, limits, Some(options)).await?;
             let exceeded = limit.filter(|limit| series.len() > limit.count);
             if let Some(limit) = exceeded {
@@ -161,7 +161,7 @@ impl TraceEngine {
         request: SpanMetricsRequest,
         limits: &Limits,
         chart: Option<&ChartOptions>,
-    ) -> Result<Evaluated> {
+    ) -> Result<Evaluation> {
         let SpanMetricsRequest { tenants, expr, steps, range_ns } = request;
         let fetcher = self.fetcher(&tenants, limits);
         let report_missing = |reason: String| match chart {
@@ -202,12 +202,12 @@ impl TraceEngine {
         });
         let (series, memory) = job.await??;
         let stats = TraceQueryStats { traces, candidates, ..fetcher.stats() };
-        Ok(Evaluated { series, exemplars, is_extrapolated, stats, memory })
+        Ok(Evaluation { series, exemplars, is_extrapolated, stats, memory })
     }
 }
 
 /// Result of an expression, before the limit on its series.
-struct Evaluated {
+struct Evaluation {
     series: Vec<Series>,
     exemplars: Vec<SpanExemplar>,
     is_extrapolated: bool,

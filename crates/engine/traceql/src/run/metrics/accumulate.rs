@@ -3,7 +3,7 @@
 //! A span may have several versions, of which only the last one counts. Those that lie in one run are neighbours. For the times
 //! in which several runs may have versions of a span, spans wait until all runs were read.
 
-use super::collector::{Collected, Collector};
+use super::collector::{Collector, ReadingOutcome};
 use super::compare::CompareAggregate;
 use super::exemplars::Exemplars;
 use super::newer_versions::NewerVersions;
@@ -149,11 +149,11 @@ pub(super) async fn accumulate(
     let (aggregate, mut collector) =
         (Arc::new(aggregate), Collector::new(&fetcher.budget, accumulators_max)?);
     loop {
-        let merged = Merged { collector, exemplars: no_exemplars.clone(), is_extrapolated: false };
+        let totals = Totals { collector, exemplars: no_exemplars.clone(), is_extrapolated: false };
         let mut accumulation = SpanAccumulation {
             fetcher,
             aggregate: aggregate.clone(),
-            merged: SharedMerged(Arc::new(Mutex::new(Some(merged)))),
+            totals: SharedTotals(Arc::new(Mutex::new(Some(totals)))),
             no_exemplars: no_exemplars.clone(),
             partial: None,
         };
@@ -161,10 +161,10 @@ pub(super) async fn accumulate(
             true => accumulation.read_spans().await.map(|()| (0, 0))?,
             false => accumulation.read_traces().await?,
         };
-        let Merged { collector: filled, exemplars, is_extrapolated } = accumulation.merged.take()?;
+        let Totals { collector: filled, exemplars, is_extrapolated } = accumulation.totals.take()?;
         match filled.finish() {
-            Collected::ReadAgain(next) => collector = next,
-            Collected::Accumulators { accumulators, is_cut } => {
+            ReadingOutcome::ReadAgain(next) => collector = next,
+            ReadingOutcome::Accumulators { accumulators, is_cut } => {
                 let (budget, partial) = (fetcher.budget.clone(), accumulation.partial);
                 let (series, lease) =
                     fetcher.pool.run(move || evaluate_windows(&aggregate, accumulators, &budget)).await??;
@@ -215,30 +215,30 @@ fn evaluate_windows(
     Ok((series, lease))
 }
 
-/// What the jobs of one reading have found so far.
-struct Merged {
+/// Series and exemplars that the jobs of one reading have found so far.
+struct Totals {
     collector: Collector,
     exemplars: Exemplars,
     is_extrapolated: bool,
 }
 
-/// [`Merged`] for all jobs of a reading; `None` after its end.
+/// [`Totals`] for all jobs of a reading; `None` after its end.
 #[derive(Clone)]
-struct SharedMerged(Arc<Mutex<Option<Merged>>>);
+struct SharedTotals(Arc<Mutex<Option<Totals>>>);
 
-impl SharedMerged {
+impl SharedTotals {
     fn merge(&self, part: PartialSeries) -> Result<()> {
-        let mut merged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let merged = merged.as_mut().ok_or_else(|| Error::bug("spans were added after the last"))?;
-        merged.is_extrapolated |= part.is_extrapolated;
+        let mut totals = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let totals = totals.as_mut().ok_or_else(|| Error::bug("spans were added after the last"))?;
+        totals.is_extrapolated |= part.is_extrapolated;
         let (series, exemplars) = part.into_parts();
-        merged.exemplars.merge(exemplars);
-        series.into_iter().try_for_each(|one| merged.collector.add(one))
+        totals.exemplars.merge(exemplars);
+        series.into_iter().try_for_each(|one| totals.collector.add(one))
     }
 
-    fn take(&self) -> Result<Merged> {
-        let merged = self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
-        merged.ok_or_else(|| Error::bug("a reading of spans has ended twice"))
+    fn take(&self) -> Result<Totals> {
+        let totals = self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
+        totals.ok_or_else(|| Error::bug("a reading of spans has ended twice"))
     }
 }
 
@@ -246,7 +246,7 @@ impl SharedMerged {
 struct SpanAccumulation<'a> {
     fetcher: &'a SpanFetcher<'a>,
     aggregate: Arc<Aggregate>,
-    merged: SharedMerged,
+    totals: SharedTotals,
     /// The exemplars with which each job begins.
     no_exemplars: Exemplars,
     partial: Option<String>,
@@ -307,7 +307,7 @@ impl SpanAccumulation<'_> {
             }
             let Some(part) = jobs.next().await else { break };
             let (part, _leases) = part?;
-            self.merged.merge(part)?;
+            self.totals.merge(part)?;
         }
         if shared.is_empty() {
             return Ok(());
@@ -319,7 +319,7 @@ impl SpanAccumulation<'_> {
             part
         });
         let part = job.await?;
-        self.merged.merge(part)
+        self.totals.merge(part)
     }
 
     /// Accumulates complete traces. Returns the number of evaluated traces and of candidates.
@@ -333,7 +333,7 @@ impl SpanAccumulation<'_> {
         while let Some(batch) = reader.next_batch(usize::MAX).await? {
             evaluated += batch.len() as u64;
             self.partial = self.partial.take().or(batch.partial.clone());
-            let (aggregate, merged) = (self.aggregate.clone(), self.merged.clone());
+            let (aggregate, totals) = (self.aggregate.clone(), self.totals.clone());
             let exemplars = self.no_exemplars.clone();
             let new = move || PartialSeries::new(exemplars.clone());
             let first = new.clone();
@@ -341,13 +341,13 @@ impl SpanAccumulation<'_> {
                 let Ok(part) = result else { return };
                 aggregate.add_trace(spans, part);
                 if part.entry_count() > JOB_SERIES_MAX
-                    && let Err(error) = merged.merge(std::mem::replace(part, new()))
+                    && let Err(error) = totals.merge(std::mem::replace(part, new()))
                 {
                     *result = Err(error);
                 }
             };
             for part in batch.fold(self.fetcher.pool, move || Ok(first()), add).await? {
-                self.merged.merge(part?)?;
+                self.totals.merge(part?)?;
             }
         }
         Ok((evaluated, reader.candidate_count()))

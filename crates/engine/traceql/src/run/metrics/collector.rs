@@ -47,7 +47,7 @@ enum State {
 }
 
 /// Result of one reading of the spans.
-pub(super) enum Collected {
+pub(super) enum ReadingOutcome {
     /// Accumulators with all their spans. `is_cut` tells whether other groups were left out.
     Accumulators { accumulators: Vec<SeriesAccumulators>, is_cut: bool },
     /// The spans have to be read again, into this collector.
@@ -93,17 +93,17 @@ impl Collector {
     }
 
     /// Ends a reading.
-    pub fn finish(self) -> Collected {
+    pub fn finish(self) -> ReadingOutcome {
         match self.state {
             State::Complete { accumulators, .. } => {
-                Collected::Accumulators { accumulators: vec![accumulators], is_cut: false }
+                ReadingOutcome::Accumulators { accumulators: vec![accumulators], is_cut: false }
             }
             State::Counting(counts) => {
                 let ranking =
                     Ranking { counts, groups: BTreeMap::new(), series_count: 0, first_dropped: None };
-                Collected::ReadAgain(Self { state: State::Ranking(ranking), ..self })
+                ReadingOutcome::ReadAgain(Self { state: State::Ranking(ranking), ..self })
             }
-            State::Ranking(Ranking { groups, first_dropped, .. }) => Collected::Accumulators {
+            State::Ranking(Ranking { groups, first_dropped, .. }) => ReadingOutcome::Accumulators {
                 accumulators: groups.into_values().collect(),
                 is_cut: first_dropped.is_some(),
             },
