@@ -249,11 +249,11 @@ impl LabelSet {
         }
     }
 
-    /// Moves the value of `from` to `to`, with its category.
+    /// Moves the value of `from` to the parsed label `to`.
     pub(super) fn rename(&mut self, stream: &StreamLabels, from: Name<'_>, to: Name<'_>) {
-        let Some((value, category)) = self.get(stream, from) else { return };
+        let Some((value, _)) = self.get(stream, from) else { return };
         let value = value.to_owned();
-        self.set(category, to, &value);
+        self.set(Category::Parsed, to, &value);
         self.delete(from);
     }
 

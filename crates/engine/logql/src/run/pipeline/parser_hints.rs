@@ -19,6 +19,8 @@ pub(super) struct ParserHints {
     needed: Vec<OwnedName>,
     /// Whether the query groups by errors, so that they do not fail it.
     preserves_errors: bool,
+    /// Whether the pipeline ends with `| __error__=""`, so that no sample has an error.
+    ends_without_errors: bool,
     /// Conditions on a single label, which parsers test as soon as they find the label.
     conditions: Vec<(OwnedName, Condition)>,
 }
@@ -33,6 +35,8 @@ pub(super) struct LabelNeeds<'a> {
     pub(super) unwrapped_label: Option<&'a str>,
     /// Conditions of the label filters.
     pub(super) conditions: Vec<Condition>,
+    /// Condition of the last filter after `unwrap`.
+    pub(super) last_condition: Option<&'a Condition>,
 }
 
 impl ParserHints {
@@ -56,6 +60,9 @@ impl ParserHints {
             _ => return hints,
         }
         hints.preserves_errors = needed.iter().any(|name| name == ERROR_LABEL);
+        hints.ends_without_errors = needs
+            .last_condition
+            .is_some_and(|last| last.single_label() == Some(ERROR_LABEL) && last.requires_empty());
         hints.needed = needed.iter().map(|name| OwnedName::new(name)).collect();
         hints
     }
@@ -84,7 +91,8 @@ impl ParserHints {
     /// Whether a sample of the answer may have an error, and with it all labels of its line. Only errors of parsers are
     /// preserved, and `| __error__=""` drops their lines at once.
     pub(super) fn may_show_all_labels(&self) -> bool {
-        let drops_errors = self.condition(Name::new(ERROR_LABEL)).is_some_and(Condition::requires_empty);
+        let drops_errors = self.ends_without_errors
+            || self.condition(Name::new(ERROR_LABEL)).is_some_and(Condition::requires_empty);
         let reads_mark = self.needed.iter().any(|name| name.get().text() == PRESERVE_ERROR_LABEL);
         self.preserves_errors && !drops_errors || reads_mark
     }

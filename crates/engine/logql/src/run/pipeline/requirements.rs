@@ -6,6 +6,7 @@ use super::series_labels::SeriesLabels;
 use super::stage::{CompiledStage, Condition, Operator};
 use super::unwrap::SampleExtractor;
 use super::{PipelineOutput, SampleValue};
+use crate::reserved_labels::ERROR_LABEL;
 use logql_syntax::ast::Grouping;
 use logql_syntax::properties::{Input, LabelEffect};
 use model::{FieldProjection, Projection, Reduction};
@@ -121,6 +122,7 @@ pub(super) fn parser_hints(
         grouping,
         unwrapped_label: extractor.map(|extractor| extractor.label.get().text()),
         conditions,
+        last_condition: extractor.and_then(|extractor| extractor.filters.last()),
     })
 }
 
@@ -135,5 +137,11 @@ fn conditions(stages: &[CompiledStage<'_>], extractor: Option<&SampleExtractor>)
         [filter] => Some(filter.clone()),
         _ => None,
     });
-    of_stages.chain(after_unwrap).collect()
+    // A filter does not see the error of a parser if `drop` removes it, as in the queries of Logs Drilldown.
+    let clears_errors = stages
+        .iter()
+        .any(|stage| matches!(&stage.operator, Operator::Drop(labels) if labels.has_name(ERROR_LABEL)));
+    let may_be_early =
+        |condition: &Condition| !clears_errors || condition.single_label() != Some(ERROR_LABEL);
+    of_stages.chain(after_unwrap).filter(may_be_early).collect()
 }

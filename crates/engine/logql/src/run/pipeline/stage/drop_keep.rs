@@ -25,6 +25,11 @@ impl LabelSelection {
         self.0.iter().filter(|(_, matcher)| matcher.is_some()).map(|(name, _)| name.get().text())
     }
 
+    /// Whether the label `name` is selected, at least with some values.
+    pub fn has_name(&self, name: &str) -> bool {
+        self.0.iter().any(|(selected, _)| selected.get().text() == name)
+    }
+
     /// Removes the selected labels. An error is removed by the names of its labels.
     pub fn drop_from(&self, row: &mut Row<'_>) {
         for (name, matcher) in &self.0 {
