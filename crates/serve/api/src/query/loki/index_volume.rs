@@ -2,7 +2,7 @@
 
 use crate::error::{HttpError, HttpResult};
 use crate::query::loki::selector;
-use crate::query::{QueryRequest, limits};
+use crate::query::{QueryRequest, json_response, limits};
 use base::unit::MS_NS;
 use http::StatusCode;
 use model::{MatchOp, Matcher, Point, QueryResult, Series, Signal, TimeRange};
@@ -15,8 +15,8 @@ const GROUPS_DEFAULT: usize = 100;
 /// Returns the bytes of each group in the whole range.
 pub async fn volume(request: QueryRequest) -> HttpResult {
     let query = VolumeQuery::new(&request)?;
-    let volumes = query.run(&request, &[query.range]).await?;
-    response(&request, &to_vector(&volumes, query.range.end_ns))
+    let (volumes, warnings) = query.run(&request, &[query.range]).await?;
+    response(&request, &to_vector(&volumes, query.range.end_ns), warnings)
 }
 
 /// Returns the bytes of each group in each step of the range.
@@ -25,9 +25,9 @@ pub async fn volume_range(request: QueryRequest) -> HttpResult {
     let step_ns = request.params.step(query.range)?;
     crate::params::check_steps(query.range, step_ns)?;
     let steps = aligned_ranges(query.range, step_ns);
-    let volumes = query.run(&request, &steps).await?;
+    let (volumes, warnings) = query.run(&request, &steps).await?;
     if volumes.iter().all(|volume| volume.bytes.len() <= 1) {
-        return response(&request, &to_vector(&volumes, query.range.end_ns));
+        return response(&request, &to_vector(&volumes, query.range.end_ns), warnings);
     }
     let series = volumes.into_iter().map(|volume| Series {
         labels: volume.labels,
@@ -35,7 +35,7 @@ pub async fn volume_range(request: QueryRequest) -> HttpResult {
     });
     let mut series: Vec<_> = series.collect();
     series.sort_by(|a, b| a.labels.cmp(&b.labels));
-    response(&request, &QueryResult::Matrix(series))
+    response(&request, &QueryResult::Matrix(series), warnings)
 }
 
 /// Time of the point for step `at`: its last millisecond, and for the last step the end of the range.
@@ -50,8 +50,12 @@ fn to_vector(volumes: &[Volume], ts_ns: i64) -> QueryResult {
     QueryResult::Vector(volumes.iter().map(point).collect())
 }
 
-fn response(request: &QueryRequest, answer: &QueryResult) -> HttpResult {
-    request.json_with_warnings(wire::response::result::query(answer, &ResponseMetadata::default()))
+fn response(request: &QueryRequest, answer: &QueryResult, warnings: Vec<String>) -> HttpResult {
+    let warnings = [warnings, request.missing.tell()].concat();
+    Ok(json_response(wire::response::result::query(
+        answer,
+        &ResponseMetadata { warnings, ..ResponseMetadata::default() },
+    )))
 }
 
 /// Parameters of both endpoints.
@@ -60,7 +64,7 @@ struct VolumeQuery {
     matchers: Vec<Matcher>,
     group_by: GroupBy,
     limit: usize,
-    /// Most groups before `limit` is applied.
+    /// Most groups, whatever `limit` is.
     groups_max: usize,
 }
 
@@ -87,20 +91,26 @@ impl VolumeQuery {
         Ok(Self { range, matchers, group_by, limit, groups_max: limits.volume_max_series })
     }
 
-    /// Volumes of the groups in each of `ranges`.
-    async fn run(&self, request: &QueryRequest, ranges: &[TimeRange]) -> HttpResult<Vec<Volume>> {
+    /// Volumes of the groups in each of `ranges`, the largest first, and a warning if the limit on series has removed some.
+    async fn run(
+        &self,
+        request: &QueryRequest,
+        ranges: &[TimeRange],
+    ) -> HttpResult<(Vec<Volume>, Vec<String>)> {
         let streams = request.streams(Signal::Line, self.range, &self.matchers).await?;
         let (ranges, group_by) = (ranges.to_vec(), self.group_by.clone());
         let mut lease = request.resources.memory.lease(0)?;
         let volumes = request.resources.pool.run(move || volumes(&streams, &ranges, &group_by, &mut lease));
         let mut volumes = volumes.await??;
-        if volumes.len() > self.groups_max {
-            let text =
-                format!("the query hit the max number of series limit (limit: {} series)", self.groups_max);
-            return Err(HttpError::new(StatusCode::INTERNAL_SERVER_ERROR, text));
-        }
         volumes.truncate(self.limit);
-        Ok(volumes)
+        let warning = (volumes.len() > self.groups_max).then(|| {
+            format!(
+                "maximum number of series ({}) reached for volume_max_series; returning the largest",
+                self.groups_max
+            )
+        });
+        volumes.truncate(self.groups_max);
+        Ok((volumes, warning.into_iter().collect()))
     }
 }
 
