@@ -53,7 +53,6 @@ pub fn adjust(config: &mut Config) -> Result<()> {
     if config.server.http_listen_address.is_empty() {
         config.server.http_listen_address = "127.0.0.1".to_owned();
     }
-    config.pattern_ingester.enabled = true;
     let server = &mut config.server;
     for port in [&mut server.otlp_http_port, &mut server.otlp_grpc_port] {
         if TcpListener::bind((server.http_listen_address.as_str(), *port)).is_err() {

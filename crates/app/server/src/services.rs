@@ -103,7 +103,7 @@ pub async fn start(
         Quotas::new(limits.clone(), config.memory_plan().object_bytes, clock.clone(), registry.clone());
     let deletes = deletes::start(config, &mut by_signal, bucket, &quotas, pool, node.maintenance())?;
     sampling::start(stores, &by_signal, bucket, limits, pins.clone(), node.maintenance())?;
-    let mut core = Core {
+    let core = Core {
         config: config.clone(),
         stores: by_signal,
         limits: node.limits(limits.clone()),
@@ -133,7 +133,6 @@ pub async fn start(
     remote_write::send_metadata(&forwarder, core.admission.clone());
     let reloaded = ReloadedParts { scraper: scraper.clone(), forwarder, rule_files };
     let services = Services {
-        patterns: config.pattern_ingester.enabled.then(|| core.mine_patterns()),
         dashboards: Some(open_dashboards(foundation, &core, objects.as_ref())?),
         marks: Some(marks),
         usage: Some(usage.clone()),

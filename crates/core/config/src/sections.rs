@@ -309,8 +309,8 @@ settings! {
 settings! {
     /// Detection of patterns in log lines.
     pub struct PatternIngesterConfig {
-        /// Detect patterns in pushed log lines, for `/loki/api/v1/patterns`. Costs CPU time for each line.
-        enabled: bool = false,
+        /// Let `/loki/api/v1/patterns` find patterns in the stored log lines. If false, it returns none, and Logs Drilldown hides its tab.
+        enabled: bool = true,
     }
 }
 

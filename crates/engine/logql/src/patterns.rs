@@ -1,40 +1,31 @@
-//! Pattern mining: online clustering of lines after Drain (He et al., "Drain: An Online Log Parsing Approach
-//! with Fixed Depth Tree", 2017).
+//! Log patterns: the text that similar lines have in common, with `<_>` for the parts that differ.
 //!
-//! Lines of one stream and level are compared token by token if they have the same number of tokens and the
-//! same first token. Similar lines form a pattern, in which tokens that differ are `<_>`. Each pattern counts
-//! its lines in buckets of ten seconds. The constants below bound the memory.
+//! [`sample`] reads a bounded sample of stored lines, [`cluster`] groups lines by pattern, and [`count`] adds up a sample by pattern
+//! and time. Nothing is kept between requests, so patterns show exactly what the reader's `Select` shows.
 
-mod cluster;
+mod clusters;
+mod filter;
+mod sample;
 mod tokens;
 
-use cluster::Clusters;
-use hashbrown::HashMap;
-use model::{Labels, Matcher, TimeRange};
+pub use clusters::{Cluster, cluster};
+pub use sample::{Sample, SampleSize, SampledLine, sample};
+
+use base::Result;
+use base::pool::check_cancelled;
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// Length of a bucket of counts.
-pub const BUCKET_NS: i64 = 10_000_000_000;
-/// Age at which counts are deleted.
-pub const RETENTION_NS: i64 = 3 * 3600 * 1_000_000_000;
-/// Longest line that is clustered.
-const LINE_BYTES_MAX: usize = 3000;
-/// Most pairs of stream and level of a tenant. Further ones have no patterns.
-const STREAMS_MAX: usize = 5000;
-/// Most patterns in an answer.
-const PATTERNS_MAX: usize = 300;
+/// Bytes at the start of a line that decide about its pattern. A placeholder stands for the rest.
+pub const LINE_BYTES_MAX: usize = 3000;
 
-/// Patterns of one tenant.
-#[derive(Debug, Default)]
-pub struct Miner {
-    /// Clusters by stream and level.
-    streams: HashMap<(Labels, String), Clusters>,
-}
+/// Label by which lines are kept apart while they are clustered: lines of different programs can be similar by chance.
+const SERVICE_LABEL: &str = "service_name";
 
 /// A pattern with its counts over time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Pattern {
-    /// Text with `<_>` for tokens that differ.
+    /// Text with `<_>` for the parts that differ.
     pub text: String,
     /// Level of the lines; empty if unknown.
     pub level: String,
@@ -42,62 +33,53 @@ pub struct Pattern {
     pub samples: Vec<(i64, u64)>,
 }
 
-impl Miner {
-    /// Adds a line of `stream`.
-    pub fn observe(&mut self, stream: &Labels, level: &str, ts_ns: i64, text: &[u8]) {
-        let Ok(text) = std::str::from_utf8(text) else { return };
-        if text.is_empty() || text.len() > LINE_BYTES_MAX {
-            return;
-        }
-        let is_full = self.streams.len() >= STREAMS_MAX;
-        let key = (stream.clone(), level.to_owned());
-        let clusters = match self.streams.get_mut(&key) {
-            Some(clusters) => clusters,
-            None if is_full => return,
-            None => self.streams.entry(key).or_default(),
-        };
-        clusters.observe(ts_ns.div_euclid(BUCKET_NS), text);
+impl Pattern {
+    /// Number of lines in all steps.
+    pub fn lines(&self) -> u64 {
+        self.samples.iter().map(|(_, lines)| lines).sum()
     }
+}
 
-    /// Deletes counts that are older than [`RETENTION_NS`], and patterns without counts.
-    pub fn delete_old(&mut self, now_ns: i64) {
-        let oldest = (now_ns - RETENTION_NS).div_euclid(BUCKET_NS);
-        self.streams.retain(|_, clusters| clusters.delete_before(oldest));
+/// Returns the patterns of `lines`, the most frequent first. Steps start at multiples of `step_ns`, which is positive.
+///
+/// # Errors
+/// The query was cancelled.
+pub fn count(lines: &[SampledLine], step_ns: i64) -> Result<Vec<Pattern>> {
+    let mut groups = BTreeMap::<_, Vec<&SampledLine>>::new();
+    for line in lines {
+        groups.entry((line.stream.labels.get(SERVICE_LABEL), &line.level)).or_default().push(line);
     }
-
-    /// Returns the patterns of matching streams in `range`, those with most lines first. Lines are counted by
-    /// steps of `step_ns`, or of a bucket if that is longer.
-    pub fn find(&self, matchers: &[Matcher], range: TimeRange, step_ns: i64) -> Vec<Pattern> {
-        let step = (step_ns / BUCKET_NS).max(1);
-        let mut counts_by_pattern: BTreeMap<(String, &str), BTreeMap<i64, u64>> = BTreeMap::new();
-        let matches =
-            |stream: &Labels| matchers.iter().all(|matcher| matcher.matches_labels(stream.as_ref()));
-        for ((_, level), clusters) in self.streams.iter().filter(|((stream, _), _)| matches(stream)) {
-            for (text, counts) in clusters.patterns() {
-                let in_range = counts.iter().filter(|(bucket, _)| range.contains(**bucket * BUCKET_NS));
-                let mut in_range = in_range.peekable();
-                if in_range.peek().is_none() {
-                    continue;
-                }
-                let samples = counts_by_pattern.entry((text, level.as_str())).or_default();
-                for (bucket, count) in in_range {
-                    *samples.entry(bucket.div_euclid(step) * step).or_default() += count;
-                }
+    let mut weights = BTreeMap::<_, BTreeMap<i64, f64>>::new();
+    for ((_, level), lines) in groups {
+        check_cancelled()?;
+        for Cluster { pattern, members } in cluster(lines, |line| &line.text) {
+            let steps = weights.entry((pattern, level)).or_default();
+            for line in members {
+                *steps.entry(line.ts_ns.saturating_sub(line.ts_ns.rem_euclid(step_ns))).or_default() +=
+                    line.weight;
             }
         }
-        let mut patterns: Vec<Pattern> = counts_by_pattern
-            .into_iter()
-            .map(|((text, level), samples)| Pattern {
-                text,
-                level: level.to_owned(),
-                samples: samples.into_iter().map(|(bucket, count)| (bucket * BUCKET_NS, count)).collect(),
-            })
-            .collect();
-        let lines = |pattern: &Pattern| pattern.samples.iter().map(|(_, count)| count).sum::<u64>();
-        patterns.sort_by_key(|pattern| std::cmp::Reverse(lines(pattern)));
-        patterns.truncate(PATTERNS_MAX);
-        patterns
     }
+    let pattern = |((text, level), steps): ((String, &String), _)| Pattern {
+        text,
+        level: level.clone(),
+        samples: rounded(steps),
+    };
+    let mut patterns: Vec<Pattern> = weights.into_iter().map(pattern).collect();
+    patterns.retain(|pattern| !pattern.samples.is_empty());
+    patterns.sort_by_cached_key(|pattern| Reverse(pattern.lines()));
+    Ok(patterns)
+}
+
+/// Rounds the weight of each step, and carries the remainder to the next one so that the sum stays right.
+fn rounded(steps: BTreeMap<i64, f64>) -> Vec<(i64, u64)> {
+    let mut remainder = 0.0;
+    let round = |(ts_ns, weight): (i64, f64)| {
+        let lines = (weight + remainder).round().max(0.0);
+        remainder += weight - lines;
+        (lines > 0.0).then_some((ts_ns, lines as u64))
+    };
+    steps.into_iter().filter_map(round).collect()
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ pub mod limits;
 mod log_query;
 mod memo;
 mod pane_sums;
+mod patterns;
 pub mod pipeline;
 mod predicate;
 mod prefilter;
@@ -17,14 +18,17 @@ mod request;
 mod result_stages;
 mod root;
 mod scan;
+mod series_limit;
 mod split_pipeline;
 mod subquery;
 mod table;
 
 pub use engine::LogEngine;
+pub use patterns::{PatternOutcome, PatternQuery};
 pub use predicate::compile_predicate;
 pub use request::{Cursor, InstantQuery, PartialResults, QueryOutcome, RangeQuery};
 pub use scan::LineScan;
+pub use series_limit::ExcessSeries;
 
 use super::plan::{MetricPlan, Node, Plan};
 use base::{Error, ErrorKind, Result};
@@ -35,6 +39,7 @@ use query_shared::eval::operand_memory::OperandMemory;
 use query_shared::eval::series::{StepSeries, into_matrix, into_vector};
 use query_shared::eval::window::Steps;
 use root::RootEvaluator;
+use series_limit::SeriesLimit;
 use std::time::Instant;
 
 impl LogEngine {
@@ -172,30 +177,33 @@ async fn evaluate_metric(
 ) -> Result<Operand> {
     subquery::check_steps(plan, &steps)?;
     let (mut leaves, mut leases) = (Vec::new(), Vec::new());
-    let max_series = context.limits.max_query_series;
-    let leaf_max_series = if matches!(plan.root, Node::Leaf(_)) { max_series } else { 0 };
+    let limit = context.series_limit;
+    // Operators need all series of their operands.
+    let leaf_limit = if matches!(plan.root, Node::Leaf(_)) { limit } else { SeriesLimit::default() };
     for leaf in &plan.leaves {
         // Loki drops labels without a value where it merges the parts of a split range.
         let drops_empty_labels = is_instant && limits::splits_range(context.limits, plan, leaf);
         let steps = leaf.steps(&steps);
-        let evaluation =
-            range_aggregation::evaluate(context, leaf, &steps, drops_empty_labels, leaf_max_series);
+        let evaluation = range_aggregation::evaluate(context, leaf, &steps, drops_empty_labels, leaf_limit);
         let (series, lease) = evaluation.await?;
         leaves.push(series);
         leases.push(lease);
     }
     let memory = OperandMemory::new(context.budget.lease(0)?);
-    let evaluator = RootEvaluator { leaves, max_series, memory };
-    let root = plan.root.clone();
+    let evaluator = RootEvaluator { leaves, memory };
+    let (root, is_ordered) = (plan.root.clone(), is_instant && plan.is_sorted);
     let result = context.pool.run(move || {
-        let operand = evaluator.evaluate(&root, &steps)?;
-        if let Operand::Vector(series) = &operand {
-            evaluator.check_answer(series)?;
-        }
+        let mut operand = evaluator.evaluate(&root, &steps)?;
+        let warning = match &mut operand {
+            Operand::Vector(series) => limit.apply(series, is_ordered)?,
+            Operand::Scalar(_) => None,
+        };
         drop(leases);
-        Ok(operand)
+        Ok::<_, Error>((operand, warning))
     });
-    result.await?
+    let (operand, warning) = result.await??;
+    context.warnings.lock().extend(warning);
+    Ok(operand)
 }
 
 #[cfg(test)]

@@ -42,7 +42,7 @@ pub fn index_stats(streams: &[StreamStats], range: TimeRange) -> IndexStats {
 }
 
 /// Fraction of a run's time that lies in `range`, from 0 to 1.
-fn overlap(run: &RunStats, range: TimeRange) -> f64 {
+pub(crate) fn overlap(run: &RunStats, range: TimeRange) -> f64 {
     if !range.overlaps(run.min_ns, run.max_ns) {
         return 0.0;
     }

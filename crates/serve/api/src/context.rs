@@ -12,7 +12,6 @@ pub use process::{Build, ConfigMode, Lifecycle, LogLevel, Process};
 pub use services::{Incidents, RuleServices, Services};
 
 use crate::cluster::Cluster;
-use crate::patterns::PatternMiners;
 use crate::request_resources::{RequestResources, RequestResourcesByTenant};
 use crate::slow_queries::SlowQueries;
 use base::budget::Refusal;
@@ -99,15 +98,6 @@ impl Core {
             admission: Arc::default(),
             config,
         }
-    }
-
-    /// Starts miners of log patterns, which see every line that is stored through this core from now on. Must be called inside a tokio
-    /// runtime.
-    pub fn mine_patterns(&mut self) -> PatternMiners {
-        let patterns = PatternMiners::start(self.pool.clone(), self.clock.clone());
-        let logs = &mut self.stores.logs;
-        logs.append = patterns.observe(logs.append.clone());
-        patterns
     }
 }
 

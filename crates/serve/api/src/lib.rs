@@ -22,7 +22,6 @@ mod mcp;
 mod missing_data;
 mod ownership;
 pub mod params;
-pub mod patterns;
 pub mod push;
 mod query;
 pub mod reports;

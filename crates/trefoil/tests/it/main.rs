@@ -46,6 +46,7 @@ mod label_aggregation;
 mod label_lists;
 mod line_limits;
 mod load;
+mod log_patterns;
 mod log_protocols;
 mod metrics;
 mod object_flood;

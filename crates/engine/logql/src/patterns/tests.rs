@@ -1,78 +1,187 @@
 use super::*;
-use model::MatchOp;
+use crate::run::{LogEngine, PatternOutcome, PatternQuery, RangeQuery};
+use base::Pool;
+use base::unit::{HOUR_NS, MS_NS, SECOND_NS};
+use model::labels::GoQuoted;
+use model::memory_store::MemoryStore;
+use model::{
+    Append as _, BatchBuilder, DETECTED_LEVEL, Direction, Labels, Limits, QueryResult, RowRef, Signal,
+    Tenant, TimeRange,
+};
+use proptest::prelude::*;
+use std::sync::Arc;
 
-fn miner(lines: &[(&str, &str, i64, &str)]) -> Miner {
-    let mut miner = Miner::default();
-    for (app, level, seconds, text) in lines {
-        let labels = Labels::from_pairs([("app", *app)]);
-        miner.observe(&labels, level, seconds * 1_000_000_000, text.as_bytes());
+/// Time, level and text.
+type Line<'a> = (i64, &'a str, Vec<u8>);
+
+pub(super) fn block_on<T>(future: impl Future<Output = T>) -> T {
+    tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(future)
+}
+
+fn push(store: &MemoryStore, labels: &[(&str, &str)], lines: &[Line<'_>]) {
+    let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
+    let metadata: Vec<_> = lines.iter().map(|line| Labels::from_pairs([(DETECTED_LEVEL, line.1)])).collect();
+    let rows = lines.iter().zip(&metadata).map(|((ts_ns, _, body), metadata)| RowRef {
+        ts_ns: *ts_ns,
+        body,
+        metadata: metadata.as_ref(),
+    });
+    batch.add_rows(Labels::from_pairs(labels.iter().copied()).as_ref(), rows);
+    block_on(store.append(batch.build())).unwrap();
+}
+
+/// The patterns of `{app="a"}` in the first hour, by minute.
+fn patterns(store: MemoryStore) -> PatternOutcome {
+    let query = PatternQuery {
+        tenants: vec![Tenant::single()],
+        matchers: crate::parse_selector(r#"{app="a"}"#).unwrap(),
+        range: TimeRange::new(0, HOUR_NS),
+        step_ns: 60 * SECOND_NS,
+    };
+    block_on(LogEngine::new(Arc::new(store), Pool::new(1).unwrap()).patterns(query, &Limits::default()))
+        .unwrap()
+}
+
+fn pattern_texts(lines: &[&str]) -> Vec<String> {
+    cluster(lines, |line| line.as_bytes()).into_iter().map(|cluster| cluster.pattern).collect()
+}
+
+#[test]
+fn similar_lines_of_all_streams_form_one_pattern_with_counts_by_step() {
+    let store = MemoryStore::new();
+    for (app, pod, level, seconds, text) in [
+        ("a", "1", "info", 1, "user alice logged in from 10.0.0.1 after 3 tries"),
+        ("a", "2", "info", 30, "user bob logged in from 10.0.0.2 after 1 tries"),
+        ("a", "1", "info", 61, "user carol logged in from 10.0.0.3 after 9 tries"),
+        ("a", "1", "error", 61, "cannot reach the database"),
+        ("a", "1", "info", 3600, "too late"),
+        ("b", "1", "info", 61, "something else"),
+    ] {
+        push(&store, &[("app", app), ("pod", pod)], &[(seconds * SECOND_NS, level, text.into())]);
     }
-    miner
-}
-
-/// Text, level, and counts by second.
-type PatternRow = (String, String, Vec<(i64, u64)>);
-
-fn patterns(miner: &Miner, app: &str) -> Vec<PatternRow> {
-    let matcher = Matcher::new("app", MatchOp::Equal, app).unwrap();
-    let range = TimeRange::new(0, 1_000_000_000_000);
-    let seconds =
-        |samples: Vec<(i64, u64)>| samples.into_iter().map(|(ns, n)| (ns / 1_000_000_000, n)).collect();
-    miner
-        .find(&[matcher], range, 60_000_000_000)
-        .into_iter()
-        .map(|p| (p.text, p.level, seconds(p.samples)))
-        .collect()
+    let pattern =
+        |text: &str, level: &str, samples| Pattern { text: text.into(), level: level.into(), samples };
+    let outcome = patterns(store);
+    let expected = [
+        pattern("user <_> logged in from <_> after <_> tries", "info", vec![(0, 2), (60 * SECOND_NS, 1)]),
+        pattern("cannot reach the database", "error", vec![(60 * SECOND_NS, 1)]),
+    ];
+    assert_eq!((outcome.patterns, outcome.warnings), (expected.into(), vec![]));
 }
 
 #[test]
-fn similar_lines_form_one_pattern_with_counts_by_step() {
-    let miner = miner(&[
-        ("a", "info", 1, "user alice logged in from 10.0.0.1 after 3 tries"),
-        ("a", "info", 30, "user bob logged in from 10.0.0.2 after 1 tries"),
-        ("a", "info", 61, "user carol logged in from 10.0.0.3 after 9 tries"),
-        ("a", "error", 61, "cannot reach the database"),
-        ("b", "info", 61, "something else"),
-    ]);
-    assert_eq!(
-        patterns(&miner, "a"),
-        [
-            (
-                "user <_> logged in from <_> after <_> tries".to_owned(),
-                "info".to_owned(),
-                vec![(0, 2), (60, 1)]
-            ),
-            ("cannot reach the database".to_owned(), "error".to_owned(), vec![(60, 1)]),
-        ]
-    );
+fn a_flood_is_estimated_and_hides_no_line_of_another_level_or_time() {
+    let store = MemoryStore::new();
+    let flood =
+        (0..24_000).map(|at| (at * MS_NS, "info", if at % 4 == 0 { "tick" } else { "cache hit" }.into()));
+    let rare = [(5, "error", "disk is full".into()), (HOUR_NS - 1, "info", "good bye all".into())];
+    push(&store, &[("app", "a")], &flood.chain(rare).collect::<Vec<_>>());
+    let outcome = patterns(store.shuffled(1));
+    let counts: Vec<_> = outcome.patterns.iter().map(|one| (one.text.as_str(), one.lines())).collect();
+    assert_eq!(counts[2..], [("disk is full", 1), ("good bye all", 1)]);
+    assert!(counts[0].1.abs_diff(18_000) < 200 && counts[0].1 + counts[1].1 == 24_000, "{counts:?}");
+    assert!(outcome.warnings[0].contains("estimates from a sample of 20000 lines"), "{:?}", outcome.warnings);
+    assert_eq!(outcome.patterns, patterns(store.shuffled(2)).patterns);
 }
 
 #[test]
-fn old_counts_are_deleted() {
-    let mut miner = miner(&[("a", "", 0, "old line here"), ("a", "", 20_000, "new line there now")]);
-    miner.delete_old(20_000 * 1_000_000_000);
-    let texts: Vec<String> = miner.find(&[], TimeRange::ALL, 0).into_iter().map(|p| p.text).collect();
-    assert_eq!(texts, ["new line there now"]);
+fn an_answer_with_too_many_patterns_says_so() {
+    let store = MemoryStore::new();
+    let word = |n: i64| (0..4).map(|digit| b'a' + (n >> (3 * digit) & 7) as u8).collect();
+    push(&store, &[("app", "a")], &(0..400).map(|n| (n, "info", word(n))).collect::<Vec<_>>());
+    let outcome = patterns(store);
+    assert_eq!(outcome.patterns.len(), 300);
+    assert_eq!(outcome.warnings, ["only the 300 most frequent of 400 patterns are listed"]);
 }
 
 #[test]
-fn joined_tokens_are_the_line() {
-    for text in ["a=1, b=\"x y\" [z]", "", "  lead", "é=ü<_>", "{\"k\":[1,2]}"] {
-        let joined: String = tokens::split(text).concat();
-        assert_eq!(joined, text);
+fn parts_at_which_a_filter_would_fail_become_placeholders() {
+    assert_eq!(pattern_texts(&["done err=<nil> n=1"]), ["done err=<_> n=<_>"]);
+    assert_eq!(pattern_texts(&["sent to  anna now", "sent to bob now"]), ["sent to <_> now"]);
+    assert_eq!(pattern_texts(&["got a b (x)", "got a b ())"]), ["got a b (<_>"]);
+    assert_eq!(pattern_texts(&[&format!("dump {}", "é".repeat(LINE_BYTES_MAX)), ""]), ["dump <_>"]);
+}
+
+#[test]
+fn joined_tokens_without_digits_are_the_line() {
+    for text in ["a=b, b=\"x y\" [z]", "", "  lead ", "é=ü<_>", "{\"k\":[a,b]}", &"w ".repeat(5000)] {
+        assert_eq!(tokens::join(&tokens::split(text)), text);
     }
-    let long = "w ".repeat(5000);
-    assert_eq!(tokens::split(&long).concat(), long);
 }
 
-#[test]
-fn clusters_and_streams_are_bounded() {
-    let mut miner = Miner::default();
-    let labels = Labels::from_pairs([("app", "a")]);
-    for n in 0..2000u32 {
-        let word: String = (0..4).map(|k| char::from(b'a' + (n >> (3 * k) & 7) as u8)).collect();
-        let text = format!("{word} {}", "x ".repeat(n as usize % 40));
-        miner.observe(&labels, "", 1, text.as_bytes());
+/// Times of the lines of `{app="a"}` that pass the filter `pattern`.
+fn matching_times_ns(engine: &LogEngine, pattern: &str) -> Vec<i64> {
+    let query = RangeQuery {
+        tenants: vec![Tenant::single()],
+        query: format!(r#"{{app="a"}} |> {}"#, GoQuoted(pattern)),
+        start_ns: 0,
+        end_ns: HOUR_NS,
+        step_ns: HOUR_NS,
+        interval_ns: 0,
+        limit: 100,
+        direction: Direction::Forward,
+        categorize: true,
+        align: false,
+        cursor: None,
+        partial: None,
+        now_ns: 0,
+    };
+    let answer = block_on(engine.range(query, &Limits::default())).unwrap().answer;
+    let QueryResult::Streams(streams) = answer else { panic!("no streams") };
+    streams.iter().flat_map(|stream| &stream.lines).map(|line| line.ts_ns).collect()
+}
+
+/// Lines that differ from one line in a few parts.
+fn similar_lines() -> impl Strategy<Value = Vec<Vec<u8>>> {
+    let parts: [&[u8]; 16] = [
+        b"a",
+        b"b",
+        b" a",
+        b" b",
+        b"7",
+        b" ",
+        b"\t",
+        b"=",
+        b"\"",
+        b"<",
+        b">",
+        b"_",
+        b"<_>",
+        b"<a>",
+        b"\xc3\xa9",
+        b"\xff",
+    ];
+    let part = || prop::sample::select(parts.to_vec());
+    let changes = prop::collection::vec((any::<prop::sample::Index>(), part()), 0..3);
+    let repeats = prop::sample::select(vec![1, 1, 1, 40, 400]);
+    (prop::collection::vec(part(), 1..12), prop::collection::vec(changes, 1..10), repeats).prop_map(
+        |(first, changes, repeats)| {
+            let line = |changes: Vec<(prop::sample::Index, _)>| {
+                let mut line = first.clone();
+                for (at, part) in changes {
+                    line[at.index(first.len())] = part;
+                }
+                line.concat().repeat(repeats)
+            };
+            changes.into_iter().map(line).collect()
+        },
+    )
+}
+
+proptest! {
+    #[test]
+    fn each_line_is_in_one_cluster_whose_pattern_matches_it_as_a_filter(texts in similar_lines()) {
+        let lines: Vec<Line<'_>> = (0..).zip(texts).map(|(ts_ns, text)| (ts_ns, "info", text)).collect();
+        let store = MemoryStore::new();
+        push(&store, &[("app", "a")], &lines);
+        let engine = LogEngine::new(Arc::new(store), Pool::new(1).unwrap());
+        let mut clustered = Vec::new();
+        for Cluster { pattern, members } in cluster(&lines, |line| &line.2) {
+            let matching = matching_times_ns(&engine, &pattern);
+            prop_assert!(members.iter().all(|line| matching.contains(&line.0)), "{pattern:?}");
+            clustered.extend(members.iter().map(|line| line.0));
+        }
+        clustered.sort_unstable();
+        prop_assert_eq!(clustered, Vec::from_iter(0..lines.len() as i64));
     }
-    assert!(miner.find(&[], TimeRange::ALL, 0).len() <= PATTERNS_MAX);
 }

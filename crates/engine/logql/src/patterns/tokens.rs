@@ -1,12 +1,38 @@
-//! Tokenizer of the pattern miner. Joining the tokens gives the line again.
+//! Tokens of lines and of their templates.
 
-/// Placeholder for tokens that differ between the lines of a pattern.
-pub const ANY: &str = "<_>";
+/// Placeholder for the parts that differ between the lines of a pattern.
+pub const PLACEHOLDER: &str = "<_>";
 /// Most tokens of a line. The last one holds the rest of the line.
 const TOKENS_MAX: usize = 100;
 
-/// Splits a line into words and single punctuation marks, each with the white space before it.
-pub fn split(text: &str) -> Vec<&str> {
+/// A word or a single punctuation mark.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Token<'t> {
+    /// White space before the word.
+    pub space: &'t str,
+    /// `None` for a placeholder.
+    pub word: Option<&'t str>,
+}
+
+impl<'t> Token<'t> {
+    /// A word with a digit is a value, and becomes a placeholder.
+    fn new(text: &'t str) -> Self {
+        let (space, word) = text.split_at(text.len() - text.trim_start().len());
+        Self { space, word: Some(word).filter(|word| !word.bytes().any(|byte| byte.is_ascii_digit())) }
+    }
+
+    /// Keeps only what `other` has too.
+    pub fn merge(&mut self, other: Self) {
+        if *self != other {
+            let differs = |(at, own): &(usize, char)| !other.space[*at..].starts_with(*own);
+            let common_bytes = self.space.char_indices().find(differs).map_or(self.space.len(), |(at, _)| at);
+            *self = Self { space: &self.space[..common_bytes], word: None };
+        }
+    }
+}
+
+/// Splits a line into tokens.
+pub fn split(text: &str) -> Vec<Token<'_>> {
     let mut tokens = Vec::with_capacity(16);
     let mut start = 0;
     let mut in_word = false;
@@ -15,12 +41,12 @@ pub fn split(text: &str) -> Vec<&str> {
             matches!(c, '=' | ',' | ';' | '(' | ')' | '[' | ']' | '{' | '}' | '"' | '\'' | '|' | '<' | '>');
         if c.is_whitespace() || is_mark {
             if in_word {
-                tokens.push(&text[start..at]);
+                tokens.push(Token::new(&text[start..at]));
                 start = at;
                 in_word = false;
             }
             if is_mark {
-                tokens.push(&text[start..at + c.len_utf8()]);
+                tokens.push(Token::new(&text[start..at + c.len_utf8()]));
                 start = at + c.len_utf8();
             }
         } else {
@@ -31,29 +57,12 @@ pub fn split(text: &str) -> Vec<&str> {
         }
     }
     if start < text.len() {
-        tokens.push(&text[start..]);
+        tokens.push(Token::new(&text[start..]));
     }
     tokens
 }
 
-/// Whether a token contains a digit and so is a value rather than a word.
-pub fn is_value(token: &str) -> bool {
-    token.bytes().any(|byte| byte.is_ascii_digit())
-}
-
-/// Replaces the word of a token by [`ANY`] and keeps the white space before it.
-pub fn any(token: &str) -> String {
-    let word = token.trim_start();
-    format!("{}{ANY}", &token[..token.len() - word.len()])
-}
-
-/// Joins tokens. Adjacent placeholders without white space between them become one.
-pub fn join(tokens: &[String]) -> String {
-    let mut text = String::new();
-    for token in tokens {
-        if !(token == ANY && text.ends_with(ANY)) {
-            text.push_str(token);
-        }
-    }
-    text
+/// Joins tokens, with [`PLACEHOLDER`] for those without a word.
+pub fn join(tokens: &[Token<'_>]) -> String {
+    tokens.iter().flat_map(|token| [token.space, token.word.unwrap_or(PLACEHOLDER)]).collect()
 }

@@ -1,6 +1,7 @@
 //! Context of one query: its store, limits, budget and cost. Selections for the store are built here.
 
 use super::limits;
+use super::series_limit::SeriesLimit;
 use super::{PartialResults, QueryOutcome};
 use crate::plan::pushdown::Pushdown;
 use crate::reserved_labels::{METRIC_NAME_LABEL, ORIGINAL_TENANT_LABEL, TENANT_LABEL};
@@ -30,6 +31,7 @@ pub(super) struct QueryContext<'a> {
     pub pool: &'a Pool,
     pub joins: &'a Joins,
     pub limits: &'a Limits,
+    pub series_limit: SeriesLimit,
     pub tenants: &'a [Tenant],
     pub partial: Option<PartialResults>,
     /// Reasons why the answer is partial.
@@ -64,6 +66,7 @@ impl<'a> QueryContext<'a> {
             pool: &engine.pool,
             joins: &engine.joins,
             limits,
+            series_limit: SeriesLimit { max_series: limits.max_query_series, excess: engine.excess_series },
             tenants,
             partial,
             warnings: Mutex::default(),
@@ -79,14 +82,13 @@ impl<'a> QueryContext<'a> {
     /// The result has one selection per tenant, and each label that a pushed-down label filter names doubles
     /// that number. The selections ask for whole rows, oldest first; callers narrow that down.
     pub fn selections(&self, matchers: &[Matcher], pushdown: &Pushdown, range: TimeRange) -> Vec<Selection> {
-        let selection = |(tenant, matchers): (&Tenant, Vec<Matcher>)| Selection {
-            matchers,
+        let filtered = |selection| Selection {
             predicates: pushdown.predicates.clone(),
             fields: pushdown.fields.clone(),
-            stats: self.scan.clone(),
-            ..Selection::new(tenant.clone(), Signal::Line, range, self.budget.clone())
+            ..selection
         };
-        let mut selections: Vec<Selection> = self.matching_tenants(matchers).map(selection).collect();
+        let mut selections: Vec<Selection> =
+            self.unfiltered_selections(matchers, range).into_iter().map(filtered).collect();
         let mut label_matchers: Vec<&Matcher> = pushdown.label_matchers.iter().collect();
         label_matchers.sort_by(|a, b| a.name.cmp(&b.name));
         for same_label in label_matchers.chunk_by(|a, b| a.name == b.name) {
@@ -98,6 +100,16 @@ impl<'a> QueryContext<'a> {
                 selections.into_iter().flat_map(|selection| split_by_field(selection, field)).collect();
         }
         selections
+    }
+
+    /// Selections of all lines in `range` of the streams that match `matchers`, one for each tenant.
+    pub fn unfiltered_selections(&self, matchers: &[Matcher], range: TimeRange) -> Vec<Selection> {
+        let selection = |(tenant, matchers): (&Tenant, Vec<Matcher>)| Selection {
+            matchers,
+            stats: self.scan.clone(),
+            ..Selection::new(tenant.clone(), Signal::Line, range, self.budget.clone())
+        };
+        self.matching_tenants(matchers).map(selection).collect()
     }
 
     /// Tenants that match `matchers`, each with the matchers for its streams. A matcher on `__tenant_id__`

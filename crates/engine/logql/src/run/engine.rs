@@ -1,5 +1,6 @@
 //! The store, compute pool and memory with which LogQL is evaluated.
 
+use super::ExcessSeries;
 use base::{ByteBudget, Pool};
 use model::{Limits, Select};
 use query_shared::engine::memory;
@@ -13,12 +14,13 @@ pub struct LogEngine {
     pub(super) pool: Pool,
     memory: Option<ByteBudget>,
     pub(super) joins: Joins,
+    pub(super) excess_series: ExcessSeries,
 }
 
 impl LogEngine {
     /// Creates an engine that reads from `select` and computes on `pool`.
     pub fn new(select: Arc<dyn Select>, pool: Pool) -> Self {
-        Self { select, pool, memory: None, joins: Joins::default() }
+        Self { select, pool, memory: None, joins: Joins::default(), excess_series: ExcessSeries::Reject }
     }
 
     /// Lets the queries of the engine join others.
@@ -31,6 +33,12 @@ impl LogEngine {
     #[must_use]
     pub fn with_memory(self, memory: ByteBudget) -> Self {
         Self { memory: Some(memory), ..self }
+    }
+
+    /// Sets the response to an answer with too many series. Joined queries have their own engines, and are never truncated.
+    #[must_use]
+    pub fn with_excess_series(self, excess_series: ExcessSeries) -> Self {
+        Self { excess_series, ..self }
     }
 
     /// Memory for a query with `limits`.

@@ -7,6 +7,7 @@ use super::context::{QueryContext, QueryCost};
 use super::fetch::{FetchedRun, RunSink};
 use super::pane_sums::{PaneSum, is_one_series};
 use super::pipeline::{Pipeline, PipelineOutput, SampleValue};
+use super::series_limit::{ExcessSeries, SeriesLimit, SeriesTruncation};
 use super::split_pipeline::SplitPipeline;
 use super::{join, limits};
 use crate::plan::Leaf;
@@ -24,8 +25,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 /// Evaluates `leaf` at `steps`. Returns its series and the lease on their memory. With `drops_empty_labels`,
-/// labels without a value are missing in the series. `max_series` is the limit on series if those of `leaf` are
-/// the answer, otherwise 0: a query that exceeds its memory is then rejected because of its series.
+/// labels without a value are missing in the series. `limit` is the limit on series if those of `leaf` are the
+/// answer. Series that a truncated answer cannot have are dropped early.
 ///
 /// # Errors
 /// Limits, errors of the store, stages that do not compile, and lines with a pipeline error.
@@ -34,7 +35,7 @@ pub(super) async fn evaluate(
     leaf: &Leaf,
     steps: &Steps,
     drops_empty_labels: bool,
-    max_series: usize,
+    limit: SeriesLimit,
 ) -> Result<(Vec<StepSeries>, Lease)> {
     let range = &leaf.range;
     let windows = Windows::new(steps, range.range_ns, range.offset_ns.unwrap_or(0));
@@ -62,7 +63,7 @@ pub(super) async fn evaluate(
             windows,
             accumulator_kind: function.accumulator_kind(),
             row_weight: RowWeight::for_aggregation(range).unwrap_or(RowWeight::Multiply),
-            max_series,
+            limit,
             cost: context.cost.clone(),
             budget: context.budget.clone(),
             partial_series: Mutex::default(),
@@ -79,13 +80,14 @@ pub(super) async fn evaluate(
         Ok::<_, Error>(merged)
     };
     let is_reduced = reduction(leaf, &stages.pipeline, &windows).is_some();
-    let (parts, mut merged) = (join::parts(leaf, stages)?, MergedSeries::new(context.budget.lease(0)?));
+    let (parts, mut merged) =
+        (join::parts(leaf, stages)?, MergedSeries::new(context.budget.lease(0)?, limit));
     for part in &parts {
         merged = aggregate(part, true, merged).await?;
     }
     if is_reduced && merged.error.is_some() {
         // The error text lists all labels of the line, and reduced rows lack some.
-        merged = MergedSeries::new(context.budget.lease(0)?);
+        merged = MergedSeries::new(context.budget.lease(0)?, limit);
         for part in &parts {
             merged = aggregate(part, false, merged).await?;
         }
@@ -183,8 +185,7 @@ struct RangeAggregator {
     windows: Windows,
     accumulator_kind: AccumulatorKind,
     row_weight: RowWeight,
-    /// Maximum number of series of the result; more fail the query.
-    max_series: usize,
+    limit: SeriesLimit,
     cost: Arc<QueryCost>,
     budget: ByteBudget,
     /// State of threads that is not in use at the moment. It has no samples, but the results of earlier runs.
@@ -195,6 +196,7 @@ struct RangeAggregator {
 /// Series of all runs so far.
 struct MergedSeries {
     series: SeriesAccumulators,
+    truncation: SeriesTruncation,
     error: Option<PipelineError>,
 }
 
@@ -264,16 +266,18 @@ impl RangeAggregator {
     /// Error of a query whose `series_count` series do not fit into its memory. The limit on series says better than the
     /// limit on memory how to change the query.
     fn explain(&self, error: Error, series_count: usize) -> Error {
-        match self.max_series {
-            limit if limit > 0 && series_count > limit => limits::too_many_series(limit),
+        match self.limit.excess {
+            ExcessSeries::Reject if self.limit.is_exceeded_by(series_count) => {
+                limits::too_many_series(self.limit.max_series)
+            }
             _ => error,
         }
     }
 }
 
 impl MergedSeries {
-    fn new(lease: Lease) -> Self {
-        Self { series: SeriesAccumulators::new(lease), error: None }
+    fn new(lease: Lease, limit: SeriesLimit) -> Self {
+        Self { series: SeriesAccumulators::new(lease), truncation: SeriesTruncation::new(limit), error: None }
     }
 
     /// Moves the samples of `partial` here.
@@ -281,12 +285,18 @@ impl MergedSeries {
         if let Some(error) = partial.error.take() {
             PipelineError::keep_least(&mut self.error, error);
         }
-        partial.take_series(kind).try_for_each(|(labels, new)| self.series.merge(labels, new))
+        partial
+            .take_series(kind)
+            .try_for_each(|(labels, new)| self.truncation.merge(&mut self.series, labels, new))
     }
 
     /// Takes everything out. `empty` is the lease for what comes later.
     fn take(&mut self, empty: Lease) -> Self {
-        Self { series: self.series.take(empty), error: self.error.take() }
+        Self {
+            series: self.series.take(empty),
+            truncation: self.truncation.clone(),
+            error: self.error.take(),
+        }
     }
 
     /// Evaluates the function of the aggregation in each window. `absent_labels` are set for

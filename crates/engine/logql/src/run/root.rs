@@ -1,11 +1,10 @@
 //! Evaluation of the root of a metric plan: vector aggregations, operators and functions over the series of
 //! the leaves.
 
-use super::{limits, subquery};
+use super::subquery;
 use crate::plan::Node;
 use base::pool::check_cancelled;
 use base::{Error, Result};
-use hashbrown::HashSet;
 use query_shared::eval::aggregate::aggregate;
 use query_shared::eval::binary::{Operand, binary};
 use query_shared::eval::operand_memory::{OperandMemory, operand_bytes};
@@ -16,8 +15,6 @@ use query_shared::eval::window::Steps;
 pub(super) struct RootEvaluator {
     /// Series of each leaf of the plan.
     pub leaves: Vec<Vec<StepSeries>>,
-    /// Most series of the answer; 0 is no limit.
-    pub max_series: usize,
     pub memory: OperandMemory,
 }
 
@@ -70,17 +67,5 @@ impl RootEvaluator {
             Operand::Vector(series) => Ok(series),
             Operand::Scalar(_) => Err(Error::bug("a number where a vector is needed")),
         }
-    }
-
-    /// Rejects an answer with too many series.
-    ///
-    /// # Errors
-    /// [`base::ErrorKind::Limit`].
-    pub fn check_answer(&self, answer: &[StepSeries]) -> Result<()> {
-        let label_sets: HashSet<_> = answer.iter().map(|series| &series.labels).collect();
-        if self.max_series > 0 && label_sets.len() > self.max_series {
-            return Err(limits::too_many_series(self.max_series));
-        }
-        Ok(())
     }
 }

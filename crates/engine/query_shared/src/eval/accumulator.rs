@@ -201,6 +201,24 @@ impl SeriesAccumulators {
         self.lease.resize(held_bytes - old_bytes + self.series.allocation_size() as u64)
     }
 
+    /// Keeps the first `count` series in the order of labels. Returns the labels of the first one that is removed.
+    ///
+    /// # Errors
+    /// Errors of the lease.
+    pub fn truncate(&mut self, count: usize) -> Result<Option<Labels>> {
+        if self.series.len() <= count {
+            return Ok(None);
+        }
+        let mut all: Vec<&Labels> = self.series.keys().collect();
+        let first_removed = (*all.select_nth_unstable(count).1).clone();
+        let removed = self.series.extract_if(|labels, _| *labels >= first_removed);
+        let freed_bytes: u64 = removed
+            .map(|(labels, rows)| (labels.bytes().len() + SERIES_BYTES) as u64 + rows.held_bytes())
+            .sum();
+        self.lease.resize(self.lease.bytes().saturating_sub(freed_bytes))?;
+        Ok(Some(first_removed))
+    }
+
     /// Returns the contents and leaves an empty map that uses the lease `empty`.
     pub fn take(&mut self, empty: Lease) -> Self {
         std::mem::replace(self, Self::new(empty))

@@ -1,7 +1,6 @@
 //! Components that only some servers have. The endpoints of a missing one answer with an error, or with an empty list.
 
 use super::process::Lifecycle;
-use crate::patterns::PatternMiners;
 use alertmanager::AlertmanagerService;
 use dashboards::DashboardStore;
 use error_groups::MarkStore;
@@ -20,8 +19,6 @@ use std::sync::Arc;
 /// Components beside the stores. An ordinary server has all that its settings enable; the server of `trefoil open` has nearly none.
 #[derive(Clone, Default)]
 pub struct Services {
-    /// Miners of log patterns; `None` when `pattern_ingester` is disabled.
-    pub patterns: Option<PatternMiners>,
     /// Dashboards and saved views of the UI.
     pub dashboards: Option<DashboardStore>,
     /// States of errors, and the findings that are expected.

@@ -19,11 +19,29 @@ pub mod series;
 pub mod tail;
 
 use crate::query::QueryRequest;
+use ::query::logql::run::ExcessSeries;
 
 /// Header with options for the format of responses.
 const ENCODING_FLAGS_HEADER: &str = "X-Loki-Response-Encoding-Flags";
 
+/// Header in which clients describe a query, as pairs such as `Source=logvolhist` with commas between them.
+const QUERY_TAGS_HEADER: &str = "X-Query-Tags";
+
+/// Source in the query tags of Grafana's Logs Drilldown.
+const LOGS_DRILLDOWN_SOURCE: &str = "grafana-lokiexplore-app";
+
 impl QueryRequest {
+    /// Response to an answer with too many series. Logs Drilldown charts every field, however many values it has, and shows the warning
+    /// of a truncated answer. Other clients may not, so they get an error.
+    fn excess_series(&self) -> ExcessSeries {
+        let tags =
+            self.headers.get(QUERY_TAGS_HEADER).and_then(|tags| tags.to_str().ok()).unwrap_or_default();
+        let is_drilldown = tags.split(',').filter_map(|tag| tag.split_once('=')).any(|(name, value)| {
+            name.eq_ignore_ascii_case("source") && value.eq_ignore_ascii_case(LOGS_DRILLDOWN_SOURCE)
+        });
+        if is_drilldown { ExcessSeries::Truncate } else { ExcessSeries::Reject }
+    }
+
     /// Whether lines in the response have their labels by category: of the stream, of structured metadata, parsed.
     fn has_categorized_labels(&self) -> bool {
         let flags = self.headers.get(ENCODING_FLAGS_HEADER).and_then(|flags| flags.to_str().ok());

@@ -112,7 +112,8 @@ async fn detected_labels_and_fields() {
     let metric = [("query", r#"count_over_time({app="a"}[5m])"#)];
     bad("detected_fields", &metric, 400, "only log selector is supported").await;
     bad("detected_fields", &[("query", "{}"), ("limit", "0")], 400, "limit must be a positive value").await;
-    good("patterns", &[("query", r#"{app="a"}"#)], r#"{"status":"success","data":[]}"#).await;
+    let patterns = r#"{"status":"success","data":[{"pattern":"level=\u003c_\u003e n=\u003c_\u003e","samples":[[1741640400,2]]}]}"#;
+    good("patterns", &[("query", r#"{app="a"}"#)], patterns).await;
     bad("patterns", &[], 400, NO_QUERY).await;
 }
 

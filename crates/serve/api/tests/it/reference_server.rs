@@ -12,8 +12,7 @@ use std::sync::Arc;
 
 /// An empty store with the settings of the recorded Loki and the limits per tenant in the file `overrides`.
 pub fn context(overrides: Option<&Path>) -> Result<Context> {
-    let context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(0)?)
-        .with(|parts| parts.services.patterns = Some(parts.core.mine_patterns()));
+    let context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(0)?);
     let limits = limits(overrides)?;
     let mut config = Config::for_tests();
     config.auth_enabled = true;

@@ -15,10 +15,10 @@ use diagnosis::observations::{Grid, Level, Message, Name, Series};
 use diagnosis::report::{Language, Query};
 use exceptions::Exception;
 use hashbrown::HashMap;
-use logql::patterns::{BUCKET_NS, Miner};
+use logql::patterns::cluster;
 use model::filter::TimeSet;
 use model::labels::GoQuoted;
-use model::{DETECTED_LEVEL, Labels, Predicate, Projection, RowRef, Run, Selection, TimeRange};
+use model::{DETECTED_LEVEL, Predicate, Projection, RowRef, Run, Selection};
 use query_shared::join::trace_id;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -254,32 +254,16 @@ impl ServiceLines {
     fn groups(&self) -> Vec<(String, Vec<&Variant>)> {
         let mut variants: Vec<&Variant> = self.variants.values().filter(|one| !one.text.is_empty()).collect();
         variants.sort_by(|a, b| (b.steps.len(), &a.text).cmp(&(a.steps.len(), &b.text)));
-        let (mut miner, mut exceptions) = (Miner::default(), BTreeMap::<u64, Vec<&Variant>>::new());
-        for (position, variant) in variants.iter().enumerate() {
+        let (mut exceptions, mut others) = (BTreeMap::<u64, Vec<&Variant>>::new(), Vec::new());
+        for variant in variants {
             match variant.fingerprint {
                 Some(fingerprint) => exceptions.entry(fingerprint).or_default().push(variant),
-                // The miner tells only the times of a pattern's lines, so the position of a variant stands for its time.
-                None => miner.observe(
-                    &Labels::default(),
-                    "",
-                    position as i64 * BUCKET_NS,
-                    variant.text.as_bytes(),
-                ),
+                None => others.push(variant),
             }
         }
-        let mut ungrouped: Vec<Option<&Variant>> =
-            variants.iter().map(|one| one.fingerprint.is_none().then_some(*one)).collect();
-        let mut groups: Vec<(String, Vec<&Variant>)> =
-            exceptions.into_values().map(|own| (String::new(), own)).collect();
-        for pattern in miner.find(&[], TimeRange::ALL, BUCKET_NS) {
-            let members = pattern
-                .samples
-                .iter()
-                .filter_map(|(ts_ns, _)| ungrouped.get_mut((ts_ns / BUCKET_NS) as usize)?.take());
-            groups.push((pattern.text, members.collect()));
-        }
-        groups.extend(ungrouped.into_iter().flatten().map(|variant| (variant.text.clone(), vec![variant])));
-        groups
+        let clusters = cluster(others, |variant| variant.text.as_bytes());
+        let patterns = clusters.into_iter().map(|cluster| (cluster.pattern, cluster.members));
+        exceptions.into_values().map(|own| (String::new(), own)).chain(patterns).collect()
     }
 
     /// `None` if too few of its lines are in the sample.

@@ -7,7 +7,7 @@ use base::unit::SECOND_NS;
 use exceptions::{Exception, PLACEHOLDER, pattern_of};
 use model::labels::GoQuoted;
 use model::{BoxFuture, Labels, ResultStream, TimeRange};
-use query::logql::patterns::Miner;
+use query::logql::patterns;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
@@ -109,15 +109,11 @@ fn largest_by_fingerprint<'a>(lines: &[&'a ErrorLine<'a>]) -> Option<Cluster<'a>
     Some(Cluster { count, example, pattern: pattern_of(&example.error.message) })
 }
 
-/// Unlike a fingerprint, the miner also joins messages that differ in a word, such as the name of a user.
+/// Unlike a fingerprint, a pattern also joins messages that differ in a word, such as the name of a user.
 fn largest_by_pattern<'a>(lines: &[&'a ErrorLine<'a>]) -> Option<Cluster<'a>> {
-    let (stream, mut miner) = (Labels::default(), Miner::default());
-    lines.iter().for_each(|line| miner.observe(&stream, "", 0, line.error.message.as_bytes()));
-    let pattern = miner.find(&[], TimeRange::new(i64::MIN, i64::MAX), 0).into_iter().next()?;
-    let constant = pattern.text.split(PLACEHOLDER).map(str::trim).max_by_key(|part| part.len())?;
-    let example = *lines.iter().find(|line| line.error.message.contains(constant))?;
-    let count = pattern.samples.iter().map(|(_, count)| *count as usize).sum();
-    Some(Cluster { count, example, pattern: pattern.text })
+    let clusters = patterns::cluster(lines.iter().copied(), |line| line.error.message.as_bytes());
+    let patterns::Cluster { pattern, members } = clusters.into_iter().next()?;
+    Some(Cluster { count: members.len(), example: members.first().copied()?, pattern })
 }
 
 impl Cluster<'_> {

@@ -28,7 +28,7 @@ pub async fn limits(State(context): State<Context>, tenants: Tenants) -> HttpRes
             "volume_enabled": limits.volume_enabled,
             "volume_max_series": limits.volume_max_series,
         },
-        "pattern_ingester_enabled": context.services().patterns.is_some(),
+        "pattern_ingester_enabled": context.config().pattern_ingester.enabled,
         "version": context.process().build.version,
     });
     Ok(json_response(body.to_string().into_bytes()))

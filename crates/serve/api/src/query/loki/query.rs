@@ -112,7 +112,11 @@ fn shown(request: &QueryRequest, mut outcome: QueryOutcome) -> QueryOutcome {
 
 /// Query engine over the store of log lines.
 pub fn engine(request: &QueryRequest) -> LogEngine {
-    request.stores().logs().with_memory(request.resources.memory.clone())
+    request
+        .stores()
+        .logs()
+        .with_memory(request.resources.memory.clone())
+        .with_excess_series(request.excess_series())
 }
 
 /// Response with the result of a query and its statistics.

@@ -74,7 +74,7 @@ impl QueryLogRecord {
             query,
             tenants: request.tenants.to_string(),
             user_agent: header_text(&request.headers, header::USER_AGENT.as_str()),
-            tags: sanitized_tags(&header_text(&request.headers, "X-Query-Tags")),
+            tags: sanitized_tags(&header_text(&request.headers, super::QUERY_TAGS_HEADER)),
             now_ns: request.now_ns,
             queue_time: request.resources.queue_time,
             started: Instant::now(),

@@ -69,7 +69,7 @@ pub async fn start(
         newest_ns = NewestRows { logs: logs?, metrics: metrics?, traces: traces? };
     }
     let mut features = Vec::new();
-    if context.services().patterns.is_some() {
+    if context.config().pattern_ingester.enabled {
         features.push("patterns");
     }
     if context.services().rules.is_some() {

@@ -109,7 +109,6 @@ impl TestServer {
             parts.process = Arc::new(crate::context::Process { start_ns: NOW_NS, ..Default::default() });
             parts.access.roles = Arc::new(Roles::new(&config).unwrap());
             (parts.core.config, parts.core.stores) = (config, stores);
-            parts.services.patterns = Some(parts.core.mine_patterns());
             parts.services.span_metrics = Some(span_metrics.clone());
             parts.services.incidents.encoder = Some(ENCODER);
         });
@@ -135,7 +134,6 @@ impl TestServer {
         for team in data.teams {
             server.report(team).await;
         }
-        server.wait_for_patterns().await;
         server
     }
 
@@ -287,19 +285,6 @@ impl TestServer {
         let stream =
             json!({"stream": {"namespace": team, "app": app}, "values": [[time_ns.to_string(), line]]});
         self.post("/loki/api/v1/push", json!({"streams": [stream]})).await;
-    }
-
-    /// Batches are mined in their order, so all are mined when the last one is.
-    async fn wait_for_patterns(&self) {
-        self.push_line("shop", "last", NOW_NS - STEP_NS, "this is the final line of all").await;
-        for _ in 0..1000 {
-            if self.get(&self.admin, r#"/loki/api/v1/patterns?query={app="last"}"#).await.1.contains("final")
-            {
-                return;
-            }
-            tokio::time::sleep(std::time::Duration::from_millis(10)).await;
-        }
-        panic!("the last line is not mined");
     }
 
     /// Returns the streams that a tail sends of the past, and while each team pushes a line at `time_ns`.

@@ -1,0 +1,94 @@
+//! Clustering of lines after Drain (He et al., "Drain: An Online Log Parsing Approach with Fixed Depth Tree", 2017).
+//!
+//! Lines are compared token by token if they have the same number of tokens and the same first one. Similar lines share a template,
+//! in which the tokens that differ are placeholders.
+
+use super::tokens::{self, Token};
+use super::{LINE_BYTES_MAX, filter};
+use hashbrown::HashMap;
+use std::borrow::Cow;
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+/// Most templates that a line is compared with. Beyond them it joins the most similar one.
+const LEAF_TEMPLATES_MAX: usize = 100;
+/// Least fraction of equal words with which a line joins a template.
+const SIMILARITY_MIN: f64 = 0.3;
+
+/// Lines with one pattern.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Cluster<T> {
+    /// Text with `<_>` for the parts that differ. As a line filter (`|>`), it matches all members.
+    pub pattern: String,
+    /// At least one line, in the order in which they were given.
+    pub members: Vec<T>,
+}
+
+/// Tokens that some lines have in common.
+struct Template<'t> {
+    tokens: Vec<Token<'t>>,
+    /// Positions of the lines.
+    members: Vec<usize>,
+}
+
+/// Groups `lines` by the pattern of their `text`, the largest cluster first. Empty lines are in no cluster.
+pub fn cluster<'l, T>(
+    lines: impl IntoIterator<Item = &'l T>,
+    text: impl Fn(&'l T) -> &'l [u8],
+) -> Vec<Cluster<&'l T>> {
+    let lines: Vec<&T> = lines.into_iter().collect();
+    let texts: Vec<Cow<'_, str>> = lines.iter().map(|line| excerpt(text(*line))).collect();
+    let cluster = |(pattern, mut members): (String, Vec<usize>)| {
+        members.sort_unstable();
+        Cluster { pattern, members: members.into_iter().map(|at| lines[at]).collect() }
+    };
+    let mut clusters: Vec<_> = members_by_pattern(&texts).into_iter().map(cluster).collect();
+    clusters.sort_by_key(|cluster| Reverse(cluster.members.len()));
+    clusters
+}
+
+/// The part of a line that is clustered. It ends at the first byte that is not UTF-8, or after [`LINE_BYTES_MAX`]. A digit then stands
+/// for the rest, which makes the last token a placeholder.
+fn excerpt(line: &[u8]) -> Cow<'_, str> {
+    let start = &line[..line.len().min(LINE_BYTES_MAX)];
+    let text = start.utf8_chunks().next().map_or("", |chunk| chunk.valid());
+    if text.len() == line.len() { text.into() } else { format!("{text}0").into() }
+}
+
+fn members_by_pattern(texts: &[Cow<'_, str>]) -> BTreeMap<String, Vec<usize>> {
+    let mut leaves = HashMap::<(usize, Option<&str>), Vec<Template<'_>>>::new();
+    for (at, text) in texts.iter().enumerate() {
+        let tokens = tokens::split(text);
+        if let Some(first) = tokens.first() {
+            add(leaves.entry((tokens.len(), first.word)).or_default(), tokens, at);
+        }
+    }
+    let mut patterns = BTreeMap::<String, Vec<usize>>::new();
+    for Template { tokens, members } in leaves.into_values().flatten() {
+        let lines = members.iter().map(|at| &*texts[*at]).collect();
+        patterns.entry(filter::matching_all(&tokens::join(&tokens), lines)).or_default().extend(members);
+    }
+    patterns
+}
+
+/// Adds the line at position `at` to the most similar template of its leaf, or to a new one.
+fn add<'t>(leaf: &mut Vec<Template<'t>>, tokens: Vec<Token<'t>>, at: usize) {
+    let is_full = leaf.len() >= LEAF_TEMPLATES_MAX;
+    let scored = leaf.iter_mut().map(|template| (similarity(&template.tokens, &tokens), template));
+    match scored.max_by(|a, b| a.0.total_cmp(&b.0)) {
+        Some((similarity, template)) if similarity >= SIMILARITY_MIN || is_full => {
+            template.tokens.iter_mut().zip(tokens).for_each(|(known, new)| known.merge(new));
+            template.members.push(at);
+        }
+        _ => leaf.push(Template { tokens, members: vec![at] }),
+    }
+}
+
+/// Fraction of equal words. Placeholders do not count, so that fixed words decide, unless all tokens are equal.
+fn similarity(template: &[Token<'_>], line: &[Token<'_>]) -> f64 {
+    if template == line {
+        return 1.0;
+    }
+    let equal = template.iter().zip(line).filter(|(known, new)| known.word.is_some() && known == new);
+    equal.count() as f64 / line.len() as f64
+}

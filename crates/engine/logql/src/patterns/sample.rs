@@ -1,0 +1,182 @@
+//! A weighted sample of stored lines, at a cost that does not grow with their number.
+//!
+//! Few lines are all read. Of many, only some stored runs are read ([`probes`]). Either way, a [`Reservoir`] keeps a bounded number of
+//! the lines that are read.
+
+mod probes;
+mod reservoir;
+
+use crate::volume::index_stats;
+use base::{ByteBudget, Lease, Pool, Result};
+use futures_util::{StreamExt as _, TryStreamExt as _};
+use model::{Run, Select, Selection, Stream, StreamStats, TimeRange};
+use parking_lot::Mutex;
+use probes::{PROBE_BYTES, Probes};
+use reservoir::Reservoir;
+use std::sync::Arc;
+
+/// Bytes for each allowed probe up to which all lines are read. Probes would decode about as many pages.
+const COMPLETE_BYTES_PER_PROBE: u64 = 512 << 10;
+/// Bytes after which a probe stops, because its lines are much denser than the index suggests.
+const PROBE_BYTES_MAX: u64 = 4 * PROBE_BYTES;
+/// Probes that are read at a time.
+const PARALLEL_PROBES: usize = 4;
+/// Most runs of a job on the compute pool.
+const JOB_RUNS: usize = 8;
+/// Probes for each slice of time, on average.
+const SLICE_PROBES: usize = 4;
+
+/// Bounds of a sample.
+#[derive(Clone, Copy, Debug)]
+pub struct SampleSize {
+    /// Most lines that are kept; at least 16 for each probe.
+    pub lines: usize,
+    /// Most stored runs that are read, unless all lines are. Each costs about one page.
+    pub probes: usize,
+}
+
+/// A line that stands for itself and for others.
+#[derive(Clone, Debug)]
+pub struct SampledLine {
+    /// Stream of the line.
+    pub stream: Arc<Stream>,
+    /// Time at which the line counts, in Unix nanoseconds: its own, or one of the lines that it stands for.
+    pub ts_ns: i64,
+    /// Detected level; empty if unknown.
+    pub level: String,
+    /// Text. One that is longer than [`super::LINE_BYTES_MAX`] is cut one byte after that.
+    pub text: Vec<u8>,
+    /// Bytes of the whole text and of the metadata.
+    pub bytes: u64,
+    /// Number of stored lines that the line stands for.
+    pub weight: f64,
+}
+
+/// Lines that stand for all lines of some selections.
+#[derive(Debug)]
+pub struct Sample {
+    /// The lines, oldest first.
+    pub lines: Vec<SampledLine>,
+    /// Whether these are all lines, each with its own time and the weight 1.
+    pub is_complete: bool,
+    /// Lease on the memory of the lines.
+    pub memory: Lease,
+}
+
+/// Equal parts of a time range. Each gets its share of a sample, so that a burst does not hide the lines of other times.
+#[derive(Clone, Copy)]
+struct Slices {
+    range: TimeRange,
+    count: usize,
+}
+
+impl Slices {
+    fn position(self, ts_ns: i64) -> usize {
+        let length_ns = self.range.length_ns() / self.count as i64 + 1;
+        (ts_ns.saturating_sub(self.range.start_ns) / length_ns) as usize
+    }
+}
+
+/// Samples the lines of `selections`, which have the time `range`, no predicates, and ask for complete rows. The same stored runs always
+/// give the same sample.
+///
+/// # Errors
+/// Errors of the store; [`base::ErrorKind::Limit`] if the list of streams or the sample does not fit into `memory`.
+pub async fn sample(
+    (store, pool, memory): (&dyn Select, &Pool, &ByteBudget),
+    selections: Vec<Selection>,
+    range: TimeRange,
+    size: SampleSize,
+) -> Result<Sample> {
+    let (mut streams, mut lease) = (Vec::new(), memory.lease(0)?);
+    for selection in &selections {
+        let own = store.streams(selection.stream_query()).await?;
+        lease.grow(own.iter().map(StreamStats::held_bytes).sum())?;
+        streams.push(own);
+    }
+    let slices = Slices { range, count: (size.probes / SLICE_PROBES).max(1) };
+    let choose = move || {
+        let bytes: u64 = streams.iter().map(|own| index_stats(own, range).bytes).sum();
+        let is_large = bytes > size.probes as u64 * COMPLETE_BYTES_PER_PROBE;
+        is_large.then(|| Probes::choose(&streams, slices, size.probes, lease)).transpose()
+    };
+    let reservoir = Arc::new(Mutex::new(Reservoir::new(size.lines, memory)?));
+    let reader = Reader { store, pool, reservoir };
+    match pool.run(choose).await?? {
+        None => reader.read_all(selections, slices).await,
+        Some(probes) => reader.read_probes(&selections, probes).await,
+    }
+}
+
+/// Moves lines from the store to a reservoir.
+struct Reader<'a> {
+    store: &'a dyn Select,
+    pool: &'a Pool,
+    reservoir: Arc<Mutex<Reservoir>>,
+}
+
+/// Amount that was read of a selection.
+#[derive(Clone, Copy, Default)]
+struct Amount {
+    rows: u64,
+    bytes: u64,
+}
+
+impl Reader<'_> {
+    async fn read_all(self, selections: Vec<Selection>, slices: Slices) -> Result<Sample> {
+        for selection in selections {
+            self.read(selection, u64::MAX, move |ts_ns| slices.position(ts_ns)).await?;
+        }
+        let reservoir = self.reservoir;
+        self.pool.run(move || reservoir.lock().take(|_, _, _| ())).await?
+    }
+
+    async fn read_probes(self, selections: &[Selection], probes: Probes) -> Result<Sample> {
+        let mut reads = Vec::new();
+        for (at, probe) in probes.list.iter().enumerate() {
+            reads.push(self.read(probe.narrow(&selections[probe.selection]), PROBE_BYTES_MAX, move |_| at));
+        }
+        let amounts: Vec<Amount> =
+            futures_util::stream::iter(reads).buffered(PARALLEL_PROBES).try_collect().await?;
+        let scale = move |at: usize, hash: u64, line: &mut SampledLine| {
+            let (probe, Amount { rows, bytes }) = (&probes.list[at], amounts[at]);
+            // The index also counts deleted lines and duplicates. Dividing by its number, and not by that of the lines that were read,
+            // leaves them out of the estimate.
+            let covered_rows = if bytes > PROBE_BYTES_MAX { rows as f64 } else { probe.indexed_rows };
+            line.weight *= probe.represented_rows() / covered_rows.max(1.0);
+            line.ts_ns = probes.represented_time_ns(probe, line.ts_ns, hash);
+        };
+        let reservoir = self.reservoir;
+        let sample = self.pool.run(move || reservoir.lock().take(scale)).await??;
+        Ok(Sample { is_complete: false, ..sample })
+    }
+
+    /// Reads `selection` until more than `bytes_max` are read. `part_at` gives the part of the sample for the time of a line.
+    async fn read(
+        &self,
+        selection: Selection,
+        bytes_max: u64,
+        part_at: impl Fn(i64) -> usize + Copy + Send + 'static,
+    ) -> Result<Amount> {
+        let (budget, mut amount) = (selection.budget.clone(), Amount::default());
+        let mut jobs = self.store.select(selection).ready_chunks(JOB_RUNS);
+        while amount.bytes <= bytes_max
+            && let Some(runs) = jobs.next().await
+        {
+            let runs: Vec<Run> = runs.into_iter().collect::<Result<_>>()?;
+            let _lease = budget.lease(runs.iter().map(|run| run.rows.held_bytes()).sum())?;
+            for rows in runs.iter().map(|run| run.rows.as_ref()) {
+                amount.rows += rows.len() as u64;
+                amount.bytes += rows.body_bytes(0..rows.len());
+            }
+            let reservoir = self.reservoir.clone();
+            self.pool
+                .run(move || runs.iter().try_for_each(|run| reservoir.lock().add(run, part_at)))
+                .await??;
+        }
+        Ok(amount)
+    }
+}
+
+#[cfg(test)]
+mod tests;
