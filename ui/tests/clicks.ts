@@ -137,7 +137,7 @@ const isBlank = (page: Page): Promise<boolean> =>
   })
 
 async function makeServer(): Promise<TestServer> {
-  const server = await launchServer(['pattern_ingester.enabled=true'])
+  const server = await launchServer()
   onTestFinished(() => server.stop())
   const endMs = Math.floor(Date.now() / 60_000) * 60_000
   const incident = { startMs: endMs - 25 * 60_000, endMs: endMs - 8 * 60_000 }

@@ -21,7 +21,7 @@ export interface TestServer {
   stop(): Promise<void>
 }
 
-/** Starts an empty server with settings such as `pattern_ingester.enabled=true`. */
+/** Starts an empty server with settings such as `pattern_ingester.enabled=false`. */
 export async function launchServer(settings: string[] = [], flags: string[] = []): Promise<TestServer> {
   const [port, data] = [await freePort(), mkdtempSync(join(tmpdir(), 'trefoil-ui-'))]
   const own = [

@@ -25,7 +25,7 @@ export default async function setup({ provide }: TestProject): Promise<() => Pro
   const options: ShopOptions = { startMs: endMs - 3_600_000, endMs, incident, rate: 40 }
   const args = ['--no-sandbox', '--disable-dev-shm-usage', '--disable-gpu']
   const [server, browser] = await Promise.all([
-    launchServer(['pattern_ingester.enabled=true']),
+    launchServer(),
     chromium.launchServer({ executablePath: BROWSER, args }),
   ])
   await pushShop(server.url, options)

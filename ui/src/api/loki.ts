@@ -239,7 +239,8 @@ export interface Pattern {
 
 export async function fetchPatterns(selector: string, range: TimeRange, stepS: number, signal?: AbortSignal) {
   const params = { query: selector, ...rangeParams(range), step: `${stepS}s` }
-  return (await getJson<{ data?: Pattern[] }>(`${API}patterns`, params, { signal })).data ?? []
+  const answer = await getJson<{ data?: Pattern[]; warnings?: string[] }>(`${API}patterns`, params, { signal })
+  return { patterns: answer.data ?? [], warnings: answer.warnings ?? [] }
 }
 
 /** Lines of the same streams before and after a line, newest first. */

@@ -19,7 +19,7 @@
   }
   let { query, keep }: Props = $props()
 
-  /** Lines of which patterns are made where the server keeps none. */
+  /** Lines of which patterns are made for a query with stages, or where the server has patterns turned off. */
   const LINES = 5000
   const BARS = 40
   const SHOWN_MAX = 200
@@ -29,6 +29,12 @@
     level: Level
     count: number
     times: number[]
+  }
+
+  interface Found {
+    list: Group[]
+    /** Reasons why the counts are not exact. */
+    notes: string[]
   }
 
   function binned(times: [number, number][]): number[] {
@@ -41,17 +47,23 @@
     return bins
   }
 
-  async function fromServer(signal: AbortSignal): Promise<Group[]> {
-    const found = await fetchPatterns(selectorOf(query), route.range, niceStep(route.range, BARS), signal)
-    return found.map(({ pattern, level, samples }) => ({
+  async function fromServer(signal: AbortSignal): Promise<Found> {
+    const { patterns, warnings } = await fetchPatterns(
+      selectorOf(query),
+      route.range,
+      niceStep(route.range, BARS),
+      signal,
+    )
+    const list = patterns.map(({ pattern, level, samples }) => ({
       pattern,
       level: levelOf(level),
       count: samples.reduce((sum, [, count]) => sum + count, 0),
       times: binned(samples.map(([seconds, count]) => [seconds * 1000, count])),
     }))
+    return { list, notes: warnings }
   }
 
-  async function fromLines(signal: AbortSignal): Promise<Group[]> {
+  async function fromLines(signal: AbortSignal): Promise<Found> {
     const { lines } = await fetchLines(query, route.range, { limit: LINES, signal })
     const groups = new Map<string, { level: Level; times: [number, number][] }>()
     for (const line of lines) {
@@ -60,19 +72,19 @@
       group.times.push([line.ms, 1])
       groups.set(key, group)
     }
-    return [...groups].map(([key, { level, times }]) => ({
+    const list = [...groups].map(([key, { level, times }]) => ({
       pattern: key.slice(level.length + 1),
       level,
       count: times.length,
       times: binned(times),
     }))
+    return { list, notes: [`The patterns are based on the newest ${fullCount(lines.length)} log lines.`] }
   }
 
   const groups = ask(async (signal) => {
     const isPlain = selectorOf(query).trim() === query.trim()
-    const mined = server.has('patterns') && isPlain ? await fromServer(signal) : []
-    const found = mined.length > 0 ? mined : await fromLines(signal)
-    return { isSample: mined.length === 0, list: found.sort((a, b) => b.count - a.count).slice(0, SHOWN_MAX) }
+    const { list, notes } = await (server.has('patterns') && isPlain ? fromServer(signal) : fromLines(signal))
+    return { notes, list: list.sort((a, b) => b.count - a.count).slice(0, SHOWN_MAX) }
   })
 
   /** Patterns that are searched for in earlier lines, and the part of the range in which those may stem from before it. */
@@ -102,6 +114,7 @@
 
 <div class="patterns">
   <Waiting query={groups} />
+  {#each groups.data?.notes ?? [] as note, at (at)}<p class="dim" role="status">{note}</p>{/each}
   <table class="data">
     <thead>
       <tr>
@@ -147,7 +160,6 @@
       {/each}
     </tbody>
   </table>
-  {#if groups.data?.isSample}<p class="dim">The patterns are based on the newest {fullCount(sum)} log lines.</p>{/if}
   {#if groups.error}<p class="level-error">{groups.error.message}</p>{/if}
 </div>
 
