@@ -319,8 +319,8 @@ fn labels_are_listed_by_category() {
     let row = RowRef { ts_ns: 0, body: b"a=1 trace=2", metadata: metadata.as_ref() };
     let mut processed = stream.line(&mut scratch, row).expect("it stays");
     assert_eq!(processed.stream_labels().to_string(), r#"{app="x"}"#);
-    assert_eq!(processed.metadata_labels().to_string(), r#"{trace="t", user2="u"}"#);
-    assert_eq!(processed.parsed_labels().to_string(), r#"{a="1", env="e", trace_extracted="2"}"#);
+    assert_eq!(processed.metadata_labels().to_string(), r#"{trace="t"}"#);
+    assert_eq!(processed.parsed_labels().to_string(), r#"{a="1", env="e", trace_extracted="2", user2="u"}"#);
 }
 
 /// With quadratic lookup of names this would take minutes.

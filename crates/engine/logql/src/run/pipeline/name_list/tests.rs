@@ -70,8 +70,8 @@ impl Twin {
             Change::Set(category, name, value) => self.set(*category as u8, name, value.to_string()),
             Change::Delete(name) => self.delete(name),
             Change::Rename(from, to) => {
-                if let Some((category, value)) = self.get(stream, from) {
-                    self.set(category, to, value);
+                if let Some((_, value)) = self.get(stream, from) {
+                    self.set(Category::Parsed as u8, to, value);
                     self.delete(from);
                 }
             }
