@@ -34,7 +34,7 @@ pub use metrics::NIL;
 pub use metrics::aggregates;
 pub use metrics::{ChartOptions, SpanMetricsOutcome, SpanMetricsRequest};
 pub use scan::{SpanMatches, SpanScan};
-pub use search::{SearchOutcome, SearchRequest};
+pub use search::{EarlyResults, SearchOutcome, SearchRequest};
 pub use tags::{TagScope, TagsRequest};
 pub use trace_part::TracePart;
 
@@ -87,6 +87,15 @@ pub struct TraceQueryStats {
     pub bucket_requests: u64,
 }
 
+/// Ids with which the spans of a trace are returned.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SpanIds {
+    /// The server's side of a call gets an id of its own if it has that of the client's side. TraceQL sees the same tree.
+    Unique,
+    /// Both sides of a call may have one id, which only Zipkin's clients understand.
+    AsSent,
+}
+
 /// Spans of one trace.
 #[derive(Debug)]
 pub struct TraceOutcome {
@@ -132,7 +141,7 @@ impl TraceEngine {
         near: Option<TimeRange>,
         limits: &'a Limits,
     ) -> BoxFuture<'a, Result<TraceOutcome>> {
-        Box::pin(async move { self.trace_part_by_id(tenants, id, near, None, limits).await })
+        Box::pin(async move { self.trace_part_by_id(tenants, id, near, None, SpanIds::Unique, limits).await })
     }
 
     /// Reads the spans of a trace that belong to `part`, or all without one. See [`TraceEngine::trace_by_id`].
@@ -145,6 +154,7 @@ impl TraceEngine {
         id: TraceId,
         near: Option<TimeRange>,
         part: Option<TracePart>,
+        span_ids: SpanIds,
         limits: &'a Limits,
     ) -> BoxFuture<'a, Result<TraceOutcome>> {
         Box::pin(async move {
@@ -152,12 +162,9 @@ impl TraceEngine {
             let range = near.map_or(TimeRange::ALL, with_margin);
             let batch = fetcher.traces(&[id], range, &NeededColumns::all()).await?;
             let (partial, held_bytes) = (batch.partial.clone(), batch.held_bytes());
-            let evaluate = move |_, spans: &[OriginSpan<'_>]| match &part {
-                Some(part) => {
-                    let kept = part.select(spans);
-                    (groups(&kept), spans.len() - kept.len())
-                }
-                None => (groups(spans), 0),
+            let evaluate = move |_, spans: &[OriginSpan<'_>]| {
+                let marks = part.as_ref().map_or_else(|| vec![true; spans.len()], |part| part.marks(spans));
+                (groups(spans, &marks, span_ids), marks.iter().filter(|is_kept| !**is_kept).count())
             };
             let (groups, left_out) = batch.evaluate(&self.pool, evaluate).await?.pop().unwrap_or_default();
             // Complete spans take about twice the memory of their columns.
@@ -190,12 +197,17 @@ fn extended(range: TimeRange, margin_ns: i64) -> TimeRange {
     TimeRange::new(range.start_ns.saturating_sub(margin_ns), range.end_ns.saturating_add(margin_ns))
 }
 
-/// Complete spans by origin. Spans are sorted by time, and origins by their first span.
-fn groups(spans: &[OriginSpan<'_>]) -> Vec<ScopeSpans> {
+/// The marked spans of a trace by origin. Spans are sorted by time, and origins by their first span.
+fn groups(spans: &[OriginSpan<'_>], marks: &[bool], span_ids: SpanIds) -> Vec<ScopeSpans> {
+    let unique_ids = (span_ids == SpanIds::Unique).then(|| pipeline::unique_ids(spans));
     let mut groups: IndexMap<*const Origin, ScopeSpans> = IndexMap::new();
-    for OriginSpan { span, origin } in spans {
+    for (at, OriginSpan { span, origin }) in spans.iter().enumerate().filter(|(at, _)| marks[*at]) {
+        let mut span = span.to_span();
+        if let Some(ids) = &unique_ids {
+            (span.span_id, span.parent_id) = ids[at];
+        }
         let new = || ScopeSpans { origin: (*origin).clone(), spans: Vec::new() };
-        groups.entry(std::ptr::from_ref(*origin)).or_insert_with(new).spans.push(span.to_span());
+        groups.entry(std::ptr::from_ref(*origin)).or_insert_with(new).spans.push(span);
     }
     // Spans that were read separately have equal origins in several places.
     let mut merged: Vec<ScopeSpans> = Vec::new();

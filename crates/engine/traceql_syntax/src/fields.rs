@@ -23,16 +23,27 @@ impl Pipeline {
     }
 
     fn visit(&self, found: &mut Vec<Field>) {
-        for stage in &self.stages {
-            match stage {
-                Stage::Spansets(expr) => expr.visit(found),
-                Stage::By(expr) => expr.visit(found),
-                Stage::Coalesce => {}
-                Stage::Select(fields) => fields.iter().for_each(|field| note(field, found)),
-                Stage::Scalar(filter) => {
-                    filter.left.visit(found);
-                    filter.right.visit(found);
-                }
+        self.stages.iter().for_each(|stage| stage.visit(found));
+    }
+}
+
+impl Stage {
+    /// Returns all fields that the stage uses. See [`Query::fields`].
+    pub fn fields(&self) -> Vec<Field> {
+        let mut found = Vec::new();
+        self.visit(&mut found);
+        found
+    }
+
+    fn visit(&self, found: &mut Vec<Field>) {
+        match self {
+            Self::Spansets(expr) => expr.visit(found),
+            Self::By(expr) => expr.visit(found),
+            Self::Coalesce => {}
+            Self::Select(fields) => fields.iter().for_each(|field| note(field, found)),
+            Self::Scalar(filter) => {
+                filter.left.visit(found);
+                filter.right.visit(found);
             }
         }
     }

@@ -12,9 +12,11 @@ use base::hex;
 use model::span::Attributes;
 use model::trace::{ScopeSpans, SpanMatch, SpansetMatch, TraceMatch};
 
+mod columns;
 pub mod proto;
 mod series;
 
+pub use columns::fit_to_columns;
 pub use series::{instant_series, range_series};
 
 /// Name of the root service while the root span is not stored.
@@ -95,7 +97,8 @@ fn put_status(out: &mut Vec<u8>, status: &ResponseStatus) {
 /// Encodes a response of `/api/v2/traces/{id}` in protobuf: a `TraceByIDResponse`.
 pub fn trace_v2_proto(scopes: &[ScopeSpans], status: &ResponseStatus) -> Vec<u8> {
     let mut out = Vec::new();
-    put_bytes(&mut out, 1, &encode_proto::traces(scopes));
+    // Grafana reads the trace without testing whether it is there, so an empty one is written, too.
+    put_message(&mut out, 1, |out| out.append(&mut encode_proto::traces(scopes)));
     put_message(&mut out, 2, |out| put_varint(out, 1, status.metrics.inspected_bytes));
     put_varint(&mut out, 3, u64::from(status.partial.is_some()));
     put_bytes(&mut out, 4, status.message().as_bytes());

@@ -3,11 +3,11 @@
 
 use model::SpanColumns;
 use model::attribute::Value;
-use model::span::{Event, Origin, Span};
+use model::span::{Event, Link, Origin, Span};
 use query::traceql;
 use query::traceql::parse::ast;
 use query::traceql::run::pipeline;
-use query::traceql::run::pipeline::{OriginSpan, Trace};
+use query::traceql::run::pipeline::{FieldUses, OriginSpan, Trace};
 use std::path::{Path, PathBuf};
 
 fn scripts() -> std::io::Result<Vec<PathBuf>> {
@@ -23,15 +23,20 @@ fn scripts() -> std::io::Result<Vec<PathBuf>> {
 
 /// Reads the spans of a `trace` block. Children are indented deeper than their parent.
 fn trace(body: &[&str]) -> Vec<(Span, Origin)> {
-    let mut path: Vec<usize> = Vec::new();
+    // Id and parent id of the ancestors of the current line.
+    let mut path: Vec<([u8; 8], [u8; 8])> = Vec::new();
     let line = |(at, line): (usize, &&str)| {
         let depth = (line.len() - line.trim_start().len()) / 2;
         path.truncate(depth);
         let mut span = Span { trace_id: [1; 16], span_id: [at as u8 + 1; 8], ..Span::default() };
-        span.parent_id = [path.last().map_or(0, |parent| *parent as u8 + 1); 8];
-        path.push(at);
+        let above = path.last().copied().unwrap_or_default();
+        span.parent_id = above.0;
+        if line.ends_with(" shared") {
+            (span.span_id, span.parent_id) = above;
+        }
+        path.push((span.span_id, span.parent_id));
         let mut origin = Origin::default();
-        let mut words = line.split_whitespace();
+        let mut words = line.trim_end_matches(" shared").split_whitespace();
         span.name = words.next().unwrap().to_owned();
         words.for_each(|word| set_property(word, &mut span, &mut origin));
         (span, origin)
@@ -39,7 +44,8 @@ fn trace(body: &[&str]) -> Vec<(Span, Origin)> {
     body.iter().enumerate().map(line).collect()
 }
 
-/// Reads a property of a span: `1s..2s`, `server`, `error`, `parent=unknown`, `event=name`, `resource.a=1` or `a=1`.
+/// Reads a property of a span: `1s..2s`, `server`, `error`, `parent=unknown`, `event=name`, `link=1`, `event.a=1`, `link.a=1`,
+/// `resource.a=1` or `a=1`.
 fn set_property(word: &str, span: &mut Span, origin: &mut Origin) {
     if let Some((start, end)) = word.split_once("..") {
         span.start_ns = query::shared::go::parse_duration(start).unwrap();
@@ -54,15 +60,25 @@ fn set_property(word: &str, span: &mut Span, origin: &mut Origin) {
         }
         return;
     };
-    match (name, name.strip_prefix("resource.")) {
-        ("parent", _) => span.parent_id = [255; 8],
-        ("event", _) => {
-            let event = Event { ts_ns: span.start_ns, name: text.to_owned(), ..Event::default() };
-            span.details.events.push(event);
+    let details = &mut span.details;
+    let (attributes, name) = match name.split_once('.').unwrap_or((name, "")) {
+        ("parent", "") => return span.parent_id.fill(255),
+        ("event", "") => {
+            return details.events.push(Event {
+                ts_ns: span.start_ns,
+                name: text.to_owned(),
+                ..Event::default()
+            });
         }
-        (_, Some(name)) => origin.resource.attributes.push((name.to_owned(), value(text))),
-        (name, None) => span.attributes.push((name.to_owned(), value(text))),
-    }
+        ("link", "") => {
+            return details.links.push(Link { span_id: [text.parse().unwrap(); 8], ..Link::default() });
+        }
+        ("event", name) => (&mut details.events.last_mut().unwrap().attributes, name),
+        ("link", name) => (&mut details.links.last_mut().unwrap().attributes, name),
+        ("resource", name) => (&mut origin.resource.attributes, name),
+        _ => (&mut span.attributes, name),
+    };
+    attributes.push((name.to_owned(), value(text)));
 }
 
 /// Reads `1`, `1.5`, `true` or `[a,b]`; any other text is a string.
@@ -90,7 +106,7 @@ fn result_text(spans: &[(Span, Origin)], query: &str) -> String {
         Err(error) => return format!("refused: {error}\n"),
     };
     let has_select = pipeline.stages.iter().any(|stage| matches!(stage, ast::Stage::Select(_)));
-    let fields = if has_select { pipeline.fields() } else { Vec::new() };
+    let (fields, uses) = (pipeline.fields(), FieldUses::of(&pipeline));
     let mut out = String::new();
     for set in trace.run(&pipeline) {
         let names: Vec<&str> = set.spans.iter().map(|at| spans[*at].span.name()).collect();
@@ -100,8 +116,9 @@ fn result_text(spans: &[(Span, Origin)], query: &str) -> String {
         }
         out.push('\n');
         for at in set.spans.iter().filter(|_| has_select) {
-            let values = trace.values(&fields, *at);
-            let values = values.iter().map(|(field, value)| format!("{field} = {}", value_text(value)));
+            let values = fields.iter().map(|field| (field, trace.shown_value(&uses, field, *at)));
+            let values = values.filter(|(_, value)| *value != pipeline::Value::Nil);
+            let values = values.map(|(field, value)| format!("{field} = {}", value_text(&value)));
             out += &format!("  {}: {}\n", spans[*at].span.name(), values.collect::<Vec<_>>().join(", "));
         }
     }

@@ -3,6 +3,7 @@
 use super::fetch::{PrefilteredRun, PrefilteredRuns, SHORT_JOB_SPANS, SpanFetcher, SpanRun};
 use super::needed_columns::NeededColumns;
 use super::run_filter::RunFilter;
+use base::unit::MINUTE_NS;
 use base::{Lease, Result};
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
@@ -10,7 +11,7 @@ use model::BoxFuture;
 use model::TimeRange;
 use model::span::TraceId;
 use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::{BinaryHeap, VecDeque};
 use std::sync::Arc;
 use traceql_syntax::prefilter::Prefilter;
 
@@ -20,14 +21,24 @@ const CANDIDATE_BYTES: u64 = 72;
 /// Spans that a quick filter examines without another thread.
 const QUICK_JOB_SPANS: usize = 16 << 10;
 
+/// Length of the newest slice of a time range that is searched in slices.
+const FIRST_SLICE_NS: i64 = 15 * MINUTE_NS;
+
+/// Factor by which each slice is longer than the one before. Each slice with candidates costs a read of their traces.
+const SLICE_GROWTH: i64 = 4;
+
 /// Iterator over candidates, which reads spans only as far as necessary.
 pub(super) struct Candidates<'a> {
     fetcher: &'a SpanFetcher<'a>,
     /// Filter for the spans of each prefilter; `None` if all pass.
     filters: Vec<Option<Arc<RunFilter>>>,
-    runs: PrefilteredRuns,
-    /// Whether `runs` may return more spans.
-    has_more_spans: bool,
+    prefilters: Vec<Prefilter>,
+    columns: NeededColumns,
+    limit_hint: Option<usize>,
+    /// Parts of the time range that were not begun yet, newest first.
+    slices: VecDeque<TimeRange>,
+    /// Remaining spans of the current slice; `None` between slices.
+    runs: Option<PrefilteredRuns>,
     queue: CandidateQueue,
     /// Lease on the memory of `queue`; `None` before the first run.
     lease: Option<Lease>,
@@ -46,13 +57,26 @@ impl<'a> Candidates<'a> {
         let fields: Vec<_> = conditions.clone().flatten().flat_map(|condition| condition.fields()).collect();
         let filters =
             conditions.map(|condition| condition.map(|condition| Arc::new(RunFilter::new(condition))));
-        let filters = filters.collect();
-        let runs =
-            fetcher.prefiltered_runs(prefilters, range, &NeededColumns::of_any_span(&fields), limit_hint);
-        Self { fetcher, filters, runs, has_more_spans: true, queue: CandidateQueue::default(), lease: None }
+        Self {
+            fetcher,
+            filters: filters.collect(),
+            prefilters: prefilters.to_vec(),
+            columns: NeededColumns::of_any_span(&fields),
+            limit_hint,
+            slices: VecDeque::from([range]),
+            runs: None,
+            queue: CandidateQueue::default(),
+            lease: None,
+        }
     }
 
-    /// Returns the next candidates, newest first: `count` of them, or fewer if there are no more.
+    /// Searches the time range in growing slices, and ends a batch with its slice. So the first of a few candidates are returned long
+    /// before the whole range was read. The candidates and their order stay the same.
+    pub fn in_slices(self) -> Self {
+        Self { slices: self.slices.iter().copied().flat_map(growing_slices).collect(), ..self }
+    }
+
+    /// Returns the next candidates, newest first: `count` of them, or fewer at the end of a slice. None at the end.
     ///
     /// # Errors
     /// Errors of the store; [`base::ErrorKind::Limit`] if the query reads too many bytes, or if its memory does not
@@ -61,12 +85,17 @@ impl<'a> Candidates<'a> {
         Box::pin(async move {
             let mut batch = Vec::new();
             loop {
-                match (self.has_more_spans, self.runs.bound_ns()) {
-                    (false, _) => self.queue.pop_into(&mut batch, None, count),
-                    (true, Some(bound_ns)) => self.queue.pop_into(&mut batch, Some(bound_ns), count),
-                    (true, None) => {}
+                let Some(runs) = &self.runs else {
+                    self.queue.pop_into(&mut batch, None, count);
+                    if !batch.is_empty() || !self.begin_slice() {
+                        return Ok(batch);
+                    }
+                    continue;
+                };
+                if let Some(bound_ns) = runs.bound_ns() {
+                    self.queue.pop_into(&mut batch, Some(bound_ns), count);
                 }
-                if batch.len() >= count || !self.has_more_spans {
+                if batch.len() >= count {
                     return Ok(batch);
                 }
                 self.read_runs().await?;
@@ -74,10 +103,19 @@ impl<'a> Candidates<'a> {
         })
     }
 
+    /// Selects the spans of the next slice. Returns false if there is none.
+    fn begin_slice(&mut self) -> bool {
+        let select =
+            |slice| self.fetcher.prefiltered_runs(&self.prefilters, slice, &self.columns, self.limit_hint);
+        self.runs = self.slices.pop_front().map(select);
+        self.runs.is_some()
+    }
+
     async fn read_runs(&mut self) -> Result<()> {
-        let runs = self.fetcher.next_runs(&mut self.runs).await?;
+        let Some(remaining) = &mut self.runs else { return Ok(()) };
+        let runs = self.fetcher.next_runs(remaining).await?;
         if runs.is_empty() {
-            self.has_more_spans = false;
+            self.runs = None;
             return Ok(());
         }
         let spans: usize = runs.iter().map(|run| run.run.spans.range.len()).sum();
@@ -111,6 +149,17 @@ impl<'a> Candidates<'a> {
     pub fn count(&self) -> u64 {
         self.queue.newest_ns.len() as u64
     }
+}
+
+/// Divides `range` into slices, newest first.
+fn growing_slices(range: TimeRange) -> Vec<TimeRange> {
+    let (mut slices, mut end_ns, mut length_ns) = (Vec::new(), range.end_ns, FIRST_SLICE_NS);
+    while end_ns > range.start_ns {
+        let start_ns = end_ns.saturating_sub(length_ns).max(range.start_ns);
+        slices.push(TimeRange::new(start_ns, end_ns));
+        (end_ns, length_ns) = (start_ns, length_ns.saturating_mul(SLICE_GROWTH));
+    }
+    slices
 }
 
 /// Start of the newest span of each trace that passes `filter`.

@@ -10,6 +10,9 @@
 //! * An attribute that is a condition of its own (`{ .a }`) is unknown if it is missing or not a boolean. Logical
 //!   operators treat unknown as SQL does: `false && unknown` is false, `!unknown` is unknown. A filter selects spans
 //!   for which it is true.
+//!
+//! Several events or links: a comparison is true if one of them fulfils it, also `!=`. Comparisons that `&&` joins must be
+//! fulfilled by the same one.
 
 use model::SpanRef;
 use model::span::Origin;
@@ -18,13 +21,19 @@ use traceql_syntax::ast::{Field, FieldExpr, Pipeline};
 
 mod expression;
 mod field;
+mod field_test;
 mod id_text;
 mod operator;
+mod shared_ids;
+mod shown;
 mod spanset;
 mod stage;
 mod tree;
 mod value;
 
+pub(super) use field::Items;
+pub(super) use shared_ids::unique_ids;
+pub use shown::FieldUses;
 pub use stage::{Spanset, SpansetAttribute};
 pub use value::{GroupKey, Value};
 
@@ -58,8 +67,7 @@ impl<'t> Trace<'t> {
 
     /// Parents and children of the spans.
     fn tree(&self) -> &tree::Tree {
-        let ids = || self.spans.iter().map(|OriginSpan { span, .. }| (span.id(), span.parent_id()));
-        self.tree.get_or_init(|| tree::Tree::new(ids()))
+        self.tree.get_or_init(|| tree::Tree::new(unique_ids(self.spans).into_iter()))
     }
 
     /// Nanoseconds from the first start to the last end.
@@ -103,7 +111,12 @@ impl<'t> Trace<'t> {
         marks.iter().zip(relatives).map(|(mark, (above, below))| *mark || above || below).collect()
     }
 
-    /// Returns the value of `field` for the span at `index`.
+    /// Returns the values of `field` for the span at `index`: one for each event or link that has it, otherwise at most one.
+    pub fn values<'q>(&'q self, field: &Field, index: usize) -> impl Iterator<Item = Value<'q>> {
+        field::values(self, field, index).map(|(_, value)| value)
+    }
+
+    /// Returns the first of the [`Trace::values`], or nil.
     pub fn field<'q>(&'q self, field: &Field, index: usize) -> Value<'q> {
         field::value(self, field, index)
     }

@@ -4,7 +4,7 @@
 //! condition is evaluated once for each distinct value.
 
 use super::fetch::SpanRun;
-use super::pipeline::{OriginSpan, Trace, Value};
+use super::pipeline::{Items, OriginSpan, Trace, Value};
 use model::filter::KeySet;
 use model::span_columns::{Dictionary, SpanForm};
 use model::{Predicate, SpanRef};
@@ -70,6 +70,10 @@ impl RunFilter {
     pub fn new(condition: &FieldExpr) -> Self {
         let mut filter = Self::default();
         filter.add(condition);
+        // The parts must hold for the same event or link, so they are evaluated together.
+        if filter.of_span.len() > 1 && condition.fields().iter().any(|field| Items::of(field).is_some()) {
+            filter.of_span = vec![condition.clone()];
+        }
         filter
     }
 

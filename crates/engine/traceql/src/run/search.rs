@@ -1,12 +1,14 @@
 //! Search for traces: evaluates the query on candidates until enough of them match.
 
+use super::fetch::SpanFetcher;
 use super::needed_columns::NeededColumns;
-use super::pipeline::{OriginSpan, Spanset, Trace, Value};
+use super::pipeline::{FieldUses, OriginSpan, Spanset, Trace, Value};
 use super::trace_reader::TraceReader;
 use super::{TraceEngine, TraceQueryStats, root_service_name, service_name};
+use base::unit::go_duration_text;
 use base::{Lease, Result};
 use model::attribute;
-use model::span::{Attributes, TraceId};
+use model::span::TraceId;
 use model::trace::{ServiceCounts, SpanMatch, SpansetMatch, TraceMatch};
 use model::{BoxFuture, Limits, Tenant, TimeRange};
 use std::cmp::Reverse;
@@ -45,6 +47,9 @@ pub struct SearchOutcome {
     pub memory: Lease,
 }
 
+/// Receiver of the traces that a search has found while it goes on.
+pub type EarlyResults<'a> = dyn Fn(SearchOutcome) -> BoxFuture<'a, Result<()>> + Send + Sync + 'a;
+
 impl TraceEngine {
     /// Searches for traces. If more traces match than the request allows, the result has those with the newest spans in the time
     /// range that pass the first filter. So it depends only on the stored data.
@@ -56,40 +61,65 @@ impl TraceEngine {
         request: &'a SearchRequest,
         limits: &'a Limits,
     ) -> BoxFuture<'a, Result<SearchOutcome>> {
+        self.search_in_parts(request, limits, None)
+    }
+
+    /// Like [`TraceEngine::search`], but passes traces to `early` as they are found, and returns the rest. All parts together have the
+    /// traces of an ordinary search, each once and in its final form.
+    ///
+    /// # Errors
+    /// Errors of [`TraceEngine::search`] and of `early`.
+    pub fn search_in_parts<'a>(
+        &'a self,
+        request: &'a SearchRequest,
+        limits: &'a Limits,
+        early: Option<&'a EarlyResults<'a>>,
+    ) -> BoxFuture<'a, Result<SearchOutcome>> {
         Box::pin(async move {
             let fetcher = self.fetcher(&request.tenants, limits);
             let mut request = request.clone();
             self.join(&fetcher, &mut request.pipeline, request.range).await?;
             let prefilters = prefilter::pipeline_prefilters(&request.pipeline);
             let columns = NeededColumns::of(&request.pipeline.fields());
-            let mut reader =
-                TraceReader::new(&fetcher, &prefilters, request.range, columns, Some(request.limit))
-                    .with_overlapping(prefilters.clone());
+            let reader = TraceReader::new(&fetcher, &prefilters, request.range, columns, Some(request.limit))
+                .with_overlapping(prefilters.clone());
+            let mut reader = if early.is_some() { reader.in_slices() } else { reader };
             let request = Arc::new(request);
-            let (mut matches, mut memory, mut evaluated): (Vec<TraceMatch>, _, _) =
-                (Vec::new(), fetcher.budget.lease(0)?, 0);
-            while matches.len() < request.limit
-                && let Some(batch) =
-                    reader.next_batch(probable_need(request.limit, matches.len(), evaluated)).await?
-            {
+            let (mut part, mut matched, mut evaluated) = (SearchOutcome::empty(&fetcher)?, 0, 0);
+            while matched < request.limit {
+                if let Some(early) = early.filter(|_| !part.traces.is_empty()) {
+                    let found = std::mem::replace(&mut part, SearchOutcome::empty(&fetcher)?);
+                    early(found.finish(&fetcher, evaluated, reader.candidate_count())).await?;
+                }
+                let count = probable_need(request.limit, matched, evaluated);
+                let Some(batch) = reader.next_batch(count).await? else { break };
                 evaluated += batch.len();
                 let found = {
                     let request = request.clone();
                     batch.evaluate(fetcher.pool, move |id, spans| match_trace(id, spans, &request)).await?
                 };
-                let missing = request.limit - matches.len();
-                for found in found.into_iter().flatten().take(missing) {
-                    memory.grow(match_bytes(&found))?;
-                    matches.push(found);
+                for found in found.into_iter().flatten().take(request.limit - matched) {
+                    part.memory.grow(match_bytes(&found))?;
+                    part.traces.push(found);
+                    matched += 1;
                 }
             }
-            matches.sort_unstable_by_key(|trace| (Reverse(trace.start_ns), trace.id));
-            let evaluated = evaluated as u64;
-            let candidate_count =
-                if matches.len() >= request.limit { evaluated } else { reader.candidate_count() };
-            let stats = TraceQueryStats { traces: evaluated, candidates: candidate_count, ..fetcher.stats() };
-            Ok(SearchOutcome { traces: matches, stats, memory })
+            let candidates =
+                if matched >= request.limit { evaluated as u64 } else { reader.candidate_count() };
+            Ok(part.finish(&fetcher, evaluated, candidates))
         })
+    }
+}
+
+impl SearchOutcome {
+    fn empty(fetcher: &SpanFetcher<'_>) -> Result<Self> {
+        Ok(Self { traces: Vec::new(), stats: TraceQueryStats::default(), memory: fetcher.budget.lease(0)? })
+    }
+
+    /// Sorts the traces, and adds the statistics of the search so far.
+    fn finish(mut self, fetcher: &SpanFetcher<'_>, evaluated: usize, candidates: u64) -> Self {
+        self.traces.sort_unstable_by_key(|trace| (Reverse(trace.start_ns), trace.id));
+        Self { stats: TraceQueryStats { traces: evaluated as u64, candidates, ..fetcher.stats() }, ..self }
     }
 }
 
@@ -133,9 +163,9 @@ fn match_trace(id: TraceId, spans: &[OriginSpan<'_>], request: &SearchRequest) -
         return None;
     }
     let fields: Vec<Field> = request.pipeline.fields().into_iter().filter(is_listed_field).collect();
-    let spansets = spansets.into_iter();
-    let spansets = spansets.map(|set| spanset_match(&trace, set, &fields, request.spans_per_spanset));
-    let spansets = spansets.collect();
+    let uses = FieldUses::of(&request.pipeline);
+    let listed = |set| spanset_match(&trace, set, &fields, &uses, request.spans_per_spanset);
+    let spansets = spansets.into_iter().map(listed).collect();
     let mut services: BTreeMap<&str, ServiceCounts> = BTreeMap::new();
     for span in spans {
         let counts = services.entry(service_name(span)).or_default();
@@ -170,12 +200,19 @@ fn is_listed_field(field: &Field) -> bool {
     )
 }
 
-fn spanset_match(trace: &Trace<'_>, set: Spanset<'_>, fields: &[Field], spans_max: usize) -> SpansetMatch {
+fn spanset_match<'q>(
+    trace: &'q Trace<'_>,
+    set: Spanset<'_>,
+    fields: &[Field],
+    uses: &FieldUses<'q>,
+    spans_max: usize,
+) -> SpansetMatch {
     let span_match = |at: &usize| {
         let span = trace.spans()[*at].span;
-        let attributes = trace.values(fields, *at).into_iter();
-        let attributes =
-            attributes.filter_map(|(field, value)| Some((attribute_name(field), to_attribute(value)?)));
+        let attributes = fields.iter().filter_map(|field| {
+            let value = to_attribute(trace.shown_value(uses, field, *at))?;
+            Some((attribute_name(field), value))
+        });
         SpanMatch {
             id: span.id(),
             name: span.name().to_owned(),
@@ -186,13 +223,12 @@ fn spanset_match(trace: &Trace<'_>, set: Spanset<'_>, fields: &[Field], spans_ma
     };
     let mut spans = set.spans.clone();
     spans.sort_by_key(|at| trace.spans()[*at].span.start_ns());
-    let attributes = set.attributes.iter();
-    let attributes =
-        attributes.filter_map(|(name, value)| Some((name.to_string(), to_attribute(value.clone())?)));
+    let attribute = |value| to_attribute(value).unwrap_or(attribute::Value::Empty);
+    let attributes = set.attributes.into_iter().map(|(name, value)| (name.to_string(), attribute(value)));
     SpansetMatch {
         spans: spans.iter().take(spans_max).map(span_match).collect(),
         matched: set.spans.len() as u64,
-        attributes: attributes.collect::<Attributes>(),
+        attributes: attributes.collect(),
     }
 }
 
@@ -208,7 +244,8 @@ fn attribute_name(field: &Field) -> String {
 pub(super) fn to_attribute(value: Value<'_>) -> Option<attribute::Value> {
     Some(match value {
         Value::Nil | Value::Opaque => return None,
-        Value::Int(number) | Value::Duration(number) => attribute::Value::Int(number),
+        Value::Int(number) => attribute::Value::Int(number),
+        Value::Duration(ns) => attribute::Value::String(go_duration_text(ns)),
         Value::Float(number) => attribute::Value::Double(number),
         Value::Bool(flag) => attribute::Value::Bool(flag),
         Value::Text(text) => attribute::Value::String(text.into_owned()),

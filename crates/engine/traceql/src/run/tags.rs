@@ -12,6 +12,7 @@ use base::{Lease, Result};
 use hashbrown::HashSet;
 use model::span::{Attributes, Origin};
 use model::{BoxFuture, Limits, Signal, SpanColumns, SpanRef, SpanRows, StreamQuery, Tenant, TimeRange};
+use query_shared::go;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use traceql_syntax::ast::{Attribute, Field, FieldExpr, Intrinsic, Scope, SpanKind, Status};
@@ -178,13 +179,28 @@ fn span_condition(query: &str) -> Option<FieldExpr> {
     prefilter::span_local_part(&lenient::condition(query)?)
 }
 
-/// All values of a field with a fixed set of values; `None` for other fields.
+/// The values of a field that are listed without reading spans; `None` for other fields.
 fn keywords(field: &Field) -> Option<Vec<&'static str>> {
     match field {
         Field::Intrinsic(Intrinsic::Status) => Some(Status::ALL.iter().map(|status| status.text()).collect()),
         Field::Intrinsic(Intrinsic::Kind) => Some(SpanKind::ALL.iter().map(|kind| kind.text()).collect()),
+        // Nobody chooses among durations, and the other numbers need whole traces.
+        Field::Intrinsic(
+            Intrinsic::Duration
+            | Intrinsic::TraceDuration
+            | Intrinsic::NestedSetLeft
+            | Intrinsic::NestedSetRight
+            | Intrinsic::NestedSetParent
+            | Intrinsic::ChildCount,
+        ) => Some(Vec::new()),
         _ => None,
     }
+}
+
+/// A float as a literal, which a query does not take for an integer.
+fn float_text(number: f64) -> String {
+    let text = go::format_g(number);
+    if text.parse::<i64>().is_ok() { text + ".0" } else { text }
 }
 
 fn is_only_in_streams(field: &Field) -> bool {
@@ -341,7 +357,7 @@ impl BoundedTagValues {
                 return true;
             }
             let trace = Trace::new(&spans);
-            self.add_value(trace.field(field, 0))
+            trace.values(field, 0).all(|value| self.add_value(value))
         })
     }
 
@@ -349,7 +365,7 @@ impl BoundedTagValues {
         match value {
             Value::Nil | Value::Opaque => true,
             Value::Int(number) => self.add("int", number.to_string()),
-            Value::Float(number) => self.add("float", number.to_string()),
+            Value::Float(number) => self.add("float", float_text(number)),
             Value::Duration(ns) => self.add("duration", base::unit::go_duration_text(ns)),
             Value::Bool(flag) => self.add("bool", flag.to_string()),
             Value::Text(text) => text.is_empty() || self.add("string", text.into_owned()),

@@ -1,3 +1,5 @@
+mod in_parts;
+
 use super::*;
 use model::attribute::Value;
 use model::memory_store::MemoryStore;

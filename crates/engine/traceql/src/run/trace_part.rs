@@ -14,11 +14,10 @@ pub struct TracePart {
 }
 
 impl TracePart {
-    /// The spans among `spans`, which are those of one trace, that belong to the part.
-    pub(super) fn select<'t>(&self, spans: &[OriginSpan<'t>]) -> Vec<OriginSpan<'t>> {
+    /// Marks the spans among `spans`, which are those of one trace, that belong to the part.
+    pub(super) fn marks(&self, spans: &[OriginSpan<'_>]) -> Vec<bool> {
         let trace = Trace::new(spans);
         let matches = self.filter.matches_in(&trace);
-        let kept = trace.with_relatives(&matches, self.ancestor_levels, self.descendant_levels);
-        spans.iter().zip(kept).filter(|(_, is_kept)| *is_kept).map(|(span, _)| *span).collect()
+        trace.with_relatives(&matches, self.ancestor_levels, self.descendant_levels)
     }
 }

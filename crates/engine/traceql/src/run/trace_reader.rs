@@ -64,6 +64,11 @@ impl<'a> TraceReader<'a> {
         Self { overlapping: Some(prefilters), ..self }
     }
 
+    /// Returns traces early, in more batches. See [`Candidates::in_slices`].
+    pub fn in_slices(self) -> Self {
+        Self { candidates: self.candidates.in_slices(), ..self }
+    }
+
     async fn find_overlapping(&mut self, prefilters: &[Prefilter]) -> Result<Vec<TraceId>> {
         let mut nearby = nearby_traces(self.fetcher, prefilters, self.range).await?;
         nearby.retain(|id| !self.candidates.contains(id));

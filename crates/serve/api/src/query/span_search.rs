@@ -13,7 +13,7 @@ use model::trace::{ScopeSpans, TraceMatch};
 use model::{Signal, TimeRange};
 use query::traceql;
 use query::traceql::parse::ast::{Expr, Field, Intrinsic};
-use query::traceql::run::{SearchRequest, TagsRequest};
+use query::traceql::run::{SearchRequest, SpanIds, TagsRequest};
 use std::collections::BTreeSet;
 
 /// Largest number of traces, because responses have complete ones.
@@ -147,19 +147,24 @@ fn quoted(text: &str) -> String {
 }
 
 /// Whole traces with the leases on their memory.
-#[derive(Default)]
 pub struct Traces {
+    span_ids: SpanIds,
     traces: Vec<Vec<ScopeSpans>>,
     leases: Vec<Lease>,
 }
 
 impl Traces {
+    /// An empty list of traces whose spans will have `span_ids`.
+    pub fn new(span_ids: SpanIds) -> Self {
+        Self { span_ids, traces: Vec::new(), leases: Vec::new() }
+    }
+
     /// Reads the traces that a search has found.
     ///
     /// # Errors
     /// Errors of [`Traces::add`].
-    pub async fn read(request: &QueryRequest, found: &[TraceMatch]) -> HttpResult<Self> {
-        let mut traces = Self::default();
+    pub async fn read(request: &QueryRequest, found: &[TraceMatch], span_ids: SpanIds) -> HttpResult<Self> {
+        let mut traces = Self::new(span_ids);
         for trace in found {
             let end_ns = trace.start_ns.saturating_add(trace.duration_ns).saturating_add(1);
             let near = TimeRange::new(trace.start_ns, end_ns);
@@ -178,7 +183,7 @@ impl Traces {
         id: TraceId,
         near: Option<TimeRange>,
     ) -> HttpResult<()> {
-        let trace = tempo::trace::read(request, id, near, None).await?;
+        let trace = tempo::trace::read(request, id, near, None, self.span_ids).await?;
         if let Some(reason) = trace.partial {
             if trace.groups.is_empty() {
                 return Err(HttpError::new(StatusCode::UNPROCESSABLE_ENTITY, reason));
@@ -212,7 +217,7 @@ impl Traces {
         request: &QueryRequest,
         encode: impl FnOnce(&[Vec<ScopeSpans>]) -> Vec<u8> + Send + 'static,
     ) -> HttpResult<Response> {
-        let Self { traces, leases } = self;
+        let Self { traces, leases, .. } = self;
         let bytes = leases.iter().map(Lease::bytes).sum();
         let reply = request.encode(bytes, move || encode(&traces)).await?;
         drop(leases);

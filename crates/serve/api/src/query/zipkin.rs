@@ -14,6 +14,7 @@ use base::unit::{DAY_NS, MS_NS};
 use http::Uri;
 use http::uri::PathAndQuery;
 use model::TimeRange;
+use query::traceql::run::SpanIds;
 use std::sync::Arc;
 use tower::ServiceExt as _;
 use wire::zipkin::response;
@@ -88,14 +89,14 @@ pub async fn search(request: QueryRequest) -> HttpResult {
     });
     let limit = number(&request, "limit")?.unwrap_or(LIMIT_DEFAULT);
     let found = search.find(&request, range(&request)?, usize::try_from(limit).unwrap_or(1).max(1)).await?;
-    let traces = Traces::read(&request, &found).await?;
+    let traces = Traces::read(&request, &found, SpanIds::AsSent).await?;
     request.missing.tell_in_header();
     traces.response(&request, response::traces).await
 }
 
 /// `/api/v2/trace/{id}`
 pub async fn trace(Path(id): Path<String>, request: QueryRequest) -> HttpResult {
-    let mut traces = Traces::default();
+    let mut traces = Traces::new(SpanIds::AsSent);
     traces.add(&request, path::trace_id(&id)?, None).await?;
     let encode = |traces: &[Vec<_>]| response::trace(traces.first().map_or(&[], Vec::as_slice));
     traces.or_not_found()?.response(&request, encode).await
@@ -103,7 +104,7 @@ pub async fn trace(Path(id): Path<String>, request: QueryRequest) -> HttpResult 
 
 /// `/api/v2/traceMany`: several traces by their ids.
 pub async fn traces(request: QueryRequest) -> HttpResult {
-    let mut traces = Traces::default();
+    let mut traces = Traces::new(SpanIds::AsSent);
     for id in request.params.get("traceIds").split(',').filter(|id| !id.is_empty()) {
         traces.add(&request, path::trace_id(id.trim())?, None).await?;
     }

@@ -210,7 +210,7 @@ impl SpanAggregate {
         bucket: Option<f64>,
         out: &mut PartialSeries,
     ) -> u32 {
-        let keys = self.by.iter().map(|(_, field)| GroupKey(trace.field(field, at)));
+        let keys = self.by.iter().map(|(_, field)| GroupKey(trace.group_value(&self.pipeline, field, at)));
         let keys: SmallVec<[GroupKey<'_>; 3]> =
             keys.chain(bucket.map(|bucket| GroupKey(Value::Float(bucket)))).collect();
         out.number(&keys, self.accumulator_kind, || self.labels(trace, at, bucket))
@@ -237,7 +237,7 @@ impl SpanAggregate {
             builder.set(METRIC_NAME, name);
         }
         for (name, field) in &self.by {
-            set_label(&mut builder, name, &label_value(trace.field(field, at)));
+            set_label(&mut builder, name, &label_value(trace.group_value(&self.pipeline, field, at)));
         }
         if let Some(bucket) = bucket {
             set_label(&mut builder, BUCKET_LABEL, &attribute::Value::Double(bucket));

@@ -1,5 +1,7 @@
 //! Expressions over a single span, such as the condition of a filter.
 
+use super::field::Items;
+use super::field_test::{self, FieldTest};
 use super::value::Value;
 use super::{Trace, field, id_text, operator};
 use query_shared::go;
@@ -14,6 +16,10 @@ pub fn is_true(trace: &Trace<'_>, expr: &FieldExpr, at: usize) -> bool {
 
 /// Evaluates `expr` for the span at `at`.
 pub fn value<'q>(trace: &'q Trace<'_>, expr: &'q FieldExpr, at: usize) -> Value<'q> {
+    if let Some(test) = FieldTest::of(expr).filter(|test| Items::of(test.field).is_some()) {
+        let test = test.for_span(trace, at);
+        return Value::Bool(field::values(trace, test.field, at).any(|(_, value)| test.passes(value)));
+    }
     match expr {
         FieldExpr::Literal(literal) => Value::from_literal(literal),
         FieldExpr::Field(field) => field::value(trace, field, at),
@@ -26,7 +32,7 @@ pub fn value<'q>(trace: &'q Trace<'_>, expr: &'q FieldExpr, at: usize) -> Value<
         FieldExpr::Join(field, join) => {
             let is_in = |keys: &Keys| match field {
                 Field::Intrinsic(Intrinsic::TraceId) => keys.ids().contains(&trace.spans[at].span.trace_id()),
-                field => is_among(&field::value(trace, field, at), keys),
+                field => field::values(trace, field, at).any(|(_, value)| is_among(&value, keys)),
             };
             join.keys.as_deref().map(|keys| is_in(keys) != join.is_negated).into()
         }
@@ -53,7 +59,10 @@ fn binary_value<'q>(trace: &'q Trace<'_>, binary: &'q FieldBinary, at: usize) ->
     match op {
         // Clients select root spans with it. It needs no tree.
         _ if is_root_condition(binary) => Value::Bool(trace.spans[at].span.parent_id() == [0; 8]),
-        FieldOp::And => logical(trace, binary, at, false),
+        FieldOp::And => match logical(trace, binary, at, false) {
+            Value::Bool(true) => Value::Bool(field_test::pass_together(trace, binary, at)),
+            other => other,
+        },
         FieldOp::Or => logical(trace, binary, at, true),
         FieldOp::Compare(op) => match comparison_with_nil(*op, left, right) {
             Some((operand, must_exist)) => {

@@ -5,7 +5,7 @@ use super::{Trace, expression, operator, spanset};
 use indexmap::IndexMap;
 use std::fmt;
 use traceql_syntax::ast::{
-    Aggregate, AggregateOp, Arithmetic, Comparison, Field, FieldExpr, Pipeline, ScalarBinary, ScalarExpr,
+    Aggregate, AggregateOp, Arithmetic, Comparison, FieldExpr, Pipeline, ScalarBinary, ScalarExpr,
     ScalarFilter, Stage,
 };
 
@@ -36,15 +36,6 @@ impl fmt::Display for SpansetAttribute<'_> {
     }
 }
 
-impl Trace<'_> {
-    /// Returns the `fields` that the span at `at` has, with their values. With the fields of [`Pipeline::fields`] these
-    /// are the attributes of the span in the response to a search.
-    pub fn values<'q>(&'q self, fields: &'q [Field], at: usize) -> Vec<(&'q Field, Value<'q>)> {
-        let values = fields.iter().map(|field| (field, self.field(field, at)));
-        values.filter(|(_, value)| *value != Value::Nil).collect()
-    }
-}
-
 /// Runs all stages of `pipeline` on `input`.
 pub fn run<'q>(trace: &'q Trace<'_>, pipeline: &'q Pipeline, input: Vec<Spanset<'q>>) -> Vec<Spanset<'q>> {
     pipeline.stages.iter().fold(input, |input, stage| match stage {
@@ -53,7 +44,7 @@ pub fn run<'q>(trace: &'q Trace<'_>, pipeline: &'q Pipeline, input: Vec<Spanset<
             .map(|set| Spanset { spans: spanset::select(trace, expr, &set.spans), ..set })
             .filter(|set| !set.spans.is_empty())
             .collect(),
-        Stage::By(expr) => input.into_iter().flat_map(|set| group(trace, expr, set)).collect(),
+        Stage::By(expr) => input.into_iter().flat_map(|set| group(trace, pipeline, expr, set)).collect(),
         Stage::Coalesce => coalesce(input),
         Stage::Select(_) => input,
         Stage::Scalar(filter) => {
@@ -64,10 +55,19 @@ pub fn run<'q>(trace: &'q Trace<'_>, pipeline: &'q Pipeline, input: Vec<Spanset<
 
 /// Splits a spanset into one for each value of `expr`, in the order of their first spans. Spans without a value form a
 /// group.
-fn group<'q>(trace: &'q Trace<'_>, expr: &'q FieldExpr, set: Spanset<'q>) -> Vec<Spanset<'q>> {
+fn group<'q>(
+    trace: &'q Trace<'_>,
+    pipeline: &'q Pipeline,
+    expr: &'q FieldExpr,
+    set: Spanset<'q>,
+) -> Vec<Spanset<'q>> {
     let mut groups: IndexMap<GroupKey<'q>, Vec<usize>> = IndexMap::new();
     for at in set.spans {
-        groups.entry(GroupKey(expression::value(trace, expr, at))).or_default().push(at);
+        let value = match expr {
+            FieldExpr::Field(field) => trace.group_value(pipeline, field, at),
+            expr => expression::value(trace, expr, at),
+        };
+        groups.entry(GroupKey(value)).or_default().push(at);
     }
     let attributes = |value| [set.attributes.as_slice(), &[(SpansetAttribute::By(expr), value)]].concat();
     let groups = groups.into_iter();

@@ -23,7 +23,7 @@ pub enum Value<'a> {
     /// Status of a span.
     Status(Status),
     Kind(SpanKind),
-    /// Elements of an array, or the values of several events or links.
+    /// Elements of an array; at least two.
     Array(Vec<Value<'a>>),
     /// Value that exists but cannot be compared: bytes, a map or a nested array.
     Opaque,
@@ -47,7 +47,9 @@ impl<'a> Value<'a> {
     /// Converts a stored attribute.
     pub fn from_attribute(value: &'a attribute::Value) -> Self {
         match value {
-            attribute::Value::Array(values) => Self::Array(values.iter().map(Self::from_element).collect()),
+            attribute::Value::Array(values) => {
+                Self::from_elements(values.iter().map(Self::from_element).collect())
+            }
             value => Self::from_element(value),
         }
     }
@@ -91,21 +93,9 @@ impl<'a> Value<'a> {
         }
     }
 
-    /// Combines the values of several events or links: nil, a single value, or an array.
-    pub fn from_all(values: impl Iterator<Item = Self>) -> Self {
-        let mut all = Vec::new();
-        for value in values {
-            match value {
-                Self::Nil => {}
-                Self::Array(values) => all.extend(values),
-                value => all.push(value),
-            }
-        }
-        match all.len() {
-            0 => Self::Nil,
-            1 => all.pop().unwrap_or(Self::Nil),
-            _ => Self::Array(all),
-        }
+    /// Makes the value of an array. As in Tempo, one element is a plain value, and an empty array is nil.
+    pub fn from_elements(mut elements: Vec<Self>) -> Self {
+        if elements.len() > 1 { Self::Array(elements) } else { elements.pop().unwrap_or(Self::Nil) }
     }
 
     /// Value of an integer or duration (nanoseconds); `None` for other types.

@@ -7,6 +7,7 @@ use crate::query::tempo::path;
 use axum::extract::Path;
 use base::unit::{HOUR_NS, Period, SECOND_NS};
 use model::TimeRange;
+use query::traceql::run::SpanIds;
 use std::collections::BTreeMap;
 use wire::jaeger::response;
 
@@ -21,7 +22,7 @@ const MICROSECONDS_MIN: i64 = 9_000_000_000_000;
 
 /// `/api/traces/{id}`
 pub async fn trace(Path(id): Path<String>, request: QueryRequest) -> HttpResult {
-    let mut traces = Traces::default();
+    let mut traces = Traces::new(SpanIds::Unique);
     traces.add(&request, path::trace_id(&id)?, range(&request)?).await?;
     respond(&request, traces.or_not_found()?).await
 }
@@ -33,9 +34,9 @@ pub async fn search(request: QueryRequest) -> HttpResult {
         let range = range(&request)?
             .unwrap_or_else(|| TimeRange::new(request.now_ns - SINCE_DEFAULT_NS, request.now_ns + SECOND_NS));
         let found = span_search(&request)?.find(&request, range, limit(&request, "limit")?).await?;
-        Traces::read(&request, &found).await?
+        Traces::read(&request, &found, SpanIds::Unique).await?
     } else {
-        let mut traces = Traces::default();
+        let mut traces = Traces::new(SpanIds::Unique);
         for id in ids {
             traces.add(&request, id, None).await?;
         }

@@ -10,6 +10,7 @@ use crate::query::{QueryRequest, json_response};
 use axum::extract::Path;
 use model::trace::TraceMatch;
 use model::{TimeRange, time};
+use query::traceql::run::SpanIds;
 use wire::jaeger::response;
 
 /// `/api/v3/services`
@@ -36,14 +37,14 @@ pub async fn summaries(request: QueryRequest) -> HttpResult {
 
 /// `/api/v3/traces`: the found traces in OTLP.
 pub async fn search(request: QueryRequest) -> HttpResult {
-    let traces = Traces::read(&request, &find(&request).await?).await?;
+    let traces = Traces::read(&request, &find(&request).await?, SpanIds::Unique).await?;
     traces.or_not_found()?.response(&request, response::traces_v3).await
 }
 
 /// `/api/v3/traces/{id}`
 pub async fn trace(Path(id): Path<String>, request: QueryRequest) -> HttpResult {
     let range = range(&request, ["startTime", "endTime"], ["start_time", "end_time"])?;
-    let mut traces = Traces::default();
+    let mut traces = Traces::new(SpanIds::Unique);
     traces.add(&request, path::trace_id(&id)?, range).await?;
     traces.or_not_found()?.response(&request, response::traces_v3).await
 }

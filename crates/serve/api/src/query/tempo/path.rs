@@ -1,6 +1,7 @@
 //! Parses trace ids and tag names in paths.
 
 use crate::error::{HttpError, HttpResult};
+use http::StatusCode;
 use model::span::TraceId;
 use query::traceql;
 use query::traceql::parse::ast::{Attribute, Expr, Field, Scope};
@@ -23,9 +24,19 @@ pub fn trace_id(text: &str) -> HttpResult<TraceId> {
     number.map(u128::to_be_bytes).ok_or_else(error)
 }
 
+/// Parses the tag in a path that ends with `{name}/{*values}`. Grafana does not escape the slashes of a name, so `values` begins with
+/// the part of the name after its first slash.
+///
+/// # Errors
+/// 404 if the path does not end with `/values`.
+pub fn tag(name: &str, values: &str) -> HttpResult<Field> {
+    let not_found = || HttpError::new(StatusCode::NOT_FOUND, "404 page not found");
+    format!("{name}/{values}").strip_suffix("/values").map(field).ok_or_else(not_found)
+}
+
 /// Parses the name of a tag: an attribute with a scope (`span.a`, `.a`), an intrinsic field, or the name of an attribute in
 /// any scope. Clients escape names twice, and the router has resolved only the escapes of the path.
-pub fn field(name: &str) -> Field {
+fn field(name: &str) -> Field {
     let name = percent_decoded(name);
     for scope in Scope::ALL {
         if let Some(name) = name.strip_prefix(scope.text()).and_then(|rest| rest.strip_prefix('.')) {

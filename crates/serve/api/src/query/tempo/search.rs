@@ -3,12 +3,17 @@
 use crate::error::{HttpError, HttpResult};
 use crate::query::QueryRequest;
 use crate::query::tempo::reply_format::ReplyFormat;
+use crate::query::tempo::streaming::EarlyReplies;
 use crate::query::tempo::{engine, params, search_metrics, tags_param};
+use axum::Extension;
 use base::unit::Period;
+use bytes::Bytes;
+use model::BoxFuture;
 use query::traceql;
 use query::traceql::parse::ast::{Expr, Pipeline};
-use query::traceql::run::SearchRequest;
-use wire::response::tempo;
+use query::traceql::run::{EarlyResults, SearchOutcome, SearchRequest};
+use std::sync::atomic::{AtomicBool, Ordering};
+use wire::response::tempo::{self, Metrics};
 
 /// Default of `limit`, the most traces in the response.
 const LIMIT_DEFAULT: usize = 20;
@@ -22,8 +27,8 @@ const SPANS_DEFAULT: usize = 3;
 /// Largest value of `spss`; 0 means the same.
 const SPANS_MAX: usize = 100;
 
-/// Returns the newest traces that match.
-pub async fn search(request: QueryRequest) -> HttpResult {
+/// Returns the newest traces that match. A call over gRPC gets them as they are found, and the response has only the rest.
+pub async fn search(early: Option<Extension<EarlyReplies>>, request: QueryRequest) -> HttpResult {
     let limit = params::number(&request, "limit", LIMIT_DEFAULT, LIMIT_MAX)?;
     if limit == 0 {
         return Err(HttpError::bad_request("limit must be a positive number"));
@@ -41,18 +46,41 @@ pub async fn search(request: QueryRequest) -> HttpResult {
         limit,
         spans_per_spanset,
     };
-    let result = engine(&request).search(&search, &request.limits()).await?;
-    if result.traces.is_empty() {
+    let has_sent = AtomicBool::new(false);
+    let send = early.as_ref().map(|Extension(replies)| {
+        |part: SearchOutcome| -> BoxFuture<'_, base::Result<()>> {
+            has_sent.store(true, Ordering::Relaxed);
+            Box::pin(send_early(&request, replies, part))
+        }
+    });
+    let send = send.as_ref().map(|send| send as &EarlyResults<'_>);
+    let rest = engine(&request).search_in_parts(&search, &request.limits(), send).await?;
+    if rest.traces.is_empty() && !has_sent.load(Ordering::Relaxed) {
         // Grafana would show that no trace matches.
         request.missing.require_none()?;
     }
-    let (metrics, traces) = (search_metrics(&request, &result.stats), result.traces);
-    let format = ReplyFormat::of(&request);
-    let encode = move || match format {
-        ReplyFormat::Protobuf => tempo::proto::search(&traces, &metrics),
-        ReplyFormat::Json => tempo::search(&traces, &metrics),
+    let metrics = search_metrics(&request, &rest.stats);
+    Ok(ReplyFormat::of(&request).response(encode(&request, rest, metrics).await?))
+}
+
+async fn send_early(request: &QueryRequest, replies: &EarlyReplies, part: SearchOutcome) -> base::Result<()> {
+    let metrics = search_metrics(request, &part.stats);
+    // Grafana shows the share of completed jobs as progress. One job stands for the rest of the search.
+    let metrics = Metrics { total_jobs: metrics.total_jobs + 1, ..metrics };
+    replies.send(encode(request, part, metrics).await?, &request.missing.tell());
+    Ok(())
+}
+
+async fn encode(request: &QueryRequest, outcome: SearchOutcome, metrics: Metrics) -> base::Result<Bytes> {
+    let (mut traces, format) = (outcome.traces, ReplyFormat::of(request));
+    let encode = move || {
+        tempo::fit_to_columns(&mut traces);
+        match format {
+            ReplyFormat::Protobuf => tempo::proto::search(&traces, &metrics),
+            ReplyFormat::Json => tempo::search(&traces, &metrics),
+        }
     };
-    Ok(format.response(request.encode(result.memory.bytes(), encode).await?))
+    request.encode(outcome.memory.bytes(), encode).await
 }
 
 /// The query in `q` or `tags`.

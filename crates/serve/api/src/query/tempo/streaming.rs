@@ -1,13 +1,17 @@
 //! `tempopb.StreamingQuerier`, which Grafana calls over gRPC if its data source has *Streaming* on.
 //!
 //! Each method corresponds to an endpoint of the HTTP API. A call becomes a request to that endpoint, so that it has the same
-//! queue, limits, tokens and nodes of the cluster. The complete result is sent at once, in as many messages as its size needs: clients
-//! add up what they receive.
+//! queue, limits, tokens and nodes of the cluster. Clients add up the messages that they receive: a search sends traces as it finds them,
+//! and a large result is split.
+
+mod replies;
+
+pub use replies::EarlyReplies;
 
 use crate::cluster::keep_uri;
 use crate::context::Context;
 use crate::long_query::put_long_query;
-use crate::push::{self, PushError, body};
+use crate::push::{PushError, body};
 use crate::query::tempo::reply_format::PROTOBUF;
 use crate::shutdown::ShutdownSignal;
 use auth::Principal;
@@ -16,17 +20,17 @@ use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use axum::routing::post;
-use bytes::Bytes;
 use http::{HeaderValue, Uri, header};
 use http_body_util::BodyExt as _;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use replies::Reply;
 use std::fmt::{Display, Write as _};
 use std::sync::Arc;
 use tower::ServiceExt as _;
 use wire::WireError;
 use wire::port::grpc::{self, Code};
 use wire::port::unpack;
-use wire::protobuf::{FieldReader, FieldValue, split};
+use wire::protobuf::{FieldReader, FieldValue};
 use wire::response::missing_data;
 
 /// Path of the methods.
@@ -34,9 +38,6 @@ pub const METHODS: &str = "/tempopb.StreamingQuerier/{method}";
 
 /// Largest message of a call.
 const MESSAGE_BYTES_MAX: u64 = 1 << 20;
-
-/// Longest message of an answer. Grafana rejects more than 4 MiB.
-const ANSWER_BYTES_MAX: usize = 3 << 20;
 
 /// Longest URL of a request; a longer query travels in a header.
 const URL_BYTES_MAX: usize = 60_000;
@@ -67,20 +68,16 @@ pub fn forwarded_to(http: Router) -> Router {
 /// Answers a call. The method is the end of its path: [`axum::extract::Path`] fails for requests that another router forwarded.
 pub async fn call(State(api): State<HttpApi>, request: Request) -> Response {
     let method = request.uri().path().rsplit('/').next().unwrap_or_default().to_owned();
-    let answer = answer(api, &method, request).await.and_then(|(body, missing)| {
-        let mut answer = grpc::answer(Ok(&split(&body, ANSWER_BYTES_MAX)?));
-        answer.headers.extend(missing.map(|reasons| (missing_data::HEADER, reasons)));
-        Ok(answer)
-    });
-    push::response(answer.unwrap_or_else(|error| grpc::refusal(&error)))
+    replies::respond(|early| async move { answer(api, &method, request, early).await }).await
 }
 
-/// The message that answers a call, with the header that says why it may lack data.
+/// The last reply to a call.
 async fn answer(
     api: HttpApi,
     method: &str,
     request: Request,
-) -> Result<(Bytes, Option<HeaderValue>), PushError> {
+    early: EarlyReplies,
+) -> Result<Reply, PushError> {
     let (mut parts, body) = request.into_parts();
     let body = body::read(&api.context, body).await?;
     let (compression, message) = grpc::unframe(&parts.headers, &body.bytes)?;
@@ -106,6 +103,7 @@ async fn answer(
     if let Some(shutdown) = parts.extensions.remove::<ShutdownSignal>() {
         request.extensions_mut().insert(shutdown);
     }
+    request.extensions_mut().insert(early);
     keep_uri(&mut request);
     let response = match api.router.oneshot(request).await {
         Ok(response) => response,
@@ -116,7 +114,7 @@ async fn answer(
     let body =
         body.map_err(|error| PushError::new(http::StatusCode::BAD_GATEWAY, error.to_string()))?.to_bytes();
     match status.is_success() {
-        true => Ok((body, missing)),
+        true => Ok(Reply { message: body, missing }),
         false => Err(PushError::new(status, body.trim_ascii_end())),
     }
 }

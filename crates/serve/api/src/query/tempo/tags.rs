@@ -5,13 +5,43 @@ use crate::query::QueryRequest;
 use crate::query::tempo::reply_format::ReplyFormat;
 use crate::query::tempo::{engine, params, path, search_metrics};
 use axum::extract::Path;
-use query::traceql::parse::ast::Intrinsic;
+use query::traceql::parse::ast::Field;
 use query::traceql::run::{TagScope, TagsRequest, TraceQueryStats};
 use std::collections::BTreeSet;
 use wire::response::tempo::{self, TagValue};
 
 /// Scope of the fields that every span has.
 const INTRINSIC_SCOPE: &str = "intrinsic";
+
+/// Names of intrinsic fields in all spellings, sorted. Positions in the tree of spans are left out, because nobody types them.
+const INTRINSIC_NAMES: [&str; 26] = [
+    "duration",
+    "event:name",
+    "event:timeSinceStart",
+    "instrumentation:name",
+    "instrumentation:version",
+    "kind",
+    "link:spanID",
+    "link:traceID",
+    "name",
+    "rootName",
+    "rootServiceName",
+    "span:childCount",
+    "span:duration",
+    "span:id",
+    "span:kind",
+    "span:name",
+    "span:parentID",
+    "span:status",
+    "span:statusMessage",
+    "status",
+    "statusMessage",
+    "trace:duration",
+    "trace:id",
+    "trace:rootName",
+    "trace:rootService",
+    "traceDuration",
+];
 
 /// Largest value of `limit`, the most names or values in the response.
 const LIMIT_MAX: usize = 1_000_000;
@@ -31,8 +61,8 @@ pub async fn names(request: QueryRequest) -> HttpResult {
 /// `/api/v2/search/tags`: returns names by scope.
 pub async fn names_v2(request: QueryRequest) -> HttpResult {
     let (mut scopes, stats) = names_by_scope(&request).await?;
-    if matches!(request.params.get("scope"), "" | "none" | INTRINSIC_SCOPE) {
-        scopes.push((INTRINSIC_SCOPE, intrinsic_names()));
+    if matches!(request.params.get("scope"), "" | "none") {
+        scopes.push(intrinsic_names());
     }
     scopes.retain(|(_, names)| !names.is_empty());
     let (format, metrics) = (ReplyFormat::of(&request), search_metrics(&request, &stats));
@@ -42,25 +72,8 @@ pub async fn names_v2(request: QueryRequest) -> HttpResult {
     }))
 }
 
-/// Names of intrinsic fields, without ids and positions in the tree of spans, which nobody searches for.
-fn intrinsic_names() -> Vec<String> {
-    let is_searchable = |intrinsic: &&Intrinsic| {
-        !matches!(
-            intrinsic,
-            Intrinsic::NestedSetLeft
-                | Intrinsic::NestedSetRight
-                | Intrinsic::NestedSetParent
-                | Intrinsic::TraceId
-                | Intrinsic::SpanId
-                | Intrinsic::ParentId
-                | Intrinsic::LinkTraceId
-                | Intrinsic::LinkSpanId
-        )
-    };
-    let searchable = Intrinsic::ALL.iter().filter(is_searchable);
-    let mut names: Vec<_> = searchable.map(|intrinsic| intrinsic.text().to_owned()).collect();
-    names.sort_unstable();
-    names
+fn intrinsic_names() -> (&'static str, Vec<String>) {
+    (INTRINSIC_SCOPE, INTRINSIC_NAMES.map(str::to_owned).into())
 }
 
 /// Names of attributes in the scope that the request names, or in all scopes.
@@ -69,8 +82,9 @@ async fn names_by_scope(
 ) -> HttpResult<(Vec<(&'static str, Vec<String>)>, TraceQueryStats)> {
     let scopes: Vec<TagScope> = match request.params.get("scope") {
         "" | "none" => TagScope::ALL.to_vec(),
+        INTRINSIC_SCOPE => return Ok((vec![intrinsic_names()], TraceQueryStats::default())),
         // A trace has only intrinsic fields.
-        INTRINSIC_SCOPE | "trace" => return Ok((Vec::new(), TraceQueryStats::default())),
+        "trace" => return Ok((Vec::new(), TraceQueryStats::default())),
         name => match TagScope::ALL.into_iter().find(|scope| scope.name() == name) {
             Some(scope) => vec![scope],
             None => {
@@ -85,8 +99,8 @@ async fn names_by_scope(
 }
 
 /// `/api/search/tag/{name}/values`: returns values as texts.
-pub async fn values(Path(name): Path<String>, request: QueryRequest) -> HttpResult {
-    let (values, stats) = tag_values(&request, &name).await?;
+pub async fn values(Path((name, values)): Path<(String, String)>, request: QueryRequest) -> HttpResult {
+    let (values, stats) = tag_values(&request, &path::tag(&name, &values)?).await?;
     let texts: BTreeSet<String> = values.into_iter().map(|value| value.text).collect();
     let texts: Vec<String> = texts.into_iter().collect();
     let (format, metrics) = (ReplyFormat::of(&request), search_metrics(&request, &stats));
@@ -97,8 +111,8 @@ pub async fn values(Path(name): Path<String>, request: QueryRequest) -> HttpResu
 }
 
 /// `/api/v2/search/tag/{name}/values`: returns values with their types.
-pub async fn values_v2(Path(name): Path<String>, request: QueryRequest) -> HttpResult {
-    let (values, stats) = tag_values(&request, &name).await?;
+pub async fn values_v2(Path((name, values)): Path<(String, String)>, request: QueryRequest) -> HttpResult {
+    let (values, stats) = tag_values(&request, &path::tag(&name, &values)?).await?;
     let (format, metrics) = (ReplyFormat::of(&request), search_metrics(&request, &stats));
     Ok(format.response(match format {
         ReplyFormat::Protobuf => tempo::proto::typed_tag_values(&values, &metrics),
@@ -106,10 +120,8 @@ pub async fn values_v2(Path(name): Path<String>, request: QueryRequest) -> HttpR
     }))
 }
 
-async fn tag_values(request: &QueryRequest, name: &str) -> HttpResult<(Vec<TagValue>, TraceQueryStats)> {
-    let field = path::field(name);
-    let (values, stats) =
-        engine(request).tag_values(&tags_query(request)?, &field, &request.limits()).await?;
+async fn tag_values(request: &QueryRequest, field: &Field) -> HttpResult<(Vec<TagValue>, TraceQueryStats)> {
+    let (values, stats) = engine(request).tag_values(&tags_query(request)?, field, &request.limits()).await?;
     Ok((values.into_iter().map(|(kind, text)| TagValue { kind, text }).collect(), stats))
 }
 

@@ -5,7 +5,7 @@ use base::Error;
 use model::go_regex::GoRegex;
 use query::traceql::parse::ast::{
     Attribute, Comparison, Field, FieldBinary, FieldExpr, FieldOp, Intrinsic, Literal, Match, Pipeline,
-    Scope, SpanKind, SpansetExpr, Stage, Status,
+    Scope, SpanKind, SpansetBinary, SpansetExpr, SpansetOp, Stage, Status,
 };
 
 /// Tags whose value may be a part of the stored one, as in Tempo. Others must be equal.
@@ -30,7 +30,7 @@ const PARTIAL_TAGS: [&str; 15] = [
 /// Most tags in a request.
 const TAGS_MAX: usize = 100;
 
-/// The query that finds spans with all `tags`; without tags it finds all spans.
+/// The query that finds traces with all `tags`, each in any of their spans; without tags it finds all traces.
 ///
 /// # Errors
 /// Text about a syntax error, or too many tags.
@@ -39,10 +39,10 @@ pub fn pipeline(tags: &str) -> base::Result<Pipeline> {
     if tags.len() > TAGS_MAX {
         return Err(Error::invalid(format!("tags holds {} tags, the most is {TAGS_MAX}", tags.len())));
     }
-    let conditions = tags.iter().map(|(name, value)| condition(name, value));
-    let conjunction = conditions.reduce(|left, right| binary(FieldOp::And, left, right));
-    let filter = conjunction.unwrap_or(FieldExpr::Literal(Literal::Bool(true)));
-    Ok(Pipeline { stages: vec![Stage::Spansets(SpansetExpr::Filter(filter))] })
+    let filters = tags.iter().map(|(name, value)| SpansetExpr::Filter(condition(name, value)));
+    let both = |left, right| SpansetExpr::Binary(Box::new(SpansetBinary { op: SpansetOp::And, left, right }));
+    let all = filters.reduce(both).unwrap_or(SpansetExpr::Filter(FieldExpr::Literal(Literal::Bool(true))));
+    Ok(Pipeline { stages: vec![Stage::Spansets(all)] })
 }
 
 fn binary(op: FieldOp, left: FieldExpr, right: FieldExpr) -> FieldExpr {

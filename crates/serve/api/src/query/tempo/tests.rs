@@ -1,3 +1,5 @@
+mod awkward_spans;
+
 use crate::context::Context;
 use axum::body::Body;
 use base::unit::SECOND_NS;
@@ -135,9 +137,7 @@ async fn unknown_traces_and_invalid_ids_are_errors() {
     let context = filled().await;
     for (path, status, text) in [
         ("/tempo/api/traces/77", 404, "trace not found\n"),
-        ("/tempo/api/v2/traces/77", 404, "trace not found\n"),
         ("/tempo/api/traces/xyz", 400, "a trace id has only hexadecimal digits, not \"xyz\"\n"),
-        ("/tempo/api/v2/traces/77?q={}", 404, "trace not found\n"),
         ("/tempo/api/traces/77?start=9&end=3", 400, "start (9000000000 ns) lies after end (3000000000 ns)\n"),
     ] {
         let answer = get(&context, path).await;
@@ -230,8 +230,7 @@ async fn searches_answer_as_tempo_does() {
     let spanset = json!({"spans": [{
         "spanID": "0000000000000002", "name": "query", "startTimeUnixNano": (start_ns + 30 * SECOND_NS).to_string(),
         "durationNanos": "40000000",
-        "attributes": [{"key": "status", "value": {"stringValue": "unset"}},
-            {"key": "db.system", "value": {"stringValue": "pg"}}],
+        "attributes": [{"key": "db.system", "value": {"stringValue": "pg"}}],
     }], "matched": 1});
     let found = answer.json();
     let expected = json!([{

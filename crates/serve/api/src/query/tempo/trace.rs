@@ -10,12 +10,15 @@ use model::TimeRange;
 use model::span::TraceId;
 use policy::is_placeholder;
 use query::traceql::SpanFilter;
-use query::traceql::run::{TraceEngine, TraceOutcome, TracePart};
+use query::traceql::run::{SpanIds, TraceEngine, TraceOutcome, TracePart, TraceQueryStats};
 use wire::response::tempo::{self, ResponseStatus};
 
 /// `/api/traces/{id}`. Its response cannot express that a trace is incomplete, so that is an error.
 pub async fn by_id(Path(id): Path<String>, request: QueryRequest) -> HttpResult {
     let trace = find(&request, &id, None).await?;
+    if is_unknown(&trace) {
+        return Err(HttpError::new(StatusCode::NOT_FOUND, "trace not found"));
+    }
     if let Some(reason) = trace.partial {
         let text = format!("{reason}; /api/v2/traces/{id} returns the part that fits");
         return Err(HttpError::new(StatusCode::UNPROCESSABLE_ENTITY, text));
@@ -29,9 +32,15 @@ pub async fn by_id(Path(id): Path<String>, request: QueryRequest) -> HttpResult 
     Ok(format.response(request.encode(trace.memory.bytes(), encode).await?))
 }
 
-/// `/api/v2/traces/{id}`. With the filter `q` only a part of the trace is returned, which its status says.
+/// `/api/v2/traces/{id}`. With the filter `q` only a part of the trace is returned, which its status says. An unknown trace is
+/// an empty one, for which Grafana explains that it may lie outside of the time range.
 pub async fn by_id_v2(Path(id): Path<String>, request: QueryRequest) -> HttpResult {
-    let trace = find(&request, &id, part(&request)?).await?;
+    let mut trace = find(&request, &id, part(&request)?).await?;
+    if is_unknown(&trace) {
+        request.missing.require_none()?;
+        // The bytes that were read must not tell a restricted reader whether others have this trace.
+        trace.stats = TraceQueryStats::default();
+    }
     let left_out = match trace.left_out {
         0 => None,
         count => Some(format!("{count} spans of the trace were left out, because they do not match q")),
@@ -70,16 +79,21 @@ fn part(request: &QueryRequest) -> HttpResult<Option<TracePart>> {
 /// Reads a trace, or a part of it. With `start` or `end` only that range and its surroundings are searched.
 ///
 /// # Errors
-/// 404 for an unknown trace, 422 for one that exceeds the memory of a query.
+/// 422 for a trace that exceeds the memory of a query.
 async fn find(request: &QueryRequest, id: &str, part: Option<TracePart>) -> HttpResult<TraceOutcome> {
     let id = path::trace_id(id)?;
     let near = params::range(request)?;
-    let trace = read(request, id, near, part).await?;
-    match (trace.groups.is_empty() && trace.left_out == 0, &trace.partial) {
-        (true, Some(reason)) => Err(HttpError::new(StatusCode::UNPROCESSABLE_ENTITY, reason.as_str())),
-        (true, None) => Err(HttpError::new(StatusCode::NOT_FOUND, "trace not found")),
-        (false, _) => Ok(trace),
+    let trace = read(request, id, near, part, SpanIds::Unique).await?;
+    match &trace.partial {
+        Some(reason) if is_unknown(&trace) => {
+            Err(HttpError::new(StatusCode::UNPROCESSABLE_ENTITY, reason.as_str()))
+        }
+        _ => Ok(trace),
     }
+}
+
+fn is_unknown(trace: &TraceOutcome) -> bool {
+    trace.groups.is_empty() && trace.left_out == 0
 }
 
 /// Reads a trace with placeholders for the spans that the reader may not see. A trace without a permitted span has no spans.
@@ -91,11 +105,12 @@ pub async fn read(
     id: TraceId,
     near: Option<TimeRange>,
     part: Option<TracePart>,
+    span_ids: SpanIds,
 ) -> HttpResult<TraceOutcome> {
     let (tenants, limits, pool) = (request.tenants.all(), request.limits(), &request.resources.pool);
     let view = request.view(&|policy| request.context.stores().traces.select_with_placeholders(policy, pool));
     let whole = TraceEngine::new(view, pool.clone()).with_memory(request.resources.memory.clone());
-    let trace = whole.trace_part_by_id(tenants, id, near, part, &limits).await?;
+    let trace = whole.trace_part_by_id(tenants, id, near, part, span_ids, &limits).await?;
     if !request.tenants.is_restricted() || trace.groups.iter().any(|group| !is_placeholder(&group.origin)) {
         return Ok(trace);
     }

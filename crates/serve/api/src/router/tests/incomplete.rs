@@ -64,7 +64,7 @@ const FAILING: &[&str] = &[
 const HEADER_ONLY: &[&str] = &[
     "/tempo/api/search",
     "/search/tags",
-    "/search/tag/{name}/values",
+    "/search/tag/{name}/{*values}",
     "/v3/services",
     "/v3/operations",
     "/trace-summaries",
@@ -135,7 +135,7 @@ fn requests(row: &Row) -> Vec<(String, Vec<u8>)> {
         ("errors/{id}", error.as_str()),
         ("{id}", "1a"),
         ("{service}", "shop"),
-        ("tag/{name}", "tag/resource.service.name"),
+        ("tag/{name}/{*values}", "tag/resource.service.name/values"),
         ("{kind}", "board"),
         ("{place}", "logs"),
         ("{group}/{version}", "dashboard.grafana.app/v1beta1"),
@@ -274,7 +274,7 @@ async fn a_trace_that_may_exist_is_not_reported_as_absent() {
     let range = "query.startTimeMin=2025-03-10T20:00:00Z&query.startTimeMax=2025-03-10T21:00:00Z";
     for (path, status) in [
         ("/api/traces/ff", 404),
-        ("/api/v2/traces/ff", 404),
+        ("/api/v2/traces/ff", 200),
         ("/jaeger/api/traces/ff", 404),
         ("/api/v3/traces/ff", 404),
         ("/api/v2/trace/ff", 404),

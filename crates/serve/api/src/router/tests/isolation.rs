@@ -290,11 +290,10 @@ async fn spans_of_another_team_are_placeholders_in_every_format() {
                     .iter()
                     .all(|text| shared.contains(text));
                 assert!(has_all && !shared.contains("bank"), "{path}: {shared}");
-                assert_eq!(
-                    server.get(&reader, &format!("{path}/{}", trace_id("bank", step))).await.0,
-                    404,
-                    "{path}"
-                );
+                let foreign = server.get(&reader, &format!("{path}/{}", trace_id("bank", step))).await;
+                let unknown = server.get(&reader, &format!("{path}/{}", "f".repeat(32))).await;
+                assert_eq!(foreign.0, if path == "/api/v2/traces" { 200 } else { 404 }, "{path}");
+                assert_eq!(foreign, unknown, "{path}");
             }
         }
     }

@@ -1,6 +1,8 @@
 //! Conditions on single spans.
 
 use super::*;
+use crate::run::pipeline::FieldUses;
+use traceql_syntax::ast::Field;
 
 /// Span with attributes of all types, events, links and an instrumentation scope.
 fn span_with_everything() -> (Span, Origin) {
@@ -83,7 +85,8 @@ fn intrinsics_have_the_values_of_the_span() {
             "duration = 5ms && duration > 4 && duration < 5.5ms && traceDuration = 5ms",
             r#"trace:id = "07070707070707070707070707070707" && span:id = "0505050505050505""#,
             r#"span:parentID = "0404040404040404" && span:childCount = 0"#,
-            r#"event:name = "exception" && event:name = "start" && event:timeSinceStart >= 2ms"#,
+            r#"event:name = "exception" && event:timeSinceStart >= 2ms"#,
+            r#"event:name = "start""#,
             r#"link:traceID =~ "09+.*" && link:spanID = "0808080808080808""#,
             r#"instrumentation:name = "otel" && instrumentation:version = "1.2""#,
             // The root span is missing.
@@ -165,8 +168,7 @@ fn an_array_matches_if_one_element_does_and_negated_if_none_does() {
             r#".tags != "z""#,
             r#".tags !~ "z""#,
             r#".tags > "x""#,
-            r#".none != "x""#,
-            r#".none != nil"#,
+            ".none = nil",
             r#"event:name != "end""#,
         ],
     );
@@ -178,7 +180,8 @@ fn an_array_matches_if_one_element_does_and_negated_if_none_does() {
             r#".tags = "z""#,
             r#".none = "x""#,
             r#".none =~ ".*""#,
-            r#"event:name != "start""#,
+            r#".none != "x""#,
+            r#"!(event:name = "start")"#,
             ".tags = 5",
             ".tags != 5",
         ],
@@ -226,9 +229,12 @@ fn responses_contain_the_fields_of_the_query() {
     let (span, origin) = span_with_everything();
     let spans = with_origin(std::slice::from_ref(&span), &origin);
     let trace = Trace::new(&spans);
-    let fields = pipeline("{ .zone = \"b\" && .gone = nil } | select(.tags, resource.zone, name)").fields();
-    let values = trace.values(&fields, 0);
-    let attributes: Vec<String> =
-        values.iter().map(|(field, value)| format!("{field}={}", value_text(value))).collect();
+    let pipeline = pipeline("{ .zone = \"b\" && .gone = nil } | select(.tags, resource.zone, name)");
+    let uses = FieldUses::of(&pipeline);
+    let shown = |field: Field| match trace.shown_value(&uses, &field, 0) {
+        Value::Nil => None,
+        value => Some(format!("{field}={}", value_text(&value))),
+    };
+    let attributes: Vec<String> = pipeline.fields().into_iter().filter_map(shown).collect();
     assert_eq!(attributes, [".zone=b", ".tags=x+y", "resource.zone=a", "name=GET /"]);
 }

@@ -14,12 +14,12 @@ fn tags_become_queries() {
         ("service.name=shop", "{ .service.name =~ \".*shop.*\" }"),
         (
             "  name=\"GET \\\"/\\\"\" http.status_code=500 ",
-            "{ name =~ \".*GET \\\"/\\\".*\" && (.http.status_code = \"500\" || .http.status_code = 500) }",
+            "{ name =~ \".*GET \\\"/\\\".*\" } && { .http.status_code = \"500\" || .http.status_code = 500 }",
         ),
-        ("error=true kind=server", "{ status = error && kind = server }"),
+        ("error=true kind=server", "{ status = error } && { kind = server }"),
         ("http.url=a.b", "{ .http.url =~ \".*a\\\\.b.*\" }"),
         ("retry=false", "{ .retry = \"false\" || .retry = false }"),
-        ("root.service.name=a status=ok", "{ rootServiceName =~ \".*a.*\" && status = ok }"),
+        ("root.service.name=a status=ok", "{ rootServiceName =~ \".*a.*\" } && { status = ok }"),
     ] {
         assert_eq!(query(tags), expected, "{tags}");
         traceql::parse(&query(tags)).unwrap();

@@ -115,7 +115,7 @@ pub fn groups(row: &Row) -> Vec<Vec<(String, Vec<u8>)>> {
         ),
         ("{id}", vec![trace_id("shop", 1), trace_id("shop", 7), trace_id("bank", 1)]),
         ("{service}", texts(&["web"])),
-        ("tag/{name}", texts(&["tag/name", "tag/span.user", "tag/resource.card"])),
+        ("{name}/{*values}", texts(&["name/values", "span.user/values", "resource.card/values"])),
         ("field/{name}", texts(&["field/took", "field/user"])),
         ("{name}", texts(&["app", "card"])),
     ];
