@@ -252,5 +252,7 @@ export async function fetchTrace(id: string, signal?: AbortSignal): Promise<Trac
       raw.map((span) => spanOf(span, attributes, [scope?.name, scope?.version].filter(Boolean).join(' '))),
     )
   })
+  // Tempo's API answers an unknown id with an empty trace.
+  if (spans.length === 0) throw new Error('trace not found')
   return { spans, partial: answer.status === 'PARTIAL' ? (answer.message ?? 'Some spans are missing.') : '' }
 }

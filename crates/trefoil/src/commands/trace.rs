@@ -6,7 +6,7 @@ mod waterfall;
 use super::client::Client;
 use crate::args::{TraceFormat, TraceOptions};
 use crate::terminal::{Colors, width};
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use model::trace::ScopeSpans;
 use wire::otlp::traces::{JsonDialect, proto, put_resource_spans};
 use wire::protobuf::FieldReader;
@@ -28,6 +28,7 @@ pub async fn run(options: TraceOptions) -> Result<()> {
     if !response.warning.is_empty() {
         client.warn(&response.warning);
     }
+    ensure!(!response.scopes.is_empty(), "trace not found");
     match options.output {
         TraceFormat::Json => {
             let mut json = b"{\"resourceSpans\":".to_vec();
