@@ -113,7 +113,7 @@ impl Bucket {
     }
 
     /// Whether no other server uses this bucket.
-    pub(crate) fn is_alone(&self) -> bool {
+    pub fn is_alone(&self) -> bool {
         self.inner.changes.others.get().is_some_and(|others| others() == OtherServers::None)
     }
 

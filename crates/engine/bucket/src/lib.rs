@@ -25,7 +25,9 @@ mod fault_injection;
 mod fetch;
 mod local_copy;
 mod local_file;
+mod lost_blocks;
 mod metrics;
+mod mount_guard;
 mod outage;
 mod peer_caches;
 pub mod ranges;
@@ -40,6 +42,7 @@ pub use collection::Collection;
 pub use disk_cache::page;
 pub use documents::{Document, Documents};
 pub use fault_injection::Connection;
+pub use lost_blocks::LostBlocks;
 pub use metrics::RepairKind;
 pub use peer_caches::PeerCaches;
 pub use read_only::ReadOnlyBucket;
@@ -63,6 +66,7 @@ use object_store::{GetOptions, ObjectMeta, ObjectStoreExt as _, PutMode, collect
 use peer_caches::Sources;
 use repairs::RepairLog;
 use request::{ATTEMPT_TIMEOUT, Progress, RETRIES_MAX, Request, RequestExecutor};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -84,6 +88,8 @@ struct Inner {
     changes: Changes,
     local_copy: OnceLock<Bucket>,
     repairs: RepairLog,
+    /// By the name of their signal.
+    lost_blocks: parking_lot::Mutex<BTreeMap<String, LostBlocks>>,
     write_failures: write_failures::WriteFailures,
     peer_caches: OnceLock<Arc<dyn PeerCaches>>,
     document_parts: documents::Parts,
@@ -101,6 +107,7 @@ impl Inner {
             changes,
             local_copy,
             repairs,
+            lost_blocks: parking_lot::Mutex::default(),
             write_failures,
             peer_caches,
             document_parts,

@@ -11,25 +11,28 @@ use base::metrics::Registry;
 use config::Config;
 use config::storage::FaultInjectionConfig;
 use std::fs::Permissions;
-use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
+use std::path::{Path, PathBuf};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Folder in the data directory. It has one folder for each bucket, so that nothing moves from one bucket to another.
 const FOLDER: &str = "bucket-copy";
 
 impl Bucket {
-    /// Gives this bucket a local copy in the data directory of `config`, unless the bucket is in that directory itself.
+    /// Gives this bucket a local copy in the data directory of `config`, unless the bucket is in that directory and on its disk.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the folder cannot be created.
     pub fn open_local_copy(&self, config: &Config) -> Result<()> {
         let data = Path::new(&config.common.path_prefix);
-        if self.local_directory().is_some_and(|directory| directory.starts_with(data)) {
+        let device = |path: &Path| path.metadata().ok().map(|metadata| metadata.dev());
+        let shares_disk = |directory: &Path| directory.starts_with(data) && device(directory) == device(data);
+        let folder = self.local_copy_folder(config);
+        // An earlier start has made a copy if the bucket is on a volume of its own that is not mounted now.
+        if self.local_directory().is_some_and(shares_disk) && !folder.is_dir() {
             return Ok(());
         }
-        let place = xxh3_64(format!("{} {}", self.address(), self.prefix).as_bytes());
-        let backend = backend::open_directory(&data.join(FOLDER).join(format!("{place:016x}")))?;
+        let backend = backend::open_directory(&folder)?;
         // Documents have the secrets of receivers. Some volumes have no permissions, which is no reason not to start.
         if let Err(error) = std::fs::set_permissions(data.join(FOLDER), Permissions::from_mode(0o700)) {
             tracing::warn!(%error, "cannot make {FOLDER} in the data directory private; other users may read secrets there");
@@ -38,6 +41,12 @@ impl Bucket {
         let requests = RequestExecutor::new(&backend, 0, &FaultInjectionConfig::default(), metrics);
         self.set_local_copy(Self::new(Inner::new(backend, requests)));
         Ok(())
+    }
+
+    /// Folder of the local copy in the data directory of `config`.
+    pub(crate) fn local_copy_folder(&self, config: &Config) -> PathBuf {
+        let place = xxh3_64(format!("{} {}", self.address(), self.prefix).as_bytes());
+        Path::new(&config.common.path_prefix).join(FOLDER).join(format!("{place:016x}"))
     }
 
     /// Makes `copy` the local copy. Only the first call counts.

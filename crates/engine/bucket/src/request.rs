@@ -5,10 +5,13 @@ use crate::availability::Availability;
 use crate::backend::{Backend, Conflicts};
 use crate::fault_injection::FaultInjector;
 use crate::metrics::{BucketMetrics, Operation, RepairKind};
+use crate::mount_guard::MountGuard;
 use base::{Error, ErrorKind, Result};
 use config::storage::FaultInjectionConfig;
+use futures_util::future::BoxFuture;
 use object_store::Error as StoreError;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -92,6 +95,8 @@ pub struct RequestExecutor {
     pub availability: Availability,
     /// Whether the store has ever answered with status 429.
     pub has_rate_limit: AtomicBool,
+    /// Set for a directory that may be on a volume of its own.
+    pub mount_guard: OnceLock<Arc<MountGuard>>,
     metrics: BucketMetrics,
 }
 
@@ -112,6 +117,7 @@ impl RequestExecutor {
             faults: FaultInjector::new(faults),
             availability,
             has_rate_limit: AtomicBool::new(false),
+            mount_guard: OnceLock::new(),
             metrics,
         }
     }
@@ -155,13 +161,51 @@ impl RequestExecutor {
     {
         let metrics = self.metrics.operation(request.operation);
         let started = Instant::now();
-        let response = self.send_with_retries(request, progress, send).await;
+        let response = self.send_if_mounted(request, progress, send).await;
         metrics.total.inc();
         metrics.seconds.observe(started.elapsed().as_secs_f64());
         match &response {
             // Callers use requests to find out whether an object exists, so these two are no failures.
             Err(e) if !matches!(e.kind(), ErrorKind::Missing | ErrorKind::Conflict) => metrics.failures.inc(),
             _ => self.availability.note_answer(),
+        }
+        response
+    }
+
+    /// Begins an outage if the directory of the bucket has lost its content, and ends it when that is back.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`] while the content is missing.
+    pub fn check_mount(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let Some(guard) = self.mount_guard.get() else { return Ok(()) };
+            let was_missing = guard.is_missing();
+            guard.check().await.inspect_err(|error| self.availability.note_outage(error))?;
+            if was_missing {
+                self.availability.note_answer();
+            }
+            Ok(())
+        })
+    }
+
+    /// Sends no write to an empty mount point, and takes no answer from one. A read that finds its object needs no check.
+    async fn send_if_mounted<T, F>(
+        &self,
+        request: Request<'_>,
+        progress: &Progress,
+        send: impl Fn() -> F,
+    ) -> Result<T>
+    where
+        F: Future<Output = object_store::Result<T>>,
+    {
+        let guard = self.mount_guard.get();
+        if guard.is_some() && matches!(request.operation, Operation::Upload | Operation::Delete) {
+            self.check_mount().await?;
+        }
+        let response = self.send_with_retries(request, progress, send).await;
+        let may_be_empty = response.is_err() || request.operation == Operation::Iter;
+        if guard.is_some_and(|guard| may_be_empty || !guard.is_settled()) {
+            self.check_mount().await?;
         }
         response
     }
