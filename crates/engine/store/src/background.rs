@@ -20,6 +20,8 @@ const REFRESH_INTERVAL: Period = Period::seconds(60);
 const OLDER_BLOCKS_PAUSE: Period = Period::seconds(10);
 /// Interval between searches for copies whose rows are in blocks.
 const COPIES_INTERVAL: Period = Period::seconds(10);
+/// Interval between checks whether lost blocks have returned or were given up.
+const LOST_BLOCKS_INTERVAL: Period = Period::seconds(10);
 /// Maximum interval between searches for rows beyond their retention period.
 const RETENTION_INTERVAL: Period = Period(10 * MINUTE_NS);
 
@@ -61,6 +63,7 @@ pub async fn run(engine: Arc<Engine>) {
     spawn_loop(&mut loops, "new_keys", &engine, |engine| Box::pin(crate::key_index::run_key_loops(engine)));
     spawn_loop(&mut loops, "flush", &engine, |engine| Box::pin(run_flush_loop(engine)));
     spawn_loop(&mut loops, "copy_cleanup", &engine, |engine| Box::pin(run_copies_loop(engine)));
+    spawn_loop(&mut loops, "lost_blocks", &engine, |engine| Box::pin(run_lost_blocks_loop(engine)));
     let mut ended = std::pin::pin!(async { drop(phase.wait_for(|phase| *phase != Phase::Ready).await) });
     tokio::select! {
         () = read_older_blocks(&engine) => {}
@@ -132,6 +135,24 @@ async fn run_catalogue_loop(engine: &Engine) {
                 tracing::warn!(%error, "cannot read new catalogue entries; will try again");
             } else if let Err(error) = engine.catalogue.maintain().await {
                 tracing::warn!(%error, "cannot check the parts of the catalogue; will try again");
+            }
+        }
+        tokio::time::sleep(engine.config.tuning.tick.duration()).await;
+    }
+}
+
+/// Keeps the list of lost blocks current. It makes no request while nothing is lost or suspected.
+async fn run_lost_blocks_loop(engine: &Engine) {
+    let mut rechecking = Schedule::new(LOST_BLOCKS_INTERVAL, engine.clock.now_ns());
+    let mut has_failed = false;
+    loop {
+        if rechecking.is_due(engine.clock.now_ns()) || !has_failed && engine.has_unchecked_blocks() {
+            let checked = engine.check_lost_blocks().await;
+            has_failed = checked.is_err();
+            if let Err(error) = checked
+                && !engine.bucket.is_outage(&error)
+            {
+                tracing::warn!(%error, "cannot check whether blocks are lost; will try again");
             }
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;

@@ -24,6 +24,7 @@ mod group;
 mod listing;
 mod load;
 mod local;
+mod lost_parts;
 mod older_days;
 mod outline;
 mod parts;

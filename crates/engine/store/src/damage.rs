@@ -1,7 +1,7 @@
 //! Damaged blocks. A query leaves out the rows that it cannot read and says so, so that damage costs only these rows.
 
 use crate::block::BlockMeta;
-use base::metrics::Counter;
+use crate::lost_blocks::LostBlockList;
 use base::{Error, ErrorKind, Result};
 use model::Completeness;
 
@@ -18,7 +18,7 @@ pub enum DamagedPart {
     Page(u32),
 }
 
-/// Handles an error of reading `part` of a block. Damage is logged, counted in `skipped` and reported to `completeness`, and
+/// Handles an error of reading `part` of a block. Damage is logged, and reported to `lost` and to `completeness`, and
 /// the caller continues without the part.
 ///
 /// # Errors
@@ -27,7 +27,7 @@ pub fn skip_damaged(
     meta: &BlockMeta,
     part: DamagedPart,
     error: Error,
-    skipped: &Counter,
+    lost: &LostBlockList,
     completeness: &Completeness,
 ) -> Result<()> {
     if error.kind() != ErrorKind::Corrupt {
@@ -35,7 +35,7 @@ pub fn skip_damaged(
     }
     let name = &meta.name;
     tracing::error!(block = name, ?part, %error, "a query leaves out data that cannot be read");
-    skipped.inc();
+    lost.note_damaged_read(meta);
     completeness.report_missing(match part {
         DamagedPart::Block => format!("data is missing: block {name} is damaged or was deleted; {ADVICE}"),
         DamagedPart::Page(page) => {

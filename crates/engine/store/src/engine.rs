@@ -6,6 +6,7 @@ use crate::catalogue::{PartPolicy, PeerCatalogue};
 use crate::follow::Followers;
 use crate::loaded_indexes::KeyIndexes;
 use crate::log_copies::CopyLog;
+use crate::lost_blocks::LostBlockList;
 use crate::metrics::Metrics;
 use crate::record_ranges::RecordRanges;
 use crate::resources::SharedResources;
@@ -80,6 +81,8 @@ pub struct Engine {
     pub catalogue: Catalogue,
     /// Substitutes for the catalogue while the bucket is unavailable.
     pub peer_catalogue: PeerCatalogue,
+    /// Blocks of the catalogue whose objects are missing or damaged.
+    pub lost_blocks: Arc<LostBlockList>,
     /// Finds the blocks that have a key.
     pub key_indexes: KeyIndexes,
     /// Write-ahead log.
@@ -174,6 +177,7 @@ impl Engine {
             catalogue: Catalogue::new(shared.bucket.clone(), signal, writer, shared.clock.clone())
                 .with_policy(policy),
             peer_catalogue: PeerCatalogue::default(),
+            lost_blocks: Arc::new(LostBlockList::new(metrics.damaged_reads.clone())),
             key_indexes: KeyIndexes::default(),
             followers: Followers::default(),
             wal_rejected_record: AtomicBool::new(false),

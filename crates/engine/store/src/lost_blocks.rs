@@ -1,8 +1,12 @@
 //! Lost blocks: the catalogue lists them, but the bucket has no object. Reads of their time range are incomplete until an operator
 //! restores them or gives them up.
 
+mod check;
+
+pub use check::LostBlockList;
+
 use crate::block::BlockMeta;
-use crate::catalogue::{Change, State, Tombstone, unless_missing};
+use crate::catalogue::{Change, State, unless_missing};
 use crate::engine::Engine;
 use base::{Error, Result};
 use futures_util::future::try_join_all;
@@ -52,15 +56,7 @@ impl Engine {
             let unlisted: Vec<Arc<BlockMeta>> =
                 state.all_blocks().filter(|meta| !present.contains(meta.name.as_str())).cloned().collect();
             let lost = self.lost_among(&unlisted).await?;
-            let at_ns = self.clock.confirmed_ns();
-            let removed = lost.iter().map(|meta| Tombstone {
-                tenant: meta.tenant.clone(),
-                name: meta.name.clone(),
-                at_ns,
-            });
-            // No tombstone stays, because it would keep `restore` from bringing the block back.
-            let deleted = lost.iter().map(|meta| meta.name.clone()).collect();
-            let change = Change { removed: removed.collect(), deleted, ..Change::default() };
+            let change = Change::giving_up(&lost, self.clock.confirmed_ns());
             let are_listed = |state: &State| lost.iter().all(|meta| state.has(&meta.tenant, &meta.name));
             if lost.is_empty() || self.catalogue.commit_when(&change, are_listed).await? {
                 for meta in &lost {
@@ -68,6 +64,7 @@ impl Engine {
                     tracing::warn!(block = meta.name, rows = meta.rows, from, to, "gave up a lost block");
                     self.block_cache.remove(&meta.name);
                 }
+                self.forget_unlisted_blocks();
                 return Ok(lost.len());
             }
         }

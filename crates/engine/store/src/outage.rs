@@ -151,7 +151,7 @@ impl Engine {
             base::ErrorKind::Unavailable => {
                 self.report_outage(error, "some blocks of this time range", completeness)
             }
-            _ => skip_damaged(meta, DamagedPart::Block, error, &self.metrics.damaged_reads, completeness),
+            _ => skip_damaged(meta, DamagedPart::Block, error, &self.lost_blocks, completeness),
         }
     }
 

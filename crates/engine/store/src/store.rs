@@ -230,6 +230,14 @@ impl Store {
         Box::pin(async move { self.engine.catalogue.rebuild().await })
     }
 
+    /// Brings [`bucket::Bucket::lost_blocks`] up to date, which otherwise happens in the background.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`].
+    pub fn check_lost_blocks(&self) -> BoxFuture<'_, Result<()>> {
+        self.engine.check_lost_blocks()
+    }
+
     /// Removes the blocks whose objects the bucket has lost from the catalogue, so that reads are complete without them. Returns
     /// their number.
     ///

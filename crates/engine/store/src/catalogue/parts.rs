@@ -332,27 +332,29 @@ impl Catalogue {
         Ok((state, stored))
     }
 
-    /// Adds the blocks of those `parts` to `remains` that can be read and were not `seen` before. A repair finds the others in the bucket.
+    /// Adds the blocks of those `parts` to `remains` that can be read and were not `seen` before. A repair finds the others in the bucket. Returns the other parts.
     pub(super) async fn add_readable_parts(
         &self,
         remains: &mut State,
         mut parts: Vec<PartMeta>,
         seen: &mut PartSet,
-    ) -> Result<()> {
+    ) -> Result<Vec<PartMeta>> {
         parts.retain(|part| seen.insert(self.part_name(part)));
-        let mut parts = self.read_parts(parts);
-        while let Some((_, blocks)) = parts.next().await {
+        let (mut parts, mut unreadable) = (self.read_parts(parts), Vec::new());
+        while let Some((part, blocks)) = parts.next().await {
             match blocks {
                 // The positions in the parts of different writers do not fit together.
                 Ok(blocks) => {
                     let added = blocks.iter().map(|block| (*block.meta).clone()).collect();
                     remains.apply(0, &Change { added, ..Change::default() });
                 }
-                Err(error) if matches!(error.kind(), ErrorKind::Missing | ErrorKind::Corrupt) => {}
+                Err(error) if matches!(error.kind(), ErrorKind::Missing | ErrorKind::Corrupt) => {
+                    unreadable.push(part)
+                }
                 Err(error) => return Err(error),
             }
         }
-        Ok(())
+        Ok(unreadable)
     }
 
     /// Writes lost parts again and deletes unused ones, once an hour. The state must have all blocks.

@@ -14,7 +14,7 @@ use super::entry::{Header, ObjectKind};
 use super::listing::ObjectId;
 use super::load::LoadedLog;
 use super::parts::StoredDays;
-use super::union::Knowledge;
+use super::union::{Freshness, Knowledge};
 use super::{Catalogue, LogStatus, RACES_MAX, State, object_name, too_many_races};
 use base::{Error, ErrorKind, Result};
 use bucket::RepairKind;
@@ -151,7 +151,10 @@ impl Catalogue {
             // A snapshot does not tell which blocks were deleted before it.
             let shows_deletions = is_broken || loaded.base.is_none_or(|base| base.1 == ObjectKind::Entry);
             let knowledge = Knowledge {
-                vouches_for_blocks: shows_deletions && own.is_complete() && self.is_watching(log),
+                freshness: match shows_deletions {
+                    true => self.freshness(log, last < known),
+                    false => Freshness::Outdated,
+                },
                 lacks_entries: lacks_entries || is_broken || has_strays,
                 deleted: self.tip.lock().deleted.clone(),
                 own,
@@ -180,6 +183,18 @@ impl Catalogue {
             self.delete_obsolete(log, &obsolete).await;
             Ok(true)
         })
+    }
+
+    /// How far the own state can be trusted. `is_ahead` says that the log ends before it.
+    fn freshness(&self, log: &LogStatus, is_ahead: bool) -> Freshness {
+        // Nobody else deletes the blocks of a single server, however long it was down.
+        if self.is_watching(log) || is_ahead && self.bucket.is_alone() {
+            Freshness::Current
+        } else if log.is_opening || log.read_ns.is_some() {
+            Freshness::Unknown
+        } else {
+            Freshness::Outdated
+        }
     }
 
     /// Commits `state` as an entry with `reset`, at `sequence` or behind the entries that were faster. Returns false if one of them

@@ -14,7 +14,7 @@ use base::{Error, ErrorKind, Result};
 use bucket::Object;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use hashbrown::{HashMap, HashSet};
-use model::{BoxFuture, Tenant};
+use model::{BoxFuture, Tenant, TimeRange};
 use std::cmp::Reverse;
 use std::sync::Arc;
 
@@ -30,11 +30,21 @@ pub(super) struct Knowledge {
     pub own: Arc<State>,
     /// Blocks whose objects were deleted lately, oldest first.
     pub deleted: Vec<String>,
-    /// Whether a block of `own` without an object is lost, and stays listed so that queries tell. Otherwise
-    /// it may have been compacted and deleted meanwhile.
-    pub vouches_for_blocks: bool,
+    pub freshness: Freshness,
     /// Whether entries are lost, so that a block that no side lists may be a committed one.
     pub lacks_entries: bool,
+}
+
+/// Decides about a block of the own state that has no object. It is either lost, and stays listed so that queries tell, or another
+/// process has compacted and deleted it meanwhile.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Freshness {
+    /// This process would know of the deletion, so the block is lost.
+    Current,
+    /// This process was down or paused. The block is lost unless the bucket has blocks that were written meanwhile.
+    Unknown,
+    /// The block may be deleted.
+    Outdated,
 }
 
 /// Sides of a union.
@@ -53,6 +63,16 @@ struct Sides<'a> {
 impl Sides<'_> {
     fn has_tombstone(&self, name: &str) -> bool {
         [self.log, self.own, self.remains].iter().any(|state| state.has_tombstone(name))
+    }
+
+    /// Whether a side or one of the `found` objects has a block that the own state should know, and does not.
+    fn has_newer_blocks(&self, found: &[BlockMeta]) -> bool {
+        let listed = [self.log, self.remains].into_iter().flat_map(State::known_blocks);
+        listed.map(|meta| &**meta).chain(found).any(|meta| {
+            self.own.covers(&meta.tenant, TimeRange::new(meta.max_ns, i64::MAX))
+                && !self.own.has(&meta.tenant, &meta.name)
+                && !self.own.has_tombstone(&meta.name)
+        })
     }
 
     /// Blocks that the log neither lists nor has removed.
@@ -89,13 +109,13 @@ impl Catalogue {
             let mut deleted = [knowledge.deleted.as_slice(), &loaded.deleted].concat();
             let remains = self.read_remains(loaded, &mut deleted).await?;
             let mut log = if loaded.is_damaged { State::default() } else { loaded.state.clone() };
-            let beside_lost_parts = &self.read_beside_lost_parts(loaded, knowledge.own.sequence).await?;
+            let beside_lost_parts = self.read_beside_lost_parts(loaded, knowledge.own.sequence).await?;
             let names = deleted.iter().map(String::as_str).collect();
             let sides = Sides {
                 log: &log,
                 own: &knowledge.own,
                 remains: &remains,
-                beside_lost_parts,
+                beside_lost_parts: &beside_lost_parts.state,
                 deleted: names,
             };
             let mut change = self.missing_blocks(&sides, &knowledge).await?;
@@ -112,6 +132,8 @@ impl Catalogue {
             let removed = std::mem::take(&mut change.removed);
             log.apply(0, &change);
             log.apply(0, &Change { removed, ..Change::default() });
+            let added = beside_lost_parts.placeholders(&log, self.signal, self.clock.now_ns());
+            log.apply(0, &Change { added, ..Change::default() });
             Ok(Some((log, deleted.split_off(deleted.len().saturating_sub(DELETED_MAX)))))
         })
     }
@@ -138,28 +160,6 @@ impl Catalogue {
         Ok(remains)
     }
 
-    /// The blocks of the readable parts of a damaged log, after all its entries. Empty if it has other damage, or ends before `known`.
-    async fn read_beside_lost_parts(&self, loaded: &LoadedLog, known: u64) -> Result<State> {
-        let (mut state, mut changes) = (State::default(), Vec::new());
-        if !loaded.is_damaged || loaded.listing.last() < known || self.list_parts().await?.is_empty() {
-            return Ok(state);
-        }
-        for id in loaded.listing.run.iter().rev() {
-            let object = match self.read_object(&self.bucket, *id).await {
-                Err(error) if matches!(error.kind(), ErrorKind::Missing | ErrorKind::Corrupt) => break,
-                object => object?,
-            };
-            let is_base = object.change.reset;
-            changes.push(Change { reset: false, ..object.change });
-            if is_base {
-                self.add_readable_parts(&mut state, object.list.parts, &mut PartSet::new()).await?;
-                changes.iter().rev().for_each(|change| state.apply(0, change));
-                break;
-            }
-        }
-        Ok(state)
-    }
-
     /// The blocks and tombstones that the log lacks.
     async fn missing_blocks(&self, sides: &Sides<'_>, knowledge: &Knowledge) -> Result<Change> {
         // The blocks are listed after the entries are read, so no checkpoint covers a block that the listing has missed.
@@ -175,15 +175,6 @@ impl Catalogue {
             |name: &str| !exists(name) && !sides.has_tombstone(name) && !sides.deleted.contains(name);
         let lost: Vec<&str> =
             added.iter().map(|meta| meta.name.as_str()).filter(|name| is_lost(name)).collect();
-        if let (Some(block), true, false) =
-            (lost.first(), knowledge.lacks_entries, knowledge.vouches_for_blocks)
-        {
-            tracing::warn!(
-                block,
-                blocks = lost.len(),
-                "the catalogue leaves out blocks that were compacted or are lost"
-            );
-        }
         // The inputs of a compaction stay if its output may be lost.
         let days_with_losses: HashSet<&str> = lost.into_iter().map(folder_of).collect();
         removed.retain(|Tombstone { tenant, name, at_ns }| match times_ns.get(name) {
@@ -193,33 +184,52 @@ impl Catalogue {
                     && !days_with_losses.contains(folder_of(name))
             }
         });
-        let is_own = |meta: &BlockMeta| sides.own.is_complete() && sides.own.has(&meta.tenant, &meta.name);
-        added.retain(|meta| {
-            let is_vouched = knowledge.vouches_for_blocks && is_own(meta)
-                || sides.beside_lost_parts.has(&meta.tenant, &meta.name);
-            exists(&meta.name) || is_vouched && is_lost(&meta.name)
-        });
         let mut known: HashSet<&str> = removed.iter().map(|tombstone| tombstone.name.as_str()).collect();
-        added.retain(|meta| known.insert(&meta.name));
-        if !objects.is_empty() {
-            known.extend(sides.log.known_blocks().map(|meta| meta.name.as_str()));
-        }
-        let is_unknown = |object: &&Object| {
-            !known.contains(object.name.as_str()) && !sides.log.has_tombstone(&object.name)
+        added.retain(|meta| (exists(&meta.name) || is_lost(&meta.name)) && known.insert(&meta.name));
+        let found = self.read_unknown_blocks(&objects, sides.log, known).await?;
+        let vouches_for_own = match knowledge.freshness {
+            Freshness::Current => true,
+            Freshness::Unknown => !days_with_losses.is_empty() && !sides.has_newer_blocks(&found),
+            Freshness::Outdated => false,
         };
-        let unknown: Vec<Object> = objects.iter().filter(is_unknown).cloned().collect();
-        drop(known);
+        let (added, left_out): (Vec<_>, Vec<_>) = added.into_iter().partition(|meta| {
+            exists(&meta.name)
+                || vouches_for_own && sides.own.has(&meta.tenant, &meta.name)
+                || sides.beside_lost_parts.has(&meta.tenant, &meta.name)
+        });
+        if let Some(meta) = left_out.first().filter(|_| knowledge.lacks_entries) {
+            let (block, blocks) = (&meta.name, left_out.len());
+            tracing::warn!(block, blocks, "the catalogue leaves out blocks that were compacted or are lost");
+        }
+        let is_own = |meta: &BlockMeta| sides.own.is_complete() && sides.own.has(&meta.tenant, &meta.name);
         let (mut added, mut others): (Vec<_>, Vec<_>) =
             added.into_iter().map(|meta| (**meta).clone()).partition(is_own);
-        let found = futures_util::stream::iter(unknown).map(|object| self.read_meta(object));
-        let found: Vec<Option<BlockMeta>> = found.buffered(FETCHES_IN_FLIGHT).try_collect().await?;
-        others.extend(found.into_iter().flatten());
+        others.extend(found);
         // If blocks have the same start, the largest comes first. A compacted block has the rows of its
         // inputs in their right order.
         let order = |meta: &BlockMeta| (meta.received_min_ns, Reverse(meta.rows));
         others.sort_unstable_by(|a, b| (order(a), &a.name).cmp(&(order(b), &b.name)));
         added.append(&mut others);
         Ok(Change { added, removed, ..Change::default() })
+    }
+
+    /// Reads the descriptions of those `objects` that are neither `known` nor in `log`.
+    async fn read_unknown_blocks<'a>(
+        &self,
+        objects: &[Object],
+        log: &'a State,
+        mut known: HashSet<&'a str>,
+    ) -> Result<Vec<BlockMeta>> {
+        if !objects.is_empty() {
+            known.extend(log.known_blocks().map(|meta| meta.name.as_str()));
+        }
+        let is_unknown =
+            |object: &&Object| !known.contains(object.name.as_str()) && !log.has_tombstone(&object.name);
+        let unknown: Vec<Object> = objects.iter().filter(is_unknown).cloned().collect();
+        drop(known);
+        let found = futures_util::stream::iter(unknown).map(|object| self.read_meta(object));
+        let found: Vec<Option<BlockMeta>> = found.buffered(FETCHES_IN_FLIGHT).try_collect().await?;
+        Ok(found.into_iter().flatten().collect())
     }
 
     /// Times at which the objects `names` were written, as far as they exist.

@@ -18,7 +18,7 @@ use std::time::Duration;
 const ORPHAN_AGE_NS: i64 = DAY_NS;
 
 impl Engine {
-    /// Adds tombstones for the orphans at `now_ns` and returns their number. Lists the whole bucket.
+    /// Adds tombstones for the orphans at `now_ns` and returns their number. Lists the whole bucket, which also shows lost blocks.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
@@ -30,7 +30,9 @@ impl Engine {
             let state = self.catalogue.state();
             let listed: HashSet<&str> = state.all_blocks().map(|meta| meta.name.as_str()).collect();
             let mut removed = Vec::new();
-            for object in self.bucket.list("").await? {
+            let objects = self.bucket.list("").await?;
+            self.lost_blocks.note_listing(&state, &objects);
+            for object in objects {
                 let Some(tenant) = self.tenant_of(&object.name) else { continue };
                 if listed.contains(object.name.as_str()) || state.has_tombstone(&object.name) {
                     continue;

@@ -8,7 +8,7 @@ use crate::block_cache::{BlockCache, RoundTrips, WeighedPage};
 use crate::damage::{DamagedPart, skip_damaged};
 use crate::engine::Engine;
 use crate::head::{Head, HeadContent, RunView, StreamId};
-use base::metrics::Counter;
+use crate::lost_blocks::LostBlockList;
 use base::{Error, Result};
 use bytes::Bytes;
 use hashbrown::HashMap;
@@ -285,7 +285,7 @@ struct CachedPagesScan {
     request: ScanRequest,
     stats: Arc<ScanStats>,
     cache: BlockCache,
-    skipped: Counter,
+    lost_blocks: Arc<LostBlockList>,
     completeness: Completeness,
 }
 
@@ -326,7 +326,7 @@ impl CachedPagesScan {
             PendingPage { plan, cached, missing, attempts_left, is_miss: false }
         };
         let pages = pages.into_iter().map(pending).collect();
-        let skipped = engine.metrics.damaged_reads.clone();
+        let lost_blocks = engine.lost_blocks.clone();
         let (stats, completeness) = (plan.stats.clone(), plan.completeness.clone());
         Self {
             source,
@@ -337,7 +337,7 @@ impl CachedPagesScan {
             request,
             stats,
             cache,
-            skipped,
+            lost_blocks,
             completeness,
         }
     }
@@ -419,7 +419,7 @@ impl CachedPagesScan {
                 // The bytes may be damaged in the cache only. The next query fetches them again.
                 self.cache.remove_page(block, number);
                 let part = DamagedPart::Page(number);
-                return skip_damaged(block.meta(), part, error, &self.skipped, &self.completeness);
+                return skip_damaged(block.meta(), part, error, &self.lost_blocks, &self.completeness);
             }
         };
         self.cache.insert_page(block, number, page.cached);

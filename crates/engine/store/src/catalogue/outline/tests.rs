@@ -111,5 +111,8 @@ async fn damage_before_the_outline_is_repaired_when_the_older_blocks_are_read() 
     let catalogue = started(&bucket, &clock).await;
     assert!(!catalogue.state().is_complete());
     let state = catalogue.complete_state().await.unwrap();
-    assert_eq!((state.all_blocks().count(), state.checkpoints()), (69, writer.state().checkpoints()));
+    // The blocks of the outline that have no objects stay listed as lost.
+    let expected = (OUTLINE_BLOCKS + 6, writer.state().checkpoints());
+    assert_eq!((state.all_blocks().count(), state.checkpoints()), expected);
+    assert_eq!(state.all_blocks().filter(|meta| meta.min_ns > BLOCKS).count(), 69);
 }

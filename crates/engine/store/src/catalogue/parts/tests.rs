@@ -409,13 +409,50 @@ async fn a_query_that_meets_a_lost_or_damaged_part_repairs_the_catalogue() {
         // The object of a block in that part is lost, too. Only the maintaining node remembers it.
         let lost = world.expected.remove(0);
         world.bucket.delete(&lost.name).await.unwrap();
+        world.nodes[1].state_of(&tenant(0), day(0)).await.unwrap();
+        let (listed, unknown) = (world.expected.len(), placeholders(&world.nodes[1]));
+        assert!(unknown.iter().any(|meta| meta.tenant == lost.tenant));
+        world.expected.extend(unknown.iter().map(|meta| (**meta).clone()));
         world.query(1, &tenant(0), day(0)).await;
+        world.expected.truncate(listed);
         assert_eq!(world.nodes[1].bucket.repairs().len(), 1);
         let repair = world.nodes[1].read_entry(world.nodes[1].state().sequence).await.unwrap();
         assert!(repair.change.added.is_empty() && !repair.list.parts.is_empty());
         world.nodes[0].refresh().await.unwrap();
+        world.nodes[0].remove_needless_placeholders(&placeholders(&world.nodes[0])).await.unwrap();
         world.expected.push(lost);
         assert!(!world.check_whole().await);
+    }
+}
+
+fn placeholders(node: &Catalogue) -> Vec<Arc<BlockMeta>> {
+    node.state().all_blocks().filter(|meta| meta.name.contains("unknown")).cloned().collect()
+}
+
+#[tokio::test]
+async fn a_placeholder_stands_for_a_block_that_is_lost_with_its_part_until_that_is_restored() {
+    for is_deleted in [true, false] {
+        let mut world = World::large().await;
+        world.delete_old_entries().await;
+        let (part, first) = (world.newest_parts().await.remove(0), world.expected[0].clone());
+        let bytes = world.bucket.get(&first.name).await.unwrap();
+        if is_deleted {
+            // Another node commits, because the maintaining one might write a snapshot.
+            let change = Change::giving_up(&[Arc::new(first.clone())], 0);
+            world.nodes[1].commit(&change).await.unwrap();
+        }
+        world.bucket.delete(&first.name).await.unwrap();
+        world.damage(&world.nodes[0].part_name(&part), false).await;
+        let node = world.start(0).await;
+        node.complete_state().await.unwrap();
+        node.remove_needless_placeholders(&placeholders(&node)).await.unwrap();
+        let in_range = node.state().blocks(&first.tenant, TimeRange::new(first.min_ns, first.max_ns));
+        assert_eq!(placeholders(&node).iter().any(|meta| in_range.contains(meta)), !is_deleted);
+        assert!(placeholders(&node).iter().all(|meta| !is_deleted && meta.max_ns < DAY_NS));
+        world.bucket.put(&first.name, bytes).await.unwrap();
+        node.commit(&Change { added: vec![first], ..Change::default() }).await.unwrap();
+        node.remove_needless_placeholders(&placeholders(&node)).await.unwrap();
+        assert_eq!(placeholders(&node), []);
     }
 }
 

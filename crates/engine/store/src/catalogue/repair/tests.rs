@@ -348,3 +348,42 @@ async fn a_restored_block_that_is_lost_again_stays_listed() {
     node.open().await.unwrap();
     assert_eq!(numbers(&node), [1, 2].into());
 }
+
+#[tokio::test]
+async fn a_start_keeps_lost_blocks_listed_unless_another_node_may_have_replaced_them() {
+    for (others, is_replaced, expected) in [
+        (OtherServers::None, false, vec![1, 2]),
+        (OtherServers::Announcing, false, vec![1, 2]),
+        (OtherServers::Announcing, true, vec![2, 3]),
+    ] {
+        let (bucket, disk, clock) = (Bucket::memory(), Bucket::memory(), clock());
+        let node = start(&bucket, &disk, "a", &clock).await;
+        add(&node, 1).await;
+        add(&node, 2).await;
+        if is_replaced {
+            assert!(replace(&start_empty(&bucket, "b", &clock).await, 1, 3).await);
+        }
+        bucket.delete(&block(1).0.name).await.unwrap();
+        expire(&bucket, usize::MAX).await;
+        clock.advance(30 * DAY_NS);
+        let connection = bucket.reconnect();
+        connection.set_local_copy(disk);
+        connection.set_other_servers(move || others);
+        let node = open(&connection, "a", &clock);
+        node.open_local().await;
+        node.open_recent().await.unwrap();
+        assert_eq!(Vec::from_iter(numbers(&node)), expected, "{others:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_node_keeps_the_lost_blocks_listed_that_a_command_has_left_out() {
+    let (bucket, disk, clock) = (Bucket::memory(), Bucket::memory(), clock());
+    let node = start(&bucket, &disk, "a", &clock).await;
+    add(&node, 1).await;
+    add(&node, 2).await;
+    bucket.delete(&block(1).0.name).await.unwrap();
+    expire(&bucket, usize::MAX).await;
+    assert_eq!(numbers(&start_empty(&bucket, "command", &clock).await), [2].into());
+    assert_eq!(numbers(&start(&bucket, &disk, "a", &clock).await), [1, 2].into());
+}

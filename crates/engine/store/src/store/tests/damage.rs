@@ -132,3 +132,50 @@ async fn a_lost_block_holds_up_no_merge_and_can_be_given_up() {
     assert!(!store.engine.catalogue.state().has_tombstone(&lost));
     assert_eq!(store.give_up_lost_blocks().await.unwrap(), 0);
 }
+
+/// Numbers of the missing and of the damaged blocks in the status.
+async fn lost_blocks(store: &Store) -> (u64, u64) {
+    store.check_lost_blocks().await.unwrap();
+    store.engine.bucket.lost_blocks().get("logs").map_or((0, 0), |lost| (lost.missing, lost.damaged))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_counts_as_lost_until_it_returns_or_is_given_up() {
+    let setup = TestSetup::new();
+    let store = with_blocks(&setup).await;
+    let metas: Vec<_> = store.engine.catalogue.state().all_blocks().cloned().collect();
+    let intact = setup.bucket.get(&metas[1].name).await.unwrap();
+    kill(store).await;
+    setup.bucket.delete(&metas[0].name).await.unwrap();
+    damage(&setup, &metas[1].name, metas[1].size_bytes - 9).await;
+    let store = setup.open().await;
+    assert_eq!(lost_blocks(&store).await, (1, 0), "the start finds missing objects");
+    query(&store).await;
+    assert_eq!(lost_blocks(&store).await, (1, 1));
+    setup.bucket.delete(&metas[1].name).await.unwrap();
+    setup.bucket.put(&metas[1].name, intact).await.unwrap();
+    assert_eq!(lost_blocks(&store).await, (1, 0));
+    setup.bucket.delete(&metas[2].name).await.unwrap();
+    store.engine.mark_orphans(NOW_NS).await.unwrap();
+    assert_eq!(lost_blocks(&store).await, (2, 0), "so does the search for orphans");
+    assert_eq!(store.give_up_lost_blocks().await.unwrap(), 2);
+    assert!(setup.bucket.lost_blocks().is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn blocks_that_another_node_has_compacted_and_deleted_are_not_lost() {
+    let setup = TestSetup::new();
+    let other = setup.open().await;
+    for row in 1..=5 {
+        push(&other, "a", &[(row, "row")]).await;
+        other.flush(None).await.unwrap();
+    }
+    let behind = TestSetup { bucket: setup.bucket.reconnect(), ..TestSetup::new() };
+    let store = behind.open().await;
+    assert_eq!(lost_blocks(&store).await, (0, 0));
+    other.compact_now().await.unwrap();
+    assert_eq!(other.engine.delete_removed(i64::MAX / 2).await.unwrap(), 5);
+    assert_eq!(query(&store).await.1.len(), 5, "this node still lists the deleted blocks");
+    assert_eq!(lost_blocks(&store).await, (0, 0));
+    assert_eq!(query(&store).await, (5, vec![]));
+}

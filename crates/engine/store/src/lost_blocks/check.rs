@@ -1,0 +1,238 @@
+//! The list of lost blocks that the status reports.
+//!
+//! ```text
+//! a failed read, or a listing without the object ─▶ suspect ─▶ look at the object ─▶ read the catalogue ─▶ lost
+//! ```
+//!
+//! The catalogue is read last. A block leaves it before its object is deleted, so no deletion passes for a loss. Lost blocks are
+//! checked again in the same way, until their objects return or they leave the catalogue.
+
+use super::REQUESTS_IN_FLIGHT;
+use crate::block::{BlockMeta, object_name};
+use crate::catalogue::{State, unless_missing};
+use crate::engine::Engine;
+use base::Result;
+use base::metrics::Counter;
+use bucket::{LostBlocks, Object, RepairKind};
+use futures_util::future::try_join_all;
+use hashbrown::HashMap;
+use model::time::rfc3339;
+use model::{BoxFuture, TimeRange};
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::ops::Bound;
+use std::sync::Arc;
+
+/// Number of lost blocks that one check looks at, unless it finds one that has returned.
+const RECHECKED_BLOCKS: usize = 8;
+/// Most names in the status.
+const NAMES_MAX: usize = 5;
+
+/// Blocks of the catalogue whose objects are missing or damaged, as far as this process knows.
+pub struct LostBlockList {
+    damaged_reads: Counter,
+    findings: Mutex<Findings>,
+    /// Held during a check.
+    checking: tokio::sync::Mutex<()>,
+}
+
+#[derive(Default)]
+struct Findings {
+    /// Blocks that may be lost, by name.
+    suspects: BTreeMap<String, Arc<BlockMeta>>,
+    /// By name.
+    lost: BTreeMap<String, (Arc<BlockMeta>, Fault)>,
+    /// Name of the lost block that was checked last.
+    cursor: String,
+    /// Number of repairs of catalogues before the last search; `None` before the first one.
+    searched_after: Option<u64>,
+}
+
+/// What is wrong with the object of a block.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Fault {
+    Missing,
+    /// The object that was written at this time has other bytes than its name says.
+    Damaged {
+        written_ns: i64,
+    },
+}
+
+impl LostBlockList {
+    pub fn new(damaged_reads: Counter) -> Self {
+        Self { damaged_reads, findings: Mutex::default(), checking: tokio::sync::Mutex::default() }
+    }
+
+    /// Notes that a query has left out rows of the block.
+    pub fn note_damaged_read(&self, meta: &BlockMeta) {
+        self.damaged_reads.inc();
+        self.findings.lock().suspect(&Arc::new(meta.clone()));
+    }
+
+    /// Suspects the blocks of `state` that are not among `objects`, or have another size there. `state` must be the older of the two.
+    pub fn note_listing(&self, state: &State, objects: &[Object]) {
+        let sizes: HashMap<&str, u64> = objects.iter().map(|object| (&*object.name, object.bytes)).collect();
+        for meta in state.known_blocks().filter(|meta| sizes.get(&*meta.name) != Some(&meta.size_bytes)) {
+            self.findings.lock().suspect(meta);
+        }
+    }
+}
+
+impl Findings {
+    fn suspect(&mut self, meta: &Arc<BlockMeta>) {
+        if !self.lost.contains_key(&meta.name) {
+            self.suspects.insert(meta.name.clone(), meta.clone());
+        }
+    }
+
+    /// The next lost blocks in turn.
+    fn next_lost(&mut self) -> Vec<Arc<BlockMeta>> {
+        let later = self.lost.range::<String, _>((Bound::Excluded(&self.cursor), Bound::Unbounded));
+        let in_turn = later.chain(&self.lost).take(RECHECKED_BLOCKS.min(self.lost.len()));
+        let metas: Vec<_> = in_turn.map(|(_, (meta, _))| meta.clone()).collect();
+        self.cursor = metas.last().map(|meta| meta.name.clone()).unwrap_or_default();
+        metas
+    }
+
+    /// Notes the result of a check. Returns whether the block was lost, and is not any more.
+    fn record(&mut self, meta: &Arc<BlockMeta>, fault: Option<Fault>) -> bool {
+        self.suspects.remove(&meta.name);
+        let Some(fault) = fault else { return self.lost.remove(&meta.name).is_some() };
+        if self.lost.insert(meta.name.clone(), (meta.clone(), fault)).is_none() {
+            let (from, to) = (rfc3339(meta.min_ns), rfc3339(meta.max_ns));
+            let condition = if fault == Fault::Missing { "missing" } else { "damaged" };
+            tracing::error!(
+                block = meta.name,
+                rows = meta.rows,
+                from,
+                to,
+                "the object of a block is {condition}"
+            );
+        }
+        false
+    }
+
+    fn summary(&self) -> Option<LostBlocks> {
+        let metas = || self.lost.values().map(|(meta, _)| meta);
+        let missing = self.lost.values().filter(|(_, fault)| *fault == Fault::Missing).count();
+        let without_tenant = |name: &String| name.split_once('/').unwrap_or_default().1.to_owned();
+        Some(LostBlocks {
+            missing: missing as u64,
+            damaged: (self.lost.len() - missing) as u64,
+            names: self.lost.keys().take(NAMES_MAX).map(without_tenant).collect(),
+            min_ns: metas().map(|meta| meta.min_ns).min()?,
+            max_ns: metas().map(|meta| meta.max_ns).max()?,
+        })
+    }
+}
+
+fn range_of(meta: &BlockMeta) -> TimeRange {
+    TimeRange::new(meta.min_ns, meta.max_ns.saturating_add(1))
+}
+
+impl Engine {
+    /// Whether [`Engine::check_lost_blocks`] may find a loss that is not known yet.
+    pub fn has_unchecked_blocks(&self) -> bool {
+        self.due_search().is_some() || !self.lost_blocks.findings.lock().suspects.is_empty()
+    }
+
+    /// Checks all suspects and some of the lost blocks, and tells the bucket the result.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`]. What was found until then stays.
+    pub fn check_lost_blocks(&self) -> BoxFuture<'_, Result<()>> {
+        let findings = &self.lost_blocks.findings;
+        let checking = async move {
+            if let Some(repairs) = self.due_search() {
+                let state = self.catalogue.state();
+                if state.block_count() > 0 {
+                    self.lost_blocks.note_listing(&state, &self.catalogue.listed_blocks().await?);
+                }
+                findings.lock().searched_after = Some(repairs);
+            }
+            loop {
+                let lost = findings.lock().next_lost();
+                self.catalogue.remove_needless_placeholders(&lost).await?;
+                if !self.check_blocks(&lost).await? {
+                    break;
+                }
+            }
+            loop {
+                let suspects: Vec<_> =
+                    findings.lock().suspects.values().take(REQUESTS_IN_FLIGHT).cloned().collect();
+                if suspects.is_empty() {
+                    return Ok(());
+                }
+                self.check_blocks(&suspects).await?;
+            }
+        };
+        Box::pin(async move {
+            let _turn = self.lost_blocks.checking.lock().await;
+            if !self.has_unchecked_blocks() && findings.lock().lost.is_empty() {
+                return Ok(());
+            }
+            // Also if the caller does not wait for the end.
+            let _report = crate::on_drop::OnDrop(|| self.forget_unlisted_blocks());
+            self.bucket.unless_away(Box::pin(checking)).await
+        })
+    }
+
+    /// Drops the lost blocks that have left the catalogue, and tells the bucket which ones remain.
+    pub(super) fn forget_unlisted_blocks(&self) {
+        let (state, mut findings) = (self.catalogue.state(), self.lost_blocks.findings.lock());
+        findings.lost.retain(|name, (meta, _)| {
+            state.has(&meta.tenant, name) || !state.covers(&meta.tenant, range_of(meta))
+        });
+        self.bucket.set_lost_blocks(self.signal.name(), findings.summary());
+    }
+
+    /// The number of repairs of catalogues, if the bucket has to be searched for lost blocks. The process that maintains the signal
+    /// searches once, and any process after a repair. The search for orphans finds later losses.
+    fn due_search(&self) -> Option<u64> {
+        let repairs = self.bucket.repairs().into_iter().find(|repairs| repairs.kind == RepairKind::Catalogue);
+        let repairs = repairs.map_or(0, |repairs| repairs.count);
+        let searched_after = self.lost_blocks.findings.lock().searched_after;
+        let is_first =
+            searched_after.is_none() && (self.maintains)(self.signal) && self.catalogue.state().is_complete();
+        let is_due = is_first || repairs > searched_after.unwrap_or(0);
+        (is_due && self.readiness().is_ok() && self.catalogue.is_read()).then_some(repairs)
+    }
+
+    /// Finds out which of `metas` are lost. Returns whether one was lost before, and is not any more.
+    async fn check_blocks(&self, metas: &[Arc<BlockMeta>]) -> Result<bool> {
+        let requests: Vec<_> = metas.iter().map(|meta| self.bucket.modified_ns(&meta.name)).collect();
+        let requests = requests.into_iter().map(|request| async { unless_missing(request.await) });
+        let mut faults = Vec::new();
+        // Objects that exist are read one after the other, because each is held in memory.
+        for (meta, written_ns) in metas.iter().zip(try_join_all(requests.collect::<Vec<_>>()).await?) {
+            faults.push(match written_ns {
+                Some(written_ns) => self.find_damage(meta, written_ns).await?,
+                None => Some(Fault::Missing),
+            });
+        }
+        if faults.iter().any(Option::is_some) {
+            self.catalogue.refresh().await?;
+        }
+        let mut has_returned = false;
+        for (meta, fault) in metas.iter().zip(faults) {
+            let is_lost = fault.is_some()
+                && self.catalogue.state_of(&meta.tenant, range_of(meta)).await?.has(&meta.tenant, &meta.name);
+            has_returned |= self.lost_blocks.findings.lock().record(meta, fault.filter(|_| is_lost));
+        }
+        Ok(has_returned)
+    }
+
+    /// Compares the object that was written at `written_ns` with the hash in its name. A read may have failed in a cache alone.
+    async fn find_damage(&self, meta: &Arc<BlockMeta>, written_ns: i64) -> Result<Option<Fault>> {
+        let damaged = Fault::Damaged { written_ns };
+        if self.lost_blocks.findings.lock().lost.get(&meta.name).is_some_and(|known| known.1 == damaged) {
+            return Ok(Some(damaged));
+        }
+        let Some(bytes) = unless_missing(self.bucket.get(&meta.name).await)? else {
+            return Ok(Some(Fault::Missing));
+        };
+        let meta = meta.clone();
+        let differs = move || object_name(&meta.tenant, meta.signal, meta.min_ns, &bytes) != meta.name;
+        Ok(self.pool.run(differs).await?.then_some(damaged))
+    }
+}
