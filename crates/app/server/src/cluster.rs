@@ -31,6 +31,7 @@ use cluster::handoff::Handoff;
 use cluster::identity::Identity;
 use cluster::identity::presence::Presence;
 use cluster::join::{JoinAddresses, local_address};
+use cluster::losses::Losses;
 use cluster::lost_rows::LostRows;
 use cluster::member::{Member, Role, State};
 use cluster::node::{Links, Node};
@@ -124,6 +125,7 @@ impl ClusterNode {
         let address = format!("127.0.0.1:{}", config.server.http_listen_port);
         let members =
             Members::new(own_record(config, own_name(config).into(), address, roles, clock), clock.clone());
+        bucket.guard_mount(config);
         let presence = Some(crate::storage::claim_for_single_server(bucket, &members).await?);
         let node = Self::new(config, bucket, registry, members, Arc::new(NoTransport));
         find_lost(&node.disks, &node.members).await;
@@ -192,6 +194,8 @@ impl ClusterNode {
         let stopped = async { drop(stopped.await) };
         let server = task::spawn("cluster_server", server.run(services.clone(), stopped));
         gossip.join().await?;
+        // Joining refuses an empty directory, so that the node takes no work that others can do.
+        bucket.guard_mount(config);
         let original = ask_witnesses(&*client, &members).await;
         let node = Self::new(config, bucket, registry, members, client.clone());
         find_missing(&node.disks, &node.members).await;
@@ -342,17 +346,7 @@ impl ClusterNode {
 
     /// The cluster as the HTTP API needs it. `older_blocks` are missing in the bucket.
     pub fn http_cluster(&self, stores: Stores, older_blocks: Option<Arc<MissingRows>>) -> HttpCluster {
-        let handoff = self.handoff.get().cloned();
-        let readiness = self.readiness.subscribe();
-        HttpCluster::new(
-            stores,
-            self.members.clone(),
-            readiness,
-            handoff,
-            older_blocks,
-            self.network.as_ref(),
-            self.presence.clone(),
-        )
+        HttpCluster::new(self, stores, older_blocks)
     }
 
     /// Exchanges records with other members, and tells them when the stores are ready. Returns only when this process must stop,
@@ -381,13 +375,23 @@ impl ClusterNode {
                     tokio::join!(self.watch_disk(), self.warn_of_missing_copies());
                 }
             };
-            tokio::join!(handoff.run(), serving, self.metrics.show_health(handoff.watch_health()));
+            tokio::join!(
+                handoff.run(),
+                serving,
+                self.metrics.show_health(handoff.watch_health(), || self.losses())
+            );
             std::future::pending::<base::Error>().await
         };
         tokio::select! {
             error = self.gossip() => error,
             error = background => error,
         }
+    }
+
+    /// The unconfirmed losses that this process knows.
+    fn losses(&self) -> Losses {
+        let rows = self.network.is_none().then(|| LostRows::of(&self.members.view())).flatten();
+        Losses::of(&self.name(), self.disks.bucket()).with_rows(rows)
     }
 
     /// Exchanges records with other members. Returns only when this process must stop, with the reason.

@@ -17,6 +17,9 @@ const CACHE_INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// Time between two looks at the disks.
 const DISK_INTERVAL: Duration = Duration::from_secs(10);
 
+/// Time for which the status waits for a check of lost blocks.
+const LOSS_CHECK_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// One store for each signal.
 #[derive(Clone)]
 pub struct Stores(PerSignal<Store>);
@@ -68,6 +71,12 @@ impl Stores {
                 tracing::warn!(%error, "cannot read new catalogue entries; will try again");
             }
         }
+    }
+
+    /// Brings the lists of lost blocks up to date, as far as that succeeds quickly. The background work does the rest, and logs errors.
+    pub async fn check_lost_blocks(&self) {
+        let checks = join_all(self.0.values().map(Store::check_lost_blocks));
+        let _ = tokio::time::timeout(LOSS_CHECK_TIMEOUT, checks).await;
     }
 
     /// Gives up the blocks that the bucket has lost, and returns their number.

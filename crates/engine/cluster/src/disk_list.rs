@@ -5,6 +5,7 @@
 //! back, and one that cannot be deleted does no harm.
 
 mod local_list;
+mod loss_reports;
 mod objects;
 
 use crate::checked_json;
@@ -18,7 +19,7 @@ use model::BoxFuture;
 use objects::{Objects, PREFIX, mark_name, object_name};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
@@ -59,6 +60,8 @@ struct State {
     releases: BTreeMap<Arc<str>, (u64, i64)>,
     /// Disks from a local copy that is older than the marks in the bucket. They count only until the bucket answers.
     assumed: Vec<Disk>,
+    /// Ids of the disks that the list has as lost.
+    lost: BTreeSet<Arc<str>>,
     /// Number of outdated objects in the last listing.
     outdated: usize,
     /// Last search for such objects that their writers have left.
@@ -181,6 +184,7 @@ impl DiskList {
         let numbers = objects.newest.values().chain(objects.released.values());
         state.last_number = numbers.copied().fold(state.last_number, u64::max);
         state.outdated = objects.outdated.len();
+        state.lost.clone_from(&objects.lost);
         Ok(objects)
     }
 
@@ -255,6 +259,7 @@ impl DiskList {
             self.note_unmarked_releases(&objects, &own.disk, members);
         }
         self.complete_releases(&objects, members).await;
+        self.withdraw_loss_report(&objects, &own.disk).await;
         let told = view.members().iter().flat_map(|status| &status.member.released);
         told.chain(&members.own().released).for_each(|(id, number)| objects.add_release(id, *number));
         let healthy =

@@ -166,6 +166,7 @@ impl Handoff {
         self.write_own_rows(&survey, progress);
         self.write_copies(&survey, progress).await;
         self.release(&survey, progress).await;
+        self.report_lost_disks(&survey, progress).await;
         if !self.share_entries().await {
             self.write_reaches(&survey, &mut progress.list).await;
             return false;
@@ -267,6 +268,15 @@ impl Handoff {
             }
             tracing::info!(node = %disk.node, "all data of a removed ingester is in blocks");
             self.list.release(&disk, &self.members);
+        }
+    }
+
+    /// Tells commands that read only the bucket, such as `backup`, which disks are gone with rows that nobody else has.
+    async fn report_lost_disks(&self, survey: &Survey, progress: &Progress) {
+        for disk in survey.absent_disks(self.network.copies) {
+            if disk.may_miss_rows(|id| survey.has_disk(id) || progress.absences.has_written(&disk, id)) {
+                self.list.report_loss(&disk).await;
+            }
         }
     }
 

@@ -16,6 +16,7 @@ pub mod handoff;
 pub mod health;
 pub mod identity;
 pub mod join;
+pub mod losses;
 pub mod lost_rows;
 pub mod member;
 pub mod members;

@@ -15,6 +15,7 @@ use std::sync::Arc;
 pub struct LostRows {
     /// Names that the server had with these disks.
     names: Vec<Arc<str>>,
+    disk_count: u64,
     /// Start of the server. All lost rows were received before.
     before_ns: i64,
 }
@@ -26,9 +27,15 @@ impl LostRows {
         let is_lost = |disk: &&crate::disks::Disk| disk.may_miss_rows(|id| *own.disk_id() == *id);
         let mut names: Vec<_> =
             view.missing_disks().iter().filter(is_lost).map(|disk| disk.node.clone()).collect();
+        let disk_count = names.len() as u64;
         names.sort_unstable();
         names.dedup();
-        (!names.is_empty()).then_some(Self { names, before_ns: own.registered_ns })
+        (!names.is_empty()).then_some(Self { names, disk_count, before_ns: own.registered_ns })
+    }
+
+    /// Number of the lost disks.
+    pub fn disk_count(&self) -> u64 {
+        self.disk_count
     }
 
     /// Warning for answers about the time from `start_ns` on.

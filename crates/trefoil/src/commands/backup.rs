@@ -2,20 +2,24 @@
 
 use crate::args::BackupOptions;
 use crate::terminal::{Colors, ProgressBar, bytes_text, count_text};
-use anyhow::{Result, bail};
+use anyhow::{Context as _, Result, bail};
 use base::Clock;
 use base::metrics::Registry;
 use bucket::Bucket;
 use cluster::disk_list::DiskList;
+use cluster::disks::Disk;
 use model::{Signal, Tenant};
 use server::document_copies::{self as documents, DocumentStats};
 use server::older_blocks;
+use std::collections::BTreeSet;
 use store::{BlockCopy, CopyStats};
 
 /// Copies blocks and documents from the configured storage to a folder.
 pub async fn backup(options: BackupOptions) -> Result<()> {
     let config = options.run.source().load()?.config;
     let storage = Bucket::open(&config, &Registry::default())?;
+    storage.guard_mount(&config);
+    storage.check_mount().await.context("nothing was copied")?;
     let (folder, tenant) = (store::folder_bucket(&options.folder)?, tenant(&options)?);
     let (blocks, losses) = copy(&storage, &folder, tenant.as_ref()).await?;
     let documents = documents::backup(&storage, &folder, tenant.as_ref()).await?;
@@ -24,24 +28,41 @@ pub async fn backup(options: BackupOptions) -> Result<()> {
     if token_file.exists() {
         eprintln!("The token file {} is not in the backup; copy it yourself.", token_file.display());
     }
-    let mut nodes: Vec<_> =
-        DiskList::new(storage, Clock::System).read().await?.into_iter().map(|disk| disk.node).collect();
-    nodes.sort();
-    nodes.dedup();
-    if !nodes.is_empty() {
+    let disks = DiskList::new(storage, Clock::System);
+    let (lost, others): (Vec<_>, Vec<_>) =
+        disks.read().await?.into_iter().partition(|disk| disks.is_reported_lost(disk));
+    if !others.is_empty() {
         eprintln!(
             "The newest data of {} is in the backup only if `POST /flush` succeeded before, and `trefoil cluster status` reports no lost data.",
-            nodes.join(", ")
+            nodes_text(&others)
         );
     }
+    let mut problems = Vec::new();
     if !losses.is_empty() {
-        bail!(
-            "the backup is incomplete: {}. Keep older backups, and restore the blocks with `trefoil restore`, or accept their loss with \
-             `trefoil cluster confirm-loss --all`",
+        problems.push(format!(
+            "{}. Keep older backups, and restore the blocks with `trefoil restore`",
             losses.join("; ")
+        ));
+    }
+    if !lost.is_empty() {
+        problems.push(format!(
+            "unflushed data is missing with the disk of {}. Start a server with that disk",
+            nodes_text(&lost)
+        ));
+    }
+    if !problems.is_empty() {
+        bail!(
+            "the backup is incomplete: {}, or accept the loss with `trefoil cluster confirm-loss --all`",
+            problems.join("; ")
         );
     }
     Ok(())
+}
+
+/// Names of the nodes that have or had `disks`.
+fn nodes_text(disks: &[Disk]) -> String {
+    let nodes: BTreeSet<&str> = disks.iter().map(|disk| &*disk.node).collect();
+    Vec::from_iter(nodes).join(", ")
 }
 
 /// Copies blocks and documents from a folder to the configured storage.

@@ -83,7 +83,7 @@ fn print(status: &Status) -> Result<()> {
     }
     let colors = Colors::stdout();
     status.problems.iter().for_each(|problem| println!("{}", colors.warning(problem)));
-    bail!("the cluster is not healthy: the loss of one more node may lose data")
+    bail!("the cluster is not healthy: data is missing, or the loss of one more node may lose data")
 }
 
 async fn confirm_loss(options: ConfirmLossOptions) -> Result<()> {

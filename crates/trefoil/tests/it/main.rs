@@ -48,6 +48,7 @@ mod line_limits;
 mod load;
 mod log_patterns;
 mod log_protocols;
+mod losses;
 mod metrics;
 mod object_flood;
 mod object_stores;

@@ -1,9 +1,10 @@
 //! The cluster for the HTTP API: ring pages, and requests that another member answers.
 
-use super::Network;
+use super::{ClusterNode, Network};
 use crate::older_blocks::MissingRows;
 use crate::stores::Stores;
 use api::cluster::{Cluster, ClusterHealth, JoinAddressInfo, MemberInfo, Request, Response, no_member};
+use bucket::Bucket;
 use cluster::Members;
 use cluster::gossip::{Gossip, Notices};
 use cluster::handoff::Handoff;
@@ -20,6 +21,7 @@ use tokio::sync::watch;
 /// Members, and connections for the requests of clients.
 pub struct HttpCluster {
     stores: Stores,
+    bucket: Bucket,
     members: Members,
     own_roles: Vec<Role>,
     readiness: watch::Receiver<Option<&'static str>>,
@@ -30,28 +32,44 @@ pub struct HttpCluster {
 }
 
 impl HttpCluster {
-    /// `network` is `None` for a process without a cluster, which has a `presence` instead.
-    pub(super) fn new(
-        stores: Stores,
-        members: Members,
-        readiness: watch::Receiver<Option<&'static str>>,
-        handoff: Option<Arc<Handoff>>,
-        older_blocks: Option<Arc<MissingRows>>,
-        network: Option<&Network>,
-        presence: Option<Arc<Presence>>,
-    ) -> Self {
-        let own_roles = members.own().roles.clone();
-        let network =
-            network.map(|network| (Forwarder::new(network.security.clone()), network.gossip.clone()));
-        Self { stores, members, own_roles, readiness, handoff, older_blocks, network, presence }
+    pub(super) fn new(node: &ClusterNode, stores: Stores, older_blocks: Option<Arc<MissingRows>>) -> Self {
+        let connect = |network: &Network| (Forwarder::new(network.security.clone()), network.gossip.clone());
+        Self {
+            stores,
+            bucket: node.disks.bucket().clone(),
+            members: node.members.clone(),
+            own_roles: node.members.own().roles.clone(),
+            readiness: node.readiness.subscribe(),
+            handoff: node.handoff.get().cloned(),
+            older_blocks,
+            network: node.network.as_ref().map(connect),
+            presence: node.presence.clone(),
+        }
     }
 
     async fn notices(&self) -> Notices {
         match (&self.network, &self.presence) {
             (Some((_, gossip)), _) => gossip.notices().await,
-            (None, Some(presence)) => Notices::of(&self.members.own().name, presence),
+            (None, Some(presence)) => {
+                let mut notices = Notices::of(&self.members.own().name, presence);
+                notices.losses = notices.losses.with_rows(LostRows::of(&self.members.view()));
+                notices
+            }
             (None, None) => Notices::default(),
         }
+    }
+
+    /// Lets this process use the directory of the bucket again if that has lost its content. Returns whether it had.
+    async fn give_up_directory(&self) -> base::Result<bool> {
+        if self.bucket.check_mount().await.is_ok() {
+            return Ok(false);
+        }
+        let (losses, view) = (self.notices().await.losses, self.members.view());
+        let healthy = view.members().iter().filter(|status| status.is_healthy);
+        losses.check_directory_is_lost(healthy.map(|status| status.member.name.clone()))?;
+        self.bucket.accept_empty_directory().await?;
+        tracing::warn!("gave up the earlier content of the {}", self.bucket.address());
+        Ok(true)
     }
 
     /// Lets the first of `members` answer that is reached.
@@ -156,7 +174,13 @@ impl Cluster for HttpCluster {
     fn health(&self) -> BoxFuture<'_, ClusterHealth> {
         Box::pin(async move {
             let Some(handoff) = &self.handoff else { return ClusterHealth::default() };
-            let (health, notices) = tokio::join!(handoff.health(), self.notices());
+            let checked_notices = async {
+                // The notices have the result.
+                let _ = self.bucket.check_mount().await;
+                self.stores.check_lost_blocks().await;
+                self.notices().await
+            };
+            let (health, notices) = tokio::join!(handoff.health(), checked_notices);
             // A second cluster comes first, because it causes other problems whose advice does not help.
             let mut problems = notices.problems();
             problems.extend(health.problems.iter().map(ToString::to_string));
@@ -165,9 +189,6 @@ impl Cluster for HttpCluster {
             if handoff.copies() <= 1 || view.ingester_count() <= 1 {
                 notes.push("unflushed data is on the disk of a single ingester".to_owned());
             }
-            if self.network.is_none() {
-                notes.extend(LostRows::of(&view).map(|lost| lost.to_string()));
-            }
             notes.extend(self.older_blocks.iter().flat_map(|missing| missing.texts()));
             ClusterHealth { problems, notes, flush_failure: notices.flush_failure() }
         })
@@ -175,12 +196,13 @@ impl Cluster for HttpCluster {
 
     fn confirm_loss(&self, name: Option<String>) -> BoxFuture<'_, base::Result<bool>> {
         Box::pin(async move {
+            let had_lost_directory = name.is_none() && self.give_up_directory().await?;
             let had_lost_rows = match &self.handoff {
                 Some(handoff) => handoff.confirm_loss(name.as_deref()).await?,
                 None => false,
             };
             let had_lost_blocks = name.is_none() && self.stores.give_up_lost_blocks().await? > 0;
-            Ok(had_lost_rows || had_lost_blocks)
+            Ok(had_lost_directory || had_lost_rows || had_lost_blocks)
         })
     }
 }

@@ -3,12 +3,14 @@
 use crate::disks::Disk;
 use base::unit::HOUR_NS;
 use bucket::Object;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub const PREFIX: &str = "cluster/disks";
 /// Part of the name of a mark between the number and the time. Nodes of an older release ignore such names.
 const RELEASED: &str = ".released-";
+/// End of the name of an object that says that rows of a disk are missing. Nodes of an older release ignore such names.
+const LOST: &str = ".lost";
 /// Time for which a mark is kept, for nodes that were down or cut off and still know the disk.
 pub const MARK_KEPT_NS: i64 = 24 * HOUR_NS;
 
@@ -19,6 +21,11 @@ pub fn object_name(id: &str, number: u64) -> String {
 /// Name of the mark that releases the announcements of the disk called `id` up to `number`.
 pub fn mark_name(id: &str, number: u64, now_ns: i64) -> String {
     format!("{}{RELEASED}{now_ns}", object_name(id, number))
+}
+
+/// Name of the object that says that rows of the announcement `number` of the disk called `id` are missing.
+pub fn loss_name(id: &str, number: u64) -> String {
+    format!("{}{LOST}", object_name(id, number))
 }
 
 /// Id of the disk and number in the name of an object, with the time if it is a mark.
@@ -37,6 +44,8 @@ pub struct Objects {
     pub newest: BTreeMap<Arc<str>, u64>,
     /// Number of the newest announcement of each disk that is released.
     pub released: BTreeMap<Arc<str>, u64>,
+    /// Ids of the listed disks whose newest announcement a server has reported as lost.
+    pub lost: BTreeSet<Arc<str>>,
     /// Ids of disks with names of objects that can be deleted in this order.
     pub outdated: Vec<(Arc<str>, String)>,
 }
@@ -44,6 +53,8 @@ pub struct Objects {
 impl Objects {
     /// Reads the names in `listing`, which is sorted.
     pub fn new(listing: Vec<Object>, now_ns: i64) -> Self {
+        let (losses, listing): (Vec<_>, Vec<_>) =
+            listing.into_iter().partition(|object| object.name.ends_with(LOST));
         let parsed: Vec<_> =
             listing.into_iter().filter_map(|object| Some((parse(&object.name)?, object.name))).collect();
         let mut objects = Self::default();
@@ -58,6 +69,14 @@ impl Objects {
                 None => !objects.has(&id),
             };
             if is_replaced || is_over {
+                objects.outdated.push((id, name));
+            }
+        }
+        for Object { name, .. } in losses {
+            let Some((id, number, _)) = name.strip_suffix(LOST).and_then(parse) else { continue };
+            if objects.has(&id) && objects.newest.get(&id) == Some(&number) {
+                objects.lost.insert(id);
+            } else {
                 objects.outdated.push((id, name));
             }
         }

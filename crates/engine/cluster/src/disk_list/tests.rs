@@ -204,6 +204,23 @@ async fn a_single_server_does_not_put_back_what_an_older_release_has_withdrawn()
     assert_eq!(list.read().await.unwrap(), [disk("new", 1)]);
 }
 
+#[tokio::test]
+async fn the_report_of_a_lost_disk_ends_with_its_announcement() {
+    let (bucket, clock) = (Bucket::memory(), Clock::manual(9));
+    let (list, _) = node_beside_a_missing_disk(&bucket, &clock).await;
+    let is_reported = async || {
+        let command = DiskList::new(bucket.reconnect(), clock.clone());
+        command.read().await.unwrap().iter().any(|disk| command.is_reported_lost(disk))
+    };
+    assert!(!is_reported().await);
+    list.report_loss(&disk("a", 1)).await;
+    assert!(is_reported().await);
+    list.write(&numbered("a", 8, 1), Vec::new()).await.unwrap();
+    assert!(!is_reported().await);
+    list.delete_outdated("a").await;
+    assert_eq!(bucket.list(PREFIX).await.unwrap().len(), 1);
+}
+
 #[test]
 fn objects_stay_readable() {
     assert_eq!(local_list::decode(include_bytes!("known-disks-1.txt")).unwrap(), [disk("a", 1)]);

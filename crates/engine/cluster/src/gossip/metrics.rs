@@ -1,10 +1,12 @@
 //! Metrics of the members, under the names that Loki's dashboards use.
 
-use crate::health::Health;
+use crate::health::{Health, Problem};
+use crate::losses::Losses;
 use crate::member::{Role, State};
 use crate::view::View;
 use base::metrics::{Gauge, Metric, Registry};
 use model::BoxFuture;
+use std::time::Duration;
 use tokio::sync::watch;
 
 static MEMBERS: Metric = Metric::gauge(
@@ -21,9 +23,20 @@ static CLUSTER_MEMBERS: Metric = Metric::gauge(
 
 static HEALTHY: Metric = Metric::gauge(
     "trefoil_cluster_healthy",
-    "Whether all acknowledged data survives the loss of one more node, as this node sees it.",
+    "Whether no loss is unconfirmed and all acknowledged data survives the loss of one more node, as this node sees it.",
     &[],
 );
+
+static LOSSES: Metric = Metric::gauge(
+    "trefoil_unconfirmed_losses",
+    "Lost directories, blocks and disks that this node knows, and whose loss nobody has confirmed.",
+    &["kind"],
+);
+
+/// Kinds of losses in the order of [`Losses::counts`].
+const LOSS_KINDS: [&str; 3] = ["directory", "block", "disk"];
+/// Time between two updates of the gauges of losses.
+const LOSSES_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Names of states in the order of their gauges.
 const STATES: [&str; 4] = ["JOINING", "ACTIVE", "LEAVING", "UNHEALTHY"];
@@ -41,6 +54,7 @@ pub struct MemberMetrics {
     by_role: [[Gauge; 4]; 5],
     all: Gauge,
     healthy: Gauge,
+    losses: [Gauge; 3],
 }
 
 impl MemberMetrics {
@@ -51,15 +65,26 @@ impl MemberMetrics {
             by_role: ROLES.map(|(_, role)| STATES.map(|state| gauge(role, state))),
             all: registry.gauge(&CLUSTER_MEMBERS, &[]),
             healthy: registry.gauge(&HEALTHY, &[]),
+            losses: LOSS_KINDS.map(|kind| registry.gauge(&LOSSES, &[kind])),
         }
     }
 
-    /// Shows `health` and each change of it. Never returns.
-    pub fn show_health(&self, mut health: watch::Receiver<Health>) -> BoxFuture<'_, ()> {
+    /// Shows `health` and `losses`, and each change of them. Never returns.
+    pub fn show_health<'a>(
+        &'a self,
+        mut health: watch::Receiver<Health>,
+        losses: impl Fn() -> Losses + Send + 'a,
+    ) -> BoxFuture<'a, ()> {
         Box::pin(async move {
             loop {
-                self.healthy.set(f64::from(u8::from(health.borrow_and_update().is_healthy())));
-                if health.changed().await.is_err() {
+                let (current, [directories, blocks, disks]) =
+                    (health.borrow_and_update().clone(), losses().counts());
+                let lost_in_cluster =
+                    current.problems.iter().filter(|one| matches!(one, Problem::MayBeLost(_)));
+                let counts = [directories, blocks, disks + lost_in_cluster.count() as u64];
+                self.losses.iter().zip(counts).for_each(|(gauge, count)| gauge.set(count as f64));
+                self.healthy.set(f64::from(u8::from(current.is_healthy() && counts == [0; 3])));
+                if let Ok(Err(_)) = tokio::time::timeout(LOSSES_INTERVAL, health.changed()).await {
                     std::future::pending::<()>().await;
                 }
             }

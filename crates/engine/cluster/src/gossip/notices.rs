@@ -2,6 +2,7 @@
 
 use super::{Gossip, Message, PRESENCE_PROTOCOL};
 use crate::identity::presence::Presence;
+use crate::losses::Losses;
 use base::unit::{SECOND_NS, go_duration_text};
 use futures_util::future::join_all;
 use model::BoxFuture;
@@ -17,7 +18,7 @@ const FLUSH_FAILURE_MIN: Duration = Duration::from_secs(120);
 /// Most nodes that a sentence names.
 const NAMES_MAX: usize = 5;
 
-/// Outages, repairs and conflicts that some nodes have seen.
+/// Outages, losses, repairs and conflicts that some nodes have seen.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Notices {
@@ -31,6 +32,8 @@ pub struct Notices {
     list_failures: BTreeMap<Arc<str>, String>,
     /// Objects that were put back, by their kind. The status needs no token, so their names, which have tenants, are only logged.
     repairs: BTreeMap<String, RepairCount>,
+    /// Losses in the bucket that nobody has confirmed.
+    pub losses: Losses,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -63,6 +66,7 @@ impl Notices {
             conflicts: presence.conflict().into_iter().collect(),
             outages: presence.bucket().outage().map(|cause| (name.clone(), cause)).into_iter().collect(),
             list_failures: BTreeMap::new(),
+            losses: Losses::of(name, presence.bucket()),
             repairs: presence.bucket().repairs().into_iter().map(count).collect(),
         }
     }
@@ -70,6 +74,7 @@ impl Notices {
     fn add(&mut self, other: Self) {
         self.conflicts.extend(other.conflicts);
         self.outages.extend(other.outages);
+        self.losses.add(other.losses);
         self.flush_failures.extend(other.flush_failures);
         self.list_failures.extend(other.list_failures);
         for (kind, count) in other.repairs {
@@ -82,7 +87,7 @@ impl Notices {
 
     /// Sentences about everything that makes the cluster unhealthy.
     pub fn problems(&self) -> Vec<String> {
-        self.conflicts.iter().cloned().collect()
+        self.conflicts.iter().cloned().chain(self.losses.problems()).collect()
     }
 
     /// A sentence about the nodes that cannot store blocks. It is no problem, because a problem stops the rollout that may fix it.

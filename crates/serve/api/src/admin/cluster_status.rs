@@ -83,7 +83,9 @@ pub async fn confirm_loss(_: Administrator, State(context): State<Context>, para
     };
     match context.cluster().confirm_loss(node.clone()).await? {
         true => Ok(StatusCode::NO_CONTENT.into_response()),
-        false if node.is_none() => Err(HttpError::bad_request("no data is lost")),
+        false if node.is_none() => Err(HttpError::bad_request(
+            "no data is lost; a damaged block counts as lost once its object is deleted",
+        )),
         // A status of 404 would mean that the server has no such call.
         false => Err(HttpError::bad_request(format!(
             "no data of an ingester called {:?} is missing; `trefoil cluster status` lists the ingesters with missing data",

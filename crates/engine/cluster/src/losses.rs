@@ -1,0 +1,118 @@
+//! Losses that nobody has confirmed. While there is one, the status is not healthy.
+//!
+//! No list of them is stored. Each follows from what is stored anyway: the catalogue lists a block, the list of disks has a disk, and
+//! the data directory remembers that the directory of the bucket had objects. So a loss outlasts a restart, and ends by itself when
+//! the data returns. The disks that a cluster has lost are in its [`crate::health::Health`], because they depend on who answers.
+
+use crate::disks::names_text;
+use crate::lost_rows::LostRows;
+use base::{Error, Result};
+use bucket::{Bucket, LostBlocks};
+use model::time::rfc3339;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+const CONFIRM: &str = "`trefoil cluster confirm-loss --all`";
+
+/// The unconfirmed losses that some nodes know.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Losses {
+    /// Directory of the bucket that has lost its content, by node.
+    directories: BTreeMap<Arc<str>, String>,
+    /// By the name of their signal.
+    blocks: BTreeMap<String, LostBlocks>,
+    /// Only a server without a cluster has them, so they are never sent.
+    #[serde(skip)]
+    rows: Option<LostRows>,
+}
+
+impl Losses {
+    /// What the process called `name` knows to be lost in `bucket`.
+    pub fn of(name: &Arc<str>, bucket: &Bucket) -> Self {
+        let directory = bucket.missing_directory().map(|path| (name.clone(), path.display().to_string()));
+        Self { directories: directory.into_iter().collect(), blocks: bucket.lost_blocks(), rows: None }
+    }
+
+    /// Adds the rows that a server without a cluster has lost with its disk.
+    #[must_use]
+    pub fn with_rows(self, rows: Option<LostRows>) -> Self {
+        Self { rows, ..self }
+    }
+
+    /// Adds what another node knows. Nodes find the same blocks, so the one that knows most counts.
+    pub(crate) fn add(&mut self, other: Self) {
+        self.directories.extend(other.directories);
+        for (signal, lost) in other.blocks {
+            let known = self.blocks.entry(signal).or_default();
+            if lost.count() > known.count() {
+                *known = lost;
+            }
+        }
+    }
+
+    /// Numbers of lost directories, blocks and disks.
+    pub(crate) fn counts(&self) -> [u64; 3] {
+        let blocks = self.blocks.values().map(LostBlocks::count).fold(0, u64::saturating_add);
+        [self.directories.len() as u64, blocks, self.rows.as_ref().map_or(0, LostRows::disk_count)]
+    }
+
+    /// Checks that none of the `nodes` still has the directory of the bucket. Otherwise only a mount is missing, and the others would
+    /// write a second catalogue into their mount points.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] with the way to go on.
+    pub fn check_directory_is_lost(&self, nodes: impl Iterator<Item = Arc<str>>) -> Result<()> {
+        let others: Vec<_> = nodes.filter(|node| !self.directories.contains_key(node)).collect();
+        match others.is_empty() {
+            true => Ok(()),
+            false => Err(Error::invalid(format!(
+                "the directory of the bucket is empty on {}, but not known to be empty on {}; mount its volume on all nodes",
+                self.nodes_without_directory(),
+                names_text(&others)
+            ))),
+        }
+    }
+
+    fn nodes_without_directory(&self) -> String {
+        names_text(&self.directories.keys().cloned().collect::<Vec<_>>())
+    }
+
+    /// A sentence about each loss, with the ways to end it.
+    pub fn problems(&self) -> Vec<String> {
+        let directory = self.directories.values().next().map(|path| {
+            format!(
+                "the directory {path} has had data and is empty on {}, so nothing is written there; mount its volume, run `trefoil \
+                 restore` with a backup, or accept the loss of all blocks with {CONFIRM}",
+                self.nodes_without_directory()
+            )
+        });
+        let blocks = self.blocks.iter().map(|(signal, lost)| blocks_text(signal, lost));
+        directory.into_iter().chain(blocks).chain(self.rows.iter().map(ToString::to_string)).collect()
+    }
+}
+
+fn blocks_text(signal: &str, lost: &LostBlocks) -> String {
+    let (condition, first_step) = match (lost.missing, lost.damaged) {
+        (_, 0) => ("missing", ""),
+        (0, _) => ("damaged", "delete the damaged objects, then "),
+        _ => ("missing or damaged", "delete the damaged objects, then "),
+    };
+    let (blocks, verb) = if lost.count() == 1 { ("block", "is") } else { ("blocks", "are") };
+    let others = match lost.count().saturating_sub(lost.names.len() as u64) {
+        0 => String::new(),
+        count => format!(" and {count} more"),
+    };
+    format!(
+        "{} {blocks} of {signal} with data from {} to {} {verb} {condition} in the bucket: {}{others} (the server's log has the \
+         tenants); {first_step}run `trefoil restore` with a backup, or accept the loss with {CONFIRM}",
+        lost.count(),
+        rfc3339(lost.min_ns),
+        rfc3339(lost.max_ns),
+        lost.names.join(", ")
+    )
+}
+
+#[cfg(test)]
+mod tests;
