@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-38b542750ab3";
+pub const VERSION: &str = "v-6755c0a99e28";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
