@@ -86,6 +86,7 @@ pub const STEPS: &[Step] = &[
             ".github/",
             "deploy/",
             "tests/clients/",
+            "tests/grafana/",
             "tests/guides/",
             "tests/harness/",
             "tests/loki/",
