@@ -29,7 +29,7 @@ pub struct Losses {
 }
 
 impl Losses {
-    /// What the process called `name` knows to be lost in `bucket`.
+    /// The losses that the process called `name` has found in `bucket`.
     pub fn of(name: &Arc<str>, bucket: &Bucket) -> Self {
         let directory = bucket.missing_directory().map(|path| (name.clone(), path.display().to_string()));
         Self { directories: directory.into_iter().collect(), blocks: bucket.lost_blocks(), rows: None }

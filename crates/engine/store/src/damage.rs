@@ -1,7 +1,7 @@
 //! Damaged blocks. A query leaves out the rows that it cannot read and says so, so that damage costs only these rows.
 
 use crate::block::BlockMeta;
-use crate::lost_blocks::LostBlockList;
+use crate::lost_block_list::LostBlockList;
 use base::{Error, ErrorKind, Result};
 use model::Completeness;
 

@@ -6,7 +6,7 @@ use crate::catalogue::{PartPolicy, PeerCatalogue};
 use crate::follow::Followers;
 use crate::loaded_indexes::KeyIndexes;
 use crate::log_copies::CopyLog;
-use crate::lost_blocks::LostBlockList;
+use crate::lost_block_list::LostBlockList;
 use crate::metrics::Metrics;
 use crate::record_ranges::RecordRanges;
 use crate::resources::SharedResources;

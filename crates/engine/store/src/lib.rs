@@ -70,6 +70,7 @@ mod labels;
 mod loaded_indexes;
 mod log_copies;
 mod log_files;
+mod lost_block_list;
 mod lost_blocks;
 mod metrics;
 mod on_drop;

@@ -3,8 +3,6 @@
 
 mod check;
 
-pub use check::LostBlockList;
-
 use crate::block::BlockMeta;
 use crate::catalogue::{Change, State, unless_missing};
 use crate::engine::Engine;

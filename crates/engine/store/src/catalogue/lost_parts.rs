@@ -19,7 +19,7 @@ use std::sync::Arc;
 /// Start of the last part of a placeholder's name. Other blocks have hexadecimal digits there.
 const PLACEHOLDER: &str = "unknown-of-";
 
-/// What can be read of a log whose only damage is in parts. Empty for other logs.
+/// Readable remains of a log whose only damage is in parts. Empty for other logs.
 #[derive(Default)]
 pub(super) struct BesideLostParts {
     /// The blocks of the readable parts, after all entries.

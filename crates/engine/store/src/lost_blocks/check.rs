@@ -1,4 +1,4 @@
-//! The list of lost blocks that the status reports.
+//! Checks of the lost blocks that the status reports.
 //!
 //! ```text
 //! a failed read, or a listing without the object ─▶ suspect ─▶ look at the object ─▶ read the catalogue ─▶ lost
@@ -9,122 +9,15 @@
 
 use super::REQUESTS_IN_FLIGHT;
 use crate::block::{BlockMeta, object_name};
-use crate::catalogue::{State, unless_missing};
+use crate::catalogue::unless_missing;
 use crate::engine::Engine;
+use crate::lost_block_list::Fault;
+use crate::on_drop::OnDrop;
 use base::Result;
-use base::metrics::Counter;
-use bucket::{LostBlocks, Object, RepairKind};
+use bucket::RepairKind;
 use futures_util::future::try_join_all;
-use hashbrown::HashMap;
-use model::time::rfc3339;
 use model::{BoxFuture, TimeRange};
-use parking_lot::Mutex;
-use std::collections::BTreeMap;
-use std::ops::Bound;
 use std::sync::Arc;
-
-/// Number of lost blocks that one check looks at, unless it finds one that has returned.
-const RECHECKED_BLOCKS: usize = 8;
-/// Most names in the status.
-const NAMES_MAX: usize = 5;
-
-/// Blocks of the catalogue whose objects are missing or damaged, as far as this process knows.
-pub struct LostBlockList {
-    damaged_reads: Counter,
-    findings: Mutex<Findings>,
-    /// Held during a check.
-    checking: tokio::sync::Mutex<()>,
-}
-
-#[derive(Default)]
-struct Findings {
-    /// Blocks that may be lost, by name.
-    suspects: BTreeMap<String, Arc<BlockMeta>>,
-    /// By name.
-    lost: BTreeMap<String, (Arc<BlockMeta>, Fault)>,
-    /// Name of the lost block that was checked last.
-    cursor: String,
-    /// Number of repairs of catalogues before the last search; `None` before the first one.
-    searched_after: Option<u64>,
-}
-
-/// What is wrong with the object of a block.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fault {
-    Missing,
-    /// The object that was written at this time has other bytes than its name says.
-    Damaged {
-        written_ns: i64,
-    },
-}
-
-impl LostBlockList {
-    pub fn new(damaged_reads: Counter) -> Self {
-        Self { damaged_reads, findings: Mutex::default(), checking: tokio::sync::Mutex::default() }
-    }
-
-    /// Notes that a query has left out rows of the block.
-    pub fn note_damaged_read(&self, meta: &BlockMeta) {
-        self.damaged_reads.inc();
-        self.findings.lock().suspect(&Arc::new(meta.clone()));
-    }
-
-    /// Suspects the blocks of `state` that are not among `objects`, or have another size there. `state` must be the older of the two.
-    pub fn note_listing(&self, state: &State, objects: &[Object]) {
-        let sizes: HashMap<&str, u64> = objects.iter().map(|object| (&*object.name, object.bytes)).collect();
-        for meta in state.known_blocks().filter(|meta| sizes.get(&*meta.name) != Some(&meta.size_bytes)) {
-            self.findings.lock().suspect(meta);
-        }
-    }
-}
-
-impl Findings {
-    fn suspect(&mut self, meta: &Arc<BlockMeta>) {
-        if !self.lost.contains_key(&meta.name) {
-            self.suspects.insert(meta.name.clone(), meta.clone());
-        }
-    }
-
-    /// The next lost blocks in turn.
-    fn next_lost(&mut self) -> Vec<Arc<BlockMeta>> {
-        let later = self.lost.range::<String, _>((Bound::Excluded(&self.cursor), Bound::Unbounded));
-        let in_turn = later.chain(&self.lost).take(RECHECKED_BLOCKS.min(self.lost.len()));
-        let metas: Vec<_> = in_turn.map(|(_, (meta, _))| meta.clone()).collect();
-        self.cursor = metas.last().map(|meta| meta.name.clone()).unwrap_or_default();
-        metas
-    }
-
-    /// Notes the result of a check. Returns whether the block was lost, and is not any more.
-    fn record(&mut self, meta: &Arc<BlockMeta>, fault: Option<Fault>) -> bool {
-        self.suspects.remove(&meta.name);
-        let Some(fault) = fault else { return self.lost.remove(&meta.name).is_some() };
-        if self.lost.insert(meta.name.clone(), (meta.clone(), fault)).is_none() {
-            let (from, to) = (rfc3339(meta.min_ns), rfc3339(meta.max_ns));
-            let condition = if fault == Fault::Missing { "missing" } else { "damaged" };
-            tracing::error!(
-                block = meta.name,
-                rows = meta.rows,
-                from,
-                to,
-                "the object of a block is {condition}"
-            );
-        }
-        false
-    }
-
-    fn summary(&self) -> Option<LostBlocks> {
-        let metas = || self.lost.values().map(|(meta, _)| meta);
-        let missing = self.lost.values().filter(|(_, fault)| *fault == Fault::Missing).count();
-        let without_tenant = |name: &String| name.split_once('/').unwrap_or_default().1.to_owned();
-        Some(LostBlocks {
-            missing: missing as u64,
-            damaged: (self.lost.len() - missing) as u64,
-            names: self.lost.keys().take(NAMES_MAX).map(without_tenant).collect(),
-            min_ns: metas().map(|meta| meta.min_ns).min()?,
-            max_ns: metas().map(|meta| meta.max_ns).max()?,
-        })
-    }
-}
 
 fn range_of(meta: &BlockMeta) -> TimeRange {
     TimeRange::new(meta.min_ns, meta.max_ns.saturating_add(1))
@@ -172,7 +65,7 @@ impl Engine {
                 return Ok(());
             }
             // Also if the caller does not wait for the end.
-            let _report = crate::on_drop::OnDrop(|| self.forget_unlisted_blocks());
+            let _report = OnDrop(|| self.forget_unlisted_blocks());
             self.bucket.unless_away(Box::pin(checking)).await
         })
     }

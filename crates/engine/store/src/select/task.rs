@@ -8,7 +8,7 @@ use crate::block_cache::{BlockCache, RoundTrips, WeighedPage};
 use crate::damage::{DamagedPart, skip_damaged};
 use crate::engine::Engine;
 use crate::head::{Head, HeadContent, RunView, StreamId};
-use crate::lost_blocks::LostBlockList;
+use crate::lost_block_list::LostBlockList;
 use base::{Error, Result};
 use bytes::Bytes;
 use hashbrown::HashMap;
