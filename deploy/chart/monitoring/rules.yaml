@@ -239,9 +239,9 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: Some acknowledged data is not flushed yet, and has too few replicas.
-          impact: The loss of one more node may lose that data. Upgrades and drains of nodes wait.
-          action: '`trefoil cluster status` says what is missing. Bring back nodes that are down, with their disks, and check that the object store takes blocks. If a disk is lost for good, `trefoil cluster confirm-loss NODE` accepts it.'
+          summary: Some acknowledged data is missing, or is not flushed yet and has too few replicas.
+          impact: Queries over missing data are incomplete. With too few replicas, the loss of one more node may lose data, and upgrades and drains of nodes wait.
+          action: '`trefoil cluster status` says what is missing. Bring back nodes that are down, with their disks, and check that the object store takes blocks. If a disk is lost for good, `trefoil cluster confirm-loss NODE` accepts it; for blocks, restore a backup or add `--all`.'
       - alert: TrefoilCopiesMissing
         expr: max by (cluster, namespace, pod, instance) (trefoil_copies_missing_records) > 0
         for: 10m
