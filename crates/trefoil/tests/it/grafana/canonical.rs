@@ -44,7 +44,7 @@ pub fn of(path: &str, is_protobuf: bool, body: &[u8]) -> Value {
             parsed.unwrap_or_else(|| text.trim().into())
         }
     };
-    if path.starts_with("/tempo") {
+    if path.starts_with("/tempo") && !path.ends_with("/buildinfo") {
         tempo_differences::remove(path, &mut value);
     } else if path.contains("/detected_field/") {
         value["values"].as_array_mut().into_iter().for_each(|values| values.sort_by_key(Value::to_string));

@@ -2,7 +2,7 @@
 //! `tests/grafana/README.md` describes the recordings.
 
 use super::canonical::{self, Comparison};
-use crate::harness::{Server, TestClock, now_ns};
+use crate::harness::{HOUR, Server, TestClock, now_ns, wait_for};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde::Deserialize;
 use serde_json::Value;
@@ -78,7 +78,7 @@ async fn replay(name: &str) {
         lines.map(|(line, number)| (serde_json::from_str(line).unwrap(), number)).collect();
     assert!(!exchanges.is_empty(), "{name} has no requests");
 
-    let _clock = TestClock::start();
+    let clock = TestClock::start();
     let mut server = Server::with_defaults();
     server.step_clock(header.now_ns - now_ns());
     server.start().await;
@@ -93,7 +93,11 @@ async fn replay(name: &str) {
             }
         }
         assert!(differences.is_empty(), "after a flush: {is_flushed}\n{}", differences.join("\n"));
-        server.flush().await;
+        if !is_flushed && exchanges.iter().any(|(exchange, _)| exchange.is_push()) {
+            // A request for a flush would add a stream to the logs, that of the audit log.
+            clock.advance_in_steps(HOUR, HOUR / 2).await;
+            wait_for("a block", async || server.metric("trefoil_store_blocks{", "").await > 0.0).await;
+        }
     }
 }
 

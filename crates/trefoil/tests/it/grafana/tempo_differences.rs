@@ -13,7 +13,13 @@ pub fn remove(path: &str, response: &mut Value) {
         }
         if key == "spans" && is_search {
             fields.remove("name");
+            remove_items(fields, "attributes", |attribute| attribute["value"]["stringValue"] == "nil");
         }
+        // This field repeats the first spanset, and their order differs.
+        if fields.get("spanSets").and_then(Value::as_array).is_some_and(|spansets| spansets.len() > 1) {
+            fields.remove("spanSet");
+        }
+        remove_items(fields, "tags", |tag| tag == "span:childCount");
     });
     // Each server chooses other exemplars. Grafana links those with a trace id.
     let series = response.get_mut("series").and_then(Value::as_array_mut).into_iter().flatten();
@@ -24,6 +30,12 @@ pub fn remove(path: &str, response: &mut Value) {
             one["timestampMs"] != Value::Null && one["labels"].to_string().contains("\"trace:id\"")
         };
         response["hasLinkedExemplars"] = all.all(is_linked).into();
+    }
+}
+
+fn remove_items(fields: &mut Map<String, Value>, list: &str, is_removed: impl Fn(&Value) -> bool) {
+    if let Some(Value::Array(items)) = fields.get_mut(list) {
+        items.retain(|item| !is_removed(item));
     }
 }
 
