@@ -5,6 +5,7 @@
 
 mod clusters;
 mod filter;
+mod phrases;
 mod sample;
 mod tokens;
 

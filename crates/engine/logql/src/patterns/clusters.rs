@@ -1,10 +1,10 @@
 //! Clustering of lines after Drain (He et al., "Drain: An Online Log Parsing Approach with Fixed Depth Tree", 2017).
 //!
 //! Lines are compared token by token if they have the same number of tokens and the same first one. Similar lines share a template,
-//! in which the tokens that differ are placeholders.
+//! in which the tokens that differ are placeholders. [`phrases`] then separates the messages that have shared one.
 
 use super::tokens::{self, Token};
-use super::{LINE_BYTES_MAX, filter};
+use super::{LINE_BYTES_MAX, filter, phrases};
 use hashbrown::HashMap;
 use std::borrow::Cow;
 use std::cmp::Reverse;
@@ -27,8 +27,59 @@ pub struct Cluster<T> {
 /// Tokens that some lines have in common.
 struct Template<'t> {
     tokens: Vec<Token<'t>>,
+    /// Whether some line has a word without a digit at each token.
+    has_word: Vec<bool>,
     /// Positions of the lines.
     members: Vec<usize>,
+}
+
+impl<'t> Template<'t> {
+    /// The template of the line at position `at` alone.
+    fn new(tokens: Vec<Token<'t>>, at: usize) -> Self {
+        Self {
+            has_word: tokens.iter().map(|token| token.word.is_some()).collect(),
+            tokens,
+            members: vec![at],
+        }
+    }
+
+    /// Adds the line at position `at`, which has as many tokens.
+    fn add(&mut self, tokens: Vec<Token<'t>>, at: usize) {
+        for ((known, has_word), new) in self.tokens.iter_mut().zip(&mut self.has_word).zip(tokens) {
+            *has_word |= new.word.is_some();
+            known.merge(new);
+        }
+        self.members.push(at);
+    }
+
+    /// One template for each of the messages that this one has joined.
+    fn by_message(self, texts: &'t [Cow<'t, str>]) -> Vec<Self> {
+        let has_several_words = |at: &usize| self.has_word[*at] && self.tokens[*at].word.is_none();
+        let positions =
+            phrases::near_positions(&Vec::from_iter((0..self.tokens.len()).filter(has_several_words)));
+        if positions.is_empty() {
+            return vec![self];
+        }
+        let mut columns = vec![Vec::with_capacity(self.members.len()); positions.len()];
+        for tokens in self.members.iter().map(|at| tokens::split(&texts[*at])) {
+            columns
+                .iter_mut()
+                .zip(&positions)
+                .for_each(|(column, position)| column.push(tokens[*position].word));
+        }
+        let parts = phrases::separate(&positions, &columns, (0..self.members.len()).collect());
+        if parts.len() == 1 {
+            return vec![self];
+        }
+        let template = |part: Vec<usize>| {
+            let mut lines =
+                part.into_iter().map(|line| self.members[line]).map(|at| (tokens::split(&texts[at]), at));
+            let mut template = lines.next().map(|(tokens, at)| Self::new(tokens, at))?;
+            lines.for_each(|(tokens, at)| template.add(tokens, at));
+            Some(template)
+        };
+        parts.into_iter().filter_map(template).collect()
+    }
 }
 
 /// Groups `lines` by the pattern of their `text`, the largest cluster first. Empty lines are in no cluster.
@@ -64,7 +115,9 @@ fn members_by_pattern(texts: &[Cow<'_, str>]) -> BTreeMap<String, Vec<usize>> {
         }
     }
     let mut patterns = BTreeMap::<String, Vec<usize>>::new();
-    for Template { tokens, members } in leaves.into_values().flatten() {
+    for Template { tokens, members, .. } in
+        leaves.into_values().flatten().flat_map(|one| one.by_message(texts))
+    {
         let lines = members.iter().map(|at| &*texts[*at]).collect();
         patterns.entry(filter::matching_all(&tokens::join(&tokens), lines)).or_default().extend(members);
     }
@@ -76,11 +129,8 @@ fn add<'t>(leaf: &mut Vec<Template<'t>>, tokens: Vec<Token<'t>>, at: usize) {
     let is_full = leaf.len() >= LEAF_TEMPLATES_MAX;
     let scored = leaf.iter_mut().map(|template| (similarity(&template.tokens, &tokens), template));
     match scored.max_by(|a, b| a.0.total_cmp(&b.0)) {
-        Some((similarity, template)) if similarity >= SIMILARITY_MIN || is_full => {
-            template.tokens.iter_mut().zip(tokens).for_each(|(known, new)| known.merge(new));
-            template.members.push(at);
-        }
-        _ => leaf.push(Template { tokens, members: vec![at] }),
+        Some((similarity, template)) if similarity >= SIMILARITY_MIN || is_full => template.add(tokens, at),
+        _ => leaf.push(Template::new(tokens, at)),
     }
 }
 

@@ -103,6 +103,48 @@ fn parts_at_which_a_filter_would_fail_become_placeholders() {
 }
 
 #[test]
+fn each_message_of_a_format_has_its_own_pattern() {
+    let messages = [
+        "cache was cleared",
+        "order has shipped",
+        "payment was accepted",
+        "session has expired",
+        "user logged in",
+    ];
+    let wide: String = ('a'..='t').flat_map(|name| ['"', name, '"', ':', '"', 'x', '"', ',']).collect();
+    for format in [
+        "ts=NUMBER level=info msg=\"MESSAGE\" user=USER zone=ZONE".to_owned(),
+        "NUMBER INFO [main] com.shop.App - MESSAGE (USER ZONE)".to_owned(),
+        format!(r#"{{{wide}"n":NUMBER,"user":"USER","zone":"ZONE","message":"MESSAGE"}}"#),
+    ] {
+        let line = |message: &str, [number, user, zone]: [&str; 3]| {
+            format
+                .replace("MESSAGE", message)
+                .replace("NUMBER", number)
+                .replace("USER", user)
+                .replace("ZONE", zone)
+        };
+        let values = |n: usize| ["7", ["anna", "ben", "carla"][n % 3], ["east", "west"][n % 2]];
+        let lines: Vec<String> = (0..120).map(|n| line(messages[n % 5], values(n))).collect();
+        let mut found = pattern_texts(&lines.iter().map(String::as_str).collect::<Vec<_>>());
+        found.sort();
+        assert_eq!(found, messages.map(|message| line(message, ["<_>"; 3])));
+    }
+}
+
+#[test]
+fn a_rare_message_stays_apart_and_many_names_stay_together() {
+    let lines = [["app: cache was cleared (ok)"; 50].as_slice(), &["app: disk is failing (ok)"]].concat();
+    assert_eq!(pattern_texts(&lines), ["app: cache was cleared (ok)", "app: disk is failing (ok)"]);
+    let name = |n: u8| format!("{}{}", char::from(b'a' + n / 8), char::from(b'a' + n % 8));
+    let lines: Vec<String> = (0..200).map(|n| format!("welcome to {0} {0}son now", name(n % 50))).collect();
+    assert_eq!(
+        pattern_texts(&lines.iter().map(String::as_str).collect::<Vec<_>>()),
+        ["welcome to <_> <_> now"]
+    );
+}
+
+#[test]
 fn joined_tokens_without_digits_are_the_line() {
     for text in ["a=b, b=\"x y\" [z]", "", "  lead ", "é=ü<_>", "{\"k\":[a,b]}", &"w ".repeat(5000)] {
         assert_eq!(tokens::join(&tokens::split(text)), text);

@@ -1,0 +1,63 @@
+//! Separates the different messages that a cluster has joined.
+//!
+//! The keys, punctuation and prefix of a log format make all its lines similar, whatever their messages are. Words of a message come in
+//! fixed combinations, such as `order … shipped`, while a value, such as a user's name, occurs with any neighbour. A *phrase* is a pair of
+//! nearby words of which each hardly occurs without the other.
+
+use hashbrown::HashMap;
+
+/// Largest distance between the words of a phrase, in tokens. The values of two `key=value` pairs are further apart.
+const DISTANCE_MAX: usize = 2;
+/// Fewest lines of a phrase.
+const LINES_MIN: usize = 3;
+/// Share of the lines with either word that must have the other, in percent.
+const TOGETHER_PERCENT_MIN: usize = 90;
+/// Most phrases at one place. More are values with two words, such as full names.
+const PHRASES_MAX: usize = 32;
+/// Most positions that are examined, which bounds the memory for their words.
+const POSITIONS_MAX: usize = 32;
+
+/// The word of each line at one position; `None` for a word with a digit.
+type Column<'t> = Vec<Option<&'t str>>;
+
+/// Those of `positions`, which are sorted, that are near enough to another one to have a phrase.
+pub fn near_positions(positions: &[usize]) -> Vec<usize> {
+    let is_near =
+        |at: &usize| positions.iter().any(|other| (1..=DISTANCE_MAX).contains(&other.abs_diff(*at)));
+    positions.iter().copied().filter(is_near).take(POSITIONS_MAX).collect()
+}
+
+/// Divides `lines` by their phrases, until no part has any. `columns` has the words at each of `positions`, and `lines` are indices into
+/// each column.
+pub fn separate(positions: &[usize], columns: &[Column<'_>], lines: Vec<usize>) -> Vec<Vec<usize>> {
+    let mut pairs = Vec::new();
+    for (first, position) in positions.iter().enumerate() {
+        let seconds =
+            (first + 1..positions.len()).filter(|second| positions[*second] - position <= DISTANCE_MAX);
+        pairs.extend(seconds.map(|second| (&columns[first], &columns[second])));
+    }
+    // Each pair is tried once, so the time is linear in the lines.
+    pairs.into_iter().fold(vec![lines], |parts, (first, second)| {
+        parts.into_iter().flat_map(|lines| by_phrase(first, second, lines)).collect()
+    })
+}
+
+/// The lines of each phrase in two columns, and then all others. No part is empty.
+fn by_phrase(first: &Column<'_>, second: &Column<'_>, lines: Vec<usize>) -> Vec<Vec<usize>> {
+    let (mut firsts, mut seconds) = (HashMap::<_, usize>::new(), HashMap::<_, usize>::new());
+    let mut by_words = HashMap::<_, Vec<usize>>::new();
+    for line in &lines {
+        *firsts.entry(first[*line]).or_default() += 1;
+        *seconds.entry(second[*line]).or_default() += 1;
+        by_words.entry((first[*line], second[*line])).or_default().push(*line);
+    }
+    let (phrases, others): (Vec<_>, Vec<_>) = by_words.into_iter().partition(|((a, b), own)| {
+        let are_together = 100 * own.len() >= TOGETHER_PERCENT_MIN * firsts[a].max(seconds[b]);
+        a.is_some() && b.is_some() && own.len() >= LINES_MIN && are_together
+    });
+    if !(1..=PHRASES_MAX).contains(&phrases.len()) {
+        return vec![lines];
+    }
+    let rest = others.into_iter().flat_map(|(_, own)| own).collect();
+    phrases.into_iter().map(|(_, own)| own).chain([rest]).filter(|part| !part.is_empty()).collect()
+}
