@@ -17,6 +17,7 @@ pub const REMOTE_WRITE: Paths = &[
     ("/api/v1/push", Protocol::RemoteWrite),
     ("/api/v1/write", Protocol::RemoteWrite),
     ("/prometheus/api/v1/write", Protocol::RemoteWrite),
+    ("/mimir/api/v1/write", Protocol::RemoteWrite),
 ];
 
 /// OTLP over HTTP.

@@ -105,7 +105,12 @@ async fn remote_write_has_three_paths() {
     let context = context(&store);
     let up_metadata = MetricMetadata { name: b"up", kind: MetricType::Gauge, help: b"Is it?", unit: b"" };
     let body = snappy(&write_request(&[up()], &[up_metadata]));
-    for (path, headers) in [("/api/v1/push", V1), ("/api/v1/write", &[]), ("/prometheus/api/v1/write", V1)] {
+    for (path, headers) in [
+        ("/api/v1/push", V1),
+        ("/api/v1/write", &[]),
+        ("/prometheus/api/v1/write", V1),
+        ("/mimir/api/v1/write", V1),
+    ] {
         let answer = post(&context, path, headers, body.clone()).await;
         assert_eq!((answer.status, answer.text().as_str(), answer.written()), (204, "", None), "{path}");
     }
