@@ -102,7 +102,7 @@ fn check_grafana_drops_nothing(own_keys: &[String]) -> HttpResult<()> {
     let Some(place) = own_keys.first() else { return Ok(()) };
     Err(HttpError::bad_request(format!(
         "saving from Grafana would remove the {place}, because Grafana does not know that key; change this configuration in \
-         Trefoil's UI or with mimirtool"
+         Trefoil's UI, with mimirtool, or in the server's file"
     )))
 }
 

@@ -68,9 +68,16 @@ impl RuleScope {
         groups
     }
 
-    /// Checks that `namespace` is not a listed file. Saving one of its groups would add a second copy of the rules.
-    pub fn check_changeable(self, context: &Context, tenant: &Tenant, namespace: &str) -> HttpResult<()> {
-        if self.file_groups(context, tenant, Some(namespace)).is_empty() {
+    /// Checks that a change in the namespace of a listed file concerns stored groups. Saving or renaming one of the file's groups would
+    /// add a second copy of its rules.
+    pub fn check_changeable(
+        self,
+        context: &Context,
+        tenant: &Tenant,
+        namespace: &str,
+        is_stored: impl FnOnce() -> base::Result<bool>,
+    ) -> HttpResult<()> {
+        if self.file_groups(context, tenant, Some(namespace)).is_empty() || is_stored()? {
             return Ok(());
         }
         Err(HttpError::bad_request(format!(

@@ -127,17 +127,14 @@ fn protection_headers<'a>(
 ///
 /// # Errors
 /// 403 for a namespace outside the folders of the caller, and for a protected one unless the request names it in [`OVERRIDE_HEADER`].
-/// 400 for a file.
 fn writer<'a>(
     context: &Context,
     tenants: &'a Tenants,
-    scope: RuleScope,
     namespace: &str,
     headers: &HeaderMap,
 ) -> HttpResult<(&'a Tenant, Policy)> {
     let tenant = tenants.single()?;
     let policy = policy_in_namespace(tenants, namespace)?;
-    scope.check_changeable(context, tenant, namespace)?;
     let mut named = headers
         .get_all(OVERRIDE_HEADER)
         .iter()
@@ -213,7 +210,11 @@ pub async fn set_group(
     body: String,
 ) -> HttpResult {
     let store = store(&context, "SetRuleGroup")?;
-    let (tenant, policy) = writer(&context, &tenants, scope, &namespace, &headers)?;
+    let (tenant, policy) = writer(&context, &tenants, &namespace, &headers)?;
+    scope.check_changeable(&context, tenant, &namespace, || {
+        let group = config::yaml::parse_inferring_types(&body).unwrap_or_default();
+        Ok(store.group(tenant, origin, &namespace, group["name"].as_str().unwrap_or_default())?.is_some())
+    })?;
     let caller = Caller {
         name: tenants.principal().map_or("", |principal| principal.name()),
         policy: storable_policy(&context, &policy)?,
@@ -243,7 +244,9 @@ pub async fn delete_group(
     headers: HeaderMap,
 ) -> HttpResult {
     let store = store(&context, "DeleteRuleGroup")?;
-    let (tenant, policy) = writer(&context, &tenants, scope, &namespace, &headers)?;
+    let (tenant, policy) = writer(&context, &tenants, &namespace, &headers)?;
+    let is_stored = || Ok(store.group(tenant, origin, &namespace, &name)?.is_some());
+    scope.check_changeable(&context, tenant, &namespace, is_stored)?;
     store.delete_group(tenant, origin, &namespace, &name, &policy).await?;
     Ok(accepted())
 }
@@ -258,7 +261,9 @@ pub async fn delete_namespace(
     headers: HeaderMap,
 ) -> HttpResult {
     let store = store(&context, "DeleteNamespace")?;
-    let (tenant, policy) = writer(&context, &tenants, scope, &namespace, &headers)?;
+    let (tenant, policy) = writer(&context, &tenants, &namespace, &headers)?;
+    let is_stored = || Ok(!store.groups(tenant, origin, Some(&namespace))?.is_empty());
+    scope.check_changeable(&context, tenant, &namespace, is_stored)?;
     store.delete_namespace(tenant, origin, &namespace, &policy).await?;
     Ok(accepted())
 }

@@ -101,6 +101,17 @@ async fn the_groups_of_a_file_can_be_read_but_not_changed() {
         let (status, text) = send(&server, method, path, &definition.to_string()).await;
         assert!(status == 400 && text.contains("come from a file"), "{path}: {status} {text}");
     }
+
+    let stored = json!({"name": "stored", "rules": [{"record": "one", "expr": "vector(1)"}]}).to_string();
+    let of_tools = namespace.replace("/mimir/", "/prometheus/");
+    for path in [&of_tools, &namespace] {
+        assert_eq!(
+            send(&server, Method::POST, path, &stored).await.0,
+            202,
+            "a stored group beside the file: {path}"
+        );
+    }
+    assert_eq!(send(&server, Method::DELETE, &format!("{namespace}/stored"), "").await.0, 202);
 }
 
 #[tokio::test]
