@@ -58,6 +58,17 @@ pub fn of(path: &str, is_protobuf: bool, body: &[u8]) -> Value {
     value
 }
 
+/// The labels of the series in a response of Prometheus' API, in their order, which the canonical form loses.
+pub fn order_of_series(body: &[u8]) -> Vec<Value> {
+    let response: Value = serde_json::from_slice(body).unwrap_or_default();
+    response["data"]["result"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(|series| series["metric"].clone())
+        .collect()
+}
+
 /// The result that Grafana shows when a stream has ended: the first version of every trace, or the last message with series.
 fn result_of_stream(method: &str, body: &[u8]) -> Value {
     let decode = |schema: &'static Fields| {

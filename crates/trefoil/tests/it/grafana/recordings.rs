@@ -8,6 +8,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::time::Duration;
 
 /// The first line of a recording.
 #[derive(Deserialize)]
@@ -32,6 +33,9 @@ struct Exchange {
     response_base64: Option<String>,
     /// Why only the names and types of the fields are compared.
     only_shape: Option<String>,
+    /// Time that passes before the request, such as for the evaluation of a rule.
+    #[serde(default)]
+    wait_seconds: u64,
 }
 
 fn bytes(json: Option<&Value>, text: Option<&String>, base64: Option<&String>) -> Vec<u8> {
@@ -61,8 +65,12 @@ impl Exchange {
         let theirs =
             bytes(self.response.as_ref(), self.response_text.as_ref(), self.response_base64.as_ref());
         let comparison = if self.only_shape.is_some() { Comparison::Shape } else { Comparison::Values };
+        let orders = [&ours[..], &theirs].map(canonical::order_of_series);
         let [ours, theirs] =
             [&ours[..], &theirs].map(|body| canonical::of(&self.path, self.response_base64.is_some(), body));
+        if self.body_text.as_ref().is_some_and(|form| form.contains("query=sort")) && orders[0] != orders[1] {
+            return Some(format!("the series are in the order {:?} instead of {:?}", orders[0], orders[1]));
+        }
         canonical::difference(&ours, &theirs, comparison).filter(|_| !self.is_push())
     }
 }
@@ -87,6 +95,9 @@ async fn replay(name: &str) {
     for is_flushed in [false, true] {
         for (exchange, number) in exchanges.iter().filter(|(exchange, _)| !(is_flushed && exchange.is_push()))
         {
+            if exchange.wait_seconds > 0 {
+                clock.advance(Duration::from_secs(exchange.wait_seconds)).await;
+            }
             if let Some(difference) = exchange.replay(&client, &server).await {
                 differences
                     .push(format!("{name}.jsonl:{number} {:.200}\n  {difference:.600}", exchange.path));

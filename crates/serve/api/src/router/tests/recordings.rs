@@ -39,19 +39,20 @@ const NOT_REPLAYED: [&str; 2] = [
     "/alertmanager/api/v2/silence/{id}",
 ];
 
-/// The paths of the recorded requests that succeeded, without their parameters.
-fn recorded_paths() -> Vec<String> {
+/// The methods and paths of the recorded requests that succeeded, without their parameters.
+fn recorded_calls() -> Vec<(String, String)> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/grafana/recordings");
-    let mut paths = Vec::new();
+    let mut calls = Vec::new();
     for file in std::fs::read_dir(folder).unwrap() {
         for line in std::fs::read_to_string(file.unwrap().path()).unwrap().lines().skip(1) {
             let exchange: Value = serde_json::from_str(line).unwrap();
+            let [method, path] = ["method", "path"].map(|name| exchange[name].as_str().unwrap());
             if exchange["status"].as_u64().unwrap() < 300 {
-                paths.extend(exchange["path"].as_str().unwrap().split('?').next().map(str::to_owned));
+                calls.push((method.to_owned(), path.split('?').next().unwrap().to_owned()));
             }
         }
     }
-    paths
+    calls
 }
 
 /// Whether `path` is an instance of `route`. A placeholder stands for one segment, and `{*name}` for the rest.
@@ -69,19 +70,33 @@ fn is_instance(path: &str, route: &str) -> bool {
 
 #[test]
 fn every_endpoint_that_grafana_calls_has_a_recording() {
-    let mut routes: Vec<_> = rows(&context(Limits::default())).into_iter().map(|row| row.path).collect();
-    routes.retain(|route| BASE_URLS.iter().any(|base| route.starts_with(base)));
-    routes.dedup();
-    routes.extend(STREAMED.map(|method| format!("/tempopb.StreamingQuerier/{method}")));
+    let mut rows = rows(&context(Limits::default()));
+    rows.retain(|row| BASE_URLS.iter().any(|base| row.path.starts_with(base)));
+    rows.extend(STREAMED.map(|method| Row {
+        method: Method::POST,
+        path: format!("/tempopb.StreamingQuerier/{method}"),
+        effect: Reads,
+        has_get_handler: false,
+    }));
     let exempt: Vec<_> =
         NOT_CALLED.iter().chain(&NOT_REPLAYED).flat_map(|pattern| access::expand(pattern)).collect();
-    let unknown: Vec<_> = exempt.iter().filter(|path| !routes.contains(path)).collect();
+    let unknown: Vec<_> = exempt.iter().filter(|path| !rows.iter().any(|row| row.path == **path)).collect();
     assert!(unknown.is_empty(), "the route table lacks {unknown:?}");
 
-    let recorded = recorded_paths();
-    routes.retain(|route| !exempt.contains(route) && !recorded.iter().any(|path| is_instance(path, route)));
+    let recorded = recorded_calls();
+    // GET and POST of a query are one endpoint.
+    let has_method = |row: &Row, method: &str| {
+        let shares_handler =
+            |other: &Row| other.path == row.path && other.has_get_handler && row.has_get_handler;
+        row.method == method || rows.iter().any(|other| shares_handler(other) && other.method == method)
+    };
+    let is_recorded = |row: &Row| {
+        recorded.iter().any(|(method, path)| has_method(row, method) && is_instance(path, &row.path))
+    };
+    let missing: Vec<_> =
+        rows.iter().filter(|row| !exempt.contains(&row.path) && !is_recorded(row)).collect();
     assert!(
-        routes.is_empty(),
-        "record these as tests/grafana/README.md says, or list them as not called: {routes:#?}"
+        missing.is_empty(),
+        "record these as tests/grafana/README.md says, or list them as not called: {missing:#?}"
     );
 }
