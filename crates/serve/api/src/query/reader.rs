@@ -32,12 +32,17 @@ pub fn of_request(path: &str, headers: &HeaderMap) -> Option<Reader> {
     if !(is_trace || DATA_ENDPOINTS.contains(&last)) || header("x-trefoil-reader") == b"background" {
         return None;
     }
-    // Grafana marks the queries of its own alert rules and of its dashboards.
-    Some(match (header("fromalert"), header("x-dashboard-uid")) {
-        (b"true", _) => Reader::Rule,
+    // Grafana marks the queries of its dashboards.
+    Some(match (is_grafana_alert(headers), header("x-dashboard-uid")) {
+        (true, _) => Reader::Rule,
         (_, b"") => Reader::Query,
         _ => Reader::Dashboard,
     })
+}
+
+/// Whether a request evaluates one of Grafana's own alert rules.
+pub fn is_grafana_alert(headers: &HeaderMap) -> bool {
+    headers.get("fromalert").is_some_and(|value| value == "true")
 }
 
 /// Returns `store`, which applies `policy`, as a view that records the reads of `reader`.

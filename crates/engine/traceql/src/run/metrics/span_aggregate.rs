@@ -4,7 +4,7 @@
 use super::partial_series::{PartialSeries, SpanCount};
 use super::{BUCKET_LABEL, QUANTILE_LABEL};
 use crate::run::fetch::SpanRun;
-use crate::run::pipeline::{GroupKey, OriginSpan, Trace, Value};
+use crate::run::pipeline::{GroupKey, Items, OriginSpan, Trace, Value};
 use crate::run::run_filter::Decisive;
 use crate::run::search::to_attribute;
 use base::unit::go_duration_text;
@@ -221,11 +221,11 @@ impl SpanAggregate {
         match &self.function {
             RangeFunction::Rate | RangeFunction::Count => SmallVec::from([(None, 1.0)]),
             RangeFunction::Over(_, field) | RangeFunction::Quantile(field, _) => {
-                let value = trace.field(field, at);
+                let value = trace.group_value(&self.pipeline, field, at);
                 elements(&value).filter_map(|value| Some((None, number(value)?))).collect()
             }
             RangeFunction::Histogram(field) => {
-                let value = trace.field(field, at);
+                let value = trace.group_value(&self.pipeline, field, at);
                 elements(&value).filter_map(|value| Some((Some(bucket(value)?), 1.0))).collect()
             }
         }
@@ -270,14 +270,19 @@ impl SpanAggregate {
     }
 }
 
-/// Whether each single span decides if the pipeline selects it.
+/// Whether each single span decides if the pipeline selects it, by one condition.
 pub fn is_local_pipeline(pipeline: &Pipeline) -> bool {
-    pipeline.stages.iter().all(|stage| match stage {
-        Stage::Spansets(expr) => are_all_filters(expr, &is_span_local),
-        Stage::By(expr) => is_span_local(expr),
-        Stage::Coalesce | Stage::Select(_) => true,
-        Stage::Scalar(_) => false,
-    })
+    // Filters of different stages may match different events, which one condition with `&&` cannot express.
+    let filters_items = |stage: &&Stage| {
+        matches!(stage, Stage::Spansets(_)) && stage.fields().iter().any(|field| Items::of(field).is_some())
+    };
+    pipeline.stages.iter().filter(filters_items).count() <= 1
+        && pipeline.stages.iter().all(|stage| match stage {
+            Stage::Spansets(expr) => are_all_filters(expr, &is_span_local),
+            Stage::By(expr) => is_span_local(expr),
+            Stage::Coalesce | Stage::Select(_) => true,
+            Stage::Scalar(_) => false,
+        })
 }
 
 /// Condition of the spans that a pipeline selects of which [`is_local_pipeline`] is true.

@@ -76,7 +76,7 @@ impl Trace<'_> {
         last.unwrap_or(Value::Nil)
     }
 
-    /// Returns the value by which `by(field)` groups the span at `at`, which `pipeline` has selected.
+    /// Returns the value of `field` by which the span at `at`, which `pipeline` has selected, is grouped or measured.
     pub fn group_value<'q>(&'q self, pipeline: &'q Pipeline, field: &Field, at: usize) -> Value<'q> {
         let first = field::value(self, field, at);
         let has_several_items = Items::of(field).is_some_and(|items| items.count(self.spans[at].span) > 1);

@@ -3,10 +3,10 @@
 
 use crate::error::{HttpError, HttpResult};
 use crate::params::{check_steps, duration};
-use crate::query::QueryRequest;
 use crate::query::tempo::params::{self, SINCE_DEFAULT_NS};
 use crate::query::tempo::reply_format::ReplyFormat;
 use crate::query::tempo::{engine, response_metrics};
+use crate::query::{QueryRequest, reader};
 use base::unit::{HOUR_NS, MINUTE_NS, SECOND_NS};
 use model::trace::SpanExemplar;
 use model::{Series, TimeRange};
@@ -76,6 +76,12 @@ async fn run(
     let series_max = params::number(request, "maxSeries", 0, usize::MAX)?;
     let options = ChartOptions { exemplars, series_max, completeness: request.missing.completeness() };
     let result = engine(request).chart(query, &options, &request.limits()).await?;
+    // Grafana ignores the status `PARTIAL` of metrics. It would draw an outage as a rate of zero, and resolve the alerts of missing series.
+    let counts_nothing =
+        result.series.iter().all(|series| series.points.iter().all(|(_, value)| *value == 0.0));
+    if counts_nothing || reader::is_grafana_alert(&request.headers) {
+        request.missing.require_none()?;
+    }
     let reasons = request.missing.tell();
     let partial = (!reasons.is_empty()).then(|| reasons.join("; "));
     let status = ResponseStatus {

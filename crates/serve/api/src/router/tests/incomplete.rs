@@ -253,6 +253,15 @@ async fn check(
 }
 
 #[tokio::test]
+async fn an_outage_is_no_rate_of_zero() {
+    let (outage, _, router) = server().await;
+    let path = "/tempo/api/metrics/query_range?q={status=error}|rate()";
+    assert_eq!(send(&router, &Method::GET, path, Vec::new()).await.status, 200);
+    outage.has_begun.store(true, Ordering::Relaxed);
+    assert!(send(&router, &Method::GET, path, Vec::new()).await.is_refusal());
+}
+
+#[tokio::test]
 async fn no_endpoint_answers_as_if_all_were_well() {
     let (outage, context, router) = server().await;
     let (mut reading, mut failures) = (0, Vec::new());

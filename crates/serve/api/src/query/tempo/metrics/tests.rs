@@ -91,6 +91,15 @@ async fn too_many_series_give_a_partial_result_in_every_encoding() {
 }
 
 #[tokio::test]
+async fn an_alert_of_grafana_gets_no_partial_result() {
+    let request = Request::get(url("query", BY_USER, "")).header("FromAlert", "true").body(Body::empty());
+    let response = router_with_spans().await.oneshot(request.unwrap()).await.unwrap();
+    assert_eq!(response.status(), 503);
+    let body = response.into_body().collect().await.unwrap().to_bytes();
+    assert!(String::from_utf8_lossy(&body).contains("max_query_series"), "{body:?}");
+}
+
+#[tokio::test]
 async fn a_request_may_lower_the_limit_on_series() {
     let router = router_with_spans().await;
     let (answer, _) = get_json(&router, &url("query_range", BY_USER, "maxSeries=7")).await;

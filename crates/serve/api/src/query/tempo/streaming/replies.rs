@@ -16,7 +16,7 @@ use wire::protobuf::split;
 use wire::response::missing_data;
 
 /// Longest message of an answer. Grafana rejects more than 4 MiB.
-const ANSWER_BYTES_MAX: usize = 3 << 20;
+pub(super) const ANSWER_BYTES_MAX: usize = 3 << 20;
 
 /// A response of the HTTP API in protobuf, or a part of it.
 pub(super) struct Reply {
@@ -59,7 +59,7 @@ impl Call {
 }
 
 /// Runs `query` and responds with its replies. It runs as a task, so that a client that does not read cannot hold its slot in the queue.
-pub(super) async fn respond<F>(query: impl FnOnce(EarlyReplies) -> F) -> Response
+pub(super) async fn respond<F>(message_bytes_max: usize, query: impl FnOnce(EarlyReplies) -> F) -> Response
 where
     F: Future<Output = Result<Reply, PushError>> + Send + 'static,
 {
@@ -70,15 +70,15 @@ where
     });
     let mut call = Call { steps, _job: job };
     let first = match call.next_step().await {
-        Step::Last(last) => return push::response(encode(last)),
-        Step::Early(first) => encode(Ok(first)),
+        Step::Last(last) => return push::response(encode(last, message_bytes_max)),
+        Step::Early(first) => encode(Ok(first), message_bytes_max),
     };
     if first.trailers.is_none() {
         return push::response(first);
     }
-    let later = stream::unfold(Some(call), |call| async move {
+    let later = stream::unfold(Some(call), move |call| async move {
         let mut call = call?;
-        let frames = frames(call.next_step().await);
+        let frames = frames(call.next_step().await, message_bytes_max);
         let goes_on = !frames.iter().any(Frame::is_trailers);
         Some((stream::iter(frames), goes_on.then_some(call)))
     });
@@ -89,9 +89,9 @@ where
 }
 
 /// The answer to a call that has only `reply`. It has no trailers if it is a refusal.
-fn encode(reply: Result<Reply, PushError>) -> Answer {
+fn encode(reply: Result<Reply, PushError>, message_bytes_max: usize) -> Answer {
     let answer = reply.and_then(|Reply { message, missing }| {
-        let mut answer = grpc::answer(Ok(&split(&message, ANSWER_BYTES_MAX)?));
+        let mut answer = grpc::answer(Ok(&split(&message, message_bytes_max)?));
         answer.headers.extend(missing.map(|reasons| (missing_data::HEADER, reasons)));
         Ok(answer)
     });
@@ -99,10 +99,10 @@ fn encode(reply: Result<Reply, PushError>) -> Answer {
 }
 
 /// The frames of a step after the headers were sent. So an error, and the reasons why data may be missing, go into the trailers.
-fn frames(step: Step) -> Vec<Frame<Bytes>> {
+fn frames(step: Step, message_bytes_max: usize) -> Vec<Frame<Bytes>> {
     let (Answer { mut headers, body, trailers, .. }, is_last) = match step {
-        Step::Early(reply) => (encode(Ok(reply)), false),
-        Step::Last(last) => (encode(last), true),
+        Step::Early(reply) => (encode(Ok(reply), message_bytes_max), false),
+        Step::Last(last) => (encode(last, message_bytes_max), true),
     };
     headers.remove(header::CONTENT_TYPE);
     match trailers {

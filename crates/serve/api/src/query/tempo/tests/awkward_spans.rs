@@ -136,6 +136,21 @@ async fn a_span_with_several_events_counts_once_and_lists_all_values() {
 }
 
 #[tokio::test]
+async fn metrics_measure_the_events_that_the_filters_match() {
+    let event =
+        |name, bytes| json!({"name": name, "attributes": [attribute("bytes", &json!({"intValue": bytes}))]});
+    let events = json!({"events": [event("cache", "1"), event("upload", "200")]});
+    let context = with_spans(&[span(1, 0, "save", &events)]).await;
+    for (q, expected) in [
+        ("{ event.bytes > 100 } | max_over_time(event.bytes)", 200.0),
+        (r#"{ event.bytes = 1 } | { event:name = "upload" } | count_over_time()"#, 1.0),
+    ] {
+        let answer = get(&context, &format!("/tempo/api/metrics/query?q={}", query(q))).await.json();
+        assert_eq!(answer["series"][0]["value"].as_f64(), Some(expected), "{q}");
+    }
+}
+
+#[tokio::test]
 async fn names_of_tags_may_have_slashes() {
     let attributes =
         [attribute("a.io/b/values", &text("cart")), attribute("whole", &json!({"doubleValue": 2.0}))];

@@ -10,7 +10,7 @@ const FRAMED: &[u8] = b"\0\0\0\0\x02\x08\x07";
 /// Starts a call that sends one early reply, and then waits for its last one.
 async fn waiting_call() -> (Body, oneshot::Sender<Result<Reply, PushError>>) {
     let (finish, last) = oneshot::channel();
-    let response = respond(|early| async move {
+    let response = respond(ANSWER_BYTES_MAX, |early| async move {
         early.send(MESSAGE, &[]);
         last.await.unwrap()
     });
