@@ -52,6 +52,11 @@ impl Losses {
         }
     }
 
+    /// Number of the [`Losses::problems`] that are about blocks.
+    pub fn block_problem_count(&self) -> usize {
+        self.blocks.len()
+    }
+
     /// Numbers of lost directories, blocks and disks.
     pub(crate) fn counts(&self) -> [u64; 3] {
         let blocks = self.blocks.values().map(LostBlocks::count).fold(0, u64::saturating_add);

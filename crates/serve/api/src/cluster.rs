@@ -97,6 +97,8 @@ pub trait Cluster: Send + Sync {
 pub struct ClusterHealth {
     /// Reasons for which the loss of one more node could lose rows, or for which rows are missing, each in one line.
     pub problems: Vec<String>,
+    /// Whether lost blocks are the only problems. Waiting does not end them, and a restart cannot make them worse.
+    pub has_only_lost_blocks: bool,
     /// Facts that are no problem, but worth knowing.
     pub notes: Vec<String>,
     /// The note about nodes that have been unable to store a block for minutes.

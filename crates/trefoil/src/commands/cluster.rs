@@ -21,6 +21,8 @@ const SAFE: &str = "healthy: all acknowledged data survives the loss of one more
 struct Status {
     healthy: bool,
     problems: Vec<String>,
+    #[serde(default)]
+    only_lost_blocks: bool,
     notes: Vec<String>,
     flush_failure: Option<String>,
     ingesters: Vec<Ingester>,
@@ -53,7 +55,7 @@ async fn status(options: ClusterStatusOptions) -> Result<()> {
         let answer = client.get("/cluster/status", &[("wait", wait_s.to_string())]).await;
         let is_last = !options.wait || left.is_zero();
         match answer.and_then(|answer| Ok(serde_json::from_value::<Status>(answer)?)) {
-            Ok(status) if status.healthy || is_last => return print(&status),
+            Ok(status) if status.healthy || status.only_lost_blocks || is_last => return print(&status),
             Ok(status) => {
                 if shown != status.problems {
                     status.problems.iter().for_each(|problem| eprintln!("waiting: {problem}"));

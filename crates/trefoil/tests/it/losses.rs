@@ -192,13 +192,22 @@ async fn each_node_reports_a_block_that_one_has_found_lost() {
     for node in &mut nodes {
         node.start().await;
     }
-    let [a, b] = &nodes;
+    let [a, b] = &mut nodes;
     flush_all_signals(a).await;
     fs::remove_dir_all(bucket.path().join("fake/logs")).unwrap();
     assert!(warnings(a).await.contains(".block"));
     wait_for_text("1 block of logs", async || problems(b).await).await;
+    a.terminate().await;
+    a.start().await;
+    let wait = ["cluster", "status", "--wait", "--timeout", "1m", "--addr", &b.url()];
+    wait_for_text("1 block of logs", async || problems(b).await).await;
+    let waited = trefoil(&wait).output().unwrap();
+    assert_eq!(
+        (waited.status.code(), String::from_utf8_lossy(&waited.stderr).contains("waiting: 1 block")),
+        (Some(1), false)
+    );
     assert_eq!(post(b, "/cluster/confirm-loss?all=true", "text/plain", String::new()).await, 204);
-    for node in &nodes {
+    for node in [&*a, &*b] {
         wait_until_healthy(node).await;
     }
     assert_eq!(warnings(a).await, "");

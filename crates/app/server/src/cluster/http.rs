@@ -190,7 +190,9 @@ impl Cluster for HttpCluster {
                 notes.push("unflushed data is on the disk of a single ingester".to_owned());
             }
             notes.extend(self.older_blocks.iter().flat_map(|missing| missing.texts()));
-            ClusterHealth { problems, notes, flush_failure: notices.flush_failure() }
+            let has_only_lost_blocks =
+                !problems.is_empty() && problems.len() == notices.losses.block_problem_count();
+            ClusterHealth { problems, has_only_lost_blocks, notes, flush_failure: notices.flush_failure() }
         })
     }
 

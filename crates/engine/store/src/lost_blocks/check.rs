@@ -79,14 +79,14 @@ impl Engine {
         self.bucket.set_lost_blocks(self.signal.name(), findings.summary());
     }
 
-    /// The number of repairs of catalogues, if the bucket has to be searched for lost blocks. The process that maintains the signal
-    /// searches once, and any process after a repair. The search for orphans finds later losses.
+    /// The number of repairs of catalogues, if the bucket has to be searched for lost blocks. A process that holds all blocks
+    /// searches once, which finds again what it knew before a restart, and any process after a repair.
+    /// The search for orphans finds later losses.
     fn due_search(&self) -> Option<u64> {
         let repairs = self.bucket.repairs().into_iter().find(|repairs| repairs.kind == RepairKind::Catalogue);
         let repairs = repairs.map_or(0, |repairs| repairs.count);
         let searched_after = self.lost_blocks.findings.lock().searched_after;
-        let is_first =
-            searched_after.is_none() && (self.maintains)(self.signal) && self.catalogue.state().is_complete();
+        let is_first = searched_after.is_none() && self.catalogue.state().is_complete();
         let is_due = is_first || repairs > searched_after.unwrap_or(0);
         (is_due && self.readiness().is_ok() && self.catalogue.is_read()).then_some(repairs)
     }

@@ -21,6 +21,8 @@ const INTERVAL: Duration = Duration::from_millis(500);
 struct Status {
     healthy: bool,
     problems: Vec<String>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    only_lost_blocks: bool,
     notes: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     flush_failure: Option<String>,
@@ -49,7 +51,7 @@ pub async fn status(State(context): State<Context>, params: Params) -> HttpResul
     let started = Instant::now();
     loop {
         let health = context.cluster().health().await;
-        if health.problems.is_empty() || started.elapsed() >= wait {
+        if health.problems.is_empty() || health.has_only_lost_blocks || started.elapsed() >= wait {
             let mut members = context.cluster().members();
             members.retain(|member| member.roles.contains(&config::Role::Ingester));
             let ingester = |member: crate::cluster::MemberInfo| Ingester {
@@ -60,6 +62,7 @@ pub async fn status(State(context): State<Context>, params: Params) -> HttpResul
             return Ok(Json(Status {
                 healthy: health.problems.is_empty(),
                 problems: health.problems,
+                only_lost_blocks: health.has_only_lost_blocks,
                 notes: health.notes,
                 flush_failure: health.flush_failure,
                 ingesters: members.into_iter().map(ingester).collect(),
