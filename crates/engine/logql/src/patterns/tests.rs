@@ -115,7 +115,7 @@ fn each_message_of_a_format_has_its_own_pattern() {
     for format in [
         "ts=NUMBER level=info msg=\"MESSAGE\" user=USER zone=ZONE".to_owned(),
         "NUMBER INFO [main] com.shop.App - MESSAGE (USER ZONE)".to_owned(),
-        format!(r#"{{{wide}"n":NUMBER,"user":"USER","zone":"ZONE","message":"MESSAGE"}}"#),
+        format!(r#"{{{wide}"n":"NUMBER","user":"USER","zone":"ZONE","message":"MESSAGE"}}"#),
     ] {
         let line = |message: &str, [number, user, zone]: [&str; 3]| {
             format
