@@ -1,4 +1,4 @@
-"""A proxy between Grafana and a real Loki, Prometheus or Tempo that records requests and responses. README.md explains its use."""
+"""A proxy that records the requests of Grafana and the responses of a real server. README.md explains its use."""
 
 import argparse
 import base64

@@ -20,14 +20,14 @@ const POSITIONS_MAX: usize = 32;
 /// The word of each line at one position; `None` for a word with a digit.
 type Column<'t> = Vec<Option<&'t str>>;
 
-/// Those of `positions`, which are sorted, that are near enough to another one to have a phrase.
+/// Keeps the `positions` that are near enough to another one to have a phrase.
 pub fn near_positions(positions: &[usize]) -> Vec<usize> {
     let is_near =
         |at: &usize| positions.iter().any(|other| (1..=DISTANCE_MAX).contains(&other.abs_diff(*at)));
     positions.iter().copied().filter(is_near).take(POSITIONS_MAX).collect()
 }
 
-/// Divides `lines` by their phrases, until no part has any. `columns` has the words at each of `positions`, and `lines` are indices into
+/// Divides `lines` by their phrases, until no part has any. `columns` has the words at each of the sorted `positions`, and `lines` are indices into
 /// each column.
 pub fn separate(positions: &[usize], columns: &[Column<'_>], lines: Vec<usize>) -> Vec<Vec<usize>> {
     let mut pairs = Vec::new();
