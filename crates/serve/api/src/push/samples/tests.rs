@@ -100,7 +100,7 @@ fn v2(names: &[&str]) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn remote_write_has_three_paths() {
+async fn remote_write_has_four_paths() {
     let store = MemoryStore::new();
     let context = context(&store);
     let up_metadata = MetricMetadata { name: b"up", kind: MetricType::Gauge, help: b"Is it?", unit: b"" };
@@ -121,7 +121,7 @@ async fn remote_write_has_three_paths() {
     assert_eq!((answer.status, answer.written()), (204, Some([2, 0, 0])));
     assert_eq!(store.row_count(), 4);
     let metrics = context.registry().render();
-    assert!(metrics.contains("cortex_distributor_received_samples_total{user=\"fake\"} 8"), "{metrics}");
+    assert!(metrics.contains("cortex_distributor_received_samples_total{user=\"fake\"} 10"), "{metrics}");
 }
 
 #[tokio::test]

@@ -60,7 +60,8 @@ const WITHOUT_DATA: &[(&str, &[&str])] = &[
 ];
 
 /// Whole paths of the same kind: links to the UI, and the search for dashboards.
-const PAGES: &[&str] = &["/", "/graph", "/query", "/status", "/tsdb-status", "/api/search"];
+const PAGES: &[&str] =
+    &["/", "/graph", "/query", "/status", "/tsdb-status", "/api/search", "/prometheus/", "/mimir/"];
 
 /// Ends of the paths at which the restricted readers of this test see nothing.
 const EMPTY: &[&str] = &["/agents", "/slow-queries"];
