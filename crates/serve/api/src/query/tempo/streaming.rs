@@ -68,7 +68,7 @@ pub fn forwarded_to(http: Router) -> Router {
 /// Answers a call. The method is the end of its path: [`axum::extract::Path`] fails for requests that another router forwarded.
 pub async fn call(State(api): State<HttpApi>, request: Request) -> Response {
     let method = request.uri().path().rsplit('/').next().unwrap_or_default().to_owned();
-    // Of an instant query, Grafana keeps only the last message. It reports one that is too long.
+    // Grafana keeps only the last message of an instant query, so its result is not split. Grafana reports an oversized one.
     let bytes_max = if method == "MetricsQueryInstant" { usize::MAX } else { replies::ANSWER_BYTES_MAX };
     replies::respond(bytes_max, |early| async move { answer(api, &method, request, early).await }).await
 }
