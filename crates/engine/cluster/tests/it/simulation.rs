@@ -10,6 +10,7 @@ mod disk_faults;
 mod outage;
 mod rule;
 mod store;
+mod unfit;
 mod world;
 
 use std::ops::Range;
@@ -63,10 +64,13 @@ pub enum History {
     DiskFaults,
     /// The bucket fails, or loses objects.
     Outages,
+    /// Clocks step, one node or all lose the bucket, and roles stop.
+    UnfitNodes,
 }
 
 impl History {
-    const ALL: &[Self] = &[Self::ShortFaults, Self::DiskFaults, Self::Outages, Self::Changes];
+    /// Kinds in which clients push rows.
+    const WITH_ROWS: &[Self] = &[Self::ShortFaults, Self::DiskFaults, Self::Outages, Self::Changes];
     /// Kinds in which disks and bucket keep their content.
     const OF_NODES: &[Self] = &[Self::ShortFaults, Self::Changes];
 }
@@ -103,8 +107,15 @@ fn run(kinds: &[History], broken: Broken, seeds: Range<u64>) -> Option<String> {
 fn every_acknowledged_row_is_found() {
     let first = setting("TREFOIL_SIMULATION_FIRST", 0);
     let count = setting("TREFOIL_SIMULATION_SEEDS", if first > 0 { 1 } else { SEEDS });
-    let violation = run(History::ALL, Broken::Nothing, first..first + count);
+    let violation = run(History::WITH_ROWS, Broken::Nothing, first..first + count);
     assert!(violation.is_none(), "{}", violation.unwrap());
+}
+
+#[test]
+fn work_is_with_the_nodes_that_can_do_it() {
+    let first = setting("TREFOIL_SIMULATION_FIRST", 0);
+    let count = setting("TREFOIL_SIMULATION_SEEDS", if first > 0 { 1 } else { SEEDS });
+    assert_eq!(run(&[History::UnfitNodes], Broken::Nothing, first..first + count), None);
 }
 
 /// In this history a node gets no push after its restart, one of its earlier followers is removed, and
