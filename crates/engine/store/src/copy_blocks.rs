@@ -3,12 +3,13 @@
 //! The copy is a complete bucket with a catalogue of its own. Blocks that the target has are left out, so an interrupted
 //! copy goes on where it ended, and a repeated one copies what is new.
 
-use crate::block::BlockMeta;
+use crate::block::{BlockMeta, object_name};
 use crate::catalogue::{Catalogue, Change, unless_missing};
 use base::metrics::Registry;
 use base::unit::DAY_NS;
 use base::{Error, ErrorKind, Result};
 use bucket::Bucket;
+use bytes::Bytes;
 use config::Config;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use model::{BoxFuture, Signal, Tenant, TimeRange};
@@ -69,7 +70,7 @@ pub struct BlockCopy {
     missing: VecDeque<Arc<BlockMeta>>,
     /// Names of blocks that the target lists, but whose objects it has lost.
     lost_in_target: HashSet<String>,
-    /// Names of blocks whose objects were gone or truncated when it was their turn.
+    /// Names of blocks whose objects were gone, truncated or damaged when it was their turn.
     gone: HashSet<String>,
     /// Whether some of them are gone since the source was listed.
     is_outdated: bool,
@@ -179,10 +180,27 @@ impl BlockCopy {
             others => format!(" and {others} others"),
         };
         Err(Error::corrupt(format!(
-            "{} lists blocks whose objects are missing or truncated, so the copy lacks them: {}{others}",
+            "{} lists blocks whose objects are missing or damaged, so the copy is incomplete: {}{others}",
             self.from.address(),
             names.join(", ")
         )))
+    }
+
+    /// Copies the damaged blocks, whose other pages can still be read. For the end of a restore or a move. A backup leaves them out,
+    /// because its next run would take them for intact.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`].
+    pub fn copy_damaged(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            for meta in self.lost() {
+                let Some(bytes) = read_whole(&self.from, &meta).await? else { continue };
+                write_block(&self.to, &meta.name, bytes).await?;
+                self.target.commit(&Change { added: vec![meta], ..Change::default() }).await?;
+                self.to.announce_change().await;
+            }
+            Ok(())
+        })
     }
 
     /// Lists the blocks that the source has lost in the target, too, so that queries go on to warn of them. For the end of a move.
@@ -193,7 +211,10 @@ impl BlockCopy {
         Box::pin(async move {
             let Err(error) = self.check_complete() else { return Ok(()) };
             tracing::error!(%error, "data is missing");
-            self.target.commit(&Change { added: self.lost(), ..Change::default() }).await?;
+            self.copy_damaged().await?;
+            let (target, mut added) = (self.target.state(), self.lost());
+            added.retain(|meta| !target.has(&meta.tenant, &meta.name));
+            self.target.commit(&Change { added, ..Change::default() }).await?;
             self.to.announce_change().await;
             Ok(())
         })
@@ -269,22 +290,33 @@ pub fn folder_bucket(folder: &Path) -> Result<Bucket> {
     Bucket::open(&config, &Registry::default())
 }
 
-/// Copies one block. Returns also whether it is there: the source may have deleted it meanwhile, because it
+/// Copies one block if it is intact, and returns whether it was. The source may also have deleted it meanwhile, because it
 /// was compacted into another one or too old.
 async fn copy_block(from: &Bucket, to: &Bucket, meta: Arc<BlockMeta>) -> Result<(Arc<BlockMeta>, bool)> {
-    let bytes = unless_missing(from.get(&meta.name).await)?;
-    let Some(bytes) = bytes.filter(|bytes| bytes.len() as u64 == meta.size_bytes) else {
+    let has_its_hash =
+        |bytes: &Bytes| object_name(&meta.tenant, meta.signal, meta.min_ns, bytes) == meta.name;
+    let Some(bytes) = read_whole(from, &meta).await?.filter(has_its_hash) else {
         return Ok((meta, false));
     };
-    match to.put(&meta.name, bytes.clone()).await {
-        // The target has a truncated object.
-        Err(error) if error.kind() == ErrorKind::Corrupt => {
-            to.delete(&meta.name).await?;
-            to.put(&meta.name, bytes).await?;
-        }
-        put => put?,
-    }
+    write_block(to, &meta.name, bytes).await?;
     Ok((meta, true))
+}
+
+/// Returns the object of a block, unless it is missing or truncated.
+async fn read_whole(bucket: &Bucket, meta: &BlockMeta) -> Result<Option<Bytes>> {
+    let bytes = unless_missing(bucket.get(&meta.name).await)?;
+    Ok(bytes.filter(|bytes| bytes.len() as u64 == meta.size_bytes))
+}
+
+async fn write_block(bucket: &Bucket, name: &str, bytes: Bytes) -> Result<()> {
+    match bucket.put(name, bytes.clone()).await {
+        // The bucket has a truncated object.
+        Err(error) if error.kind() == ErrorKind::Corrupt => {
+            bucket.delete(name).await?;
+            bucket.put(name, bytes).await
+        }
+        put => put,
+    }
 }
 
 #[cfg(test)]

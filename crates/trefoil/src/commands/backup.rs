@@ -21,7 +21,7 @@ pub async fn backup(options: BackupOptions) -> Result<()> {
     storage.guard_mount(&config);
     storage.check_mount().await.context("nothing was copied")?;
     let (folder, tenant) = (store::folder_bucket(&options.folder)?, tenant(&options)?);
-    let (blocks, losses) = copy(&storage, &folder, tenant.as_ref()).await?;
+    let (blocks, losses) = copy(&storage, &folder, tenant.as_ref(), Damaged::Skip).await?;
     let documents = documents::backup(&storage, &folder, tenant.as_ref()).await?;
     println!("{} to {}", summary(blocks, &documents), options.folder.display());
     let token_file = config.token_file();
@@ -75,7 +75,7 @@ pub async fn restore(options: BackupOptions) -> Result<()> {
     // Requests to delete rows come first, so that nobody sees these rows, and again at the end, since a server may have
     // finished them before the last block arrived.
     documents::restore_deletes(&folder, &storage, tenant.as_ref()).await?;
-    let (blocks, losses) = copy(&folder, &storage, tenant.as_ref()).await?;
+    let (blocks, losses) = copy(&folder, &storage, tenant.as_ref(), Damaged::Copy).await?;
     documents::restore_deletes(&folder, &storage, tenant.as_ref()).await?;
     // Rules come last, and rulers read the catalogues before they start new ones. So no rule misses rows of the backup.
     let documents = documents::restore(&folder, &storage, tenant.as_ref()).await?;
@@ -105,8 +105,20 @@ fn tenant(options: &BackupOptions) -> Result<Option<Tenant>> {
     Ok(options.tenant.as_deref().map(Tenant::new).transpose()?)
 }
 
+/// What a copy does with blocks whose content differs from their hash. They count as losses in both cases.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Damaged {
+    Skip,
+    Copy,
+}
+
 /// Copies the blocks of all signals. Returns also the messages about blocks that the source has lost.
-async fn copy(from: &Bucket, to: &Bucket, tenant: Option<&Tenant>) -> Result<(CopyStats, Vec<String>)> {
+async fn copy(
+    from: &Bucket,
+    to: &Bucket,
+    tenant: Option<&Tenant>,
+    damaged: Damaged,
+) -> Result<(CopyStats, Vec<String>)> {
     let (mut sum, mut losses) = (CopyStats::default(), Vec::new());
     for signal in Signal::ALL {
         let mut bar = None;
@@ -117,6 +129,9 @@ async fn copy(from: &Bucket, to: &Bucket, tenant: Option<&Tenant>) -> Result<(Co
         let mut copy = BlockCopy::new(from, to, signal, tenant).await?;
         while copy.missing_range().is_some() {
             copy.copy_next(&mut on_progress).await?;
+        }
+        if damaged == Damaged::Copy {
+            copy.copy_damaged().await?;
         }
         losses.extend(copy.check_complete().err().map(|error| error.to_string()));
         let stats = copy.stats();

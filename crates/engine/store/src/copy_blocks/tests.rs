@@ -87,6 +87,27 @@ async fn lost_blocks_fail_a_copy_after_the_others_and_return_from_a_backup() {
 }
 
 #[tokio::test]
+async fn a_damaged_block_fails_each_backup_and_is_moved_as_it_is() {
+    let (from, to, tenant) = (Bucket::memory(), Bucket::memory(), Tenant::single());
+    let (damaged, kept) = (add(&from, &tenant, 1).await, add(&from, &tenant, 2).await);
+    let mut bytes = from.get(&damaged).await.unwrap().to_vec();
+    bytes[10] ^= 1;
+    from.delete(&damaged).await.unwrap();
+    from.put(&damaged, bytes.clone().into()).await.unwrap();
+    for _ in 0..2 {
+        let error = copy_blocks(&from, &to, Signal::Line, None, |_, _| {}).await.unwrap_err();
+        assert!(error.to_string().ends_with(&format!(": {damaged}")), "{error}");
+        assert_eq!(names(&to, &tenant).await, BTreeSet::from([kept.clone()]));
+    }
+
+    let mut moving = BlockCopy::new(&from, &to, Signal::Line, None).await.unwrap();
+    moving.copy_next(|_, _| {}).await.unwrap();
+    moving.hand_over_losses().await.unwrap();
+    assert_eq!(to.get(&damaged).await.unwrap(), bytes);
+    assert_eq!(names(&to, &tenant).await, BTreeSet::from([damaged, kept]));
+}
+
+#[tokio::test]
 async fn one_tenant_is_copied_into_a_bucket_with_others() {
     let (from, to) = (Bucket::memory(), Bucket::memory());
     let [blue, red] = ["blue", "red"].map(|name| Tenant::new(name).unwrap());
