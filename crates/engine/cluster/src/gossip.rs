@@ -14,6 +14,7 @@ use crate::join::{JoinAddresses, JoinTargets};
 use crate::member::{Member, State};
 use crate::members::Members;
 use crate::membership::{Digest, MemberStatus, Membership, News, ROUND_NS, Reply};
+use crate::peer_clocks::{ClockReading, RoundTrip};
 use crate::rpc::is_refused;
 use crate::transport::{Request, Service, Transport};
 use crate::view::View;
@@ -101,6 +102,9 @@ struct Answer {
     has_seen_mark: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     notices: Option<Notices>,
+    /// Only answers have the time, because only the caller knows how long a message has travelled.
+    #[serde(default)]
+    clock: Option<ClockReading>,
 }
 
 /// The node that sends a message.
@@ -175,6 +179,7 @@ impl Gossip {
 
     /// Counts the heartbeat, and starts exchanges with a few members.
     fn begin_round(self: &Arc<Self>, exchanges: &mut task::Group) {
+        self.members.clock_samples().retain_members(&self.members.view());
         let begin = |membership: &mut Membership, now_ns| membership.begin_round(now_ns, &mut rand::rng());
         for peer in self.members.change(begin) {
             let gossip = self.clone();
@@ -313,8 +318,14 @@ impl Gossip {
     async fn send(&self, address: &str, call: &Call) -> Result<Answer> {
         let body = encode(call)?;
         let request = Request { operation: OPERATION, body, timeout: CALL_TIMEOUT };
+        let sent_ns = self.members.clock().monotonic_ns();
         let answer: Answer = decode(&self.transport.send(address, request).await?)?;
+        let round_trip = RoundTrip { sent_ns, answered_ns: self.members.clock().monotonic_ns() };
         self.check(&answer.from)?;
+        if let Some(reading) = answer.clock {
+            let SenderInfo { name, incarnation, .. } = &answer.from;
+            self.members.clock_samples().note(name, *incarnation, reading, round_trip);
+        }
         Ok(answer)
     }
 
@@ -340,7 +351,8 @@ impl Gossip {
             }
             Message::Notices => Reply::default(),
         };
-        encode(&Answer { from: self.speaker(), reply, has_seen_mark, notices })
+        let clock = Some(ClockReading::of(self.members.clock()));
+        encode(&Answer { from: self.speaker(), reply, has_seen_mark, notices, clock })
     }
 }
 

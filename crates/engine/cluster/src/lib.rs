@@ -25,6 +25,7 @@ pub mod memory_network;
 pub mod node;
 pub mod operate;
 pub mod own_disk;
+pub mod peer_clocks;
 pub mod reach;
 pub mod replicate;
 pub mod report;

@@ -3,10 +3,11 @@
 use crate::disks::Disk;
 use crate::member::{Member, Role, State};
 use crate::membership::{Membership, NameConflict, News};
+use crate::peer_clocks::{ClockSamples, PeerClock};
 use crate::reach::{Reach, Reaches};
 use crate::view::{View, ViewReceiver};
 use base::Clock;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use rand::seq::SliceRandom as _;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -24,6 +25,7 @@ struct Inner {
     membership: Mutex<Membership>,
     view: watch::Sender<Arc<View>>,
     reaches: Reaches,
+    clock_samples: Mutex<ClockSamples>,
 }
 
 /// Unix time that does not follow when somebody sets the clock of the host. Otherwise, all other members would be silent for too long
@@ -52,7 +54,8 @@ impl Members {
         let now_ns = clock.now_ns();
         let membership = Membership::new(own, now_ns);
         let view = watch::Sender::new(Arc::new(View::new(&membership, now_ns)));
-        Self(Arc::new(Inner { clock, membership: Mutex::new(membership), view, reaches: Reaches::default() }))
+        let (membership, reaches) = (Mutex::new(membership), Reaches::default());
+        Self(Arc::new(Inner { clock, membership, view, reaches, clock_samples: Mutex::default() }))
     }
 
     /// The current view.
@@ -92,6 +95,21 @@ impl Members {
         members
             .sort_by_cached_key(|member| std::cmp::Reverse(xxh3_64_with_seed(member.name.as_bytes(), seed)));
         members
+    }
+
+    /// The clocks of the healthy peers, compared with this node's wall clock now. Peers of an older release are missing, and so are
+    /// those that have not answered this process yet.
+    pub fn peer_clocks(&self) -> Vec<PeerClock> {
+        let view = self.view();
+        self.clock_samples().compare(&view, self.clock())
+    }
+
+    pub(crate) fn clock_samples(&self) -> MutexGuard<'_, ClockSamples> {
+        self.0.clock_samples.lock()
+    }
+
+    pub(crate) fn clock(&self) -> &Clock {
+        &self.0.clock.clock
     }
 
     /// This node's record.
