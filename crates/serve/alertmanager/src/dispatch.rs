@@ -310,6 +310,16 @@ impl Dispatcher {
         }
     }
 
+    /// Lets no group that was notified wait longer than its `group_interval` from `now_ns`, after the clock has been set back.
+    pub fn date_back(&mut self, now_ns: i64) {
+        for group in self.groups.values_mut().filter(|group| group.has_been_notified) {
+            let due_ns = now_ns.saturating_add(group.route.group_interval.ns());
+            if due_ns < group.next_ns {
+                self.queues.set_due(group, due_ns);
+            }
+        }
+    }
+
     /// Takes the groups that are due at `now_ns`. Each is due again after its `group_interval`.
     pub fn take_due(&mut self, now_ns: i64) -> Vec<DueGroup> {
         self.take_some_due(now_ns, usize::MAX, &mut |_, _| true).0

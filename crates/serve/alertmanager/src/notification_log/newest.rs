@@ -367,6 +367,21 @@ impl NotificationLog {
         std::mem::take(&mut self.losses)
     }
 
+    /// Dates the entries from after `now_ns` back to it. The clock has been set back then, and they would hide all later ones.
+    pub fn date_back(&mut self, now_ns: i64) {
+        for has_firing in [false, true] {
+            let future = (has_firing, now_ns.saturating_add(1), Key::default())
+                ..=(has_firing, i64::MAX, [u64::MAX; 3]);
+            for place @ (_, _, key) in self.order.range(future).copied().collect::<Vec<_>>() {
+                let Some(entry) = self.entries.get_mut(&key) else { continue };
+                entry.sent_ns = now_ns;
+                entry.since_ns.iter_mut().for_each(|since_ns| *since_ns = now_ns.min(*since_ns));
+                self.order.remove(&place);
+                self.order.insert((has_firing, now_ns, key));
+            }
+        }
+    }
+
     /// Forgets notifications before `time_ns`.
     pub fn remove_before(&mut self, time_ns: i64) {
         for has_firing in [false, true] {

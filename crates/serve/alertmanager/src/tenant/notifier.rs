@@ -118,7 +118,12 @@ impl AlertmanagerState {
             self.log_later(vec![entry]);
         }
         let mut in_flight = self.in_flight.lock();
-        if now_ns >= in_flight.next_review_ns {
+        state.log.date_back(now_ns);
+        let is_clock_set_back = now_ns < in_flight.next_review_ns - REVIEW_INTERVAL_NS;
+        if is_clock_set_back {
+            state.dispatcher.date_back(now_ns);
+        }
+        if now_ns >= in_flight.next_review_ns || is_clock_set_back {
             in_flight.next_review_ns = now_ns + REVIEW_INTERVAL_NS;
             state.alerts.review_overdue();
             state.log.remove_before(now_ns - notification_log::RETENTION_NS);

@@ -202,3 +202,25 @@ async fn alerts_are_prolonged_in_place_of_their_sender() {
     assert_eq!(ends, [420, 600]);
     assert_eq!(names(&alertmanager, &AlertFilter::default()), ["A"]);
 }
+
+#[tokio::test]
+async fn a_clock_that_is_set_back_neither_holds_up_nor_repeats_notifications() {
+    let (url, mut requests) = server(&[(200, "")]).await;
+    let (environment, _) = faulty(&Bucket::memory());
+    let alertmanager = notify_once(&environment, &url).await;
+    environment.clock.advance(3600 * S);
+    pass_interval(&alertmanager);
+    for status in ["firing", "resolved"] {
+        assert!(next(&mut requests).await.1.contains(&format!(r#""status":"{status}""#)));
+    }
+    settle(&alertmanager).await;
+
+    environment.clock.advance(-3600 * S);
+    alertmanager.put(vec![posted("A", "page")]).unwrap();
+    alertmanager.shared.notify_due().await;
+    for _ in 0..3 {
+        pass_interval(&alertmanager);
+        settle(&alertmanager).await;
+    }
+    assert_eq!(std::iter::from_fn(|| requests.try_recv().ok()).count(), 1);
+}
