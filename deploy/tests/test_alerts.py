@@ -259,6 +259,7 @@ def test_object_store_unavailable_and_objects_put_back(tmp_path: Path) -> None:
     for name, value, alert in [
         ("trefoil_bucket_available", "0", "TrefoilObjectStoreUnavailable"),
         ("trefoil_bucket_repairs_total", "1", "TrefoilObjectsPutBack"),
+        ("trefoil_node_unfit", "1", "TrefoilNodeUnfit"),
     ]:
         changed = {key: value for key in quiet if key.startswith(f"{name}{{")}
         assert firing([quiet | changed] * READINGS, tmp_path) == {alert}

@@ -233,6 +233,14 @@ groups:
           summary: '{{ with $labels.pod }}{{ . }}{{ else }}{{ with $labels.instance }}{{ . }}{{ else }}A node{{ end }}{{ end }} does not answer.'
           impact: Other nodes take over its work. The failure of further nodes may reject pushes and hide new data.
           action: Start it again or replace it. The page /ring names the nodes. If it is not needed any more, remove the pod or the target of Prometheus.
+      - alert: TrefoilNodeUnfit
+        expr: max by (cluster, namespace, pod, instance, cause) (trefoil_node_unfit) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ with $labels.pod }}{{ . }}{{ else }}{{ $labels.instance }}{{ end }} is unfit because of its {{ $labels.cause }}.'
+          impact: Other nodes do its work. If none has its role, it may answer with a wrong time or with outdated tokens and silences.
+          action: '`trefoil cluster status` has the reason. Correct the time of its host, or its credentials and its connection to the object store.'
       - alert: TrefoilRowsAtRisk
         # Nodes that leave, return or start make up for missing copies within a minute or two.
         expr: min by (cluster, namespace) (trefoil_cluster_healthy) == 0

@@ -145,7 +145,8 @@ impl AlertDistributor {
 
 impl AlertSink for AlertDistributor {
     fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>) {
-        if messages.is_empty() {
+        // An evaluation that began before the clock stepped would send ends that have passed. The next ruler repeats the alerts.
+        if messages.is_empty() || self.owners.has_wrong_clock() {
             return;
         }
         let prepared = messages.iter().filter_map(|message| self.labels.apply(message.clone()));

@@ -423,7 +423,7 @@ impl ClusterNode {
         let view = self.members.view();
         view.ingesters().any(|status| {
             let member = &status.member;
-            let serves = member.is_ready || !member.reports();
+            let serves = (member.is_ready || !member.reports()) && member.unfitness.is_none();
             !view.is_own(&member.name) && status.is_healthy && member.is_active_ingester() && serves
         })
     }
@@ -431,7 +431,7 @@ impl ClusterNode {
     /// Waits until pushes can be stored, if this node receives any.
     async fn wait_for_ingester(&self) {
         let needs_ingesters = [Role::Distributor, Role::Querier, Role::Ruler];
-        if self.members.own().roles.iter().any(|role| needs_ingesters.contains(role)) {
+        if self.members.own().configured_roles().iter().any(|role| needs_ingesters.contains(role)) {
             self.readiness.send_replace(Some("waiting for an ingester"));
             // The sender lives as long as `self`.
             let _ = self.members.watch().wait_for(|view| !view.ring().names().is_empty()).await;

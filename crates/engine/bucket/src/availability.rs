@@ -1,9 +1,10 @@
 //! Knowledge of a process about whether its bucket answers.
 
+use crate::Access;
 use base::Error;
 use base::metrics::Gauge;
 use parking_lot::Mutex;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -13,6 +14,8 @@ pub struct Availability {
     outage: Mutex<Option<Outage>>,
     /// Number of answers and of their parts so far.
     answers: AtomicU64,
+    /// Whether the last request has failed, for each [`Access`].
+    failed: [AtomicBool; 2],
     gauge: Gauge,
 }
 
@@ -26,7 +29,17 @@ struct Outage {
 impl Availability {
     pub fn new(gauge: Gauge) -> Self {
         gauge.set(1.0);
-        Self { outage: Mutex::default(), answers: AtomicU64::new(0), gauge }
+        Self { outage: Mutex::default(), answers: AtomicU64::new(0), failed: Default::default(), gauge }
+    }
+
+    /// Notes the result of a request.
+    pub fn note_result(&self, access: Access, has_failed: bool) {
+        self.failed[access as usize].store(has_failed, Ordering::Relaxed);
+    }
+
+    /// Whether the last request with `access` has failed.
+    pub fn has_failed(&self, access: Access) -> bool {
+        self.failed[access as usize].load(Ordering::Relaxed)
     }
 
     /// Number that grows with each answer.

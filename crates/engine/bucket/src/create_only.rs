@@ -10,6 +10,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::time::timeout;
 
+/// Object that is there once [`Bucket::check_create_only`] has succeeded.
+pub(crate) const CHECK_NAME: &str = "create-only-check";
 /// Object that is there once [`Bucket::check_concurrent_creates`] has succeeded.
 const CONCURRENT_CHECK: &str = "create-only-check-concurrent";
 /// Writers that create one object at the same time, and how often they do. The first time, each may have to connect.
@@ -54,12 +56,11 @@ impl Bucket {
     /// [`ErrorKind::Invalid`] when the store overwrites, rejects such puts, or has no such bucket; otherwise as [`Self::put`].
     pub fn check_create_only(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
-            const NAME: &str = "create-only-check";
             if self.inner.backend.directory.is_some() {
                 return Ok(());
             }
             let address = self.address();
-            let first = self.put_new(NAME, Bytes::from_static(b"first")).await;
+            let first = self.put_new(CHECK_NAME, Bytes::from_static(b"first")).await;
             match first.as_ref().map_err(Error::kind) {
                 Ok(()) => {}
                 Err(ErrorKind::Conflict) => return Ok(()),
@@ -76,7 +77,7 @@ impl Bucket {
                 }
                 Err(_) => return first,
             }
-            match self.put_new(NAME, Bytes::from_static(b"second")).await {
+            match self.put_new(CHECK_NAME, Bytes::from_static(b"second")).await {
                 Err(error) if error.kind() == ErrorKind::Conflict => return Ok(()),
                 second => second?,
             }

@@ -14,6 +14,7 @@
 //! Only operations that all backends support are used: no reads from the end of an object (Azure), no
 //! conditional replacement (local directory), no conditional copy (S3). An object is uploaded in one request.
 
+mod access;
 mod availability;
 mod backend;
 mod changes;
@@ -37,6 +38,7 @@ mod request;
 mod temporary_files;
 mod write_failures;
 
+pub use access::Access;
 pub use changes::{ChangeMark, OtherServers};
 pub use collection::Collection;
 pub use disk_cache::page;

@@ -11,7 +11,7 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// Time that it has for this.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Object whose size a probe asks for. The answer that it does not exist is as good as any other.
-const PROBE_NAME: &str = "probe";
+pub(crate) const PROBE_NAME: &str = "probe";
 
 impl Bucket {
     /// Cause for which the bucket does not answer, as far as [`Bucket::unless_away`] has found out.

@@ -1,6 +1,7 @@
 //! Requests to a storage backend with timeouts and retries. Every request can be repeated: objects are
 //! immutable, and whoever creates one checks afterwards whether it won.
 
+use crate::Access;
 use crate::availability::Availability;
 use crate::backend::{Backend, Conflicts};
 use crate::fault_injection::FaultInjector;
@@ -168,6 +169,13 @@ impl RequestExecutor {
             // Callers use requests to find out whether an object exists, so these two are no failures.
             Err(e) if !matches!(e.kind(), ErrorKind::Missing | ErrorKind::Conflict) => metrics.failures.inc(),
             _ => self.availability.note_answer(),
+        }
+        let has_failed = response.as_ref().is_err_and(|error| error.kind() == ErrorKind::Unavailable);
+        match request.operation {
+            Operation::Upload => self.availability.note_result(Access::Write, has_failed),
+            // A bucket that rejects only deletions can be used.
+            Operation::Delete => {}
+            _ => self.availability.note_result(Access::Read, has_failed),
         }
         response
     }

@@ -32,22 +32,23 @@ impl WriteFailure {
 
     /// Notes the error of an attempt.
     pub fn set_cause(&self, error: &Error) {
-        *self.cause.lock() = public_cause(&error.to_string());
+        *self.cause.lock() = public_cause(&error.to_string()).unwrap_or_else(|| "the write fails".to_owned());
     }
 }
 
-fn public_cause(text: &str) -> String {
+/// The part of an error's `text` that anybody may see, if it is of a known kind.
+pub(crate) fn public_cause(text: &str) -> Option<String> {
     let word_after = |mark: &str| text.split_once(mark)?.1.split(|c: char| !c.is_ascii_alphanumeric()).next();
     let system_error = word_after("(os error ").and_then(|number| number.parse::<i32>().ok());
-    match (word_after("status code: "), word_after("<Code>"), system_error) {
+    Some(match (word_after("status code: "), word_after("<Code>"), system_error) {
         (Some(status), Some(code), _) => format!("the bucket answers {status} {code:.64}"),
         (Some(status), None, _) => format!("the bucket answers {status}"),
         (None, _, Some(number)) => std::io::Error::from_raw_os_error(number).to_string(),
         _ if ["no response to", "error sending request"].iter().any(|sign| text.contains(*sign)) => {
             "the bucket does not answer".to_owned()
         }
-        _ => "the write fails".to_owned(),
-    }
+        _ => return None,
+    })
 }
 
 impl Bucket {

@@ -2,12 +2,14 @@
 //!
 //! Each message says which cluster its sender belongs to. Nodes of another cluster are rejected with the reason.
 
+mod bucket_probes;
 mod metrics;
 mod notices;
 mod second_cluster;
 mod start;
 mod upkeep;
 
+use crate::fitness;
 use crate::identity::Identity;
 use crate::identity::presence::Presence;
 use crate::join::{JoinAddresses, JoinTargets};
@@ -49,6 +51,8 @@ const JOIN_INTERVAL: Duration = Duration::from_secs(30);
 const LONELY_JOIN_INTERVAL: Duration = Duration::from_secs(5);
 /// Most join addresses that are called in one search.
 const JOIN_CALLS_MAX: usize = 16;
+/// Further members that a node with a wrong clock calls in each round.
+const DISSENTER_CALLS_MAX: usize = 8;
 /// Time after which a node that finds nobody warns.
 const LONELY_WARNING: Duration = Duration::from_secs(300);
 
@@ -91,6 +95,8 @@ enum Message {
     News(News),
     /// Request for the [`Notices`] of the receiver.
     Notices,
+    /// Request to probe the bucket now, with a write or a read.
+    ProbeBucket { writes: bool },
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -105,6 +111,9 @@ struct Answer {
     /// Only answers have the time, because only the caller knows how long a message has travelled.
     #[serde(default)]
     clock: Option<ClockReading>,
+    /// The probe for a [`Message::ProbeBucket`] has succeeded.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    can_use_bucket: bool,
 }
 
 /// The node that sends a message.
@@ -154,6 +163,7 @@ impl Gossip {
             let mut exchanges = task::Group::new();
             let mut view = self.members.view();
             let mut search = std::pin::pin!(self.search());
+            let mut bucket_watch = std::pin::pin!(self.watch_bucket());
             let mut upkeep = std::pin::pin!(self.upkeep());
             loop {
                 tokio::select! {
@@ -165,6 +175,7 @@ impl Gossip {
                     }
                     Some(_) = exchanges.join_next() => {}
                     () = &mut search => {}
+                    () = &mut bucket_watch => {}
                     error = &mut upkeep => return error,
                     Ok(()) = conflict.changed() => {
                         let other = conflict.borrow_and_update().clone();
@@ -179,9 +190,20 @@ impl Gossip {
 
     /// Counts the heartbeat, and starts exchanges with a few members.
     fn begin_round(self: &Arc<Self>, exchanges: &mut task::Group) {
-        self.members.clock_samples().retain_members(&self.members.view());
+        self.members.clock_readings().retain_members(&self.members.view());
         let begin = |membership: &mut Membership, now_ns| membership.begin_round(now_ns, &mut rand::rng());
-        for peer in self.members.change(begin) {
+        let mut peers = self.members.change(begin);
+        self.members.judge_fitness();
+        if self.members.own().is_unfit_by(fitness::CLOCK) {
+            // Their clocks may have made the same step since they were asked.
+            let view = self.members.view();
+            let names = fitness::dissenters(self.members.peer_clocks()).take(DISSENTER_CALLS_MAX);
+            let dissenters = names.filter_map(|name| Some(view.member(&name)?.member.clone()));
+            let further: Vec<_> =
+                dissenters.filter(|other| peers.iter().all(|peer| peer.name != other.name)).collect();
+            peers.extend(further);
+        }
+        for peer in peers {
             let gossip = self.clone();
             exchanges.spawn_job("gossip_exchange", async move { gossip.exchange_with(&peer).await });
         }
@@ -293,6 +315,8 @@ impl Gossip {
         let digest = self.members.read(|membership, _| membership.digest());
         let Answer { from, reply, .. } = self.call(address, Message::Digest(digest)).await?;
         self.merge(reply.news);
+        // Before the own record is sent, so that a node that starts with a wrong clock gets no work.
+        self.members.judge_fitness();
         if !reply.wanted.is_empty() {
             let news = self.members.read(|membership, now_ns| membership.news_of(&reply.wanted, now_ns));
             self.call(address, Message::News(news)).await?;
@@ -324,7 +348,7 @@ impl Gossip {
         self.check(&answer.from)?;
         if let Some(reading) = answer.clock {
             let SenderInfo { name, incarnation, .. } = &answer.from;
-            self.members.clock_samples().note(name, *incarnation, reading, round_trip);
+            self.members.clock_readings().note(name, *incarnation, reading, round_trip);
         }
         Ok(answer)
     }
@@ -341,6 +365,10 @@ impl Gossip {
         let own = self.members.own();
         let has_seen_mark = identity.check_mark(&own.name, &from.cluster, &from.name, &self.bucket).await?;
         let notices = matches!(message, Message::Notices).then(|| self.own_notices());
+        let can_use_bucket = match message {
+            Message::ProbeBucket { writes } => self.probe_for_peer(writes).await,
+            _ => false,
+        };
         let reply = match message {
             Message::Digest(digest) => {
                 self.members.read(|membership, now_ns| membership.reply(&digest, now_ns))
@@ -349,10 +377,10 @@ impl Gossip {
                 self.merge(news);
                 Reply::default()
             }
-            Message::Notices => Reply::default(),
+            Message::Notices | Message::ProbeBucket { .. } => Reply::default(),
         };
         let clock = Some(ClockReading::of(self.members.clock()));
-        encode(&Answer { from: self.speaker(), reply, has_seen_mark, notices, clock })
+        encode(&Answer { from: self.speaker(), reply, has_seen_mark, notices, clock, can_use_bucket })
     }
 }
 

@@ -10,6 +10,7 @@ mod checked_json;
 pub mod disk_list;
 pub mod disks;
 pub mod distribute;
+pub mod fitness;
 pub mod gather;
 pub mod gossip;
 pub mod handoff;

@@ -1,5 +1,7 @@
 //! The record that a node publishes about itself.
 
+pub mod unfitness;
+
 use crate::disks::{CopySet, Disk};
 use crate::reach::Reach;
 pub use config::Role;
@@ -7,6 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use unfitness::Unfitness;
 
 /// Version of the protocol between nodes that this program speaks. Version 2 has [`crate::distribute::APPEND_PART`], version 3
 /// [`crate::report::REPORT`] and the fields of [`Member`] about disks. Nodes of version 4 announce their changes of documents, and
@@ -45,7 +48,7 @@ pub struct Member {
     /// Availability zone; empty where there are none.
     #[serde(default)]
     pub zone: String,
-    /// Tasks that the node takes on.
+    /// Tasks that the node takes on now. An unfit node leaves out those that it has given up.
     #[serde(deserialize_with = "known_roles")]
     pub roles: Vec<Role>,
     /// Phase of its life.
@@ -83,6 +86,9 @@ pub struct Member {
     /// Clients are sent to it. Nodes of an older release do not tell.
     #[serde(default)]
     pub is_ready: bool,
+    /// The reason for which it is worse off than its peers, if it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unfitness: Option<Unfitness>,
     /// Fields that only newer programs know. Others get them from this node as they are.
     #[serde(flatten)]
     pub unknown: BTreeMap<String, Value>,
@@ -122,6 +128,7 @@ impl Member {
             released: BTreeMap::new(),
             has_written_all: false,
             is_ready: false,
+            unfitness: None,
             unknown: BTreeMap::new(),
         }
     }

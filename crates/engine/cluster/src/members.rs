@@ -1,16 +1,19 @@
 //! The members as all parts of a process share them.
 
 use crate::disks::Disk;
+use crate::fitness::{self, BucketTrial, Judge};
 use crate::member::{Member, Role, State};
 use crate::membership::{Membership, NameConflict, News};
-use crate::peer_clocks::{ClockSamples, PeerClock};
+use crate::peer_clocks::{ClockReadings, PeerClock};
 use crate::reach::{Reach, Reaches};
 use crate::view::{View, ViewReceiver};
 use base::Clock;
+use base::unit::SECOND_NS;
 use parking_lot::{Mutex, MutexGuard};
 use rand::seq::SliceRandom as _;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use tokio::sync::watch;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
@@ -25,7 +28,11 @@ struct Inner {
     membership: Mutex<Membership>,
     view: watch::Sender<Arc<View>>,
     reaches: Reaches,
-    clock_samples: Mutex<ClockSamples>,
+    clock_readings: Mutex<ClockReadings>,
+    /// Locked before all others.
+    judge: Mutex<Judge>,
+    /// [`SteadyClock::offset_ns`] of the last judgement whose result is in the view.
+    judged_offset_ns: AtomicI64,
 }
 
 /// Unix time that does not follow when somebody sets the clock of the host. Otherwise, all other members would be silent for too long
@@ -41,6 +48,11 @@ impl SteadyClock {
         Self { start_ns: clock.now_ns(), monotonic_start_ns: clock.monotonic_ns(), clock }
     }
 
+    /// The wall clock minus the monotonic one.
+    fn offset_ns(&self) -> i64 {
+        self.clock.now_ns().saturating_sub(self.clock.monotonic_ns())
+    }
+
     /// Time in Unix nanoseconds.
     fn now_ns(&self) -> i64 {
         self.start_ns.saturating_add(self.clock.monotonic_ns() - self.monotonic_start_ns)
@@ -54,13 +66,48 @@ impl Members {
         let now_ns = clock.now_ns();
         let membership = Membership::new(own, now_ns);
         let view = watch::Sender::new(Arc::new(View::new(&membership, now_ns)));
-        let (membership, reaches) = (Mutex::new(membership), Reaches::default());
-        Self(Arc::new(Inner { clock, membership, view, reaches, clock_samples: Mutex::default() }))
+        let offset_ns = clock.offset_ns();
+        Self(Arc::new(Inner {
+            clock,
+            membership: Mutex::new(membership),
+            view,
+            reaches: Reaches::default(),
+            clock_readings: Mutex::default(),
+            judge: Mutex::new(Judge::new(offset_ns)),
+            judged_offset_ns: AtomicI64::new(offset_ns),
+        }))
     }
 
     /// The current view.
     pub fn view(&self) -> Arc<View> {
         self.0.view.borrow().clone()
+    }
+
+    /// The current view, in which this node has given up its roles if its clock has just stepped away. A caller that reads the
+    /// time first and the view afterwards never works under a wrong clock.
+    pub fn judged_view(&self) -> Arc<View> {
+        let judged_offset_ns = self.0.judged_offset_ns.load(Ordering::Acquire);
+        if self.0.clock.offset_ns().abs_diff(judged_offset_ns) > SECOND_NS.unsigned_abs() {
+            self.judge_fitness();
+        }
+        self.view()
+    }
+
+    /// Compares this node with its peers, and publishes the result in its record.
+    pub(crate) fn judge_fitness(&self) {
+        let mut judge = self.0.judge.lock();
+        let offset_ns = self.0.clock.offset_ns();
+        let (unfitness, own) = (judge.judge(&self.view(), &self.peer_clocks(), offset_ns), self.own());
+        if unfitness != own.unfitness {
+            fitness::log_change(own.unfitness.as_ref(), unfitness.as_ref());
+            self.update_own(|own| own.set_unfitness(unfitness));
+        }
+        self.0.judged_offset_ns.store(offset_ns, Ordering::Release);
+    }
+
+    /// Reads or changes the results of probes of the bucket. They count from the next judgement on.
+    pub(crate) fn bucket_trial<R>(&self, change: impl FnOnce(&mut BucketTrial) -> R) -> R {
+        change(&mut self.0.judge.lock().bucket)
     }
 
     /// The current view with notification of changes.
@@ -70,7 +117,7 @@ impl Members {
 
     /// Members that take on tasks of `role` now, in random order, so that their load is even.
     pub fn with_role(&self, role: Role) -> Vec<Arc<Member>> {
-        let view = self.view();
+        let view = self.judged_view();
         let healthy = view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);
         let active = healthy.filter(|member| member.state == State::Active && member.roles.contains(&role));
         let mut members: Vec<_> = active.cloned().collect();
@@ -101,11 +148,11 @@ impl Members {
     /// those that have not answered this process yet.
     pub fn peer_clocks(&self) -> Vec<PeerClock> {
         let view = self.view();
-        self.clock_samples().compare(&view, self.clock())
+        self.clock_readings().compare(&view, self.clock())
     }
 
-    pub(crate) fn clock_samples(&self) -> MutexGuard<'_, ClockSamples> {
-        self.0.clock_samples.lock()
+    pub(crate) fn clock_readings(&self) -> MutexGuard<'_, ClockReadings> {
+        self.0.clock_readings.lock()
     }
 
     pub(crate) fn clock(&self) -> &Clock {

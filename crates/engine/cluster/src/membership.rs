@@ -10,7 +10,7 @@
 mod known_disks;
 
 use crate::disks::Disk;
-use crate::member::{Member, Role, State};
+use crate::member::{Member, Role, State, unfitness};
 use crate::ring::Ring;
 use rand::RngExt;
 use rand::seq::IteratorRandom as _;
@@ -366,10 +366,12 @@ impl Entry {
 pub fn leaders(members: &[MemberStatus]) -> impl Iterator<Item = Arc<str>> + Clone {
     let active =
         move || members.iter().filter(|status| status.is_healthy && status.member.is_active_ingester());
-    let read_only = active().filter(|status| status.member.read_only).count();
+    // A node without the bucket cannot flush, so its memory would fill up.
+    let is_read_only = |member: &Member| member.read_only || member.is_unfit_by(unfitness::BUCKET);
+    let read_only = active().filter(|status| is_read_only(&status.member)).count();
     let is_ignored = read_only * 3 > active().count();
     active()
-        .filter(move |status| is_ignored || !status.member.read_only)
+        .filter(move |status| is_ignored || !is_read_only(&status.member))
         .map(|status| status.member.name.clone())
 }
 

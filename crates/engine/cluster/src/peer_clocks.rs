@@ -48,20 +48,20 @@ pub(crate) struct RoundTrip {
 
 /// The newest sample of each peer.
 #[derive(Debug, Default)]
-pub(crate) struct ClockSamples(BTreeMap<Arc<str>, Sample>);
+pub(crate) struct ClockReadings(BTreeMap<Arc<str>, TimedReading>);
 
 #[derive(Debug)]
-struct Sample {
+struct TimedReading {
     incarnation: u64,
     reading: ClockReading,
     round_trip: RoundTrip,
 }
 
-impl ClockSamples {
+impl ClockReadings {
     /// Notes the `reading` in an answer of the process that has `name` and `incarnation`.
     pub fn note(&mut self, name: &Arc<str>, incarnation: u64, reading: ClockReading, round_trip: RoundTrip) {
         if round_trip.answered_ns - round_trip.sent_ns <= ROUND_TRIP_MAX_NS {
-            self.0.insert(name.clone(), Sample { incarnation, reading, round_trip });
+            self.0.insert(name.clone(), TimedReading { incarnation, reading, round_trip });
         }
     }
 
@@ -73,7 +73,7 @@ impl ClockSamples {
     /// Compares the healthy peers in `view` with `clock`, ordered by name.
     pub fn compare(&self, view: &View, clock: &Clock) -> Vec<PeerClock> {
         let (wall_ns, monotonic_ns) = (clock.now_ns(), clock.monotonic_ns());
-        let compare = |(name, sample): (&Arc<str>, &Sample)| {
+        let compare = |(name, sample): (&Arc<str>, &TimedReading)| {
             let status = view.member(name).filter(|status| status.is_healthy && !view.is_own(name))?;
             let RoundTrip { sent_ns, answered_ns } = sample.round_trip;
             let own_then_ns = wall_ns.saturating_sub(monotonic_ns - sent_ns.midpoint(answered_ns));

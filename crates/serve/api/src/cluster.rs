@@ -28,7 +28,7 @@ const POLICY_PATH: &str = "/with-label-policy";
 
 /// Members of the cluster, and the way to them.
 pub trait Cluster: Send + Sync {
-    /// Returns the reason in one line if this process does not take part in the cluster yet.
+    /// Returns the reason in one line if this process does not take part in the cluster yet, or is unfit.
     ///
     /// # Errors
     /// The reason.
@@ -36,6 +36,12 @@ pub trait Cluster: Send + Sync {
 
     /// Whether this process has `role`.
     fn has_role(&self, role: Role) -> bool;
+
+    /// Whether this process has left `role` to others, because it is unfit.
+    fn has_withdrawn(&self, role: Role) -> bool {
+        let _ = role;
+        false
+    }
 
     /// Passes `request` on to a member with `role`.
     fn forward(&self, role: Role, request: Request) -> BoxFuture<'_, Response>;
@@ -199,13 +205,13 @@ pub fn keep_uri(request: &mut Request) {
     request.extensions_mut().insert(ReceivedUri(uri));
 }
 
-/// Lets members with `role` answer requests to `endpoints` if this process does not have it.
+/// Lets members with `role` answer requests to `endpoints` if this process does not have it, or has withdrawn it.
 pub fn on_role<S: Clone + Send + Sync + 'static>(
     cluster: &Arc<dyn Cluster>,
     role: Role,
     endpoints: Router<S>,
 ) -> Router<S> {
-    match cluster.has_role(role) {
+    match cluster.is_alone() && cluster.has_role(role) {
         true => endpoints,
         false => endpoints.route_layer(from_fn_with_state((cluster.clone(), role), forward)),
     }
@@ -231,9 +237,15 @@ pub async fn ask_owner(cluster: &dyn Cluster, role: Role, work: String, mut requ
 async fn forward(
     State((cluster, role)): State<(Arc<dyn Cluster>, Role)>,
     mut request: Request,
-    _: Next,
+    next: Next,
 ) -> Response {
-    if request.headers().contains_key(&FORWARDED) {
+    let has_withdrawn = cluster.has_withdrawn(role);
+    if cluster.has_role(role) && !has_withdrawn {
+        return next.run(request).await;
+    }
+    // Its sender will learn of the new owner within seconds. Any other member would answer as if it were the owner.
+    let is_for_former_owner = has_withdrawn && request.headers().contains_key(&FOR_OWNER);
+    if is_for_former_owner || request.headers().contains_key(&FORWARDED) {
         return no_member(role);
     }
     request.headers_mut().insert(FORWARDED, HeaderValue::from_static("1"));

@@ -85,7 +85,9 @@ fn print(status: &Status) -> Result<()> {
     }
     let colors = Colors::stdout();
     status.problems.iter().for_each(|problem| println!("{}", colors.warning(problem)));
-    bail!("the cluster is not healthy: data is missing, or the loss of one more node may lose data")
+    bail!(
+        "the cluster is not healthy: data is missing, the loss of one more node may lose data, or a node is unfit"
+    )
 }
 
 async fn confirm_loss(options: ConfirmLossOptions) -> Result<()> {

@@ -28,6 +28,7 @@ mod deletes;
 mod detail;
 mod diagnosis;
 mod earlier_release;
+mod fitness;
 mod grafana;
 mod harness;
 mod import_loki;

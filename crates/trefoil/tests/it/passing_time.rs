@@ -233,10 +233,13 @@ async fn a_cluster_stays_together_while_time_passes_and_one_clock_is_set_apart()
 
     c.step_clock(3 * MINUTE_NS);
     clock.advance_in_steps(4 * MINUTE, Duration::from_secs(3)).await;
-    for (node, ahead_minutes) in [(&a, 0), (&b, 0), (&c, 3)] {
+    for node in [&a, &b, &c] {
+        // The node with the wrong clock passes the query on.
         let ahead_ns = time_of(node).await - now_ns();
-        assert_eq!((ahead_ns + MINUTE_NS / 2) / MINUTE_NS, ahead_minutes);
-        assert_eq!(node.get_as("a", "/cluster/status").await.unwrap()["problems"], json!([]));
+        assert_eq!((ahead_ns + MINUTE_NS / 2) / MINUTE_NS, 0);
+        let status = node.get_as("a", "/cluster/status").await.unwrap();
+        let [problem] = &status["problems"].as_array().unwrap()[..] else { panic!("{status}") };
+        assert!(problem.as_str().unwrap().starts_with("c is unfit: its clock is 3m"), "{problem}");
     }
 
     a.terminate().await;

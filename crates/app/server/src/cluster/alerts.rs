@@ -9,6 +9,7 @@ use api::alerts::work_name;
 use base::{Clock, Error, ErrorKind, Result};
 use bytes::Bytes;
 use cluster::Members;
+use cluster::fitness;
 use cluster::member::Role;
 use cluster::rpc::{Client, Services, is_refused};
 use cluster::transport::{Request, Service, Transport as _};
@@ -94,6 +95,13 @@ impl AlertmanagerOwners {
             Some(_) => Arc::new(move |tenant| members.owns(Role::Ruler, &work_name(tenant))),
             None => Arc::new(|_| true),
         }
+    }
+
+    /// Whether this process has left its rules to others because its clock is wrong.
+    pub fn has_wrong_clock(&self) -> bool {
+        let view = self.members.judged_view();
+        let own = view.member(view.own_name()).map(|own| &own.member);
+        own.is_some_and(|own| own.is_unfit_by(fitness::CLOCK) && own.has_withdrawn(Role::Ruler))
     }
 
     /// Lets other nodes send alerts to `service`.

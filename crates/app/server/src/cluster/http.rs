@@ -6,6 +6,7 @@ use crate::stores::Stores;
 use api::cluster::{Cluster, ClusterHealth, JoinAddressInfo, MemberInfo, Request, Response, no_member};
 use bucket::Bucket;
 use cluster::Members;
+use cluster::fitness;
 use cluster::gossip::{Gossip, Notices};
 use cluster::handoff::Handoff;
 use cluster::identity::presence::Presence;
@@ -38,7 +39,7 @@ impl HttpCluster {
             stores,
             bucket: node.disks.bucket().clone(),
             members: node.members.clone(),
-            own_roles: node.members.own().roles.clone(),
+            own_roles: node.members.own().configured_roles(),
             readiness: node.readiness.subscribe(),
             handoff: node.handoff.get().cloned(),
             older_blocks,
@@ -97,11 +98,18 @@ impl HttpCluster {
 
 impl Cluster for HttpCluster {
     fn ready(&self) -> base::Result<()> {
-        self.readiness.borrow().map_or(Ok(()), |waits_for| Err(base::Error::unavailable(waits_for)))
+        let waits_for = self.readiness.borrow().map(str::to_owned);
+        let reason = fitness::unreadiness(&self.members.judged_view()).or(waits_for);
+        reason.map_or(Ok(()), |reason| Err(base::Error::unavailable(reason)))
     }
 
     fn has_role(&self, role: Role) -> bool {
         self.own_roles.contains(&role)
+    }
+
+    fn has_withdrawn(&self, role: Role) -> bool {
+        let view = self.members.judged_view();
+        view.member(view.own_name()).is_some_and(|own| own.member.has_withdrawn(role))
     }
 
     fn forward(&self, role: Role, request: Request) -> BoxFuture<'_, Response> {
@@ -127,7 +135,9 @@ impl Cluster for HttpCluster {
 
     fn position(&self, role: Role) -> (usize, usize) {
         let (view, own) = (self.members.view(), self.members.own().name.clone());
-        let peers = view.members().iter().filter(|status| status.member.roles.contains(&role));
+        // Positions stay the same while a member is unfit.
+        let has_role = |member: &Member| member.roles.contains(&role) || member.has_withdrawn(role);
+        let peers = view.members().iter().filter(|status| has_role(&status.member));
         (peers.clone().filter(|status| status.member.name < own).count(), peers.count())
     }
 
@@ -146,7 +156,7 @@ impl Cluster for HttpCluster {
                 },
                 address: member.address.clone(),
                 zone: member.zone.clone(),
-                roles: member.roles.clone(),
+                roles: member.configured_roles(),
                 is_read_only: member.read_only,
                 registered_ns: member.registered_ns,
                 heard_ns: status.heard_ns,
@@ -185,6 +195,8 @@ impl Cluster for HttpCluster {
             let mut problems = notices.problems();
             problems.extend(health.problems.iter().map(ToString::to_string));
             let view = self.members.view();
+            // The answers with the notices have renewed the samples of all clocks.
+            problems.extend(fitness::problems(&view, &self.members.peer_clocks()));
             let mut notes = notices.notes(self.members.read(|_, now_ns| now_ns));
             if handoff.copies() <= 1 || view.ingester_count() <= 1 {
                 notes.push("unflushed data is on the disk of a single ingester".to_owned());

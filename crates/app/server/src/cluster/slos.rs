@@ -3,7 +3,7 @@
 use base::{Error, Result};
 use bytes::Bytes;
 use cluster::Members;
-use cluster::member::Role;
+use cluster::member::{Role, State};
 use cluster::rpc::{Client, Services};
 use cluster::transport::{Request, Service, Transport as _};
 use futures_util::future::{BoxFuture, join_all};
@@ -34,8 +34,9 @@ impl SloPeers {
 
     /// Returns the indicators of the rulers that answer, if this node is a distributor.
     pub async fn span_slis(&self) -> Vec<SpanSli> {
-        let view = self.members.view();
-        if !self.members.with_role(Role::Distributor).iter().any(|member| view.is_own(&member.name)) {
+        let (view, own) = (self.members.view(), self.members.own());
+        // An unfit distributor still gets spans over gRPC.
+        if own.state != State::Active || !own.configured_roles().contains(&Role::Distributor) {
             return Vec::new();
         }
         let rulers = self.members.with_role(Role::Ruler);

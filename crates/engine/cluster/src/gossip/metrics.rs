@@ -1,5 +1,6 @@
 //! Metrics of the members, under the names that Loki's dashboards use.
 
+use crate::fitness;
 use crate::health::{Health, Problem};
 use crate::losses::Losses;
 use crate::member::{Role, State};
@@ -33,6 +34,14 @@ static LOSSES: Metric = Metric::gauge(
     &["kind"],
 );
 
+static UNFIT: Metric = Metric::gauge(
+    "trefoil_node_unfit",
+    "Whether this node is worse off than its peers, because of its clock or its access to the bucket.",
+    &["cause"],
+);
+
+/// Causes of unfitness in the order of their gauges.
+const CAUSES: [&str; 2] = [fitness::CLOCK, fitness::BUCKET];
 /// Kinds of losses in the order of [`Losses::counts`].
 const LOSS_KINDS: [&str; 3] = ["directory", "block", "disk"];
 /// Time between two updates of the gauges of losses.
@@ -55,6 +64,7 @@ pub struct MemberMetrics {
     all: Gauge,
     healthy: Gauge,
     losses: [Gauge; 3],
+    unfit: [Gauge; 2],
 }
 
 impl MemberMetrics {
@@ -66,6 +76,7 @@ impl MemberMetrics {
             all: registry.gauge(&CLUSTER_MEMBERS, &[]),
             healthy: registry.gauge(&HEALTHY, &[]),
             losses: LOSS_KINDS.map(|kind| registry.gauge(&LOSSES, &[kind])),
+            unfit: CAUSES.map(|cause| registry.gauge(&UNFIT, &[cause])),
         }
     }
 
@@ -94,6 +105,10 @@ impl MemberMetrics {
     /// Shows `view`.
     pub fn update(&self, view: &View) {
         self.all.set(view.members().len() as f64);
+        for (cause, gauge) in CAUSES.iter().zip(&self.unfit) {
+            let is_unfit = view.member(view.own_name()).is_some_and(|own| own.member.is_unfit_by(cause));
+            gauge.set(f64::from(u8::from(is_unfit)));
+        }
         for ((role, _), gauges) in ROLES.iter().zip(&self.by_role) {
             let mut counts = [0u32; 4];
             for status in view.members().iter().filter(|status| status.member.roles.contains(role)) {

@@ -27,8 +27,9 @@ impl Gossip {
         let healthy = view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);
         let candidates =
             healthy.filter(|member| member.protocol >= PRESENCE_PROTOCOL && member.state != State::Leaving);
-        // Ingesters come first, because the credentials of other roles may not allow writes to the bucket.
-        let keeper = candidates.min_by_key(|member| !member.roles.contains(&Role::Ingester));
+        // Among fit nodes ingesters come first, because the credentials of other roles may not allow writes to the bucket.
+        let keeper = candidates
+            .min_by_key(|member| (member.unfitness.is_some(), !member.roles.contains(&Role::Ingester)));
         keeper.map(|member| member.name.clone())
     }
 

@@ -1,0 +1,61 @@
+//! Decides whether this node alone cannot use the bucket.
+//!
+//! The node and a peer probe in turns. An outage for all cannot put a success of the peer between two failures of the node: at its
+//! beginning the peer fails too, and at its end the node succeeds too. So no clocks are compared, and no proof is ever old.
+
+use base::unit::SECOND_NS;
+
+/// Successes of peers in a row, each between two own failures, that make a node unfit. One may be chance, if the bucket fails now and
+/// then for all.
+const PROOFS_MIN: u32 = 2;
+/// Time for which all probes of an unfit node must succeed. It reads the documents that it has missed meanwhile.
+const RECOVERY_NS: i64 = 15 * SECOND_NS;
+
+/// The results of the probes so far.
+#[derive(Debug)]
+pub enum BucketTrial {
+    /// This node can use the bucket, or is no worse off than others. Peers have succeeded after each of its last `proofs` failures.
+    Fit { proofs: u32 },
+    /// An outage for all does not end this state, because this node has missed more changes than the others.
+    Unfit { failure: String, works_since_ns: Option<i64> },
+}
+
+impl Default for BucketTrial {
+    fn default() -> Self {
+        Self::Fit { proofs: 0 }
+    }
+}
+
+impl BucketTrial {
+    /// The failure that has made this node unfit, if it is.
+    pub fn failure(&self) -> Option<&str> {
+        match self {
+            Self::Fit { .. } => None,
+            Self::Unfit { failure, .. } => Some(failure),
+        }
+    }
+
+    /// Notes that this node could use the bucket at `now_ns` of a monotonic clock.
+    pub fn note_success(&mut self, now_ns: i64) {
+        if let Self::Unfit { works_since_ns, .. } = self
+            && now_ns - *works_since_ns.get_or_insert(now_ns) < RECOVERY_NS
+        {
+            return;
+        }
+        *self = Self::default();
+    }
+
+    /// Notes that a probe of this node has failed.
+    pub fn note_failure(&mut self, failure: String) {
+        if !matches!(self, Self::Fit { proofs } if *proofs < PROOFS_MIN) {
+            *self = Self::Unfit { failure, works_since_ns: None };
+        }
+    }
+
+    /// Notes the result of a probe that a peer has made after the last own failure.
+    pub fn note_peer(&mut self, has_succeeded: bool) {
+        if let Self::Fit { proofs } = self {
+            *proofs = if has_succeeded { *proofs + 1 } else { 0 };
+        }
+    }
+}

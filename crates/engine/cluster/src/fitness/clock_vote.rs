@@ -1,0 +1,58 @@
+//! Decides whether this node's clock is the wrong one.
+
+use base::unit::SECOND_NS;
+
+/// Largest distance between clocks that agree. It is far above the error of a sample, and far below the minutes after which alerts
+/// expire and series end.
+pub const TOLERANCE_NS: i64 = 30 * SECOND_NS;
+/// The same for a clock that counts as wrong, so that one at the limit does not move work back and forth.
+pub const RECOVERY_TOLERANCE_NS: i64 = TOLERANCE_NS / 2;
+/// Smallest change of the wall clock against the monotonic one that counts as a step.
+const STEP_MIN_NS: i64 = 5 * SECOND_NS;
+
+/// An *offset* is the wall clock minus the monotonic one, which only a step changes much.
+#[derive(Debug)]
+pub struct ClockVote {
+    /// The offset when this node last agreed with a majority, or at its start.
+    agreed_offset_ns: i64,
+    is_wrong: bool,
+}
+
+impl ClockVote {
+    pub fn new(offset_ns: i64) -> Self {
+        Self { agreed_offset_ns: offset_ns, is_wrong: false }
+    }
+
+    /// Returns how far this node's clock is ahead if it is wrong. That of each peer is `peers_ahead_ns` ahead of it.
+    pub fn judge(&mut self, peers_ahead_ns: &[i64], offset_ns: i64) -> Option<i64> {
+        let tolerance_ns = if self.is_wrong { RECOVERY_TOLERANCE_NS } else { TOLERANCE_NS };
+        let (agreeing, mut dissenting): (Vec<i64>, Vec<i64>) =
+            peers_ahead_ns.iter().partition(|ahead_ns| ahead_ns.saturating_abs() <= tolerance_ns);
+        dissenting.sort_unstable();
+        let (own_votes, rivals) = (agreeing.len() + 1, largest_group(&dissenting));
+        if rivals.len() < own_votes {
+            if !agreeing.is_empty() {
+                self.agreed_offset_ns = offset_ns;
+            }
+            self.is_wrong = false;
+            return None;
+        }
+        let step_ns = offset_ns.saturating_sub(self.agreed_offset_ns);
+        let agreed_before_step = |ahead_ns: &i64| {
+            step_ns.saturating_abs() >= STEP_MIN_NS
+                && ahead_ns.saturating_add(step_ns).saturating_abs() <= TOLERANCE_NS
+        };
+        let abandoned_ns = dissenting.iter().copied().find(agreed_before_step);
+        // A tie acquits nobody: the majority may just have lost a node.
+        self.is_wrong |= rivals.len() > own_votes || abandoned_ns.is_some();
+        self.is_wrong.then(|| abandoned_ns.unwrap_or(rivals[rivals.len() / 2]).saturating_neg())
+    }
+}
+
+/// The longest run of `sorted_ns` whose clocks all agree with each other.
+fn largest_group(sorted_ns: &[i64]) -> &[i64] {
+    let group_from = |(at, first_ns): (usize, &i64)| {
+        &sorted_ns[at..sorted_ns.partition_point(|ns| *ns <= first_ns.saturating_add(TOLERANCE_NS))]
+    };
+    sorted_ns.iter().enumerate().map(group_from).max_by_key(|group| group.len()).unwrap_or_default()
+}
