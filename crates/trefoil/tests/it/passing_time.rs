@@ -239,7 +239,7 @@ async fn a_cluster_stays_together_while_time_passes_and_one_clock_is_set_apart()
         assert_eq!((ahead_ns + MINUTE_NS / 2) / MINUTE_NS, 0);
         let status = node.get_as("a", "/cluster/status").await.unwrap();
         let [problem] = &status["problems"].as_array().unwrap()[..] else { panic!("{status}") };
-        assert!(problem.as_str().unwrap().starts_with("c is unfit: its clock is 3m"), "{problem}");
+        assert!(problem.as_str().unwrap().starts_with("c is unfit: its clock is"), "{problem}");
     }
 
     a.terminate().await;

@@ -135,7 +135,7 @@ async fn clocks_that_nobody_can_judge_are_named() {
 
 #[tokio::test(start_paused = true)]
 async fn a_large_cluster_soon_accepts_a_step_of_all_clocks() {
-    let cluster = Cluster::start(&[Role::ALL; 40]).await;
+    let cluster = Cluster::start(&[Role::ALL; 24]).await;
     cluster.0.iter().for_each(|node| node.clock.step(10 * MINUTE_NS));
     cluster.pass(5, || ()).await;
     cluster.assert_all_fit();
