@@ -7,10 +7,12 @@
 mod changes;
 mod disk;
 mod disk_faults;
+mod gossiping;
 mod outage;
 mod rule;
 mod store;
 mod unfit;
+mod upgrade;
 mod world;
 
 use std::ops::Range;
@@ -66,6 +68,8 @@ pub enum History {
     Outages,
     /// Clocks step, one node or all lose the bucket, and roles stop.
     UnfitNodes,
+    /// Nodes are upgraded and rolled back.
+    Upgrades,
 }
 
 impl History {
@@ -103,19 +107,26 @@ fn run(kinds: &[History], broken: Broken, seeds: Range<u64>) -> Option<String> {
     violation.into_inner().unwrap()
 }
 
+/// The seeds that the environment asks for.
+fn seeds() -> Range<u64> {
+    let first = setting("TREFOIL_SIMULATION_FIRST", 0);
+    first..first + setting("TREFOIL_SIMULATION_SEEDS", if first > 0 { 1 } else { SEEDS })
+}
+
 #[test]
 fn every_acknowledged_row_is_found() {
-    let first = setting("TREFOIL_SIMULATION_FIRST", 0);
-    let count = setting("TREFOIL_SIMULATION_SEEDS", if first > 0 { 1 } else { SEEDS });
-    let violation = run(History::WITH_ROWS, Broken::Nothing, first..first + count);
+    let violation = run(History::WITH_ROWS, Broken::Nothing, seeds());
     assert!(violation.is_none(), "{}", violation.unwrap());
 }
 
 #[test]
 fn work_is_with_the_nodes_that_can_do_it() {
-    let first = setting("TREFOIL_SIMULATION_FIRST", 0);
-    let count = setting("TREFOIL_SIMULATION_SEEDS", if first > 0 { 1 } else { SEEDS });
-    assert_eq!(run(&[History::UnfitNodes], Broken::Nothing, first..first + count), None);
+    assert_eq!(run(&[History::UnfitNodes], Broken::Nothing, seeds()), None);
+}
+
+#[test]
+fn no_node_runs_beside_formats_that_it_cannot_read() {
+    assert_eq!(run(&[History::Upgrades], Broken::Nothing, seeds()), None);
 }
 
 /// In this history a node gets no push after its restart, one of its earlier followers is removed, and

@@ -1,21 +1,14 @@
 //! Nodes that are alive but cannot do their work, and roles that stop. These histories have no rows, and run the real gossip instead.
-//! A seed decides the faults, but not which peers a node calls, so a failed history may need several runs to fail again.
 
+use super::gossiping::{Gossiping, TICK, address};
 use super::world::Random;
 use base::Clock;
-use base::metrics::Registry;
 use base::unit::{DAY_NS, MINUTE_NS};
 use bucket::{Bucket, Connection};
-use cluster::Members;
-use cluster::gossip::{Gossip, OPERATION};
-use cluster::identity::Identity;
-use cluster::join::JoinAddresses;
-use cluster::member::{Member, Role, State};
+use cluster::member::{Member, Role};
 use cluster::memory_network::MemoryNetwork;
 use std::time::Duration;
-use tokio::task::AbortHandle;
 
-const TICK: Duration = Duration::from_millis(500);
 /// Time after a change of the faults within which all work has the right owners.
 const SETTLING: Duration = Duration::from_secs(40);
 /// Faults in a history.
@@ -26,19 +19,13 @@ const STEPS_NS: [i64; 4] = [6 * MINUTE_NS, -6 * MINUTE_NS, 365 * DAY_NS, -365 * 
 const OWNING_ROLES: [Role; 3] = [Role::Distributor, Role::Ruler, Role::Compactor];
 const WORK: [&str; 6] = ["a", "b", "c", "d", "e", "f"];
 
-struct Process {
-    members: Members,
-    bucket: Bucket,
-    tasks: [AbortHandle; 2],
-}
-
 struct Machine {
     roles: Vec<Role>,
     clock: Clock,
     /// Sum of the steps of its clock.
     ahead_ns: i64,
     connection: Connection,
-    process: Option<Process>,
+    process: Option<Gossiping>,
 }
 
 /// A role, the name of its work, and the numbers of the nodes that think they own it.
@@ -62,10 +49,6 @@ pub async fn run(random: Random) -> Result<(), String> {
     let mut deployment = Deployment::start(random).await;
     let result = deployment.history().await;
     result.map_err(|violation| format!("after {:?} {violation}", deployment.told))
-}
-
-fn address(number: usize) -> String {
-    format!("127.0.0.1:{}", number + 1)
 }
 
 impl Deployment {
@@ -93,29 +76,19 @@ impl Deployment {
 
     async fn start_node(&mut self, number: usize) {
         self.starts += 1;
-        let (name, addresses) =
-            (format!("node-{number}"), Vec::from_iter((0..self.machines.len()).map(address)));
+        let count = self.machines.len();
         let machine = &mut self.machines[number];
-        let own = Member::new(&name, &address(number), machine.roles.clone());
-        let members = Members::new(Member { incarnation: self.starts, ..own }, machine.clock.clone());
-        let bucket = self.bucket.reconnect();
-        let join = JoinAddresses::new(&addresses, &name.into(), &bucket).unwrap();
-        let (transport, identity) = (self.network.transport(&address(number)), Identity::new(&bucket, ""));
-        let gossip =
-            Gossip::new(members.clone(), transport, bucket.clone(), identity, join, &Registry::default());
-        self.network.serve(&address(number), OPERATION, gossip.clone());
-        gossip.join().await.unwrap();
-        members.update_own(|own| (own.state, own.is_ready) = (State::Active, true));
-        gossip.announce().await;
-        let tasks =
-            [tokio::spawn(gossip.run()).abort_handle(), tokio::spawn(poll(bucket.clone())).abort_handle()];
-        machine.process = Some(Process { members, bucket, tasks });
+        let own = Member::new(&format!("node-{number}"), &address(number), machine.roles.clone());
+        let own = Member { incarnation: self.starts, ..own };
+        let mut node =
+            Gossiping::join(own, count, &self.network, &self.bucket, &machine.clock).await.unwrap();
+        node.activate().await;
+        node.spawn(poll(node.bucket.clone()));
+        machine.process = Some(node);
     }
 
     fn kill(&mut self, number: usize) {
-        self.network.remove(&address(number));
-        let tasks = self.machines[number].process.take().into_iter().flat_map(|process| process.tasks);
-        tasks.for_each(|task| task.abort());
+        self.machines[number].process = None;
     }
 
     fn set_clock(&mut self, number: usize, ahead_ns: i64) {
@@ -187,9 +160,8 @@ impl Deployment {
                 self.told.push("all nodes that are only distributors stop, or else one node".to_owned());
                 let distributors = all.filter(|number| self.machines[*number].roles == [Role::Distributor]);
                 let distributors = Vec::from_iter(distributors);
-                if distributors.is_empty() { vec![one] } else { distributors }
-                    .into_iter()
-                    .for_each(|n| self.kill(n));
+                let stopped = if distributors.is_empty() { vec![one] } else { distributors };
+                stopped.into_iter().for_each(|number| self.kill(number));
             }
         }
         self.settle().await

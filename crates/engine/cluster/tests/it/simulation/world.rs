@@ -130,6 +130,7 @@ impl World {
                 History::DiskFaults => 2 + random.below(3) as usize,
                 History::Outages => 3 + random.below(2) as usize,
                 History::UnfitNodes => return super::unfit::run(random).await,
+                History::Upgrades => return super::upgrade::run(random).await,
             };
             let mut world = Self::new(random, broken, nodes).await;
             let clients = world.start_clients();
@@ -138,7 +139,7 @@ impl World {
                 History::Changes => world.changes().await,
                 History::DiskFaults => world.disk_faults().await,
                 History::Outages => world.outages().await,
-                History::UnfitNodes => unreachable!("they have no world"),
+                History::UnfitNodes | History::Upgrades => unreachable!("they have no world"),
             };
             clients.iter().for_each(|client| client.abort());
             result
