@@ -6,5 +6,6 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     cluster::gather::decode_untrusted(bytes);
     let _ = cluster::report::decode(bytes);
     cluster::disk_list::decode_untrusted(bytes);
+    cluster::format_version::decode_untrusted(bytes);
     cluster::own_disk::decode_untrusted(bytes);
 });

@@ -1,6 +1,7 @@
 //! This process as a member of a cluster: its record, gossip, and the port for requests of other nodes.
 
 mod alerts;
+mod disk_traces;
 mod disk_watch;
 mod http;
 mod ingest_rule_peers;
@@ -25,6 +26,7 @@ use base::{Clock, Pool};
 use bucket::{Bucket, OtherServers};
 use cluster::Members;
 use cluster::disk_list::DiskList;
+use cluster::format_version::{FormatRecord, FormatVersion, Wait};
 use cluster::gather::share_block_caches;
 use cluster::gossip::{self, Gossip, MemberMetrics};
 use cluster::handoff::Handoff;
@@ -46,7 +48,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use store::{AllReadNewestFormats, Maintains, Phase, disk_id};
+use store::{Maintains, Phase, disk_id};
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use volume::WalVolume;
@@ -82,6 +84,8 @@ pub struct ClusterNode {
     network: Option<Network>,
     /// Tells a process without a cluster of clusters on its bucket.
     presence: Option<Arc<Presence>>,
+    /// Set by [`ClusterNode::open`].
+    format: OnceLock<Arc<FormatVersion>>,
     /// Disks that may have rows in no block.
     disks: Arc<DiskList>,
     own_disk: Arc<OwnDisk>,
@@ -114,17 +118,39 @@ impl ClusterNode {
     /// [`ClusterNode::run`].
     ///
     /// # Errors
-    /// Unusable settings, a port that is taken, or a cluster that this node does not belong to.
-    pub async fn open(config: &Config, bucket: &Bucket, registry: &Registry) -> Result<Self> {
+    /// Unusable settings, a port that is taken, a cluster that this node does not belong to, or a format version that `release`, the
+    /// name of this program's release, cannot read.
+    pub async fn open(
+        config: &Config,
+        bucket: &Bucket,
+        registry: &Registry,
+        release: String,
+    ) -> Result<Self> {
+        let (traces, reads) = (disk_traces::read(&config.wal_directory()), bucket::formats::NEWEST_VERSION);
+        let record = FormatRecord { release, reads, stored: None, wait: Wait::default() };
+        let node = Self::find_members(config, bucket, registry, record).await?;
+        let data = Path::new(&config.common.path_prefix);
+        let _ = node.format.set(FormatVersion::open(bucket, &node.members, data, traces, registry).await?);
+        Ok(node)
+    }
+
+    async fn find_members(
+        config: &Config,
+        bucket: &Bucket,
+        registry: &Registry,
+        format: FormatRecord,
+    ) -> Result<Self> {
         let roles = Role::of_target(&config.target)?;
         let has_others = !config.memberlist.join_members.is_empty() || config.common.ring.kvstore.is_used();
         if has_others || roles != Role::ALL {
-            return Self::join(config, bucket, registry, roles).await;
+            return Self::join(config, bucket, registry, roles, format).await;
         }
         let clock = bucket.clock();
         let address = format!("127.0.0.1:{}", config.server.http_listen_port);
-        let members =
-            Members::new(own_record(config, own_name(config).into(), address, roles, clock), clock.clone());
+        let members = Members::new(
+            own_record(config, own_name(config).into(), address, roles, format, clock),
+            clock.clone(),
+        );
         bucket.guard_mount(config);
         let presence = Some(crate::storage::claim_for_single_server(bucket, &members).await?);
         let node = Self::new(config, bucket, registry, members, Arc::new(NoTransport));
@@ -154,6 +180,7 @@ impl ClusterNode {
             readiness: Readiness::default(),
             network: None,
             presence: None,
+            format: OnceLock::new(),
             disks: Arc::new(disks),
             wal_directory: config.wal_directory(),
             stores: OnceLock::new(),
@@ -161,7 +188,13 @@ impl ClusterNode {
         }
     }
 
-    async fn join(config: &Config, bucket: &Bucket, registry: &Registry, roles: Vec<Role>) -> Result<Self> {
+    async fn join(
+        config: &Config,
+        bucket: &Bucket,
+        registry: &Registry,
+        roles: Vec<Role>,
+        format: FormatRecord,
+    ) -> Result<Self> {
         let (name, copies): (Arc<str>, _) = (own_name(config).into(), config.common.replication_factor);
         let (kvstore, clock) = (&config.common.ring.kvstore, bucket.clock());
         check_name(&name)?;
@@ -178,7 +211,7 @@ impl ClusterNode {
         let server = Server::bind(&listen_addresses(config), security.clone()).await?;
         let address = own_address(config, &server.addresses(), &join).await?;
         check_protection(config, &security, &address)?;
-        let members = Members::new(own_record(config, name, address, roles, clock), clock.clone());
+        let members = Members::new(own_record(config, name, address, roles, format, clock), clock.clone());
         let client = Arc::new(Client::new(security.clone()));
         let identity = Identity::new(bucket, &config.memberlist.cluster_label)
             .with_keys(security.key_names())
@@ -303,12 +336,6 @@ impl ClusterNode {
         }
     }
 
-    /// Tells whether the stores may write their newest formats.
-    pub fn format_readers(&self) -> AllReadNewestFormats {
-        let members = self.members.clone();
-        Arc::new(move || members.view().all_read_newest_formats())
-    }
-
     /// Tells which groups of rules this process evaluates: each group has one ruler.
     pub fn rule_ownership(&self) -> Ownership {
         let members = self.members.clone();
@@ -384,7 +411,16 @@ impl ClusterNode {
         };
         tokio::select! {
             error = self.gossip() => error,
+            error = self.follow_format_version() => error,
             error = background => error,
+        }
+    }
+
+    /// Returns only when this process must stop, because it cannot read the format version.
+    async fn follow_format_version(&self) -> base::Error {
+        match self.format.get() {
+            Some(format) => format.run().await,
+            None => std::future::pending().await,
         }
     }
 
@@ -513,8 +549,7 @@ impl ClusterNode {
 
 /// Tells `bucket` who else uses it: the `expected` servers, unless there are older nodes, or disks of servers that are no members.
 fn watch_other_servers(bucket: &Bucket, members: &Members, expected: OtherServers) {
-    let (members, readers) = (members.clone(), members.clone());
-    bucket.set_all_read_journals(move || readers.view().all_read_journals());
+    let members = members.clone();
     bucket.set_other_servers(move || match members.view().all_announce_changes() {
         true => expected,
         false => OtherServers::Unknown,
@@ -544,12 +579,20 @@ async fn find_lost(disks: &DiskList, members: &Members) {
     }
 }
 
-fn own_record(config: &Config, name: Arc<str>, address: String, roles: Vec<Role>, clock: &Clock) -> Member {
+fn own_record(
+    config: &Config,
+    name: Arc<str>,
+    address: String,
+    roles: Vec<Role>,
+    format: FormatRecord,
+    clock: &Clock,
+) -> Member {
     let now_ns = clock.now_ns();
     Member {
         incarnation: u64::try_from(now_ns).unwrap_or(0),
         zone: config.common.ring.instance_availability_zone.clone(),
         registered_ns: now_ns,
+        format: Some(format),
         disk: disk_id::of(&config.wal_directory()),
         ..Member::new(&name, &address, roles)
     }

@@ -190,6 +190,7 @@ impl OlderBlocks {
 
     /// Copies the rules, silences, dashboards and the like that the object store lacks, and hides the rows that were to be deleted.
     async fn copy_documents(&self) -> Result<()> {
+        cluster::format_version::copy_version(&self.local, &self.bucket, true).await?;
         documents::restore_deletes(&self.local, &self.bucket, None).await?;
         let stats = documents::restore(&self.local, &self.bucket, None).await?;
         for name in stats.kept {

@@ -68,7 +68,8 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
         (runtime_limits.clone(), config.runtime_config.period.duration(), registry.clone());
     task::spawn_restarting("runtime_config", move || watched.clone().watch(period, metrics.clone()));
     let bucket = open_bucket(&config, &registry, &clock).await?;
-    let node = ClusterNode::open(&config, &bucket, &registry).await?;
+    let release = format!("{} (commit {:.12})", build.version, build.revision);
+    let node = ClusterNode::open(&config, &bucket, &registry, release).await?;
     let limits = runtime_limits.by_tenant();
     let pins = Arc::new(pins::PinStore::new(&bucket)?);
     let shared = SharedResources::new(
@@ -82,7 +83,6 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     .with_selector_parser(query::parse_row_selector)
     .with_pins(pins.clone())
     .with_maintenance(node.maintenance())
-    .with_readers(node.format_readers())
     .with_copies(node.has_copies());
     let stores = Stores::open(&shared).await?;
     node.check_disk(&stores).await;

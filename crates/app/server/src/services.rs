@@ -12,7 +12,6 @@ use crate::{
 };
 use ::alertmanager::AlertmanagerService;
 use anyhow::{Context as _, Result};
-use api::cluster::Cluster;
 use api::context::{Access, Context, ContextParts, Core, Incidents, Process, RuleServices, Services};
 use auth::audit::AuditLog;
 use auth::token::SharedTokens;
@@ -123,7 +122,7 @@ pub async fn start(
     let span_metrics = span_metrics(node, &core);
     slos::start(rules.ruler.clone(), node.slo_peers(&rules.ruler), span_metrics.clone());
     let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks));
-    let access = open_access(foundation, &core, cluster.clone())?;
+    let access = open_access(foundation, &core)?;
     crate::daily_export::start(&core, bucket, stores, node, cluster.clone())?;
     let metric_metadata = keep_metric_metadata(&core, bucket, &stores.shared().metrics)?;
     crate::access_labels::protect(config.clone(), access.clone(), &stores.shared().metrics);
@@ -269,13 +268,12 @@ fn open_dashboards(
 }
 
 /// Reads the tokens, and opens the audit log if a tenant is to have it.
-fn open_access(foundation: &Foundation, core: &Core, cluster: Arc<dyn Cluster>) -> Result<Access> {
+fn open_access(foundation: &Foundation, core: &Core) -> Result<Access> {
     let Foundation { config, bucket, node, .. } = foundation;
     // An operator who names the file gives it to each node, and takes tokens back by changing it.
     let shares_file = config.trefoil.token_file.is_empty();
     let disk = node.disk_in_cluster().filter(|_| shares_file);
-    let shared_tokens = SharedTokens::new(documents(bucket, ACCESS_FOLDER)?, disk)
-        .with_version_check(move || cluster.all_apply_policies());
+    let shared_tokens = SharedTokens::new(documents(bucket, ACCESS_FOLDER)?, disk);
     let audit = match config.trefoil.audit_tenant.as_str() {
         "" => None,
         tenant => {

@@ -61,7 +61,6 @@ pub(crate) struct Changes {
     /// Prefix of the bucket that has the mark.
     root: String,
     others: OnceLock<Box<dyn Fn() -> OtherServers + Send + Sync>>,
-    all_read_journals: OnceLock<Box<dyn Fn() -> bool + Send + Sync>>,
     known: Mutex<MarkState>,
     /// Held while the mark is read, so that callers at the same time share the request.
     reading: tokio::sync::Mutex<()>,
@@ -92,6 +91,11 @@ impl Changes {
     pub(crate) fn new(root: &str) -> Self {
         Self { root: if root.is_empty() { String::new() } else { format!("{root}/") }, ..Self::default() }
     }
+
+    /// Prefix of all objects, with its slash.
+    pub(crate) fn root(&self) -> &str {
+        &self.root
+    }
 }
 
 impl std::fmt::Debug for Changes {
@@ -115,16 +119,6 @@ impl Bucket {
     /// Whether no other server uses this bucket.
     pub fn is_alone(&self) -> bool {
         self.inner.changes.others.get().is_some_and(|others| others() == OtherServers::None)
-    }
-
-    /// Says how to find out whether all servers of this bucket read the journals of a [`crate::Collection`]. Without that, none is
-    /// written. Only the first call counts.
-    pub fn set_all_read_journals(&self, all_read: impl Fn() -> bool + Send + Sync + 'static) {
-        let _ = self.inner.changes.all_read_journals.set(Box::new(all_read));
-    }
-
-    pub(crate) fn all_read_journals(&self) -> bool {
-        self.inner.changes.all_read_journals.get().is_some_and(|all_read| all_read())
     }
 
     /// Tells all processes that this one has changed something that they watch. After a failure, its own next look tries again.

@@ -315,7 +315,8 @@ impl Collection {
             if stored.as_ref().is_some_and(|stored| self.documents.is_replaced(stored, self.version)) {
                 return Ok(false);
             }
-            let is_journal = bytes >= JOURNAL_BYTES_MIN && self.documents.bucket().all_read_journals();
+            let is_journal = bytes >= JOURNAL_BYTES_MIN
+                && self.documents.bucket().may_write(crate::StoredFormat::Journals);
             let changes_max = (records.count() as u64 / 8).clamp(CHANGES_MIN, CHANGES_MAX);
             let has_room = |journal: &JournalPosition| {
                 self.version - journal.snapshot_version < changes_max && journal.changed_bytes < bytes

@@ -313,7 +313,8 @@ impl Documents {
         Error::corrupt(format!("{}: document {name}: {problem}", self.bucket.address()))
     }
 
-    pub(crate) fn bucket(&self) -> &Bucket {
+    /// The part of the bucket that has the documents.
+    pub fn bucket(&self) -> &Bucket {
         &self.bucket
     }
 }

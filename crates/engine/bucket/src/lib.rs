@@ -24,6 +24,7 @@ mod disk_cache;
 pub mod documents;
 mod fault_injection;
 mod fetch;
+pub mod formats;
 mod local_copy;
 mod local_file;
 mod lost_blocks;
@@ -44,6 +45,7 @@ pub use collection::Collection;
 pub use disk_cache::page;
 pub use documents::{Document, Documents};
 pub use fault_injection::Connection;
+pub use formats::StoredFormat;
 pub use lost_blocks::LostBlocks;
 pub use metrics::RepairKind;
 pub use peer_caches::PeerCaches;
@@ -88,6 +90,7 @@ struct Inner {
     requests: RequestExecutor,
     cache: Option<DiskCache>,
     changes: Changes,
+    format_gate: formats::FormatGate,
     local_copy: OnceLock<Bucket>,
     repairs: RepairLog,
     /// By the name of their signal.
@@ -107,6 +110,7 @@ impl Inner {
             requests,
             cache,
             changes,
+            format_gate: formats::FormatGate::default(),
             local_copy,
             repairs,
             lost_blocks: parking_lot::Mutex::default(),
@@ -279,6 +283,7 @@ impl Bucket {
         attempts: &'a AtomicU64,
     ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
+            self.check_formats_of(name, &bytes)?;
             let path = self.path(name)?;
             let put = || {
                 attempts.fetch_add(1, Ordering::Relaxed);

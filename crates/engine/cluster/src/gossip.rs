@@ -122,6 +122,9 @@ struct SenderInfo {
     cluster: Identity,
     name: Arc<str>,
     incarnation: u64,
+    /// Newest format version that it reads. Nodes of an older release do not tell.
+    #[serde(default)]
+    reads_format: Option<u32>,
 }
 
 impl Gossip {
@@ -332,7 +335,13 @@ impl Gossip {
 
     fn speaker(&self) -> SenderInfo {
         let own = self.members.own();
-        SenderInfo { cluster: self.identity(), name: own.name.clone(), incarnation: own.incarnation }
+        let reads_format = Some(own.reads_format());
+        SenderInfo {
+            cluster: self.identity(),
+            name: own.name.clone(),
+            incarnation: own.incarnation,
+            reads_format,
+        }
     }
 
     async fn call(&self, address: &str, message: Message) -> Result<Answer> {
@@ -361,6 +370,11 @@ impl Gossip {
     async fn receive(&self, body: &[u8]) -> Result<Bytes> {
         let Call { from, message } = decode(body)?;
         self.check(&from)?;
+        // Only a starting node asks with an empty digest. One that runs already may hold rows, which queries must find.
+        if matches!(&message, Message::Digest(digest) if *digest == Digest::default()) {
+            let reads = from.reads_format.unwrap_or_else(|| from.cluster.implied_format_version());
+            crate::format_version::admit(&self.members.view(), &from.name, reads)?;
+        }
         let identity = self.identity();
         let own = self.members.own();
         let has_seen_mark = identity.check_mark(&own.name, &from.cluster, &from.name, &self.bucket).await?;

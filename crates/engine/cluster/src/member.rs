@@ -3,7 +3,9 @@
 pub mod unfitness;
 
 use crate::disks::{CopySet, Disk};
+use crate::format_version::{FormatRecord, UNSTORED_VERSION};
 use crate::reach::Reach;
+use bucket::formats::OLDEST_VERSION;
 pub use config::Role;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
@@ -15,19 +17,16 @@ use unfitness::Unfitness;
 /// [`crate::report::REPORT`] and the fields of [`Member`] about disks. Nodes of version 4 announce their changes of documents, and
 /// those of version 5 read documents that are journals. Those of version 6 tell how far their disks reach.
 /// Nodes of version 7 apply access policies. Those of version 8 read blocks of version 2.
+/// Later stored formats do not change it: they have a [format version](crate::format_version).
 pub const PROTOCOL: u32 = 8;
-/// First version of the protocol in which nodes read the newest formats of the stores.
-const STORE_FORMATS_PROTOCOL: u32 = 8;
-/// First version of the protocol in which nodes read objects that have an access policy.
-const POLICY_PROTOCOL: u32 = 7;
+/// First version of the protocol in which nodes read the formats of [`UNSTORED_VERSION`].
+const FORMATS_PROTOCOL: u32 = 8;
 /// First version of the protocol in which nodes pass on catalogue entries and cached blocks.
 const OUTAGE_PROTOCOL: u32 = 6;
 /// First version of the protocol in which nodes tell the reach of disks, and leave a mark for each disk that they release.
 const REACH_PROTOCOL: u32 = 6;
 /// First version of the protocol in which rulers keep copies of firing alerts.
 const ALERT_COPIES_PROTOCOL: u32 = 6;
-/// First version of the protocol in which nodes read the journal of a [`bucket::Collection`].
-const JOURNAL_PROTOCOL: u32 = 5;
 /// First version of the protocol in which nodes call [`bucket::Bucket::announce_change`].
 const ANNOUNCE_PROTOCOL: u32 = 4;
 /// First version of the protocol in which nodes report on their rows.
@@ -62,6 +61,9 @@ pub struct Member {
     /// Newest version of the protocol between nodes that this one speaks. It is spoken to, as long as older nodes need it, in theirs.
     #[serde(default)]
     pub protocol: u32,
+    /// Its release and the format versions that it knows. Nodes of an older release do not tell.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub format: Option<FormatRecord>,
     /// Id of the disk with its write-ahead logs; empty for nodes of an older release.
     #[serde(default)]
     pub disk: Arc<str>,
@@ -120,6 +122,7 @@ impl Member {
             read_only: false,
             registered_ns: 0,
             protocol: PROTOCOL,
+            format: None,
             disk: "".into(),
             copies: Vec::new(),
             copies_number: 0,
@@ -185,19 +188,13 @@ impl Member {
         self.protocol >= ALERT_COPIES_PROTOCOL
     }
 
-    /// Whether it reads documents that are journals.
-    pub fn reads_journals(&self) -> bool {
-        self.protocol >= JOURNAL_PROTOCOL
-    }
-
-    /// Whether it reads the newest formats of the stores.
-    pub fn reads_newest_formats(&self) -> bool {
-        self.protocol >= STORE_FORMATS_PROTOCOL
-    }
-
-    /// Whether it reads objects that have an access policy.
-    pub fn applies_policies(&self) -> bool {
-        self.protocol >= POLICY_PROTOCOL
+    /// Newest format version that it reads.
+    pub fn reads_format(&self) -> u32 {
+        match &self.format {
+            Some(record) => record.reads,
+            None if self.protocol >= FORMATS_PROTOCOL => UNSTORED_VERSION,
+            None => OLDEST_VERSION,
+        }
     }
 
     /// Whether streams may be led by this node, unless it is read-only.

@@ -121,6 +121,7 @@ impl Members {
         let healthy = view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);
         let active = healthy.filter(|member| member.state == State::Active && member.roles.contains(&role));
         let mut members: Vec<_> = active.cloned().collect();
+        members.retain(|member| view.reads_stored_formats(member));
         members.shuffle(&mut rand::rng());
         members
     }

@@ -92,28 +92,19 @@ impl View {
     /// Whether every server that may use the bucket announces its changes: no member is of an older release, and no disk belongs to
     /// a server that is no healthy member.
     pub fn all_announce_changes(&self) -> bool {
-        self.all_servers(Member::announces_changes)
-    }
-
-    /// The same for reading documents that are journals.
-    pub fn all_read_journals(&self) -> bool {
-        self.all_servers(Member::reads_journals)
-    }
-
-    /// The same for reading the newest formats of the stores.
-    pub fn all_read_newest_formats(&self) -> bool {
-        self.all_servers(Member::reads_newest_formats)
-    }
-
-    /// Whether every member reads objects that have an access policy. A missing disk does not count, because teams need silences
-    /// most while a node is down, and an older release never reads such an object without its policy.
-    pub fn all_apply_policies(&self) -> bool {
-        self.members.iter().all(|status| status.member.applies_policies())
-    }
-
-    fn all_servers(&self, can: fn(&Member) -> bool) -> bool {
         let are_known = self.knows_disks() && self.missing_disks().is_empty();
-        are_known && self.members.iter().all(|status| can(&status.member))
+        are_known && self.members.iter().all(|status| status.member.announces_changes())
+    }
+
+    /// The stored format version as this node knows it, with the release of this node.
+    pub fn format_version(&self) -> Option<(u32, &str)> {
+        let record = self.member(&self.own_name)?.member.format.as_ref()?;
+        Some((record.stored?, &record.release))
+    }
+
+    /// Whether `member` reads the stored format version.
+    pub fn reads_stored_formats(&self, member: &Member) -> bool {
+        self.format_version().is_none_or(|(version, _)| version <= member.reads_format())
     }
 
     /// Number of ingesters among which new rows are copied: those that are there, and those that are down

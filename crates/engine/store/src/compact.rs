@@ -309,7 +309,7 @@ impl Engine {
 
     /// Encoding of new blocks.
     pub(crate) fn block_options(&self) -> BlockOptions {
-        BlockOptions { layout: Layout::of(self.signal, self.may_write_newest_formats()), is_dense: false }
+        BlockOptions { layout: Layout::of(self.signal, &self.bucket), is_dense: false }
     }
 
     fn merge_target(&self, inputs: &[BlockCursor]) -> Result<MergeTarget> {
@@ -318,7 +318,8 @@ impl Engine {
         let received_min_ns = metas().map(|meta| meta.received_min_ns).min();
         let received_max_ns = metas().map(|meta| meta.received_max_ns).max();
         // Rows that have the dense encoding keep it.
-        let is_dense = self.may_write_newest_formats() && inputs.iter().any(|input| input.block.is_dense());
+        let is_dense = self.bucket.may_write(bucket::StoredFormat::DensePages)
+            && inputs.iter().any(|input| input.block.is_dense());
         Ok(MergeTarget {
             tenant: first.tenant.clone(),
             signal: self.signal,

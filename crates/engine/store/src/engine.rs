@@ -160,9 +160,9 @@ impl Engine {
         let EngineParts { signal, shared, wal, writer, copies } = parts;
         let metrics = Metrics::new(&shared.registry, signal);
         metrics.show_wal_as_loki(wal.metrics());
-        let maintains = shared.maintains.clone();
+        let (maintains, gate) = (shared.maintains.clone(), shared.bucket.clone());
         let policy = PartPolicy {
-            all_read_parts: Some(shared.all_read_newest_formats.clone()),
+            all_read_parts: Some(Arc::new(move || gate.may_write(bucket::StoredFormat::CatalogueParts))),
             maintains: Arc::new(move || maintains(signal)),
             cache_bytes: shared.memory.query_bytes / 4,
             ..PartPolicy::default()

@@ -99,7 +99,7 @@ pub use copy_blocks::{BlockCopy, CopyStats, copy_blocks, folder_bucket};
 pub use engine::Phase;
 pub use import_blocks::import_blocks;
 pub use log_files::LogFiles;
-pub use resources::{AllReadNewestFormats, Maintains, SharedResources};
+pub use resources::{Maintains, SharedResources};
 pub use retention::RetentionStats;
 pub use retention::preview::{ExpiredRows, expired_rows};
 pub use retention_rules::SelectorParser;

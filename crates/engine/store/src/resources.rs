@@ -61,12 +61,7 @@ pub struct SharedResources {
     pub(crate) maintains: Maintains,
     /// Whether other nodes get copies of the records in the write-ahead logs.
     pub(crate) is_copied: bool,
-    /// Decides whether the newest formats are written.
-    pub(crate) all_read_newest_formats: AllReadNewestFormats,
 }
-
-/// Whether every server of the bucket reads the newest formats of the stores. The answer changes during a rolling upgrade.
-pub type AllReadNewestFormats = Arc<dyn Fn() -> bool + Send + Sync>;
 
 /// Whether this process compacts and deletes the blocks of a signal. Of several processes over one bucket,
 /// one should.
@@ -111,7 +106,6 @@ impl SharedResources {
             pins: None,
             maintains: Arc::new(|_| true),
             is_copied: false,
-            all_read_newest_formats: Arc::new(|| true),
         }
     }
 
@@ -138,16 +132,5 @@ impl SharedResources {
     #[must_use]
     pub fn with_copies(self, is_copied: bool) -> Self {
         Self { is_copied, ..self }
-    }
-
-    /// Sets how to find out whether the other servers read the newest formats. Without it, these formats are always written.
-    #[must_use]
-    pub fn with_readers(self, all_read_newest_formats: AllReadNewestFormats) -> Self {
-        Self { all_read_newest_formats, ..self }
-    }
-
-    /// Whether formats may be written that servers of older releases cannot read.
-    pub fn may_write_newest_formats(&self) -> bool {
-        (self.all_read_newest_formats)()
     }
 }

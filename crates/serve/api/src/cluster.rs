@@ -51,9 +51,26 @@ pub trait Cluster: Send + Sync {
         false
     }
 
-    /// Whether every node reads objects that have an access policy.
-    fn all_apply_policies(&self) -> bool {
-        self.is_alone()
+    /// Checks that the format version allows `format`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] with the way to raise the version.
+    fn check_format(&self, format: bucket::StoredFormat) -> base::Result<()> {
+        let _ = format;
+        Ok(())
+    }
+
+    /// The format version and the releases of all members; `None` for a process without a storage of its own.
+    fn format_info(&self) -> Option<crate::format_version::FormatInfo> {
+        None
+    }
+
+    /// Raises the format version to the newest that this process reads, and returns that.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Conflict`] while an older node runs; [`base::ErrorKind::Unavailable`] when the bucket does not answer.
+    fn raise_format(&self) -> BoxFuture<'_, base::Result<u32>> {
+        Box::pin(std::future::ready(Ok(bucket::formats::NEWEST_VERSION)))
     }
 
     /// Whether `work` belongs to this process, among all with `role`.

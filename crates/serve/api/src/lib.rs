@@ -13,6 +13,7 @@ pub mod context;
 mod cookies;
 mod dashboard_access;
 pub mod error;
+pub mod format_version;
 mod gzip;
 mod incident_export;
 mod internal_client;

@@ -38,11 +38,10 @@ pub fn policy_in_namespace(tenants: &Tenants, namespace: &str) -> HttpResult<Pol
 /// Returns `policy` for an object that the request stores.
 ///
 /// # Errors
-/// 503 while a node of the cluster could not read the object.
+/// 503 while the format version does not allow an object with a policy.
 pub fn storable_policy(context: &Context, policy: &Policy) -> HttpResult<Policy> {
-    if *policy != Policy::unrestricted() && !context.cluster().all_apply_policies() {
-        let text = "a node of the cluster runs an earlier release, which cannot apply your access policy; finish the upgrade first";
-        return Err(HttpError::new(StatusCode::SERVICE_UNAVAILABLE, text));
+    if *policy != Policy::unrestricted() {
+        context.cluster().check_format(bucket::StoredFormat::Owners)?;
     }
     Ok(policy.clone())
 }

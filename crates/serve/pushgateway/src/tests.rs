@@ -64,7 +64,6 @@ impl World {
         let (for_limits, for_owner) = (self.clone(), self.clone());
         let limits: TenantLimits = Arc::new(move |_| for_limits.limits.lock().clone());
         let quotas = Quotas::new(limits.clone(), 1 << 20, self.clock.clone(), Default::default());
-        self.bucket.set_all_read_journals(|| true);
         let environment = Environment {
             bucket: self.bucket.clone(),
             append: self.clone(),

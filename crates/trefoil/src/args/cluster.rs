@@ -10,6 +10,8 @@ pub enum ClusterCommand {
     Status(ClusterStatusOptions),
     /// Accept the loss of data that only this ingester held, so that queries stop warning about it
     ConfirmLoss(ConfirmLossOptions),
+    /// Raise the format version now instead of 24 hours after an upgrade; older releases cannot use the data afterwards
+    RaiseFormat(ConnectionOptions),
     /// Create the cluster secret or the Helm chart's tokens as Kubernetes Secrets, unless they exist; runs only in a pod
     CreateSecret(CreateSecretOptions),
 }

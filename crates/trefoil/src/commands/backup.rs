@@ -8,6 +8,7 @@ use base::metrics::Registry;
 use bucket::Bucket;
 use cluster::disk_list::DiskList;
 use cluster::disks::Disk;
+use cluster::format_version::copy_version;
 use model::{Signal, Tenant};
 use server::document_copies::{self as documents, DocumentStats};
 use server::older_blocks;
@@ -21,8 +22,11 @@ pub async fn backup(options: BackupOptions) -> Result<()> {
     storage.guard_mount(&config);
     storage.check_mount().await.context("nothing was copied")?;
     let (folder, tenant) = (store::folder_bucket(&options.folder)?, tenant(&options)?);
+    copy_version(&storage, &folder, false).await?;
     let (blocks, losses) = copy(&storage, &folder, tenant.as_ref(), Damaged::Skip).await?;
     let documents = documents::backup(&storage, &folder, tenant.as_ref()).await?;
+    // The version may have risen during the copy.
+    copy_version(&storage, &folder, false).await?;
     println!("{} to {}", summary(blocks, &documents), options.folder.display());
     let token_file = config.token_file();
     if token_file.exists() {
@@ -72,6 +76,7 @@ pub async fn restore(options: BackupOptions) -> Result<()> {
     }
     let storage = Bucket::open(&options.run.source().load()?.config, &Registry::default())?;
     let (folder, tenant) = (store::folder_bucket(&options.folder)?, tenant(&options)?);
+    copy_version(&folder, &storage, true).await?;
     // Requests to delete rows come first, so that nobody sees these rows, and again at the end, since a server may have
     // finished them before the last block arrived.
     documents::restore_deletes(&folder, &storage, tenant.as_ref()).await?;

@@ -1,5 +1,6 @@
 //! `trefoil cluster`: reports whether the data of a cluster is safe, and creates the cluster secret.
 
+mod format_version;
 mod secret;
 
 use super::client::Client;
@@ -26,6 +27,7 @@ struct Status {
     notes: Vec<String>,
     flush_failure: Option<String>,
     ingesters: Vec<Ingester>,
+    format: Option<api::format_version::FormatInfo>,
 }
 
 #[derive(Deserialize)]
@@ -39,6 +41,7 @@ pub async fn run(command: ClusterCommand) -> Result<()> {
     match command {
         ClusterCommand::Status(options) => status(options).await,
         ClusterCommand::ConfirmLoss(options) => confirm_loss(options).await,
+        ClusterCommand::RaiseFormat(connection) => format_version::raise(&connection).await,
         ClusterCommand::CreateSecret(options) => {
             secret::create(&options.name, options.tokens.as_deref()).await
         }
@@ -74,6 +77,7 @@ fn print(status: &Status) -> Result<()> {
     for Ingester { name, state } in &status.ingesters {
         println!("{name}  {}", state.to_lowercase());
     }
+    status.format.iter().for_each(format_version::print);
     status.notes.iter().for_each(|note| println!("note: {note}"));
     if status.healthy && status.flush_failure.is_some() {
         println!("{}", Colors::stdout().warning("no data is lost, but blocks cannot be stored"));

@@ -29,6 +29,7 @@ mod detail;
 mod diagnosis;
 mod earlier_release;
 mod fitness;
+mod format_version;
 mod grafana;
 mod harness;
 mod import_loki;

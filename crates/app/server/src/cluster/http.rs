@@ -4,9 +4,11 @@ use super::{ClusterNode, Network};
 use crate::older_blocks::MissingRows;
 use crate::stores::Stores;
 use api::cluster::{Cluster, ClusterHealth, JoinAddressInfo, MemberInfo, Request, Response, no_member};
-use bucket::Bucket;
+use api::format_version::{FormatInfo, NodeRelease};
+use bucket::{Bucket, StoredFormat};
 use cluster::Members;
 use cluster::fitness;
+use cluster::format_version::FormatVersion;
 use cluster::gossip::{Gossip, Notices};
 use cluster::handoff::Handoff;
 use cluster::identity::presence::Presence;
@@ -23,6 +25,7 @@ use tokio::sync::watch;
 pub struct HttpCluster {
     stores: Stores,
     bucket: Bucket,
+    format: Option<Arc<FormatVersion>>,
     members: Members,
     own_roles: Vec<Role>,
     readiness: watch::Receiver<Option<&'static str>>,
@@ -38,6 +41,7 @@ impl HttpCluster {
         Self {
             stores,
             bucket: node.disks.bucket().clone(),
+            format: node.format.get().cloned(),
             members: node.members.clone(),
             own_roles: node.members.own().configured_roles(),
             readiness: node.readiness.subscribe(),
@@ -116,8 +120,31 @@ impl Cluster for HttpCluster {
         Box::pin(self.forward_to(self.members.with_role(role), role, request))
     }
 
-    fn all_apply_policies(&self) -> bool {
-        self.is_alone() || self.members.view().all_apply_policies()
+    fn check_format(&self, format: StoredFormat) -> base::Result<()> {
+        self.bucket.check_format(format)
+    }
+
+    fn format_info(&self) -> Option<FormatInfo> {
+        let (status, view) = (self.format.as_ref()?.status(), self.members.view());
+        let node = |status: &MemberStatus| NodeRelease {
+            name: status.member.name.to_string(),
+            release: status.member.format.as_ref().map(|record| record.release.clone()),
+            reads: status.member.reads_format(),
+        };
+        Some(FormatInfo {
+            version: status.version,
+            newest: status.newest,
+            rises_in_seconds: status.rises_in_ns.map(|left_ns| left_ns / base::unit::SECOND_NS),
+            outlook: status.outlook,
+            nodes: view.members().iter().map(node).collect(),
+        })
+    }
+
+    fn raise_format(&self) -> BoxFuture<'_, base::Result<u32>> {
+        match &self.format {
+            Some(format) => format.raise(),
+            None => Box::pin(std::future::ready(Err(base::Error::bug("this node has no format version")))),
+        }
     }
 
     fn is_alone(&self) -> bool {
@@ -200,6 +227,10 @@ impl Cluster for HttpCluster {
             let mut notes = notices.notes(self.members.read(|_, now_ns| now_ns));
             if handoff.copies() <= 1 || view.ingester_count() <= 1 {
                 notes.push("unflushed data is on the disk of a single ingester".to_owned());
+            }
+            if let Some(format) = self.format.as_ref().map(|format| format.status()) {
+                problems.extend(format.problem);
+                notes.extend(format.note);
             }
             notes.extend(self.older_blocks.iter().flat_map(|missing| missing.texts()));
             let has_only_lost_blocks =

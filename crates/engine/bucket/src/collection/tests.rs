@@ -2,8 +2,6 @@ use super::*;
 use crate::Bucket;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 const NAME: &str = "shop/silences";
 
@@ -60,9 +58,9 @@ impl Owner {
     }
 }
 
-fn documents(all_read_journals: impl Fn() -> bool + Send + Sync + 'static) -> Documents {
+fn documents(format_version: u32) -> Documents {
     let bucket = Bucket::memory();
-    bucket.set_all_read_journals(all_read_journals);
+    bucket.set_format_version(format_version, "");
     Documents::new(bucket)
 }
 
@@ -73,9 +71,7 @@ async fn newest_format(documents: &Documents) -> Format {
 
 #[tokio::test]
 async fn writers_that_fall_behind_lose_nothing() {
-    let all_read = Arc::new(AtomicBool::new(true));
-    let shared = all_read.clone();
-    let documents = documents(move || shared.load(Ordering::Relaxed));
+    let documents = documents(2);
     let mut owners = [(); 3].map(|()| Owner::new(&documents));
     let (mut random, mut expected, mut writer) = (StdRng::seed_from_u64(1), Vec::new(), 0);
     let mut journal_versions = 0;
@@ -84,7 +80,8 @@ async fn writers_that_fall_behind_lose_nothing() {
         if random.random_bool(if step % 500 < 100 { 0.5 } else { 0.01 }) {
             writer = random.random_range(0..owners.len());
         }
-        all_read.store(!(700..750).contains(&step), Ordering::Relaxed);
+        let has_journals = !(700..750).contains(&step);
+        documents.bucket().set_format_version(1 + u32::from(has_journals), "");
         let key = random.random_range(0..80).to_string();
         let change = match random.random_bool(0.2) {
             true => Record::deletion(&key),
@@ -94,7 +91,7 @@ async fn writers_that_fall_behind_lose_nothing() {
         apply(&mut expected, &change);
         assert_eq!(owners[writer].texts, expected, "step {step}");
         let format = newest_format(&documents).await;
-        assert!(format == Format::Whole || all_read.load(Ordering::Relaxed), "step {step}");
+        assert!(format == Format::Whole || has_journals, "step {step}");
         journal_versions += usize::from(format == Format::Journal);
         if step % 25 == 0 {
             let content = documents.read(NAME).await.unwrap().unwrap().content;
@@ -108,7 +105,7 @@ async fn writers_that_fall_behind_lose_nothing() {
 async fn ten_times_the_records_write_about_ten_times_the_bytes() {
     let mut written = Vec::new();
     for count in [200, 2000] {
-        let documents = documents(|| true);
+        let documents = documents(2);
         let mut collection = Collection::new(documents.clone(), NAME, Frame::JSON_LIST);
         let mut bytes = 0;
         for index in 0..count {
@@ -124,7 +121,7 @@ async fn ten_times_the_records_write_about_ten_times_the_bytes() {
 
 #[tokio::test]
 async fn a_journal_that_lacks_a_change_is_damaged() {
-    let documents = documents(|| true);
+    let documents = documents(2);
     let mut owner = Owner::new(&documents);
     for key in 0..4 {
         owner.change(&record(&format!("{key} {}", "x".repeat(JOURNAL_BYTES_MIN)))).await;
@@ -143,7 +140,7 @@ async fn the_stored_form_stays_readable() {
     let group = |namespace: &str, name: &str| Record::new(name, format!("- name: {name}\n")).under(namespace);
     let snapshot = journal::encode_snapshot(&frame, [group("a:\n", "one"), group("b:\n", "two")].iter());
     let change = journal::encode_change(7, &[group("a:\n", "three"), Record::deletion("two").under("b:\n")]);
-    let documents = documents(|| false);
+    let documents = documents(1);
     for ((version, golden), entry) in (7..).zip(golden).zip([snapshot, change]) {
         assert_eq!(documents::encode(Format::Journal, &entry), golden);
         documents.create(NAME, version, Bytes::from_static(golden)).await.unwrap();
@@ -156,7 +153,7 @@ async fn the_stored_form_stays_readable() {
 #[tokio::test]
 async fn records_can_be_ordered_by_key_in_both_forms() {
     for padding in [String::new(), "x".repeat(JOURNAL_BYTES_MIN)] {
-        let documents = documents(|| true);
+        let documents = documents(2);
         let frame = Frame { is_ordered_by_key: true, ..Frame::JSON_LIST };
         let mut collection = Collection::new(documents.clone(), NAME, frame);
         for key in ["b", "c", "a"] {

@@ -36,9 +36,9 @@ pub enum Layout {
 }
 
 impl Layout {
-    /// Layout of new blocks of `signal`. Older releases cannot read time slices.
-    pub fn of(signal: Signal, may_write_newest_formats: bool) -> Self {
-        if page::is_read_by_key(signal) && may_write_newest_formats {
+    /// Layout of new blocks of `signal`. Time slices wait for the format version of `bucket`.
+    pub fn of(signal: Signal, bucket: &bucket::Bucket) -> Self {
+        if page::is_read_by_key(signal) && bucket.may_write(bucket::StoredFormat::TimeSlices) {
             Self::TimeSlices
         } else {
             Self::ByStream

@@ -43,7 +43,7 @@ impl Engine {
     ) -> BoxFuture<'a, Result<usize>> {
         Box::pin(async move {
             let may_go_on = || {
-                self.may_write_newest_formats()
+                self.bucket.may_write(bucket::StoredFormat::DensePages)
                     && (mode == CompactionMode::Forced || (self.maintains)(self.signal))
             };
             // Fixed, so that the work ends although blocks continue to become old.

@@ -27,6 +27,8 @@ struct Status {
     #[serde(skip_serializing_if = "Option::is_none")]
     flush_failure: Option<String>,
     ingesters: Vec<Ingester>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    format: Option<crate::format_version::FormatInfo>,
 }
 
 #[derive(Serialize)]
@@ -66,6 +68,7 @@ pub async fn status(State(context): State<Context>, params: Params) -> HttpResul
                 notes: health.notes,
                 flush_failure: health.flush_failure,
                 ingesters: members.into_iter().map(ingester).collect(),
+                format: context.cluster().format_info(),
             })
             .into_response());
         }

@@ -278,7 +278,9 @@ impl TokenRegistry {
             let Some(disk) = shared.disk() else { return Ok(()) };
             let share = |known: &KnownTokens| {
                 let mut edits = known.shared().share_file(known.file(), disk);
-                edits.retain(|edit| !matches!(edit, Edit::Set(entry) if !shared.can_store(&entry.token)));
+                edits.retain(
+                    |edit| !matches!(edit, Edit::Set(entry) if shared.check_format(&entry.token).is_err()),
+                );
                 Ok(edits)
             };
             if self.check_current().is_ok() && !share(&self.known.read())?.is_empty() {
@@ -387,11 +389,7 @@ impl TokenRegistry {
     pub fn create(&self, request: TokenRequest) -> BoxFuture<'_, Result<(String, Token)>> {
         Box::pin(async move {
             let (secret, token) = Token::create(request, self.clock.now_ns())?;
-            if !self.shared()?.can_store(&token) {
-                return Err(Error::unavailable(
-                    "a node of the cluster may run a release that cannot read this token; finish the upgrade, and try again",
-                ));
-            }
+            self.shared()?.check_format(&token)?;
             let entry = SharedToken { token: token.clone(), files: Vec::new(), revoked: false };
             let add = |known: &KnownTokens| {
                 if known.shared().with_hash(&token.sha256).next().is_some() {

@@ -49,32 +49,22 @@ pub struct SharedTokens {
     pub(super) freshness: Freshness,
     /// Id of this node's disk, if its file is shared.
     disk: Option<Arc<str>>,
-    all_read_version_3: Box<dyn Fn() -> bool + Send + Sync>,
 }
 
 impl SharedTokens {
     /// The document in `documents`. With `disk`, the id of this node's disk, the file in its data directory is shared as well.
     pub fn new(documents: Documents, disk: Option<Arc<str>>) -> Self {
         let collection = Collection::new(documents.clone(), NAME, FRAME).into();
-        Self {
-            collection,
-            documents,
-            freshness: Freshness::default(),
-            disk,
-            all_read_version_3: Box::new(|| true),
+        Self { collection, documents, freshness: Freshness::default(), disk }
+    }
+
+    /// Checks that the format version allows `token`. An older node rejects the whole document for one token of version 3, and would
+    /// miss all later revocations.
+    pub(super) fn check_format(&self, token: &Token) -> Result<()> {
+        match token.format_version() {
+            ..3 => Ok(()),
+            _ => self.documents.bucket().check_format(bucket::StoredFormat::RestrictedTokens),
         }
-    }
-
-    /// Keeps tokens of version 3 out of the document unless `all_read_version_3`. An older node rejects the whole document for one such
-    /// token, and would miss all later revocations.
-    #[must_use]
-    pub fn with_version_check(self, all_read_version_3: impl Fn() -> bool + Send + Sync + 'static) -> Self {
-        Self { all_read_version_3: Box::new(all_read_version_3), ..self }
-    }
-
-    /// Whether all nodes can read `token`.
-    pub(super) fn can_store(&self, token: &Token) -> bool {
-        token.format_version() < 3 || (self.all_read_version_3)()
     }
 
     /// Id of this node's disk, if its file is shared.

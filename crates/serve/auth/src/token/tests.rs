@@ -362,7 +362,6 @@ async fn a_running_request_learns_within_ten_seconds_that_another_node_has_revok
 #[tokio::test]
 async fn nodes_share_many_tokens_through_a_journal() {
     let (dirs, bucket) = ([(); 3].map(|()| tempfile::tempdir().unwrap()), Bucket::memory());
-    bucket.set_all_read_journals(|| true);
     let nodes = [node(dirs[0].path(), &bucket, "a").await, node(dirs[1].path(), &bucket, "b").await];
     let mut secrets = Vec::new();
     for index in 0..200 {
@@ -422,13 +421,14 @@ async fn restricted_tokens_stay_out_of_the_bucket_during_an_upgrade() {
     let request = restricted("{a=\"b\"}", Permission::Read);
     let (secret, token) = Token::create(request.clone(), 0).unwrap();
     TokenFile::new(config(dirs[0].path()).token_file()).add(token.clone()).unwrap();
-    let shared =
-        SharedTokens::new(Documents::new(bucket.clone()), Some("a".into())).with_version_check(|| false);
+    bucket.set_format_version(1, "finish the upgrade");
+    let shared = SharedTokens::new(Documents::new(bucket.clone()), Some("a".into()));
     let upgraded = TokenRegistry::open(&config(dirs[0].path()), Some(shared), Clock::manual(0)).unwrap();
     upgraded.start().await;
     assert!(upgraded.create(request).await.unwrap_err().to_string().contains("finish the upgrade"));
     let other = node(dirs[1].path(), &bucket, "b").await;
     assert_eq!((status_at(&upgraded, &secret).await, status_at(&other, &secret).await), (200, 401));
+    bucket.set_format_version(2, "");
     node(dirs[0].path(), &bucket, "a").await;
     assert_eq!(status_at(&other, &secret).await, 200);
     assert!(other.check_again(&token).is_ok());

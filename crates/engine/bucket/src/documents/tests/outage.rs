@@ -41,7 +41,6 @@ impl World {
         let bucket = self.objects.reconnect();
         bucket.set_local_copy(copy.clone());
         bucket.set_other_servers(move || others);
-        bucket.set_all_read_journals(|| true);
         bucket.set_connection(connection);
         bucket.set_clock(self.clock.clone());
         let documents = Documents::new(bucket.with_prefix("rules").unwrap());

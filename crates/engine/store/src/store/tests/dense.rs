@@ -7,7 +7,6 @@ use crate::block::BlockMeta;
 use crate::catalogue::Change;
 use crate::sync_points::SyncPoint;
 use base::unit::DAY_NS;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Settings without background compaction, so that only the test rewrites blocks.
 fn setup() -> TestSetup {
@@ -140,17 +139,16 @@ async fn rows_with_equal_times_keep_their_order_beside_a_later_block() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn blocks_wait_until_all_servers_can_read_them() {
-    let (setup, can_read) = (setup(), Arc::new(AtomicBool::new(false)));
-    let readers = can_read.clone();
-    let shared = setup.shared().with_readers(Arc::new(move || readers.load(Ordering::Relaxed)));
-    let store = Store::open(Signal::Line, shared).await.unwrap();
+    let setup = setup();
+    setup.bucket.set_format_version(1, "");
+    let store = Store::open(Signal::Line, setup.shared()).await.unwrap();
     store.started().await.unwrap();
     flush_block(&store, true).await;
     setup.clock.advance(DAY_NS);
     assert!(!compacted(&store).await.is_dense);
-    can_read.store(true, Ordering::Relaxed);
+    setup.bucket.set_format_version(2, "");
     assert!(compacted(&store).await.is_dense);
-    can_read.store(false, Ordering::Relaxed);
+    setup.bucket.set_format_version(1, "");
     store.delete(deletion("secret")).await.unwrap();
     assert!(!only_block(&store).is_dense, "an older server has joined");
 }

@@ -10,7 +10,7 @@ use model::{Deletion, Predicate, RowColumns};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use std::ops::Range;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
 
 const SERVICES: u32 = 6;
 /// Spans are large, so that few of them fill several slices.
@@ -45,14 +45,10 @@ fn batch_of(traces: Range<u32>, version: i64) -> Batch {
     batch.build()
 }
 
-/// A store whose other servers read the newest formats while the flag is set.
-async fn open(setup: &TestSetup) -> (Store, Arc<AtomicBool>) {
-    let all_read = Arc::new(AtomicBool::new(true));
-    let flag = all_read.clone();
-    let shared = setup.shared().with_readers(Arc::new(move || flag.load(Relaxed)));
-    let store = Store::open(Signal::Span, shared).await.unwrap();
+async fn open(setup: &TestSetup) -> Store {
+    let store = Store::open(Signal::Span, setup.shared()).await.unwrap();
     store.started().await.unwrap();
-    (store, all_read)
+    store
 }
 
 async fn flush(store: &Store, batch: Batch) {
@@ -94,7 +90,7 @@ async fn read(store: &impl Select, selection: Selection) -> Vec<(Labels, i64, u6
 #[tokio::test]
 async fn a_trace_is_read_from_one_page_without_filters() {
     let setup = TestSetup::new();
-    let (store, _) = open(&setup).await;
+    let store = open(&setup).await;
     for traces in [0..150, 150..300] {
         flush(&store, batch_of(traces, 0)).await;
     }
@@ -118,14 +114,14 @@ async fn a_trace_is_read_from_one_page_without_filters() {
 #[tokio::test]
 async fn slices_are_written_only_if_all_servers_read_them() {
     let setup = TestSetup::new();
-    let (store, all_read) = open(&setup).await;
-    all_read.store(false, Relaxed);
+    let store = open(&setup).await;
+    setup.bucket.set_format_version(1, "");
     for traces in [0..2, 2..4] {
         flush(&store, batch_of(traces, 0)).await;
     }
     store.compact().await.unwrap();
     assert_eq!(layouts(&store).await, [Layout::ByStream]);
-    all_read.store(true, Relaxed);
+    setup.bucket.set_format_version(2, "");
     flush(&store, batch_of(4..6, 0)).await;
     assert_eq!(layouts(&store).await, [Layout::ByStream, Layout::TimeSlices]);
     store.compact().await.unwrap();
@@ -168,11 +164,11 @@ async fn flushes_and_compactions_of_both_layouts_keep_the_rows_of_a_naive_store(
     for seed in 0..4 {
         let (mut setup, mut random) = (TestSetup::new(), StdRng::seed_from_u64(seed));
         setup.config.tuning.block_bytes = ByteSize(if seed % 2 == 0 { 128 << 20 } else { 5 << 20 });
-        let ((store, all_read), twin) = (open(&setup).await, MemoryStore::default());
+        let (store, twin) = (open(&setup).await, MemoryStore::default());
         for _ in 0..6 {
             let first = random.random_range(100..400);
             let batch = batch_of(first..first + random.random_range(1..140), random.random_range(0..2));
-            all_read.store(random.random_bool(0.7), Relaxed);
+            setup.bucket.set_format_version(1 + u32::from(random.random_bool(0.7)), "");
             twin.append(batch.clone()).await.unwrap();
             flush(&store, batch).await;
             if random.random_bool(0.4) {

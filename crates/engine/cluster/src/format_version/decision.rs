@@ -1,0 +1,113 @@
+//! The decisions about the format version, without I/O and without a clock: the first version, and when it rises.
+
+use crate::member::Member;
+use crate::membership::MemberStatus;
+use base::unit::{HOUR_NS, MINUTE_NS};
+use bucket::formats::{OLDEST_VERSION, StoredFormat};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+/// Time without an older release after which the version rises.
+pub const RISE_AFTER_NS: i64 = 24 * HOUR_NS;
+/// Most time that one look adds. A host that was suspended for a day has not tried the release.
+const STEP_MAX_NS: i64 = HOUR_NS;
+/// The format version of the last releases that neither store nor publish one.
+pub const UNSTORED_VERSION: u32 = 2;
+/// A folder that these releases write by default, and earlier ones never.
+const USAGE_FOLDER: &str = "usage";
+/// A folder that every bucket with blocks has.
+const CATALOGUE_FOLDER: &str = "catalogue";
+
+/// What a node publishes about formats.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FormatRecord {
+    /// Version and commit of its program.
+    pub release: String,
+    /// Newest format version that it reads.
+    pub reads: u32,
+    /// Highest version that it knows to have been stored.
+    pub stored: Option<u32>,
+    /// Its wait for the version `reads`.
+    pub wait: Wait,
+}
+
+/// The time for which no older release has run. Of two waits the greater one counts, so a new attempt replaces a longer wait.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Wait {
+    attempt: i64,
+    /// Measured with monotonic clocks.
+    waited_ns: i64,
+}
+
+impl Wait {
+    /// The wait of a node that reads the version `reads`, `elapsed_ns` later. `now_ns` only numbers attempts.
+    #[must_use]
+    pub fn advanced(self, elapsed_ns: i64, reads: u32, members: &[MemberStatus], now_ns: i64) -> Self {
+        // The time is added first: the waits of others have it already.
+        let own = Self { waited_ns: self.waited_ns.saturating_add(elapsed_ns.clamp(0, STEP_MAX_NS)), ..self };
+        let records = members.iter().filter_map(|status| status.member.format.as_ref());
+        let wait =
+            records.filter(|record| record.reads == reads).map(|record| record.wait).fold(own, Ord::max);
+        match older_members(members, reads).next() {
+            None => wait,
+            // Nobody has heard of a wait of less than a minute.
+            Some(_) if wait.in_whole_minutes().waited_ns == 0 => wait.in_whole_minutes(),
+            Some(_) => wait.restarted(now_ns),
+        }
+    }
+
+    /// A new attempt. The wall clock lets it replace also the attempts of nodes that this one has not met yet.
+    #[must_use]
+    pub fn restarted(self, now_ns: i64) -> Self {
+        Self { attempt: self.attempt.saturating_add(1).max(now_ns), waited_ns: 0 }
+    }
+
+    /// The wait as it is published and noted on the disk, so that both change only once a minute.
+    #[must_use]
+    pub fn in_whole_minutes(self) -> Self {
+        Self { waited_ns: self.waited_ns - self.waited_ns % MINUTE_NS, ..self }
+    }
+
+    /// Time until the version rises.
+    pub fn left_ns(self) -> i64 {
+        RISE_AFTER_NS.saturating_sub(self.waited_ns).max(0)
+    }
+}
+
+/// The members that cannot read `version`, including those that are down.
+pub fn older_members(members: &[MemberStatus], version: u32) -> impl Iterator<Item = &MemberStatus> {
+    members.iter().filter(move |status| status.member.reads_format() < version)
+}
+
+/// The signs of the release that an installation without a stored version has run.
+#[derive(Debug, Default)]
+pub struct Evidence {
+    /// The other members.
+    pub others: Vec<Arc<Member>>,
+    /// The version that the data directory shows; `None` if it is new.
+    pub disk: Option<u32>,
+    /// Folders in the root of the bucket; `None` while it does not answer.
+    pub folders: Option<Vec<String>>,
+    /// Whether the bucket lists disks of nodes that are down.
+    pub has_missing_disks: bool,
+}
+
+impl Evidence {
+    /// The first version for a release that reads `reads`.
+    pub fn first_version(&self, reads: u32) -> u32 {
+        let of_members = self.others.iter().map(|member| member.reads_format()).min();
+        let has = |folder: &str| self.folders.iter().flatten().any(|found| found == folder);
+        let in_use = StoredFormat::ALL.iter().filter(|format| format.folder().is_some_and(has));
+        let in_use = in_use.map(|format| format.version()).max();
+        let has_earlier_member = self.others.iter().any(|member| member.format.is_none());
+        let of_installation = match self.disk {
+            Some(version) => version,
+            None if has_earlier_member || has(USAGE_FOLDER) => UNSTORED_VERSION,
+            None if self.folders.is_none() || has(CATALOGUE_FOLDER) || self.has_missing_disks => {
+                OLDEST_VERSION
+            }
+            None => reads,
+        };
+        of_installation.max(in_use.unwrap_or(OLDEST_VERSION)).min(of_members.unwrap_or(reads))
+    }
+}

@@ -1,0 +1,115 @@
+//! The format version in a bucket or a backup, and the note about it in the data directory (`docs/format/cluster.md`).
+
+use super::decision::Wait;
+use crate::checked_json;
+use base::{Error, ErrorKind, Result};
+use bucket::Bucket;
+use bucket::formats::{NEWEST_VERSION, OLDEST_VERSION};
+use model::BoxFuture;
+use serde::{Deserialize, Serialize};
+use std::path::Path;
+
+const PREFIX: &str = "cluster/format";
+const MAGIC: &str = "trefoil format version";
+const NOTE_MAGIC: &str = "trefoil format note";
+/// Name of the note in the data directory.
+pub const NOTE_FILE: &str = "format-version";
+
+/// Content of an object. Its name has the version too, so that a damaged object still keeps older releases out.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct VersionObject {
+    version: u32,
+    /// The release that has stored it.
+    release: String,
+}
+
+/// The knowledge of a node that outlasts its restart.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Note {
+    /// Address and prefix of the bucket.
+    pub bucket: String,
+    /// Highest version that this bucket has had.
+    pub stored: Option<u32>,
+    /// The version that the data directory showed before this release changed it.
+    pub disk: Option<u32>,
+    /// Newest version that the writer reads.
+    pub reads: u32,
+    pub wait: Wait,
+}
+
+impl Note {
+    /// Reads the note at `path`. One that cannot be read counts as missing. Blocks on the disk.
+    pub fn read(path: &Path) -> Option<Self> {
+        let decoded =
+            checked_json::decode(NOTE_MAGIC, &path.display().to_string(), &std::fs::read(path).ok()?);
+        decoded.inspect_err(|error| tracing::warn!(%error, "the note of the format version is ignored")).ok()
+    }
+
+    /// Replaces the note at `path`. Blocks on the disk.
+    pub fn write(&self, path: &Path) -> Result<()> {
+        base::file::replace_file(path, &checked_json::encode(NOTE_MAGIC, self)?)
+    }
+}
+
+pub fn object_name(version: u32) -> String {
+    format!("{PREFIX}/{version:010}")
+}
+
+/// The highest version in `bucket`.
+pub async fn read(bucket: &Bucket) -> Result<Option<u32>> {
+    let version =
+        |name: &str| name.rsplit('/').next()?.parse().ok().filter(|found| object_name(*found) == name);
+    Ok(bucket.list(PREFIX).await?.iter().filter_map(|object| version(&object.name)).max())
+}
+
+/// Stores `version` in the name of `release`. Returns false if another release has stored it.
+pub async fn write(bucket: &Bucket, version: u32, release: &str) -> Result<bool> {
+    let bytes = checked_json::encode(MAGIC, &VersionObject { version, release: release.to_owned() })?;
+    bucket.create(&object_name(version), bytes.into()).await
+}
+
+/// The release that has stored `version`, if its object can be read.
+pub async fn release_of(bucket: &Bucket, version: u32) -> Option<String> {
+    let name = object_name(version);
+    let bytes = bucket.unless_away(bucket.get(&name)).await.ok()?;
+    checked_json::decode(MAGIC, &name, &bytes).ok().map(|object: VersionObject| object.release)
+}
+
+/// Gives `to` the format version of `from`, whose blocks and documents are copied there. A backup takes any version. A storage
+/// (`is_storage`) that has a lower one keeps it, because its servers may be older.
+///
+/// # Errors
+/// [`ErrorKind::Conflict`] if this release or the storage cannot take the formats of `from`; errors of both buckets.
+pub fn copy_version<'a>(from: &'a Bucket, to: &'a Bucket, is_storage: bool) -> BoxFuture<'a, Result<()>> {
+    Box::pin(async move {
+        let (source, target) = (read(from).await?, read(to).await?);
+        for (bucket, version) in [(from, source), (to, target)] {
+            if let Some(version) = version.filter(|version| *version > NEWEST_VERSION) {
+                let text = format!(
+                    "{} has format version {version}, but this program reads only up to version {NEWEST_VERSION}; use a newer release",
+                    bucket.address()
+                );
+                return Err(Error::new(ErrorKind::Conflict, text));
+            }
+        }
+        // The oldest version would turn off formats that a storage without a version may use already.
+        let is_needed = |version: &u32| Some(*version) > target && (*version > OLDEST_VERSION || !is_storage);
+        let Some(version) = source.filter(is_needed) else { return Ok(()) };
+        if let Some(target) = target.filter(|_| is_storage) {
+            let text = format!(
+                "{} has format version {version}, but {} has version {target}; upgrade all its nodes, and run `trefoil cluster raise-format`",
+                from.address(),
+                to.address()
+            );
+            return Err(Error::new(ErrorKind::Conflict, text));
+        }
+        let name = object_name(version);
+        to.create(&name, from.get(&name).await?).await.map(drop)
+    })
+}
+
+/// Decodes `bytes` as an object and as a note, for the fuzz target.
+pub fn decode_untrusted(bytes: &[u8]) {
+    let _ = checked_json::decode::<VersionObject>(MAGIC, "", bytes);
+    let _ = checked_json::decode::<Note>(NOTE_MAGIC, "", bytes);
+}

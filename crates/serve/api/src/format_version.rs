@@ -1,0 +1,43 @@
+//! The format version of the cluster: its part of the status, and the call that raises it.
+
+use crate::context::Context;
+use crate::error::HttpResult;
+use crate::tenant::Administrator;
+use axum::Json;
+use axum::extract::State;
+use axum::response::IntoResponse as _;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+/// The format version as the answering node knows it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct FormatInfo {
+    /// The version in force.
+    pub version: u32,
+    /// Newest version that the answering node reads.
+    pub newest: u32,
+    /// Time until the version rises; `None` if it is the newest, or an older node holds it back.
+    pub rises_in_seconds: Option<i64>,
+    /// A sentence about when the version rises, or why it does not.
+    pub outlook: String,
+    /// All members, of any role.
+    pub nodes: Vec<NodeRelease>,
+}
+
+/// The release of a member.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct NodeRelease {
+    /// Name of the member.
+    pub name: String,
+    /// Version and commit; `None` for a release that does not tell them.
+    pub release: Option<String>,
+    /// Newest format version that it reads.
+    pub reads: u32,
+}
+
+/// `POST /cluster/raise-format`
+pub(crate) async fn raise(_: Administrator, State(context): State<Context>) -> HttpResult {
+    // A node that has not joined yet may not know of an older one.
+    context.cluster().ready()?;
+    Ok(Json(json!({"version": context.cluster().raise_format().await?})).into_response())
+}
