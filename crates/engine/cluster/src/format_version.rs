@@ -7,10 +7,10 @@
 mod decision;
 mod stored;
 
-pub use decision::{FormatRecord, UNSTORED_VERSION, Wait};
 pub use stored::{copy_version, decode_untrusted};
 
 use crate::Members;
+use crate::format_record::{FormatRecord, Wait};
 use crate::membership::MemberStatus;
 use crate::view::View;
 use base::metrics::{Gauge, Metric, Registry};
@@ -38,7 +38,9 @@ const TICK: Duration = Duration::from_secs(1);
 /// Time between two listings of the stored versions. Members tell each other of a rise at once.
 const LIST_INTERVAL: Duration = Duration::from_secs(3600);
 /// Time after a failed request before the next attempt.
-const RETRY_PAUSE: Duration = Duration::from_secs(30);
+const RETRY_PAUSE: Duration = Duration::from_secs(60);
+/// The same while no version is known to be stored, because requests may be waiting for it.
+const FIRST_RETRY_PAUSE: Duration = Duration::from_secs(2);
 /// Time that the bucket has for the requests of one look.
 const BUCKET_TIMEOUT: Duration = Duration::from_secs(5);
 /// Most nodes that a sentence names.
@@ -293,7 +295,8 @@ impl FormatVersion {
             // Attempts cost no request during an outage, which is in the log already.
             Err(_) if self.bucket.outage().is_some() => {}
             Err(error) => {
-                state.retry_at = Instant::now() + RETRY_PAUSE;
+                let pause = if state.stored.is_some() { RETRY_PAUSE } else { FIRST_RETRY_PAUSE };
+                state.retry_at = Instant::now() + pause;
                 if !state.has_failed {
                     tracing::warn!(%error, "cannot read or store the format version; will try again");
                 }

@@ -108,7 +108,7 @@ impl Identity {
     /// Newest format version of a sender that does not tell it. Releases of the oldest version do not name the prefix of their bucket.
     pub fn implied_format_version(&self) -> u32 {
         match self.place.prefix {
-            Some(_) => crate::format_version::UNSTORED_VERSION,
+            Some(_) => crate::format_record::UNSTORED_VERSION,
             None => bucket::formats::OLDEST_VERSION,
         }
     }

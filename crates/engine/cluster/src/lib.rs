@@ -11,6 +11,7 @@ pub mod disk_list;
 pub mod disks;
 pub mod distribute;
 pub mod fitness;
+pub mod format_record;
 pub mod format_version;
 pub mod gather;
 pub mod gossip;

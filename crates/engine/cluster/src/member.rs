@@ -3,7 +3,7 @@
 pub mod unfitness;
 
 use crate::disks::{CopySet, Disk};
-use crate::format_version::{FormatRecord, UNSTORED_VERSION};
+use crate::format_record::{FormatRecord, UNSTORED_VERSION};
 use crate::reach::Reach;
 use bucket::formats::OLDEST_VERSION;
 pub use config::Role;
@@ -17,7 +17,7 @@ use unfitness::Unfitness;
 /// [`crate::report::REPORT`] and the fields of [`Member`] about disks. Nodes of version 4 announce their changes of documents, and
 /// those of version 5 read documents that are journals. Those of version 6 tell how far their disks reach.
 /// Nodes of version 7 apply access policies. Those of version 8 read blocks of version 2.
-/// Later stored formats do not change it: they have a [format version](crate::format_version).
+/// Later stored formats do not change it: they have a format version.
 pub const PROTOCOL: u32 = 8;
 /// First version of the protocol in which nodes read the formats of [`UNSTORED_VERSION`].
 const FORMATS_PROTOCOL: u32 = 8;

@@ -1,13 +1,6 @@
-//! The format version of the cluster: its part of the status, and the call that raises it.
+//! The format version of the cluster, as its status shows it.
 
-use crate::context::Context;
-use crate::error::HttpResult;
-use crate::tenant::Administrator;
-use axum::Json;
-use axum::extract::State;
-use axum::response::IntoResponse as _;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 
 /// The format version as the answering node knows it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -33,11 +26,4 @@ pub struct NodeRelease {
     pub release: Option<String>,
     /// Newest format version that it reads.
     pub reads: u32,
-}
-
-/// `POST /cluster/raise-format`
-pub(crate) async fn raise(_: Administrator, State(context): State<Context>) -> HttpResult {
-    // A node that has not joined yet may not know of an older one.
-    context.cluster().ready()?;
-    Ok(Json(json!({"version": context.cluster().raise_format().await?})).into_response())
 }

@@ -586,7 +586,7 @@ fn ring_endpoints() -> Table {
         .route("/compactor/ring", get(ring::compactors).and(POST, ring::forget, ADMINISTERS))
         .route("/ruler/ring", get(ring::rulers).and(POST, ring::forget, ADMINISTERS))
         .route("/memberlist", get(ring::members).and(POST, ring::forget, ADMINISTERS))
-        .route("/cluster/raise-format", post(crate::format_version::raise, ADMINISTERS))
+        .route("/cluster/raise-format", post(cluster_status::raise_format, ADMINISTERS))
         .route("/cluster/status", get(cluster_status::status))
         .route("/cluster/confirm-loss", post(cluster_status::confirm_loss, ADMINISTERS))
 }

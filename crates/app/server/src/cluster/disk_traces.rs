@@ -1,7 +1,8 @@
 //! The signs that releases without a format version leave in the folder of the write-ahead logs.
 
 use bucket::formats::OLDEST_VERSION;
-use cluster::format_version::{DiskTraces, UNSTORED_VERSION};
+use cluster::format_record::UNSTORED_VERSION;
+use cluster::format_version::DiskTraces;
 use std::fs;
 use std::path::{Path, PathBuf};
 use store::disk_id;

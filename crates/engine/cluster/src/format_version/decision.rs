@@ -1,43 +1,20 @@
 //! The decisions about the format version, without I/O and without a clock: the first version, and when it rises.
 
+use crate::format_record::{UNSTORED_VERSION, Wait};
 use crate::member::Member;
 use crate::membership::MemberStatus;
 use base::unit::{HOUR_NS, MINUTE_NS};
 use bucket::formats::{OLDEST_VERSION, StoredFormat};
-use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// Time without an older release after which the version rises.
 pub const RISE_AFTER_NS: i64 = 24 * HOUR_NS;
 /// Most time that one look adds. A host that was suspended for a day has not tried the release.
 const STEP_MAX_NS: i64 = HOUR_NS;
-/// The format version of the last releases that neither store nor publish one.
-pub const UNSTORED_VERSION: u32 = 2;
 /// A folder that these releases write by default, and earlier ones never.
 const USAGE_FOLDER: &str = "usage";
 /// A folder that every bucket with blocks has.
 const CATALOGUE_FOLDER: &str = "catalogue";
-
-/// What a node publishes about formats.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FormatRecord {
-    /// Version and commit of its program.
-    pub release: String,
-    /// Newest format version that it reads.
-    pub reads: u32,
-    /// Highest version that it knows to have been stored.
-    pub stored: Option<u32>,
-    /// Its wait for the version `reads`.
-    pub wait: Wait,
-}
-
-/// The time for which no older release has run. Of two waits the greater one counts, so a new attempt replaces a longer wait.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Wait {
-    attempt: i64,
-    /// Measured with monotonic clocks.
-    waited_ns: i64,
-}
 
 impl Wait {
     /// The wait of a node that reads the version `reads`, `elapsed_ns` later. `now_ns` only numbers attempts.

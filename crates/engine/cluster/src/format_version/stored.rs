@@ -1,7 +1,7 @@
 //! The format version in a bucket or a backup, and the note about it in the data directory (`docs/format/cluster.md`).
 
-use super::decision::Wait;
 use crate::checked_json;
+use crate::format_record::Wait;
 use base::{Error, ErrorKind, Result};
 use bucket::Bucket;
 use bucket::formats::{NEWEST_VERSION, OLDEST_VERSION};

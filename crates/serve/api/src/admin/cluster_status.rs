@@ -76,6 +76,13 @@ pub async fn status(State(context): State<Context>, params: Params) -> HttpResul
     }
 }
 
+/// `POST /cluster/raise-format`
+pub async fn raise_format(_: Administrator, State(context): State<Context>) -> HttpResult {
+    // A node that has not joined yet may not know of an older one.
+    context.cluster().ready()?;
+    Ok(Json(serde_json::json!({"version": context.cluster().raise_format().await?})).into_response())
+}
+
 /// `POST /cluster/confirm-loss`
 pub async fn confirm_loss(_: Administrator, State(context): State<Context>, params: Params) -> HttpResult {
     let node = match (params.get("node"), params.get("all")) {

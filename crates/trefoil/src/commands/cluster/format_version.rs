@@ -9,14 +9,14 @@ use serde::Deserialize;
 const PATH: &str = "/cluster/raise-format";
 
 #[derive(Deserialize)]
-struct Raised {
+struct RaiseResponse {
     version: u32,
 }
 
 pub async fn raise(connection: &ConnectionOptions) -> Result<()> {
     match Client::new(connection)?.push(PATH, Vec::new(), false).await? {
         (200..=299, text) => {
-            let Raised { version } = serde_json::from_str(&text)?;
+            let RaiseResponse { version } = serde_json::from_str(&text)?;
             println!("the cluster has format version {version}; releases that cannot read it are refused");
             Ok(())
         }

@@ -1,0 +1,27 @@
+//! The release of a node and the format versions that it knows, as it publishes them.
+
+use serde::{Deserialize, Serialize};
+
+/// The format version of the last releases that neither store nor publish one.
+pub const UNSTORED_VERSION: u32 = 2;
+
+/// The part of a member's record about formats.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FormatRecord {
+    /// Version and commit of its program.
+    pub release: String,
+    /// Newest format version that it reads.
+    pub reads: u32,
+    /// Highest version that it knows to have been stored.
+    pub stored: Option<u32>,
+    /// Its wait for the version `reads`.
+    pub wait: Wait,
+}
+
+/// The time for which no older release has run. Of two waits the greater one counts, so a new attempt replaces a longer wait.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Wait {
+    pub(crate) attempt: i64,
+    /// Measured with monotonic clocks.
+    pub(crate) waited_ns: i64,
+}
