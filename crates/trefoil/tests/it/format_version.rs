@@ -12,7 +12,7 @@ use crate::harness::{
 };
 use serde_json::{Value, json};
 use std::fs;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 const RAISE: [&str; 2] = ["cluster", "raise-format"];
 
@@ -137,7 +137,7 @@ async fn the_command_raises_the_version_of_all_nodes_and_of_later_backups() {
 /// Runs `node` with the program that `variable` names.
 fn spawn_earlier(node: &Server, variable: &str) -> Process {
     let mut command = Command::new(std::env::var_os(variable).expect(variable));
-    command.arg(format!("-config.file={}", node.config().display()));
+    command.arg(format!("-config.file={}", node.config().display())).stdout(Stdio::null());
     Process::spawn(command.stderr(fs::File::create(node.dir().join("earlier.log")).unwrap()))
 }
 

@@ -140,12 +140,13 @@ async fn the_stored_form_stays_readable() {
     let group = |namespace: &str, name: &str| Record::new(name, format!("- name: {name}\n")).under(namespace);
     let snapshot = journal::encode_snapshot(&frame, [group("a:\n", "one"), group("b:\n", "two")].iter());
     let change = journal::encode_change(7, &[group("a:\n", "three"), Record::deletion("two").under("b:\n")]);
-    let documents = documents(1);
+    let documents = documents(2);
     for ((version, golden), entry) in (7..).zip(golden).zip([snapshot, change]) {
         assert_eq!(documents::encode(Format::Journal, &entry), golden);
         documents.create(NAME, version, Bytes::from_static(golden)).await.unwrap();
         assert!(JournalEntry::decode(entry[..entry.len() - 1].to_vec().into()).is_err());
     }
+    documents.bucket().set_format_version(1, "");
     let document = documents.read(NAME).await.unwrap().unwrap();
     assert_eq!((document.version, &*document.content), (8, &b"a:\n- name: one\n- name: three\n"[..]));
 }
