@@ -16,6 +16,7 @@ pub use http::HttpCluster;
 pub use slos::SloPeers;
 
 use crate::older_blocks::MissingRows;
+use crate::sources::Sources;
 use crate::stores::{StartupProgress, Stores};
 use ::rules::Ruler;
 use ::rules::ruler::{OtherRulers, Ownership};
@@ -77,6 +78,7 @@ pub struct ClusterNode {
     members: Members,
     clock: Clock,
     metrics: MemberMetrics,
+    sources: Arc<Sources>,
     /// Number of ingesters that should have each row.
     copies: usize,
     /// Whether this node and the others know each other; if not, what it waits for.
@@ -172,6 +174,7 @@ impl ClusterNode {
             DiskList::new(bucket.clone(), bucket.clock().clone()).with_cluster(transport.has_others());
         Self {
             own_disk: Arc::new(OwnDisk::new(members.clone(), transport)),
+            sources: Sources::start(members.clone(), bucket.clock().clone(), registry.clone()),
             original: None,
             members,
             clock: bucket.clock().clone(),
@@ -302,6 +305,11 @@ impl ClusterNode {
             Some(_) => shared_limits::divide(limits, self.members.clone()),
             None => limits,
         }
+    }
+
+    /// The sources of data on this node and on the others.
+    pub fn sources(&self) -> &Arc<Sources> {
+        &self.sources
     }
 
     /// Name of this process.

@@ -1,11 +1,16 @@
 //! Consumers of Kafka, whose records go to the stores.
 
+use crate::sources::Sources;
 use crate::stores::Stores;
 use anyhow::Result;
 use api::context::Context;
 use api::push::kafka::KafkaReceiver;
 use config::Role;
+use config::kafka::KafkaConsumerConfig;
 use kafka::Consumer;
+use model::Tenant;
+use std::sync::Arc;
+use stopped_sources::{Feed, Report, Source, SourceKind};
 use store::Phase;
 use tokio::sync::watch;
 
@@ -20,12 +25,15 @@ impl Consumers {
     ///
     /// # Errors
     /// Settings that cannot be used.
-    pub fn start(context: &Context, stores: &Stores) -> Result<Self> {
+    pub fn start(context: &Context, stores: &Stores, sources: &Sources) -> Result<Self> {
         let (config, stop) = (context.config(), watch::Sender::new(false));
         let is_distributor = Role::of_target(&config.target)?.contains(&Role::Distributor);
         for settings in config.kafka_consumers.iter().filter(|_| is_distributor) {
             let consumer =
                 Consumer::new(settings, config.common.path_prefix.clone().into(), context.registry())?;
+            let (source, consumer) = (source(&consumer, settings, config.auth_enabled), Arc::new(consumer));
+            let reporting = consumer.clone();
+            sources.add(move || vec![Report { source: source.clone(), failure: reporting.stall() }]);
             let receiver = KafkaReceiver { context: context.clone(), labels: settings.labels.clone() };
             let (mut progress, mut stop) = (stores.startup_progress(), stop.subscribe());
             task::spawn("kafka_consumer", async move {
@@ -46,4 +54,15 @@ impl Consumers {
         self.stop.send_replace(true);
         self.stop.closed().await;
     }
+}
+
+/// Records may have any labels. They name their tenants, unless the settings do.
+fn source(consumer: &Consumer, settings: &KafkaConsumerConfig, has_tenants: bool) -> Source {
+    let tenant = if has_tenants { Tenant::new(&settings.tenant_id).ok() } else { Some(Tenant::single()) };
+    let feed = Feed {
+        tenants: tenant.map(|tenant| [tenant].into()),
+        signals: consumer.signals().into_iter().collect(),
+        ..Feed::everything()
+    };
+    Source { kind: SourceKind::Kafka, name: settings.group_id.clone(), feed }
 }

@@ -30,6 +30,7 @@ mod sampling;
 mod scraper;
 mod services;
 mod slos;
+mod sources;
 mod stop_signal;
 mod storage;
 mod stored_ingest_rules;

@@ -1,10 +1,9 @@
 //! The groups of the Pushgateway's API in this process.
 
-use crate::stores::Stores;
+use crate::services::Foundation;
 use anyhow::Result;
 use api::cluster::Cluster;
 use api::context::Core;
-use bucket::Bucket;
 use config::Role;
 use ingest_rules::TenantRules;
 use model::Tenant;
@@ -17,9 +16,8 @@ use store::Phase;
 /// # Errors
 /// Errors of [`Pushgateway::new`].
 pub fn start(
+    Foundation { bucket, stores, node, .. }: &Foundation,
     core: &Core,
-    bucket: &Bucket,
-    stores: &Stores,
     rules: Arc<TenantRules>,
     cluster: Arc<dyn Cluster>,
 ) -> Result<Option<Arc<Pushgateway>>> {
@@ -29,6 +27,7 @@ pub fn start(
     let service = Pushgateway::new(Environment {
         bucket: bucket.clone(),
         append: core.stores.metrics.append.clone(),
+        select: core.stores.metrics.select.clone(),
         admission: core.admission.clone(),
         rules,
         limits: core.limits.clone(),
@@ -40,6 +39,8 @@ pub fn start(
             cluster.is_alone() || cluster.owns(Role::Distributor, &work_name(tenant))
         }),
     })?;
+    let reporting = Arc::downgrade(&service);
+    node.sources().add(move || reporting.upgrade().map(|service| service.reports()).unwrap_or_default());
     let (stores, running) = (stores.clone(), service.clone());
     task::spawn_restarting("pushgateway", move || {
         let (mut progress, running) = (stores.startup_progress(), running.clone());

@@ -71,6 +71,8 @@ pub struct RulerParts<'a> {
     pub marks: &'a error_groups::MarkStore,
     /// Records what rules read, unless that is turned off.
     pub recorder: Option<&'a Arc<usage::Recorder>>,
+    /// Sources whose stop freezes rules.
+    pub stops: stopped_sources::Stops,
     /// Places of rule files, which change when the configuration is reloaded.
     pub files: watch::Receiver<RuleFiles>,
 }
@@ -169,6 +171,7 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
         outage_tolerance_ns: ruler.for_outage_tolerance.ns(),
         registry: parts.registry.clone(),
         evidence: ruler.alert_evidence,
+        stops: parts.stops.clone(),
     })
 }
 

@@ -1,5 +1,6 @@
 //! Scrapes of targets, whose samples go to the store of metrics.
 
+use crate::sources::{Sources, WatchedAppend};
 use crate::stores::Stores;
 use anyhow::Result;
 use api::context::Core;
@@ -9,10 +10,14 @@ use ingest::AdmissionState;
 use ingest::samples::CachedMetadata;
 use ingest_rules::TenantRules;
 use model::select::BoxFuture;
-use model::{Append, Batch, Tenant, TenantLimits};
-use scrape::{Environment, MetricDescription, Receiver, Scraper};
+use model::{Append, Batch, Labels, Tenant, TenantLimits};
+use scrape::{Environment, JobOutput, MetricDescription, Receiver, Scraper};
 use std::sync::Arc;
+use stopped_sources::{Feed, LabelValues, Report, Source, SourceKind};
 use store::Phase;
+
+/// Most targets of a job whose instances are reported. Reports are made every second.
+const INSTANCES_MAX: usize = 256;
 
 /// Stores what is scraped.
 struct StoreReceiver {
@@ -61,11 +66,17 @@ impl Receiver for StoreReceiver {
 ///
 /// # Errors
 /// Jobs that are not valid.
-pub fn start(core: &Core, stores: &Stores, rules: Arc<TenantRules>) -> Result<Arc<Scraper>> {
+pub fn start(
+    core: &Core,
+    stores: &Stores,
+    rules: Arc<TenantRules>,
+    sources: &Sources,
+) -> Result<Arc<Scraper>> {
     let config = &core.config;
     Scraper::check(&config.global, &config.scrape_configs)?;
+    let append = WatchedAppend::new(core.stores.metrics.append.clone(), core.clock.clone());
     let receiver = StoreReceiver {
-        append: core.stores.metrics.append.clone(),
+        append: append.clone(),
         admission: core.admission.clone(),
         rules,
         limits: core.limits.clone(),
@@ -79,6 +90,14 @@ pub fn start(core: &Core, stores: &Stores, rules: Arc<TenantRules>) -> Result<Ar
         registry: core.registry.clone(),
         seed: seed(config),
     }));
+    let reporting = scraper.clone();
+    sources.add(move || {
+        let can_store = append.failing_tenants().is_empty();
+        // A job without targets writes nothing, so nobody has to take it over.
+        let has_work =
+            |job: &JobOutput| job.has_failed || job.target_labels.as_ref().is_none_or(|all| !all.is_empty());
+        reporting.outputs().into_iter().filter(has_work).map(|job| report(job, can_store)).collect()
+    });
     let (config, stores, started) = (config.clone(), stores.clone(), scraper.clone());
     task::spawn("scrape_start", async move {
         let mut progress = stores.startup_progress();
@@ -92,6 +111,26 @@ pub fn start(core: &Core, stores: &Stores, rules: Arc<TenantRules>) -> Result<Ar
         }
     });
     Ok(scraper)
+}
+
+/// A target that fails is no stop, because its series `up` says so.
+fn report(JobOutput { name, target_labels, has_failed }: JobOutput, can_store: bool) -> Report {
+    // Without targets, only the default value of the label `job` is known.
+    let targets =
+        if has_failed { Some(vec![Labels::from_pairs([("job", name.as_str())])]) } else { target_labels };
+    let mut labels = LabelValues::default();
+    if let Some(targets) = targets {
+        let instance = (targets.len() <= INSTANCES_MAX).then_some("instance");
+        labels = LabelValues::of_names(std::iter::once("job").chain(instance));
+        targets.iter().for_each(|target| labels.add(target));
+    }
+    let failure = match (has_failed, can_store) {
+        (true, _) => Some("it cannot find its targets"),
+        (false, false) => Some(WatchedAppend::FAILURE),
+        (false, true) => None,
+    };
+    let feed = Feed::series(Some([Tenant::single()].into()), labels);
+    Report { source: Source { kind: SourceKind::Scraper, name, feed }, failure }
 }
 
 /// A number that differs between the servers of a pair, so that they scrape at different times.

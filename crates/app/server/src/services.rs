@@ -5,6 +5,7 @@ use crate::config_source::ConfigSource;
 use crate::kafka::Consumers;
 use crate::lifecycle::{self, ReloadedParts, Reloader};
 use crate::ruler::{self, RulerParts};
+use crate::sources::WatchedAppend;
 use crate::stores::Stores;
 use crate::{
     alertmanager, deletes, ha_tracker, incident_viewer, kubernetes, older_blocks, remote_write, sampling,
@@ -128,7 +129,7 @@ pub async fn start(
     crate::access_labels::protect(config.clone(), access.clone(), &stores.shared().metrics);
     crate::access_labels::start(config.clone(), access.clone(), span_metrics.clone());
     let (ingest_rule_store, tenant_rules) = crate::stored_ingest_rules::start(&core, bucket, node)?;
-    let scraper = scraper::start(&core, stores, tenant_rules.clone())?;
+    let scraper = scraper::start(&core, stores, tenant_rules.clone(), node.sources())?;
     remote_write::send_metadata(&forwarder, core.admission.clone());
     let reloaded = ReloadedParts { scraper: scraper.clone(), forwarder, rule_files };
     let services = Services {
@@ -138,7 +139,7 @@ pub async fn start(
         rules: Some(rules.clone()),
         alertmanager: Some(alertmanager),
         scraper: Some(scraper),
-        pushgateway: crate::push_groups::start(&core, bucket, stores, tenant_rules.clone(), cluster.clone())?,
+        pushgateway: crate::push_groups::start(foundation, &core, tenant_rules.clone(), cluster.clone())?,
         rejected_objects: objects.map(|objects| objects.rejected).unwrap_or_default(),
         ingest_rule_store: Some(ingest_rule_store),
         tenant_rules: Some(tenant_rules),
@@ -150,7 +151,7 @@ pub async fn start(
         incidents: Incidents { encoder: Some(incident_viewer::ENCODER), opened: None },
     };
     let context = Context::new(ContextParts { core, access, services, cluster, process: Arc::new(process) });
-    let consumers = Consumers::start(&context, stores)?;
+    let consumers = Consumers::start(&context, stores, node.sources())?;
     keep_documents(bucket);
     let running = RunningServices { rules, span_metrics, metric_metadata, usage, reloaded, consumers };
     Ok((context, running, handoff))
@@ -232,6 +233,7 @@ fn start_alerting(
         pins,
         marks,
         recorder: usage.recorder(),
+        stops: node.sources().stops(),
         files,
     })?;
     rules.others = node.other_rulers(&rules.ruler);
@@ -239,8 +241,9 @@ fn start_alerting(
 }
 
 fn span_metrics(node: &ClusterNode, core: &Core) -> Arc<SpanMetrics> {
-    let (append, limits) = (core.stores.metrics.append.clone(), core.limits.clone());
-    let name = node.name_in_cluster();
+    let append = WatchedAppend::new(core.stores.metrics.append.clone(), core.clock.clone());
+    node.sources().add_span_metrics(append.clone());
+    let (limits, name) = (core.limits.clone(), node.name_in_cluster());
     node.join_service_graphs(SpanMetrics::new(
         append,
         limits,

@@ -9,6 +9,7 @@ mod metrics;
 mod partition;
 mod position;
 mod session;
+mod stall;
 mod topics;
 
 pub use delivery::Delivery;
@@ -24,8 +25,9 @@ use broken::BrokenRecords;
 use config::kafka::KafkaConsumerConfig;
 use metrics::{Failure, Metrics};
 use model::BoxFuture;
-use model::Tenant;
+use model::{Signal, Tenant};
 use session::Session;
+use stall::Stall;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::pin::{Pin, pin};
@@ -75,6 +77,7 @@ pub struct Consumer {
     tenant: Option<Tenant>,
     broken: BrokenRecords,
     metrics: Metrics,
+    stall: Stall,
 }
 
 /// State that a member keeps from one generation of the group to the next.
@@ -129,6 +132,7 @@ impl Consumer {
             tenant: tenant.map(Tenant::new).transpose()?,
             broken: BrokenRecords::new(directory, &config.group_id),
             metrics: Metrics::new(registry, &config.group_id),
+            stall: Stall::new(),
             config: config.clone(),
         })
     }
@@ -139,6 +143,16 @@ impl Consumer {
     /// The errors of [`Consumer::new`].
     pub fn check(config: &KafkaConsumerConfig) -> Result<()> {
         Self::new(config, PathBuf::new(), &Registry::default()).map(drop)
+    }
+
+    /// The signals of its topics.
+    pub fn signals(&self) -> Vec<Signal> {
+        self.topics.signals()
+    }
+
+    /// Tells why records wait in Kafka, if that is because of this consumer. The text names no broker, topic or tenant.
+    pub fn stall(&self) -> Option<&'static str> {
+        self.stall.reason()
     }
 
     /// Gives records to `handler` until `stop` returns. Then commits what is stored, and leaves the group.
@@ -281,5 +295,6 @@ impl Consumer {
         let error = error.to_string();
         handler.note_error(&error);
         self.metrics.note(failure, &error);
+        self.stall.note_failure(failure);
     }
 }

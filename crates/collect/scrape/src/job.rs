@@ -5,7 +5,7 @@ use crate::context::ScrapeContext;
 use crate::empty_job;
 use crate::endpoint::{Endpoint, discovered_labels, endpoint};
 use crate::settings::JobSettings;
-use crate::status::{DroppedTarget, JobStatus};
+use crate::status::{DroppedTarget, JobOutput, JobStatus};
 use crate::target::{Target, TargetSettings};
 use base::Result;
 use config::client::ClientOptions;
@@ -108,6 +108,19 @@ impl Job {
         let error = self.state.error.lock().clone();
         let empty_reason = self.state.empty_reason.lock().clone();
         JobStatus { name: name.to_owned(), active, dropped, dropped_count, error, empty_reason }
+    }
+
+    pub fn output(&self, name: &str) -> JobOutput {
+        let keeps_labels = self.settings().is_some_and(|settings| {
+            let only_filters =
+                |action: &str| ["keep", "drop"].iter().any(|name| action.eq_ignore_ascii_case(name));
+            let config = &settings.config;
+            !config.honor_labels
+                && config.metric_relabel_configs.iter().all(|rule| only_filters(&rule.action))
+        });
+        let labels: Vec<_> = self.state.targets.lock().keys().map(|(labels, _)| labels.clone()).collect();
+        let has_failed = labels.is_empty() && !self.state.error.lock().is_empty();
+        JobOutput { name: name.to_owned(), target_labels: keeps_labels.then_some(labels), has_failed }
     }
 
     /// Labels of each target with the metrics that it describes.

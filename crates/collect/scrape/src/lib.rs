@@ -27,7 +27,7 @@ mod target;
 
 pub use scraper::{Environment, Scraper, WeakScraper};
 pub use settings::JobSettings;
-pub use status::{DroppedTarget, Health, JobStatus, TargetStatus};
+pub use status::{DroppedTarget, Health, JobOutput, JobStatus, TargetStatus};
 
 use base::Result;
 use model::select::BoxFuture;

@@ -4,7 +4,7 @@ use crate::context::ScrapeContext;
 use crate::job::Job;
 use crate::metrics::ScrapeMetrics;
 use crate::settings::JobSettings;
-use crate::status::JobStatus;
+use crate::status::{JobOutput, JobStatus};
 use crate::{MetricDescription, OwnProber, Receiver};
 use base::metrics::Registry;
 use base::{Clock, Error, Pool, Result};
@@ -132,6 +132,11 @@ impl Scraper {
     /// State of all jobs, sorted by name.
     pub fn status(&self) -> Vec<JobStatus> {
         self.0.jobs.lock().iter().map(|(name, job)| job.status(name)).collect()
+    }
+
+    /// What each job writes. It is much cheaper than [`Scraper::status`].
+    pub fn outputs(&self) -> Vec<JobOutput> {
+        self.0.jobs.lock().iter().map(|(name, job)| job.output(name)).collect()
     }
 
     /// The jobs, targets and rejected objects without their secrets. `agent` is the name of this process, or empty for a server.

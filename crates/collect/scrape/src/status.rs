@@ -41,6 +41,16 @@ pub struct JobStatus {
     pub empty_reason: String,
 }
 
+/// What is known about the series of a job without reading them.
+#[derive(Clone, Debug, PartialEq)]
+pub struct JobOutput {
+    pub name: String,
+    /// Labels of each target; `None` if series may have other values for them.
+    pub target_labels: Option<Vec<Labels>>,
+    /// Whether the job has no targets because of an error.
+    pub has_failed: bool,
+}
+
 /// Target that relabelling has dropped.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DroppedTarget {

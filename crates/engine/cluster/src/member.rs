@@ -91,6 +91,9 @@ pub struct Member {
     /// The reason for which it is worse off than its peers, if it is.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unfitness: Option<Unfitness>,
+    /// Its sources of data, and those that have stopped. The server defines the form and bounds the size.
+    #[serde(default, skip_serializing_if = "Value::is_null")]
+    pub sources: Value,
     /// Fields that only newer programs know. Others get them from this node as they are.
     #[serde(flatten)]
     pub unknown: BTreeMap<String, Value>,
@@ -132,6 +135,7 @@ impl Member {
             has_written_all: false,
             is_ready: false,
             unfitness: None,
+            sources: Value::Null,
             unknown: BTreeMap::new(),
         }
     }

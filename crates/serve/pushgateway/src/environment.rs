@@ -5,7 +5,7 @@ use base::{Clock, Pool};
 use bucket::Bucket;
 use ingest::AdmissionState;
 use ingest_rules::TenantRules;
-use model::{Append, Tenant, TenantLimits};
+use model::{Append, Select, Tenant, TenantLimits};
 use quota::Quotas;
 use std::sync::Arc;
 
@@ -15,6 +15,7 @@ pub struct Environment {
     pub bucket: Bucket,
     /// The store of metrics.
     pub append: Arc<dyn Append>,
+    pub select: Arc<dyn Select>,
     pub admission: Arc<AdmissionState>,
     pub rules: Arc<TenantRules>,
     pub limits: TenantLimits,

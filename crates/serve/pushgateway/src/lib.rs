@@ -7,8 +7,10 @@
 //! | check limits and apply ingest rules | `admission` |
 //! | change a group, and check it against the others | `group`, `groups` |
 //! | store the changes of a tenant | `stored` |
+//! | take over a tenant while the bucket is down | `local_copy` |
 //! | write samples and stale markers | `samples`, `worker` |
 //! | run a worker for each tenant of this node | `service` |
+//! | tell rules which tenants are sampled | `sampling` |
 
 mod admission;
 mod decode;
@@ -16,7 +18,9 @@ mod environment;
 mod group;
 mod groups;
 mod key;
+mod local_copy;
 mod samples;
+mod sampling;
 mod service;
 mod stored;
 mod worker;

@@ -5,6 +5,7 @@ use crate::environment::Environment;
 use crate::group::Group;
 use crate::groups::Change;
 use crate::key::GroupingKey;
+use crate::sampling::Sampling;
 use crate::worker::Worker;
 use base::{Error, Result};
 use bucket::{ChangeMark, Documents};
@@ -13,6 +14,7 @@ use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
+use stopped_sources::Report;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
@@ -48,6 +50,7 @@ pub struct Pushgateway {
     /// The tenants that may have a document, with its version at the last listing.
     versions: Mutex<HashMap<Tenant, u64>>,
     workers: Mutex<HashMap<Tenant, mpsc::Sender<Request>>>,
+    sampling: Mutex<Sampling>,
 }
 
 /// Name of the work that one distributor of a cluster does: it keeps and samples the groups of `tenant`.
@@ -66,6 +69,7 @@ impl Pushgateway {
             environment: Arc::new(environment),
             versions: Mutex::default(),
             workers: Mutex::default(),
+            sampling: Mutex::default(),
         }))
     }
 
@@ -123,12 +127,18 @@ impl Pushgateway {
         Box::pin(async move { receiver.await.map_err(|_| no_answer())? })
     }
 
+    /// Tells for which tenants this node writes samples, and for which it cannot.
+    pub fn reports(&self) -> Vec<Report> {
+        self.sampling.lock().reports()
+    }
+
     /// Starts the workers of the tenants that belong to this node. Never returns.
     pub fn run(self: Arc<Self>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let (mut listed, mut is_failing) = (None, false);
             loop {
                 let found = self.find_tenants(&mut listed).await;
+                self.sampling.lock().lacks_tenants = listed.is_none();
                 if let (false, Err(error)) = (std::mem::replace(&mut is_failing, found.is_err()), found) {
                     tracing::warn!(%error, "cannot list the tenants with Pushgateway groups; will try again");
                 }
@@ -207,7 +217,10 @@ impl Pushgateway {
             }
             let version = self.versions.lock().get(&tenant).copied();
             match version.filter(|_| (self.environment.owns)(&tenant)) {
-                Some(version) if worker.wait_ns() <= 0 => worker.run_round(version).await,
+                Some(version) if worker.wait_ns() <= 0 => {
+                    let round = worker.run_round(version).await;
+                    self.sampling.lock().rounds.insert(tenant.clone(), round);
+                }
                 None if self.retire(&tenant, &queue) => break,
                 _ => {}
             }
@@ -223,6 +236,7 @@ impl Pushgateway {
     /// Removes the worker of `tenant`, unless a request waits for it.
     fn retire(&self, tenant: &Tenant, queue: &mpsc::Receiver<Request>) -> bool {
         let mut workers = self.workers.lock();
+        self.sampling.lock().rounds.remove(tenant);
         queue.is_empty() && workers.remove(tenant).is_some()
     }
 }

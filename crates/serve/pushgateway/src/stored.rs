@@ -2,10 +2,11 @@
 
 use crate::environment::Environment;
 use crate::group::Family;
-use crate::groups::{Change, Groups};
-use base::unit::MS_NS;
+use crate::groups::{Change, Groups, parse_document};
+use crate::local_copy;
+use base::unit::{MINUTE_NS, MS_NS};
 use base::{Error, Result};
-use bucket::collection::Frame;
+use bucket::collection::{Frame, Update, UpdateContent};
 use bucket::{Collection, Documents, OtherServers};
 use model::Tenant;
 use parking_lot::Mutex;
@@ -14,7 +15,13 @@ use std::sync::Arc;
 /// Attempts to write. Two nodes write only while they disagree about the owner of the tenant.
 const ATTEMPTS: usize = 8;
 
+/// Time before the takeover of a tenant in which the samples of its previous owner are looked for, besides one interval.
+const TAKEOVER_NS: i64 = 5 * MINUTE_NS;
+
 pub struct StoredGroups {
+    tenant: Tenant,
+    /// Time at which the tenant came to this node.
+    arrived_ns: i64,
     environment: Arc<Environment>,
     documents: Documents,
     collection: Collection,
@@ -22,7 +29,7 @@ pub struct StoredGroups {
     pub groups: Arc<Mutex<Groups>>,
     /// The last time at which `groups` were known to equal the document; `None` before they are loaded.
     pub current_ns: Option<i64>,
-    /// Whether a write has failed, and may be in the bucket all the same.
+    /// Whether the bucket may have a newer version: a write has failed, or the groups come from the local copy.
     pub is_in_doubt: bool,
     pub has_written: bool,
 }
@@ -37,6 +44,8 @@ pub struct Commit {
 impl StoredGroups {
     pub fn new(environment: Arc<Environment>, documents: Documents, tenant: &Tenant) -> Self {
         Self {
+            tenant: tenant.clone(),
+            arrived_ns: environment.clock.now_ns(),
             collection: Collection::new(documents.clone(), tenant.as_str(), Frame::JSON_LIST),
             groups: Arc::new(Mutex::new(Groups::new(tenant.clone(), environment.quotas.clone()))),
             environment,
@@ -54,15 +63,35 @@ impl StoredGroups {
     /// Reads what others have written.
     pub async fn refresh(&mut self) -> Result<()> {
         let update = self.collection.read().await?;
-        if self.environment.bucket.other_servers() != OtherServers::None {
+        if self.environment.bucket.other_servers() != OtherServers::None
+            && let Err(outage) = self.documents.check_current()
+        {
             // The local copy may lack what the previous owner has acknowledged, and old values must not become new samples.
-            self.documents.check_current()?;
+            if self.current_ns.is_some() || !self.is_sampled_last(&update).await? {
+                return Err(outage);
+            }
+            // The document is read again as soon as the bucket is back.
+            self.is_in_doubt = true;
         }
         let update = self.with_groups(move |groups| groups.load(&update.content).map(|()| update)).await?;
         self.collection.advance(update);
         self.current_ns = Some(self.environment.clock.now_ns());
         self.is_in_doubt &= self.documents.check_current().is_err();
         Ok(())
+    }
+
+    /// Whether the first `update` has the groups that the previous owner has sampled last.
+    async fn is_sampled_last(&self, update: &Update) -> Result<bool> {
+        let groups = match &update.content {
+            UpdateContent::Whole(document) => {
+                let document = document.clone();
+                task::run_blocking(move || parse_document(&document)).await?
+            }
+            UpdateContent::Changes(_) => Vec::new(),
+        };
+        let interval_ns = (self.environment.limits)(&self.tenant).pushgateway_sample_interval.0;
+        let since_ns = (self.arrived_ns - TAKEOVER_NS).saturating_sub(interval_ns);
+        local_copy::is_current(&self.environment, &self.tenant, &groups, since_ns).await
     }
 
     /// Applies `changes` in their order, and stores them with one write.

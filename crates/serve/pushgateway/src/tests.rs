@@ -67,6 +67,7 @@ impl World {
         let environment = Environment {
             bucket: self.bucket.clone(),
             append: self.clone(),
+            select: Arc::new(model::memory_store::MemoryStore::new()),
             admission: Arc::default(),
             rules: Arc::new(TenantRules::new(HashKey::placeholder(), None, Default::default())),
             limits,

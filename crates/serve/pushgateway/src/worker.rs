@@ -4,6 +4,7 @@ use crate::environment::Environment;
 use crate::group::{Family, Group};
 use crate::groups::Change;
 use crate::samples::{RejectedSeries, SampleWriter};
+use crate::sampling::{REPORTED_LABELS, Round};
 use crate::stored::{Commit, StoredGroups};
 use base::metrics::Metric;
 use base::unit::{MINUTE_NS, MS_NS, SECOND_NS};
@@ -11,6 +12,7 @@ use base::{Error, Result};
 use bucket::Documents;
 use model::{Signal, Tenant};
 use std::sync::Arc;
+use stopped_sources::LabelValues;
 
 const INTERVAL_NS_MIN: i64 = 100 * MS_NS;
 
@@ -36,6 +38,8 @@ pub struct Worker {
     /// Start of the last round of sampling.
     sampled_ns: i64,
     is_failing: bool,
+    /// Whether that round has stored its samples.
+    has_sampled: bool,
     /// Ids of the ingest rules that have been applied to every stored version of the groups. A new worker knows of none, because its
     /// predecessor may have ended between applying a rule and erasing the versions from before it.
     erased_for_rules: Vec<u64>,
@@ -50,6 +54,7 @@ impl Worker {
             tenant,
             sampled_ns: 0,
             is_failing: false,
+            has_sampled: false,
             erased_for_rules: Vec::new(),
         }
     }
@@ -101,9 +106,9 @@ impl Worker {
     }
 
     /// Samples all groups. `listed_version` is the newest version of the document that this node has heard of.
-    pub async fn run_round(&mut self, listed_version: u64) {
+    pub async fn run_round(&mut self, listed_version: u64) -> Round {
         let (now_ns, is_late) = (self.environment.clock.now_ns(), self.wait_ns() < -PAUSE_NS);
-        self.sampled_ns = now_ns;
+        (self.sampled_ns, self.has_sampled) = (now_ns, false);
         let is_old = |at_ns: i64| now_ns - at_ns > REFRESH_NS && self.stored.groups.lock().all().len() > 0;
         let is_outdated = self.stored.current_ns.is_none_or(is_old) || listed_version > self.stored.version();
         let refreshed = match is_late || is_outdated || self.stored.is_in_doubt {
@@ -121,6 +126,20 @@ impl Worker {
         if let (false, Err(error)) = (std::mem::replace(&mut self.is_failing, result.is_err()), result) {
             tracing::warn!(tenant = %self.tenant, %error, "cannot update or sample all Pushgateway groups; will try again");
         }
+        Round { series: self.series().await, has_sampled: self.has_sampled }
+    }
+
+    async fn series(&self) -> LabelValues {
+        if self.stored.current_ns.is_none() {
+            return LabelValues::default();
+        }
+        let groups = self.stored.groups.clone();
+        task::run_blocking(move || {
+            let mut values = LabelValues::of_names(REPORTED_LABELS);
+            groups.lock().all().flat_map(|group| group.series()).for_each(|(labels, _)| values.add(labels));
+            values
+        })
+        .await
     }
 
     async fn sample(&mut self) -> Result<()> {
@@ -144,6 +163,7 @@ impl Worker {
         }
         let families = self.list().await?.iter().flat_map(|group| group.families()).cloned().collect();
         let RejectedSeries { series, reason } = self.write(families).await?;
+        self.has_sampled = true;
         let erased = self.erase_versions_without(rule_ids).await;
         match series.len() {
             0 => expired.and(erased),

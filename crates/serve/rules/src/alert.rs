@@ -220,12 +220,12 @@ impl AlertTracker {
     pub(crate) fn skip(&mut self, since_ns: i64, ts_ns: i64, confirm_until_ns: i64) {
         for (labels, alert) in &mut self.alerts {
             if alert.state == AlertState::Pending {
-                let before = PendingBefore { active_ns: alert.active_ns, missed_ns: since_ns };
-                alert.active_ns = before.resumed_ns(ts_ns);
-                self.resumed.insert(labels.clone(), before);
+                self.resumed.insert(
+                    labels.clone(),
+                    PendingBefore { active_ns: alert.active_ns, missed_ns: since_ns },
+                );
             }
-            let skipped = |kept_ns: i64| kept_ns.saturating_add((ts_ns - since_ns).max(0)).min(ts_ns);
-            alert.keep_firing_since_ns = alert.keep_firing_since_ns.map(skipped);
+            alert.skip(since_ns, ts_ns);
             alert.unconfirmed_until_ns = alert.unconfirmed_until_ns.map(|_| confirm_until_ns);
         }
     }
@@ -259,6 +259,27 @@ impl AlertTracker {
         timing: AlertTiming,
         found: Vec<(AlertTexts, f64)>,
     ) -> Result<usize> {
+        self.update_with(ts_ns, timing, found, |alert| alert.expression_ended(ts_ns, timing))
+    }
+
+    /// The same for a part of the results. The alerts that were not `found` stay frozen until the evaluation at `next_ns`.
+    pub(crate) fn update_partly(
+        &mut self,
+        ts_ns: i64,
+        next_ns: i64,
+        timing: AlertTiming,
+        found: Vec<(AlertTexts, f64)>,
+    ) -> Result<usize> {
+        self.update_with(ts_ns, timing, found, |alert| alert.skip(ts_ns, next_ns))
+    }
+
+    fn update_with(
+        &mut self,
+        ts_ns: i64,
+        timing: AlertTiming,
+        found: Vec<(AlertTexts, f64)>,
+        update_missing: impl Fn(&mut Alert),
+    ) -> Result<usize> {
         let mut found_by_labels = BTreeMap::new();
         for (texts, value) in found {
             if found_by_labels.insert(texts.labels.clone(), (texts, value)).is_some() {
@@ -268,7 +289,7 @@ impl AlertTracker {
         }
         for alert in self.alerts.values_mut() {
             if !found_by_labels.contains_key(&alert.texts.labels) {
-                alert.expression_ended(ts_ns, timing);
+                update_missing(alert);
             }
         }
         let is_forgotten = |alert: &Alert| {
@@ -443,6 +464,15 @@ impl Alert {
             logged: AlertState::Firing,
             ..Self::pending(before.texts, before.active_ns)
         }
+    }
+
+    /// Takes the time from `since_ns` to `ts_ns` out of `for` and `keep_firing_for`.
+    fn skip(&mut self, since_ns: i64, ts_ns: i64) {
+        let skipped = |start_ns: i64| start_ns.saturating_add(ts_ns.saturating_sub(since_ns).max(0));
+        if self.state == AlertState::Pending {
+            self.active_ns = skipped(self.active_ns);
+        }
+        self.keep_firing_since_ns = self.keep_firing_since_ns.map(|kept_ns| skipped(kept_ns).min(ts_ns));
     }
 
     /// The expression did not hold at `ts_ns`.

@@ -2,6 +2,7 @@
 
 mod readers;
 mod rows;
+mod silent;
 
 use crate::expand::ResultSample;
 use crate::expression::{Expression, Syntax, plain_name};
@@ -146,6 +147,10 @@ impl Engines {
     #[must_use]
     pub fn with_lookback(self, lookback_ns: i64) -> Self {
         Self { lookback_ns, ..self }
+    }
+
+    pub(crate) fn lookback_ns(&self) -> i64 {
+        self.lookback_ns
     }
 
     /// Counts the memory of all evaluations on `memory`, which other queries may use, too.
@@ -298,7 +303,7 @@ impl Engines {
     ) -> BoxFuture<'a, Result<bool>> {
         Box::pin(async move {
             let limits = self.limits(scope);
-            for Source { signal, matchers } in sources(expression) {
+            for Source { signal, matchers, .. } in sources(expression) {
                 let store = &self.stores[signal];
                 for tenant in &scope.tenants {
                     let mut runs = store.select(Selection {

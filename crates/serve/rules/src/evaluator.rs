@@ -11,6 +11,7 @@ mod missed;
 mod new_errors;
 mod restore;
 mod sending;
+mod stops;
 
 pub use freeze::GROUP_FROZEN;
 pub use history::ALERT_HISTORY;
@@ -41,6 +42,7 @@ use restore::Arrival;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
+use stopped_sources::Stops;
 
 /// Metric with the states of alerts: its value is always 1.
 pub const ALERTS: &str = "ALERTS";
@@ -92,6 +94,8 @@ pub struct Environment {
     pub registry: Registry,
     /// Number of lines or traces that an alert carries.
     pub evidence: usize,
+    /// Sources in Trefoil itself that deliver nothing.
+    pub stops: Stops,
 }
 
 /// Evaluates one group and keeps the states of its rules.
@@ -135,6 +139,8 @@ struct RuleState {
     /// The rule's part of the tenant's alerts.
     count: CountPart,
     freeze: Option<Freeze>,
+    /// Time from which the timers of alerts stand still, if the freeze has had a partial evaluation.
+    paused_ns: Option<i64>,
     gap: Option<Gap>,
     /// Time of the first evaluation that succeeded in this process.
     first_ns: Option<i64>,
@@ -206,6 +212,7 @@ impl GroupEvaluator {
             charge: self.new_charge(),
             count: CountPart::new(&self.share.alerts),
             freeze: None,
+            paused_ns: None,
             gap: None,
             first_ns: None,
             result_count: None,
@@ -434,15 +441,18 @@ impl GroupEvaluator {
     /// Evaluates the rule at the position `at`. Returns a warning about its results.
     async fn evaluate_rule(&mut self, at: usize, rule: &ParsedRule, ts_ns: i64) -> Result<Option<String>> {
         let data_ns = self.data_ns(ts_ns);
-        let engines = self.environment.engines.recording();
+        let (engines, mut silence) = (self.environment.engines.recording(), None);
         let samples = match rule.expression.new_error_matchers() {
             // So its series end, and its alerts are resolved.
             _ if rule.is_paused || !self.is_enabled(rule) => Vec::new(),
             Some(matchers) => Box::pin(self.new_errors(at, matchers, data_ns)).await?,
             None => {
                 let samples = engines.instant(&self.scope, &rule.expression, data_ns).await?;
-                self.check_arrival(at, rule, samples.len(), ts_ns).await?;
-                samples
+                silence = Box::pin(self.find_silence(rule, data_ns)).await?;
+                match &silence {
+                    Some(silence) => silence.unaffected(rule, samples)?,
+                    None => self.check_arrival(at, rule, samples.len(), ts_ns).await.map(|()| samples)?,
+                }
             }
         };
         let result_count = samples.len();
@@ -455,7 +465,7 @@ impl GroupEvaluator {
         let mut memory = Reservation { charge: &mut charge, bytes: 0 };
         let results = match &rule.templates {
             None => self.recorded(rule, samples, &mut memory).map(|samples| (samples, None)),
-            Some(_) => self.update_alerts(at, rule, samples, ts_ns, &mut memory).await,
+            Some(_) => self.update_alerts(at, rule, samples, silence.is_some(), ts_ns, &mut memory).await,
         };
         self.swap_charge(at, &mut charge);
         let Some(state) = self.rules.get_mut(at) else { return Ok(None) };
@@ -472,7 +482,12 @@ impl GroupEvaluator {
         for ended in state.series.difference(&series) {
             self.recorder.end_series(ended.clone(), data_ns);
         }
-        (state.series, state.result_count) = (series, Some(result_count));
+        state.series = series;
+        state.settle(rule);
+        if let Some(silence) = silence {
+            return Err(silence.error());
+        }
+        state.result_count = Some(result_count);
         if state.first_ns.is_none() {
             // An alert that was not restored has to be pending once more.
             let is_unsure = self.needs_restoration || state.freeze.is_some();
@@ -480,7 +495,6 @@ impl GroupEvaluator {
                 if is_unsure { ts_ns.saturating_add(rule.timing.hold_ns) } else { i64::MIN };
             state.first_ns = Some(ts_ns);
         }
-        state.settle(rule);
         let about_errors = || state.new_errors.as_ref().and_then(|errors| errors.warning());
         Ok(warning.or_else(about_errors).or_else(|| new_errors::misuse(&rule.expression)))
     }
@@ -530,19 +544,25 @@ impl GroupEvaluator {
         Ok(samples)
     }
 
-    /// Updates the alerts of a rule and returns the samples that describe them, with a warning.
+    /// Updates the alerts of a rule and returns the samples that describe them, with a warning. No alert ends if `samples` are
+    /// only a part of the results.
     async fn update_alerts(
         &mut self,
         at: usize,
         rule: &ParsedRule,
         samples: Vec<ResultSample>,
+        is_partial: bool,
         ts_ns: i64,
         memory: &mut Reservation<'_>,
     ) -> Result<(Vec<ResultSample>, Option<String>)> {
         let Some(state) = self.rules.get_mut(at) else { return Ok(Default::default()) };
         // They are held already. New alerts come on top of them.
-        memory.bytes = state.alerts.ended_bytes(rule.link_bytes());
-        let kept = if samples.is_empty() { 0 } else { state.alerts.kept_count() };
+        let (kept, kept_bytes) = match is_partial {
+            true => (state.alerts.active().count(), state.alerts.bytes(rule.link_bytes())),
+            false if samples.is_empty() => (0, state.alerts.ended_bytes(rule.link_bytes())),
+            false => (state.alerts.kept_count(), state.alerts.ended_bytes(rule.link_bytes())),
+        };
+        memory.bytes = kept_bytes;
         if let Some(count) = state.count.raise(samples.len() + kept) {
             let limits = self.limits();
             self.check(limit!(limits.ruler_max_alerts_count), count, "the number of the tenant's alerts")?;
@@ -555,8 +575,14 @@ impl GroupEvaluator {
         });
         let confirm_until_ns = self.confirmation_end_ns(ts_ns);
         let Some(state) = self.rules.get_mut(at) else { return Ok(Default::default()) };
+        let next_ns = ts_ns.saturating_add(self.interval_ns);
+        let paused_ns = std::mem::replace(&mut state.paused_ns, is_partial.then_some(next_ns));
         if let Some(freeze) = state.freeze {
-            state.alerts.skip(freeze.since_ns, ts_ns, confirm_until_ns);
+            state.alerts.skip(
+                paused_ns.unwrap_or(freeze.since_ns).max(freeze.since_ns),
+                ts_ns,
+                confirm_until_ns,
+            );
         }
         if let Some(errors) = &state.new_errors {
             expanded
@@ -565,10 +591,15 @@ impl GroupEvaluator {
                 .for_each(|alert| errors.annotate(alert, &self.environment.external.url));
         }
         let found = expanded.texts.into_iter().zip(values).collect();
-        let count = state.alerts.update(ts_ns, rule.timing, found)?;
+        let count = match is_partial {
+            true => state.alerts.update_partly(ts_ns, next_ns, rule.timing, found)?,
+            false => state.alerts.update(ts_ns, rule.timing, found)?,
+        };
         let limit = self.group.definition.limit;
         if limit > 0 && count > limit {
-            state.alerts.clear();
+            if !is_partial {
+                state.alerts.clear();
+            }
             return Err(Error::limit(format!("exceeded limit of {limit} with {count} alerts")));
         }
         let mut samples = Vec::with_capacity(2 * count);

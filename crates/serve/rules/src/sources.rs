@@ -1,9 +1,12 @@
 //! The rows that an expression reads.
 
-use crate::expression::{Expression, Syntax, all_selectors};
+use crate::expression::{Expression, Syntax};
+use base::unit::MS_NS;
 use model::{Matcher, Signal};
 use query::join::{Language, joined_queries};
 use query::logql::parse::ast::{Expr as LogExpr, MetricExpr};
+use query::promql::parse::ast::{Duration, Expr as PromExpr};
+use query::promql::query::LOOKBACK_NS;
 
 /// Streams that an expression reads.
 #[derive(Clone, Debug, PartialEq)]
@@ -12,6 +15,8 @@ pub struct Source {
     pub signal: Signal,
     /// Conditions on their labels; all must match.
     pub matchers: Vec<Matcher>,
+    /// Length of the range that is read, with those of subqueries around it; `None` if the expression names none.
+    pub range_ns: Option<i64>,
 }
 
 /// All sources of `expression`; none for an expression such as `vector(1)`.
@@ -19,42 +24,79 @@ pub fn sources(expression: &Expression) -> Vec<Source> {
     let mut sources = Vec::new();
     match &expression.syntax {
         Syntax::PromQl(expr) => {
-            all_selectors(expr, &mut |selector| {
-                sources.push(Source { signal: Signal::Sample, matchers: selector.matchers.clone() });
-                true
-            });
+            add_samples(expr, None, &mut sources);
             for joined in joined_queries(Language::PromQl, &expression.text).unwrap_or_default() {
                 match query::logql::parse(&joined.text) {
                     Ok(LogExpr::Metric(expr)) if joined.language == Language::LogQl => {
-                        add_lines(&expr, &mut sources)
+                        add_lines(&expr, 0, &mut sources);
                     }
-                    _ => sources.push(Source { signal: Signal::Span, matchers: Vec::new() }),
+                    _ => sources.push(all_spans()),
                 }
             }
         }
         Syntax::LogQl => {
             if let Ok(LogExpr::Metric(expr)) = query::logql::parse(&expression.text) {
-                add_lines(&expr, &mut sources);
+                add_lines(&expr, 0, &mut sources);
             }
         }
         // Conditions on spans are no matchers of their streams.
-        Syntax::TraceQl(_) => sources.push(Source { signal: Signal::Span, matchers: Vec::new() }),
+        Syntax::TraceQl(_) => sources.push(all_spans()),
     }
     sources
 }
 
-fn add_lines(expr: &MetricExpr, sources: &mut Vec<Source>) {
+fn all_spans() -> Source {
+    Source { signal: Signal::Span, matchers: Vec::new(), range_ns: None }
+}
+
+fn add_samples(expr: &PromExpr, outer_ns: Option<i64>, sources: &mut Vec<Source>) {
+    let with = |range: &Duration| {
+        let range_ns = match range {
+            Duration::Fixed(range_ms) => range_ms.saturating_mul(MS_NS),
+            // Only an evaluation knows it, and this is the most common range.
+            Duration::Computed(_) => LOOKBACK_NS,
+        };
+        Some(range_ns.saturating_add(outer_ns.unwrap_or(0)))
+    };
+    let series = |matchers: &[Matcher], range_ns| Source {
+        signal: Signal::Sample,
+        matchers: matchers.to_vec(),
+        range_ns,
+    };
+    match expr {
+        PromExpr::Number(_) | PromExpr::String(_) => {}
+        PromExpr::Selector(selector) => sources.push(series(&selector.matchers, outer_ns)),
+        PromExpr::Range(range) => sources.push(series(&range.selector.matchers, with(&range.range))),
+        PromExpr::Subquery(subquery) => add_samples(&subquery.expr, with(&subquery.range), sources),
+        PromExpr::Call(call) => call.args.iter().for_each(|arg| add_samples(arg, outer_ns, sources)),
+        PromExpr::Aggregation(aggregation) => {
+            aggregation.parameter.iter().for_each(|parameter| add_samples(parameter, outer_ns, sources));
+            add_samples(&aggregation.inner, outer_ns, sources);
+        }
+        PromExpr::Unary(unary) => add_samples(&unary.expr, outer_ns, sources),
+        PromExpr::Paren(paren) => add_samples(&paren.expr, outer_ns, sources),
+        PromExpr::Binary(binary) => {
+            add_samples(&binary.left, outer_ns, sources);
+            add_samples(&binary.right, outer_ns, sources);
+        }
+    }
+}
+
+fn add_lines(expr: &MetricExpr, outer_ns: i64, sources: &mut Vec<Source>) {
     match expr {
         MetricExpr::Range(range) => {
-            sources.push(Source { signal: Signal::Line, matchers: range.log.matchers.clone() });
+            let range_ns = Some(range.range_ns.saturating_add(outer_ns));
+            sources.push(Source { signal: Signal::Line, matchers: range.log.matchers.clone(), range_ns });
         }
-        MetricExpr::Vector(vector) => add_lines(&vector.inner, sources),
+        MetricExpr::Vector(vector) => add_lines(&vector.inner, outer_ns, sources),
         MetricExpr::Binary(binary) => {
-            add_lines(&binary.left, sources);
-            add_lines(&binary.right, sources);
+            add_lines(&binary.left, outer_ns, sources);
+            add_lines(&binary.right, outer_ns, sources);
         }
-        MetricExpr::LabelReplace(replace) => add_lines(&replace.inner, sources),
-        MetricExpr::Subquery(subquery) => add_lines(&subquery.inner, sources),
+        MetricExpr::LabelReplace(replace) => add_lines(&replace.inner, outer_ns, sources),
+        MetricExpr::Subquery(subquery) => {
+            add_lines(&subquery.inner, outer_ns.saturating_add(subquery.window.range_ns), sources)
+        }
         MetricExpr::VectorFn(_) | MetricExpr::Literal(_) => {}
     }
 }

@@ -46,3 +46,11 @@ pub const HISTOGRAMS: [(&str, &str); 3] = [
     (graph::SERVER_SECONDS, "Durations of requests in seconds, as the server measured them."),
     (graph::CLIENT_SECONDS, "Durations of requests in seconds, as the client measured them."),
 ];
+
+/// The names of all series that this crate writes.
+pub fn series_names() -> impl Iterator<Item = String> {
+    let plain = COUNTERS.into_iter().map(|(name, _)| name).chain([spans::TARGET_INFO]).map(str::to_owned);
+    let of_histogram =
+        |(name, _): (&str, &str)| ["_bucket", "_count", "_sum"].map(|suffix| format!("{name}{suffix}"));
+    plain.chain(HISTOGRAMS.into_iter().flat_map(of_histogram))
+}

@@ -14,7 +14,7 @@ pub const SIZE: &str = "traces_spanmetrics_size_total";
 /// Histogram of their durations.
 pub const LATENCY: &str = "traces_spanmetrics_latency";
 /// Gauge with the attributes of resources.
-const TARGET_INFO: &str = "traces_target_info";
+pub const TARGET_INFO: &str = "traces_target_info";
 
 /// First byte of the keys of span metrics.
 const SPAN_KEY: u8 = 0;

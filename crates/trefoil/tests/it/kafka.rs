@@ -1,6 +1,6 @@
 //! Agents and servers with Kafka between them, and librdkafka as another client.
 
-mod broker;
+pub mod broker;
 mod files;
 mod soak;
 

@@ -74,6 +74,7 @@ mod slos;
 mod snapshot;
 mod span_pages;
 mod statsd;
+mod stopped_sources;
 mod suite;
 mod targets;
 #[cfg(debug_assertions)]

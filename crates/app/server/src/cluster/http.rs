@@ -2,6 +2,7 @@
 
 use super::{ClusterNode, Network};
 use crate::older_blocks::MissingRows;
+use crate::sources::Sources;
 use crate::stores::Stores;
 use api::cluster::{Cluster, ClusterHealth, JoinAddressInfo, MemberInfo, Request, Response, no_member};
 use api::format_version::{FormatInfo, NodeRelease};
@@ -27,6 +28,7 @@ pub struct HttpCluster {
     bucket: Bucket,
     format: Option<Arc<FormatVersion>>,
     members: Members,
+    sources: Arc<Sources>,
     own_roles: Vec<Role>,
     readiness: watch::Receiver<Option<&'static str>>,
     handoff: Option<Arc<Handoff>>,
@@ -44,6 +46,7 @@ impl HttpCluster {
             format: node.format.get().cloned(),
             members: node.members.clone(),
             own_roles: node.members.own().configured_roles(),
+            sources: node.sources.clone(),
             readiness: node.readiness.subscribe(),
             handoff: node.handoff.get().cloned(),
             older_blocks,
@@ -206,6 +209,7 @@ impl Cluster for HttpCluster {
 
     fn forget(&self, name: &str) {
         self.members.forget(name);
+        self.sources.dismiss(name);
     }
 
     fn health(&self) -> BoxFuture<'_, ClusterHealth> {
@@ -232,6 +236,7 @@ impl Cluster for HttpCluster {
                 problems.extend(format.problem);
                 notes.extend(format.note);
             }
+            notes.extend(self.sources.notes());
             notes.extend(self.older_blocks.iter().flat_map(|missing| missing.texts()));
             let has_only_lost_blocks =
                 !problems.is_empty() && problems.len() == notices.losses.block_problem_count();

@@ -45,6 +45,8 @@ pub struct State {
     /// Time since which an open transaction has held back all new records.
     blocked_since: Option<Instant>,
     end: i64,
+    /// Time at which all its records were last found to be stored.
+    pub end_read: Option<tokio::time::Instant>,
     /// Rows and records that were stored lately.
     rows: f64,
     records: f64,
@@ -216,10 +218,15 @@ impl Partition {
 
     /// Stores the records of an answer, as far as the session lasts.
     pub async fn store_all(&self, session: &Session<'_>, fetched: PartitionData) -> Result<()> {
-        self.note_end(fetched.end);
+        let end = fetched.end;
+        self.note_end(end);
         let (start, has_bytes) = (self.offset(), !fetched.batches.is_empty());
         self.watch_transaction(session, fetched.has_open_transaction && start >= Some(fetched.end));
         let result = self.store_batches(session, Batches::new(fetched.batches, fetched.aborted)).await;
+        if self.offset() >= Some(end) {
+            self.state.lock().end_read = Some(tokio::time::Instant::now());
+            session.note_progress();
+        }
         match result.is_ok() && has_bytes && self.offset() == start {
             true => Err(Error::unavailable(format!(
                 "{}: the broker sends no complete batch; raise max_fetch_size",

@@ -128,6 +128,8 @@ impl<'c> Session<'c> {
         if !session.commit(session.partitions.values().collect()).await? {
             return Ok(None);
         }
+        // A member without partitions has no backlog.
+        session.note_progress();
         consumer.metrics.rebalances.inc();
         consumer.metrics.partitions.set(session.partitions.len() as f64);
         let missing: Vec<_> =
@@ -183,6 +185,12 @@ impl<'c> Session<'c> {
 
     pub fn note(&self, failure: Failure, error: &dyn std::fmt::Display) {
         self.consumer.note(self.handler, failure, error);
+    }
+
+    pub fn note_progress(&self) {
+        self.consumer
+            .stall
+            .note_progress(self.partitions.values().map(|partition| partition.state.lock().end_read));
     }
 
     /// Reports the failure of one partition, and leaves it out of the next requests.
@@ -302,6 +310,7 @@ impl<'c> Session<'c> {
             partition.set_leader(leader);
         }
         self.consumer.metrics.leaderless.set(f64::from(leaderless));
+        self.note_progress();
         sizes == self.sizes
     }
 

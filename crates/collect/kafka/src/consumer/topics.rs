@@ -59,6 +59,10 @@ impl Topics {
         self.0.iter().flat_map(|topics| &topics.names).cloned().collect()
     }
 
+    pub fn signals(&self) -> Vec<Signal> {
+        self.0.iter().map(|topics| topics.signal).collect()
+    }
+
     pub fn has_patterns(&self) -> bool {
         self.0.iter().any(|topics| !topics.patterns.is_empty())
     }

@@ -10,15 +10,13 @@ use base::{Error, ErrorKind, Result};
 use model::labels::GoQuoted;
 use model::time::rfc3339;
 use model::{Labels, TimeRange};
+use stopped_sources::CATCH_UP_NS;
 
 /// Name of the alert about a group with frozen rules.
 pub const GROUP_FROZEN: &str = "RuleGroupFrozen";
 
 /// Time for which a group has frozen rules before that alert fires. The restart of a node takes less.
 const FROZEN_HOLD_NS: i64 = 5 * MINUTE_NS;
-
-/// Longest time after an outage in which senders deliver what they have kept.
-pub(super) const CATCH_UP_NS: i64 = 2 * MINUTE_NS;
 
 /// Evaluations for which an alert goes on firing after an outage although its expression does not hold.
 const CONFIRMATION_EVALUATIONS: i64 = 4;

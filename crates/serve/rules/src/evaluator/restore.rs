@@ -1,6 +1,6 @@
 //! Restores the state of a group after a restart, from the metrics that earlier evaluations wrote.
 
-use super::freeze::{CATCH_UP_NS, WriteOutage, freezes};
+use super::freeze::{WriteOutage, freezes};
 use super::{
     ALERT_STATE, ALERTS, ALERTS_FOR_STATE, GROUP_EVALUATION, GroupEvaluator, RULE_GROUP, Reservation,
     alert_labels,
@@ -17,6 +17,7 @@ use model::Labels;
 use model::labels::GoQuoted;
 use query::shared::eval::window::Steps;
 use std::collections::{BTreeMap, BTreeSet};
+use stopped_sources::CATCH_UP_NS;
 
 /// Time that is read if the whole tolerated outage cannot be. Its samples are mostly in memory, so they need no bucket.
 const RECENT_NS: i64 = 5 * MINUTE_NS;

@@ -72,6 +72,7 @@ impl Fixture {
             outage_tolerance_ns: HOUR_NS,
             registry: Registry::default(),
             evidence: 2,
+            stops: Stops::default(),
         };
         Self { store, inbox, environment: Arc::new(environment) }
     }

@@ -35,6 +35,7 @@ fn with_memory(bucket: &Bucket, limits: Limits, object_bytes: u64) -> (Arc<Ruler
         outage_tolerance_ns: 1,
         registry: base::metrics::Registry::default(),
         evidence: 0,
+        stops: Default::default(),
     };
     let ruler = Arc::new(Ruler::new(environment, GroupDefaults::every(base::unit::HOUR_NS)));
     let documents = Documents::new(bucket.with_prefix("rules").unwrap());

@@ -67,6 +67,7 @@ impl Fixture {
             outage_tolerance_ns: 0,
             registry: Registry::default(),
             evidence: 0,
+            stops: Default::default(),
         });
         let ambiguous = match case.input_streams.is_empty() {
             true => Ambiguous::PromQl,

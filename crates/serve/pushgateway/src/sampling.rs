@@ -1,0 +1,47 @@
+//! The Pushgateway as a source whose stop freezes rules.
+
+use model::Tenant;
+use std::collections::{BTreeMap, BTreeSet};
+use stopped_sources::{Feed, LabelValues, Report, Source, SourceKind};
+
+/// Labels whose values are reported. Rules select pushed series by them, and they have few values.
+pub const REPORTED_LABELS: [&str; 2] = ["__name__", "job"];
+
+/// Result of the last round of a tenant.
+pub struct Round {
+    /// Includes every stream if the groups are not known.
+    pub series: LabelValues,
+    pub has_sampled: bool,
+}
+
+/// The state of sampling on this node.
+#[derive(Default)]
+pub struct Sampling {
+    /// The tenants that belong to this node.
+    pub rounds: BTreeMap<Tenant, Round>,
+    /// No attempt to list the tenants has succeeded, and one has failed.
+    pub lacks_tenants: bool,
+}
+
+impl Sampling {
+    pub fn reports(&self) -> Vec<Report> {
+        if self.lacks_tenants {
+            let source = Source::new(SourceKind::Pushgateway, Feed::series(None, LabelValues::default()));
+            return vec![Report { source, failure: Some("the tenants with groups cannot be listed") }];
+        }
+        let owned = self.source(|_| true).map(|source| Report { source, failure: None });
+        let failure = Some("groups cannot be read, or their samples cannot be stored");
+        let stopped = self.source(|round| !round.has_sampled).map(|source| Report { source, failure });
+        owned.into_iter().chain(stopped).collect()
+    }
+
+    fn source(&self, is_included: impl Fn(&Round) -> bool) -> Option<Source> {
+        let (mut tenants, mut series) = (BTreeSet::new(), LabelValues::of_names(REPORTED_LABELS));
+        for (tenant, round) in self.rounds.iter().filter(|(_, round)| is_included(round)) {
+            tenants.insert(tenant.clone());
+            series.merge(&round.series);
+        }
+        (!tenants.is_empty())
+            .then(|| Source::new(SourceKind::Pushgateway, Feed::series(Some(tenants), series)))
+    }
+}

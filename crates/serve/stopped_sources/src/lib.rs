@@ -1,0 +1,21 @@
+//! Knows which of Trefoil's own sources of data have stopped, so that rules do not take their silence for news.
+//! `docs/design/alerts.md` has the reasons.
+//!
+//! ```text
+//! Report of each source ─▶ Tracker ─▶ Stops ─▶ rules, status and metric
+//!                           ▲   │
+//!                           │   ▼
+//!               Announcement of each member, by gossip
+//! ```
+
+mod announcement;
+mod feed;
+mod source;
+mod stop;
+mod tracker;
+
+pub use announcement::Announcement;
+pub use feed::{Feed, LabelValues};
+pub use source::{Report, Source, SourceKind};
+pub use stop::{CATCH_UP_NS, RECOVERY_NS_MAX, Stop, Stops};
+pub use tracker::{Peer, PeerState, Tracker};

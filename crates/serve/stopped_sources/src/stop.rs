@@ -1,0 +1,80 @@
+//! The time in which a source delivers nothing.
+
+use crate::Source;
+use base::unit::{MINUTE_NS, SECOND_NS};
+use model::time::rfc3339;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+use std::sync::Arc;
+
+/// Longest time after an outage in which senders deliver what they have kept.
+pub const CATCH_UP_NS: i64 = 2 * MINUTE_NS;
+
+/// Longest time after a stop for which rules wait because their range has a gap.
+pub const RECOVERY_NS_MAX: i64 = 10 * MINUTE_NS;
+
+/// A source that has stopped on one node. Times are in Unix nanoseconds.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Stop {
+    pub node: Arc<str>,
+    pub source: Source,
+    /// What the source has reported; `None` if its node is down and nobody has taken over. Such a source is *orphaned*.
+    pub failure: Option<String>,
+    /// Time at which the stop was noticed.
+    pub since_ns: i64,
+    /// Earliest time at which it may have begun.
+    pub earliest_ns: i64,
+    /// An operator has declared that the node is gone for good.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_dismissed: bool,
+    /// Time at which the source resumed.
+    #[serde(skip)]
+    pub ended_ns: Option<i64>,
+}
+
+/// The stops that last or have ended lately, as this process knows them. Clones share them.
+#[derive(Clone, Debug, Default)]
+pub struct Stops(Arc<Mutex<Arc<[Stop]>>>);
+
+impl Stops {
+    pub fn get(&self) -> Arc<[Stop]> {
+        self.0.lock().clone()
+    }
+
+    pub fn set(&self, stops: Vec<Stop>) {
+        *self.0.lock() = stops.into();
+    }
+}
+
+impl Stop {
+    pub fn is_orphan(&self) -> bool {
+        self.failure.is_none()
+    }
+
+    pub fn lasts(&self) -> bool {
+        self.ended_ns.is_none()
+    }
+
+    /// Whether both are about one source on one node, and of the same cause.
+    pub fn is_same(&self, other: &Self) -> bool {
+        self.node == other.node && self.source.is_same(&other.source) && self.is_orphan() == other.is_orphan()
+    }
+}
+
+impl fmt::Display for Stop {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Self { node, source, .. }, time) = (self, |ts_ns: i64| rfc3339(ts_ns / SECOND_NS * SECOND_NS));
+        let since = time(self.since_ns);
+        match (self.ended_ns.map(time), &self.failure) {
+            (Some(end), _) => write!(f, "{source} on {node} was stopped from {since} to {end}"),
+            (None, Some(failure)) => {
+                write!(f, "{source} on {node} has been stopped since {since}: {failure}")
+            }
+            (None, None) => write!(
+                f,
+                "{source} on {node} has been stopped since {since}: the node is down, and no other one has taken over"
+            ),
+        }
+    }
+}

@@ -1,0 +1,208 @@
+//! Derives the stops from the reports of this node and the announcements of the others. Callers pass the time.
+
+use crate::{Announcement, RECOVERY_NS_MAX, Report, Source, SourceKind, Stop};
+use base::unit::{HOUR_NS, MINUTE_NS};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Longest time that it takes to notice a stop.
+const DETECTION_NS: i64 = MINUTE_NS;
+
+/// Time for which a source that has not worked since the start of its process may have been stopped before.
+const BEFORE_START_NS: i64 = HOUR_NS;
+
+/// Time after which an orphaned source counts as removed on purpose.
+const ORPHAN_EXPIRY_NS: i64 = 24 * HOUR_NS;
+
+/// A source that stops again within this time continues its earlier stop.
+const RELAPSE_NS: i64 = MINUTE_NS;
+
+/// Most stops that are kept. Those that have ended make room first.
+const STOPS_MAX: usize = 1024;
+
+/// Another member of the cluster.
+#[derive(Clone, Debug)]
+pub struct Peer {
+    pub name: Arc<str>,
+    pub state: PeerState,
+    pub announcement: Announcement,
+    /// It runs a release that announces nothing, so it may have any source.
+    pub has_unknown_sources: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PeerState {
+    /// Its sources have not begun.
+    Starting,
+    Active,
+    /// It is silent, or leaves.
+    Down,
+}
+
+/// The knowledge of one node.
+#[derive(Debug)]
+pub struct Tracker {
+    own_name: Arc<str>,
+    /// First update in which the sources of this node could work.
+    active_ns: Option<i64>,
+    own_sources: Vec<Source>,
+    /// The sources of each peer that become orphans when it goes down.
+    peer_sources: BTreeMap<Arc<str>, Vec<Source>>,
+    stops: Vec<Stop>,
+}
+
+impl Tracker {
+    pub fn new(own_name: Arc<str>) -> Self {
+        Self {
+            own_name,
+            active_ns: None,
+            own_sources: Vec::new(),
+            peer_sources: BTreeMap::new(),
+            stops: Vec::new(),
+        }
+    }
+
+    /// Takes over the present state. `reports` is `None` while this node starts or leaves.
+    pub fn update(&mut self, reports: Option<Vec<Report>>, peers: &[Peer], now_ns: i64) {
+        let is_active = reports.is_some();
+        let mut failures = reports.map(|reports| self.take_reports(reports, now_ns)).unwrap_or_default();
+        let mut orphans = self.new_orphans(peers, now_ns);
+        orphans.extend(self.stops.iter().filter(|stop| stop.is_orphan() && stop.lasts()).cloned());
+        let active = || peers.iter().filter(|peer| peer.state == PeerState::Active);
+        for stop in active().flat_map(|peer| &peer.announcement.stops) {
+            let list = if stop.is_orphan() { &mut orphans } else { &mut failures };
+            list.push(stop.clone());
+        }
+        let own = self.own_sources.iter().filter(|_| is_active);
+        let running: Vec<_> = active().flat_map(|peer| &peer.announcement.sources).chain(own).collect();
+        let has_unknown_sources = active().any(|peer| peer.has_unknown_sources);
+        orphans.retain(|stop| {
+            let is_back =
+                (is_active && stop.node == self.own_name) || active().any(|peer| peer.name == stop.node);
+            // The roles of every release show whether it is a distributor.
+            let may_be_taken_over = has_unknown_sources && stop.source.kind != SourceKind::Distributor;
+            let has_expired = now_ns.saturating_sub(stop.since_ns) > ORPHAN_EXPIRY_NS;
+            !(is_back || may_be_taken_over || has_expired || stop.source.is_taken_over(&running))
+        });
+        failures.extend(orphans);
+        self.set_lasting(failures, now_ns);
+    }
+
+    /// Declares that the node called `name` is gone for good, so that rules do not wait for its sources.
+    pub fn dismiss(&mut self, name: &str) {
+        let orphans = self.stops.iter_mut().filter(|stop| stop.is_orphan() && *stop.node == *name);
+        orphans.for_each(|stop| stop.is_dismissed = true);
+    }
+
+    /// The stops that rules must allow for, those of the most specific kinds first.
+    pub fn stops(&self) -> Vec<Stop> {
+        let mut stops: Vec<_> = self.stops.iter().filter(|stop| !stop.is_dismissed).cloned().collect();
+        stops.sort_by_key(|stop| (!stop.lasts(), stop.source.kind));
+        stops
+    }
+
+    pub fn announcement(&self) -> Announcement {
+        let is_announced = |stop: &&Stop| stop.lasts() && (stop.is_orphan() || stop.node == self.own_name);
+        Announcement {
+            sources: self.own_sources.clone(),
+            stops: self.stops.iter().filter(is_announced).cloned().collect(),
+        }
+    }
+
+    /// Notes the sources of this node, and returns those that have stopped.
+    fn take_reports(&mut self, reports: Vec<Report>, now_ns: i64) -> Vec<Stop> {
+        let is_starting = now_ns - *self.active_ns.get_or_insert(now_ns) < DETECTION_NS;
+        let earliest_ns = now_ns - if is_starting { BEFORE_START_NS } else { DETECTION_NS };
+        let mut stops = Vec::new();
+        self.own_sources.clear();
+        for Report { source, failure } in reports {
+            stops.extend(failure.map(|failure| Stop {
+                failure: Some(failure.to_owned()),
+                earliest_ns,
+                ..orphan(&self.own_name, source.clone(), now_ns)
+            }));
+            if !self.own_sources.iter().any(|known| known.is_same(&source)) {
+                self.own_sources.push(source);
+            }
+        }
+        stops
+    }
+
+    /// The sources of the peers that have gone down since the last update, or were down when they became known.
+    fn new_orphans(&mut self, peers: &[Peer], now_ns: i64) -> Vec<Stop> {
+        let mut left = std::mem::take(&mut self.peer_sources);
+        for Peer { name, state, announcement, .. } in peers {
+            let mut running = Vec::new();
+            match state {
+                PeerState::Active => {
+                    left.remove(name);
+                    running.clone_from(&announcement.sources);
+                }
+                PeerState::Down => {
+                    _ = left.entry(name.clone()).or_insert_with(|| announcement.sources.clone())
+                }
+                PeerState::Starting => {}
+            }
+            self.peer_sources.insert(name.clone(), running);
+        }
+        let mut orphans = Vec::new();
+        for (node, sources) in left {
+            for source in sources {
+                let mut stop = orphan(&node, source, now_ns);
+                let has_failed =
+                    |known: &&Stop| known.lasts() && known.node == node && known.source.is_same(&stop.source);
+                if let Some(failed) = self.stops.iter().find(has_failed) {
+                    (stop.since_ns, stop.earliest_ns) = (failed.since_ns, failed.earliest_ns);
+                }
+                orphans.push(stop);
+            }
+        }
+        orphans
+    }
+
+    /// Begins or continues the stops in `lasting`, which may have duplicates, and ends all others.
+    fn set_lasting(&mut self, lasting: Vec<Stop>, now_ns: i64) {
+        self.stops.retain(|stop| {
+            stop.ended_ns
+                .is_none_or(|ended_ns| !stop.is_dismissed && (now_ns - ended_ns).abs() <= RECOVERY_NS_MAX)
+        });
+        self.stops.iter_mut().for_each(|stop| _ = stop.ended_ns.get_or_insert(now_ns));
+        for mut stop in lasting {
+            // The clock of another node may be ahead.
+            let ahead_ns = stop.since_ns.saturating_sub(now_ns).max(0);
+            stop.since_ns -= ahead_ns;
+            stop.earliest_ns = stop.earliest_ns.saturating_sub(ahead_ns);
+            let is_continued = |known: &&mut Stop| {
+                known.is_same(&stop) && known.ended_ns.is_none_or(|ended_ns| now_ns - ended_ns < RELAPSE_NS)
+            };
+            match self.stops.iter_mut().find(is_continued) {
+                Some(known) => {
+                    *known = Stop {
+                        since_ns: known.since_ns.min(stop.since_ns),
+                        earliest_ns: known.earliest_ns.min(stop.earliest_ns),
+                        is_dismissed: known.is_dismissed || stop.is_dismissed,
+                        ..stop
+                    };
+                }
+                None => self.stops.push(stop),
+            }
+        }
+        self.stops.sort_by_key(|stop| !stop.lasts());
+        self.stops.truncate(STOPS_MAX);
+    }
+}
+
+fn orphan(node: &Arc<str>, source: Source, now_ns: i64) -> Stop {
+    Stop {
+        node: node.clone(),
+        source,
+        failure: None,
+        since_ns: now_ns,
+        earliest_ns: now_ns - DETECTION_NS,
+        is_dismissed: false,
+        ended_ns: None,
+    }
+}
+
+#[cfg(test)]
+mod tests;
