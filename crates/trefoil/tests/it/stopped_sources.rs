@@ -73,7 +73,8 @@ async fn wait_for_evaluations(ruler: &Server) {
 }
 
 async fn status_notes(node: &Server) -> String {
-    let answer = http_client().get(format!("{}/cluster/status", node.url())).send().await.unwrap();
+    let request = http_client().get(format!("{}/cluster/status", node.url()));
+    let answer = request.header("accept", "application/json").send().await.unwrap();
     serde_json::from_str::<Value>(&answer.text().await.unwrap()).unwrap()["notes"].to_string()
 }
 
@@ -131,7 +132,7 @@ async fn rules_wait_for_span_metrics() {
 async fn rules_wait_for_a_scraper_until_its_node_is_forgotten() {
     let (bucket, [closed_port]) = (tempfile::tempdir().unwrap(), free_ports());
     let [mut ruler, mut edge] =
-        nodes(bucket.path(), [("ruler", &format!("{RULER},distributor")), ("edge", "distributor")]);
+        nodes(bucket.path(), [("ruler", "ingester,querier,ruler,distributor"), ("edge", "distributor")]);
     for (node, job) in [(&ruler, "near"), (&edge, "far")] {
         let targets = json!([{"targets": [format!("127.0.0.1:{closed_port}")]}]);
         let job = json!({"job_name": job, "scrape_interval": "1s", "static_configs": targets});
@@ -176,8 +177,9 @@ async fn take_over_pushgateway(is_copy_current: bool) {
         .await;
     }
     let url = format!("{}/metrics/job/backup", ruler.url());
-    let push =
-        async |body| assert_eq!(http_client().put(&url).body(body).send().await.unwrap().status(), 200);
+    let push = async |body: &'static str| {
+        assert_eq!(http_client().put(&url).body(body).send().await.unwrap().status(), 200)
+    };
     push(if is_copy_current { "backup_ok 0" } else { "backup_ok 1" }).await;
     let samples = async |node: &Server| node.metric("trefoil_pushgateway_groups", "").await > 0.0;
     wait_for("a single owner", async || samples(&a).await != samples(&b).await).await;
