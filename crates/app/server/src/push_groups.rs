@@ -1,9 +1,11 @@
 //! The groups of the Pushgateway's API in this process.
 
-use crate::services::Foundation;
+use crate::cluster::ClusterNode;
+use crate::stores::Stores;
 use anyhow::Result;
 use api::cluster::Cluster;
 use api::context::Core;
+use bucket::Bucket;
 use config::Role;
 use ingest_rules::TenantRules;
 use model::Tenant;
@@ -16,8 +18,10 @@ use store::Phase;
 /// # Errors
 /// Errors of [`Pushgateway::new`].
 pub fn start(
-    Foundation { bucket, stores, node, .. }: &Foundation,
     core: &Core,
+    bucket: &Bucket,
+    stores: &Stores,
+    node: &ClusterNode,
     rules: Arc<TenantRules>,
     cluster: Arc<dyn Cluster>,
 ) -> Result<Option<Arc<Pushgateway>>> {

@@ -8,8 +8,8 @@ use crate::ruler::{self, RulerParts};
 use crate::sources::WatchedAppend;
 use crate::stores::Stores;
 use crate::{
-    alertmanager, deletes, ha_tracker, incident_viewer, kubernetes, older_blocks, remote_write, sampling,
-    scraper, slos,
+    alertmanager, deletes, ha_tracker, incident_viewer, kubernetes, older_blocks, push_groups, remote_write,
+    sampling, scraper, slos,
 };
 use ::alertmanager::AlertmanagerService;
 use anyhow::{Context as _, Result};
@@ -139,7 +139,7 @@ pub async fn start(
         rules: Some(rules.clone()),
         alertmanager: Some(alertmanager),
         scraper: Some(scraper),
-        pushgateway: crate::push_groups::start(foundation, &core, tenant_rules.clone(), cluster.clone())?,
+        pushgateway: push_groups::start(&core, bucket, stores, node, tenant_rules.clone(), cluster.clone())?,
         rejected_objects: objects.map(|objects| objects.rejected).unwrap_or_default(),
         ingest_rule_store: Some(ingest_rule_store),
         tenant_rules: Some(tenant_rules),

@@ -134,7 +134,7 @@ impl Scraper {
         self.0.jobs.lock().iter().map(|(name, job)| job.status(name)).collect()
     }
 
-    /// What each job writes. It is much cheaper than [`Scraper::status`].
+    /// Tells what each job writes. It is much cheaper than [`Scraper::status`].
     pub fn outputs(&self) -> Vec<JobOutput> {
         self.0.jobs.lock().iter().map(|(name, job)| job.output(name)).collect()
     }

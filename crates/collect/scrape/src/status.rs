@@ -41,7 +41,7 @@ pub struct JobStatus {
     pub empty_reason: String,
 }
 
-/// What is known about the series of a job without reading them.
+/// The series of a job, as far as they are known without reading them.
 #[derive(Clone, Debug, PartialEq)]
 pub struct JobOutput {
     pub name: String,

@@ -1,4 +1,4 @@
-//! What a node tells the other members about sources.
+//! The sources and the stops that a node announces to the other members.
 
 use crate::{Feed, Source, Stop};
 use serde::{Deserialize, Serialize};

@@ -19,7 +19,7 @@ pub const RECOVERY_NS_MAX: i64 = 10 * MINUTE_NS;
 pub struct Stop {
     pub node: Arc<str>,
     pub source: Source,
-    /// What the source has reported; `None` if its node is down and nobody has taken over. Such a source is *orphaned*.
+    /// The failure that the source has reported; `None` if its node is down and nobody has taken over. Such a source is *orphaned*.
     pub failure: Option<String>,
     /// Time at which the stop was noticed.
     pub since_ns: i64,
