@@ -150,10 +150,11 @@ async fn rules_wait_for_a_scraper_until_its_node_is_forgotten() {
     assert!(!status_notes(&ruler).await.contains("edge"));
 }
 
-/// The folder with the Pushgateway's documents in the local copy of `node`, once it has the tenant.
-fn copied_groups(node: &Server) -> Option<PathBuf> {
-    let folder = fs::read_dir(node.data().join("bucket-copy")).ok()?.next()?.ok()?.path().join("pushgateway");
-    fs::read_dir(folder.join("fake")).ok()?.next().map(|_| folder)
+/// Whether the local copy of `node` has a version of the tenant's groups.
+fn has_copied_groups(node: &Server) -> bool {
+    let entries = |folder: PathBuf| fs::read_dir(folder).into_iter().flatten().flatten();
+    let mut copies = entries(node.data().join("bucket-copy"));
+    copies.any(|copy| entries(copy.path().join("pushgateway/fake")).next().is_some())
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -184,7 +185,7 @@ async fn take_over_pushgateway(is_copy_current: bool) {
     let samples = async |node: &Server| node.metric("trefoil_pushgateway_groups", "").await > 0.0;
     wait_for("a single owner", async || samples(&a).await != samples(&b).await).await;
     let (mut owner, heir) = if samples(&a).await { (a, b) } else { (b, a) };
-    wait_for("the local copy", async || copied_groups(&heir)).await;
+    wait_for("the local copy", async || has_copied_groups(&heir)).await;
     // The heir cannot copy the second push while it stands still.
     heir.signal(rustix::process::Signal::STOP);
     if !is_copy_current {
