@@ -291,6 +291,15 @@ def test_clock_behind(tmp_path: Path) -> None:
     assert firing(readings, tmp_path) == {"TrefoilClockBehind"}
 
 
+def test_clock_unconfirmed(tmp_path: Path) -> None:
+    """The clock of the host cannot be set, so a step is written into the metrics of a real server."""
+    with Target(tmp_path / "data") as running:
+        readings = running.observe(use)
+    unconfirmed = running.series("trefoil_clock_unconfirmed_seconds")
+    assert {reading[unconfirmed] for reading in readings} == {"0"}
+    assert firing([reading | {unconfirmed: "86400"} for reading in readings], tmp_path) == {"TrefoilClockUnconfirmed"}
+
+
 @pytest.mark.skipif(not IS_ROOT, reason="needs root")
 def test_disk_filling(tmp_path: Path) -> None:
     """Files of others leave less than a tenth."""

@@ -125,6 +125,15 @@ groups:
           summary: The clock of the server is {{ $value | humanizeDuration }} behind those of the senders.
           impact: Data is stored with the timestamps of its senders. Queries and rules miss the newest data.
           action: Correct the clock of the node, for example with chrony. If it is right, correct those of the senders.
+      - alert: TrefoilClockUnconfirmed
+        # The time service, the object store or other nodes settle most doubts within minutes.
+        expr: max by (cluster, namespace, pod, instance) (trefoil_clock_unconfirmed_seconds) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The clock of the server is {{ $value | humanizeDuration }} ahead of the confirmed time.
+          impact: Retention and delete requests lag by that much, so storage grows.
+          action: '`trefoil cluster status` shows the time and the cause. If the clock is wrong, correct it. If it is right, run `trefoil cluster confirm-time`.'
       - alert: TrefoilDiskFilling
         expr: |
           min by (cluster, namespace, pod, instance) (

@@ -9,11 +9,13 @@ mod rules;
 mod service_graph;
 mod shared_limits;
 mod slos;
+mod time_peers;
 mod volume;
 
 pub use alerts::AlertmanagerOwners;
 pub use http::HttpCluster;
 pub use slos::SloPeers;
+pub use time_peers::ClusterTime;
 
 use crate::older_blocks::MissingRows;
 use crate::sources::Sources;
@@ -381,8 +383,13 @@ impl ClusterNode {
     }
 
     /// The cluster as the HTTP API needs it. `older_blocks` are missing in the bucket.
-    pub fn http_cluster(&self, stores: Stores, older_blocks: Option<Arc<MissingRows>>) -> HttpCluster {
-        HttpCluster::new(self, stores, older_blocks)
+    pub fn http_cluster(
+        &self,
+        stores: Stores,
+        older_blocks: Option<Arc<MissingRows>>,
+        time: ClusterTime,
+    ) -> HttpCluster {
+        HttpCluster::new(self, stores, older_blocks, time)
     }
 
     /// Exchanges records with other members, and tells them when the stores are ready. Returns only when this process must stop,

@@ -7,6 +7,7 @@ mod access_labels;
 mod alertmanager;
 mod cluster;
 mod config_source;
+mod confirmed_time;
 mod daily_export;
 mod deletes;
 mod detail;

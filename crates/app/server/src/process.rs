@@ -2,6 +2,7 @@
 
 use crate::cluster::ClusterNode;
 use crate::config_source::ConfigSource;
+use crate::confirmed_time::Timekeeper;
 use crate::process_info::process_info;
 use crate::runtime_limits::RuntimeLimits;
 use crate::services::{self, Foundation, RunningServices};
@@ -57,13 +58,13 @@ pub fn start(options: ServerOptions) -> BoxFuture<'static, Result<RunningServer>
 
 async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let ServerOptions { config, product, source, build, log_level, clock } = options;
-    // Later steps of the clock are measured against this reading.
-    let start_ns = clock.confirmed_ns();
+    let start_ns = clock.now_ns();
     let config = Arc::new(config);
     let data = create_data_directory(&config)?;
     let runtime_limits = RuntimeLimits::open(&config)?;
     let (registry, pool) = (Registry::default(), Pool::new(config.trefoil.threads)?);
     task::count_panics_in(&registry);
+    let timekeeper = Timekeeper::open(&data, &clock, &registry);
     let (watched, period, metrics) =
         (runtime_limits.clone(), config.runtime_config.period.duration(), registry.clone());
     task::spawn_restarting("runtime_config", move || watched.clone().watch(period, metrics.clone()));
@@ -86,13 +87,14 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     .with_copies(node.has_copies());
     let stores = Stores::open(&shared).await?;
     node.check_disk(&stores).await;
+    let time = node.keep_time(timekeeper, &stores);
     let (cleaned, interval) = (stores.clone(), config.compactor.compaction_interval.duration());
     task::spawn_restarting("cache_cleanup", move || cleaned.clone().clean_caches(interval));
     let watched = stores.clone();
     task::spawn_restarting("disk_space", move || watched.clone().watch_disks());
     let process = process_info(&config, product, build, log_level, stores.clone(), start_ns);
     let flush_on_shutdown = config.ingester.wal.flush_on_shutdown;
-    let foundation = Foundation { config, clock, registry, pool, bucket, limits, node, stores };
+    let foundation = Foundation { config, clock, registry, pool, bucket, limits, node, stores, time };
     let (context, services, handoff) = services::start(&foundation, pins, process, source).await?;
     let Foundation { node, stores, .. } = foundation;
     if let Some(audit) = context.access().audit.clone() {

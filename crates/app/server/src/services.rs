@@ -55,6 +55,8 @@ pub struct Foundation {
     pub node: ClusterNode,
     /// Stores of this process.
     pub stores: Stores,
+    /// The confirmed time of all nodes.
+    pub time: crate::cluster::ClusterTime,
 }
 
 /// Running services.
@@ -94,7 +96,7 @@ pub async fn start(
     process: Process,
     source: ConfigSource,
 ) -> Result<(Context, RunningServices, Arc<Handoff>)> {
-    let Foundation { config, clock, registry, pool, bucket, limits, node, stores } = foundation;
+    let Foundation { config, clock, registry, pool, bucket, limits, node, stores, time } = foundation;
     share_pseudonyms(config)?;
     let (mut by_signal, handoff) = node.connect(stores, pool, registry);
     let older_blocks = older_blocks::start(config, bucket, stores, &mut by_signal, &node.name()).await?;
@@ -122,7 +124,7 @@ pub async fn start(
     let SharedWithRuler { detail, pins, marks, usage } = shared;
     let span_metrics = span_metrics(node, &core);
     slos::start(rules.ruler.clone(), node.slo_peers(&rules.ruler), span_metrics.clone());
-    let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks));
+    let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks, time.clone()));
     let access = open_access(foundation, &core)?;
     crate::daily_export::start(&core, bucket, stores, node, cluster.clone())?;
     let metric_metadata = keep_metric_metadata(&core, bucket, &stores.shared().metrics)?;
@@ -210,7 +212,7 @@ fn start_alerting(
     objects: Option<&kubernetes::ClusterObjects>,
     files: watch::Receiver<RuleFiles>,
 ) -> Result<(Arc<AlertmanagerService>, RuleServices)> {
-    let Foundation { config, clock, registry, pool, bucket, limits, node, stores } = foundation;
+    let Foundation { config, clock, registry, pool, bucket, limits, node, stores, .. } = foundation;
     let owners = node.alertmanager_owners();
     let alertmanager =
         alertmanager::start(config, &core.stores.logs, bucket, registry, &core.quotas, &owners, objects)?;

@@ -64,6 +64,12 @@ impl Stores {
         Signal::ALL.iter().map(|signal| signal.name()).zip(phases).collect()
     }
 
+    /// See [`Store::receive_times_ns`]. `None` until all stores have read their catalogues.
+    pub fn receive_times_ns(&self) -> Option<Vec<i64>> {
+        let times: Option<Vec<_>> = self.0.values().into_iter().map(Store::receive_times_ns).collect();
+        times.map(|times| times.concat())
+    }
+
     /// Makes the blocks visible that other processes have written until now. A failure is only logged.
     pub async fn read_new_blocks(&self) {
         for store in self.0.values() {

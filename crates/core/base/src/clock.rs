@@ -3,12 +3,12 @@
 
 mod step_guard;
 
-use crate::unit::SECOND_NS;
+use crate::unit::{MINUTE_NS, SECOND_NS};
 use rustix::time::{ClockId, clock_gettime};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
-use step_guard::StepGuard;
+use step_guard::{Confirmation, StepGuard};
 
 /// A monotonic clock that also runs while the host is suspended, so that waking up is no step of the wall clock.
 #[cfg(target_os = "linux")]
@@ -16,7 +16,19 @@ const MONOTONIC: ClockId = ClockId::Boottime;
 #[cfg(not(target_os = "linux"))]
 const MONOTONIC: ClockId = ClockId::Monotonic;
 
+/// Largest difference between two clocks that counts as imprecision, and not as a wrong clock.
+pub const TOLERANCE_NS: i64 = 5 * MINUTE_NS;
+
 static SYSTEM_GUARD: StepGuard = StepGuard::new();
+
+/// The wall clock and the monotonic one at one moment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Reading {
+    /// Unix nanoseconds.
+    pub wall_ns: i64,
+    /// See [`Clock::monotonic_ns`].
+    pub monotonic_ns: i64,
+}
 
 /// Source of the current time. Clones share their state.
 #[derive(Clone, Debug)]
@@ -77,18 +89,62 @@ impl Clock {
         }
     }
 
-    /// The time by which data is deleted or rewritten for its age, Unix nanoseconds. It is that of the wall clock, without a step
-    /// forward that has not lasted for a day yet. The first call takes the wall clock to be right.
+    /// Both clocks at one moment.
+    pub fn reading(&self) -> Reading {
+        match self.guard() {
+            Some(guard) => guard.between_readings(|| self.unguarded_reading()),
+            None => self.unguarded_reading(),
+        }
+    }
+
+    /// The time by which data is deleted or rewritten for its age, Unix nanoseconds. It is never later than the wall clock, and
+    /// ignores a step forward. A server decides when it follows one, with [`Clock::set_confirmed`]. Any other process takes the wall
+    /// clock to be right at the first call, and follows a step that has lasted for a day.
     pub fn confirmed_ns(&self) -> i64 {
-        let guard = match self {
-            Self::System => &SYSTEM_GUARD,
-            Self::Manual(_) => return self.now_ns(),
-            Self::Shifted(shift) => &shift.guard,
-        };
-        guard.confirmed_ns(|| step_guard::Reading {
-            wall_ns: self.now_ns(),
-            monotonic_ns: self.monotonic_ns(),
-        })
+        self.confirmation().confirmed_ns
+    }
+
+    /// Distance by which the wall clock is ahead of the confirmed time.
+    pub fn unconfirmed_ns(&self) -> i64 {
+        self.confirmation().unconfirmed_ns
+    }
+
+    /// Time since the confirmed time last jumped forward; `i64::MAX` if it never has. Whatever was marked with the confirmed time
+    /// before that looks older than it is.
+    pub fn since_confirmed_jump_ns(&self) -> i64 {
+        self.confirmation().since_jump_ns
+    }
+
+    /// Whether [`Clock::confirmed_ns`] is a real time. If not, it is 0, which deletes nothing, but must not be stored as a position.
+    pub fn has_confirmed_time(&self) -> bool {
+        self.confirmed_ns() != 0
+    }
+
+    /// Makes `confirmed.wall_ns` the confirmed time at `confirmed.monotonic_ns`, from where it goes on with the monotonic clock alone.
+    /// With `None`, no time is confirmed. Has no effect on a manual clock.
+    pub fn set_confirmed(&self, confirmed: Option<Reading>) {
+        if let Some(guard) = self.guard() {
+            guard.set(confirmed);
+        }
+    }
+
+    fn confirmation(&self) -> Confirmation {
+        match self.guard() {
+            Some(guard) => guard.read(|| self.unguarded_reading()),
+            None => Confirmation { confirmed_ns: self.now_ns(), unconfirmed_ns: 0, since_jump_ns: i64::MAX },
+        }
+    }
+
+    fn guard(&self) -> Option<&StepGuard> {
+        match self {
+            Self::System => Some(&SYSTEM_GUARD),
+            Self::Manual(_) => None,
+            Self::Shifted(shift) => Some(&shift.guard),
+        }
+    }
+
+    fn unguarded_reading(&self) -> Reading {
+        Reading { monotonic_ns: self.monotonic_ns(), wall_ns: self.now_ns() }
     }
 
     /// Lets `by_ns` pass. Has no effect on the system clock.

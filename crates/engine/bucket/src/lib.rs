@@ -31,6 +31,7 @@ mod lost_blocks;
 mod metrics;
 mod mount_guard;
 mod outage;
+mod own_time;
 mod peer_caches;
 pub mod ranges;
 mod read_only;

@@ -139,7 +139,7 @@ impl DiskList {
         Box::pin(async move {
             let deleting = async {
                 let objects =
-                    Objects::new(self.bucket.list(&format!("{PREFIX}/{id}")).await?, self.clock.now_ns());
+                    Objects::new(self.bucket.list(&format!("{PREFIX}/{id}")).await?, self.clock.confirmed_ns());
                 for (_, name) in objects.outdated {
                     self.bucket.delete(&name).await?;
                 }
@@ -179,7 +179,7 @@ impl DiskList {
             OtherServers::None => self.bucket.list_watched(PREFIX).await?,
             OtherServers::Announcing | OtherServers::Unknown => self.bucket.list(PREFIX).await?,
         };
-        let objects = Objects::new(listed, self.clock.now_ns());
+        let objects = Objects::new(listed, self.clock.confirmed_ns());
         let state = &mut *self.state.lock();
         let numbers = objects.newest.values().chain(objects.released.values());
         state.last_number = numbers.copied().fold(state.last_number, u64::max);

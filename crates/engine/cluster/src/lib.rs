@@ -6,7 +6,7 @@
 //! so that they run in simulated time. [`transport`] declares how requests travel, [`rpc`] sends them over HTTP.
 
 pub mod announcements;
-mod checked_json;
+pub mod checked_json;
 pub mod disk_list;
 pub mod disks;
 pub mod distribute;

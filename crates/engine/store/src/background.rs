@@ -186,8 +186,16 @@ fn rewriting_interval(engine: &Engine) -> Period {
     }
 }
 
+/// The confirmed time, as soon as there is one.
+async fn wait_for_confirmed_time(engine: &Engine) -> i64 {
+    while !engine.clock.has_confirmed_time() {
+        tokio::time::sleep(engine.config.tuning.tick.duration()).await;
+    }
+    engine.clock.confirmed_ns()
+}
+
 async fn run_retention_loop(engine: &Engine) {
-    let now_ns = engine.clock.confirmed_ns();
+    let now_ns = wait_for_confirmed_time(engine).await;
     let mut retention = Schedule::new(retention_interval(engine), now_ns);
     loop {
         let now_ns = engine.clock.confirmed_ns();
@@ -218,7 +226,7 @@ async fn run_copies_loop(engine: &Engine) {
 
 /// Separate from the retention loop because compacting and rewriting blocks can take long.
 async fn run_compaction_loop(engine: &Engine) {
-    let now_ns = engine.clock.confirmed_ns();
+    let now_ns = wait_for_confirmed_time(engine).await;
     let mut compaction = Schedule::new(engine.config.compactor.compaction_interval, now_ns);
     let mut orphans = Schedule::new(ORPHAN_INTERVAL, now_ns.saturating_sub(ORPHAN_INTERVAL.ns()));
     let mut retention = Schedule::new(retention_interval(engine), now_ns);

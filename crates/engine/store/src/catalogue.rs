@@ -144,7 +144,7 @@ struct LogStatus {
     read_ns: Option<i64>,
     /// Time of the last look for changes, also a failed one, unless this process has paused since `read_ns`.
     watched_ns: Option<i64>,
-    /// Numbers of the snapshots and the times at which they were first seen, oldest first.
+    /// Numbers of the snapshots and the monotonic times at which they were first seen, oldest first.
     snapshots: Vec<(u64, i64)>,
     /// Time of the last listing of the log.
     listed_ns: Option<i64>,
@@ -393,7 +393,7 @@ impl Catalogue {
         let name = object_name(self.signal, state.sequence, ObjectKind::Snapshot);
         let bytes = self.encode_state(header, state, Vec::new(), &mut log.days).await?;
         let is_new = self.bucket.create(&name, bytes).await?;
-        log.snapshots.push((state.sequence, self.clock.now_ns()));
+        log.snapshots.push((state.sequence, self.clock.monotonic_ns()));
         let mut tip = self.tip.lock();
         (tip.entries, tip.lines) = (0, 0);
         Ok(is_new)
@@ -401,7 +401,7 @@ impl Catalogue {
 
     /// Deletes the objects before the newest snapshot that is old enough, oldest first.
     async fn delete_superseded(&self, log: &mut LogStatus) -> Result<()> {
-        let now_ns = self.clock.now_ns();
+        let now_ns = self.clock.monotonic_ns();
         let Some(at) = log.snapshots.iter().rposition(|(_, since_ns)| now_ns - since_ns > KEEP_NS) else {
             return Ok(());
         };

@@ -74,7 +74,9 @@ pub fn free<'a>(engines: &'a [&'a Arc<Engine>], missing_bytes: u64) -> BoxFuture
             }
             engine.delete_removed_after(now_ns, DELETE_DELAY).await?;
             let state = engine.catalogue.state();
-            let is_old = |meta: &&Arc<BlockMeta>| meta.max_ns < now_ns.saturating_sub(KEPT_NS);
+            // By the confirmed time, all blocks since an unconfirmed step would be too new, and the disk would fill up.
+            let kept_since_ns = engine.clock.now_ns().saturating_sub(KEPT_NS);
+            let is_old = |meta: &&Arc<BlockMeta>| meta.max_ns < kept_since_ns;
             blocks.extend(state.all_blocks().filter(is_old).map(|meta| (meta.clone(), engine)));
         }
         blocks.sort_by_key(|(meta, _)| meta.max_ns);

@@ -137,6 +137,10 @@ impl Engine {
     pub fn delete_removed_after(&self, now_ns: i64, delay: Period) -> BoxFuture<'_, Result<usize>> {
         Box::pin(async move {
             let delay_ns = delay.min(self.config.compactor.retention_delete_delay).ns();
+            if self.clock.since_confirmed_jump_ns() < delay_ns {
+                // Tombstones from before the jump look old, although queries may still read their blocks.
+                return Ok(0);
+            }
             let is_due = |tombstone: &&Tombstone| now_ns.saturating_sub(tombstone.at_ns) >= delay_ns;
             let is_alone = self.bucket.other_servers() == bucket::OtherServers::None;
             if is_alone && !self.catalogue.state().tombstones().any(|tombstone| is_due(&tombstone)) {

@@ -109,6 +109,13 @@ impl Store {
         self.engine.catalogue.tenants()
     }
 
+    /// Times at which the blocks in memory, which include the newest, received their last rows, by the wall clocks of their writers.
+    /// `None` until the catalogue has been read from the bucket.
+    pub fn receive_times_ns(&self) -> Option<Vec<i64>> {
+        let catalogue = &self.engine.catalogue;
+        catalogue.is_read().then(|| catalogue.state().all_blocks().map(|meta| meta.received_max_ns).collect())
+    }
+
     /// Free space and speed of the disk of the write-ahead log.
     pub fn disk_usage(&self) -> DiskUsage {
         let (syncs, sync_seconds) = self.engine.wal.metrics().sync_seconds.totals();

@@ -113,6 +113,22 @@ pub trait Cluster: Send + Sync {
         drop(name);
         Box::pin(std::future::ready(Ok(false)))
     }
+
+    /// Tells all nodes that it is `time_ns` now, Unix nanoseconds. Those whose clocks agree delete by them from now on.
+    fn confirm_time(&self, time_ns: i64) -> BoxFuture<'_, Vec<TimeConfirmation>> {
+        let _ = time_ns;
+        Box::pin(std::future::ready(Vec::new()))
+    }
+}
+
+/// What one node has made of a time that the operator has confirmed.
+#[derive(Clone, Debug, serde::Serialize)]
+pub struct TimeConfirmation {
+    /// Name of the node.
+    pub name: String,
+    /// The reason for which its clock is not confirmed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
 }
 
 /// Health of the cluster. It is healthy without problems.

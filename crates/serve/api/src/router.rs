@@ -589,6 +589,7 @@ fn ring_endpoints() -> Table {
         .route("/cluster/raise-format", post(cluster_status::raise_format, ADMINISTERS))
         .route("/cluster/status", get(cluster_status::status))
         .route("/cluster/confirm-loss", post(cluster_status::confirm_loss, ADMINISTERS))
+        .route("/cluster/confirm-time", post(cluster_status::confirm_time, ADMINISTERS))
 }
 
 /// `queries` behind the query queue.

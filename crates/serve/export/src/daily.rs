@@ -66,7 +66,7 @@ impl DailyExport {
     pub fn run(self: Arc<Self>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             loop {
-                while !self.node.is_ready() {
+                while !self.node.is_ready() || !self.clock.has_confirmed_time() {
                     tokio::time::sleep(std::time::Duration::from_secs(1)).await;
                 }
                 self.check().await;

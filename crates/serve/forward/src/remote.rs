@@ -114,7 +114,7 @@ impl Remote {
         loop {
             let batches = feed.next(portion).await;
             let age = self.config.queue_config.sample_age_limit.ns();
-            self.selection.oldest_ms = if age > 0 { (clock.now_ns() - age) / MS_NS } else { i64::MIN };
+            self.selection.oldest_ms = if age > 0 { (clock.confirmed_ns() - age) / MS_NS } else { i64::MIN };
             let interval = self.config.metadata_config.send_interval.duration();
             if self.version.get() == Version::V2
                 && self.config.metadata_config.send

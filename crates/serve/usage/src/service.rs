@@ -209,6 +209,9 @@ impl UsageService {
     pub fn update_ledger(&self, signal: Signal) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let UsageParts { stores, limits, memory, pool, clock, tenants, .. } = &self.parts;
+            if !clock.has_confirmed_time() {
+                return;
+            }
             for tenant in tenants() {
                 let source = Source {
                     store: stores[signal].clone(),

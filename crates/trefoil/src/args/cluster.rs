@@ -12,6 +12,8 @@ pub enum ClusterCommand {
     ConfirmLoss(ConfirmLossOptions),
     /// Raise the format version now instead of 24 hours after an upgrade; older releases cannot use the data afterwards
     RaiseFormat(ConnectionOptions),
+    /// Confirm that the clock of this machine is right, so that nodes whose clocks agree with it delete old data by them
+    ConfirmTime(ConnectionOptions),
     /// Create the cluster secret or the Helm chart's tokens as Kubernetes Secrets, unless they exist; runs only in a pod
     CreateSecret(CreateSecretOptions),
 }

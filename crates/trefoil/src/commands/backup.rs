@@ -74,6 +74,8 @@ pub async fn restore(options: BackupOptions) -> Result<()> {
     if !options.folder.join("catalogue").is_dir() {
         bail!("{} is no backup: it has no catalogue. `trefoil backup` makes one", options.folder.display());
     }
+    // A command cannot check the clock of its host, so it lets nothing expire.
+    Clock::System.set_confirmed(None);
     let storage = Bucket::open(&options.run.source().load()?.config, &Registry::default())?;
     let (folder, tenant) = (store::folder_bucket(&options.folder)?, tenant(&options)?);
     copy_version(&folder, &storage, true).await?;

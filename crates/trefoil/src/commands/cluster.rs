@@ -1,6 +1,7 @@
 //! `trefoil cluster`: reports whether the data of a cluster is safe, and creates the cluster secret.
 
 mod format_version;
+mod confirm_time;
 mod secret;
 
 use super::client::Client;
@@ -42,6 +43,7 @@ pub async fn run(command: ClusterCommand) -> Result<()> {
         ClusterCommand::Status(options) => status(options).await,
         ClusterCommand::ConfirmLoss(options) => confirm_loss(options).await,
         ClusterCommand::RaiseFormat(connection) => format_version::raise(&connection).await,
+        ClusterCommand::ConfirmTime(connection) => confirm_time::run(&connection).await,
         ClusterCommand::CreateSecret(options) => {
             secret::create(&options.name, options.tokens.as_deref()).await
         }

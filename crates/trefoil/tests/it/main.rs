@@ -84,3 +84,4 @@ mod tools;
 mod tracers;
 mod traffic;
 mod usage;
+mod wrong_clock;

@@ -195,7 +195,7 @@ async fn a_clock_that_is_a_year_ahead_for_some_hours_deletes_nothing() {
 }
 
 #[tokio::test]
-async fn retention_follows_a_step_that_lasts_and_a_month_without_power() {
+async fn retention_follows_a_month_without_the_server_and_a_step_once_it_is_confirmed() {
     let clock = TestClock::start();
     let mut server = server_with_retention("30d");
     server.start().await;
@@ -211,8 +211,10 @@ async fn retention_follows_a_step_that_lasts_and_a_month_without_power() {
     push_order(&server).await;
     server.flush().await;
     server.step_clock(31 * DAY_NS);
-    clock.advance_in_steps(23 * HOUR, HOUR).await;
+    clock.advance_in_steps(28 * HOUR, HOUR).await;
     assert_eq!(trace_blocks(&server), 1);
+    let time = model::time::rfc3339(now_ns() + 31 * DAY_NS);
+    post(&server, &format!("/cluster/confirm-time?time={time}"), json!({})).await;
     clock.advance_in_steps(5 * HOUR, HOUR).await;
     assert_eq!(trace_blocks(&server), 0);
 }

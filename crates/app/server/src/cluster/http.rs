@@ -1,6 +1,6 @@
 //! The cluster for the HTTP API: ring pages, and requests that another member answers.
 
-use super::{ClusterNode, Network};
+use super::{ClusterNode, ClusterTime, Network};
 use crate::older_blocks::MissingRows;
 use crate::sources::Sources;
 use crate::stores::Stores;
@@ -35,10 +35,16 @@ pub struct HttpCluster {
     older_blocks: Option<Arc<MissingRows>>,
     network: Option<(Forwarder, Arc<Gossip>)>,
     presence: Option<Arc<Presence>>,
+    time: ClusterTime,
 }
 
 impl HttpCluster {
-    pub(super) fn new(node: &ClusterNode, stores: Stores, older_blocks: Option<Arc<MissingRows>>) -> Self {
+    pub(super) fn new(
+        node: &ClusterNode,
+        stores: Stores,
+        older_blocks: Option<Arc<MissingRows>>,
+        time: ClusterTime,
+    ) -> Self {
         let connect = |network: &Network| (Forwarder::new(network.security.clone()), network.gossip.clone());
         Self {
             stores,
@@ -52,6 +58,7 @@ impl HttpCluster {
             older_blocks,
             network: node.network.as_ref().map(connect),
             presence: node.presence.clone(),
+            time,
         }
     }
 
@@ -238,10 +245,15 @@ impl Cluster for HttpCluster {
             }
             notes.extend(self.sources.notes());
             notes.extend(self.older_blocks.iter().flat_map(|missing| missing.texts()));
+            notes.extend(self.time.notes().await);
             let has_only_lost_blocks =
                 !problems.is_empty() && problems.len() == notices.losses.block_problem_count();
             ClusterHealth { problems, has_only_lost_blocks, notes, flush_failure: notices.flush_failure() }
         })
+    }
+
+    fn confirm_time(&self, time_ns: i64) -> BoxFuture<'_, Vec<api::cluster::TimeConfirmation>> {
+        Box::pin(self.time.confirm(time_ns))
     }
 
     fn confirm_loss(&self, name: Option<String>) -> BoxFuture<'_, base::Result<bool>> {

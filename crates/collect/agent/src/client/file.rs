@@ -5,7 +5,7 @@ use super::otlp::{OtlpFormat, Transport};
 use super::request::Request;
 use ::outbox::{Attempt, retry};
 use agent_config::{FileExporterConfig, FileRotationConfig};
-use base::{Backoff, Error, Result};
+use base::{Backoff, Clock, Error, Result};
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
@@ -83,7 +83,7 @@ impl FileExporter {
     }
 
     /// Moves `records` to the disk. After an error, those that were not written remain.
-    fn write(&self, records: &mut VecDeque<Vec<u8>>) -> io::Result<()> {
+    fn write(&self, records: &mut VecDeque<Vec<u8>>, clock: &Clock) -> io::Result<()> {
         let lock = FILES.lock().entry(self.config.path.clone()).or_default().clone();
         let mut was_opened = lock.lock();
         let (mut file, mut length) = self.open()?;
@@ -97,7 +97,7 @@ impl FileExporter {
                 && bytes + record.len() as u64 > bytes_max(rotation)
             {
                 file.sync_data()?;
-                rotate(Path::new(&self.config.path), rotation)?;
+                rotate(Path::new(&self.config.path), rotation, clock)?;
                 (file, length) = self.open()?;
             }
             // A part of a record would make the next one unreadable.
@@ -115,7 +115,7 @@ fn bytes_max(rotation: &FileRotationConfig) -> u64 {
 }
 
 /// Renames the file to `NAME-TIME-size.EXTENSION`, and removes the backups beyond the limits.
-fn rotate(path: &Path, rotation: &FileRotationConfig) -> io::Result<()> {
+fn rotate(path: &Path, rotation: &FileRotationConfig, clock: &Clock) -> io::Result<()> {
     let prefix = format!("{}-", path.file_stem().unwrap_or_default().display());
     let suffix = path.extension().map_or("-size".to_owned(), |end| format!("-size.{}", end.display()));
     let zone = if rotation.localtime { TimeZone::system() } else { TimeZone::UTC };
@@ -134,9 +134,10 @@ fn rotate(path: &Path, rotation: &FileRotationConfig) -> io::Result<()> {
     let mut backups: Vec<(DateTime, PathBuf)> =
         fs::read_dir(path.with_file_name("."))?.flatten().filter_map(dated).collect();
     backups.sort_unstable();
+    let unconfirmed = SignedDuration::from_nanos(clock.unconfirmed_ns());
     for (at, (time, backup)) in backups.iter().rev().enumerate() {
         let is_old = rotation.max_days > 0
-            && now.duration_since(*time).as_hours() / 24 >= i64::from(rotation.max_days);
+            && (now.duration_since(*time) - unconfirmed).as_hours() / 24 >= i64::from(rotation.max_days);
         if is_old || (rotation.max_backups > 0 && at >= rotation.max_backups as usize) {
             fs::remove_file(backup)?;
         }
@@ -157,9 +158,9 @@ impl Client {
         let records = &Arc::new(Mutex::new(records));
         let pauses = Backoff::new(Duration::from_millis(500), Duration::from_secs(10));
         let written = retry(pauses, |_| async move {
-            let (own, records) = (file.clone(), records.clone());
+            let (own, records, clock) = (file.clone(), records.clone(), self.outbox.clock().clone());
             let result =
-                task::spawn_blocking_job("agent_file_exporter", move || own.write(&mut records.lock())).await;
+                task::spawn_blocking_job("agent_file_exporter", move || own.write(&mut records.lock(), &clock)).await;
             match result.unwrap_or_else(|error| Err(io::Error::other(error))) {
                 Ok(()) => Attempt::Last(()),
                 Err(error) => {
@@ -191,7 +192,7 @@ mod tests {
             ..FileExporterConfig::default()
         };
         let mut records = (0..5u8).map(|byte| vec![byte; 600_000]).collect();
-        FileExporter::new(&config).unwrap().write(&mut records).unwrap();
+        FileExporter::new(&config).unwrap().write(&mut records, &Clock::System).unwrap();
         let files = fs::read_dir(directory.path()).unwrap();
         let mut firsts: Vec<_> =
             files.map(|file| fs::read(file.unwrap().path()).unwrap().first().copied()).collect();

@@ -188,7 +188,7 @@ impl Detail {
 
     /// Removes segments that are too old, or that leave no room for `new_bytes`. The caller holds `writing`.
     async fn trim(&self, new_bytes: u64) -> Result<()> {
-        let (now_ns, retention_ns) = (self.clock.now_ns(), self.config.retention.ns());
+        let (now_ns, retention_ns) = (self.clock.confirmed_ns(), self.config.retention.ns());
         // Only closed segments can be removed, so a quiet agent closes its newest one by age.
         let closes_before_ns = now_ns.saturating_sub(retention_ns / SEGMENTS_MIN as i64);
         let newest = self.wal.segment_sizes().into_keys().next_back().unwrap_or(0);

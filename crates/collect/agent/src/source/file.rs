@@ -253,7 +253,7 @@ impl FileFollower {
 
     /// Time before which positions are forgotten, Unix nanoseconds.
     fn forgotten_ns(&self) -> i64 {
-        self.job.clock.now_ns().saturating_sub(POSITION_NS_MAX)
+        self.job.clock.confirmed_ns().saturating_sub(POSITION_NS_MAX)
     }
 
     /// Reads new lines of all logs whose turn it is. Returns whether there may be more.

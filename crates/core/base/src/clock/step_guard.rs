@@ -1,27 +1,49 @@
 //! Keeps a step of the wall clock away from deletion by age, which cannot be undone.
 
+use super::{Reading, TOLERANCE_NS};
 use crate::unit::{DAY_NS, MINUTE_NS, SECOND_NS};
 use parking_lot::Mutex;
 
-/// Largest change of the wall clock against the monotonic one that counts as a correction, and is followed at once.
-const CORRECTION_MAX_NS: u64 = 5 * MINUTE_NS as u64;
-
-/// Time for which the wall clock must keep a step before it is believed. An operator has that long to correct it.
+/// Time for which the wall clock must keep a step before a process without other evidence believes it.
 const CONFIRMATION_NS: i64 = DAY_NS;
 
-/// Both clocks at one moment.
-#[derive(Clone, Copy)]
-pub(super) struct Reading {
-    pub wall_ns: i64,
-    pub monotonic_ns: i64,
+/// Largest gain of the confirmed time on the monotonic clock that is no jump.
+const GAIN_MAX_NS: i64 = MINUTE_NS;
+
+/// The confirmed time at one moment.
+pub(super) struct Confirmation {
+    pub confirmed_ns: i64,
+    pub unconfirmed_ns: i64,
+    pub since_jump_ns: i64,
 }
 
-/// Compares the wall clock with the monotonic one. An offset is the first minus the second, which only a step changes much.
+/// Compares the wall clock with the monotonic one. An offset is a Unix time minus the monotonic one, which only a step changes much.
 #[derive(Debug, Default)]
-pub(super) struct StepGuard(Mutex<Option<State>>);
+pub(super) struct StepGuard(Mutex<State>);
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct State {
+    source: Source,
+    /// Offset of the confirmed time that was last returned.
+    last_offset_ns: Option<i64>,
+    /// Monotonic time at which that offset last jumped forward.
+    jumped_ns: Option<i64>,
+}
+
+/// Where the confirmed time comes from.
+#[derive(Debug, Default)]
+enum Source {
+    /// The next reading will be believed.
+    #[default]
+    Unread,
+    Own(OwnJudgement),
+    /// The owner of the clock has confirmed this offset, or nothing.
+    Set(Option<i64>),
+}
+
+/// Follows corrections at once, and steps after [`CONFIRMATION_NS`].
+#[derive(Debug)]
+struct OwnJudgement {
     confirmed_offset_ns: i64,
     step: Option<Step>,
 }
@@ -36,17 +58,32 @@ struct Step {
 
 impl StepGuard {
     pub const fn new() -> Self {
-        Self(Mutex::new(None))
+        Self(Mutex::new(State { source: Source::Unread, last_offset_ns: None, jumped_ns: None }))
     }
 
-    /// The earlier of the wall clock and the time that it would show without an unconfirmed step.
-    pub fn confirmed_ns(&self, read: impl FnOnce() -> Reading) -> i64 {
+    /// Finds the earlier of the wall clock and the time that it would show without an unconfirmed step.
+    pub fn read(&self, read: impl FnOnce() -> Reading) -> Confirmation {
         let mut state = self.0.lock();
         let Reading { wall_ns, monotonic_ns } = read();
-        let offset_ns = wall_ns.saturating_sub(monotonic_ns);
-        let state = state.get_or_insert(State { confirmed_offset_ns: offset_ns, step: None });
-        state.observe(offset_ns, monotonic_ns);
-        wall_ns.min(monotonic_ns.saturating_add(state.confirmed_offset_ns))
+        let confirmed_ns = state
+            .source
+            .confirmed_offset_ns(wall_ns.saturating_sub(monotonic_ns), monotonic_ns)
+            .map_or(0, |offset_ns| wall_ns.min(monotonic_ns.saturating_add(offset_ns)));
+        let offset_ns = confirmed_ns.saturating_sub(monotonic_ns);
+        let last_offset_ns = state.last_offset_ns.replace(offset_ns);
+        if last_offset_ns.is_some_and(|last_ns| offset_ns.saturating_sub(last_ns) > GAIN_MAX_NS) {
+            state.jumped_ns = Some(monotonic_ns);
+        }
+        Confirmation {
+            confirmed_ns,
+            unconfirmed_ns: wall_ns.saturating_sub(confirmed_ns),
+            since_jump_ns: state.jumped_ns.map_or(i64::MAX, |jumped_ns| monotonic_ns - jumped_ns),
+        }
+    }
+
+    pub fn set(&self, confirmed: Option<Reading>) {
+        let offset_ns = confirmed.map(|at| at.wall_ns.saturating_sub(at.monotonic_ns));
+        self.0.lock().source = Source::Set(offset_ns);
     }
 
     /// Runs `change` while no clock is being read.
@@ -56,9 +93,26 @@ impl StepGuard {
     }
 }
 
-impl State {
+impl Source {
+    /// `offset_ns` is that of the wall clock.
+    fn confirmed_offset_ns(&mut self, offset_ns: i64, monotonic_ns: i64) -> Option<i64> {
+        match self {
+            Self::Unread => {
+                *self = Self::Own(OwnJudgement { confirmed_offset_ns: offset_ns, step: None });
+                Some(offset_ns)
+            }
+            Self::Own(judgement) => {
+                judgement.observe(offset_ns, monotonic_ns);
+                Some(judgement.confirmed_offset_ns)
+            }
+            Self::Set(offset_ns) => *offset_ns,
+        }
+    }
+}
+
+impl OwnJudgement {
     fn observe(&mut self, offset_ns: i64, monotonic_ns: i64) {
-        let is_near = |other_ns: i64| offset_ns.abs_diff(other_ns) <= CORRECTION_MAX_NS;
+        let is_near = |other_ns: i64| offset_ns.abs_diff(other_ns) <= TOLERANCE_NS.unsigned_abs();
         if is_near(self.confirmed_offset_ns) {
             self.confirmed_offset_ns = offset_ns;
             if self.step.take().is_some() {
@@ -71,7 +125,7 @@ impl State {
             Some(step) if monotonic_ns - step.seen_ns >= CONFIRMATION_NS => {
                 tracing::warn!(
                     step_seconds,
-                    "the system clock has kept its step for 24 hours; retention follows it from now on"
+                    "the system clock has kept its step for 24 hours; deletion by age follows it from now on"
                 );
                 *self = Self { confirmed_offset_ns: offset_ns, step: None };
             }
@@ -79,8 +133,8 @@ impl State {
             None => {
                 tracing::warn!(
                     step_seconds,
-                    "the system clock has stepped; retention uses the earlier of the old and the new time for 24 hours or until \
-                     a restart. If the new time is wrong, correct it before you restart the server"
+                    "the system clock has stepped; deletion by age uses the earlier of the old and the new time for 24 hours or until \
+                     a restart. If the new time is wrong, correct it before you restart this process"
                 );
                 self.step = Some(Step { offset_ns, seen_ns: monotonic_ns });
             }

@@ -1,4 +1,4 @@
-use super::Clock;
+use super::{Clock, Reading};
 use crate::unit::{DAY_NS, HOUR_NS, MINUTE_NS};
 
 const YEAR_NS: i64 = 365 * DAY_NS;
@@ -53,4 +53,29 @@ fn a_step_back_is_followed_and_its_correction_is_no_step() {
         clock.step(step_ns);
         assert_eq!(lag_minutes(&clock), 0);
     }
+}
+
+#[test]
+fn a_time_that_was_set_follows_neither_steps_nor_waiting() {
+    let clock = Clock::shifted();
+    clock.set_confirmed(None);
+    clock.advance(2 * DAY_NS);
+    assert_eq!((clock.has_confirmed_time(), clock.confirmed_ns()), (false, 0));
+    let now = clock.reading();
+    clock.set_confirmed(Some(Reading { wall_ns: now.wall_ns - HOUR_NS, ..now }));
+    clock.step(4 * MINUTE_NS);
+    assert_eq!((clock.has_confirmed_time(), lag_minutes(&clock)), (true, 64));
+    clock.advance(YEAR_NS);
+    assert_eq!(lag_minutes(&clock), 64);
+}
+
+#[test]
+fn a_jump_of_the_confirmed_time_is_remembered() {
+    let clock = started();
+    clock.step(HOUR_NS);
+    assert_eq!(clock.since_confirmed_jump_ns(), i64::MAX);
+    clock.set_confirmed(Some(clock.reading()));
+    assert_eq!(clock.since_confirmed_jump_ns(), 0);
+    clock.advance(2 * HOUR_NS);
+    assert_eq!(clock.since_confirmed_jump_ns() / HOUR_NS, 2);
 }

@@ -109,6 +109,10 @@ impl Sampler {
     async fn sample_tenant(&self, tenant: &Tenant, limits: &Limits) -> Result<()> {
         let document = self.0.documents.read(tenant.as_str()).await?;
         let (mut version, content) = document.map_or_else(Default::default, |one| (one.version, one.content));
+        if version == 0 && self.0.clock.unconfirmed_ns() > base::clock::TOLERANCE_NS {
+            // A first position that is too early would sample traces from before the setting.
+            return Ok(());
+        }
         let after_ns = limits.trace_sampling_after.ns().max(AGE_MIN_NS);
         let sampled_ns =
             self.0.clock.confirmed_ns().saturating_sub(after_ns).div_euclid(WINDOW_NS) * WINDOW_NS;

@@ -63,7 +63,7 @@ impl Catalogue {
 
     /// Whether `state` has all checkpoints of the current state, which is that of the local copy.
     fn is_continued_by(&self, state: &State) -> bool {
-        let known = self.state().without_blocks(self.clock.now_ns());
+        let known = self.state().without_blocks(self.clock.confirmed_ns());
         known.checkpoints.iter().all(|checkpoint| state.has_reached(checkpoint))
     }
 
@@ -113,7 +113,7 @@ impl Catalogue {
     pub(super) async fn encode_outline(&self, state: &Arc<State>, blocks: usize) -> Result<Bytes> {
         let mut header =
             Header::new(ObjectKind::Snapshot, self.signal, state.sequence, &self.writer(), rand::random());
-        let (shared, now_ns) = (state.clone(), self.clock.now_ns());
+        let (shared, now_ns) = (state.clone(), self.clock.confirmed_ns());
         let job = move || {
             let (since_ns, change) = shared.outline(blocks, now_ns);
             header.since_ns = Some(since_ns);

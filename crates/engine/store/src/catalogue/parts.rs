@@ -215,7 +215,7 @@ impl Catalogue {
             if !state.is_complete() {
                 return Err(Error::bug("a snapshot of the catalogue would lack older blocks"));
             }
-            let (shared, now_ns) = (state.clone(), self.clock.now_ns());
+            let (shared, now_ns) = (state.clone(), self.clock.confirmed_ns());
             if !self.writes_parts(state, stored) {
                 let job = move || encode(&header, &Change { deleted, ..shared.as_change(now_ns) });
                 return run_snapshot_job(state.line_count(), job).await;
@@ -381,7 +381,7 @@ impl Catalogue {
         let listing = self.list_log().await?;
         let Some(&(first, ObjectKind::Snapshot)) = listing.run.first() else { return Ok(()) };
         let has_stood =
-            |(at, since_ns): &(u64, i64)| *at >= first && self.clock.now_ns() - since_ns > KEEP_NS;
+            |(at, since_ns): &(u64, i64)| *at >= first && self.clock.monotonic_ns() - since_ns > KEEP_NS;
         unused.retain(|name, _| self.sequence_of_part(name).is_some_and(|sequence| sequence < first));
         for part in log.days.parts() {
             unused.remove(&self.part_name(part));

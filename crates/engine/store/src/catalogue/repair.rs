@@ -106,7 +106,7 @@ impl Catalogue {
         tip.note_deleted(&loaded.deleted);
         let since_ns = |sequence| log.snapshots.iter().find(|known| known.0 == sequence).map(|known| known.1);
         let snapshots = loaded.listing.numbers(ObjectKind::Snapshot);
-        log.snapshots = snapshots.map(|at| (at, since_ns(at).unwrap_or(self.clock.now_ns()))).collect();
+        log.snapshots = snapshots.map(|at| (at, since_ns(at).unwrap_or(self.clock.monotonic_ns()))).collect();
         log.base = loaded.base;
         log.days = loaded.days;
         self.older.clear();

@@ -120,7 +120,7 @@ impl Catalogue {
             };
             let mut change = self.missing_blocks(&sides, &knowledge).await?;
             for side in [sides.own, sides.remains] {
-                let Change { checkpoints, taken, .. } = side.without_blocks(self.clock.now_ns());
+                let Change { checkpoints, taken, .. } = side.without_blocks(self.clock.confirmed_ns());
                 change.checkpoints.extend(checkpoints.into_iter().filter(|one| !log.has_reached(one)));
                 change.taken.extend(taken.into_iter().filter(|one| !log.has_taken(one)));
             }

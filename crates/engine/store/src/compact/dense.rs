@@ -48,10 +48,10 @@ impl Engine {
             };
             // Fixed, so that the work ends although blocks continue to become old.
             let (forced_ns, mut replaced) =
-                ((mode == CompactionMode::Forced).then(|| self.clock.now_ns()), 0);
+                ((mode == CompactionMode::Forced).then(|| self.clock.confirmed_ns()), 0);
             let mut last = Vec::new();
             while may_go_on() {
-                let due = self.blocks_to_encode(forced_ns.unwrap_or_else(|| self.clock.now_ns()), failed);
+                let due = self.blocks_to_encode(forced_ns.unwrap_or_else(|| self.clock.confirmed_ns()), failed);
                 if due == last {
                     break;
                 }

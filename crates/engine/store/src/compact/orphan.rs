@@ -24,7 +24,9 @@ impl Engine {
     /// [`ErrorKind::Unavailable`].
     pub fn mark_orphans(&self, now_ns: i64) -> BoxFuture<'_, Result<usize>> {
         Box::pin(async move {
-            self.bucket.remove_temporary_files(Duration::from_nanos(ORPHAN_AGE_NS as u64)).await?;
+            // The age of a file is measured with the wall clock.
+            let file_age_ns = ORPHAN_AGE_NS.saturating_add(self.clock.unconfirmed_ns());
+            self.bucket.remove_temporary_files(Duration::from_nanos(file_age_ns.unsigned_abs())).await?;
             // A fork of the catalogue may list blocks that this state lacks.
             self.catalogue.verify().await?;
             let state = self.catalogue.state();

@@ -83,6 +83,20 @@ pub async fn raise_format(_: Administrator, State(context): State<Context>) -> H
     Ok(Json(serde_json::json!({"version": context.cluster().raise_format().await?})).into_response())
 }
 
+/// `POST /cluster/confirm-time`
+pub async fn confirm_time(_: Administrator, State(context): State<Context>, params: Params) -> HttpResult {
+    let text = params.get("time");
+    let time_ns = model::time::parse_rfc3339(text).map_err(|_| {
+        HttpError::bad_request(format!("time={text}: give the present time, such as 2026-01-31T12:00:00Z"))
+    })?;
+    let nodes = context.cluster().confirm_time(time_ns).await;
+    let status = match nodes.iter().all(|node| node.error.is_none()) {
+        true => StatusCode::OK,
+        false => StatusCode::CONFLICT,
+    };
+    Ok((status, Json(serde_json::json!({"nodes": nodes}))).into_response())
+}
+
 /// `POST /cluster/confirm-loss`
 pub async fn confirm_loss(_: Administrator, State(context): State<Context>, params: Params) -> HttpResult {
     let node = match (params.get("node"), params.get("all")) {

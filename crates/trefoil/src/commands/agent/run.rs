@@ -57,6 +57,8 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
     let server = config.server.clone();
     let registry = Registry::default();
     task::count_panics_in(&registry);
+    // Later steps of the clock are measured against this reading.
+    Clock::System.confirmed_ns();
     let agent_options = AgentOptions { directory: options.data, registry, clock: Clock::System };
     let agent = Agent::start(Configuration { config, programs }, agent_options).await?;
     let (reload, reloads) = mpsc::channel(1);

@@ -1,0 +1,114 @@
+//! Nodes pass on a time that the operator has confirmed, and tell each other why their clocks are in doubt.
+
+use super::ClusterNode;
+use crate::confirmed_time::Timekeeper;
+use crate::stores::Stores;
+use api::cluster::TimeConfirmation;
+use base::clock::TOLERANCE_NS;
+use base::{Error, Result};
+use bytes::Bytes;
+use cluster::Members;
+use cluster::checked_json::to_json;
+use cluster::member::Member;
+use cluster::transport::{NoTransport, Request, Service, Transport};
+use futures_util::future::{BoxFuture, join_all};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Its answer is the text of the node's doubt, or empty.
+const OPERATION: &str = "confirmed_time";
+
+/// Time for an answer to a question, and to a confirmation, which waits for the disk.
+const QUESTION_TIMEOUT: Duration = Duration::from_secs(1);
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(10);
+
+#[derive(Serialize, Deserialize)]
+struct Message {
+    /// The time that the operator confirms, Unix nanoseconds; `None` in a question.
+    confirm_ns: Option<i64>,
+}
+
+/// The confirmed time of all nodes.
+#[derive(Clone)]
+pub struct ClusterTime {
+    own: Arc<Timekeeper>,
+    members: Members,
+    transport: Arc<dyn Transport>,
+}
+
+impl ClusterNode {
+    /// Starts `timekeeper`, and lets it answer other nodes.
+    pub fn keep_time(&self, timekeeper: Arc<Timekeeper>, stores: &Stores) -> ClusterTime {
+        let (keeper, stores) = (timekeeper.clone(), stores.clone());
+        let (bucket, members) = (self.disks.bucket().clone(), self.members.clone());
+        task::spawn_restarting("confirmed_time", move || {
+            keeper.clone().run(stores.clone(), bucket.clone(), members.clone())
+        });
+        let transport: Arc<dyn Transport> = match &self.network {
+            Some(network) => {
+                network.services.add(OPERATION, timekeeper.clone());
+                network.client.clone()
+            }
+            None => Arc::new(NoTransport),
+        };
+        ClusterTime { own: timekeeper, members: self.members.clone(), transport }
+    }
+}
+
+impl ClusterTime {
+    /// One line for each node whose clock is in doubt. Asks only those whose confirmed time lags in gossip.
+    pub async fn notes(&self) -> Vec<String> {
+        let (view, mut peers) = (self.members.view(), self.members.peer_clocks());
+        peers.retain(|peer| peer.ahead_ns.saturating_sub(peer.confirmed_ahead_ns) > TOLERANCE_NS);
+        let lagging = peers.iter().filter_map(|peer| view.member(&peer.name));
+        let questions = lagging.map(|status| async {
+            let answer = self.send(&status.member, None, QUESTION_TIMEOUT).await;
+            let doubt =
+                answer.unwrap_or_else(|error| format!("the system clock is not confirmed, and {error}"));
+            (status.member.name.clone(), doubt)
+        });
+        let mut doubts = join_all(questions.collect::<Vec<_>>()).await;
+        doubts.push((self.members.own().name.clone(), self.own.doubt().unwrap_or_default()));
+        doubts.retain(|(_, doubt)| !doubt.is_empty());
+        doubts.sort_unstable();
+        doubts.into_iter().map(|(name, doubt)| format!("on {name}, {doubt}")).collect()
+    }
+
+    /// Tells all members that it is `time_ns` now.
+    pub async fn confirm(&self, time_ns: i64) -> Vec<TimeConfirmation> {
+        let view = self.members.view();
+        let confirmations = view.members().iter().map(|status| async {
+            let member = &status.member;
+            let confirmed = match view.is_own(&member.name) {
+                true => self.own.confirm(time_ns).await,
+                false => self.send(member, Some(time_ns), CONFIRMATION_TIMEOUT).await.map(drop),
+            };
+            TimeConfirmation {
+                name: member.name.to_string(),
+                error: confirmed.err().map(|error| error.to_string()),
+            }
+        });
+        join_all(confirmations.collect::<Vec<_>>()).await
+    }
+
+    async fn send(&self, member: &Member, confirm_ns: Option<i64>, timeout: Duration) -> Result<String> {
+        let request =
+            Request { operation: OPERATION, body: to_json(&Message { confirm_ns })?.into(), timeout };
+        let answer = self.transport.send(&member.address, request).await?;
+        Ok(String::from_utf8_lossy(&answer).into_owned())
+    }
+}
+
+impl Service for Timekeeper {
+    fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
+        Box::pin(async move {
+            let Message { confirm_ns } = serde_json::from_slice(&body)
+                .map_err(|e| Error::invalid("cannot read the request about the time").with_source(e))?;
+            if let Some(time_ns) = confirm_ns {
+                self.confirm(time_ns).await?;
+            }
+            Ok(self.doubt().unwrap_or_default().into())
+        })
+    }
+}

@@ -1,0 +1,30 @@
+//! Reads the clock of an object store, which is independent of that of this host.
+
+use crate::Bucket;
+use crate::create_only::CHECK_NAME;
+use base::Result;
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+
+impl Bucket {
+    /// The time by the clock of the object store, Unix nanoseconds: that of an object which this call writes and deletes. `None` for a
+    /// directory, whose times may come from this host's clock, and for a store whose clock is not seen to move.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`]; [`base::ErrorKind::Missing`] before [`Bucket::check_create_only`] has succeeded.
+    pub fn own_time_ns(&self) -> BoxFuture<'_, Result<Option<i64>>> {
+        Box::pin(async move {
+            if self.local_directory().is_some() {
+                return Ok(None);
+            }
+            let name = format!("clock-check-{:016x}", rand::random::<u64>());
+            self.unless_away(self.put(&name, Bytes::from_static(b"time"))).await?;
+            let time_ns = self.modified_ns(&name).await;
+            // An object that stays is small, and nobody reads it.
+            let _ = self.delete(&name).await;
+            // Some gateways give all objects one fixed time, or none.
+            let (time_ns, earlier_ns) = (time_ns?, self.modified_ns(CHECK_NAME).await?);
+            Ok((time_ns != earlier_ns).then_some(time_ns))
+        })
+    }
+}
