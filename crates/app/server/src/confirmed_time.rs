@@ -109,7 +109,7 @@ impl Timekeeper {
         }
     }
 
-    /// Why the clock is in doubt, and what to do about it.
+    /// The reason for which the clock is in doubt, and the fix.
     pub fn doubt(&self) -> Option<String> {
         self.state.lock().doubt.map(|doubt| doubt.to_string())
     }

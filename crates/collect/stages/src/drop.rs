@@ -43,7 +43,10 @@ impl Drop {
         if config.longer_than.is_some_and(|size| entry.line.len() as u64 <= size.0) {
             return false;
         }
-        if config.older_than.is_some_and(|age| entry.ts_ns >= self.clock.confirmed_ns().saturating_sub(age.ns())) {
+        if config
+            .older_than
+            .is_some_and(|age| entry.ts_ns >= self.clock.confirmed_ns().saturating_sub(age.ns()))
+        {
             return false;
         }
         let mut values = Vec::new();

@@ -138,8 +138,10 @@ impl DiskList {
     pub fn delete_outdated<'a>(&'a self, id: &'a str) -> BoxFuture<'a, ()> {
         Box::pin(async move {
             let deleting = async {
-                let objects =
-                    Objects::new(self.bucket.list(&format!("{PREFIX}/{id}")).await?, self.clock.confirmed_ns());
+                let objects = Objects::new(
+                    self.bucket.list(&format!("{PREFIX}/{id}")).await?,
+                    self.clock.confirmed_ns(),
+                );
                 for (_, name) in objects.outdated {
                     self.bucket.delete(&name).await?;
                 }

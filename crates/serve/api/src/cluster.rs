@@ -121,7 +121,7 @@ pub trait Cluster: Send + Sync {
     }
 }
 
-/// What one node has made of a time that the operator has confirmed.
+/// The answer of one node to a time that the operator has confirmed.
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct TimeConfirmation {
     /// Name of the node.

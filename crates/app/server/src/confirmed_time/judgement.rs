@@ -66,7 +66,7 @@ impl Evidence {
     }
 }
 
-/// What a server knows of the time at one reading of its clocks. No field is negative.
+/// A server's knowledge of the time at one reading of its clocks. No field is negative.
 ///
 /// The wall clock is ahead of the confirmed time by a gap, in which the host may have been switched off, and by steps, which were seen
 /// against the monotonic clock: `confirmed_ns` + gap = `steady_ns`, and `steady_ns` + steps = `wall_ns`.
@@ -142,7 +142,7 @@ impl Judgement {
         (self.wall_ns - self.confirmed_ns).max(0)
     }
 
-    /// What the operator should know.
+    /// The doubt that the operator should hear of.
     pub fn doubt(&self, evidence: &Evidence) -> Option<Doubt> {
         let cause = match evidence.contradiction(self.wall_ns) {
             Some((_, owner)) => Cause::Contradicted(owner),

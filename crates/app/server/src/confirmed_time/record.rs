@@ -52,7 +52,7 @@ impl RecordFile {
         Self { path: data.join(FILE), boot }
     }
 
-    /// What the record says about `now`; `None` if there is none.
+    /// Carries the record forward to `now`; `None` if there is none.
     ///
     /// # Errors
     /// A file that cannot be read, or is damaged.

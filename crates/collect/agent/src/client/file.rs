@@ -159,8 +159,10 @@ impl Client {
         let pauses = Backoff::new(Duration::from_millis(500), Duration::from_secs(10));
         let written = retry(pauses, |_| async move {
             let (own, records, clock) = (file.clone(), records.clone(), self.outbox.clock().clone());
-            let result =
-                task::spawn_blocking_job("agent_file_exporter", move || own.write(&mut records.lock(), &clock)).await;
+            let result = task::spawn_blocking_job("agent_file_exporter", move || {
+                own.write(&mut records.lock(), &clock)
+            })
+            .await;
             match result.unwrap_or_else(|error| Err(io::Error::other(error))) {
                 Ok(()) => Attempt::Last(()),
                 Err(error) => {

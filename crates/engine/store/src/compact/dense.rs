@@ -51,7 +51,8 @@ impl Engine {
                 ((mode == CompactionMode::Forced).then(|| self.clock.confirmed_ns()), 0);
             let mut last = Vec::new();
             while may_go_on() {
-                let due = self.blocks_to_encode(forced_ns.unwrap_or_else(|| self.clock.confirmed_ns()), failed);
+                let due =
+                    self.blocks_to_encode(forced_ns.unwrap_or_else(|| self.clock.confirmed_ns()), failed);
                 if due == last {
                     break;
                 }

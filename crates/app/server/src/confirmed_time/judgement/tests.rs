@@ -173,11 +173,11 @@ fn other_clocks_confirm_and_contradict() {
 #[test]
 fn receive_times_after_a_recent_long_pause_do_not_count() {
     for (days, expected) in [
-        (&[][..], None),
-        (&[3, 1, 2], Some(3)),
-        (&[1, 2, 367, 368], Some(2)),
-        (&[1, 2, 367, 732], Some(367)),
-        (&[1, 40, 42, 44, 46, 48], Some(48)),
+        (Vec::<i64>::new(), None),
+        (vec![3, 1, 2], Some(3)),
+        (vec![1, 2, 367, 368], Some(2)),
+        (vec![1, 2, 367, 732], Some(367)),
+        (vec![1, 40, 42, 44, 46, 48], Some(48)),
     ] {
         let times_ns = days.iter().map(|day| day * DAY_NS).collect();
         assert_eq!(settled_time_ns(times_ns), expected.map(|day: i64| day * DAY_NS), "{days:?}");
