@@ -38,15 +38,25 @@ async fn store_block(server: &Server, ahead_ns: i64) {
     server.flush().await;
 }
 
-/// Number of the blocks of logs below `directory`.
-fn blocks(directory: &Path) -> usize {
-    let (mut paths, mut count) = (vec![directory.to_owned()], 0);
+/// The blocks of logs below `directory`. Calls of administrators add some, because they are audited.
+fn block_files(directory: &Path) -> Vec<PathBuf> {
+    let (mut paths, mut files) = (vec![directory.to_owned()], Vec::new());
     while let Some(path) = paths.pop() {
         let name = path.to_string_lossy();
-        count += usize::from(name.contains("/logs/") && name.ends_with(".block"));
+        if name.contains("/logs/") && name.ends_with(".block") {
+            files.push(path.clone());
+        }
         paths.extend(path.read_dir().into_iter().flatten().flatten().map(|entry| entry.path()));
     }
-    count
+    files
+}
+
+fn blocks(directory: &Path) -> usize {
+    block_files(directory).len()
+}
+
+fn existing(files: &[PathBuf]) -> usize {
+    files.iter().filter(|file| file.exists()).count()
 }
 
 /// Gives retention the time to remove expired blocks, and to delete their objects.
@@ -144,6 +154,7 @@ async fn the_operator_confirms_only_a_clock_that_agrees_with_their_own() {
     let clock = TestClock::start();
     let mut server = start_with_retention(-40 * DAY_NS).await;
     store_block(&server, -40 * DAY_NS).await;
+    let old = block_files(&server.data());
     server.step_clock(40 * DAY_NS + YEAR_NS);
     let refused = trefoil(&["cluster", "confirm-time"]).env("LOKI_ADDR", server.url()).output().unwrap();
     let text = String::from_utf8(refused.stdout).unwrap();
@@ -151,21 +162,23 @@ async fn the_operator_confirms_only_a_clock_that_agrees_with_their_own() {
 
     server.step_clock(-YEAR_NS);
     let_retention_run(&clock).await;
-    assert_eq!((blocks(&server.data()), unconfirmed_days(&server).await), (1, 40));
+    assert_eq!((existing(&old), unconfirmed_days(&server).await), (1, 40));
     assert!(run_on(&server, &["cluster", "confirm-time"]).contains("confirmed that it is 2"));
-    server.kill();
+    server.terminate().await;
     server.start().await;
     let_retention_run(&clock).await;
-    assert_eq!((blocks(&server.data()), notes(&server).await), (0, String::new()));
+    assert_eq!((existing(&old), notes(&server).await), (0, String::new()));
 }
 
 #[tokio::test]
 async fn replaced_blocks_keep_their_delay_when_a_step_is_confirmed() {
     let clock = start_clock().await;
     let mut server = Server::with_defaults();
+    server.add_config("compactor: {retention_delete_delay: 2h}\n");
     server.start().await;
     store_block(&server, 0).await;
     store_block(&server, 0).await;
+    let replaced = block_files(&server.data());
     server.step_clock(DAY_NS);
     let post = async |path: String| {
         let answer = http_client().post(server.url() + &path).send().await.unwrap();
@@ -173,9 +186,9 @@ async fn replaced_blocks_keep_their_delay_when_a_step_is_confirmed() {
     };
     post("/compact".to_owned()).await;
     post(format!("/cluster/confirm-time?time={}", rfc3339(now_ns() + DAY_NS))).await;
-    for (duration, expected) in [(HOUR, 3), (2 * HOUR, 1)] {
+    for (duration, expected) in [(HOUR, 2), (2 * HOUR, 0)] {
         clock.advance_in_steps(duration, HOUR / 2).await;
-        assert_eq!(blocks(&server.data()), expected);
+        assert_eq!(existing(&replaced), expected);
     }
 }
 
@@ -188,10 +201,10 @@ async fn tokens_and_silences_expire_by_a_clock_that_is_not_confirmed() {
     let guest = server
         .token(json!({"name": "guest", "tenants": ["fake"], "permissions": ["read"], "expires": end}))
         .await;
-    let (admin, path) = (server.admin().clone(), "/alertmanager/api/v2/silences");
+    let (member, path) = (server.member_of("fake").await, "/alertmanager/api/v2/silences");
     let matchers = json!([{"name": "app", "value": "shop", "isRegex": false}]);
     let silence = json!({"matchers": matchers, "startsAt": start, "endsAt": end, "createdBy": "test", "comment": "test"});
-    assert_eq!(admin.send(Method::POST, path, silence.to_string()).await.0, 200);
+    assert_eq!(member.send(Method::POST, path, silence.to_string()).await.0, 200);
     let confirmation = format!("/cluster/confirm-time?time={start}");
     assert_eq!(guest.send(Method::POST, &confirmation, String::new()).await.0, 403);
 
@@ -199,7 +212,7 @@ async fn tokens_and_silences_expire_by_a_clock_that_is_not_confirmed() {
         server.step_clock(step_ns);
         assert_eq!(guest.send(Method::GET, "/loki/api/v1/labels", String::new()).await.0, status);
         let silences: Value =
-            serde_json::from_str(&admin.send(Method::GET, path, String::new()).await.1).unwrap();
+            serde_json::from_str(&member.send(Method::GET, path, String::new()).await.1).unwrap();
         assert_eq!(silences[0]["status"]["state"], state);
     }
 }
