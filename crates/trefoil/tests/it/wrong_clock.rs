@@ -154,7 +154,11 @@ async fn the_operator_confirms_only_a_clock_that_agrees_with_their_own() {
     let clock = TestClock::start();
     let mut server = start_with_retention(-40 * DAY_NS).await;
     store_block(&server, -40 * DAY_NS).await;
-    let old = block_files(&server.data());
+    let [start, end] = [-41, -39].map(|days| now_ns() + days * DAY_NS);
+    let query = format!(r#"/loki/api/v1/query_range?query={{app="shop"}}&start={start}&end={end}"#);
+    let old_streams = async |server: &Server| {
+        server.get_as("fake", &query).await.unwrap()["data"]["result"].as_array().unwrap().len()
+    };
     server.step_clock(40 * DAY_NS + YEAR_NS);
     let refused = trefoil(&["cluster", "confirm-time"]).env("LOKI_ADDR", server.url()).output().unwrap();
     let text = String::from_utf8(refused.stdout).unwrap();
@@ -162,12 +166,12 @@ async fn the_operator_confirms_only_a_clock_that_agrees_with_their_own() {
 
     server.step_clock(-YEAR_NS);
     let_retention_run(&clock).await;
-    assert_eq!((existing(&old), unconfirmed_days(&server).await), (1, 40));
+    assert_eq!((old_streams(&server).await, unconfirmed_days(&server).await), (1, 40));
     assert!(run_on(&server, &["cluster", "confirm-time"]).contains("confirmed that it is 2"));
     server.terminate().await;
     server.start().await;
     let_retention_run(&clock).await;
-    assert_eq!((existing(&old), notes(&server).await), (0, String::new()));
+    assert_eq!((old_streams(&server).await, notes(&server).await), (0, String::new()));
 }
 
 #[tokio::test]
