@@ -1,6 +1,6 @@
 //! `cargo x chaos`: lets nodes of a cluster fail in their own network namespaces while clients write, and checks that every acknowledged
 //! row is read exactly once. With `--replace`, nodes and disks go for good. With `--outages`, volumes and a MinIO bucket lose content or
-//! are down, and alerts are checked, too.
+//! are down, roles stop, nodes have wrong clocks or an earlier release, and alerts are checked, too.
 
 use crate::command;
 use std::path::PathBuf;
@@ -11,8 +11,10 @@ cargo x chaos [OPTIONS]: nodes fail and come back
   --every SECONDS  least time between the beginnings of two faults
 cargo x chaos --replace [OPTIONS]: nodes and disks go for good, as soon as the cluster calls itself healthy
   --reckless       at random times, whatever the cluster says
-cargo x chaos --outages [OPTIONS]: volumes lose content, objects expire, the bucket or most ingesters are down; checks alerts, too
+cargo x chaos --outages [OPTIONS]: volumes lose content, objects expire, the bucket or a role is down, clocks step; checks alerts, too
   --faults NAMES   only these kinds, separated by commas; an unknown name lists them. Each runs at least once, also with --minutes 0
+  --old-program FILE
+                   an earlier release, for the kinds `upgrade` and `rollback`; without it they are skipped
   needs `minio` on the PATH, or its absolute path in TREFOIL_TEST_MINIO
 all:
   --nodes COUNT  --minutes COUNT  --program FILE
@@ -33,6 +35,7 @@ struct Options {
     faults: Option<String>,
     seed: Option<u64>,
     program: Option<PathBuf>,
+    old_program: Option<PathBuf>,
 }
 
 impl Options {
@@ -55,6 +58,7 @@ impl Options {
                         "--seed" => options.seed = Some(number()?),
                         "--faults" => options.faults = Some(value.clone()),
                         "--program" => options.program = Some(value.into()),
+                        "--old-program" => options.old_program = Some(value.into()),
                         _ => return Err(format!("unknown option {name}\n{USAGE}")),
                     }
                 }
@@ -72,8 +76,8 @@ impl Options {
         if options.has_outages && (options.is_replacing || options.every > 0) {
             return Err(format!("--outages goes with neither --replace nor --every\n{USAGE}"));
         }
-        if options.faults.is_some() && !options.has_outages {
-            return Err(format!("--faults is an option of --outages\n{USAGE}"));
+        if (options.faults.is_some() || options.old_program.is_some()) && !options.has_outages {
+            return Err(format!("--faults and --old-program are options of --outages\n{USAGE}"));
         }
         Ok(options)
     }
@@ -93,8 +97,11 @@ impl Options {
 /// Runs the test with `args`.
 pub fn run(args: &[String]) -> Result<(), String> {
     let options = Options::parse(args)?;
+    let locate =
+        |program: &PathBuf| program.canonicalize().map_err(|e| format!("{}: {e}", program.display()));
+    let old_program = options.old_program.as_ref().map(locate).transpose()?;
     let program = match &options.program {
-        Some(program) => program.canonicalize().map_err(|e| format!("{}: {e}", program.display()))?,
+        Some(program) => locate(program)?,
         None => command::build_release()?,
     };
     let (name, duration) = options.test();
@@ -109,6 +116,9 @@ pub fn run(args: &[String]) -> Result<(), String> {
         .env("TREFOIL_CHAOS_RECKLESS", u8::from(options.is_reckless).to_string());
     if let Some(seed) = options.seed {
         test.env("TREFOIL_CHAOS_SEED", seed.to_string());
+    }
+    if let Some(old_program) = old_program {
+        test.env("TREFOIL_CHAOS_OLD_PROGRAM", old_program);
     }
     command::run(&mut test)
 }

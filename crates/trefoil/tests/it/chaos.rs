@@ -95,6 +95,7 @@ fn data_and_alerts_survive_outages() {
         seed: seed(),
         faults: std::env::var("TREFOIL_CHAOS_FAULTS").unwrap_or("old-snapshot".to_owned()),
         interval: Duration::from_secs(setting("TREFOIL_CHAOS_EVALUATION_SECONDS", 5)),
+        old_program: std::env::var_os("TREFOIL_CHAOS_OLD_PROGRAM").map(Into::into),
     };
     tokio::runtime::Runtime::new().unwrap().block_on(plan.run());
 }

@@ -23,13 +23,20 @@ pub struct ClusterClient {
     patience: Duration,
     /// Counts answers that say that rows may be missing. `None`: such answers are asked for again.
     incomplete: Option<Arc<AtomicU64>>,
+    suspect: Arc<Mutex<Option<Suspect>>>,
+}
+
+/// A node that may reject valid pushes, as it does before it has noticed that its clock is wrong.
+struct Suspect {
+    url: String,
+    last_rejection: Option<String>,
 }
 
 impl ClusterClient {
     /// Asks the servers at `urls`, for a complete answer up to `patience`.
     pub fn new(urls: Vec<String>, patience: Duration) -> Self {
-        let (next, incomplete) = (Arc::default(), None);
-        Self { urls: Arc::new(Mutex::new(urls)), tenant: String::new(), next, patience, incomplete }
+        let (next, incomplete, suspect) = (Arc::default(), None, Arc::default());
+        Self { urls: Arc::new(Mutex::new(urls)), tenant: String::new(), next, patience, incomplete, suspect }
     }
 
     /// Asks as `tenant` from now on.
@@ -51,6 +58,24 @@ impl ClusterClient {
     /// Replaces the addresses.
     pub fn set_urls(&self, urls: Vec<String>) {
         *self.urls.lock().unwrap() = urls;
+    }
+
+    /// Lets pushes that the node at `url` rejects go to the next node. A rejection by any other node fails the test.
+    pub fn set_suspect(&self, url: Option<String>) {
+        *self.suspect.lock().unwrap() = url.map(|url| Suspect { url, last_rejection: None });
+    }
+
+    /// Notes that the node at `url` has rejected a push. Returns false if it is not the suspect.
+    pub fn note_rejection(&self, url: &str, answer: &str) -> bool {
+        let mut suspect = self.suspect.lock().unwrap();
+        let Some(suspect) = suspect.as_mut().filter(|suspect| suspect.url == url) else { return false };
+        suspect.last_rejection = Some(answer.to_owned());
+        true
+    }
+
+    /// The suspect's last rejection of a push since the previous call.
+    pub fn take_rejection(&self) -> Option<String> {
+        self.suspect.lock().unwrap().as_mut()?.last_rejection.take()
     }
 
     /// The address for the next request.

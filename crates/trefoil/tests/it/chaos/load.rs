@@ -306,7 +306,7 @@ async fn push(
     if status.is_success() {
         return Ok(());
     }
-    let text = answer.text().await.unwrap_or_default();
-    assert!(status.is_server_error() || status == 429, "{status}: {text}");
-    Err(format!("{status}: {text}"))
+    let error = format!("{status}: {}", answer.text().await.unwrap_or_default());
+    assert!(status.is_server_error() || status == 429 || server.note_rejection(url, &error), "{error}");
+    Err(error)
 }

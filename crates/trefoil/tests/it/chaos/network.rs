@@ -58,11 +58,13 @@ pub fn repair(node: usize) {
     nft(node, "delete table inet chaos\n");
 }
 
-/// Refuses the connections of all nodes to `port` of [`host_address`]. With `hangs`, they are accepted, but no request arrives.
-pub fn block_host_port(port: u16, hangs: bool) {
+/// Refuses the connections of `node`, or without one of all nodes, to `port` of [`host_address`]. With `hangs`, they are accepted, but
+/// no request arrives.
+pub fn block_host_port(node: Option<usize>, port: u16, hangs: bool) {
     // The packets of a handshake have at most 80 bytes.
     let action = if hangs { "ip length > 80 drop" } else { "reject with tcp reset" };
-    let rule = format!("iifname nodes tcp dport {port} {action}");
+    let source = node.map_or("iifname nodes".to_owned(), |node| format!("ip saddr {}", address(node)));
+    let rule = format!("{source} tcp dport {port} {action}");
     run(
         "nft",
         &[&format!("table inet chaos {{ chain in {{ type filter hook input priority 0; {rule}; }}; }}")],

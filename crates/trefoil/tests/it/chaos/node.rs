@@ -30,6 +30,8 @@ pub struct Node {
     pub name: String,
     /// Roles of the node.
     pub target: &'static str,
+    /// Program of the next process.
+    pub program: PathBuf,
     server: ClusterClient,
     dir: PathBuf,
     /// `None` if it cannot jump.
@@ -107,7 +109,8 @@ impl Node {
         std::fs::create_dir(&dir).unwrap();
         let clock = clock_library.map(|library| NodeClock::new(library, &dir));
         let server = ClusterClient::new(vec![format!("http://{}:3100", address(number))], ANSWER_TIMEOUT);
-        let node = Self { number, name: String::new(), target: "all", server, dir, clock, process: None };
+        let (name, program) = (String::new(), program());
+        let node = Self { number, name, target: "all", program, server, dir, clock, process: None };
         std::fs::create_dir(node.disk()).unwrap();
         let size = format!("size={DISK_MIB}m");
         run("mount", &["-t", "tmpfs", "-o", &size, "tmpfs", node.disk().to_str().unwrap()]);
@@ -147,7 +150,7 @@ impl Node {
     pub fn spawn(&mut self) {
         let log = std::fs::OpenOptions::new().create(true).append(true).open(self.log()).unwrap();
         let mut command = Command::new("ip");
-        command.args(["netns", "exec", &namespace(self.number)]).arg(program());
+        command.args(["netns", "exec", &namespace(self.number)]).arg(&self.program);
         command.arg(format!("-config.file={}", self.config().display())).stdout(Stdio::null()).stderr(log);
         if let Some(clock) = &self.clock {
             clock.apply(&mut command);
@@ -164,6 +167,11 @@ impl Node {
             check_time(began, START_TIMEOUT, || format!("node {} is not ready", self.number));
             tokio::time::sleep(PAUSE).await;
         }
+    }
+
+    /// Whether the process has ended by itself.
+    pub fn has_ended(&mut self) -> bool {
+        self.process.as_mut().and_then(Process::exit_status).is_some()
     }
 
     /// Fails when the process has ended by itself.
@@ -219,6 +227,10 @@ impl Node {
         if let Err(error) = std::fs::remove_dir_all(self.data()) {
             assert_eq!(error.kind(), ErrorKind::NotFound, "{error}");
         }
+    }
+
+    pub fn can_jump_clock(&self) -> bool {
+        self.clock.is_some()
     }
 
     /// Sets the clock `offset_s` seconds after the right time.

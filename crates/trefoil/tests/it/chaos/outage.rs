@@ -1,5 +1,6 @@
-//! Outages over a real MinIO: volumes lose content, objects expire, and the bucket or most ingesters are down. Data and alerts must stay
-//! right. A run goes on after a violation, with a new cluster if necessary, and lists all violations at its end.
+//! Outages over a real MinIO: volumes lose content, objects expire, the bucket or a role is down, and a node has a wrong clock, no bucket
+//! or an earlier release. Data and alerts must stay right. A run goes on after a violation, with a new cluster if necessary, and lists all
+//! violations at its end.
 
 mod alerts;
 mod deployment;
@@ -9,17 +10,22 @@ mod expiry;
 mod kind;
 mod minio;
 mod receiver;
+mod releases;
 mod report;
 mod rule_watch;
+mod silences;
+mod unfit;
 mod volume;
 
 use super::cluster::Cluster;
 use super::fault::Random;
+use crate::harness::program;
 use deployment::Deployment;
 use futures_util::FutureExt as _;
 use kind::Kind;
 use minio::Minio;
 use report::{Report, attempt};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -39,30 +45,28 @@ pub struct Plan {
     pub faults: String,
     /// Evaluation interval of the rules.
     pub interval: Duration,
+    /// Program of an earlier release, for the faults with a mixed cluster.
+    pub old_program: Option<PathBuf>,
 }
 
 impl Plan {
     /// Lets one fault follow another, prints the summary, and fails if there was a violation.
     pub async fn run(&self) {
-        let kinds = Kind::parse_list(&self.faults);
+        let mut kinds = Kind::parse_list(&self.faults);
         eprintln!("{} ingesters and a ruler for {:?}, seed {}", self.ingesters, self.duration, self.seed);
         let mut cluster = Cluster::new(self.ingesters + 1, FLUSH_BYTES);
         let (minio, report) = (Minio::start().await, Arc::new(Report::new()));
-        let mut schedule = Schedule::new(self, kinds);
-        for number in 0.. {
-            let prefix = format!("cluster-{number}");
-            report.begin(report::START, "a new cluster starts");
-            match Deployment::start(self, &mut cluster, minio.bucket(&prefix), &report).await {
-                Ok(deployment) => run_faults(deployment, &mut schedule, &report).await,
-                Err(problem) => {
-                    report.add_violation(problem);
-                    break;
-                }
-            }
-            if schedule.is_over() {
-                break;
-            }
+        kinds.retain(|kind| self.can_run(*kind, &cluster, &report));
+        // An upgrade needs a cluster that an earlier release has founded. All other faults hit the newest formats.
+        let (upgrades, others) = kinds.into_iter().partition(|kind| *kind == Kind::Upgrade);
+        let (upgrades, others) = (
+            Schedule::new(upgrades, Duration::ZERO, self.seed),
+            Schedule::new(others, self.duration, self.seed),
+        );
+        if let Some(old_program) = &self.old_program {
+            self.run_schedule(upgrades, old_program, &mut cluster, &minio, &report).await;
         }
+        self.run_schedule(others, &program(), &mut cluster, &minio, &report).await;
         let violations = report.print_summary(self.seed);
         if violations > 0 {
             let folder = std::env::temp_dir().join(format!("trefoil-chaos-{}", self.seed));
@@ -72,6 +76,36 @@ impl Plan {
         // Nodes that are dropped in a panic would print their logs behind the summary.
         drop(cluster);
         assert!(violations == 0, "{violations} violations with the seed {}", self.seed);
+    }
+
+    /// Whether this run has what `kind` needs. If not, the summary says so, unless the kind was chosen by its name: that fails.
+    fn can_run(&self, kind: Kind, cluster: &Cluster, report: &Report) -> bool {
+        let need = match kind {
+            Kind::Upgrade | Kind::Rollback if self.old_program.is_none() => "--old-program",
+            Kind::Clock(_) if !cluster.nodes[0].can_jump_clock() => "a C compiler",
+            _ => return true,
+        };
+        assert!(self.faults == "all", "{} needs {need}", kind.name());
+        report.add_skipped(format!("{} is skipped: it needs {need}", kind.name()));
+        false
+    }
+
+    /// Runs the faults of `schedule` on clusters that start with `program`.
+    async fn run_schedule(
+        &self,
+        mut schedule: Schedule,
+        program: &Path,
+        cluster: &mut Cluster,
+        minio: &Minio,
+        report: &Arc<Report>,
+    ) {
+        while !schedule.is_over() {
+            report.begin(report::START, "a new cluster starts");
+            match Deployment::start(self, program, cluster, minio.unused_storage(), report).await {
+                Ok(deployment) => run_faults(deployment, &mut schedule, report).await,
+                Err(problem) => return report.add_violation(problem),
+            }
+        }
     }
 }
 
@@ -107,13 +141,13 @@ struct Schedule {
 }
 
 impl Schedule {
-    fn new(plan: &Plan, kinds: Vec<Kind>) -> Self {
-        let (end, random) = (Instant::now() + plan.duration, Random((plan.seed << 1) | 1));
+    fn new(kinds: Vec<Kind>, duration: Duration, seed: u64) -> Self {
+        let (end, random) = (Instant::now() + duration, Random((seed << 1) | 1));
         Self { kinds, remaining: Vec::new(), drawn: 0, end, random }
     }
 
     fn is_over(&self) -> bool {
-        self.drawn >= self.kinds.len() && Instant::now() >= self.end
+        self.kinds.is_empty() || self.drawn >= self.kinds.len() && Instant::now() >= self.end
     }
 
     /// The next fault. It has random numbers of its own, so that its outcome does not change the later faults of a seed.

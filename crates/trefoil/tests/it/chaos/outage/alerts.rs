@@ -14,6 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
+use tokio::time::MissedTickBehavior;
 
 /// Time between two samples of `chaos_up`.
 const HEARTBEAT: Duration = Duration::from_secs(2);
@@ -77,7 +78,12 @@ impl Alerts {
         Self { inner, pulses, background, receiver: Some(receiver) }
     }
 
-    /// Notes that nodes start or end, so that rules may have no owner for a while.
+    /// Pushes a sample with the current time until it is acknowledged.
+    pub async fn write(&self, tenant: &str, labels: &[(&str, &str)], value: f64) {
+        self.inner.write(tenant, labels, value).await;
+    }
+
+    /// Notes that nodes start, end or hand their work over, so that rules may have no owner for a while.
     pub fn begin_change(&self) -> MemberChange {
         MemberChange::begin(self.inner.watch.clone())
     }
@@ -125,8 +131,11 @@ impl Inner {
     }
 
     async fn write_heartbeats(&self, tenant: &str) {
+        // Like an agent with a backlog, this sends a current sample right after one that had to wait.
+        let mut heartbeats = tokio::time::interval(HEARTBEAT);
+        heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            tokio::time::sleep(HEARTBEAT).await;
+            heartbeats.tick().await;
             self.write(tenant, &[("__name__", "chaos_up")], 1.0).await;
         }
     }

@@ -14,15 +14,19 @@ use bucket::Bucket;
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
 use serde_json::json;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+/// Time after which a series without new samples is absent. It is short, so that an outage can last longer.
+pub const LOOKBACK: Duration = Duration::from_secs(30);
 /// Tenants of the load, whose rows are led by different nodes.
 const TENANTS: u64 = 8;
 /// Longest wait until a node is ready, the cluster is healthy, or answers are complete. The goal is a minute.
-const RECOVERY: Duration = Duration::from_secs(90);
+pub const RECOVERY: Duration = Duration::from_secs(90);
 /// Time from `SIGTERM` to `kill -9`, as in Kubernetes.
 const GRACE: Duration = Duration::from_secs(30);
+const FLUSH_LIMIT: Duration = Duration::from_secs(60);
 /// Longest time for all queries of one check.
 const CHECK_LIMIT: Duration = Duration::from_secs(600);
 
@@ -44,12 +48,15 @@ pub struct Deployment<'a> {
     pub report: Arc<Report>,
     /// Evaluation interval of the rules.
     pub interval: Duration,
+    /// Program of an earlier release.
+    pub old_program: Option<PathBuf>,
 }
 
 impl<'a> Deployment<'a> {
-    /// Replaces all nodes by new ones, stores the documents, and waits until rules are evaluated.
+    /// Replaces all nodes by new ones that run `program`, stores the documents, and waits until rules are evaluated.
     pub async fn start(
         plan: &Plan,
+        program: &Path,
         cluster: &'a mut Cluster,
         storage: Storage,
         report: &Arc<Report>,
@@ -58,14 +65,18 @@ impl<'a> Deployment<'a> {
             "common": {"storage": storage.settings},
             // Each span has a name of its own, so span metrics would be most of the work.
             "limits_config": {"metrics_generator_processors": []},
+            "querier": {"lookback_delta": format!("{}s", LOOKBACK.as_secs())},
             "ruler": {"poll_interval": "5s"},
             "alertmanager": {"enable_api": true},
             "trefoil": {"bucket_faults": null},
         });
-        cluster.nodes[plan.ingesters].target = "querier,ruler";
+        cluster.server.set_suspect(None);
         for node in &mut cluster.nodes {
             node.kill();
             node.lose_disk();
+            node.jump_clock(0);
+            node.target = if node.number < plan.ingesters { "all" } else { "querier,ruler" };
+            program.clone_into(&mut node.program);
             node.configure(format!("node-{}", node.number), &cluster.shared);
         }
         let starts = join_all(cluster.nodes.iter_mut().map(Node::start));
@@ -75,7 +86,8 @@ impl<'a> Deployment<'a> {
         let alerts = Alerts::start(cluster.server.clone(), plan.interval, report.clone());
         let alerts = attempt("rules are not evaluated", RECOVERY, alerts.boxed_local()).await?;
         let (bucket, report) = (storage.bucket, report.clone());
-        let mut deployment = Self { cluster, bucket, load, alerts, report, interval: plan.interval };
+        let (interval, old_program) = (plan.interval, plan.old_program.clone());
+        let mut deployment = Self { cluster, bucket, load, alerts, report, interval, old_program };
         deployment.wait_until_healthy(false).await?;
         deployment.check_documents().await?;
         Ok(deployment)
@@ -123,6 +135,24 @@ impl<'a> Deployment<'a> {
     pub async fn restart(&mut self, node: usize, stop: Stop) -> Outcome {
         self.stop(node, stop).await;
         self.start_nodes(&[node]).await
+    }
+
+    /// Restarts `node` with `change`, and waits until the cluster is healthy, as one step of a rollout does.
+    pub async fn roll_out(&mut self, node: usize, change: impl FnOnce(&mut Node)) -> Outcome {
+        let (place, shared) = (&mut self.cluster.nodes[node], &self.cluster.shared);
+        change(place);
+        place.configure(place.name.clone(), shared);
+        self.restart(node, Stop::Terminate).await?;
+        self.wait_until_healthy(false).await
+    }
+
+    /// Lets each running ingester write its rows to blocks.
+    pub async fn flush(&self) -> Outcome {
+        for node in self.cluster.nodes[..self.ingesters()].iter().filter(|node| node.is_running()) {
+            attempt(&format!("{} does not flush", node.name), FLUSH_LIMIT, node.flush().boxed_local())
+                .await?;
+        }
+        Ok(())
     }
 
     /// Waits until the cluster calls itself healthy. After a change that `is_sudden`, it first gets the time to notice the change.

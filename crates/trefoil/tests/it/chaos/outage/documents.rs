@@ -12,6 +12,8 @@ pub const QUIET_TENANT: &str = "quiet";
 /// `group_wait` and `group_interval` of the route.
 pub const GROUP_WAIT: Duration = Duration::from_secs(1);
 
+/// Size of a rule file whose changes are stored in a journal.
+const LARGE_FILE_BYTES: usize = 20_000;
 /// Longest wait until all nodes return all documents.
 const PATIENCE: Duration = Duration::from_secs(45);
 const PAUSE: Duration = Duration::from_millis(500);
@@ -31,11 +33,12 @@ pub async fn store(server: &ClusterClient, tenant: &str, webhook_url: &str, inte
         "route": {"receiver": "chaos-receiver", "group_by": ["alertname", "pulse"], "group_wait": wait, "group_interval": wait},
         "receivers": [{"name": "chaos-receiver", "webhook_configs": [{"url": webhook_url}]}],
     });
-    let silence = json!({
-        "matchers": [{"name": "alertname", "value": "Silenced", "isRegex": false, "isEqual": true}],
-        "startsAt": "2020-01-01T00:00:00Z", "endsAt": "2100-01-01T00:00:00Z", "createdBy": "test", "comment": "chaos-silence",
-    });
-    let mut rules = vec![("Pulse", "chaos_pulse == 1"), ("Absent", "absent(chaos_up)")];
+    // A series that is written only when it changes must outlast the short lookback.
+    let mut rules = vec![
+        ("Pulse", "last_over_time(chaos_pulse[5m]) == 1"),
+        ("SilencedLater", "last_over_time(chaos_silenced[5m]) == 1"),
+        ("Absent", "absent(chaos_up)"),
+    ];
     if tenant != QUIET_TENANT {
         rules.extend([("Always", "chaos_up == 1"), ("Silenced", "chaos_up == 1")]);
     }
@@ -46,7 +49,7 @@ pub async fn store(server: &ClusterClient, tenant: &str, webhook_url: &str, inte
     let server = server.of_tenant(tenant.to_owned());
     for (path, document) in [
         ("/api/v1/alerts", json!({"alertmanager_config": routes.to_string()})),
-        ("/alertmanager/api/v2/silences", silence),
+        ("/alertmanager/api/v2/silences", silence(&[("alertname", "Silenced")], "chaos-silence")),
         (
             "/api/dashboards/db",
             json!({"dashboard": {"uid": "chaos", "title": "chaos-dashboard", "panels": []}}),
@@ -55,6 +58,28 @@ pub async fn store(server: &ClusterClient, tenant: &str, webhook_url: &str, inte
     ] {
         server.post_json(path, &document).await.unwrap();
     }
+}
+
+/// A silence of the alerts with `labels`. It holds by every clock that a node may have.
+pub fn silence(labels: &[(&str, &str)], comment: &str) -> Value {
+    let matcher = |(name, value): &(&str, &str)| json!({"name": name, "value": value, "isRegex": false, "isEqual": true});
+    json!({
+        "matchers": labels.iter().map(matcher).collect::<Value>(),
+        "startsAt": "2020-01-01T00:00:00Z", "endsAt": "2100-01-01T00:00:00Z", "createdBy": "test", "comment": comment,
+    })
+}
+
+/// Makes the rule file of each tenant large, and then changes it a little. Releases store such a change in different formats.
+pub async fn change_large_rule_files(server: &ClusterClient, version: usize) -> Outcome {
+    for server in TENANTS.map(|tenant| server.of_tenant(tenant.to_owned())) {
+        for (name, runbook) in [("large", "x".repeat(LARGE_FILE_BYTES)), ("small", version.to_string())] {
+            let rule =
+                json!({"alert": "Never", "expr": "vector(0) > 1", "annotations": {"runbook": runbook}});
+            let group = json!({"name": name, "interval": "1h", "rules": [rule]});
+            server.post_json("/prometheus/config/v1/rules/chaos", &group).await?;
+        }
+    }
+    Ok(())
 }
 
 /// Prefixes of the objects that hold the documents.

@@ -1,6 +1,6 @@
-//! The bucket or most ingesters are down for some evaluation intervals.
+//! The bucket, most ingesters or all distributors are down for some evaluation intervals.
 
-use super::deployment::{Deployment, Stop};
+use super::deployment::{Deployment, LOOKBACK, Stop};
 use super::minio::Blockade;
 use super::report::{Outcome, attempt, print_step};
 use crate::chaos::LONGEST_WAIT;
@@ -12,7 +12,7 @@ use futures_util::FutureExt as _;
 use std::time::{Duration, Instant};
 
 /// Evaluation intervals for which an outage lasts: more than a notification may be late.
-const INTERVALS: u32 = 3;
+pub const INTERVALS: u32 = 3;
 /// Time for which a query that fails is repeated.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// Longest time for all queries during an outage.
@@ -39,7 +39,8 @@ pub async fn cut_bucket(
     let stop = if random.is_heads() { Stop::Kill } else { Stop::Terminate };
     print_step(if hangs { "the bucket hangs" } else { "the bucket refuses connections" });
     deployment.load.take_longest();
-    let (blockade, began, processor_time) = (Blockade::new(hangs), Instant::now(), ProcessorTime::now());
+    let (blockade, began, processor_time) =
+        (Blockade::new(None, hangs), Instant::now(), ProcessorTime::now());
     match companion {
         Companion::None => (),
         Companion::Kill => deployment.stop(node, Stop::Kill).await,
@@ -47,7 +48,7 @@ pub async fn cut_bucket(
     }
     // The restarted node has to answer, and else any other.
     let witness = if companion == Companion::Restart { node } else { node + 1 };
-    query_during_outage(deployment, witness).await;
+    query_during_outage(deployment, witness, deployment.interval * INTERVALS).await;
     if companion == Companion::None
         && let Some(error) = deployment.alerts.error_since(began)
     {
@@ -76,20 +77,50 @@ pub async fn kill_ingesters(deployment: &mut Deployment<'_>, count: usize, rando
     for node in &nodes {
         deployment.stop(*node, Stop::Kill).await;
     }
-    query_during_outage(deployment, ingesters).await;
+    let duration =
+        if count == ingesters { beyond_lookback(deployment) } else { deployment.interval * INTERVALS };
+    query_during_outage(deployment, ingesters, duration).await;
     deployment.start_nodes(&nodes).await
 }
 
-/// Lets the time of an outage pass, and checks in its middle that `node` returns the newest rows or warns.
-async fn query_during_outage(deployment: &Deployment<'_>, node: usize) {
-    let end = tokio::time::Instant::now() + deployment.interval * INTERVALS;
+/// Leaves one node the only distributor, and stops it. Rules can still read and write, but no sender gets through.
+pub async fn stop_distributors(deployment: &mut Deployment<'_>, random: &mut Random) -> Outcome {
+    let (ingesters, distributor) = (deployment.ingesters(), random.index(deployment.ingesters()));
+    let others = (0..ingesters).filter(|node| *node != distributor);
+    for node in others.clone() {
+        deployment.roll_out(node, |node| node.target = "ingester,read,backend").await?;
+    }
+    deployment.stop(distributor, if random.is_heads() { Stop::Kill } else { Stop::Terminate }).await;
+    query_during_outage(deployment, ingesters, beyond_lookback(deployment)).await;
+    deployment.start_nodes(&[distributor]).await?;
+    deployment.wait_until_healthy(false).await?;
+    for node in others {
+        deployment.roll_out(node, |node| node.target = "all").await?;
+    }
+    Ok(())
+}
+
+/// Time without samples after which each rule has been evaluated without its series, and its notifications have been sent.
+fn beyond_lookback(deployment: &Deployment<'_>) -> Duration {
+    LOOKBACK + 2 * deployment.interval
+}
+
+/// Lets the `duration` of an outage pass, and checks meanwhile that `node` returns the newest rows or warns.
+async fn query_during_outage(deployment: &Deployment<'_>, node: usize, duration: Duration) {
+    let end = tokio::time::Instant::now() + duration;
     tokio::time::sleep(deployment.interval).await;
+    if let Err(problem) = check_newest_rows(deployment, node).await {
+        deployment.report.add_violation(problem);
+    }
+    tokio::time::sleep_until(end).await;
+}
+
+/// Reports the newest rows that `node` neither returns nor warns of. Fails if it gives no answer.
+pub async fn check_newest_rows(deployment: &Deployment<'_>, node: usize) -> Outcome {
     let (node, load) = (&deployment.cluster.nodes[node], &deployment.load);
     let server = ClusterClient::new(vec![node.url()], PATIENCE);
     let queries = load.count_silently_missing(&server, load::RECENT_EPOCHS);
-    match attempt("queries get no answer", QUERIES_LIMIT, queries.boxed_local()).await {
-        Ok(missing) => deployment.report_missing_rows(&node.name, missing),
-        Err(problem) => deployment.report.add_violation(problem),
-    }
-    tokio::time::sleep_until(end).await;
+    let missing = attempt("queries get no answer", QUERIES_LIMIT, queries.boxed_local()).await?;
+    deployment.report_missing_rows(&node.name, missing);
+    Ok(())
 }

@@ -2,16 +2,14 @@
 
 use super::deployment::{Deployment, Stop};
 use super::documents;
-use super::report::{Outcome, attempt, print_step};
+use super::report::{Outcome, print_step};
 use crate::chaos::fault::Random;
 use crate::chaos::load;
 use bucket::Bucket;
-use futures_util::FutureExt as _;
 use std::time::{Duration, Instant};
 
 /// Longest time until nodes have put back what the bucket has lost.
 const REPAIR_LIMIT: Duration = Duration::from_secs(120);
-const FLUSH_LIMIT: Duration = Duration::from_secs(60);
 const PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +39,7 @@ pub async fn expire(deployment: &mut Deployment<'_>, objects: Objects, random: &
     let (is_partial, waits) = (random.below(3) == 0, random.is_heads());
     let node = random.index(deployment.cluster.nodes.len());
     let stop = [Stop::Terminate, Stop::Kill, Stop::LoseDisk][random.index(3)];
-    flush(deployment).await?;
+    deployment.flush().await?;
     for folder in objects.folders() {
         delete(&deployment.bucket, folder, is_partial).await;
     }
@@ -54,19 +52,12 @@ pub async fn expire(deployment: &mut Deployment<'_>, objects: Objects, random: &
     deployment.restart(node, stop).await?;
     deployment.wait_until_healthy(false).await?;
     // A catalogue forks only when nodes add entries to it.
-    flush(deployment).await?;
+    deployment.flush().await?;
     deployment.check_documents().await?;
     if !waits {
         wait_for_repair(deployment).await;
     }
     deployment.check_rows(node, load::ALL_EPOCHS).await
-}
-
-async fn flush(deployment: &Deployment<'_>) -> Outcome {
-    for node in &deployment.cluster.nodes[..deployment.ingesters()] {
-        attempt(&format!("{} does not flush", node.name), FLUSH_LIMIT, node.flush().boxed_local()).await?;
-    }
-    Ok(())
 }
 
 async fn delete(bucket: &Bucket, folder: &str, is_partial: bool) {

@@ -3,7 +3,9 @@
 use super::deployment::{Deployment, Stop};
 use super::downtime::{self, Companion};
 use super::expiry::{self, Objects};
+use super::releases;
 use super::report::Outcome;
+use super::unfit::{self, Direction};
 use super::volume::{self, Damage, Files};
 use crate::chaos::fault::Random;
 
@@ -17,9 +19,18 @@ pub enum Kind {
     /// All ingesters but one are killed.
     MajorityDown,
     IngestersDown,
+    DistributorsDown,
+    /// The clock of one node steps, and is corrected later.
+    Clock(Direction),
+    /// One node alone loses the bucket.
+    BucketForOne,
+    /// A cluster of an earlier release is upgraded, and one node is rolled back.
+    Upgrade,
+    /// One node of a cluster that this release has founded starts with an earlier release.
+    Rollback,
 }
 
-const KINDS: [(&str, Kind); 17] = [
+const KINDS: [(&str, Kind); 23] = [
     ("restart", Kind::Restart(Stop::Terminate)),
     ("kill", Kind::Restart(Stop::Kill)),
     ("lose-disk", Kind::Restart(Stop::LoseDisk)),
@@ -37,6 +48,12 @@ const KINDS: [(&str, Kind); 17] = [
     ("bucket-and-restart", Kind::BucketDown(Companion::Restart)),
     ("majority-down", Kind::MajorityDown),
     ("ingesters-down", Kind::IngestersDown),
+    ("distributors-down", Kind::DistributorsDown),
+    ("clock-ahead", Kind::Clock(Direction::Ahead)),
+    ("clock-behind", Kind::Clock(Direction::Behind)),
+    ("bucket-for-one", Kind::BucketForOne),
+    ("upgrade", Kind::Upgrade),
+    ("rollback", Kind::Rollback),
 ];
 
 impl Kind {
@@ -71,6 +88,11 @@ impl Kind {
             Self::BucketDown(companion) => downtime::cut_bucket(deployment, companion, random).await,
             Self::MajorityDown => downtime::kill_ingesters(deployment, ingesters - 1, random).await,
             Self::IngestersDown => downtime::kill_ingesters(deployment, ingesters, random).await,
+            Self::DistributorsDown => downtime::stop_distributors(deployment, random).await,
+            Self::Clock(direction) => unfit::step_clock(deployment, direction, random).await,
+            Self::BucketForOne => unfit::cut_bucket(deployment, random).await,
+            Self::Upgrade => releases::upgrade(deployment, random).await,
+            Self::Rollback => releases::roll_back(deployment, random).await,
         }
     }
 }

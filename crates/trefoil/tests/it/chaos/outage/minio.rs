@@ -6,6 +6,7 @@ use crate::harness::http_client;
 use base::metrics::Registry;
 use bucket::Bucket;
 use serde_json::{Value, json};
+use std::cell::Cell;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 use tempfile::TempDir;
@@ -20,6 +21,8 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// The server. It is killed when this is dropped.
 pub struct Minio {
     child: Child,
+    /// Number of clusters that have got a part of the bucket.
+    clusters: Cell<usize>,
     _dir: TempDir,
 }
 
@@ -43,7 +46,7 @@ impl Minio {
         command.envs([("MINIO_UPDATE", "off"), ("MINIO_BROWSER", "off")]);
         let child = command.current_dir(dir.path()).stdout(Stdio::null()).spawn();
         let child = child.expect("needs `minio` on the PATH, or its absolute path in TREFOIL_TEST_MINIO");
-        let (minio, began) = (Self { child, _dir: dir }, ProcessorTime::now());
+        let (minio, began) = (Self { child, clusters: Cell::new(0), _dir: dir }, ProcessorTime::now());
         let url = format!("http://{}/minio/health/cluster", endpoint());
         while !http_client().get(&url).send().await.is_ok_and(|answer| answer.status() == 200) {
             check_time(began, START_TIMEOUT, || "MinIO is not ready".to_owned());
@@ -52,8 +55,9 @@ impl Minio {
         minio
     }
 
-    /// The objects below `prefix`.
-    pub fn bucket(&self, prefix: &str) -> Storage {
+    /// A part of the bucket that no cluster has used.
+    pub fn unused_storage(&self) -> Storage {
+        let prefix = format!("cluster-{}", self.clusters.replace(self.clusters.get() + 1));
         let settings = json!({
             "filesystem": null,
             "object_store": {"storage_prefix": prefix},
@@ -76,13 +80,13 @@ impl Drop for Minio {
     }
 }
 
-/// Keeps all nodes from the server until this is dropped.
+/// Keeps nodes from the server until this is dropped.
 pub struct Blockade;
 
 impl Blockade {
-    /// Refuses connections, or with `hangs` accepts them and never answers.
-    pub fn new(hangs: bool) -> Self {
-        network::block_host_port(PORT, hangs);
+    /// Refuses the connections of `node`, or without one of all nodes. With `hangs`, accepts them and never answers.
+    pub fn new(node: Option<usize>, hangs: bool) -> Self {
+        network::block_host_port(node, PORT, hangs);
         Self
     }
 }

@@ -63,7 +63,7 @@ impl Receiver {
     }
 
     fn judge(&self, alert: &Alert, status: &str) {
-        if !["Always", "Pulse", "Absent", "Silenced"].contains(&alert.name.as_str()) {
+        if !["Always", "Pulse", "Absent", "Silenced", "SilencedLater"].contains(&alert.name.as_str()) {
             return self.report.count(|counts| counts.built_in += 1);
         }
         let is_firing = status == "firing";
@@ -72,8 +72,8 @@ impl Receiver {
             self.arrivals.lock().unwrap().insert((alert.clone(), status.to_owned()), Instant::now());
         let problem = match (alert.name.as_str(), earlier) {
             ("Absent", _) if is_firing => "fires although its series is always written".to_owned(),
-            ("Silenced", _) if is_firing => "is sent although it is silenced".to_owned(),
-            ("Absent" | "Silenced", _) => return,
+            ("Silenced" | "SilencedLater", _) if is_firing => "is sent although it is silenced".to_owned(),
+            ("Absent" | "Silenced" | "SilencedLater", _) => return,
             _ if !is_firing && !self.ended.lock().unwrap().contains(alert) => {
                 "is resolved while it is true".to_owned()
             }

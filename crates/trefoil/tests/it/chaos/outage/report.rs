@@ -58,6 +58,8 @@ struct State {
     kind: &'static str,
     kinds: BTreeMap<&'static str, KindResults>,
     violations: Vec<String>,
+    /// Kinds of faults that cannot run, each with its reason.
+    skipped: Vec<String>,
     counts: Counts,
 }
 
@@ -97,12 +99,20 @@ impl Report {
         state.violations.push(line);
     }
 
+    pub fn add_skipped(&self, text: String) {
+        eprintln!("{text}");
+        self.state.lock().unwrap().skipped.push(text);
+    }
+
     /// Returns the number of violations.
     pub fn print_summary(&self, seed: u64) -> usize {
-        let State { kinds, violations, counts, .. } = &*self.state.lock().unwrap();
+        let State { kinds, violations, skipped, counts, .. } = &*self.state.lock().unwrap();
         eprintln!("\nfault               count  violations  missing rows  longest freeze  longest delay");
         for (kind, KindResults { faults, violations, missing_rows, frozen, delay }) in kinds {
             eprintln!("{kind:<19}{faults:>6}{violations:>12}{missing_rows:>14}{frozen:>16.1?}{delay:>15.1?}");
+        }
+        for text in skipped {
+            eprintln!("{text}");
         }
         let faults = kinds.iter().filter(|(kind, _)| ![START, END].contains(*kind));
         let faults: usize = faults.map(|(_, results)| results.faults).sum();
