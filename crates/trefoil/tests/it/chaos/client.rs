@@ -3,6 +3,7 @@
 use crate::traffic::QueryTarget;
 use reqwest::RequestBuilder;
 use serde_json::Value;
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock, Mutex};
 use std::time::{Duration, Instant};
@@ -23,20 +24,22 @@ pub struct ClusterClient {
     patience: Duration,
     /// Counts answers that say that rows may be missing. `None`: such answers are asked for again.
     incomplete: Option<Arc<AtomicU64>>,
-    suspect: Arc<Mutex<Option<Suspect>>>,
-}
-
-/// A node that may reject valid pushes, as it does before it has noticed that its clock is wrong.
-struct Suspect {
-    url: String,
-    last_rejection: Option<String>,
+    /// The last rejection of a push by each address, while rejections are tolerated.
+    rejections: Arc<Mutex<Option<BTreeMap<String, String>>>>,
 }
 
 impl ClusterClient {
     /// Asks the servers at `urls`, for a complete answer up to `patience`.
     pub fn new(urls: Vec<String>, patience: Duration) -> Self {
-        let (next, incomplete, suspect) = (Arc::default(), None, Arc::default());
-        Self { urls: Arc::new(Mutex::new(urls)), tenant: String::new(), next, patience, incomplete, suspect }
+        let (next, incomplete, rejections) = (Arc::default(), None, Arc::default());
+        Self {
+            urls: Arc::new(Mutex::new(urls)),
+            tenant: String::new(),
+            next,
+            patience,
+            incomplete,
+            rejections,
+        }
     }
 
     /// Asks as `tenant` from now on.
@@ -60,22 +63,20 @@ impl ClusterClient {
         *self.urls.lock().unwrap() = urls;
     }
 
-    /// Lets pushes that the node at `url` rejects go to the next node. A rejection by any other node fails the test.
-    pub fn set_suspect(&self, url: Option<String>) {
-        *self.suspect.lock().unwrap() = url.map(|url| Suspect { url, last_rejection: None });
+    /// Says whether a rejected push goes to the next node, instead of failing the test.
+    pub fn tolerate_rejections(&self, is_tolerated: bool) {
+        *self.rejections.lock().unwrap() = is_tolerated.then(BTreeMap::new);
     }
 
-    /// Notes that the node at `url` has rejected a push. Returns false if it is not the suspect.
+    /// Notes that the node at `url` has rejected a push. Returns whether that is tolerated.
     pub fn note_rejection(&self, url: &str, answer: &str) -> bool {
-        let mut suspect = self.suspect.lock().unwrap();
-        let Some(suspect) = suspect.as_mut().filter(|suspect| suspect.url == url) else { return false };
-        suspect.last_rejection = Some(answer.to_owned());
-        true
+        let mut rejections = self.rejections.lock().unwrap();
+        rejections.as_mut().map(|by_url| by_url.insert(url.to_owned(), answer.to_owned())).is_some()
     }
 
-    /// The suspect's last rejection of a push since the previous call.
-    pub fn take_rejection(&self) -> Option<String> {
-        self.suspect.lock().unwrap().as_mut()?.last_rejection.take()
+    /// The last rejection by each address since the previous call.
+    pub fn take_rejections(&self) -> BTreeMap<String, String> {
+        self.rejections.lock().unwrap().as_mut().map(std::mem::take).unwrap_or_default()
     }
 
     /// The address for the next request.

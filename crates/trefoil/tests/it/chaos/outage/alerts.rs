@@ -96,13 +96,18 @@ impl Alerts {
 
     /// Waits until the rules of all tenants are evaluated without an error.
     pub async fn wait_for_evaluations(&self) -> Outcome {
-        let began = Instant::now();
+        self.wait_for_thaw(Duration::ZERO).await
+    }
+
+    /// The same after pushes have failed for `outage`. Rules may wait as long again for the backlog of senders.
+    pub async fn wait_for_thaw(&self, outage: Duration) -> Outcome {
+        let (began, limit) = (Instant::now(), THAW_LIMIT + outage);
         for tenant in TENANTS {
             loop {
                 match self.inner.watch.since(tenant, began).pop() {
                     Some(Health::Ok) => break,
-                    last if began.elapsed() > THAW_LIMIT => {
-                        return Err(format!("the rules of {tenant} are still {last:?} after {THAW_LIMIT:?}"));
+                    last if began.elapsed() > limit => {
+                        return Err(format!("the rules of {tenant} are still {last:?} after {limit:.0?}"));
                     }
                     _ => tokio::time::sleep(PAUSE).await,
                 }

@@ -70,7 +70,7 @@ impl<'a> Deployment<'a> {
             "alertmanager": {"enable_api": true},
             "trefoil": {"bucket_faults": null},
         });
-        cluster.server.set_suspect(None);
+        cluster.server.tolerate_rejections(false);
         for node in &mut cluster.nodes {
             node.kill();
             node.lose_disk();

@@ -74,13 +74,18 @@ pub async fn cut_bucket(
 pub async fn kill_ingesters(deployment: &mut Deployment<'_>, count: usize, random: &mut Random) -> Outcome {
     let (ingesters, first) = (deployment.ingesters(), random.index(deployment.ingesters()));
     let nodes: Vec<usize> = (first..first + count).map(|node| node % ingesters).collect();
+    let began = Instant::now();
     for node in &nodes {
         deployment.stop(*node, Stop::Kill).await;
     }
     let duration =
         if count == ingesters { beyond_lookback(deployment) } else { deployment.interval * INTERVALS };
     query_during_outage(deployment, ingesters, duration).await;
-    deployment.start_nodes(&nodes).await
+    deployment.start_nodes(&nodes).await?;
+    if count == ingesters {
+        deployment.alerts.wait_for_thaw(began.elapsed()).await?;
+    }
+    Ok(())
 }
 
 /// Leaves one node the only distributor, and stops it. Rules can still read and write, but no sender gets through.
@@ -90,14 +95,16 @@ pub async fn stop_distributors(deployment: &mut Deployment<'_>, random: &mut Ran
     for node in others.clone() {
         deployment.roll_out(node, |node| node.target = "ingester,read,backend").await?;
     }
+    let began = Instant::now();
     deployment.stop(distributor, if random.is_heads() { Stop::Kill } else { Stop::Terminate }).await;
     query_during_outage(deployment, ingesters, beyond_lookback(deployment)).await;
     deployment.start_nodes(&[distributor]).await?;
+    let outage = began.elapsed();
     deployment.wait_until_healthy(false).await?;
     for node in others {
         deployment.roll_out(node, |node| node.target = "all").await?;
     }
-    Ok(())
+    deployment.alerts.wait_for_thaw(outage).await
 }
 
 /// Time without samples after which each rule has been evaluated without its series, and its notifications have been sent.

@@ -39,13 +39,14 @@ pub async fn step_clock(deployment: &Deployment<'_>, direction: Direction, rando
         let metric = if random.is_heads() { EVALUATIONS } else { NOTIFICATIONS };
         let node = find_busy_node(deployment, metric, random).await?;
         print_step(&format!("the clock of {} steps by {minutes:+} minutes", node.name));
-        deployment.cluster.server.set_suspect(Some(node.url()));
+        // Until the node has noticed, it may reject the timestamps of pushes, also of those that others pass on to it.
+        deployment.cluster.server.tolerate_rejections(true);
         node.jump_clock(minutes * 60);
         check_while_unfit(deployment, node).await;
         print_step("the clock is corrected");
         node.jump_clock(0);
         wait_until_fit(deployment).await?;
-        deployment.cluster.server.set_suspect(None);
+        deployment.cluster.server.tolerate_rejections(false);
     }
     Ok(())
 }
@@ -116,7 +117,7 @@ async fn check_while_unfit(deployment: &Deployment<'_>, node: &Node) {
         report.add_violation(format!("{} is unfit, but {problem}", node.name));
     }
     // Until now, the node may not have known that it is unfit.
-    server.take_rejection();
+    server.take_rejections();
     let (evaluations, rows) = tokio::join!(
         deployment.alerts.wait_for_evaluations(),
         downtime::check_newest_rows(deployment, witness.number)
@@ -124,21 +125,18 @@ async fn check_while_unfit(deployment: &Deployment<'_>, node: &Node) {
     for problem in [evaluations, rows].into_iter().filter_map(Result::err) {
         report.add_violation(format!("while {} is unfit, {problem}", node.name));
     }
-    if !node.is_ready().await {
-        return print_step(&format!("{} is not ready", node.name));
-    }
     // Clients repeat a request that gets 503, and give up one that is rejected.
-    if let Err(problem) = downtime::check_newest_rows(deployment, node.number).await
+    let mut rejections = server.take_rejections();
+    if !node.is_ready().await {
+        print_step(&format!("{} is not ready", node.name));
+        rejections.remove(&node.url());
+    } else if let Err(problem) = downtime::check_newest_rows(deployment, node.number).await
         && !problem.contains(": 503: ")
     {
         report.add_violation(format!("{} is ready, but {problem}", node.name));
     }
-    if let Some(answer) = server.take_rejection() {
-        report.add_violation(format!(
-            "{} is ready, but rejects valid pushes: {:.300}",
-            node.name,
-            answer.trim()
-        ));
+    for (url, answer) in rejections {
+        report.add_violation(format!("{url} is ready, but rejects valid pushes: {:.300}", answer.trim()));
     }
 }
 
