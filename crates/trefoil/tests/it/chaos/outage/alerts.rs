@@ -189,7 +189,9 @@ impl Inner {
             }
             self.report.record(|results| results.delay = results.delay.max(delay));
             let (elapsed, limit) = (until - began, 2 * self.interval + GROUP_WAIT);
-            if delay > limit {
+            // An alert that waits in an Alertmanager when that moves to another node gets there with the next evaluation.
+            let handover = if self.watch.has_change(began, until) { self.interval } else { Duration::ZERO };
+            if delay > limit + handover {
                 let verb = if arrival.is_some() { "is sent late" } else { "is not sent" };
                 self.report.add_violation(format!(
                     "{alert} {verb} as {status}: {elapsed:.1?} have passed, of which {delay:.1?} count; {}",

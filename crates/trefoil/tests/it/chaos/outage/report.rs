@@ -35,7 +35,7 @@ pub struct Counts {
     pub resolved: usize,
     /// Notifications that were repeated because their sender changed at that moment.
     pub repeated: usize,
-    /// Resolutions that were in time only because a ruler may first confirm them.
+    /// Notifications that were in time only because a ruler may first confirm a resolution, or because their Alertmanager has moved.
     pub postponed: usize,
     /// Notifications of alerts that the program raises itself.
     pub built_in: usize,
@@ -120,8 +120,8 @@ impl Report {
         let Counts { rows, pulses, firing, resolved, repeated, postponed, built_in } = counts;
         eprintln!("\n{faults} faults with the seed {seed}; {rows} rows acknowledged, {missing} missing");
         eprintln!(
-            "{pulses} alerts made true and false; notifications: {firing} firing, {resolved} resolved ({postponed} postponed after a \
-             restart or freeze), {repeated} repeated at a change of their sender, {built_in} of built-in alerts"
+            "{pulses} alerts made true and false; notifications: {firing} firing, {resolved} resolved, {postponed} postponed after a \
+             restart or freeze, {repeated} repeated at a change of their sender, {built_in} of built-in alerts"
         );
         eprintln!("{}\n{} violations", self.began.explain(), violations.len());
         for violation in violations {

@@ -107,6 +107,12 @@ impl RuleWatch {
         observed.map(|(at, _)| *at).max(changed.map(|(_, ended)| ended.unwrap_or(to)))
     }
 
+    /// Whether the members were changing at some time from `from` to `to`.
+    pub fn has_change(&self, from: Instant, to: Instant) -> bool {
+        let changes = self.changes.lock().unwrap();
+        changes.iter().any(|(began, ended)| *began <= to && ended.is_none_or(|ended| ended >= from))
+    }
+
     /// Whether the node that sent a notification at `at` may have ended, or handed its work over, before it could log the notification.
     pub fn is_near_handover(&self, at: Instant) -> bool {
         self.is_near_change(at, HANDOVER)
