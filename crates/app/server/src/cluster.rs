@@ -3,6 +3,7 @@
 mod alerts;
 mod disk_traces;
 mod disk_watch;
+mod document_repair;
 mod http;
 mod ingest_rule_peers;
 mod rules;
@@ -229,6 +230,7 @@ impl ClusterNode {
             services.add(operation, service);
         }
         services.add(DISKS, Arc::new(DisksService(members.clone())));
+        document_repair::serve(&services, bucket);
         let (stop, stopped) = oneshot::channel::<()>();
         let stopped = async { drop(stopped.await) };
         let server = task::spawn("cluster_server", server.run(services.clone(), stopped));
@@ -237,7 +239,10 @@ impl ClusterNode {
         bucket.guard_mount(config);
         let original = ask_witnesses(&*client, &members).await;
         let node = Self::new(config, bucket, registry, members, client.clone());
-        find_missing(&node.disks, &node.members).await;
+        tokio::join!(
+            find_missing(&node.disks, &node.members),
+            document_repair::ask_peers(&client, &node.members)
+        );
         watch_other_servers(bucket, &node.members, OtherServers::Announcing);
         let network = Some(Network { client, services, security, gossip, stop, server });
         let readiness = Readiness::new(Some("joining the cluster"));

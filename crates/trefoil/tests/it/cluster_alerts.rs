@@ -144,3 +144,32 @@ async fn one_node_evaluates_and_one_notifies() {
     assert!(!second.keys().any(|alert| alert.starts_with("First") || alert == "Silenced a"), "{second:?}");
     one_node_evaluates_each_group(&[&b, &c]).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_ruler_finds_the_rules_and_silences_that_the_bucket_has_lost() {
+    let (bucket, ports) = (tempfile::tempdir().unwrap(), free_ports::<2>());
+    let join = ports.map(|port| format!("127.0.0.1:{port}"));
+    let mut old = Server::node("old", "all", bucket.path(), ports[0], &join);
+    let mut new = Server::node("new", "ruler", bucket.path(), ports[1], &join);
+    old.start().await;
+    let group = json!({"name": "g", "rules": [{"alert": "Never", "expr": "vector(0) > 1"}]});
+    let silence = json!({
+        "matchers": [{"name": "alertname", "value": "Never", "isRegex": false, "isEqual": true}],
+        "startsAt": "2020-01-01T00:00:00Z", "endsAt": "2100-01-01T00:00:00Z", "createdBy": "me", "comment": "",
+    });
+    for (path, document) in
+        [("/prometheus/config/v1/rules/n", group), ("/alertmanager/api/v2/silences", silence)]
+    {
+        let request = http_client().post(format!("{}{path}", old.url())).body(document.to_string());
+        let request = request.header("x-scope-orgid", "a").header("content-type", "application/json");
+        request.send().await.unwrap().error_for_status().unwrap();
+    }
+    let folders = ["rules/a/prometheus", "alerts/a/silences"].map(|folder| bucket.path().join(folder));
+    for folder in &folders {
+        std::fs::remove_dir_all(folder).unwrap();
+    }
+
+    // A ready ruler has taken its tenants over, so this must not be waited for.
+    new.start().await;
+    assert!(folders.iter().all(|folder| folder.exists()), "the bucket lacks one of {folders:?}");
+}

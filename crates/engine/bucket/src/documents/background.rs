@@ -102,6 +102,26 @@ impl Bucket {
         })
     }
 
+    /// Compares the [urgent](Documents::urgent) documents with the local copy now, and puts back those that the bucket has lost.
+    ///
+    /// # Errors
+    /// Errors of the bucket and of the disk.
+    pub fn repair_urgent_documents(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let (known, mut outcome) = (self.inner.document_parts.by_prefix.lock().clone(), Ok(()));
+            for (prefix, (announcement, part)) in known {
+                let documents =
+                    Documents { bucket: Self { inner: self.inner.clone(), prefix }, announcement, part };
+                if documents.part.is_urgent.load(Ordering::Relaxed)
+                    && let Some(copy) = documents.copy()
+                {
+                    outcome = outcome.and(documents.synchronize_all(&copy, &mut 0).await);
+                }
+            }
+            outcome
+        })
+    }
+
     async fn keep_announcing(&self) {
         loop {
             sleep(INTERVAL).await;

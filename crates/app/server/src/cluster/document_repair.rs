@@ -1,0 +1,58 @@
+//! A starting ruler has its peers put back the rules, routes and silences that the bucket has lost.
+//!
+//! It cannot notice the loss of a document that it has never copied. So it would take tenants over, and then evaluate none of their
+//! rules or send their silenced alerts.
+
+use base::Result;
+use bucket::Bucket;
+use bytes::Bytes;
+use cluster::Members;
+use cluster::member::Role;
+use cluster::rpc::{Client, Services};
+use cluster::transport::{Request, Service, Transport as _};
+use futures_util::future::{BoxFuture, join_all};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Name of the operation that compares a node's urgent documents with the bucket.
+const REPAIR_DOCUMENTS: &str = "repair_documents";
+
+/// Time for an answer. After it, the repair is left to the background tasks of the peers.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Most peers that are asked. One would do unless it has just started, too.
+const PEERS_MAX: usize = 3;
+
+/// Lets starting nodes ask this one.
+pub(super) fn serve(services: &Services, bucket: &Bucket) {
+    services.add(REPAIR_DOCUMENTS, Arc::new(RepairService(bucket.clone())));
+}
+
+/// Waits for the repair by some other rulers, if this node is a ruler. Call it before the node reads any document.
+pub(super) async fn ask_peers(client: &Client, members: &Members) {
+    let own = members.own();
+    if !own.roles.contains(&Role::Ruler) {
+        return;
+    }
+    let rulers = members.with_role(Role::Ruler);
+    let peers = rulers.iter().filter(|peer| peer.name != own.name).take(PEERS_MAX);
+    let requests: Vec<_> = peers.map(|peer| ask(client, &peer.address)).collect();
+    join_all(requests).await;
+}
+
+async fn ask(client: &Client, address: &str) {
+    let request = Request { operation: REPAIR_DOCUMENTS, body: Bytes::new(), timeout: TIMEOUT };
+    // The bucket may be down, and earlier releases lack the operation. Neither must keep the node from starting.
+    if let Err(error) = client.send(address, request).await {
+        tracing::debug!(address, %error, "a ruler has not compared its documents with the bucket");
+    }
+}
+
+/// Answers the operation [`REPAIR_DOCUMENTS`].
+struct RepairService(Bucket);
+
+impl Service for RepairService {
+    fn answer(&self, _body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
+        Box::pin(async move { self.0.repair_urgent_documents().await.map(|()| Bytes::new()) })
+    }
+}
