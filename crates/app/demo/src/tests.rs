@@ -111,6 +111,7 @@ async fn first_messages(rules: &str) -> Vec<Value> {
         outage_tolerance_ns: HOUR_NS,
         registry: Registry::default(),
         evidence: 3,
+        stops: Default::default(),
     };
     let key = GroupKey {
         tenant: Tenant::single(),

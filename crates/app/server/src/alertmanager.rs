@@ -170,6 +170,16 @@ impl AlertSink for AlertDistributor {
         }
     }
 
+    /// Only the built-in Alertmanager moves, and it ignores a resolution that a new occurrence of the alert has overtaken.
+    fn hand_over(&self, tenant: &Tenant, resolutions: Vec<AlertMessage>) {
+        let alerts = resolutions.into_iter().filter_map(|message| self.labels.apply(message));
+        let alerts = alerts.map(to_posted_alert).collect();
+        task::spawn_job(
+            "alerts_to_owner",
+            self.owners.clone().send(self.service.clone(), tenant.clone(), alerts),
+        );
+    }
+
     /// The built-in Alertmanager gets all alerts, so it also tells what those outside have. The copies tell it if the
     /// process with that Alertmanager was lost.
     fn prolong(&self, tenant: &Tenant, rules: Vec<AlertSource>) {

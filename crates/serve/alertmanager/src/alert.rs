@@ -111,6 +111,11 @@ impl Alert {
     pub(crate) fn following(self, older: &Self) -> Self {
         // The indexes have the labels of the first message, so another copy would stay in memory beside them.
         let alert = Self { labels: older.labels.clone(), ..self };
+        // Two rulers send while a group moves, so the end of one occurrence may arrive after the beginning of the next.
+        let is_overtaken = alert.is_resolved(alert.updated_ns) && alert.ends_ns <= older.starts_ns;
+        if is_overtaken && alert.provenance.is_some() && alert.starts_ns < older.starts_ns {
+            return older.clone();
+        }
         if overlaps(&alert, older) { alert.merged(older) } else { alert }
     }
 

@@ -399,6 +399,12 @@ impl AlertTracker {
         });
         messages.collect()
     }
+
+    /// Messages about the alerts that have fired and are resolved.
+    pub(crate) fn resolutions(&self, generator_url: &str, provenance: &Arc<Provenance>) -> Vec<AlertMessage> {
+        let message = |alert: &Alert| Some(alert.message(alert.resolved_ns?, generator_url, provenance));
+        self.alerts.values().filter(|alert| alert.fired_ns.is_some()).filter_map(message).collect()
+    }
 }
 
 impl Alert {

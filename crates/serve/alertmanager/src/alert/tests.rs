@@ -27,6 +27,18 @@ fn messages_about_one_alert_are_merged() {
 }
 
 #[test]
+fn a_late_resolution_from_a_rule_does_not_end_the_next_occurrence() {
+    let (late, next) = (alert("A", "h", 10, 30, 41), alert("A", "h", 40, 280, 40));
+    let provenance = Some(Provenance::opaque(Policy::unrestricted()).into());
+    assert_eq!(Alert { provenance, ..late.clone() }.following(&next).ends_ns, next.ends_ns);
+    assert_eq!(
+        late.clone().following(&next).ends_ns,
+        late.ends_ns,
+        "for other senders the last message counts"
+    );
+}
+
+#[test]
 fn fingerprints_are_those_of_prometheus() {
     assert_eq!(fingerprint(&Labels::default()), 0xcbf2_9ce4_8422_2325);
     let labels = Labels::from_pairs([("a", "b")]);

@@ -74,6 +74,10 @@ impl AlertSink for Node {
         }));
     }
 
+    fn hand_over(&self, tenant: &Tenant, resolutions: Vec<AlertMessage>) {
+        self.send(tenant, resolutions);
+    }
+
     fn prolong(&self, _: &Tenant, rules: Vec<AlertSource>) {
         self.prolonged.lock().extend(rules.into_iter().map(|rule| rule.name));
     }
@@ -343,4 +347,17 @@ async fn alerts_about_blind_rules_are_prolonged_while_the_first_check_waits() {
     let _permits = environment.shares.blind_check(&share).await;
     node.run(&mut [group], 0, 0, Some(1.0)).await;
     assert!(node.prolonged.lock().contains(&"RuleBlind".to_owned()));
+}
+
+#[tokio::test]
+async fn a_group_that_leaves_repeats_only_its_resolutions() {
+    let (node, environment) = Node::new();
+    let mut group =
+        evaluator(&environment, "g", "{alert: Down, expr: up == 0}, {alert: Always, expr: vector(1)}");
+    node.run(&mut [&mut group], 0, 15, Some(0.0)).await;
+    node.run(&mut [&mut group], 30, 30, Some(1.0)).await;
+    node.messages.lock().clear();
+    group.release();
+    group.release();
+    assert_eq!(*node.messages.lock(), [("Down".to_owned(), "resolved", 30)]);
 }

@@ -107,6 +107,7 @@ impl GroupEvaluator {
     /// Forgets all states, because another process has the group. They would be outdated when the group comes back.
     pub(crate) fn release(&mut self) {
         if self.arrival.take().is_some() {
+            self.hand_over_resolutions();
             (self.rules, self.frozen_alert) = (self.new_states(), AlertTracker::default());
             (self.needs_restoration, self.write_outage) = (true, None);
             self.blind = Default::default();

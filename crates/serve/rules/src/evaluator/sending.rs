@@ -20,6 +20,9 @@ pub trait AlertSink: Send + Sync {
     /// Takes messages about alerts of `tenant`. Does not wait for their delivery.
     fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>);
 
+    /// Takes the resolutions of a group that leaves this process, even if the process is unfit to evaluate rules.
+    fn hand_over(&self, _tenant: &Tenant, _resolutions: Vec<AlertMessage>) {}
+
     /// Keeps the alerts of `rules` firing that receivers have from an earlier ruler. Does not wait.
     fn prolong(&self, _tenant: &Tenant, _rules: Vec<AlertSource>) {}
 
@@ -109,6 +112,19 @@ impl GroupEvaluator {
             ));
         }
         environment.send(tenant, messages, self.unknown_sources(ts_ns, self.is_frozen_alert_pending()));
+    }
+
+    /// Repeats the recent resolutions. The next ruler restores only active alerts, and an Alertmanager that has moved at the same time
+    /// may not have notified of these yet.
+    pub(super) fn hand_over_resolutions(&self) {
+        let mut resolutions = Vec::new();
+        for (rule, state) in self.group.rules.iter().zip(&self.rules) {
+            let url = result_url(&self.environment.external.url, &rule.definition.expr);
+            resolutions.extend(state.alerts.resolutions(&url, &rule.provenance));
+        }
+        if !resolutions.is_empty() {
+            self.environment.sink.hand_over(&self.group.key.tenant, resolutions);
+        }
     }
 
     /// Rules for which an earlier ruler may have sent alerts that this one does not know as firing.
