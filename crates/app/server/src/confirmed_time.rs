@@ -102,9 +102,7 @@ impl Timekeeper {
                 self.state.lock().bucket_time = is_needed.then_some(bucket_time);
             }
             self.observe(&mut self.state.lock(), &members);
-            if let Err(error) = self.record(false).await {
-                tracing::warn!(%error, "cannot record the confirmed time; will try again");
-            }
+            self.record(false).await;
             tokio::time::sleep(INTERVAL).await;
         }
     }
@@ -117,7 +115,7 @@ impl Timekeeper {
     /// Believes the wall clock, because the operator says that it is `time_ns` now.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Invalid`] if the clock shows another time; errors of the disk.
+    /// [`base::ErrorKind::Invalid`] if the clock shows another time.
     pub async fn confirm(&self, time_ns: i64) -> Result<()> {
         let now = self.clock.reading();
         let distance_ns = now.wall_ns.saturating_sub(time_ns).saturating_abs();
@@ -135,7 +133,8 @@ impl Timekeeper {
             state.bucket_time = None;
             self.publish(&mut state, Judgement::believing(now), None);
         }
-        self.record(true).await
+        self.record(true).await;
+        Ok(())
     }
 
     /// Waits for the catalogues if there is no record, and makes the first judgement from them and from all evidence.
@@ -200,18 +199,21 @@ impl Timekeeper {
     }
 
     /// Writes the record if it is due. After a failure, it is due again at the usual time.
-    async fn record(&self, is_forced: bool) -> Result<()> {
+    async fn record(&self, is_forced: bool) {
         let mut recorded = self.recorded.lock().await;
-        let Some(judgement) = self.state.lock().judgement else { return Ok(()) };
+        let Some(judgement) = self.state.lock().judgement else { return };
         let is_current = |last: Judgement| {
             judgement.monotonic_ns - last.monotonic_ns < RECORD_INTERVAL_NS && !judgement.differs_from(last)
         };
         if !is_forced && recorded.is_some_and(is_current) {
-            return Ok(());
+            return;
         }
         *recorded = Some(judgement);
         let file = self.file.clone();
         let written = task::spawn_blocking_job("confirmed_time_record", move || file.write(judgement)).await;
-        written.map_err(|e| Error::bug("the record of the confirmed time was not written").with_source(e))?
+        // A panic of the job is logged where it happens.
+        if let Ok(Err(error)) = written {
+            tracing::warn!(%error, "cannot record the confirmed time; will try again");
+        }
     }
 }

@@ -27,8 +27,9 @@ const BEHIND_MAX_NS: i64 = HOUR_NS;
 /// Smallest gain for which evidence is followed. Otherwise nodes would push each other forward by their errors of measurement.
 const GAIN_MIN_NS: i64 = MINUTE_NS;
 
-/// Time for which a store must have been written since a long pause, before its receive times count.
-const SETTLED_NS: i64 = 7 * DAY_NS;
+/// Time for which a store must have been written since a long pause, before its receive times count. It is below every
+/// retention period, because the time between a pinned block and the retained ones looks like a pause.
+const SETTLED_NS: i64 = 12 * HOUR_NS;
 
 /// The times of other hosts, Unix nanoseconds.
 #[derive(Clone, Copy, Debug, Default)]
@@ -39,6 +40,8 @@ pub struct Evidence {
     pub peers_confirmed_ns: Option<i64>,
     /// A time that the wall clocks of most peers have not passed.
     pub peers_wall_ns: Option<i64>,
+    /// There is only one peer, so its clock is as likely to be wrong as the own one.
+    pub is_peer_alone: bool,
 }
 
 impl Evidence {
@@ -55,14 +58,18 @@ impl Evidence {
             bucket_ns: bucket_ns.map(|time_ns| time_ns.max(0)),
             peers_confirmed_ns: sorted(|peer| peer.confirmed_ahead_ns).into_iter().nth_back(half),
             peers_wall_ns: sorted(|peer| peer.ahead_ns).into_iter().nth(half),
+            is_peer_alone: peers.len() == 1,
         }
     }
 
-    /// The earliest clock that is clearly behind `wall_ns`, and its owner.
-    fn contradiction(&self, wall_ns: i64) -> Option<(i64, &'static str)> {
-        let clocks = [(self.bucket_ns, "the object store"), (self.peers_wall_ns, "most other nodes")];
+    /// The earliest clock that is clearly behind the wall clock of `own`, and its owner. A lone peer counts only against a clock
+    /// that is unconfirmed anyway.
+    fn contradiction(&self, own: &Judgement) -> Option<(i64, &'static str)> {
+        let peers_ns =
+            self.peers_wall_ns.filter(|_| !self.is_peer_alone || own.unconfirmed_ns() > TOLERANCE_NS);
+        let clocks = [(self.bucket_ns, "the object store"), (peers_ns, "most other nodes")];
         let earliest = clocks.into_iter().filter_map(|(time_ns, owner)| Some((time_ns?, owner))).min();
-        earliest.filter(|(time_ns, _)| wall_ns - time_ns > TOLERANCE_NS)
+        earliest.filter(|(time_ns, _)| own.wall_ns - time_ns > TOLERANCE_NS)
     }
 }
 
@@ -75,7 +82,7 @@ pub struct Judgement {
     pub monotonic_ns: i64,
     pub wall_ns: i64,
     pub steady_ns: i64,
-    /// Later than `wall_ns` after a step back, so that its correction is no step.
+    /// Later than `wall_ns` after a step back, so that setting the clock right again does not count as a step forward.
     pub confirmed_ns: i64,
     /// Running time that counts towards the confirmation of the gap.
     pub waited_ns: i64,
@@ -103,7 +110,7 @@ impl Judgement {
         self
     }
 
-    /// Goes on after a pause that no clock has measured. An unconfirmed step remains one, unless the clock is now too early to have it.
+    /// Goes on after a pause that no clock has measured. An unconfirmed step remains one, unless the clock shows that it was corrected.
     pub fn after_boot(self, now: Reading) -> Self {
         let without_step_ns = now.wall_ns - self.step_ns();
         let has_step = without_step_ns >= self.confirmed_ns - TOLERANCE_NS;
@@ -120,7 +127,7 @@ impl Judgement {
         self.wall_ns = now.wall_ns;
         self.follow_step_back(if was_behind { elapsed_ns } else { 0 });
         self.follow_correction(elapsed_ns);
-        match evidence.contradiction(self.wall_ns) {
+        match evidence.contradiction(self) {
             Some((time_ns, _)) => {
                 self.follow_evidence(evidence, time_ns);
                 (self.confirmed_ns, self.waited_ns) = (self.confirmed_ns.min(time_ns), 0);
@@ -144,7 +151,7 @@ impl Judgement {
 
     /// The doubt that the operator should hear of.
     pub fn doubt(&self, evidence: &Evidence) -> Option<Doubt> {
-        let cause = match evidence.contradiction(self.wall_ns) {
+        let cause = match evidence.contradiction(self) {
             Some((_, owner)) => Cause::Contradicted(owner),
             None if self.step_ns() > TOLERANCE_NS => Cause::Step,
             None if self.gap_ns() > GAP_MAX_NS => Cause::LongGap,

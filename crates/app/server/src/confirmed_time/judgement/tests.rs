@@ -166,21 +166,24 @@ fn other_clocks_confirm_and_contradict() {
         ("boot 30d, peers -30d -30d -30d -30d, run 3d", "30d", Some(peers)),
         ("peers -30d -30d 0s 0s", "0m", None),
         ("peers -1h -1h, peers 0s 0s", "0m", None),
+        ("peers -400d -400d, run 1h", "0m", None),
+        ("boot 30d, peers -30d -30d, run 3d", "30d", Some(peers)),
         ("step 30d, peers -30d -30d, bucket 0s", "30d", Some(peers)),
     ]);
 }
 
 #[test]
 fn receive_times_after_a_recent_long_pause_do_not_count() {
-    for (days, expected) in [
+    for (hours, expected) in [
         (Vec::<i64>::new(), None),
         (vec![3, 1, 2], Some(3)),
-        (vec![1, 2, 367, 368], Some(2)),
-        (vec![1, 2, 367, 732], Some(367)),
-        (vec![1, 40, 42, 44, 46, 48], Some(48)),
+        (vec![1, 2, 9000, 9011], Some(2)),
+        (vec![1, 2, 9000, 18_000], Some(9000)),
+        // A pinned block, and a retention of one day.
+        (vec![1, 3000, 3012, 3024], Some(3024)),
     ] {
-        let times_ns = days.iter().map(|day| day * DAY_NS).collect();
-        assert_eq!(settled_time_ns(times_ns), expected.map(|day: i64| day * DAY_NS), "{days:?}");
+        let times_ns = hours.iter().map(|hour| hour * HOUR_NS).collect();
+        assert_eq!(settled_time_ns(times_ns), expected.map(|hour: i64| hour * HOUR_NS), "{hours:?}");
     }
 }
 
