@@ -11,6 +11,8 @@ use parking_lot::RwLock;
 /// The format version of the releases that have none of the formats in the table.
 pub const OLDEST_VERSION: u32 = 1;
 
+const BLOCK_SUFFIX: &str = ".block";
+
 /// The newest format version that this release reads.
 pub const NEWEST_VERSION: u32 = {
     let (mut newest, mut at) = (OLDEST_VERSION, 0);
@@ -89,7 +91,10 @@ impl StoredFormat {
     /// Whether the object with `content`, whose `name` is relative to the root of the bucket, shows this format.
     fn is_shown_by(self, name: &str, content: &[u8]) -> bool {
         match self.signature() {
-            Signature::Folder(folder) => name.split('/').next() == Some(folder),
+            // The blocks of a tenant with that name are in the same folder.
+            Signature::Folder(folder) => {
+                name.split('/').next() == Some(folder) && !name.ends_with(BLOCK_SUFFIX)
+            }
             Signature::Magic(magic) => content.starts_with(magic),
             Signature::Embedded => false,
         }
@@ -165,6 +170,7 @@ mod tests {
         assert!(bucket.put("acme/traces/1.block", block()).await.is_err());
         assert_eq!(bucket.list("").await.unwrap(), []);
         bucket.put("acme/pins/1.block", "TRFB\x01".into()).await.unwrap();
+        bucket.put("pins/day/1.block", "TRFB\x01".into()).await.unwrap();
 
         bucket.set_format_version(2, "");
         assert!(pins.replace("acme", 0, b"[]").await.unwrap());

@@ -7,7 +7,7 @@
 mod decision;
 mod stored;
 
-pub use stored::{copy_version, decode_untrusted};
+pub use stored::{copy_version, decode_untrusted, prepare_restore};
 
 use crate::Members;
 use crate::format_record::{FormatRecord, Wait};
@@ -275,7 +275,7 @@ impl FormatVersion {
             }
             Some(_) => {}
             None => {
-                let folders = self.bucket.folders().await?;
+                let folders = stored::document_folders(&self.bucket).await?;
                 // A node that has started at the same time stores its version before it creates any of these folders.
                 self.learn(stored::read(&self.bucket).await?);
                 let stored = self.state.lock().stored;

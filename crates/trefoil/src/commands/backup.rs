@@ -8,7 +8,7 @@ use base::metrics::Registry;
 use bucket::Bucket;
 use cluster::disk_list::DiskList;
 use cluster::disks::Disk;
-use cluster::format_version::copy_version;
+use cluster::format_version::{copy_version, prepare_restore};
 use model::{Signal, Tenant};
 use server::document_copies::{self as documents, DocumentStats};
 use server::older_blocks;
@@ -44,7 +44,8 @@ pub async fn backup(options: BackupOptions) -> Result<()> {
     let mut problems = Vec::new();
     if !losses.is_empty() {
         problems.push(format!(
-            "{}. Keep older backups, and restore the blocks with `trefoil restore`",
+            "{}. Keep older backups. Move the objects that still exist out of the storage, and restore the blocks with \
+             `trefoil restore`",
             losses.join("; ")
         ));
     }
@@ -78,7 +79,7 @@ pub async fn restore(options: BackupOptions) -> Result<()> {
     Clock::System.set_confirmed(None);
     let storage = Bucket::open(&options.run.source().load()?.config, &Registry::default())?;
     let (folder, tenant) = (store::folder_bucket(&options.folder)?, tenant(&options)?);
-    copy_version(&folder, &storage, true).await?;
+    prepare_restore(&folder, &storage, env!("CARGO_PKG_VERSION")).await?;
     // Requests to delete rows come first, so that nobody sees these rows, and again at the end, since a server may have
     // finished them before the last block arrived.
     documents::restore_deletes(&folder, &storage, tenant.as_ref()).await?;
@@ -101,7 +102,8 @@ pub async fn restore(options: BackupOptions) -> Result<()> {
     }
     if !losses.is_empty() {
         bail!(
-            "not everything is restored: {}. Restore another backup, too, if there is one",
+            "not everything is restored: {}. If there is another backup, delete those of these objects that are in the storage \
+             now, and restore that backup, too",
             losses.join("; ")
         );
     }

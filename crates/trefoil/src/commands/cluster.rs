@@ -1,7 +1,7 @@
 //! `trefoil cluster`: reports whether the data of a cluster is safe, and creates the cluster secret.
 
-mod format_version;
 mod confirm_time;
+mod format_version;
 mod secret;
 
 use super::client::Client;

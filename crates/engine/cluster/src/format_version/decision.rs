@@ -12,7 +12,7 @@ pub const RISE_AFTER_NS: i64 = 24 * HOUR_NS;
 /// Most time that one look adds. A host that was suspended for a day has not tried the release.
 const STEP_MAX_NS: i64 = HOUR_NS;
 /// A folder that these releases write by default, and earlier ones never.
-const USAGE_FOLDER: &str = "usage";
+pub const USAGE_FOLDER: &str = "usage";
 /// A folder that every bucket with blocks has.
 const CATALOGUE_FOLDER: &str = "catalogue";
 
@@ -27,7 +27,7 @@ impl Wait {
             records.filter(|record| record.reads == reads).map(|record| record.wait).fold(own, Ord::max);
         match older_members(members, reads).next() {
             None => wait,
-            // Nobody has heard of a wait of less than a minute.
+            // A wait of less than a minute is not published yet, so it can be reset without a new attempt.
             Some(_) if wait.in_whole_minutes().waited_ns == 0 => wait.in_whole_minutes(),
             Some(_) => wait.restarted(now_ns),
         }

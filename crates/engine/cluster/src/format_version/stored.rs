@@ -1,11 +1,12 @@
 //! The format version in a bucket or a backup, and the note about it in the data directory (`docs/format/cluster.md`).
 
+use super::decision::USAGE_FOLDER;
 use crate::checked_json;
 use crate::format_record::Wait;
 use base::{Error, ErrorKind, Result};
 use bucket::Bucket;
-use bucket::formats::{NEWEST_VERSION, OLDEST_VERSION};
-use model::BoxFuture;
+use bucket::formats::{NEWEST_VERSION, OLDEST_VERSION, StoredFormat};
+use model::{BoxFuture, Signal};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 
@@ -92,7 +93,7 @@ pub fn copy_version<'a>(from: &'a Bucket, to: &'a Bucket, is_storage: bool) -> B
                 return Err(Error::new(ErrorKind::Conflict, text));
             }
         }
-        // The oldest version would turn off formats that a storage without a version may use already.
+        // A storage without a version does not get the oldest one, because it may use later formats already.
         let is_needed = |version: &u32| Some(*version) > target && (*version > OLDEST_VERSION || !is_storage);
         let Some(version) = source.filter(is_needed) else { return Ok(()) };
         if let Some(target) = target.filter(|_| is_storage) {
@@ -106,6 +107,46 @@ pub fn copy_version<'a>(from: &'a Bucket, to: &'a Bucket, is_storage: bool) -> B
         let name = object_name(version);
         to.create(&name, from.get(&name).await?).await.map(drop)
     })
+}
+
+/// Prepares `storage` for a restore of `backup` by `release`. A backup of an earlier release has no version, but may have any format
+/// of that release. So an empty storage gets the newest version, and one with a version accepts only the formats that it allows.
+///
+/// # Errors
+/// Those of [`copy_version`].
+pub fn prepare_restore<'a>(
+    backup: &'a Bucket,
+    storage: &'a Bucket,
+    release: &'a str,
+) -> BoxFuture<'a, Result<()>> {
+    Box::pin(async move {
+        if read(backup).await?.is_none() && storage.folders().await?.is_empty() {
+            write(storage, NEWEST_VERSION, release).await?;
+        }
+        copy_version(backup, storage, true).await?;
+        if let Some(version) = read(storage).await? {
+            let advice = "upgrade all nodes, run `trefoil cluster raise-format`, and restore again";
+            storage.set_format_version(version, advice);
+        }
+        Ok(())
+    })
+}
+
+/// The folders in the root of `bucket`, without those that look like a sign of a release only because a tenant has their name.
+pub async fn document_folders(bucket: &Bucket) -> Result<Vec<String>> {
+    let mut folders = bucket.folders().await?;
+    let is_of_blocks = |folder: &String| Signal::ALL.iter().any(|signal| signal.name() == folder);
+    let signs: Vec<&str> =
+        StoredFormat::ALL.iter().filter_map(|format| format.folder()).chain([USAGE_FOLDER]).collect();
+    for sign in signs {
+        if let Some(at) = folders.iter().position(|folder| folder == sign) {
+            let below = bucket.with_prefix(sign)?.folders().await?;
+            if !below.is_empty() && below.iter().all(is_of_blocks) {
+                folders.remove(at);
+            }
+        }
+    }
+    Ok(folders)
 }
 
 /// Decodes `bytes` as an object and as a note, for the fuzz target.

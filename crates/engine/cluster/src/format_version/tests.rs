@@ -257,6 +257,31 @@ async fn copies_take_the_version_along() {
 }
 
 #[tokio::test]
+async fn a_backup_without_a_version_is_restored_only_where_its_formats_are_allowed() {
+    let (backup, empty, upgraded) = (Bucket::memory(), Bucket::memory(), Bucket::memory());
+    prepare_restore(&backup, &empty, "0.1.0").await.unwrap();
+    assert_eq!(stored::read(&empty).await.unwrap(), Some(bucket::formats::NEWEST_VERSION));
+
+    stored::write(&upgraded, 1, "0.1.0").await.unwrap();
+    prepare_restore(&backup, &upgraded, "0.1.0").await.unwrap();
+    let error = upgraded.put("acme/day/1.block", "TRFB\x02".into()).await.unwrap_err();
+    assert!(error.to_string().ends_with("and restore again"), "{error}");
+}
+
+#[tokio::test]
+async fn the_blocks_of_a_tenant_are_no_sign_of_a_release() {
+    let (bucket, signal) = (Bucket::memory(), model::Signal::ALL[0].name());
+    for name in [
+        format!("pushgateway/{signal}/day/1.block"),
+        format!("pins/{signal}/day/1.block"),
+        "pins/acme/1".to_owned(),
+    ] {
+        bucket.put(&name, "a".into()).await.unwrap();
+    }
+    assert_eq!(stored::document_folders(&bucket).await.unwrap(), ["pins"]);
+}
+
+#[tokio::test]
 async fn golden_files_stay_readable() {
     let bucket = Bucket::memory();
     bucket.put("cluster/format/0000000002", GOLDEN_OBJECT.into()).await.unwrap();
