@@ -7,6 +7,7 @@ pub use watched_append::WatchedAppend;
 use base::Clock;
 use base::metrics::{Metric, Registry};
 use cluster::Members;
+use cluster::fitness;
 use cluster::member::{Role, State};
 use cluster::membership::MemberStatus;
 use parking_lot::Mutex;
@@ -120,20 +121,41 @@ impl Sources {
         let is_distributor = |name: &str| distributors.iter().any(|member| *member.name == *name);
         let others = view.members().iter().filter(|status| !view.is_own(&status.member.name));
         let peers: Vec<_> = others.map(|status| peer(status, is_distributor(&status.member.name))).collect();
+        let has_wrong_clock = self.members.own().is_unfit_by(fitness::CLOCK);
         let reports = (self.members.own().state == State::Active).then(|| {
             let mut reports: Vec<_> = self.reporters.lock().iter().flat_map(|reporter| reporter()).collect();
+            if has_wrong_clock {
+                let dates_samples = |report: &&mut Report| {
+                    matches!(report.source.kind, SourceKind::Scraper | SourceKind::SpanMetrics)
+                };
+                reports
+                    .iter_mut()
+                    .filter(dates_samples)
+                    .for_each(|report| report.failure = Some("the clock of its node is wrong"));
+            }
             reports.extend(
                 is_distributor(view.own_name()).then(|| Report { source: distributor(), failure: None }),
             );
             reports
         });
         let mut tracker = self.tracker.lock();
-        tracker.update(reports, &peers, self.clock.now_ns());
+        tracker.update(
+            reports,
+            &peers,
+            if has_wrong_clock { self.time_of_peers_ns() } else { self.clock.now_ns() },
+        );
         self.publish(tracker.stops());
         let announcement = tracker.announcement().encode();
         if self.members.own().sources != announcement {
             self.members.update_own(|own| own.sources = announcement);
         }
+    }
+
+    /// The median of the other nodes' clocks, in which a node with a wrong clock must date its stops.
+    fn time_of_peers_ns(&self) -> i64 {
+        let mut ahead_ns: Vec<i64> = self.members.peer_clocks().iter().map(|peer| peer.ahead_ns).collect();
+        ahead_ns.sort_unstable();
+        self.clock.now_ns().saturating_add(ahead_ns.get(ahead_ns.len() / 2).copied().unwrap_or(0))
     }
 
     fn publish(&self, stops: Vec<Stop>) {
@@ -164,13 +186,15 @@ fn peer(status: &MemberStatus, takes_pushes: bool) -> Peer {
     let state = match member.state {
         State::Joining => PeerState::Starting,
         State::Active if status.is_healthy => PeerState::Active,
-        State::Active | State::Leaving => PeerState::Down,
+        State::Active => PeerState::Down,
+        State::Leaving => PeerState::Left,
     };
     let announced = Announcement::decode(&member.sources);
     let has_unknown_sources = announced.is_none();
     let mut announcement = announced.unwrap_or_default();
     announcement.sources.retain(|source| source.kind != SourceKind::Distributor);
-    if takes_pushes || (state == PeerState::Down && member.roles.contains(&Role::Distributor)) {
+    let is_gone = matches!(state, PeerState::Down | PeerState::Left);
+    if takes_pushes || (is_gone && member.roles.contains(&Role::Distributor)) {
         announcement.sources.push(distributor());
     }
     Peer { name: member.name.clone(), state, announcement, has_unknown_sources }

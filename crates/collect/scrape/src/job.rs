@@ -18,6 +18,7 @@ use model::Labels;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -59,6 +60,8 @@ struct JobState {
     dropped: Mutex<(Vec<DroppedTarget>, usize)>,
     /// See [`JobStatus::error`].
     error: Mutex<String>,
+    /// Whether the job has had a target in this process.
+    has_had_targets: AtomicBool,
     /// See [`JobStatus::empty_reason`].
     empty_reason: Mutex<String>,
     /// Client of all targets, with its options.
@@ -119,7 +122,9 @@ impl Job {
                 && config.metric_relabel_configs.iter().all(|rule| only_filters(&rule.action))
         });
         let labels: Vec<_> = self.state.targets.lock().keys().map(|(labels, _)| labels.clone()).collect();
-        let has_failed = labels.is_empty() && !self.state.error.lock().is_empty();
+        // A job that loses its targets later ends their series itself, so rules may believe that they are gone.
+        let has_failed =
+            !self.state.has_had_targets.load(Ordering::Relaxed) && !self.state.error.lock().is_empty();
         JobOutput { name: name.to_owned(), target_labels: keeps_labels.then_some(labels), has_failed }
     }
 
@@ -291,6 +296,7 @@ impl JobState {
             };
             targets.insert(key, target);
         }
+        self.has_had_targets.fetch_or(!targets.is_empty(), Ordering::Relaxed);
         drop(targets);
         old.into_values().for_each(Target::end);
         Ok(())

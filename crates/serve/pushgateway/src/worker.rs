@@ -8,7 +8,7 @@ use crate::sampling::{REPORTED_LABELS, Round};
 use crate::stored::{Commit, StoredGroups};
 use base::metrics::Metric;
 use base::unit::{MINUTE_NS, MS_NS, SECOND_NS};
-use base::{Error, Result};
+use base::{Error, ErrorKind, Result};
 use bucket::Documents;
 use model::{Signal, Tenant};
 use std::sync::Arc;
@@ -38,7 +38,7 @@ pub struct Worker {
     /// Start of the last round of sampling.
     sampled_ns: i64,
     is_failing: bool,
-    /// Whether that round has stored its samples.
+    /// Whether the store has answered for the samples of that round.
     has_sampled: bool,
     /// Ids of the ingest rules that have been applied to every stored version of the groups. A new worker knows of none, because its
     /// predecessor may have ended between applying a rule and erasing the versions from before it.
@@ -162,8 +162,13 @@ impl Worker {
             }
         }
         let families = self.list().await?.iter().flat_map(|group| group.families()).cloned().collect();
-        let RejectedSeries { series, reason } = self.write(families).await?;
-        self.has_sampled = true;
+        let written = self.write(families).await;
+        // A limit of the tenant rejects samples on purpose.
+        self.has_sampled = written
+            .as_ref()
+            .err()
+            .is_none_or(|error| matches!(error.kind(), ErrorKind::Limit | ErrorKind::Rate));
+        let RejectedSeries { series, reason } = written?;
         let erased = self.erase_versions_without(rule_ids).await;
         match series.len() {
             0 => expired.and(erased),

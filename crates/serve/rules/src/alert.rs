@@ -262,15 +262,20 @@ impl AlertTracker {
         self.update_with(ts_ns, timing, found, |alert| alert.expression_ended(ts_ns, timing))
     }
 
-    /// The same for a part of the results. The alerts that were not `found` stay frozen until the evaluation at `next_ns`.
+    /// The same for a part of the results. The alerts that were not `found` stay frozen until the evaluation at `next_ns`,
+    /// except those whose labels show that they are `known` to have ended.
     pub(crate) fn update_partly(
         &mut self,
         ts_ns: i64,
         next_ns: i64,
         timing: AlertTiming,
         found: Vec<(AlertTexts, f64)>,
+        known: impl Fn(&Labels) -> bool,
     ) -> Result<usize> {
-        self.update_with(ts_ns, timing, found, |alert| alert.skip(ts_ns, next_ns))
+        self.update_with(ts_ns, timing, found, |alert| match known(&alert.texts.labels) {
+            true => alert.expression_ended(ts_ns, timing),
+            false => alert.skip(ts_ns, next_ns),
+        })
     }
 
     fn update_with(

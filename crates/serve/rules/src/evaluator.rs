@@ -43,6 +43,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
 use stopped_sources::Stops;
+use stops::Silence;
 
 /// Metric with the states of alerts: its value is always 1.
 pub const ALERTS: &str = "ALERTS";
@@ -448,9 +449,11 @@ impl GroupEvaluator {
             Some(matchers) => Box::pin(self.new_errors(at, matchers, data_ns)).await?,
             None => {
                 let samples = engines.instant(&self.scope, &rule.expression, data_ns).await?;
-                silence = Box::pin(self.find_silence(rule, data_ns)).await?;
+                silence = Box::pin(self.find_silence(rule, data_ns)).await;
                 match &silence {
-                    Some(silence) => silence.unaffected(rule, samples)?,
+                    Some(silence) => {
+                        silence.unaffected(rule, samples, self.rules.get(at).map(|state| &state.alerts))?
+                    }
                     None => self.check_arrival(at, rule, samples.len(), ts_ns).await.map(|()| samples)?,
                 }
             }
@@ -465,7 +468,7 @@ impl GroupEvaluator {
         let mut memory = Reservation { charge: &mut charge, bytes: 0 };
         let results = match &rule.templates {
             None => self.recorded(rule, samples, &mut memory).map(|samples| (samples, None)),
-            Some(_) => self.update_alerts(at, rule, samples, silence.is_some(), ts_ns, &mut memory).await,
+            Some(_) => self.update_alerts(at, rule, samples, silence.as_ref(), ts_ns, &mut memory).await,
         };
         self.swap_charge(at, &mut charge);
         let Some(state) = self.rules.get_mut(at) else { return Ok(None) };
@@ -544,18 +547,19 @@ impl GroupEvaluator {
         Ok(samples)
     }
 
-    /// Updates the alerts of a rule and returns the samples that describe them, with a warning. No alert ends if `samples` are
+    /// Updates the alerts of a rule and returns the samples that describe them, with a warning. With a `silence`, `samples` are
     /// only a part of the results.
     async fn update_alerts(
         &mut self,
         at: usize,
         rule: &ParsedRule,
         samples: Vec<ResultSample>,
-        is_partial: bool,
+        silence: Option<&Silence>,
         ts_ns: i64,
         memory: &mut Reservation<'_>,
     ) -> Result<(Vec<ResultSample>, Option<String>)> {
         let Some(state) = self.rules.get_mut(at) else { return Ok(Default::default()) };
+        let is_partial = silence.is_some();
         // They are held already. New alerts come on top of them.
         let (kept, kept_bytes) = match is_partial {
             true => (state.alerts.active().count(), state.alerts.bytes(rule.link_bytes())),
@@ -591,9 +595,11 @@ impl GroupEvaluator {
                 .for_each(|alert| errors.annotate(alert, &self.environment.external.url));
         }
         let found = expanded.texts.into_iter().zip(values).collect();
-        let count = match is_partial {
-            true => state.alerts.update_partly(ts_ns, next_ns, rule.timing, found)?,
-            false => state.alerts.update(ts_ns, rule.timing, found)?,
+        let count = match silence {
+            Some(silence) => state
+                .alerts
+                .update_partly(ts_ns, next_ns, rule.timing, found, |labels| silence.spares(labels))?,
+            None => state.alerts.update(ts_ns, rule.timing, found)?,
         };
         let limit = self.group.definition.limit;
         if limit > 0 && count > limit {

@@ -34,7 +34,10 @@ impl Announcement {
                 return serde_json::to_value(self).unwrap_or_default();
             }
         }
-        self.all_sources().for_each(|source| *source = Source::new(source.kind, Feed::everything()));
+        self.all_sources().for_each(|source| {
+            let signals = std::mem::take(&mut source.feed.signals);
+            *source = Source::new(source.kind, Feed { signals, ..Feed::everything() });
+        });
         self.sources.sort_by_key(|source| source.kind);
         self.sources.dedup();
         self.stops.sort_by_key(|stop| (stop.is_orphan(), stop.node.clone(), stop.source.kind, stop.since_ns));

@@ -1,4 +1,4 @@
-//! Knows which of Trefoil's own sources of data have stopped, so that rules do not take their silence for news.
+//! Knows which of Trefoil's own sources of data have stopped, so that rules do not mistake missing data for a real change.
 //! `docs/design/alerts.md` has the reasons.
 //!
 //! ```text

@@ -25,6 +25,9 @@ pub struct Stop {
     pub since_ns: i64,
     /// Earliest time at which it may have begun.
     pub earliest_ns: i64,
+    /// Its node was stopped in order.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_left: bool,
     /// An operator has declared that the node is gone for good.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_dismissed: bool,

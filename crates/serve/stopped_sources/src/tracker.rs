@@ -14,6 +14,10 @@ const BEFORE_START_NS: i64 = HOUR_NS;
 /// Time after which an orphaned source counts as removed on purpose.
 const ORPHAN_EXPIRY_NS: i64 = 24 * HOUR_NS;
 
+/// The same if its node has left in order and another node has a source of that name, as after a rollout. It is longer than a
+/// restart, and shorter than the time after which frozen rules raise an alert.
+const REPLACED_EXPIRY_NS: i64 = 2 * MINUTE_NS;
+
 /// A source that stops again within this time continues its earlier stop.
 const RELAPSE_NS: i64 = MINUTE_NS;
 
@@ -35,8 +39,10 @@ pub enum PeerState {
     /// Its sources have not begun.
     Starting,
     Active,
-    /// It is silent, or leaves.
+    /// It is silent.
     Down,
+    /// It is being stopped in order, or was.
+    Left,
 }
 
 /// The knowledge of one node.
@@ -81,7 +87,9 @@ impl Tracker {
                 (is_active && stop.node == self.own_name) || active().any(|peer| peer.name == stop.node);
             // The roles of every release show whether it is a distributor.
             let may_be_taken_over = has_unknown_sources && stop.source.kind != SourceKind::Distributor;
-            let has_expired = now_ns.saturating_sub(stop.since_ns) > ORPHAN_EXPIRY_NS;
+            let is_replaced = stop.has_left && running.iter().any(|other| other.is_same(&stop.source));
+            let expiry_ns = if is_replaced { REPLACED_EXPIRY_NS } else { ORPHAN_EXPIRY_NS };
+            let has_expired = now_ns.saturating_sub(stop.since_ns) > expiry_ns;
             !(is_back || may_be_taken_over || has_expired || stop.source.is_taken_over(&running))
         });
         failures.extend(orphans);
@@ -138,7 +146,7 @@ impl Tracker {
                     left.remove(name);
                     running.clone_from(&announcement.sources);
                 }
-                PeerState::Down => {
+                PeerState::Down | PeerState::Left => {
                     _ = left.entry(name.clone()).or_insert_with(|| announcement.sources.clone())
                 }
                 PeerState::Starting => {}
@@ -148,7 +156,8 @@ impl Tracker {
         let mut orphans = Vec::new();
         for (node, sources) in left {
             for source in sources {
-                let mut stop = orphan(&node, source, now_ns);
+                let has_left = peers.iter().any(|peer| peer.name == node && peer.state == PeerState::Left);
+                let mut stop = Stop { has_left, ..orphan(&node, source, now_ns) };
                 let has_failed =
                     |known: &&Stop| known.lasts() && known.node == node && known.source.is_same(&stop.source);
                 if let Some(failed) = self.stops.iter().find(has_failed) {
@@ -180,6 +189,7 @@ impl Tracker {
                     *known = Stop {
                         since_ns: known.since_ns.min(stop.since_ns),
                         earliest_ns: known.earliest_ns.min(stop.earliest_ns),
+                        has_left: known.has_left || stop.has_left,
                         is_dismissed: known.is_dismissed || stop.is_dismissed,
                         ..stop
                     };
@@ -199,6 +209,7 @@ fn orphan(node: &Arc<str>, source: Source, now_ns: i64) -> Stop {
         failure: None,
         since_ns: now_ns,
         earliest_ns: now_ns - DETECTION_NS,
+        has_left: false,
         is_dismissed: false,
         ended_ns: None,
     }

@@ -53,8 +53,8 @@ impl Stall {
         let length = if state.has_caught_up { state.last - state.first } else { state.first.elapsed() };
         (length >= STALL_TIME_MIN && !state.is_over()).then_some(match state.cause {
             None => "it has not read its backlog since the start",
-            Some(Failure::Broker) => "it cannot read from its brokers, or has not read its backlog since",
-            Some(Failure::Store) => "it cannot store its records, or has not read its backlog since",
+            Some(Failure::Broker) => "it cannot read from its brokers, or is still catching up",
+            Some(Failure::Store) => "it cannot store its records, or is still catching up",
         })
     }
 }

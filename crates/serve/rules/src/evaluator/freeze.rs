@@ -67,7 +67,7 @@ impl GroupEvaluator {
                 state.freeze = Some(Freeze { since_ns, depth });
                 let since = rfc3339(since_ns / SECOND_NS * SECOND_NS);
                 Some(format!(
-                    "{error}; the rule has been frozen since {since}: it changes no alert and records nothing"
+                    "{error}; the rule has been frozen since {since}: it records nothing, and keeps the alerts that may depend on that data"
                 ))
             }
             Some(error) => Some(error.to_string()),

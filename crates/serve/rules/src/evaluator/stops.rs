@@ -1,13 +1,18 @@
 //! Rules whose input Trefoil itself has stopped. A rule is affected only if a stream that it read before the stop has fallen silent.
 
+mod lower_bound;
+
 use super::GroupEvaluator;
-use crate::expand::{METRIC_NAME, ResultSample};
+use crate::alert::AlertTracker;
+use crate::expand::{ALERT_NAME, METRIC_NAME, ResultSample};
 use crate::group::ParsedRule;
 use crate::sources::{Source, sources};
 use base::unit::{HOUR_NS, SECOND_NS};
 use base::{Error, Result};
-use model::{Labels, TimeRange};
-use stopped_sources::{CATCH_UP_NS, LabelValues, RECOVERY_NS_MAX, Stop};
+use lower_bound::holds_with_more_streams;
+use model::{Labels, Stream, TimeRange};
+use std::sync::Arc;
+use stopped_sources::{CATCH_UP_NS, Feed, LabelValues, RECOVERY_NS_MAX, Stop};
 
 /// Longest part of a selector's range before a stop whose streams are expected to go on.
 const BEFORE_NS_MAX: i64 = HOUR_NS;
@@ -37,14 +42,15 @@ pub(super) struct Silence {
 }
 
 impl Silence {
-    fn new(stop: &Stop, first: &Labels) -> Self {
-        let cause = match stop.lasts() {
-            true => format!("data of this rule is missing, because {stop}"),
-            false => format!("data of this rule is not complete yet, because {stop}"),
-        };
-        // A result has the name of only one of the metrics on which it depends.
-        let names = first.iter().map(|(name, _)| name).filter(|name| *name != METRIC_NAME);
-        Self { cause, streams: LabelValues::of_names(names) }
+    fn new(cause: String, streams: LabelValues, rule: &ParsedRule) -> Self {
+        let mut words = rule.expression.text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+        let mixes_labels =
+            words.any(|word| MIXING_WORDS.iter().any(|mixing| word.eq_ignore_ascii_case(mixing)));
+        let mut streams = if mixes_labels { LabelValues::default() } else { streams };
+        // A result has the name of only one of the metrics on which it depends, and an alert has the labels of its rule.
+        let names = rule.definition.labels.keys().map(String::as_str).chain([METRIC_NAME, ALERT_NAME]);
+        names.for_each(|name| streams.remove(name));
+        Self { cause, streams }
     }
 
     /// The error that freezes the rule.
@@ -52,20 +58,47 @@ impl Silence {
         Error::unavailable(self.cause.clone())
     }
 
-    /// The `results` of `rule` that may begin alerts, because their labels show that no silent stream has a part in them.
+    /// Whether the `labels` of a result or an alert show that no silent stream has a part in it.
+    pub fn spares(&self, labels: &Labels) -> bool {
+        self.streams.excludes(labels)
+    }
+
+    /// The `results` of `rule` that may begin alerts, because the silent streams cannot have caused them.
     ///
     /// # Errors
-    /// [`Silence::error`] if there are none.
-    pub fn unaffected(&self, rule: &ParsedRule, mut results: Vec<ResultSample>) -> Result<Vec<ResultSample>> {
-        let mut words = rule.expression.text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
-        let mixes_labels =
-            words.any(|word| MIXING_WORDS.iter().any(|mixing| word.eq_ignore_ascii_case(mixing)));
-        results.retain(|result| self.streams.excludes(&result.labels));
-        match rule.definition.is_alert() && !mixes_labels && !results.is_empty() {
+    /// [`Silence::error`] if there are none, and none of `alerts` may end.
+    pub fn unaffected(
+        &self,
+        rule: &ParsedRule,
+        mut results: Vec<ResultSample>,
+        alerts: Option<&AlertTracker>,
+    ) -> Result<Vec<ResultSample>> {
+        if !holds_with_more_streams(&rule.expression) {
+            results.retain(|result| self.spares(&result.labels));
+        }
+        let may_end =
+            alerts.into_iter().flat_map(AlertTracker::active).any(|alert| self.spares(&alert.texts.labels));
+        match rule.definition.is_alert() && (may_end || !results.is_empty()) {
             true => Ok(results),
             false => Err(self.error()),
         }
     }
+}
+
+/// The text about `stop` for a rule that has lost a stream.
+fn cause_of(stop: &Stop) -> String {
+    match stop.lasts() {
+        true => format!("data of this rule is missing, because {stop}"),
+        false => format!("data of this rule is not complete yet, because {stop}"),
+    }
+}
+
+/// The labels of the `streams` that `feed` includes; `None` if there are none.
+fn labels_within(feed: &Feed, streams: &[Arc<Stream>]) -> Option<LabelValues> {
+    let mut included = streams.iter().filter(|stream| feed.labels.includes(&stream.labels)).peekable();
+    let mut labels = LabelValues::of_names(included.peek()?.labels.iter().map(|(name, _)| name));
+    included.for_each(|stream| labels.add(&stream.labels));
+    Some(labels)
 }
 
 /// The times that show whether a stop affects a selector.
@@ -116,19 +149,19 @@ impl Comparison {
 impl GroupEvaluator {
     /// Looks for streams of `rule` that stopped sources may have silenced at `data_ns`. It reads nothing unless the rule may read
     /// such a source.
-    pub(super) async fn find_silence(&self, rule: &ParsedRule, data_ns: i64) -> Result<Option<Silence>> {
+    pub(super) async fn find_silence(&self, rule: &ParsedRule, data_ns: i64) -> Option<Silence> {
         let (stops, engines) = (self.environment.stops.get(), &self.environment.engines);
         if stops.is_empty() {
-            return Ok(None);
+            return None;
         }
-        let mut silence = None;
+        let mut found: Option<(String, LabelValues)> = None;
         for mut source in sources(&rule.expression) {
             if source.signal == model::Signal::Span {
                 source.range_ns = Some(self.scope.window_ns);
             }
             for tenant in &self.scope.tenants {
                 // The sources of one node stop together, and share one search.
-                let (mut searched, mut silent) = (None, Vec::new());
+                let (mut searched, mut silent) = (None, Ok(Vec::new()));
                 for stop in stops.iter() {
                     let feed = &stop.source.feed;
                     let comparison =
@@ -140,25 +173,25 @@ impl GroupEvaluator {
                     };
                     if searched.as_ref() != Some(&comparison) {
                         let Comparison { before, expected } = &comparison;
-                        let found =
+                        silent =
                             engines.silent_streams(&self.scope, tenant, &source, *before, expected).await;
-                        silent = found.map_err(|error| {
-                            Error::unavailable(format!(
-                                "data of this rule may be missing, because {stop}; {error}"
-                            ))
-                        })?;
                         searched = Some(comparison);
                     }
-                    for stream in silent.iter().filter(|stream| feed.labels.includes(&stream.labels)) {
-                        silence
-                            .get_or_insert_with(|| Silence::new(stop, &stream.labels))
-                            .streams
-                            .add(&stream.labels);
+                    let (cause, streams) = match &silent {
+                        Ok(silent) => (cause_of(stop), labels_within(feed, silent)),
+                        // The time before the stop may be in a bucket that is down. Then the whole feed counts as silent.
+                        Err(error) => (
+                            format!("data of this rule may be missing, because {stop}; {error}"),
+                            Some(feed.labels.clone()),
+                        ),
+                    };
+                    if let Some(streams) = streams {
+                        found.get_or_insert_with(|| (cause, streams.clone())).1.merge(&streams);
                     }
                 }
             }
         }
-        Ok(silence)
+        found.map(|(cause, streams)| Silence::new(cause, streams, rule))
     }
 }
 

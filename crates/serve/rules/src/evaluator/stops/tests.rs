@@ -80,6 +80,7 @@ impl Scene {
             failure: None,
             since_ns: (START + since) * S,
             earliest_ns: (START + since - 60) * S,
+            has_left: false,
             is_dismissed: false,
             ended_ns: ended.map(|second| (START + second) * S),
         }]);
@@ -147,7 +148,7 @@ async fn alerts_on_live_series_begin_in_time_while_those_on_silent_ones_stand_st
     scene.run(240, &[("2", 0.0)]).await;
     assert_eq!(scene.firing(), "Down2");
     scene.run(600, &[("2", 1.0)]).await;
-    assert_eq!([scene.health(), scene.firing()], ["err err err", "Down2"]);
+    assert_eq!([scene.health(), scene.firing()], ["err err err", ""]);
     // The first alert was pending for 75 seconds before the stop.
     scene.stop(series("instance", &["1"]), 70, Some(605));
     scene.run(645, &[("1", 0.0), ("2", 1.0)]).await;
@@ -186,4 +187,17 @@ async fn a_range_waits_until_the_gap_has_left_it_or_is_filled() {
         scene.run(1230, &[("1", 1.0)]).await;
         assert_eq!([scene.health(), scene.firing()], ["ok", ""]);
     }
+}
+
+#[tokio::test]
+async fn short_failures_of_a_live_target_do_not_add_up_and_a_count_of_failures_fires() {
+    let mut scene =
+        Scene::new("{alert: Down, expr: up == 0, for: 1m}, {alert: Some, expr: count(up == 0) > 0}");
+    scene.run(60, &[("1", 1.0), ("2", 1.0)]).await;
+    scene.stop(series("instance", &["1"]), 70, None);
+    for round in 1..=4 {
+        scene.run(60 * round + 30, &[("2", 1.0)]).await;
+        scene.run(60 * round + 60, &[("2", 0.0)]).await;
+    }
+    assert_eq!([scene.health(), scene.firing()], ["err err", "Some"]);
 }
