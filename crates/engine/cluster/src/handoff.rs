@@ -136,12 +136,16 @@ impl Handoff {
     }
 
     /// Whether a starting node should wait before it serves clients, so that whoever replaces nodes one after
-    /// the other waits for each. Nothing is repaired while the bucket is unavailable, so then only a node
+    /// the other waits for each. Repairs wait while the bucket is unavailable for all or for an ingester, so then only a node
     /// waits whose earlier disk is missing.
     pub fn delays_readiness(&self) -> bool {
         let view = self.members.view();
         let is_replaced = view.missing_disks().iter().any(|disk| view.is_own(&disk.node));
-        self.health.borrow().is_changing() && (is_replaced || self.list.bucket().outage().is_none())
+        let lacks_bucket = self.list.bucket().outage().is_some()
+            || view
+                .ingesters()
+                .any(|status| status.is_healthy && status.member.is_unfit_by(crate::fitness::BUCKET));
+        self.health.borrow().is_changing() && (is_replaced || !lacks_bucket)
     }
 
     /// Looks after the rows of all nodes. Runs until it is dropped.

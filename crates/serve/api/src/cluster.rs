@@ -250,6 +250,18 @@ pub fn on_role<S: Clone + Send + Sync + 'static>(
     }
 }
 
+/// Lets a fit member answer requests to `endpoints`, which every role has, while this process is unfit. It may not know of revoked
+/// tokens or changed documents then.
+pub fn on_fit_node<S: Clone + Send + Sync + 'static>(
+    cluster: &Arc<dyn Cluster>,
+    endpoints: Router<S>,
+) -> Router<S> {
+    match cluster.is_alone() {
+        true => endpoints,
+        false => endpoints.route_layer(from_fn_with_state(cluster.clone(), forward_if_unfit)),
+    }
+}
+
 /// Whether this process answers `request`, which is about `work`. Otherwise its owner among the members with `role` does.
 pub fn is_answered_here(cluster: &dyn Cluster, role: Role, work: &str, request: &Request) -> bool {
     cluster.is_alone() || request.headers().contains_key(&FOR_OWNER) || cluster.owns(role, work)
@@ -264,6 +276,13 @@ pub async fn ask_owner(cluster: &dyn Cluster, role: Role, work: String, mut requ
     match restore(&mut request, role) {
         None => cluster.forward_to_owner(role, work, request).await,
         Some(refusal) => refusal,
+    }
+}
+
+async fn forward_if_unfit(State(cluster): State<Arc<dyn Cluster>>, request: Request, next: Next) -> Response {
+    match Role::ALL.iter().find(|role| cluster.has_withdrawn(**role)) {
+        Some(role) => forward(State((cluster, *role)), request, next).await,
+        None => next.run(request).await,
     }
 }
 

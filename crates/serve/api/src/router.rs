@@ -24,7 +24,7 @@ use crate::alerts::{
     silences,
 };
 use crate::audit_middleware::DataRead;
-use crate::cluster::on_role;
+use crate::cluster::{on_fit_node, on_role};
 use crate::context::Context;
 use crate::error::HttpError;
 use crate::incident_export;
@@ -679,8 +679,9 @@ fn tables(context: &Context) -> (Table, Table) {
         .merge(of_role(Role::Ruler, ruler_endpoints(context, &queue)))
         .merge(log_pushes::endpoints(context))
         .merge(pushgateway::endpoints(context))
-        .merge(web_endpoints())
-        .merge(grafana_endpoints())
+        .merge(
+            web_endpoints().merge(grafana_endpoints()).map(|router| on_fit_node(context.cluster(), router)),
+        )
         .merge(sign_in::endpoints())
         .merge(ring_endpoints())
         .merge(admin_endpoints());

@@ -1,14 +1,14 @@
 //! Decides whether this node alone cannot use the bucket.
 //!
 //! The node and a peer probe in turns. An outage for all cannot put a success of the peer between two failures of the node: at its
-//! beginning the peer fails too, and at its end the node succeeds too. So no clocks are compared, and no proof is ever old.
+//! beginning the peer fails too, and at its end the node succeeds too. Only the order of the probes matters, so no times are compared.
 
 use base::unit::SECOND_NS;
 
 /// Successes of peers in a row, each between two own failures, that make a node unfit. One may be chance, if the bucket fails now and
 /// then for all.
 const PROOFS_MIN: u32 = 2;
-/// Time for which all probes of an unfit node must succeed. It reads the documents that it has missed meanwhile.
+/// Time from the first success of an unfit node in which it must not fail while a peer succeeds. It reads the documents that it has missed meanwhile.
 const RECOVERY_NS: i64 = 15 * SECOND_NS;
 
 /// The results of the probes so far.
@@ -27,6 +27,11 @@ impl Default for BucketTrial {
 }
 
 impl BucketTrial {
+    /// The state of a node that `failure` has made unfit.
+    pub fn failed(failure: String) -> Self {
+        Self::Unfit { failure, works_since_ns: None }
+    }
+
     /// The failure that has made this node unfit, if it is.
     pub fn failure(&self) -> Option<&str> {
         match self {
@@ -47,15 +52,23 @@ impl BucketTrial {
 
     /// Notes that a probe of this node has failed.
     pub fn note_failure(&mut self, failure: String) {
-        if !matches!(self, Self::Fit { proofs } if *proofs < PROOFS_MIN) {
-            *self = Self::Unfit { failure, works_since_ns: None };
+        match self {
+            Self::Fit { proofs } if *proofs < PROOFS_MIN => {}
+            Self::Fit { .. } => *self = Self::failed(failure),
+            Self::Unfit { failure: known, .. } => *known = failure,
         }
+    }
+
+    /// Whether a probe of a peer could change anything after a failure of this node.
+    pub fn needs_peer(&self) -> bool {
+        !matches!(self, Self::Unfit { works_since_ns: None, .. })
     }
 
     /// Notes the result of a probe that a peer has made after the last own failure.
     pub fn note_peer(&mut self, has_succeeded: bool) {
-        if let Self::Fit { proofs } = self {
-            *proofs = if has_succeeded { *proofs + 1 } else { 0 };
+        match self {
+            Self::Fit { proofs } => *proofs = if has_succeeded { *proofs + 1 } else { 0 },
+            Self::Unfit { works_since_ns, .. } => *works_since_ns = works_since_ns.filter(|_| !has_succeeded),
         }
     }
 }

@@ -43,7 +43,7 @@ impl ClockVote {
                 && ahead_ns.saturating_add(step_ns).saturating_abs() <= TOLERANCE_NS
         };
         let abandoned_ns = dissenting.iter().copied().find(agreed_before_step);
-        // A tie acquits nobody: the majority may just have lost a node.
+        // After a tie, a wrong clock still counts as wrong: the majority may just have lost a node.
         self.is_wrong |= rivals.len() > own_votes || abandoned_ns.is_some();
         self.is_wrong.then(|| abandoned_ns.unwrap_or(rivals[rivals.len() / 2]).saturating_neg())
     }

@@ -63,7 +63,8 @@ fn only_successes_of_peers_between_own_failures_count() {
         ("this node alone", "f+f+f", true),
         ("an outage for all follows", "f+f+f-f-f", true),
         ("a short recovery", "f+f+fs..s", true),
-        ("an interrupted recovery", "f+f+fs..fs..s", true),
+        ("an interrupted recovery", "f+f+fs..f+s..s", true),
+        ("a recovery while the bucket fails now and then for all", "f+f+fs..f-s..s", false),
         ("a recovery", "f+f+fs...s", false),
     ] {
         let (mut trial, mut now_ns) = (BucketTrial::default(), 0);

@@ -1,7 +1,8 @@
-//! Probes of the bucket by this node and its peers, for a [`BucketTrial`](crate::fitness::BucketTrial). There are none while all
+//! Probes of the bucket by this node and its peers, for a [`BucketTrial`]. There are none while all
 //! requests of this node succeed.
 
 use super::{Gossip, Message};
+use crate::fitness::BucketTrial;
 use crate::member::Role;
 use bucket::Access;
 use rand::seq::IteratorRandom as _;
@@ -34,13 +35,26 @@ impl Gossip {
                 Ok(()) => trial.note_success(now_ns),
                 Err(failure) => trial.note_failure(failure.to_string()),
             });
-            if let Some(access) = failed.filter(|_| has_failed && !is_unfit) {
+            if let Some(access) =
+                failed.filter(|_| has_failed && self.members.bucket_trial(|trial| trial.needs_peer()))
+            {
                 let has_succeeded = self.ask_for_probe(access).await;
                 self.members.bucket_trial(|trial| trial.note_peer(has_succeeded));
                 if !has_succeeded {
                     sleep(OUTAGE_PAUSE).await;
                 }
             }
+        }
+    }
+
+    /// Judges a starting node that could not read the bucket. One success of a peer suffices, because the node may have been unfit
+    /// before its restart, and must not take work or clients meanwhile.
+    pub(super) async fn judge_start_without_bucket(&self) {
+        if self.ask_for_probe(Access::Read).await
+            && let Err(failure) = self.bucket.try_access(Access::Read, OWN_TIMEOUT).await
+        {
+            self.members.bucket_trial(|trial| *trial = BucketTrial::failed(failure.to_string()));
+            self.members.judge_fitness();
         }
     }
 

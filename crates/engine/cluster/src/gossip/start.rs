@@ -39,6 +39,7 @@ impl Gossip {
             let resolved = self.wait_for_list().await?;
             let others = self.look_for_others(&resolved, has_bucket).await?;
             if !has_bucket {
+                self.judge_start_without_bucket().await;
                 return Ok(());
             }
             self.refuse_second_cluster(&resolved).await?;

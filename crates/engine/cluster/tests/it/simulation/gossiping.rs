@@ -32,7 +32,7 @@ pub fn address(number: usize) -> String {
 }
 
 impl Gossiping {
-    /// Looks for the other nodes at the first `count` addresses.
+    /// Looks for the other nodes at the first `count` addresses. `bucket` is the connection of this node.
     ///
     /// # Errors
     /// The refusal of the other nodes.
@@ -40,10 +40,10 @@ impl Gossiping {
         own: Member,
         count: usize,
         network: &MemoryNetwork,
-        bucket: &Bucket,
+        bucket: Bucket,
         clock: &Clock,
     ) -> Result<Self> {
-        let (bucket, own_address) = (bucket.reconnect(), own.address.clone());
+        let own_address = own.address.clone();
         bucket.set_clock(clock.clone());
         let join = JoinAddresses::new(&Vec::from_iter((0..count).map(address)), &own.name, &bucket)?;
         let (members, identity) = (Members::new(own, clock.clone()), Identity::new(&bucket, ""));

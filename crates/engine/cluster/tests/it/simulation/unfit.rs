@@ -80,8 +80,9 @@ impl Deployment {
         let machine = &mut self.machines[number];
         let own = Member::new(&format!("node-{number}"), &address(number), machine.roles.clone());
         let own = Member { incarnation: self.starts, ..own };
-        let mut node =
-            Gossiping::join(own, count, &self.network, &self.bucket, &machine.clock).await.unwrap();
+        let bucket = self.bucket.reconnect();
+        bucket.set_connection(machine.connection);
+        let mut node = Gossiping::join(own, count, &self.network, bucket, &machine.clock).await.unwrap();
         node.activate().await;
         node.spawn(poll(node.bucket.clone()));
         machine.process = Some(node);
@@ -127,7 +128,7 @@ impl Deployment {
         let one = self.random.below(all.end as u64) as usize;
         let ahead_ns = STEPS_NS[self.random.below(STEPS_NS.len() as u64) as usize];
         let connection = [Connection::Refuses, Connection::Hangs][self.random.below(2) as usize];
-        match self.random.below(6) {
+        match self.random.below(7) {
             0 => {
                 self.told.push(format!("the clock of node {one} steps by {ahead_ns} ns"));
                 self.set_clock(one, ahead_ns);
@@ -155,6 +156,13 @@ impl Deployment {
                     let duration = Duration::from_secs(3 + self.random.below(15));
                     self.pass(duration, |deployment| deployment.check_unchanged(&before)).await?;
                 }
+            }
+            5 => {
+                self.told.push(format!("node {one} starts while the bucket {connection:?} for it"));
+                self.kill(one);
+                self.set_connection(one, connection);
+                self.start_node(one).await;
+                self.check_gives_way(one)?;
             }
             _ => {
                 self.told.push("all nodes that are only distributors stop, or else one node".to_owned());
@@ -212,6 +220,19 @@ impl Deployment {
             }
         }
         Ok(())
+    }
+
+    /// Checks that the unfit node `number` owns no work that a fit node could do.
+    fn check_gives_way(&self, number: usize) -> Result<(), String> {
+        let has_fit_node = |role| !self.running_with(role, |other| self.is_fit(other)).is_empty();
+        match self
+            .ownership()
+            .iter()
+            .find(|(role, _, owners)| owners.contains(&number) && has_fit_node(*role))
+        {
+            Some((role, work, _)) => Err(format!("node {number} takes the work {work} of {role:?}")),
+            None => Ok(()),
+        }
     }
 
     fn check_unchanged(&self, before: &Ownership) -> Result<(), String> {

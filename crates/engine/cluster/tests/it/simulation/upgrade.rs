@@ -97,7 +97,8 @@ impl Deployment {
         let own = Member::new(&format!("node-{number}"), &address(number), Role::ALL.to_vec());
         let own = Member { incarnation: self.starts, format: Some(record), ..own };
         let started = async {
-            let mut node = Gossiping::join(own, NODES, &self.network, &self.bucket, &self.clock).await?;
+            let mut node =
+                Gossiping::join(own, NODES, &self.network, self.bucket.reconnect(), &self.clock).await?;
             let (directory, registry) = (self.directories[number].path(), Registry::default());
             let traces = DiskTraces::default();
             let format =
@@ -105,7 +106,7 @@ impl Deployment {
             let followed = format.clone();
             node.spawn(async move { drop(followed.run().await) });
             node.activate().await;
-            base::Result::Ok(Process { reads, format, _gossiping: node })
+            Ok::<_, base::Error>(Process { reads, format, _gossiping: node })
         };
         match started.await {
             Ok(process) => self.processes[number] = Some(process),
