@@ -50,10 +50,9 @@ impl Gossip {
     /// Judges a starting node that could not read the bucket. One success of a peer suffices, because the node may have been unfit
     /// before its restart, and must not take work or clients meanwhile.
     pub(super) async fn judge_start_without_bucket(&self) {
-        if self.ask_for_probe(Access::Read).await
-            && let Err(failure) = self.bucket.try_access(Access::Read, OWN_TIMEOUT).await
-        {
-            self.members.bucket_trial(|trial| *trial = BucketTrial::failed(failure.to_string()));
+        if self.ask_for_probe(Access::Read).await {
+            let failure = "its first request has failed".to_owned();
+            self.members.bucket_trial(|trial| *trial = BucketTrial::failed(failure));
             self.members.judge_fitness();
         }
     }

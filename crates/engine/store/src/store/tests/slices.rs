@@ -165,12 +165,17 @@ async fn flushes_and_compactions_of_both_layouts_keep_the_rows_of_a_naive_store(
         let (mut setup, mut random) = (TestSetup::new(), StdRng::seed_from_u64(seed));
         setup.config.tuning.block_bytes = ByteSize(if seed % 2 == 0 { 128 << 20 } else { 5 << 20 });
         let (store, twin) = (open(&setup).await, MemoryStore::default());
+        let mut has_slices = false;
         for _ in 0..6 {
             let first = random.random_range(100..400);
             let batch = batch_of(first..first + random.random_range(1..140), random.random_range(0..2));
-            setup.bucket.set_format_version(1 + u32::from(random.random_bool(0.7)), "");
+            let writes_slices = random.random_bool(0.7);
+            setup.bucket.set_format_version(1 + u32::from(writes_slices), "");
             twin.append(batch.clone()).await.unwrap();
             flush(&store, batch).await;
+            // Compactions never meet a block above the version.
+            has_slices |= writes_slices;
+            setup.bucket.set_format_version(1 + u32::from(has_slices), "");
             if random.random_bool(0.4) {
                 store.compact().await.unwrap();
             }
