@@ -23,7 +23,7 @@ pub async fn backup(options: BackupOptions) -> Result<()> {
     storage.check_mount().await.context("nothing was copied")?;
     let (folder, tenant) = (store::folder_bucket(&options.folder)?, tenant(&options)?);
     copy_version(&storage, &folder, false).await?;
-    let (blocks, losses) = copy(&storage, &folder, tenant.as_ref(), Damaged::Skip).await?;
+    let (blocks, losses) = copy(&storage, &folder, tenant.as_ref(), DamagePolicy::Skip).await?;
     let documents = documents::backup(&storage, &folder, tenant.as_ref()).await?;
     // The version may have risen during the copy.
     copy_version(&storage, &folder, false).await?;
@@ -83,7 +83,7 @@ pub async fn restore(options: BackupOptions) -> Result<()> {
     // Requests to delete rows come first, so that nobody sees these rows, and again at the end, since a server may have
     // finished them before the last block arrived.
     documents::restore_deletes(&folder, &storage, tenant.as_ref()).await?;
-    let (blocks, losses) = copy(&folder, &storage, tenant.as_ref(), Damaged::Copy).await?;
+    let (blocks, losses) = copy(&folder, &storage, tenant.as_ref(), DamagePolicy::Copy).await?;
     documents::restore_deletes(&folder, &storage, tenant.as_ref()).await?;
     // Rules come last, and rulers read the catalogues before they start new ones. So no rule misses rows of the backup.
     let documents = documents::restore(&folder, &storage, tenant.as_ref()).await?;
@@ -114,9 +114,9 @@ fn tenant(options: &BackupOptions) -> Result<Option<Tenant>> {
     Ok(options.tenant.as_deref().map(Tenant::new).transpose()?)
 }
 
-/// What a copy does with blocks whose content differs from their hash. They count as losses in both cases.
+/// The treatment of blocks whose content differs from their hash. They count as losses in both cases.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Damaged {
+enum DamagePolicy {
     Skip,
     Copy,
 }
@@ -126,7 +126,7 @@ async fn copy(
     from: &Bucket,
     to: &Bucket,
     tenant: Option<&Tenant>,
-    damaged: Damaged,
+    damage: DamagePolicy,
 ) -> Result<(CopyStats, Vec<String>)> {
     let (mut sum, mut losses) = (CopyStats::default(), Vec::new());
     for signal in Signal::ALL {
@@ -139,7 +139,7 @@ async fn copy(
         while copy.missing_range().is_some() {
             copy.copy_next(&mut on_progress).await?;
         }
-        if damaged == Damaged::Copy {
+        if damage == DamagePolicy::Copy {
             copy.copy_damaged().await?;
         }
         losses.extend(copy.check_complete().err().map(|error| error.to_string()));

@@ -113,7 +113,7 @@ pub fn copy_version<'a>(from: &'a Bucket, to: &'a Bucket, is_storage: bool) -> B
 /// of that release. So an empty storage gets the newest version, and one with a version accepts only the formats that it allows.
 ///
 /// # Errors
-/// Those of [`copy_version`].
+/// The errors of [`copy_version`].
 pub fn prepare_restore<'a>(
     backup: &'a Bucket,
     storage: &'a Bucket,
