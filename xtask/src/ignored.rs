@@ -44,6 +44,7 @@ const NEEDS: &[(&str, When)] = &[
     ("a control group of 1 GB", When::ByHand),
     ("an optimised program in TREFOIL_BINARY", When::ByHand),
     ("the program of a new release", When::ByHand),
+    ("the programs of earlier releases", When::ByHand),
     ("three nodes of Apache Kafka", When::ByHand),
     ("a long run: cargo x kafka", When::ByHand),
     ("a long run: cargo x chaos --replace", When::ByHand),
