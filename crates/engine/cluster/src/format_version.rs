@@ -91,7 +91,7 @@ struct State {
     stored: Option<u32>,
     /// The version in force while none is known to be stored.
     inferred: u32,
-    /// As in [`Evidence::disk`].
+    /// The version that the data directory shows; `None` if it is new.
     disk: Option<u32>,
     wait: Wait,
     /// Monotonic time up to which `wait` is counted.
