@@ -26,7 +26,9 @@ Below 4 GiB, a larger share would leave no room for the caches and the rows of a
 
 {{- /*
 Limits of a tenant that follow the memory of one pod that stores data. They do not grow with the number of pods: the others take
-over the series of a pod that is down, and scaling must not restart them. A limit is never set below the program's default.
+over the series of a pod that is down, and scaling must not restart them. A limit is never set below the program's lowest default.
+The program derives the first four limits in the same way (`config::DerivedLimit`), but knows neither the memory of another role, nor
+the request of a pod without a limit, nor the tenant of the agents.
 */}}
 {{- define "trefoil.limits" -}}
 {{- $resources := include "trefoil.storeResources" . | fromYaml }}
@@ -42,8 +44,6 @@ over the series of a pod that is down, and scaling must not restart them. A limi
 
 {{- define "trefoil.limitTable" -}}
 max_global_series_per_user: {perGiB: {{ if include "trefoil.headMemory" . }}200000{{ else }}125000{{ end }}, default: 150000}
-# A query can count all series, with the reserve of a fifth.
-cardinality_limit: {perGiB: 300000, default: 150000}
 max_global_streams_per_user: {perGiB: 25000, default: 5000}
 ingestion_rate_mb: {perGiB: 8, default: 4}
 ingestion_burst_size_mb: {perGiB: 16, default: 6}

@@ -59,7 +59,6 @@ data:
       wal:
         flush_on_shutdown: true
     limits_config:
-      cardinality_limit: 1200000
       ingestion_burst_size_mb: 64
       ingestion_rate_mb: 32
       max_global_series_per_user: 500000
@@ -165,7 +164,7 @@ spec:
         app.kubernetes.io/version: 0.1.0
         app.kubernetes.io/component: trefoil
       annotations:
-        checksum/config: bfc2d198eb52d4f18e85e39a04ed26c717a66ff6a8bb2ce1448ea11f462cf456
+        checksum/config: 15fb5c697735afca69d1fae62da9107e7361d4e376b6aa56d3c54883326622a3
     spec:
       serviceAccountName: trefoil
       automountServiceAccountToken: false

@@ -49,7 +49,6 @@ data:
     common:
       path_prefix: /data
     limits_config:
-      cardinality_limit: 1200000
       ingestion_burst_size_mb: 64
       ingestion_rate_mb: 32
       max_global_series_per_user: 500000
@@ -143,7 +142,7 @@ spec:
         app.kubernetes.io/version: 0.1.0
         app.kubernetes.io/component: trefoil
       annotations:
-        checksum/config: 345ae9f12e39c17cf5f5d5ee52d5638a615a0c317b2d3bbd9e27f2e18c5b30a7
+        checksum/config: 94d1c999249ab794b0e02aa68e8dd9d26be2282e59ffb7fa680874ede4145e2d
     spec:
       serviceAccountName: trefoil
       automountServiceAccountToken: false
