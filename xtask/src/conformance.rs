@@ -70,6 +70,8 @@ fn server(program: &Path, recordings: &Path, data: &Path, port: u16) -> Command 
     server
         .arg(format!("-config.file={}", recordings.join("loki-reference.yaml").display()))
         .args(["-config.expand-env=true", "-server.otlp-http-port=0", "-server.otlp-grpc-port=0"])
+        // Loki's default, which its errors quote.
+        .arg("-store.max-query-length=721h")
         .env("CONF_HTTP_PORT", port.to_string())
         .env("CONF_GRPC_PORT", "0")
         .env("CONF_DATA_DIR", data)

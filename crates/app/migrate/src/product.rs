@@ -15,7 +15,7 @@ pub(crate) use prometheus::lift_limits as lift_prometheus_limits;
 pub use prometheus::{DATA_DIRECTORY as PROMETHEUS_DATA_DIRECTORY, keep_by_size_only, named_file};
 
 use crate::aliases;
-use crate::effect::{KeyEffect, ignored};
+use crate::effect::{Effects, KeyEffect, ignored};
 use crate::protective;
 use crate::review::Review;
 use crate::storage::puts_bucket_into_host;
@@ -29,6 +29,18 @@ use std::sync::{LazyLock, OnceLock};
 
 /// Effect of a key that nobody has.
 pub const UNKNOWN: KeyEffect = ignored("unknown key; see `trefoil config --reference`");
+
+/// Effect of the keys for the length of a tenant's queue of queries.
+const FIXED_QUEUE: KeyEffect =
+    ignored("2,048 queries of a tenant can wait; querier.max_concurrent limits those that run");
+
+/// A limit that is read, but does not do what its name promises, and its effect.
+const CARDINALITY_LIMIT: (&str, KeyEffect) = (
+    "limits_config.cardinality_limit",
+    ignored(
+        "it limits only the series of a metric in findings; max_query_memory and max_fetched_series_per_query limit queries",
+    ),
+);
 
 /// Product that a configuration file is written for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -158,8 +170,39 @@ pub(crate) fn translate_with_flags(product: Product, file: &Value, flags: &Value
         Product::Prometheus => prometheus::complete(file, &mut translation.file),
         Product::Alertmanager => {}
     }
+    replace_effect(&mut translation.effects, CARDINALITY_LIMIT);
     translation.effects.splice(..0, of_aliases);
     translation
+}
+
+/// Gives `effect` to the keys that are read as `target`.
+fn replace_effect(effects: &mut Effects, (target, effect): (&str, KeyEffect)) {
+    for (path, replaced) in effects {
+        let is_target = match &*replaced {
+            KeyEffect::Used => path == target,
+            KeyEffect::UsedAs(key) => key == target,
+            _ => false,
+        };
+        if is_target {
+            replaced.clone_from(&effect);
+        }
+    }
+}
+
+/// Adds the defaults of `product` that allow more than Trefoil's. `file` has Trefoil's keys, with those of flags. Loki has no such
+/// default, and the translation of Prometheus' files already has them.
+pub(crate) fn keep_higher_limits(product: Product, file: &mut Value) {
+    match product {
+        Product::Mimir => tree::set_default(file, "limits_config.query_timeout", "2m".into()),
+        Product::Tempo => {
+            tree::set_default(file, "limits_config.max_query_series", 0.into());
+            // No memory budget bounds span metrics, so without a limit one of several tenants could take the whole server.
+            if !tree::is_true(file, "auth_enabled") {
+                tree::set_default(file, "limits_config.metrics_generator_max_active_series", 0.into());
+            }
+        }
+        Product::Trefoil | Product::Loki | Product::Prometheus | Product::Alertmanager => {}
+    }
 }
 
 /// Translates limits of a tenant in a runtime file. Tempo groups them, as in `ingestion: {rate_limit_bytes: 1}`.
@@ -170,6 +213,7 @@ pub fn translate_limits(limits: &Value) -> Translation {
     let mut translation = walk
         .translate_with(limits, &|path, value, effect| LIMITS_REVIEW.key(path, value, effect, &Value::Null));
     LIMITS_REVIEW.refuse_nulls(&mut translation.effects, &[]);
+    replace_effect(&mut translation.effects, CARDINALITY_LIMIT);
     translation.file = tree::take(&mut translation.file, "limits_config").unwrap_or_else(tree::empty);
     translation
 }

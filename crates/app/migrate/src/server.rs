@@ -7,7 +7,7 @@ use crate::{
     access_values, limits, public, read_yaml, review, scraping, storage, tree, variables, web_config,
 };
 use anyhow::{Result, bail};
-use config::Config;
+use config::{Config, DerivedLimit};
 use serde_json::Value;
 use std::path::Path;
 
@@ -22,6 +22,8 @@ pub struct LoadedConfig {
     pub product: Product,
     /// Keys without effect, each with the reason.
     pub warnings: Vec<String>,
+    /// Limits that no source sets, and that follow the memory.
+    pub derived_limits: Vec<DerivedLimit>,
 }
 
 /// Places of a server's settings. Later ones win.
@@ -35,6 +37,8 @@ pub struct Sources<'a> {
     pub set: &'a [String],
     /// Pairs `KEY=VALUE` that flags of other products stand for.
     pub flags: &'a [String],
+    /// Memory of the container or host, from which defaults of limits are derived. With 0 they have their lowest values.
+    pub available_bytes: u64,
 }
 
 /// Loads the configuration that `sources` have.
@@ -63,6 +67,7 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
         // Loki keeps tenants apart unless its file says otherwise.
         tree::set_default(&mut file, "auth_enabled", true.into());
     }
+    product::keep_higher_limits(product, &mut file);
     scraping::prepare(&mut file)?;
     // All keys are those of Trefoil now.
     let translation = product::translate_with_flags(Product::Trefoil, &file, &flags);
@@ -70,6 +75,7 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     check_users(&file)?;
     access_values::check(&file)?;
     warnings.extend(effect::warnings(&translation.effects));
+    let set_limits = tree::at(&translation.file, "limits_config").cloned().unwrap_or_default();
     let mut config = Config::from_value(translation.file).map_err(|error| {
         let meant = review::suggestion_for(error.message());
         // The error begins with the path of the key and contains the value.
@@ -77,6 +83,8 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
         let hint = variables::hint(&error, sources.expand_env);
         anyhow::anyhow!("invalid configuration: {}{meant}{hint}", public::value_error(&error))
     })?;
+    let derived_limits =
+        config.derive_limits(sources.available_bytes, &|name| tree::at(&set_limits, name).is_some());
     storage::apply(&mut config, &file)?;
     close_replaced_ports(&mut config, &file);
     let dropped = sources.flags.iter().filter_map(|pair| pair.strip_prefix(DROP_LABEL_FLAG));
@@ -91,7 +99,7 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     // Passwords protect nothing unless every request needs one or a token.
     config.trefoil.require_token |=
         !config.trefoil.basic_auth_users.is_empty() || config.trefoil.sign_in.is_enabled();
-    Ok(LoadedConfig { config, product, warnings })
+    Ok(LoadedConfig { config, product, warnings, derived_limits })
 }
 
 /// Rejects a user without a password. After a typing error, the password is a part of the name, which later errors would quote.
@@ -164,5 +172,7 @@ fn read_translated(path: &Path, expand_env: bool) -> Result<(Product, Value, Vec
     Ok((product, translation.file, effect::warnings(&translation.effects)))
 }
 
+#[cfg(test)]
+mod limit_tests;
 #[cfg(test)]
 mod tests;

@@ -36,6 +36,7 @@ impl ConfigSource {
             expand_env: self.expand_env,
             set: &self.set,
             flags: &self.loki_flags,
+            available_bytes: base::memory::available_bytes(),
         })?;
         let config = &mut loaded.config;
         // These errors may quote a URL with its password.

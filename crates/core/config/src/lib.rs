@@ -28,6 +28,7 @@
 //! | `overrides.rs` | limits that differ for one tenant; the crate `limits` declares `limits_config` |
 //! | `masked.rs` | URLs, parameters and labels without their secrets |
 //! | `memory.rs` | sizes that follow the memory of the container |
+//! | `derived_limits.rs` | defaults of limits that follow that memory |
 //! | `yaml.rs` | YAML whose scalars get the type that is declared for them |
 //! | `keys.rs` | the tree from which translations take keys, and which names those that are left |
 //! | `conversions.rs` | large sections from and to trees of YAML |
@@ -42,6 +43,7 @@ pub mod client;
 pub mod cloud;
 pub mod cluster;
 mod conversions;
+mod derived_limits;
 pub mod discovery;
 pub mod export;
 pub mod headers;
@@ -69,6 +71,7 @@ mod tuning;
 pub mod yaml;
 
 pub use cluster::Role;
+pub use derived_limits::DerivedLimit;
 pub use limits::{Limits, Networks};
 pub use local::LocalPath;
 pub use memory::MemoryPlan;

@@ -47,7 +47,7 @@ impl Config {
 
 impl MemoryPlan {
     /// Takes the sizes that `config` sets, and shares of `available_bytes` for the others.
-    fn new(config: &Config, available_bytes: u64) -> Self {
+    pub(crate) fn new(config: &Config, available_bytes: u64) -> Self {
         let or_default = |bytes: u64, default_bytes: u64| if bytes == 0 { default_bytes } else { bytes };
         let (quarter, settings) = (available_bytes / 4, &config.trefoil);
         let head_bytes = or_default(settings.head_memory.0, quarter.min(HEAD_BYTES_MAX));

@@ -382,7 +382,8 @@ settings! {
         /// Maximum time between acknowledgement and sync with `wal_sync: interval`.
         wal_sync_interval: Period = Period(200_000_000),
         /// Maximum memory for unflushed data of all tenants and signals. At the limit pushes wait, and after a few seconds are rejected
-        /// with status 503. 0 means a quarter of the memory of the container or host, but at most 3 GB.
+        /// with status 503. 0 means a quarter of the memory of the container or host, but at most 3 GB. The default limits on series,
+        /// streams and ingestion rates grow with it.
         head_memory: ByteSize = ByteSize(0),
         /// Size at which a tenant's data in memory is flushed to a block, for each signal separately. 0 means a quarter of `head_memory`
         /// for logs and traces, but at most 128 MB, and a third of `head_memory` for metrics, because active series take memory again after

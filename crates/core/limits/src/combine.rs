@@ -9,6 +9,7 @@ use base::unit::ByteSize;
 /// | word | value |
 /// |---|---|
 /// | `smallest` | the smallest; 0 means no limit |
+/// | `lowest` | the smallest, also if it is 0 |
 /// | `longest` | the longest; 0 means never |
 /// | `largest` | the largest |
 /// | `every` | `true` if all tenants have it |
@@ -62,6 +63,10 @@ pub(super) use limits;
 pub fn smallest<T: Ord + Default + Copy>(a: &T, b: &T) -> T {
     let none = T::default();
     if *a == none || (*b != none && b < a) { *b } else { *a }
+}
+
+pub fn lowest<T: Ord + Copy>(a: &T, b: &T) -> T {
+    *a.min(b)
 }
 
 pub fn longest<T: Ord + Default + Copy>(a: &T, b: &T) -> T {

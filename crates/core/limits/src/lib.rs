@@ -1,5 +1,6 @@
-//! Limits of a tenant. Names, units and defaults are those of Loki's `limits_config`; limits of metrics have
-//! Mimir's names, limits of traces Tempo's.
+//! Limits of a tenant. Names and units are those of Loki's `limits_config`; limits of metrics have Mimir's names, limits of
+//! traces Tempo's. For limits that grow with the memory of the server, the default here is the lowest; `config::DerivedLimit` has the
+//! formula.
 
 mod combine;
 mod networks;
@@ -16,6 +17,10 @@ use combine::limits;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+/// Default of the longest time ranges of queries: two years with a leap day, and a day for their alignment to steps. Memory budgets and
+/// timeouts bound the work of a query, so this only rejects mistakes, such as a start in 1970.
+const QUERY_RANGE_MAX: Period = Period(732 * DAY_NS);
+
 fn strings(items: &[&str]) -> Vec<String> {
     items.iter().map(|item| (*item).to_owned()).collect()
 }
@@ -26,21 +31,22 @@ limits! {
         /// `global`: rate limits are divided equally among the distributors of a cluster. `local`: each distributor allows the whole rate.
         ingestion_rate_strategy: String = "global".to_owned() => first,
         /// Maximum log data that a tenant can push per second, in MB. Beyond it pushes are rejected with status 429.
+        /// The default grows with `trefoil.head_memory`.
         ingestion_rate_mb: f64 = 4.0 => first shared_rate,
-        /// Maximum log data that a tenant can push in a burst, in MB.
+        /// Maximum log data that a tenant can push in a burst, in MB. The default grows with `trefoil.head_memory`.
         ingestion_burst_size_mb: f64 = 6.0 => first,
         /// Maximum data that one log stream can receive per second.
         per_stream_rate_limit: ByteSize = ByteSize(3 << 20) => first,
         /// Maximum data that one log stream can receive in a burst.
         per_stream_rate_limit_burst: ByteSize = ByteSize(15 << 20) => first,
         /// Maximum number of active log streams of a tenant (cardinality); 0 disables the limit. A further 20 % is reserved for sources
-        /// with few streams.
+        /// with few streams. The default grows with `trefoil.head_memory`.
         max_global_streams_per_user: u64 = 5000 => first,
         /// Maximum number of active log streams of a tenant on one server; 0 disables the limit. The smaller of
         /// the two limits applies.
         max_streams_per_user: u64 = 0 => first,
         /// Maximum number of active metric series of a tenant (cardinality); 0 disables the limit. A further 20 % is reserved for metrics
-        /// with few series.
+        /// with few series. The default grows with `trefoil.head_memory`.
         max_global_series_per_user: u64 = 150_000 => first,
         /// Maximum number of active series with the same metric name; 0 disables the limit.
         max_global_series_per_metric: u64 = 0 => first,
@@ -174,9 +180,9 @@ limits! {
         /// Limits of each ingestion policy, in place of the tenant's: `ingestion_rate_mb`, `ingestion_burst_size_mb`,
         /// `max_global_streams_per_user`, `max_streams_per_user`, `per_stream_rate_limit` and `per_stream_rate_limit_burst`.
         policy_override_limits: BTreeMap<String, PolicyLimits> = BTreeMap::new() => first shared_rate,
-        /// Maximum span data that a tenant can push per second; 0 disables the limit.
+        /// Maximum span data that a tenant can push per second; 0 disables the limit. The default grows with `trefoil.head_memory`.
         ingestion_rate_limit_bytes: ByteSize = ByteSize(30_000_000) => first shared_rate,
-        /// Maximum span data that a tenant can push in a burst.
+        /// Maximum span data that a tenant can push in a burst. The default grows with `trefoil.head_memory`.
         ingestion_burst_size_bytes: ByteSize = ByteSize(30_000_000) => first,
         /// Maximum length of names and values of span attributes; longer ones are truncated. 0 disables the
         /// limit.
@@ -196,8 +202,9 @@ limits! {
         /// Spans that ended longer ago than this are stored but excluded from generated metrics, where they would look like current
         /// requests. 0 counts all spans.
         metrics_generator_ingestion_time_range_slack: Period = Period::seconds(120) => first,
-        /// Maximum number of series generated from spans, for the whole cluster. Spans beyond the limit are counted in series with
-        /// `metric_overflow="true"`.
+        /// Maximum number of series generated from spans, for the whole cluster; 0 disables the limit. Spans beyond it are counted in
+        /// series with `metric_overflow="true"`. The default grows with `trefoil.head_memory`, up to a fifth of
+        /// `max_global_series_per_user`.
         metrics_generator_max_active_series: usize = 30_000 => first shared,
         /// Label of exemplars with the id of the trace.
         metrics_generator_trace_id_label_name: String = "traceID".to_owned() => first,
@@ -243,17 +250,45 @@ limits! {
         /// Maximum size of a response with the values of a tag; 0 disables the limit.
         max_bytes_per_tag_values_query: ByteSize = ByteSize(1_000_000) => smallest,
         /// Maximum time range of a trace search; 0 disables the limit.
-        max_search_duration: Period = Period(7 * DAY_NS) => smallest,
+        max_search_duration: Period = QUERY_RANGE_MAX => smallest,
+        /// Number of traces that a search of Tempo's API returns without the parameter `limit`; 0 means as many as are allowed.
+        search_default_result_limit: u32 = 20 => first,
+        /// Maximum `limit` of such a search; 0 disables the limit.
+        search_max_result_limit: u32 = 262_144 => smallest,
+        /// Number of spans of each spanset that such a search returns without the parameter `spss`; 0 means as many as are allowed.
+        search_default_spans_per_span_set: u32 = 3 => first,
+        /// Maximum `spss` of such a search; 0 disables the limit.
+        search_max_spans_per_span_set: u32 = 100 => smallest,
         /// Maximum time range of a TraceQL metrics query; 0 disables the limit.
-        max_metrics_duration: Period = Period(DAY_NS) => smallest,
+        max_metrics_duration: Period = QUERY_RANGE_MAX => smallest,
+        /// Maximum number of exemplars in the result of a TraceQL metrics query, and their number by default; 0 turns them off.
+        max_metrics_exemplars: usize = 100 => lowest,
         /// Mapping of OTLP log attributes to labels and structured metadata.
         otlp_config: OtlpConfig => first,
         /// Maximum number of lines that a log query can request; 0 disables the limit.
         max_entries_limit_per_query: usize = 5000 => smallest,
-        /// Maximum number of series in the result of a metric query.
+        /// Maximum number of series in the result of a metric query in LogQL or TraceQL; 0 disables the limit.
         max_query_series: usize = 500 => smallest,
-        /// Maximum time range of a query; 0 disables the limit.
-        max_query_length: Period = Period(30 * DAY_NS + HOUR_NS) => smallest,
+        /// Maximum time range of a request to Loki's API, and of errors, findings, usage and exports; 0 disables the limit. It does not
+        /// apply to PromQL.
+        max_query_length: Period = QUERY_RANGE_MAX => smallest,
+        /// Maximum time range of a PromQL range query; 0 disables the limit.
+        max_total_query_length: Period = Period(0) => smallest,
+        /// Maximum time range of a request for the series, label names or label values of metrics; 0 disables the limit. Of a longer
+        /// range only the end is read, with a warning.
+        max_labels_query_length: Period = Period(0) => smallest,
+        /// Maximum number of series in a response of Prometheus' `series`; 0 disables the limit. A longer list is cut, with a warning.
+        max_series_query_limit: usize = 0 => smallest,
+        /// Limit like `max_series_query_limit` for the label names of metrics.
+        max_label_names_limit: usize = 0 => smallest,
+        /// Limit like `max_series_query_limit` for the label values of metrics.
+        max_label_values_limit: usize = 0 => smallest,
+        /// Maximum size of the text of a PromQL or TraceQL query in a request; 0 disables the limit.
+        max_query_expression_size_bytes: ByteSize = ByteSize(0) => smallest,
+        /// Maximum number of distinct series that a PromQL query can read; 0 disables the limit.
+        max_fetched_series_per_query: usize = 0 => smallest,
+        /// Maximum number of samples that a PromQL query can hold at one time; 0 leaves only the limit `max_query_memory`.
+        max_query_samples: u64 = 0 => smallest,
         /// Maximum `[range]` in a metric query; 0 disables the limit.
         max_query_range: Period = Period(0) => smallest,
         /// Maximum age of data that queries can read; 0 disables the limit.
@@ -264,12 +299,13 @@ limits! {
         max_streams_matchers_per_query: usize = 1000 => smallest,
         /// Maximum number of live tails that a tenant can have open.
         max_concurrent_tail_requests: usize = 10 => smallest,
-        /// Maximum number of streams or series that a query can read; 0 disables the limit. With the default, a query can count all series
-        /// that a tenant may have.
+        /// Findings leave out a metric with more series than this, with a note. It limits no query, as in Loki with a TSDB index;
+        /// `max_query_memory` and `max_fetched_series_per_query` do.
         cardinality_limit: usize = 150_000 => smallest,
         /// Maximum size of data that a query can read, as estimated before it starts; 0 disables the limit.
         max_query_bytes_read: ByteSize = ByteSize(0) => smallest,
-        /// Maximum size of data that a query can read, as counted while it runs; 0 disables the limit.
+        /// Maximum size of data that one split of a query can read, as counted while it runs; 0 disables the limit. As in Loki, it applies
+        /// to each shard of 600 MB, so a larger value rejects nothing. `max_query_bytes_read` limits the whole query.
         max_querier_bytes_read: ByteSize = ByteSize(150 << 30) => smallest,
         /// Maximum memory for a query.
         max_query_memory: ByteSize = ByteSize(1 << 30) => smallest,
@@ -283,7 +319,7 @@ limits! {
         usage_team_label: String = "team".to_owned() => first,
         /// Accepted for compatibility and without effect: all aggregations are exact, `approx_topk` included.
         shard_aggregations: Vec<String> = Vec::new() => first,
-        /// Queries to reject. Each rule can have a `pattern` (the whole query, or a regular expression with
+        /// LogQL queries to reject. Each rule can have a `pattern` (the whole query, or a regular expression with
         /// `regex: true`), a `hash` (FNV-1 of the query) and `types` (`metric`, `filter`, `limited`).
         blocked_queries: Vec<BlockedQuery> = Vec::new() => joined,
         /// Labels that every stream selector must contain.

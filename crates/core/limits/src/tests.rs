@@ -3,7 +3,7 @@ use super::*;
 #[test]
 fn by_default_a_query_can_read_all_series_of_a_tenant() {
     let limits = Limits::default();
-    assert!(limits.cardinality_limit as u64 >= limits.max_global_series_per_user);
+    assert_eq!((limits.max_fetched_series_per_query, limits.max_query_samples), (0, 0));
 }
 
 #[test]
@@ -16,11 +16,13 @@ fn limits_of_several_tenants_are_combined_as_declared() {
         required_labels: strings(&["app"]),
         split_queries_by_interval: Period(0),
         retention_period: Period(DAY_NS),
+        max_metrics_exemplars: 0,
         ..Limits::default()
     };
     for both in [a.combined(&b), b.combined(&a)] {
         assert_eq!((both.max_query_series, both.max_bytes_per_tag_values_query), (7, ByteSize(3)));
         assert_eq!((both.volume_enabled, both.minimum_labels_number), (false, 1));
+        assert_eq!(both.max_metrics_exemplars, 0);
         assert_eq!((both.required_labels, both.split_queries_by_interval), (strings(&["app"]), Period(0)));
     }
     assert_eq!(a.combined(&b).retention_period, Period(0));

@@ -117,7 +117,11 @@ impl Settings {
             peer_attributes: limits.metrics_generator_processor_service_graphs_peer_attributes.clone(),
             max_unpaired: limits.metrics_generator_processor_service_graphs_max_items,
             wait_ns: limits.metrics_generator_processor_service_graphs_wait.ns(),
-            max_series: limits.metrics_generator_max_active_series,
+            max_series: match limits.metrics_generator_max_active_series {
+                // No limit: more series than any memory holds, with room for the sums and multiples of the limit.
+                0 => u32::MAX as usize,
+                limit => limit,
+            },
             interval_ns: limits.metrics_generator_collection_interval.ns(),
             slack_ns: limits.metrics_generator_ingestion_time_range_slack.ns(),
             trace_id_label: limits.metrics_generator_trace_id_label_name.clone(),

@@ -6,11 +6,12 @@ use crate::args::{CheckOptions, RunOptions};
 use crate::terminal::Colors;
 use alertmanager::tenant::ConfigFiles;
 use anyhow::{Context as _, Result, bail};
+use base::unit::ByteSize;
 use config::Limits;
 use migrate::agent::{Collector, TranslatedFiles};
 use migrate::chart::{self, Chart};
 use migrate::effect::Effects;
-use migrate::{FileKind, KeyEffect, Product, RefusedKey, product};
+use migrate::{FileKind, KeyEffect, LoadedConfig, Product, RefusedKey, product};
 use serde_json::Value;
 use server::error_text;
 
@@ -211,9 +212,12 @@ fn check_config(options: &CheckOptions, product: Product, file: &Value) -> Resul
         println!("\n{reason}.");
         return Ok(());
     }
-    if let Err(error) = loaded {
-        println!();
-        bail!("the server does not start with this file: {}", error_text::with_causes(&error));
+    match loaded {
+        Ok(loaded) => print_derived_limits(&loaded),
+        Err(error) => {
+            println!();
+            bail!("the server does not start with this file: {}", error_text::with_causes(&error));
+        }
     }
     let expand = if options.expand_env { " -config.expand-env=true" } else { "" };
     let verdict = match effects.iter().any(|(_, effect)| migrate::is_unknown(effect)) {
@@ -222,6 +226,17 @@ fn check_config(options: &CheckOptions, product: Product, file: &Value) -> Resul
     };
     println!("\n{verdict}\ntrefoil -config.file={file}{expand}");
     Ok(())
+}
+
+fn print_derived_limits(loaded: &LoadedConfig) {
+    let Some(name_width) = loaded.derived_limits.iter().map(|limit| limit.name.len()).max() else { return };
+    let head_memory = ByteSize(loaded.config.memory_plan().head_bytes);
+    println!(
+        "\nThese limits of each tenant are not set, and follow trefoil.head_memory ({head_memory} here):\n"
+    );
+    for limit in &loaded.derived_limits {
+        println!("{:<name_width$}  {}", limit.name, limit.value);
+    }
 }
 
 /// Shows a rejection that depends on several keys at the one that it names.

@@ -6,6 +6,7 @@ use crate::{allocator, server_log};
 use anyhow::{Result, bail};
 use api::context::Build;
 use base::Clock;
+use base::unit::ByteSize;
 use migrate::LoadedConfig;
 use migrate::agent::Collector;
 use server::{ConfigSource, ServerOptions, StopSignals};
@@ -34,13 +35,21 @@ pub async fn run(options: RunOptions, is_demo: bool) -> Result<()> {
 }
 
 async fn serve(loaded: LoadedConfig, source: ConfigSource, is_demo: bool) -> Result<()> {
-    let LoadedConfig { mut config, product, warnings, .. } = loaded;
+    let LoadedConfig { mut config, product, warnings, mut derived_limits } = loaded;
     if is_demo {
         demo::adjust(&mut config)?;
+        // The demo has rates of its own.
+        derived_limits.clear();
     }
     let (log_level, log_copy) = server_log::start(&config.server.log_level, is_demo);
     for warning in &warnings {
         tracing::warn!(%warning, "configuration key is not used");
+    }
+    if !derived_limits.is_empty() {
+        let limits: Vec<_> =
+            derived_limits.iter().map(|limit| format!("{}: {}", limit.name, limit.value)).collect();
+        let (head_memory, limits) = (ByteSize(config.memory_plan().head_bytes), limits.join(", "));
+        tracing::info!(%head_memory, limits, "limits that are not set follow the memory");
     }
     let log_level = Box::new(log_level);
     let options = ServerOptions { config, product, source, build: build(), log_level, clock: Clock::System };

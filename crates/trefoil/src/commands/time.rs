@@ -18,7 +18,7 @@ const UNITS: &[(&str, &[&str])] = &[
     ("y", &["y", "year", "years"]),
 ];
 
-/// Longest time range of a request, a little less than servers accept by default (`limits_config.max_query_length`).
+/// Longest time range of a request, a little less than Loki allows by default (`limits_config.max_query_length`).
 pub const REQUEST_RANGE_NS: i64 = 30 * DAY_NS;
 
 const WEEKDAYS: [&str; 7] = ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];

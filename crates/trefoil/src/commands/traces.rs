@@ -9,7 +9,7 @@ use base::unit::{DAY_NS, SECOND_NS};
 use serde_json::Value;
 use std::collections::HashSet;
 
-/// Longest range of a search; the default of `limits_config.max_search_duration`.
+/// Longest range of one request of a search; Tempo's default of `max_search_duration`.
 const SEARCH_RANGE_NS: i64 = 7 * DAY_NS;
 /// Columns of the table.
 const HEADING: [&str; 5] = ["start", "duration", "service", "name", "trace"];

@@ -223,6 +223,7 @@ fn check_and_config_explain_a_file() {
     let text = "server:\n  http_listen_port: ${PORT:3201}\n\
                 memberlist: {join_members: [a]}\n\
                 limits_config: {retention_period: 30d}\n\
+                trefoil: {head_memory: 1GB}\n\
                 nonsense: 1\n";
     std::fs::write(&file, text).unwrap();
     let path = file.to_str().unwrap();
@@ -235,6 +236,15 @@ fn check_and_config_explain_a_file() {
              used        memberlist.join_members\n\
              ignored     nonsense                        unknown key; see `trefoil config --reference`\n\
              used        server.http_listen_port\n\
+             used        trefoil.head_memory\n\
+             \nThese limits of each tenant are not set, and follow trefoil.head_memory (1GB here):\n\n\
+             max_global_series_per_user           500000\n\
+             metrics_generator_max_active_series  100000\n\
+             max_global_streams_per_user          100000\n\
+             ingestion_rate_mb                    32\n\
+             ingestion_burst_size_mb              64\n\
+             ingestion_rate_limit_bytes           32000000\n\
+             ingestion_burst_size_bytes           64000000\n\
              \nThe server starts, but ignores the unknown keys above; correct or remove them. Run it with:\n\
              trefoil -config.file={path} -config.expand-env=true\n"
         )

@@ -25,6 +25,7 @@ mod command_line;
 mod crash;
 mod dashboard_limits;
 mod deletes;
+mod derived_limits;
 mod detail;
 mod diagnosis;
 mod earlier_release;

@@ -3,7 +3,7 @@
 use crate::product::PROMETHEUS_DATA_DIRECTORY;
 use std::collections::BTreeMap;
 
-/// Flags that set a key of the configuration.
+/// Flags that set a key of the configuration, or one that the server names as not used when it starts.
 const KEYS: &[(&str, &str)] = &[
     ("web.max-connections", "server.http_listen_conn_limit"),
     ("web.read-timeout", "server.http_server_read_timeout"),
@@ -12,6 +12,10 @@ const KEYS: &[(&str, &str)] = &[
     ("query.lookback-delta", "querier.lookback_delta"),
     ("query.timeout", "limits_config.query_timeout"),
     ("query.max-concurrency", "querier.max_concurrent"),
+    ("query.max-samples", "limits_config.max_query_samples"),
+    ("storage.remote.read-sample-limit", "--storage.remote.read-sample-limit"),
+    ("storage.remote.read-concurrent-limit", "--storage.remote.read-concurrent-limit"),
+    ("rules.alert.for-grace-period", "ruler.for_grace_period"),
     ("rules.alert.for-outage-tolerance", "ruler.for_outage_tolerance"),
     ("rules.alert.resend-delay", "ruler.resend_delay"),
     ("rules.max-concurrent-evals", "ruler.max_concurrent_evals"),
@@ -37,7 +41,6 @@ const WITHOUT_EFFECT: &[&str] = &[
     "storage.tsdb.samples-per-chunk",
     "storage.tsdb.wal-",
     "storage.remote.",
-    "rules.alert.for-grace-period",
     "alertmanager.drain-",
     "scrape.",
     "log.format",

@@ -193,6 +193,43 @@ pub const OTHER_KEYS: &Table<'_> = &[
     ("limits_config.max_cache_freshness_per_query", RESULT_CACHE),
     ("limits_config.unordered_writes", not_needed("lines are accepted in any order")),
     ("limits_config.max_chunks_per_query", not_needed("Loki does not enforce it either")),
+    (
+        "limits_config.max_fetched_chunks_per_query|max_fetched_chunk_bytes_per_query\
+         |max_estimated_fetched_chunks_per_query_multiplier",
+        ignored(
+            "there are no chunks; max_query_memory, max_fetched_series_per_query and query_timeout limit a query",
+        ),
+    ),
+    (
+        "limits_config.max_partial_query_length",
+        ignored(
+            "PromQL has no partial queries; max_total_query_length, max_query_memory and query_timeout limit a query",
+        ),
+    ),
+    (
+        "limits_config.label_names_and_values_results_max_size_bytes|active_series_results_max_size_bytes\
+         |label_values_max_cardinality_label_names_per_request|cardinality_analysis_max_results",
+        ignored("max_query_memory and query_timeout limit the analysis of cardinality"),
+    ),
+    (
+        "limits_config.limited_queries",
+        ignored(
+            "the rate of single queries is not limited; tenants take turns in the slots of querier.max_concurrent",
+        ),
+    ),
+    (
+        "limits_config.request_rate|request_burst_size",
+        ignored(
+            "pushes are not counted; ingestion_rate limits their samples, and distributor.max_inflight_bytes their memory",
+        ),
+    ),
+    // Flags of Prometheus that have no key stand here under their own names.
+    (
+        "--storage.remote.read-sample-limit|read-concurrent-limit",
+        ignored(
+            "limits_config.max_query_memory, limits_config.query_timeout and querier.max_concurrent limit remote read",
+        ),
+    ),
     ("limits_config.max_metadata_cache_freshness", RESULT_CACHE),
     ("limits_config.max_stats_cache_freshness", RESULT_CACHE),
     ("limits_config.tsdb_", not_needed("queries are not sharded")),
@@ -346,6 +383,18 @@ pub const OTHER_KEYS: &Table<'_> = &[
          |max_allowed_line_length|max_chunk_age|max_clusters|max_eviction_ratio|metric_aggregation|pattern_persistence\
          |pattern_sample_interval|retain_for|tee_config|volume_threshold",
         FIXED,
+    ),
+    (
+        "querier.engine.timeout",
+        ignored("Loki no longer has it either; limits_config.query_timeout limits a query"),
+    ),
+    (
+        "querier.engine.max_look_back_period",
+        not_needed("it applies to instant log queries, which are rejected"),
+    ),
+    (
+        "querier.engine.max_count_min_sketch_heap_size",
+        ignored("approx_topk is exact; limits_config.max_query_memory limits its memory"),
     ),
     (
         "querier.engine|extra_query_delay|query_ingester_only|query_ingesters_within|query_partition_ingesters|query_store_only",

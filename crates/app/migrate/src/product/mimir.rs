@@ -1,6 +1,6 @@
 //! Keys of Grafana Mimir.
 
-use super::keep_backend;
+use super::{FIXED_QUEUE, keep_backend, replace_effect};
 use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
 use crate::tree::{self, set_default};
 use crate::walk::{Table, Translation};
@@ -11,6 +11,14 @@ const IN_BLOCKS: KeyEffect =
     not_needed("blocks contain their index, and parts of them are cached by themselves");
 const HTTP_CLIENT: KeyEffect = not_needed("connections to the store have fixed limits");
 const UNSUPPORTED_STORE: KeyEffect = refused("the store is not supported; use s3, azure, gcs or filesystem");
+
+/// Loki's limit of this name, which is read from Mimir's files too, and its effect there.
+const BLOCKED_QUERIES: (&str, KeyEffect) = (
+    "limits_config.blocked_queries",
+    ignored(
+        "it blocks only LogQL queries; max_fetched_series_per_query, max_query_memory and query_timeout limit PromQL",
+    ),
+);
 
 /// Effect of each key. Sections that occur twice in Mimir's files are in both places.
 pub const KEYS: &Table<'_> = &[
@@ -64,7 +72,6 @@ pub const KEYS: &Table<'_> = &[
     ("limits", used_as("limits_config")),
     // Loki's limit of this name is about log streams.
     ("limits.max_label_names_per_series", used_as("limits_config.max_label_names_per_metric_series")),
-    ("limits.max_total_query_length", used_as("limits_config.max_query_length")),
     ("limits.max_estimated_memory_consumption_per_query", used_as("limits_config.max_query_memory")),
     ("compactor.compaction_interval", used_as("compactor.compaction_interval")),
     ("compactor.deletion_delay", used_as("compactor.retention_delete_delay")),
@@ -94,6 +101,7 @@ pub const KEYS: &Table<'_> = &[
     ("querier.max_concurrent", used_as("querier.max_concurrent")),
     ("querier.lookback_delta", used_as("querier.lookback_delta")),
     ("querier.timeout", used_as("limits_config.query_timeout")),
+    ("querier.max_samples", used_as("limits_config.max_query_samples")),
     ("querier", not_needed("all blocks and recent samples are queried")),
     ("ingester", NOT_NEEDED),
     ("ingester_client", NOT_NEEDED),
@@ -101,6 +109,7 @@ pub const KEYS: &Table<'_> = &[
     ("frontend.cache_results", used_as("query_range.cache_results")),
     ("frontend", NOT_NEEDED),
     ("frontend_worker", NOT_NEEDED),
+    ("query_scheduler.max_outstanding_requests_per_tenant", FIXED_QUEUE),
     ("query_scheduler", NOT_NEEDED),
     ("ingest_storage", NOT_NEEDED),
     ("memberlist", used_as("memberlist")),
@@ -124,6 +133,7 @@ pub const KEYS: &Table<'_> = &[
 pub fn complete(original: &Value, translation: &mut Translation) {
     let Translation { file, effects } = translation;
     let text = |path: &str| tree::text(original, path);
+    replace_effect(effects, BLOCKED_QUERIES);
     set_default(file, "auth_enabled", true.into());
     set_default(file, "server.http_listen_port", 8080.into());
     set_default(file, "ruler.prefer_promql", true.into());

@@ -73,7 +73,6 @@ pub fn lift_limits(file: &mut Value) {
         ("limits_config.max_global_series_per_user", Value::from(0)),
         ("limits_config.max_label_names_per_metric_series", 1000.into()),
         ("limits_config.max_label_value_length", (1 << 20).into()),
-        ("limits_config.cardinality_limit", 0.into()),
         ("limits_config.max_query_length", "0s".into()),
         ("limits_config.query_timeout", "2m".into()),
         ("limits_config.max_label_names_per_info_series", 1000.into()),

@@ -1,6 +1,6 @@
 //! Keys of Grafana Tempo.
 
-use super::keep_backend;
+use super::{FIXED_QUEUE, keep_backend};
 use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
 use crate::tree::{self, set_default};
 use crate::walk::{Reviewer, Table, Translation, Walk};
@@ -12,8 +12,15 @@ const NO_GENERATOR_KEY: KeyEffect = ignored(
     "Trefoil makes metrics of spans, but without this option; `trefoil config --reference` lists the others",
 );
 
+const WHOLE_QUERY_TIMEOUT: KeyEffect =
+    ignored("queries are not divided into jobs; limits_config.query_timeout limits each query as a whole");
+
 /// Key of the time for which traces are kept.
 const BLOCK_RETENTION: &str = "limits_config.block_retention";
+
+/// Periods for which 0 in `overrides` stands for the value of the compactor or the query frontend.
+const PERIODS_OF_COMPONENTS: [&str; 3] =
+    [BLOCK_RETENTION, "limits_config.max_search_duration", "limits_config.max_metrics_duration"];
 
 /// Ports of Jaeger and Zipkin with their usual numbers. Tempo opens one if its key is there, even without a value.
 const RECEIVERS: [(&str, u16); 5] = [
@@ -96,6 +103,13 @@ pub const KEYS: &Table<'_> = &[
         used_as("limits_config.max_bytes_per_tag_values_query"),
     ),
     ("overrides.defaults.read.max_search_duration", used_as("limits_config.max_search_duration")),
+    ("overrides.defaults.read.max_metrics_duration", used_as("limits_config.max_metrics_duration")),
+    (
+        "overrides.defaults.read.max_blocks_per_tag_values_query|max_condition_groups_per_tag_query",
+        ignored(
+            "max_bytes_per_tag_values_query, max_search_duration and query_timeout limit queries of tags",
+        ),
+    ),
     ("overrides.defaults.compaction.block_retention", used_as("limits_config.block_retention")),
     (
         "overrides.defaults.metrics_generator.processors",
@@ -187,7 +201,30 @@ pub const KEYS: &Table<'_> = &[
     // Older files have the limits without groups.
     ("overrides", used_as("limits_config")),
     ("querier.max_concurrent_queries", used_as("querier.max_concurrent")),
+    ("querier.search.query_timeout", WHOLE_QUERY_TIMEOUT),
+    ("querier.trace_by_id.query_timeout", WHOLE_QUERY_TIMEOUT),
     ("querier", NOT_NEEDED),
+    ("query_frontend.api_timeout", ignored("limits_config.query_timeout limits the queries of all signals")),
+    ("query_frontend.max_outstanding_per_tenant", FIXED_QUEUE),
+    (
+        "query_frontend.max_query_expression_size_bytes",
+        used_as("limits_config.max_query_expression_size_bytes"),
+    ),
+    ("query_frontend.search.default_result_limit", used_as("limits_config.search_default_result_limit")),
+    ("query_frontend.search.max_result_limit", used_as("limits_config.search_max_result_limit")),
+    (
+        "query_frontend.search.default_spans_per_span_set",
+        used_as("limits_config.search_default_spans_per_span_set"),
+    ),
+    ("query_frontend.search.max_spans_per_span_set", used_as("limits_config.search_max_spans_per_span_set")),
+    ("query_frontend.metrics.max_response_series", used_as("limits_config.max_query_series")),
+    ("query_frontend.metrics.max_exemplars", used_as("limits_config.max_metrics_exemplars")),
+    (
+        "query_frontend.metrics.max_intervals",
+        ignored(
+            "a query can have 11,000 steps; limits_config.max_query_memory limits the size of its result",
+        ),
+    ),
     ("query_frontend.search.max_duration", used_as("limits_config.max_search_duration")),
     ("query_frontend.metrics.max_duration", used_as("limits_config.max_metrics_duration")),
     ("query_frontend.multi_tenant_queries_enabled", used_as("querier.multi_tenant_queries_enabled")),
@@ -283,11 +320,17 @@ pub const KEYS: &Table<'_> = &[
 pub fn translate(walk: &Walk<'_>, file: &Value, reviewer: Reviewer<'_>) -> Translation {
     let mut translation = walk.translate_with(&with_endpoints(file), reviewer);
     let mut limits = walk.translate(&json!({ "overrides": file.get("overrides") })).file;
-    let period = tree::at(&limits, BLOCK_RETENTION).cloned();
-    // There, 0 stands for the period of the compactor.
-    if period.is_some_and(|period| config::yaml::read(period).is_ok_and(|period: Period| period.is_zero())) {
-        tree::take(&mut limits, BLOCK_RETENTION);
+    for key in PERIODS_OF_COMPONENTS {
+        let period = tree::at(&limits, key).cloned();
+        if period
+            .is_some_and(|period| config::yaml::read(period).is_ok_and(|period: Period| period.is_zero()))
+        {
+            tree::take(&mut limits, key);
+        }
     }
+    // In the walk over the whole file, a 0 in `overrides` comes before the query frontend.
+    let of_frontend = walk.translate(&json!({ "query_frontend": file.get("query_frontend") })).file;
+    tree::merge(&mut translation.file, of_frontend);
     tree::merge(&mut translation.file, limits);
     translation
 }

@@ -83,7 +83,10 @@ fn every_key_has_an_effect_with_a_reason() {
     assert!(matches!(effect(MIMIR, "ingester"), KeyEffect::NotNeeded(_)));
     assert!(matches!(effect(MIMIR, "alertmanager.data_dir"), KeyEffect::NotNeeded(_)));
     assert!(matches!(effect(MIMIR, "server.tls_cipher_suites"), KeyEffect::NotNeeded(_)));
-    assert!(matches!(effect(MIMIR, "limits.max_fetched_series_per_query"), KeyEffect::Ignored(_)));
+    assert_eq!(
+        effect(MIMIR, "limits.max_fetched_series_per_query"),
+        used_as("limits_config.max_fetched_series_per_query")
+    );
     assert_eq!(effect(MIMIR, "ruler.evaluation_interval"), KeyEffect::Used);
     let swift = "{blocks_storage: {backend: swift, swift: {container_name: a}}}";
     assert!(matches!(effect(swift, "blocks_storage.swift"), KeyEffect::Refused(_)));

@@ -226,7 +226,8 @@ fn limits_of_the_ruler_and_the_alertmanager_arrive() {
     });
     let expected: Limits = config::yaml::read(values.clone()).unwrap();
     let cortex = values.to_string().replace("silence_size", "silences_size");
-    for text in [format!("limits: {values}"), format!("{{auth_enabled: true, limits: {cortex}}}")] {
+    let mimir = format!("{{querier: {{timeout: {}}}, limits: {values}}}", expected.query_timeout);
+    for text in [mimir, format!("{{auth_enabled: true, limits: {cortex}}}")] {
         let loaded = loaded(&text, &[]).unwrap();
         assert_eq!((&loaded.config.limits_config, loaded.warnings.len()), (&expected, 0), "{text}");
     }

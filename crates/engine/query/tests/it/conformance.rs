@@ -73,7 +73,7 @@ fn limits_of(tenant: &str) -> Limits {
             r#"{"max_query_series": 3, "max_entries_limit_per_query": 50, "max_query_length": "12h",
                 "max_query_range": "1h", "max_streams_matchers_per_query": 4}"#
         }
-        _ => "{}",
+        _ => r#"{"max_query_length": "721h"}"#,
     };
     config::with_overrides(&Limits::default(), serde_json::from_str(overrides).expect("JSON"))
         .expect("known limits")

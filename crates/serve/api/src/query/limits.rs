@@ -32,6 +32,21 @@ pub fn clamp_range(range: TimeRange, limits: &Limits, now_ns: i64) -> HttpResult
     Ok(range)
 }
 
+/// Checks the text of a PromQL or TraceQL query against `max_query_expression_size_bytes`, before it is parsed.
+///
+/// # Errors
+/// 400 for a longer text.
+pub fn check_expression_size(text: &str, limits: &Limits) -> HttpResult<()> {
+    let limit_bytes = limits.max_query_expression_size_bytes.0;
+    if limit_bytes == 0 || text.len() as u64 <= limit_bytes {
+        return Ok(());
+    }
+    Err(HttpError::bad_request(format!(
+        "the query has {} bytes, more than max_query_expression_size_bytes ({limit_bytes}); shorten it, or raise the limit",
+        text.len()
+    )))
+}
+
 /// Limits of a query of `tenants`: of each limit the strictest, as the crate `limits` declares it.
 pub fn strictest(limits_of: &TenantLimits, tenants: &Tenants) -> Arc<Limits> {
     let mut all = tenants.all().iter().map(|tenant| limits_of(tenant));

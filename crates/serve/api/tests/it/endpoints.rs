@@ -266,7 +266,7 @@ async fn administration() {
     assert!(get(&app, "/config/tenant/v1/limits").await.body.contains("max_query_series: 500\n"));
     assert!(get(&app, "/").await.body.contains("<title>Trefoil</title>"));
     let drilldown = get(&app, "/loki/api/v1/drilldown-limits").await.body;
-    assert!(drilldown.contains(r#""max_query_length":"30d1h""#), "{drilldown}");
+    assert!(drilldown.contains(r#""max_query_length":"732d""#), "{drilldown}");
     let merged = send(&app, Request::post("/compact").body(Body::empty()).unwrap()).await;
     assert_eq!(merged.status, 204);
     let flushed = send(&app, Request::post("/flush").body(Body::empty()).unwrap()).await;

@@ -8,6 +8,7 @@ mod grafana;
 mod limits;
 mod loki_additions;
 mod prometheus;
+mod query_limits;
 mod reference_server;
 mod schemas;
 mod server;

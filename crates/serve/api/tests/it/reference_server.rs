@@ -28,6 +28,7 @@ fn limits(path: Option<&Path>) -> Result<TenantLimits> {
         per_stream_rate_limit: ByteSize(200 << 20),
         per_stream_rate_limit_burst: ByteSize(400 << 20),
         query_timeout: Period::seconds(120),
+        max_query_length: Period::seconds(721 * 3600),
         shard_aggregations: vec!["approx_topk".to_owned()],
         ..Limits::default()
     };

@@ -267,6 +267,14 @@ fn waiting_spans_are_bounded() {
 }
 
 #[test]
+fn zero_disables_the_limit_on_series() {
+    let mut metrics = metrics(Limits { metrics_generator_max_active_series: 0, ..Limits::default() });
+    metrics.observe(&batch("shop", &[span(1, 0, SERVER, &[])]), 0);
+    let series: Vec<_> = values(&mut metrics, "traces_spanmetrics_calls_total").into_keys().collect();
+    assert!(series.len() == 1 && !series[0].contains("metric_overflow"), "{series:?}");
+}
+
+#[test]
 fn slos_count_beyond_the_limit_on_series() {
     let mut metrics = metrics(Limits { metrics_generator_max_active_series: 1, ..Limits::default() });
     let thresholds = [None, Some(SECOND_NS / 2), Some(SECOND_NS / 4)];

@@ -29,7 +29,7 @@ fn ranges_are_cut_and_checked() {
         "the query time range exceeds the limit (query length: 18h0m0s, limit: 12h)"
     );
     let default = error(range(0, 483_795), &Limits::default());
-    assert_eq!(default, "the query time range exceeds the limit (query length: 483795h0m0s, limit: 30d1h)");
+    assert_eq!(default, "the query time range exceeds the limit (query length: 483795h0m0s, limit: 732d)");
 }
 
 #[test]

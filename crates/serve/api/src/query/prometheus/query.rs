@@ -2,11 +2,14 @@
 
 use crate::error::{HttpError, HttpResult, status_of};
 use crate::params::Params;
+use crate::query::limits::check_expression_size;
 use crate::query::prometheus::{TRUNCATED_WARNING, engine, params};
+use crate::query::tempo::params::check_length;
 use crate::query::{QueryRequest, json_response};
 use base::ErrorKind;
 use base::unit::MS_NS;
 use http::StatusCode;
+use model::TimeRange;
 use query::promql::parse::ast::{Expr, ValueType};
 use query::promql::query::{MetricQuery, SAMPLES_MAX};
 use query::promql::run::sample::Value;
@@ -26,7 +29,7 @@ const POINTS_MAX: i64 = 11_000;
 pub async fn instant(request: QueryRequest) -> HttpResult {
     let now_ns = request.now_ns / MS_NS * MS_NS;
     let steps = Steps::instant(params::time(&request.params, "time", now_ns)?);
-    let expr = parse(&request.params)?;
+    let expr = parse_within_limit(&request)?;
     run(&request, expr, steps, true).await
 }
 
@@ -42,7 +45,9 @@ pub async fn range(request: QueryRequest) -> HttpResult {
     }
     let steps = Steps { start_ns, end_ns, step_ns: params::step(&request.params)? };
     check_points(&steps)?;
-    let expr = parse(&request.params)?;
+    let length_max = request.limits().max_total_query_length;
+    check_length(TimeRange::new(start_ns, end_ns), length_max, "max_total_query_length")?;
+    let expr = parse_within_limit(&request)?;
     check_type(&expr)?;
     run(&request, expr, steps, false).await
 }
@@ -53,6 +58,11 @@ pub async fn format(params: Params) -> HttpResult {
     Ok(json_response(success(&Annotations::default(), |out| {
         wire::json_text::put_string(out, text.as_bytes())
     })))
+}
+
+fn parse_within_limit(request: &QueryRequest) -> HttpResult<Expr> {
+    check_expression_size(request.params.get("query"), &request.limits())?;
+    parse(&request.params)
 }
 
 fn parse(params: &Params) -> HttpResult<Expr> {

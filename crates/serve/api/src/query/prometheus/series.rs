@@ -18,12 +18,13 @@ pub async fn series(request: QueryRequest) -> HttpResult {
     if selectors.is_empty() {
         return Err(HttpError::bad_request("no match[] parameter provided"));
     }
-    let limit = params::limit(&request.params)?;
-    let series = matching_series(&request, selectors).await?;
+    let bounds =
+        ListBounds::new(&request, "max_series_query_limit", request.limits().max_series_query_limit)?;
+    let series = matching_series(&request, bounds.range, selectors).await?;
     let warnings = request.missing.tell();
     let reply = request.encode_streams(series, move |series| {
         let label_sets: BTreeSet<&Labels> = series.iter().map(|stats| &stats.stream.labels).collect();
-        let (label_sets, annotations) = truncate(label_sets, limit, warnings);
+        let (label_sets, annotations) = bounds.truncate(label_sets, warnings);
         success(&annotations, |out| put_label_sets(out, label_sets.iter().map(|labels| labels.as_ref())))
     });
     Ok(json_response(reply.await?))
@@ -31,12 +32,12 @@ pub async fn series(request: QueryRequest) -> HttpResult {
 
 /// Returns the label names of the selected series.
 pub async fn label_names(request: QueryRequest) -> HttpResult {
-    let (limit, range) = (params::limit(&request.params)?, params::range(&request.params)?);
+    let bounds = ListBounds::new(&request, "max_label_names_limit", request.limits().max_label_names_limit)?;
     let mut names = TextList::new(&request)?;
     for matchers in selectors_or_all(&request)? {
-        names.extend(request.label_names(Signal::Sample, range, &matchers).await?)?;
+        names.extend(request.label_names(Signal::Sample, bounds.range, &matchers).await?)?;
     }
-    names.into_response(&request, limit).await
+    names.into_response(&request, bounds).await
 }
 
 /// Returns the values of one label in the selected series.
@@ -45,12 +46,13 @@ pub async fn label_values(Path(name): Path<String>, request: QueryRequest) -> Ht
     if name.is_empty() {
         return Err(HttpError::bad_request("invalid label name: \"\""));
     }
-    let (limit, range) = (params::limit(&request.params)?, params::range(&request.params)?);
+    let bounds =
+        ListBounds::new(&request, "max_label_values_limit", request.limits().max_label_values_limit)?;
     let mut values = TextList::new(&request)?;
     for matchers in selectors_or_all(&request)? {
-        values.extend(request.label_values(Signal::Sample, range, &matchers, &name).await?)?;
+        values.extend(request.label_values(Signal::Sample, bounds.range, &matchers, &name).await?)?;
     }
-    values.into_response(&request, limit).await
+    values.into_response(&request, bounds).await
 }
 
 /// Selectors in `match[]`; without any, one that selects all series.
@@ -80,17 +82,60 @@ impl TextList {
         Ok(())
     }
 
-    /// Response with the first `limit` texts in order.
-    async fn into_response(self, request: &QueryRequest, limit: Option<usize>) -> HttpResult {
+    /// Response with the first texts in order.
+    async fn into_response(self, request: &QueryRequest, bounds: ListBounds) -> HttpResult {
         let Self { texts, lease } = self;
         let warnings = request.missing.tell();
         let reply = request.encode(lease.bytes(), move || {
-            let (texts, annotations) = truncate(texts, limit, warnings);
+            let (texts, annotations) = bounds.truncate(texts, warnings);
             let reply = success(&annotations, |out| put_strings(out, &texts));
             drop(lease);
             reply
         });
         Ok(json_response(reply.await?))
+    }
+}
+
+/// Time range and length of a list: those of the request, within the limits of the tenant.
+struct ListBounds {
+    range: TimeRange,
+    /// Says that `range` is only the end of the requested one.
+    range_warning: Option<String>,
+    limit: Option<usize>,
+    /// Name of the tenant's limit, if `limit` comes from it.
+    setting: Option<&'static str>,
+}
+
+impl ListBounds {
+    /// `items_max` is the value of the tenant's limit `setting`; 0 means none.
+    fn new(request: &QueryRequest, setting: &'static str, items_max: usize) -> HttpResult<Self> {
+        let (limit, range) = (params::limit(&request.params)?, params::range(&request.params)?);
+        let mut bounds = Self { range, range_warning: None, limit, setting: None };
+        if items_max > 0 && limit.is_none_or(|limit| limit > items_max) {
+            (bounds.limit, bounds.setting) = (Some(items_max), Some(setting));
+        }
+        let length_max = request.limits().max_labels_query_length;
+        // An open end lies far in the future.
+        let earliest_ns = range.end_ns.min(request.now_ns).saturating_sub(length_max.ns());
+        if !length_max.is_zero() && range.start_ns < earliest_ns {
+            bounds.range = TimeRange::new(earliest_ns, range.end_ns);
+            bounds.range_warning = Some(format!(
+                "only the last {} of the time range were read, the limit max_labels_query_length",
+                length_max.prometheus_text()
+            ));
+        }
+        Ok(bounds)
+    }
+
+    /// The first items, with the `warnings` of the store and those about the cuts.
+    fn truncate<T: Ord>(self, items: BTreeSet<T>, mut warnings: Vec<String>) -> (Vec<T>, Annotations) {
+        warnings.extend(self.range_warning);
+        if let (Some(limit), Some(setting)) = (self.limit, self.setting)
+            && items.len() > limit
+        {
+            warnings.push(format!("the list has {} entries, more than {setting} ({limit})", items.len()));
+        }
+        truncate(items, self.limit, warnings)
     }
 }
 
@@ -105,9 +150,12 @@ fn truncate<T: Ord>(
     (items.into_iter().take(limit).collect(), Annotations { warnings, infos: Vec::new() })
 }
 
-/// Series with samples in the range of the request that match any selector; a series that matches several may repeat.
-async fn matching_series(request: &QueryRequest, selectors: Vec<Vec<Matcher>>) -> HttpResult<StreamList> {
-    let range = params::range(&request.params)?;
+/// Series with samples in `range` that match any selector; a series that matches several may repeat.
+async fn matching_series(
+    request: &QueryRequest,
+    range: TimeRange,
+    selectors: Vec<Vec<Matcher>>,
+) -> HttpResult<StreamList> {
     let included = TimeRange::new(range.start_ns, range.end_ns.saturating_add(1));
     let mut matching =
         request.streams(Signal::Sample, range, selectors.first().unwrap_or(&Vec::new())).await?;

@@ -3,6 +3,7 @@
 
 use crate::error::{HttpError, HttpResult};
 use crate::params::{check_steps, duration};
+use crate::query::limits::check_expression_size;
 use crate::query::tempo::params::{self, SINCE_DEFAULT_NS};
 use crate::query::tempo::reply_format::ReplyFormat;
 use crate::query::tempo::{engine, response_metrics};
@@ -15,9 +16,6 @@ use query::traceql;
 use query::traceql::parse::ast::{Expr, Hint, Literal, MetricsExpr};
 use query::traceql::run::{ChartOptions, SpanMetricsRequest};
 use wire::response::tempo::{ResponseStatus, instant_series, proto, range_series};
-
-/// Most exemplars of a response, and their number by default.
-const EXEMPLARS_MAX: usize = 100;
 
 /// Fewest steps of a query without `step`, if its range is long enough.
 const STEPS_DEFAULT: i64 = 240;
@@ -103,6 +101,7 @@ fn parse(request: &QueryRequest) -> HttpResult<(MetricsExpr, Vec<Hint>)> {
         "" => request.params.get("query"),
         text => text,
     };
+    check_expression_size(text, &request.limits())?;
     let query = traceql::parse(text)?;
     match query.expr {
         Expr::Metrics(expr) => Ok((expr, query.hints)),
@@ -114,12 +113,13 @@ fn parse(request: &QueryRequest) -> HttpResult<(MetricsExpr, Vec<Hint>)> {
 
 /// Number of exemplars that the request wants. The hint `with(exemplars=…)` wins over the parameter.
 fn exemplar_count(request: &QueryRequest, hints: &[Hint]) -> HttpResult<usize> {
-    let wanted = params::number(request, "exemplars", EXEMPLARS_MAX, usize::MAX)?.min(EXEMPLARS_MAX);
+    let count_max = request.limits().max_metrics_exemplars;
+    let wanted = params::number(request, "exemplars", count_max, usize::MAX)?.min(count_max);
     let hint = hints.iter().find(|hint| hint.name == "exemplars").map(|hint| &hint.value);
     Ok(match hint {
         Some(Literal::Bool(false)) => 0,
-        Some(Literal::Bool(true)) if wanted == 0 => EXEMPLARS_MAX,
-        Some(Literal::Int(count)) => usize::try_from(*count).unwrap_or(0).min(EXEMPLARS_MAX),
+        Some(Literal::Bool(true)) if wanted == 0 => count_max,
+        Some(Literal::Int(count)) => usize::try_from(*count).unwrap_or(0).min(count_max),
         _ => wanted,
     })
 }

@@ -2,6 +2,7 @@
 
 use crate::error::{HttpError, HttpResult};
 use crate::query::QueryRequest;
+use crate::query::limits::check_expression_size;
 use crate::query::tempo::reply_format::ReplyFormat;
 use crate::query::tempo::streaming::EarlyReplies;
 use crate::query::tempo::{engine, params, search_metrics, tags_param};
@@ -15,28 +16,9 @@ use query::traceql::run::{EarlyResults, SearchOutcome, SearchRequest};
 use std::sync::atomic::{AtomicBool, Ordering};
 use wire::response::tempo::{self, Metrics};
 
-/// Default of `limit`, the most traces in the response.
-const LIMIT_DEFAULT: usize = 20;
-
-/// Largest value of `limit`.
-const LIMIT_MAX: usize = 262_144;
-
-/// Default of `spss`, the most spans per spanset.
-const SPANS_DEFAULT: usize = 3;
-
-/// Largest value of `spss`; 0 means the same.
-const SPANS_MAX: usize = 100;
-
 /// Returns the newest traces that match. A call over gRPC gets them as they are found, and the response has only the rest.
 pub async fn search(early: Option<Extension<EarlyReplies>>, request: QueryRequest) -> HttpResult {
-    let limit = params::number(&request, "limit", LIMIT_DEFAULT, LIMIT_MAX)?;
-    if limit == 0 {
-        return Err(HttpError::bad_request("limit must be a positive number"));
-    }
-    let spans_per_spanset = match params::number(&request, "spss", SPANS_DEFAULT, SPANS_MAX)? {
-        0 => SPANS_MAX,
-        spans => spans,
-    };
+    let (limit, spans_per_spanset) = (trace_count(&request)?, span_count(&request)?);
     let (min_ns, max_ns) = (duration(&request, "minDuration")?, duration(&request, "maxDuration")?);
     let search = SearchRequest {
         tenants: request.tenants.all().to_vec(),
@@ -61,6 +43,40 @@ pub async fn search(early: Option<Extension<EarlyReplies>>, request: QueryReques
     }
     let metrics = search_metrics(&request, &rest.stats);
     Ok(ReplyFormat::of(&request).response(encode(&request, rest, metrics).await?))
+}
+
+/// The most traces in the response: the parameter `limit`, or the tenant's default.
+fn trace_count(request: &QueryRequest) -> HttpResult<usize> {
+    let limits = request.limits();
+    let (default, max) = (limits.search_default_result_limit, limits.search_max_result_limit);
+    match count(request, "limit", default, ("search_max_result_limit", max))? {
+        0 => Err(HttpError::bad_request("limit must be a positive number")),
+        count => Ok(count),
+    }
+}
+
+/// The most spans per spanset: the parameter `spss`, or the tenant's default. 0 asks for as many as are allowed.
+fn span_count(request: &QueryRequest) -> HttpResult<usize> {
+    let limits = request.limits();
+    let (default, max) = (limits.search_default_spans_per_span_set, limits.search_max_spans_per_span_set);
+    match count(request, "spss", default, ("search_max_spans_per_span_set", max))? {
+        0 => Ok(largest_count(max)),
+        count => Ok(count),
+    }
+}
+
+/// The number in the parameter `name`, or `default`, within the limit `max` that is called `setting`.
+fn count(request: &QueryRequest, name: &str, default: u32, (setting, max): (&str, u32)) -> HttpResult<usize> {
+    let max = largest_count(max);
+    match params::number(request, name, largest_count(default).min(max), usize::MAX)? {
+        count if count <= max => Ok(count),
+        count => Err(HttpError::bad_request(format!("{name} is {count}, the most is {max} ({setting})"))),
+    }
+}
+
+/// The largest number that `limit` allows. For 0 it is the largest that Tempo's messages can hold.
+fn largest_count(limit: u32) -> usize {
+    (if limit == 0 { u32::MAX } else { limit }) as usize
 }
 
 async fn send_early(request: &QueryRequest, replies: &EarlyReplies, part: SearchOutcome) -> base::Result<()> {
@@ -92,6 +108,7 @@ fn pipeline(request: &QueryRequest) -> HttpResult<Pipeline> {
     if !tags.is_empty() {
         return Err(HttpError::bad_request("q and tags exclude each other; write the tags into the query"));
     }
+    check_expression_size(query, &request.limits())?;
     match traceql::parse(query)?.expr {
         Expr::Spans(pipeline) => Ok(pipeline),
         Expr::Metrics(_) => {

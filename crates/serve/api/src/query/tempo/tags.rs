@@ -2,6 +2,7 @@
 
 use crate::error::{HttpError, HttpResult};
 use crate::query::QueryRequest;
+use crate::query::limits::check_expression_size;
 use crate::query::tempo::reply_format::ReplyFormat;
 use crate::query::tempo::{engine, params, path, search_metrics};
 use axum::extract::Path;
@@ -126,6 +127,7 @@ async fn tag_values(request: &QueryRequest, field: &Field) -> HttpResult<(Vec<Ta
 }
 
 fn tags_query(request: &QueryRequest) -> HttpResult<TagsRequest> {
+    check_expression_size(request.params.get("q"), &request.limits())?;
     Ok(TagsRequest {
         tenants: request.tenants.all().to_vec(),
         range: params::search_range(request)?,

@@ -274,7 +274,7 @@ async fn invalid_searches_have_clear_errors() {
         ("limit=x", "limit must be"),
         ("spss=101", "spss is 101, the most is 100"),
         ("minDuration=5", "minDuration"),
-        ("start=1&end=1741640400", "max_search_duration (1w)"),
+        ("start=1&end=1741640400", "max_search_duration (732d)"),
         ("start=yesterday", "could not parse \"start\""),
     ] {
         let answer = get(&context, &format!("/tempo/api/search?{parameters}")).await;
@@ -382,7 +382,11 @@ async fn invalid_metrics_queries_have_clear_errors() {
         (String::new(), 400, "parse error"),
         ("q=%7B%7D".to_owned(), 400, "send it to /api/search"),
         (format!("q={rate}&start=9&end=9"), 400, "must lie before end"),
-        (format!("q={rate}&start={}&end={NOW_S}", NOW_S - 86_401), 400, "max_metrics_duration (1d)"),
+        (
+            format!("q={rate}&start={}&end={NOW_S}", NOW_S - 732 * 86_400 - 1),
+            400,
+            "max_metrics_duration (732d)",
+        ),
         (format!("q={rate}&step=0"), 400, "step"),
         (format!("q={rate}&step=1ms"), 400, "11,000 points"),
         (format!("q={rate}&since=x"), 400, "since: "),

@@ -1,0 +1,109 @@
+//! Defaults of limits that grow with the memory for unflushed rows. `docs/design/memory.md` has the reasons for the numbers.
+
+use crate::{Config, Limits, MemoryPlan};
+use base::unit::ByteSize;
+
+/// With several tenants, each one's defaults come from this fraction of the memory. One tenant with its reserve of a fifth then leaves
+/// more than half to the others.
+const TENANT_SHARE_DIVISOR: u64 = 3;
+
+/// Span metrics get at most this fraction of a tenant's series, so that its other metrics fit beside them.
+const SPAN_METRICS_DIVISOR: u64 = 5;
+
+/// A limit that nobody has set, with the value that it gets from the memory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct DerivedLimit {
+    /// Key in `limits_config`.
+    pub name: &'static str,
+    /// Value in the unit of that key.
+    pub value: u64,
+}
+
+/// How one limit grows.
+struct Formula {
+    name: &'static str,
+    /// Value for each GiB of `trefoil.head_memory`.
+    per_gib: u64,
+    /// Raises the limit from its declared default to the given value, and returns the result.
+    raise: fn(&mut Limits, u64) -> u64,
+}
+
+/// The limit on span metrics depends on that on all series, and so comes after it.
+const FORMULAS: [Formula; 7] = [
+    Formula {
+        name: "max_global_series_per_user",
+        per_gib: 500_000,
+        raise: |limits, value| raise_count(&mut limits.max_global_series_per_user, value),
+    },
+    Formula { name: "metrics_generator_max_active_series", per_gib: 100_000, raise: raise_span_metrics },
+    Formula {
+        name: "max_global_streams_per_user",
+        per_gib: 100_000,
+        raise: |limits, value| raise_count(&mut limits.max_global_streams_per_user, value),
+    },
+    Formula {
+        name: "ingestion_rate_mb",
+        per_gib: 32,
+        raise: |limits, value| raise_megabytes(&mut limits.ingestion_rate_mb, value),
+    },
+    Formula {
+        name: "ingestion_burst_size_mb",
+        per_gib: 64,
+        raise: |limits, value| raise_megabytes(&mut limits.ingestion_burst_size_mb, value),
+    },
+    Formula {
+        name: "ingestion_rate_limit_bytes",
+        per_gib: 32_000_000,
+        raise: |limits, value| raise_size(&mut limits.ingestion_rate_limit_bytes, value),
+    },
+    Formula {
+        name: "ingestion_burst_size_bytes",
+        per_gib: 64_000_000,
+        raise: |limits, value| raise_size(&mut limits.ingestion_burst_size_bytes, value),
+    },
+];
+
+impl Config {
+    /// Raises the limits that grow with the memory to what a process with `available_bytes` can hold, and returns them. It leaves out
+    /// those for whose name `is_set` is true.
+    pub fn derive_limits(
+        &mut self,
+        available_bytes: u64,
+        is_set: &dyn Fn(&str) -> bool,
+    ) -> Vec<DerivedLimit> {
+        let head_mib = MemoryPlan::new(self, available_bytes).head_bytes >> 20;
+        let tenant_mib = if self.auth_enabled { head_mib / TENANT_SHARE_DIVISOR } else { head_mib };
+        let derive = |formula: &Formula| {
+            let value = formula.per_gib.saturating_mul(tenant_mib) / 1024;
+            DerivedLimit { name: formula.name, value: (formula.raise)(&mut self.limits_config, value) }
+        };
+        FORMULAS.iter().filter(|formula| !is_set(formula.name)).map(derive).collect()
+    }
+}
+
+fn raise_count(limit: &mut u64, value: u64) -> u64 {
+    *limit = value.max(*limit);
+    *limit
+}
+
+fn raise_size(limit: &mut ByteSize, value: u64) -> u64 {
+    raise_count(&mut limit.0, value)
+}
+
+fn raise_megabytes(limit: &mut f64, value: u64) -> u64 {
+    *limit = limit.max(value as f64);
+    *limit as u64
+}
+
+fn raise_span_metrics(limits: &mut Limits, value: u64) -> u64 {
+    let value = match limits.max_global_series_per_user {
+        0 => value,
+        all_series => value.min(all_series / SPAN_METRICS_DIVISOR),
+    };
+    let limit = &mut limits.metrics_generator_max_active_series;
+    *limit = usize::try_from(value).unwrap_or(usize::MAX).max(*limit);
+    *limit as u64
+}
+
+#[cfg(test)]
+mod tests;
