@@ -17,7 +17,7 @@ use logql_syntax::ast::{
 };
 use model::Matcher;
 use query_shared::eval::label_replace::LabelReplacer;
-use query_shared::eval::window::Steps;
+use query_shared::eval::window::{Steps, Windows};
 
 /// Plan of a query.
 #[derive(Clone, Debug, PartialEq)]
@@ -63,6 +63,11 @@ impl Leaf {
     /// Steps at which the leaf is evaluated in a query with `steps`.
     pub fn steps(&self, steps: &Steps) -> Steps {
         self.subqueries.iter().fold(*steps, |outer, window| window.inner_steps(&outer))
+    }
+
+    /// Windows of the leaf in a query with `steps`.
+    pub fn windows(&self, steps: &Steps) -> Windows {
+        Windows::new(&self.steps(steps), self.range.range_ns, self.range.offset_ns.unwrap_or(0))
     }
 }
 

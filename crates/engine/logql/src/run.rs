@@ -1,5 +1,6 @@
 //! Evaluation of LogQL queries: check the limits, plan, read from the store, compute on the pool.
 
+mod attempts;
 mod context;
 mod engine;
 pub mod explain;
@@ -8,6 +9,7 @@ mod join;
 pub mod limits;
 mod log_query;
 mod memo;
+mod metric_query;
 mod pane_sums;
 mod patterns;
 pub mod pipeline;
@@ -30,16 +32,13 @@ pub use request::{Cursor, InstantQuery, PartialResults, QueryOutcome, RangeQuery
 pub use scan::LineScan;
 pub use series_limit::ExcessSeries;
 
-use super::plan::{MetricPlan, Node, Plan};
+use super::plan::Plan;
 use base::{Error, ErrorKind, Result};
 use context::QueryContext;
 use model::{BoxFuture, Limits, QueryResult, Tenant, TimeRange};
 use query_shared::eval::binary::Operand;
-use query_shared::eval::operand_memory::OperandMemory;
 use query_shared::eval::series::{StepSeries, into_matrix, into_vector};
 use query_shared::eval::window::Steps;
-use root::RootEvaluator;
-use series_limit::SeriesLimit;
 use std::time::Instant;
 
 impl LogEngine {
@@ -61,34 +60,18 @@ impl LogEngine {
             limits::check_length(limits, query.start_ns, query.end_ns)?;
             check_plan(limits, &query.query, &plan, false)?;
             let context = QueryContext::new(self, limits, &query.tenants, query.partial);
-            let mut next_cursor = None;
             let start_ns = limits::clip_to_lookback(limits, query.start_ns, query.end_ns, query.now_ns);
-            let answer = match (&plan, start_ns) {
-                (Plan::Log(_), None) => QueryResult::Streams(Vec::new()),
-                (Plan::Log(log), Some(start_ns)) => {
-                    let (streams, cursor) = log_query::evaluate(&context, log, &query, start_ns).await?;
-                    next_cursor = cursor;
-                    QueryResult::Streams(streams)
-                }
-                (Plan::Table(_), None) => QueryResult::Vector(Vec::new()),
-                (Plan::Table(table), Some(start_ns)) => {
-                    let range = limits::line_range(start_ns, query.end_ns);
-                    let row_limit = table::row_limit(table, query.limit, limits)?;
-                    QueryResult::Vector(table::evaluate(&context, table, range, row_limit).await?)
-                }
-                (Plan::Metric(_), None) => QueryResult::Matrix(Vec::new()),
+            let read_range = match (&plan, start_ns) {
+                (_, None) => TimeRange::new(0, 0),
                 (Plan::Metric(plan), Some(start_ns)) => {
-                    let steps = Steps { start_ns, end_ns: query.end_ns, step_ns: query.step_ns };
-                    let steps = if query.align { steps.aligned() } else { steps };
-                    let series = match evaluate_metric(&context, plan, steps, false).await? {
-                        Operand::Vector(series) => series,
-                        Operand::Scalar(number) => vec![StepSeries::constant(number, steps.count())],
-                    };
-                    QueryResult::Matrix(into_matrix(series, &steps))
+                    metric_query::read_range(plan, &query.steps(start_ns))
                 }
+                (_, Some(start_ns)) => limits::line_range(start_ns, query.end_ns),
             };
-            let columns = if let Plan::Table(table) = &plan { Some(table::columns(table)) } else { None };
-            Ok(QueryOutcome { next_cursor, columns, ..context.outcome(answer, started)? })
+            let (plan, query) = (&plan, &query);
+            let evaluate =
+                |context| async move { evaluate_range(&context, plan, query, start_ns, started).await };
+            context.in_attempts(read_range, evaluate).await
         })
     }
 
@@ -136,16 +119,20 @@ impl LogEngine {
             let ts_ns = query.time_ns;
             let context = QueryContext::new(self, limits, &query.tenants, query.partial);
             let is_in_lookback = limits::clip_to_lookback(limits, ts_ns, ts_ns, query.now_ns).is_some();
-            let result = if is_in_lookback {
-                evaluate_metric(&context, &plan, Steps::instant(ts_ns), true).await?
-            } else {
-                Operand::Vector(vec![])
+            if !is_in_lookback {
+                return context.outcome(QueryResult::Vector(Vec::new()), started);
+            }
+            let (plan, steps) = (&plan, Steps::instant(ts_ns));
+            let evaluate = |context| async move {
+                let answer = match metric_query::evaluate(&context, plan, steps, true).await? {
+                    Operand::Scalar(value) => QueryResult::Scalar { ts_ns, value },
+                    Operand::Vector(series) => {
+                        QueryResult::Vector(into_vector(series, ts_ns, plan.is_sorted))
+                    }
+                };
+                context.outcome(answer, started)
             };
-            let answer = match result {
-                Operand::Scalar(value) => QueryResult::Scalar { ts_ns, value },
-                Operand::Vector(series) => QueryResult::Vector(into_vector(series, ts_ns, plan.is_sorted)),
-            };
-            context.outcome(answer, started)
+            context.in_attempts(metric_query::read_range(plan, &steps), evaluate).await
         })
     }
 }
@@ -168,42 +155,48 @@ fn check_plan(limits: &Limits, query: &str, plan: &Plan, is_instant: bool) -> Re
     Ok(())
 }
 
-/// Evaluates a metric plan at `steps`: first the leaves, which read rows, then the root.
-async fn evaluate_metric(
+/// Evaluates `plan` for `query` from `start_ns`, which is `None` if all of its range is too old to be read.
+async fn evaluate_range(
     context: &QueryContext<'_>,
-    plan: &MetricPlan,
-    steps: Steps,
-    is_instant: bool,
-) -> Result<Operand> {
-    subquery::check_steps(plan, &steps)?;
-    let (mut leaves, mut leases) = (Vec::new(), Vec::new());
-    let limit = context.series_limit;
-    // Operators need all series of their operands.
-    let leaf_limit = if matches!(plan.root, Node::Leaf(_)) { limit } else { SeriesLimit::default() };
-    for leaf in &plan.leaves {
-        // Loki drops labels without a value where it merges the parts of a split range.
-        let drops_empty_labels = is_instant && limits::splits_range(context.limits, plan, leaf);
-        let steps = leaf.steps(&steps);
-        let evaluation = range_aggregation::evaluate(context, leaf, &steps, drops_empty_labels, leaf_limit);
-        let (series, lease) = evaluation.await?;
-        leaves.push(series);
-        leases.push(lease);
+    plan: &Plan,
+    query: &RangeQuery,
+    start_ns: Option<i64>,
+    started: Instant,
+) -> Result<QueryOutcome> {
+    let mut next_cursor = None;
+    let answer = match (plan, start_ns) {
+        (Plan::Log(_), None) => QueryResult::Streams(Vec::new()),
+        (Plan::Log(log), Some(start_ns)) => {
+            let (streams, cursor) = log_query::evaluate(context, log, query, start_ns).await?;
+            next_cursor = cursor;
+            QueryResult::Streams(streams)
+        }
+        (Plan::Table(_), None) => QueryResult::Vector(Vec::new()),
+        (Plan::Table(table), Some(start_ns)) => {
+            let range = limits::line_range(start_ns, query.end_ns);
+            let row_limit = table::row_limit(table, query.limit, context.limits)?;
+            QueryResult::Vector(table::evaluate(context, table, range, row_limit).await?)
+        }
+        (Plan::Metric(_), None) => QueryResult::Matrix(Vec::new()),
+        (Plan::Metric(plan), Some(start_ns)) => {
+            let steps = query.steps(start_ns);
+            let series = match metric_query::evaluate(context, plan, steps, false).await? {
+                Operand::Vector(series) => series,
+                Operand::Scalar(number) => vec![StepSeries::constant(number, steps.count())],
+            };
+            QueryResult::Matrix(into_matrix(series, &steps))
+        }
+    };
+    let columns = if let Plan::Table(table) = plan { Some(table::columns(table)) } else { None };
+    Ok(QueryOutcome { next_cursor, columns, ..context.outcome(answer, started)? })
+}
+
+impl RangeQuery {
+    /// Steps of the query if it begins at `start_ns`.
+    fn steps(&self, start_ns: i64) -> Steps {
+        let steps = Steps { start_ns, end_ns: self.end_ns, step_ns: self.step_ns };
+        if self.align { steps.aligned() } else { steps }
     }
-    let memory = OperandMemory::new(context.budget.lease(0)?);
-    let evaluator = RootEvaluator { leaves, memory };
-    let (root, is_ordered) = (plan.root.clone(), is_instant && plan.is_sorted);
-    let result = context.pool.run(move || {
-        let mut operand = evaluator.evaluate(&root, &steps)?;
-        let warning = match &mut operand {
-            Operand::Vector(series) => limit.apply(series, is_ordered)?,
-            Operand::Scalar(_) => None,
-        };
-        drop(leases);
-        Ok::<_, Error>((operand, warning))
-    });
-    let (operand, warning) = result.await??;
-    context.warnings.lock().extend(warning);
-    Ok(operand)
 }
 
 #[cfg(test)]

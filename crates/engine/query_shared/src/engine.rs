@@ -1,10 +1,19 @@
-//! Parts that the engines of all languages share: the memory of a query, and its statistics.
+//! Parts that the engines of all languages share: the memory of a query, its statistics, and the division of its time range.
 
 use super::syntax::byte_size;
 use base::{ByteBudget, Error, Result};
-use model::{Limits, ScanCounts, ScanStats};
+use model::{Limits, ScanCounts, ScanStats, TimeRange};
 use serde::Serialize;
 use std::sync::atomic::Ordering;
+
+/// Most bytes of a shard in Loki, by default. Loki divides each larger split into shards.
+const SHARD_BYTES_MAX: u64 = 600 << 20;
+
+/// First words of the error for `max_querier_bytes_read`.
+pub const SPLIT_TOO_LARGE: &str = "query too large to execute on a single querier";
+
+/// Number of slices from which on they get longer instead of more. Hours suffice for 400 days.
+const SLICES_MAX: u64 = 10_000;
 
 /// Returns the memory that an engine was given, or makes a budget of `max_query_memory`.
 pub fn memory(given: Option<&ByteBudget>, limits: &Limits) -> ByteBudget {
@@ -44,20 +53,60 @@ impl QueryStats {
     }
 }
 
-/// Checks the bytes that a query has scanned against `max_querier_bytes_read`.
+/// Whether `range` is long enough to be divided into slices of `slice_ns`. A chart of one day reads a little more than a day.
+pub fn exceeds_slice(range: TimeRange, slice_ns: i64) -> bool {
+    range.length_ns() > slice_ns.saturating_add(slice_ns / 4)
+}
+
+/// Divides `range` at multiples of `slice_ns`, which is positive, if it [exceeds](exceeds_slice) a slice. The oldest slice is first.
+///
+/// A store holds the streams and pages of all blocks of a selection until its end. With a selection for each slice, that memory does
+/// not grow with the range.
+pub fn time_slices(range: TimeRange, slice_ns: i64) -> Vec<TimeRange> {
+    if !exceeds_slice(range, slice_ns) {
+        return vec![range];
+    }
+    let factor = (range.end_ns.abs_diff(range.start_ns) / slice_ns.unsigned_abs()).div_ceil(SLICES_MAX);
+    let slice_ns = slice_ns.saturating_mul(i64::try_from(factor).unwrap_or(i64::MAX));
+    let (mut slices, mut start_ns) = (Vec::new(), range.start_ns);
+    while start_ns < range.end_ns {
+        let end_ns = start_ns.saturating_add(slice_ns - start_ns.rem_euclid(slice_ns)).min(range.end_ns);
+        slices.push(TimeRange::new(start_ns, end_ns));
+        start_ns = end_ns;
+    }
+    slices
+}
+
+/// Bytes of text and metadata that were scanned in heads and blocks so far.
+pub fn scanned_bytes(stats: &ScanStats) -> u64 {
+    stats.head_bytes.load(Ordering::Relaxed) + stats.block_bytes.load(Ordering::Relaxed)
+}
+
+/// Checks a read that is not split by time, as [`check_split_bytes`] does.
 ///
 /// # Errors
 /// [`base::ErrorKind::Limit`] with the text of Loki.
 pub fn check_scanned_bytes(stats: &ScanStats, limits: &Limits) -> Result<()> {
+    check_split_bytes(scanned_bytes(stats), limits)
+}
+
+/// Checks the `bytes` that were scanned for one split of a query against `max_querier_bytes_read`. Loki applies this limit to each
+/// shard of a split, so a limit that admits a full shard rejects nothing.
+///
+/// # Errors
+/// [`base::ErrorKind::Limit`] with the text of Loki.
+pub fn check_split_bytes(bytes: u64, limits: &Limits) -> Result<()> {
     let limit = limits.max_querier_bytes_read.0;
-    let bytes = stats.head_bytes.load(Ordering::Relaxed) + stats.block_bytes.load(Ordering::Relaxed);
-    if limit == 0 || bytes <= limit {
+    if limit == 0 || bytes.min(SHARD_BYTES_MAX) <= limit {
         return Ok(());
     }
     Err(Error::limit(format!(
-        "query too large to execute on a single querier: (query: {}, limit: {}); consider adding more specific \
-         stream selectors, reduce the time range of the query, or adjust parallelization settings",
+        "{SPLIT_TOO_LARGE}: (query: {}, limit: {}); consider adding more specific \
+         stream selectors, reduce the time range of the query, or raise max_querier_bytes_read",
         byte_size::write(bytes),
         byte_size::write(limit)
     )))
 }
+
+#[cfg(test)]
+mod tests;

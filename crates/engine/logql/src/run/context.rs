@@ -1,5 +1,6 @@
 //! Context of one query: its store, limits, budget and cost. Selections for the store are built here.
 
+use super::attempts::Attempt;
 use super::limits;
 use super::series_limit::SeriesLimit;
 use super::{PartialResults, QueryOutcome};
@@ -15,7 +16,7 @@ use model::{
     StreamQuery, Tenant, TimeRange,
 };
 use parking_lot::Mutex;
-use query_shared::engine::{QueryStats, check_scanned_bytes};
+use query_shared::engine::QueryStats;
 use query_shared::eval::series::matrix_bytes;
 use query_shared::join::Joins;
 use std::sync::Arc;
@@ -36,6 +37,7 @@ pub(super) struct QueryContext<'a> {
     pub partial: Option<PartialResults>,
     /// Reasons why the answer is partial.
     pub warnings: Mutex<Vec<String>>,
+    pub attempt: Attempt,
     pub budget: ByteBudget,
     /// Leases on lines that were read and wait for the end of the query.
     pub read_lines: Mutex<Vec<Lease>>,
@@ -71,6 +73,7 @@ impl<'a> QueryContext<'a> {
             partial,
             warnings: Mutex::default(),
             read_lines: Mutex::default(),
+            attempt: Attempt::ONLY,
             budget: engine.memory(limits),
             scan: engine.joins.scan_stats(),
             cost: Arc::default(),
@@ -164,8 +167,10 @@ impl<'a> QueryContext<'a> {
         }
         let mut bytes = 0;
         for (tenant, matchers) in self.matching_tenants(matchers) {
-            let query = self.stream_query(tenant, range, matchers);
-            bytes += index_stats(&self.store.streams(query).await?, range).bytes;
+            for slice in self.attempt.slices(range) {
+                let query = self.stream_query(tenant, slice, matchers.clone());
+                bytes += index_stats(&self.store.streams(query).await?, slice).bytes;
+            }
         }
         limits::check_bytes_to_read(self.limits, bytes)
     }
@@ -215,13 +220,12 @@ impl<'a> QueryContext<'a> {
         }
     }
 
-    /// Ends a query that has read from too many streams or too many bytes.
-    pub fn check_scan(&self, streams: usize) -> Result<()> {
-        let limit = self.limits.cardinality_limit;
-        if limit > 0 && streams > limit {
-            return Err(limits::too_many_streams(limit));
+    /// Adds a warning to the answer, unless it has the same one.
+    pub fn warn(&self, warning: String) {
+        let mut warnings = self.warnings.lock();
+        if !warnings.contains(&warning) {
+            warnings.push(warning);
         }
-        check_scanned_bytes(&self.scan, self.limits)
     }
 
     /// Adds warnings and cost to the answer of a query that `started` at the given time.

@@ -2,11 +2,13 @@
 //! time, within the memory of the query, until all came or the rest cannot change the answer.
 
 use super::context::{QueryContext, QueryCost};
+use super::limits;
 use base::{Error, ErrorKind, Lease, Result};
 use futures_util::future::{Either, select};
 use futures_util::stream::{FuturesUnordered, SelectAll};
 use futures_util::{FutureExt, Stream, StreamExt};
-use model::{BoxFuture, Direction, Labels, Run, RunRows, RunStream, Selection, Tenant};
+use model::{BoxFuture, Direction, Labels, Run, RunRows, RunStream, Selection, Tenant, TimeRange};
+use query_shared::engine::{check_split_bytes, scanned_bytes};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
@@ -58,24 +60,46 @@ impl FetchedRun {
 }
 
 impl QueryContext<'_> {
-    /// Feeds all runs of `selections` to `sink`. The selections have the same direction and limit hint.
+    /// Feeds all runs of `selections` to `sink`. The selections have the same time range, direction and limit hint.
     ///
     /// For a query that may be partial, an error that leaves the runs so far usable becomes a warning.
     ///
     /// # Errors
-    /// Errors of the store and of `sink`, and limits on memory, bytes and streams.
+    /// Errors of the store and of `sink`, and limits on memory and bytes.
     pub async fn fetch(&self, selections: Vec<Selection>, sink: Arc<impl RunSink>) -> Result<()> {
-        match self.until_deadline(self.fetch_all(selections, sink)).await {
-            Err(error) if self.partial.is_some() && allows_partial_answer(&error) => {
-                let warning = format!("the answer is partial: {error}");
-                let mut warnings = self.warnings.lock();
-                if !warnings.contains(&warning) {
-                    warnings.push(warning);
-                }
+        match self.until_deadline(self.fetch_slices(selections, sink)).await {
+            Err(error)
+                if self.partial.is_some()
+                    && allows_partial_answer(&error)
+                    && !self.attempt.is_repeated_after(&error) =>
+            {
+                self.warn(format!("the answer is partial: {error}"));
                 Ok(())
             }
             result => result,
         }
+    }
+
+    /// Reads the time slices of the attempt one after the other, in the direction of `selections`.
+    async fn fetch_slices(&self, selections: Vec<Selection>, sink: Arc<impl RunSink>) -> Result<()> {
+        let Some((range, direction)) = selections.first().map(|first| (first.range, first.direction)) else {
+            return Ok(());
+        };
+        let mut slices = self.attempt.slices(range);
+        if slices.len() == 1 {
+            return self.fetch_all(selections, sink).await;
+        }
+        if direction == Direction::Backward {
+            slices.reverse();
+        }
+        for range in slices {
+            if sink.is_done(first_time_ns(range, direction)) {
+                break;
+            }
+            let in_slice = selections.iter().map(|all| Selection { range, ..all.clone() });
+            self.fetch_all(in_slice.collect(), sink.clone()).await?;
+        }
+        Ok(())
     }
 
     async fn fetch_all(&self, selections: Vec<Selection>, sink: Arc<impl RunSink>) -> Result<()> {
@@ -118,6 +142,14 @@ impl QueryContext<'_> {
             runs.ready_chunks(ready_runs_max).map(move |runs| (at, Some(runs))).chain(end)
         });
         streams.collect()
+    }
+}
+
+/// Time of `range` that is read first in `direction`.
+fn first_time_ns(range: TimeRange, direction: Direction) -> i64 {
+    match direction {
+        Direction::Backward => range.end_ns.saturating_sub(1),
+        Direction::Forward => range.start_ns,
     }
 }
 
@@ -171,8 +203,10 @@ struct RunFetcher<'g, 'q, S> {
     bounds: Bounds,
     /// Tenant of each selection, with its position in [`QueryContext::tenants`].
     tenants: Vec<(usize, Tenant)>,
-    /// Number of streams that had rows.
-    streams: usize,
+    /// Bytes that the query had scanned before these selections.
+    earlier_bytes: u64,
+    /// Number of splits that Loki makes of their time range.
+    splits: u64,
     /// Rows of a job, about; fewer than [`JOB_ROWS`] if the query has a small limit.
     job_rows: usize,
     /// Jobs on the compute pool.
@@ -191,7 +225,8 @@ impl<'g, 'q, S: RunSink> RunFetcher<'g, 'q, S> {
             sink,
             bounds: Bounds { selections: vec![None; selections.len()], direction },
             tenants,
-            streams: 0,
+            earlier_bytes: scanned_bytes(&context.scan),
+            splits: selections.first().map_or(1, |first| limits::split_count(context.limits, first.range)),
             job_rows: limit_hint.map_or(JOB_ROWS, |limit| limit.clamp(1, JOB_ROWS)),
             jobs: FuturesUnordered::new(),
         }
@@ -246,8 +281,9 @@ impl<'g, 'q, S: RunSink> RunFetcher<'g, 'q, S> {
         let context = self.context;
         context.check_deadline()?;
         self.bounds.set(selection, run.bound_ns);
-        self.streams = self.streams.saturating_add(run.new_streams as usize);
-        context.check_scan(self.streams)?;
+        // The store does not count by split, but if the mean exceeds the limit, so does a split.
+        let scanned_bytes = scanned_bytes(&context.scan).saturating_sub(self.earlier_bytes);
+        check_split_bytes(scanned_bytes / self.splits, context.limits)?;
         let bytes = run.rows.held_bytes();
         let lease = match context.budget.lease(bytes) {
             Ok(lease) => lease,

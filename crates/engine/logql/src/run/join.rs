@@ -26,7 +26,8 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 /// Lines that are searched for a trace id before all are.
 const FIRST_LINES: usize = 16;
 
-fn has_joins(log: &LogExpr) -> bool {
+/// Whether `log` compares its lines with the values of other queries.
+pub(super) fn has_joins(log: &LogExpr) -> bool {
     log.stages.iter().any(|stage| matches!(stage, Stage::Join(_)))
 }
 
@@ -181,38 +182,44 @@ impl LogEngine {
                 ));
             }
             let context = QueryContext::new(self, limits, tenants, None);
-            let log = &*context.joined(log, range).await?;
-            let labels = join.answer_label().map_or(trace_id::LABELS.to_vec(), |label| vec![label]);
-            let grouping =
-                Grouping { without: false, labels: labels.into_iter().map(str::to_owned).collect() };
-            let output = PipelineOutput::Samples { value: SampleValue::Count, grouping: Some(&grouping) };
-            let SplitPipeline { pushdown, pipeline } = SplitPipeline::compile(&log.stages, output)?;
-            context.check_bytes_to_read(&log.matchers, range).await?;
-            let searches_text = join.answer_label().is_none()
-                && context.has_ids_in_texts(log, log.stages.len(), range).await?;
-            // Times do not matter, so the store may merge all rows with equal contents.
-            let grid = Some(TimeGrid {
-                edge_ns: range.start_ns.saturating_sub(1),
-                width_ns: range.length_ns().max(1),
-            });
-            let reduction =
-                pipeline.reduction().filter(|reduction| !searches_text || reduction.fields.is_none());
-            let reduction = reduction.map(|reduction| Arc::new(Reduction { grid, ..reduction.clone() }));
-            let mut selections = context.selections(&log.matchers, &pushdown, range);
-            for selection in &mut selections {
-                selection.projection = if searches_text { Projection::ALL } else { pipeline.projection() };
-                selection.reduction = reduction.clone();
-            }
-            let keys = Mutex::new(Some(KeysBuilder::new(join.query.is_by_trace, &context.budget)?));
-            let has_stages = !pushdown.remaining_stages.is_empty();
-            let sink =
-                Arc::new(LineKeys { pipeline, has_stages, labels: grouping.labels, searches_text, keys });
-            context.fetch(selections, sink.clone()).await?;
-            let keys =
-                sink.keys.lock().take().ok_or_else(|| Error::bug("the values of a join were taken"))?;
-            Ok(keys.build())
+            context
+                .in_attempts(range, |context| async move { collect_keys(&context, join, log, range).await })
+                .await
         })
     }
+}
+
+/// Reads the values of [`LogEngine::line_keys`].
+async fn collect_keys(
+    context: &QueryContext<'_>,
+    join: &Join,
+    log: &LogExpr,
+    range: TimeRange,
+) -> Result<Keys> {
+    let log = &*context.joined(log, range).await?;
+    let labels = join.answer_label().map_or(trace_id::LABELS.to_vec(), |label| vec![label]);
+    let grouping = Grouping { without: false, labels: labels.into_iter().map(str::to_owned).collect() };
+    let output = PipelineOutput::Samples { value: SampleValue::Count, grouping: Some(&grouping) };
+    let SplitPipeline { pushdown, pipeline } = SplitPipeline::compile(&log.stages, output)?;
+    context.check_bytes_to_read(&log.matchers, range).await?;
+    let searches_text =
+        join.answer_label().is_none() && context.has_ids_in_texts(log, log.stages.len(), range).await?;
+    // Times do not matter, so the store may merge all rows with equal contents.
+    let grid =
+        Some(TimeGrid { edge_ns: range.start_ns.saturating_sub(1), width_ns: range.length_ns().max(1) });
+    let reduction = pipeline.reduction().filter(|reduction| !searches_text || reduction.fields.is_none());
+    let reduction = reduction.map(|reduction| Arc::new(Reduction { grid, ..reduction.clone() }));
+    let mut selections = context.selections(&log.matchers, &pushdown, range);
+    for selection in &mut selections {
+        selection.projection = if searches_text { Projection::ALL } else { pipeline.projection() };
+        selection.reduction = reduction.clone();
+    }
+    let keys = Mutex::new(Some(KeysBuilder::new(join.query.is_by_trace, &context.budget)?));
+    let has_stages = !pushdown.remaining_stages.is_empty();
+    let sink = Arc::new(LineKeys { pipeline, has_stages, labels: grouping.labels, searches_text, keys });
+    context.fetch(selections, sink.clone()).await?;
+    let keys = sink.keys.lock().take().ok_or_else(|| Error::bug("the values of a join were taken"))?;
+    Ok(keys.build())
 }
 
 /// Collects the values of the lines that pass a pipeline.

@@ -5,14 +5,18 @@ use super::RangeQuery;
 use super::result_stages::ResultStages;
 use crate::plan::{Leaf, MetricPlan, Plan};
 use base::unit::{Period, go_duration_text};
-use base::{Error, Result};
+use base::{Error, ErrorKind, Result};
 use logql_syntax::ast::Stage;
 use model::limits::BlockedQuery;
 use model::{Limits, Matcher, TimeRange};
+use query_shared::engine::SPLIT_TOO_LARGE;
 use query_shared::syntax::byte_size;
 
 /// Most steps of a range query.
 const STEPS_MAX: i64 = 11_000;
+
+/// First words of the error for `max_query_series`.
+const TOO_MANY_SERIES: &str = "maximum number of series";
 
 /// Rejects a range query whose step is not positive or that has too many steps.
 ///
@@ -201,10 +205,18 @@ pub fn fnv1(text: &str) -> u32 {
 /// Error of a metric query with more series than `max_query_series`.
 pub fn too_many_series(limit: usize) -> Error {
     Error::limit(format!(
-        "maximum number of series ({limit}) reached for a single query; consider reducing query cardinality by \
+        "{TOO_MANY_SERIES} ({limit}) reached for a single query; consider reducing query cardinality by \
          adding more specific stream selectors, reducing the time range, or aggregating results with functions \
          like sum(), count() or topk()"
     ))
+}
+
+/// Whether `error` may be a lack of memory. Stores and joins have their own texts for that, so this holds for every limit but those
+/// on series and scanned bytes. The other limits are checked before rows are read.
+pub(super) fn may_lack_memory(error: &Error) -> bool {
+    let is_other_limit =
+        [TOO_MANY_SERIES, SPLIT_TOO_LARGE].iter().any(|text| error.message().starts_with(text));
+    error.kind() == ErrorKind::Limit && !is_other_limit
 }
 
 /// Rejects a query that would read more bytes than `max_query_bytes_read`.
@@ -224,12 +236,13 @@ pub fn check_bytes_to_read(limits: &Limits, bytes: u64) -> Result<()> {
     )))
 }
 
-/// Error of a query that touches more streams than `cardinality_limit`.
-pub fn too_many_streams(limit: usize) -> Error {
-    Error::limit(format!(
-        "cardinality limit exceeded for logs{{}}; {} entries, more than limit of {limit}",
-        limit.saturating_add(1)
-    ))
+/// Number of parts into which Loki splits a query of `range`, at least 1.
+pub fn split_count(limits: &Limits, range: TimeRange) -> u64 {
+    let split_ns = limits.split_queries_by_interval.ns();
+    if split_ns <= 0 {
+        return 1;
+    }
+    range.length_ns().unsigned_abs().div_ceil(split_ns.unsigned_abs()).max(1)
 }
 
 /// Time range of a log query. An empty range such as `start=5&end=5` still contains its one instant.

@@ -24,7 +24,7 @@ use query_shared::eval::window_function::WindowFunction;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Evaluates `leaf` at `steps`. Returns its series and the lease on their memory. With `drops_empty_labels`,
+/// Evaluates `leaf` in a query with `steps`. Returns its series and the lease on their memory. With `drops_empty_labels`,
 /// labels without a value are missing in the series. `limit` is the limit on series if those of `leaf` are the
 /// answer. Series that a truncated answer cannot have are dropped early.
 ///
@@ -38,7 +38,7 @@ pub(super) async fn evaluate(
     limit: SeriesLimit,
 ) -> Result<(Vec<StepSeries>, Lease)> {
     let range = &leaf.range;
-    let windows = Windows::new(steps, range.range_ns, range.offset_ns.unwrap_or(0));
+    let windows = leaf.windows(steps);
     let function = WindowFunction::new(range.op, range.parameter, range.range_ns);
     let (matchers, time_range) = (&range.log.matchers, windows.time_range());
     let leaf = &*context.joined_leaf(leaf, time_range).await?;
@@ -48,7 +48,6 @@ pub(super) async fn evaluate(
         let series = absent_labels.map(|labels| absent_series(&[], labels, windows.count()));
         return Ok((series.into_iter().collect(), context.budget.lease(0)?));
     };
-    context.check_bytes_to_read(matchers, time_range).await?;
     let aggregate = async |(matchers, stages): &(Vec<Matcher>, SplitPipeline), reduces: bool, merged| {
         let pipeline = &stages.pipeline;
         let reduction = reduction(leaf, pipeline, &windows).filter(|_| reduces);

@@ -28,12 +28,13 @@ impl Select for Runs {
         let text = vec![b'x'; self.text_bytes];
         let stream = Arc::new(Stream::new(Labels::from_pairs([("app", "a")])));
         let forward = selection.direction == Direction::Forward;
-        let runs = (0..RUNS).map(move |at| {
+        let seconds = (0..RUNS).map(move |at| (at, if forward { at } else { RUNS - at } as i64));
+        let selected = seconds.filter(move |(_, second)| selection.range.contains(second * 1_000_000_000));
+        let runs = selected.map(move |(at, second)| {
             fetched.fetch_add(1, Ordering::Relaxed);
             if at == fails_at {
                 return Err(Error::unavailable("the bucket does not answer"));
             }
-            let second = if forward { at as i64 } else { (RUNS - at) as i64 };
             let line = RowRef { ts_ns: second * 1_000_000_000, body: &text, metadata: LabelsRef::EMPTY };
             let rows = RowColumns::from_rows([line]);
             Ok(Run {
@@ -195,7 +196,7 @@ fn bytes_are_limited_before_and_while_reading() {
 }
 
 #[test]
-fn too_many_streams_are_refused() {
+fn cardinality_limit_does_not_limit_the_streams_that_are_read() {
     let store = model::memory_store::MemoryStore::new();
     for app in ["a", "b", "c"] {
         let mut batch = model::BatchBuilder::new(Tenant::single(), model::Signal::Line, 0);
@@ -205,8 +206,8 @@ fn too_many_streams_are_refused() {
     }
     let engine = LogEngine::new(Arc::new(store), Pool::new(1).unwrap());
     let limits = Limits { cardinality_limit: 2, ..Limits::default() };
-    let error = answer(&engine, query(r#"{app=~".+"}"#, 10), &limits).unwrap_err();
-    assert_eq!(error.message(), "cardinality limit exceeded for logs{}; 3 entries, more than limit of 2");
+    let outcome = answer(&engine, query(r#"{app=~".+"}"#, 10), &limits).unwrap();
+    assert_eq!(outcome.stats.entries_returned, 3);
 }
 
 #[test]
