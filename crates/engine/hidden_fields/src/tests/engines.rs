@@ -195,8 +195,13 @@ async fn traceql_answers_equal_those_of_the_twin() {
 async fn tags_and_whole_traces_equal_those_of_the_twin() {
     let answer = async |store: &Arc<dyn Select>, query: &str| {
         let (engine, limits) = (TraceEngine::new(store.clone(), pool()), Limits::default());
-        let request =
-            TagsRequest { tenants: vec![Tenant::single()], range: *RANGE, query: query.into(), limit: 1000 };
+        let request = TagsRequest {
+            tenants: vec![Tenant::single()],
+            range: *RANGE,
+            query: query.into(),
+            limit: 1000,
+            completeness: model::Completeness::REQUIRED,
+        };
         let scopes = [TagScope::Resource, TagScope::Span, TagScope::Event, TagScope::Link];
         let mut answer = format!("{:?}", engine.tag_names(&request, &scopes, &limits).await.unwrap().0);
         let fields = traceql::parse("{} | select(name, .to, .password, .list, .peer, event.to)").unwrap();

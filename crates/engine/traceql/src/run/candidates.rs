@@ -79,8 +79,7 @@ impl<'a> Candidates<'a> {
     /// Returns the next candidates, newest first: `count` of them, or fewer at the end of a slice. None at the end.
     ///
     /// # Errors
-    /// Errors of the store; [`base::ErrorKind::Limit`] if the query reads too many bytes, or if its memory does not
-    /// suffice for the candidates.
+    /// Errors of the store; [`base::ErrorKind::Limit`] if the memory of the query does not suffice for the candidates.
     pub fn next_batch(&mut self, count: usize) -> BoxFuture<'_, Result<Vec<TraceId>>> {
         Box::pin(async move {
             let mut batch = Vec::new();

@@ -14,7 +14,6 @@ use model::{
     BoxFuture, Direction, Limits, Predicate, Run, RunRows, RunStream, ScanStats, Select, Selection, Signal,
     SpanColumns, SpanRows, Stream, Tenant, TimeRange,
 };
-use query_shared::engine::check_scanned_bytes;
 use std::pin::Pin;
 use std::sync::Arc;
 use traceql_syntax::prefilter::Prefilter;
@@ -141,7 +140,7 @@ impl SpanFetcher<'_> {
     /// Returns the next run of `runs`, or `None` at the end.
     ///
     /// # Errors
-    /// Errors of the store; [`ErrorKind::Limit`] if the query reads too many bytes.
+    /// Errors of the store; [`ErrorKind::Limit`] if the run exceeds the memory of the query.
     pub async fn next_run(&self, runs: &mut PrefilteredRuns) -> Result<Option<PrefilteredRun>> {
         match runs.next().await? {
             Some((index, run)) => self.prefiltered(runs, index, run).await.map(Some),
@@ -174,7 +173,6 @@ impl SpanFetcher<'_> {
         index: usize,
         run: Run,
     ) -> Result<PrefilteredRun> {
-        check_scanned_bytes(&self.scan_stats, self.limits)?;
         let origin = runs.origins.get(&run);
         let Run { stream, rows, .. } = run;
         let spans = match rows {

@@ -25,6 +25,7 @@ mod exemplars;
 mod expression;
 mod newer_versions;
 mod partial_series;
+mod rounding;
 mod span_aggregate;
 
 pub(super) use accumulate::version_prefilters;
@@ -32,7 +33,7 @@ pub use span_aggregate::NIL;
 pub(super) use span_aggregate::{is_local_pipeline, local_condition, selects_only_prefiltered};
 
 use super::{TraceEngine, TraceQueryStats};
-use accumulate::Aggregate;
+use accumulate::{Aggregate, ResultOptions};
 use base::{Error, Lease, Result};
 use model::trace::SpanExemplar;
 use model::{BoxFuture, Completeness, Limits, Series, Tenant};
@@ -96,8 +97,7 @@ impl TraceEngine {
     /// Evaluates a metrics query completely, without exemplars.
     ///
     /// # Errors
-    /// Errors of the store; [`base::ErrorKind::Limit`] beyond `max_query_memory`, `max_querier_bytes_read` and
-    /// `max_query_series`.
+    /// Errors of the store; [`base::ErrorKind::Limit`] beyond `max_query_memory` and `max_query_series`.
     pub fn metrics<'a>(
         &'a self,
         request: SpanMetricsRequest,
@@ -119,11 +119,10 @@ impl TraceEngine {
     }
 
     /// Evaluates a metrics query for a client of Tempo's API. Beyond the limit on series, the smallest are left out. The others
-    /// have the values that they would have without a limit.
+    /// have the values that they would have without a limit. Quantiles of more values than its memory holds are rounded.
     ///
     /// # Errors
-    /// Errors of the store and of `options.completeness`; [`base::ErrorKind::Limit`] beyond `max_query_memory` and
-    /// `max_querier_bytes_read`.
+    /// Errors of the store and of `options.completeness`; [`base::ErrorKind::Limit`] beyond `max_query_memory`.
     pub fn chart<'a>(
         &'a self,
         request: SpanMetricsRequest,
@@ -178,9 +177,10 @@ impl TraceEngine {
             self.join_aggregate(&fetcher, &mut aggregate, Windows::new(&steps, range_ns, 0).time_range())
                 .await?;
             let to_read = Aggregate::new(&aggregate, &steps, range_ns, limits);
-            let mut result = accumulate::accumulate(&fetcher, to_read, exemplar_count, series_max).await?;
+            let options = ResultOptions { exemplars: exemplar_count, series_max, may_round: chart.is_some() };
+            let mut result = accumulate::accumulate(&fetcher, to_read, options).await?;
             let cut = cut_reason.clone().filter(|_| result.is_cut);
-            result.partial.into_iter().chain(cut).try_for_each(report_missing)?;
+            result.partial.into_iter().chain(cut).chain(result.rounding).try_for_each(report_missing)?;
             if chart.is_some() && result.series.is_empty() {
                 result.series.extend(chart::series_without_spans(&aggregate, steps.count()));
             }

@@ -55,7 +55,7 @@ impl TraceEngine {
     /// range that pass the first filter. So it depends only on the stored data.
     ///
     /// # Errors
-    /// Errors of the store; [`base::ErrorKind::Limit`] beyond `max_query_memory` and `max_querier_bytes_read`.
+    /// Errors of the store; [`base::ErrorKind::Limit`] beyond `max_query_memory`.
     pub fn search<'a>(
         &'a self,
         request: &'a SearchRequest,

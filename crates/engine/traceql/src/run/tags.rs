@@ -11,7 +11,9 @@ use super::{TraceEngine, TraceQueryStats};
 use base::{Lease, Result};
 use hashbrown::HashSet;
 use model::span::{Attributes, Origin};
-use model::{BoxFuture, Limits, Signal, SpanColumns, SpanRef, SpanRows, StreamQuery, Tenant, TimeRange};
+use model::{
+    BoxFuture, Completeness, Limits, Signal, SpanColumns, SpanRef, SpanRows, StreamQuery, Tenant, TimeRange,
+};
 use query_shared::go;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -22,7 +24,7 @@ use traceql_syntax::prefilter::{self, Prefilter};
 /// Names of tags in each scope.
 pub type TagNames = Vec<(TagScope, Vec<String>)>;
 
-/// Most names of one scope in the result.
+/// Most names of one scope in the result. One more is collected, which shows that there are too many.
 const NAMES_MAX: usize = 10_000;
 
 /// Estimated memory of a decoded origin for each byte of its labels.
@@ -76,6 +78,8 @@ pub struct TagsRequest {
     pub query: String,
     /// Most names or values in the result; 0 means no limit.
     pub limit: usize,
+    /// Receives the reason if the result has fewer names or values than there are, and than `limit` asks for.
+    pub completeness: Completeness,
 }
 
 /// Values of a tag as pairs of type and text.
@@ -85,7 +89,7 @@ impl TraceEngine {
     /// Lists the names of attributes in each of `scopes`.
     ///
     /// # Errors
-    /// Errors of the store; [`base::ErrorKind::Limit`] beyond `max_query_memory` and `max_querier_bytes_read`.
+    /// Errors of the store; [`base::ErrorKind::Limit`] beyond `max_query_memory`.
     pub fn tag_names<'a>(
         &'a self,
         request: &'a TagsRequest,
@@ -118,7 +122,14 @@ impl TraceEngine {
                 };
                 visit_spans(&fetcher, request.range, condition.as_ref(), columns, visit).await?;
             }
-            let limit = if request.limit == 0 { NAMES_MAX } else { request.limit.min(NAMES_MAX) };
+            let wanted = if request.limit == 0 { usize::MAX } else { request.limit };
+            for (scope, _) in names.iter().filter(|(_, names)| names.len().min(wanted) > NAMES_MAX) {
+                request.completeness.report_missing(format!(
+                    "only {NAMES_MAX} names of {} attributes are listed; choose a shorter time range, or add a condition",
+                    scope.name()
+                ))?;
+            }
+            let limit = wanted.min(NAMES_MAX);
             let names =
                 names.into_iter().map(|(scope, names)| (scope, names.into_iter().take(limit).collect()));
             Ok((names.collect(), fetcher.stats()))
@@ -146,6 +157,7 @@ impl TraceEngine {
                 values: TagValues::new(),
                 free_bytes: if max_bytes == 0 { usize::MAX } else { max_bytes },
                 limit: if request.limit == 0 { usize::MAX } else { request.limit },
+                exceeds_bytes: false,
             };
             let condition = span_condition(&request.query);
             if condition.is_none() && can_be_in_streams(field) {
@@ -168,6 +180,14 @@ impl TraceEngine {
                     values.add_field(field, &run.origin, &run.spans.columns, rows)
                 };
                 visit_spans(&fetcher, request.range, condition.as_ref(), columns, visit).await?;
+            }
+            if values.exceeds_bytes {
+                request.completeness.report_missing(format!(
+                    "only {} values of {field} are listed, because the rest exceeds max_bytes_per_tag_values_query ({}); \
+                     raise the limit, choose a shorter time range, or add a condition",
+                    values.values.len(),
+                    limits.max_bytes_per_tag_values_query
+                ))?;
             }
             Ok((values.values, fetcher.stats()))
         })
@@ -275,7 +295,7 @@ async fn visit_spans(
 
 fn add_names(attributes: &Attributes, names: &mut BTreeSet<String>) {
     for (name, _) in attributes {
-        if names.len() < NAMES_MAX && !name.is_empty() && !names.contains(name) {
+        if names.len() <= NAMES_MAX && !name.is_empty() && !names.contains(name) {
             names.insert(name.clone());
         }
     }
@@ -293,7 +313,7 @@ fn add_span_names(scope: TagScope, spans: &SpanRows, rows: &[u32], names: &mut B
     let rows = rows.iter().map(|row| *row as usize);
     if scope == TagScope::Span {
         for name in spans.columns.attributes.names(&rows) {
-            if names.len() < NAMES_MAX && !name.is_empty() && !names.contains(&*name) {
+            if names.len() <= NAMES_MAX && !name.is_empty() && !names.contains(&*name) {
                 names.insert(name.into_owned());
             }
         }
@@ -314,16 +334,22 @@ struct BoundedTagValues {
     /// Bytes of text that still fit.
     free_bytes: usize,
     limit: usize,
+    /// Whether a value was left out because of its bytes.
+    exceeds_bytes: bool,
 }
 
 impl BoundedTagValues {
     /// Adds a value. Returns false if it does not fit.
     fn add(&mut self, value_type: &'static str, text: String) -> bool {
-        let bytes = text.len();
-        if self.values.len() >= self.limit || bytes > self.free_bytes {
+        if self.values.len() >= self.limit {
             return false;
         }
-        if self.values.insert((value_type, text)) {
+        let (bytes, value) = (text.len(), (value_type, text));
+        if bytes > self.free_bytes {
+            self.exceeds_bytes |= !self.values.contains(&value);
+            return !self.exceeds_bytes;
+        }
+        if self.values.insert(value) {
             self.free_bytes -= bytes;
         }
         true

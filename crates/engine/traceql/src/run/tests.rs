@@ -308,16 +308,22 @@ async fn a_search_with_a_limit_returns_the_newest_traces() {
 }
 
 #[tokio::test]
-async fn reading_more_bytes_than_allowed_is_an_error() {
+async fn the_limit_on_the_bytes_of_a_subquery_of_logql_does_not_apply() {
     let store = MemoryStore::new();
     push(&store, &Tenant::single(), &[group("s", vec![span(1, 1, 0, 0, &[])])]).await;
     let limits = Limits { max_querier_bytes_read: base::unit::ByteSize(1), ..Limits::default() };
-    let error = engine(&store).search(&search_request("{}"), &limits).await.unwrap_err();
-    assert_eq!(error.kind(), base::ErrorKind::Limit);
+    let found = engine(&store).search(&search_request("{}"), &limits).await.unwrap();
+    assert_eq!(ids(&found.traces), [1]);
 }
 
 fn tags_request(query: &str) -> TagsRequest {
-    TagsRequest { tenants: tenants(), range: TimeRange::ALL, query: query.to_owned(), limit: 0 }
+    TagsRequest {
+        tenants: tenants(),
+        range: TimeRange::ALL,
+        query: query.to_owned(),
+        limit: 0,
+        completeness: model::Completeness::REQUIRED,
+    }
 }
 
 async fn store_with_tags() -> MemoryStore {
@@ -392,8 +398,28 @@ async fn values_of_a_field() {
     assert_eq!(values("status", "").await, ("keyword error, keyword ok, keyword unset".to_owned(), 0));
     let limits = Limits { max_bytes_per_tag_values_query: base::unit::ByteSize(3), ..Limits::default() };
     let service = pipeline("{ resource.service.name = \"a\" }").fields().remove(0);
-    let (values, _) = engine(&store).tag_values(&tags_request(""), &service, &limits).await.unwrap();
+    let partial = model::PartialResponse::default();
+    let request = TagsRequest { completeness: partial.completeness(), ..tags_request("") };
+    let (values, _) = engine(&store).tag_values(&request, &service, &limits).await.unwrap();
     assert_eq!(values.into_iter().collect::<Vec<_>>(), [("string", "db".to_owned())]);
+    assert!(partial.reasons()[0].starts_with("only 1 values of resource.service.name are listed"));
+    // Both streams have this value, which fits exactly.
+    let library = pipeline("{ instrumentation:name = \"a\" }").fields().remove(0);
+    assert!(engine(&store).tag_values(&tags_request(""), &library, &limits).await.is_ok());
+}
+
+#[tokio::test]
+async fn too_many_names_are_reported() {
+    let (store, mut wide) = (MemoryStore::new(), span(1, 1, 0, 0, &[]));
+    wide.attributes = (0..10_001).map(|at| (format!("a{at:05}"), Value::Int(1))).collect();
+    push(&store, &Tenant::single(), &[group("s", vec![wide])]).await;
+    for (limit, expected) in [(0, (10_000, 1)), (5, (5, 0))] {
+        let partial = model::PartialResponse::default();
+        let request = TagsRequest { limit, completeness: partial.completeness(), ..tags_request("") };
+        let (names, _) =
+            engine(&store).tag_names(&request, &[TagScope::Span], &Limits::default()).await.unwrap();
+        assert_eq!((names[0].1.len(), partial.reasons().len()), expected);
+    }
 }
 
 const QUERIES: [&str; 24] = [

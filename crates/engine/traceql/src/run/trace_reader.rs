@@ -14,7 +14,6 @@ use base::{ErrorKind, Result};
 use model::BoxFuture;
 use model::TimeRange;
 use model::span::TraceId;
-use query_shared::engine::check_scanned_bytes;
 use std::collections::VecDeque;
 use traceql_syntax::prefilter::Prefilter;
 
@@ -83,8 +82,7 @@ impl<'a> TraceReader<'a> {
     /// Returns about `count` traces, or `None` at the end.
     ///
     /// # Errors
-    /// Errors of the store; [`base::ErrorKind::Limit`] if the query reads too many bytes, or if there are too many
-    /// candidates for its memory.
+    /// Errors of the store; [`base::ErrorKind::Limit`] if there are too many candidates for the memory of the query.
     pub fn next_batch(&mut self, count: usize) -> BoxFuture<'_, Result<Option<TraceBatch>>> {
         Box::pin(async move {
             let count = count.max(BATCH_LEN_MIN).min(self.batch_len_max);
@@ -109,7 +107,6 @@ impl<'a> TraceReader<'a> {
             loop {
                 match self.fetcher.traces(&ids, with_margin(self.range), &self.columns).await {
                     Err(error) if error.kind() == ErrorKind::Limit && ids.len() > 1 => {
-                        check_scanned_bytes(&self.fetcher.scan_stats, self.fetcher.limits)?;
                         let rest = ids.split_off(ids.len().div_ceil(DIVISION));
                         self.batch_len_max = ids.len();
                         rest.into_iter().rev().for_each(|id| self.postponed.push_front(id));

@@ -254,6 +254,7 @@ pub async fn span_names(
         range: names_range(request),
         query: format!("{{ {SERVICE_LABEL} = {}{kind} }}", quoted(service)),
         limit: 0,
+        completeness: request.missing.completeness(),
     };
     let field = Field::Intrinsic(Intrinsic::Name);
     let (values, _) = engine(request).tag_values(&tags, &field, &request.limits()).await?;

@@ -1,13 +1,17 @@
 //! Reads the spans of an aggregate and accumulates them to series, span by span or trace by trace.
 //!
 //! A span may have several versions, of which only the last one counts. Those that lie in one run are neighbours. For the times
-//! in which several runs may have versions of a span, spans wait until all runs were read.
+//! in which several runs may have versions of a span, spans wait until all runs of their time slice were read.
+//!
+//! The time range is read in slices, newest first. Such spans, the ids of traces and the plans of the store are held only for one
+//! slice, so their memory does not grow with the range.
 
 use super::collector::{Collector, ReadingOutcome};
 use super::compare::CompareAggregate;
 use super::exemplars::Exemplars;
 use super::newer_versions::NewerVersions;
 use super::partial_series::PartialSeries;
+use super::rounding::QuantileRounding;
 use super::span_aggregate::{SpanAggregate, is_local_pipeline, local_condition, selects_only_prefiltered};
 use crate::run::fetch::{PrefilteredRun, SpanFetcher, SpanRun};
 use crate::run::needed_columns::NeededColumns;
@@ -15,6 +19,7 @@ use crate::run::pipeline::OriginSpan;
 use crate::run::run_filter::RunFilter;
 use crate::run::trace_reader::TraceReader;
 use crate::run::with_margin;
+use base::unit::{DAY_NS, HOUR_NS};
 use base::{ByteBudget, Error, Lease, Result};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
@@ -22,6 +27,7 @@ use hashbrown::{HashMap, HashSet};
 use model::filter::TimeSet;
 use model::span::{SpanId, TraceId};
 use model::{Labels, Limits, Matcher, Predicate, SpanRef, SpanRows, SpanWeights, TimeRange};
+use query_shared::engine::time_slices;
 use query_shared::eval::accumulator::{Accumulator, SeriesAccumulators};
 use query_shared::eval::series::StepSeries;
 use query_shared::eval::window::{Steps, Windows};
@@ -38,6 +44,24 @@ const SELECTIVE_ONE_IN: u64 = 16;
 
 /// Most series that a job holds while it evaluates traces. The memory of the query counts them only once they are merged.
 const JOB_SERIES_MAX: usize = 4096;
+
+/// Length of a time slice if spans are evaluated.
+const SPAN_SLICE_NS: i64 = 6 * HOUR_NS;
+
+/// Length of a time slice if traces are evaluated. These slices are longer, because each is read with a margin.
+const TRACE_SLICE_NS: i64 = DAY_NS;
+
+/// Size and precision of the result of an aggregate.
+#[derive(Clone, Copy)]
+pub(super) struct ResultOptions {
+    /// Number of exemplars that are wanted.
+    pub exemplars: usize,
+    /// Beyond this, the groups with the fewest spans are left out, for which the spans are read twice. For `compare()` it counts
+    /// the values of all attributes.
+    pub series_max: Option<usize>,
+    /// Whether the values of quantiles are rounded when they take too much memory.
+    pub may_round: bool,
+}
 
 pub(super) struct AggregateSeries {
     /// Sorted by labels.
@@ -56,6 +80,8 @@ pub(super) struct AggregateSeries {
     pub is_extrapolated: bool,
     /// Whether the groups with the fewest spans were left out.
     pub is_cut: bool,
+    /// Reason why quantiles are approximate; `None` if they are exact.
+    pub rounding: Option<String>,
 }
 
 /// First stage of a metrics query.
@@ -105,6 +131,10 @@ impl Aggregate {
         }
     }
 
+    fn has_quantiles(&self) -> bool {
+        matches!(self, Self::Range(aggregate) if aggregate.has_quantiles())
+    }
+
     fn columns(&self) -> NeededColumns {
         match self {
             Self::Range(aggregate) => {
@@ -122,34 +152,38 @@ impl Aggregate {
         }
     }
 
-    fn add_trace(&self, spans: &[OriginSpan<'_>], out: &mut PartialSeries) {
+    fn add_trace(&self, spans: &[OriginSpan<'_>], slice: TimeRange, out: &mut PartialSeries) {
         match self {
-            Self::Range(aggregate) => aggregate.add_trace(spans, out),
-            Self::Compare(aggregate) => aggregate.add_trace(spans, out),
+            Self::Range(aggregate) => aggregate.add_trace(spans, slice, out),
+            Self::Compare(aggregate) => aggregate.add_trace(spans, slice, out),
         }
     }
 }
 
-/// Reads and accumulates the spans of `aggregate`. `exemplars` tells how many are wanted. Beyond `series_max`, the groups with the
-/// fewest spans are left out, for which the spans are read twice. For `compare()` it counts the values of all attributes.
+/// Reads and accumulates the spans of `aggregate`.
 ///
 /// # Errors
-/// Errors of the store; [`base::ErrorKind::Limit`] beyond the limits on memory and bytes.
+/// Errors of the store; [`base::ErrorKind::Limit`] beyond the memory of the query.
 pub(super) async fn accumulate(
     fetcher: &SpanFetcher<'_>,
     aggregate: Aggregate,
-    exemplars: usize,
-    series_max: Option<usize>,
+    ResultOptions { exemplars, series_max, may_round }: ResultOptions,
 ) -> Result<AggregateSeries> {
     let (exemplars, accumulators_max) = match &aggregate {
         Aggregate::Range(range) => (exemplars, series_max.map(|max| max / range.series_per_accumulator())),
         Aggregate::Compare(_) => (0, series_max),
     };
     let no_exemplars = Exemplars::new(aggregate.windows().time_range(), exemplars);
-    let (aggregate, mut collector) =
-        (Arc::new(aggregate), Collector::new(&fetcher.budget, accumulators_max)?);
+    let rounding = (may_round && aggregate.has_quantiles()).then(|| QuantileRounding::new(&fetcher.budget));
+    let memory = rounding.as_ref().map_or(&fetcher.budget, QuantileRounding::memory);
+    let (aggregate, mut collector) = (Arc::new(aggregate), Collector::new(memory, accumulators_max)?);
     loop {
-        let totals = Totals { collector, exemplars: no_exemplars.clone(), is_extrapolated: false };
+        let totals = Totals {
+            collector,
+            rounding: rounding.clone(),
+            exemplars: no_exemplars.clone(),
+            is_extrapolated: false,
+        };
         let mut accumulation = SpanAccumulation {
             fetcher,
             aggregate: aggregate.clone(),
@@ -161,7 +195,8 @@ pub(super) async fn accumulate(
             true => accumulation.read_spans().await.map(|()| (0, 0))?,
             false => accumulation.read_traces().await?,
         };
-        let Totals { collector: filled, exemplars, is_extrapolated } = accumulation.totals.take()?;
+        let Totals { collector: filled, rounding, exemplars, is_extrapolated } =
+            accumulation.totals.take()?;
         match filled.finish() {
             ReadingOutcome::ReadAgain(next) => collector = next,
             ReadingOutcome::Accumulators { accumulators, is_cut } => {
@@ -177,6 +212,7 @@ pub(super) async fn accumulate(
                     partial,
                     is_extrapolated,
                     is_cut,
+                    rounding: rounding.and_then(|rounding| rounding.reason()),
                 });
             }
         }
@@ -218,6 +254,7 @@ fn evaluate_windows(
 /// Series and exemplars that the jobs of one reading have found so far.
 struct Totals {
     collector: Collector,
+    rounding: Option<QuantileRounding>,
     exemplars: Exemplars,
     is_extrapolated: bool,
 }
@@ -233,7 +270,13 @@ impl SharedTotals {
         totals.is_extrapolated |= part.is_extrapolated;
         let (series, exemplars) = part.into_parts();
         totals.exemplars.merge(exemplars);
-        series.into_iter().try_for_each(|one| totals.collector.add(one))
+        for mut one in series {
+            if let Some(rounding) = &mut totals.rounding {
+                rounding.apply(&mut one.accumulator);
+            }
+            totals.collector.add(one)?;
+        }
+        Ok(())
     }
 
     fn take(&self) -> Result<Totals> {
@@ -256,9 +299,17 @@ struct SpanAccumulation<'a> {
 type SharedSpans = (SpanRun, Lease);
 
 impl SpanAccumulation<'_> {
-    /// Accumulates spans as they are read. Runs that arrive together share a job, because most are short.
+    /// Accumulates spans as they are read.
     async fn read_spans(&self) -> Result<()> {
-        let range = self.aggregate.windows().time_range();
+        let mut newer = NewerVersions::new(self.fetcher.budget.lease(0)?);
+        for slice in time_slices(self.aggregate.windows().time_range(), SPAN_SLICE_NS).into_iter().rev() {
+            self.read_spans_in(slice, &mut newer).await?;
+        }
+        Ok(())
+    }
+
+    /// Accumulates the spans of one slice. Runs that arrive together share a job, because most are short.
+    async fn read_spans_in(&self, range: TimeRange, newer: &mut NewerVersions) -> Result<()> {
         debug_assert!(is_local_pipeline(self.aggregate.pipeline()), "spans do not decide alone");
         let condition = local_condition(self.aggregate.pipeline());
         let filter =
@@ -268,7 +319,6 @@ impl SpanAccumulation<'_> {
         let filter = filter.and_then(|filter| filter.after(&prefilters)).map(Arc::new);
         let columns = self.aggregate.columns();
         let mut runs = self.fetcher.prefiltered_runs(&prefilters, range, &columns, None);
-        let mut newer = NewerVersions::new(self.fetcher.budget.lease(0)?);
         let mut held_pages = HashSet::new();
         let (mut jobs, mut shared, mut has_more): (_, Vec<SharedSpans>, _) =
             (FuturesUnordered::new(), Vec::new(), true);
@@ -292,7 +342,8 @@ impl SpanAccumulation<'_> {
                     }
                     own.push((run, replaced, lease));
                 }
-                newer.advance(runs.bound_ns().unwrap_or(i64::MAX));
+                // The spans of older slices are still to come.
+                newer.advance(runs.bound_ns().unwrap_or(i64::MAX).max(range.start_ns));
                 let (aggregate, filter) = (self.aggregate.clone(), filter.clone());
                 let exemplars = self.no_exemplars.clone();
                 let add = move || {
@@ -324,9 +375,20 @@ impl SpanAccumulation<'_> {
 
     /// Accumulates complete traces. Returns the number of evaluated traces and of candidates.
     async fn read_traces(&mut self) -> Result<(u64, u64)> {
-        let (window, pipeline) = (self.aggregate.windows().time_range(), self.aggregate.pipeline());
-        // The span that passes a prefilter may lie outside of the windows if another span of its trace counts.
-        let range = if selects_only_prefiltered(pipeline) { window } else { with_margin(window) };
+        let (mut traces, mut candidates) = (0, 0);
+        for slice in time_slices(self.aggregate.windows().time_range(), TRACE_SLICE_NS).into_iter().rev() {
+            let (more_traces, more_candidates) = self.read_traces_in(slice).await?;
+            traces += more_traces;
+            candidates += more_candidates;
+        }
+        Ok((traces, candidates))
+    }
+
+    /// Does the same for the spans that start in `slice`. A trace with spans in two slices is evaluated for each.
+    async fn read_traces_in(&mut self, slice: TimeRange) -> Result<(u64, u64)> {
+        let pipeline = self.aggregate.pipeline();
+        // The span that passes a prefilter may lie outside of the slice if another span of its trace counts.
+        let range = if selects_only_prefiltered(pipeline) { slice } else { with_margin(slice) };
         let prefilters = prefilter::pipeline_prefilters(pipeline);
         let mut reader = TraceReader::new(self.fetcher, &prefilters, range, self.aggregate.columns(), None);
         let mut evaluated = 0;
@@ -339,7 +401,7 @@ impl SpanAccumulation<'_> {
             let first = new.clone();
             let add = move |result: &mut Result<PartialSeries>, spans: &[OriginSpan<'_>]| {
                 let Ok(part) = result else { return };
-                aggregate.add_trace(spans, part);
+                aggregate.add_trace(spans, slice, part);
                 if part.entry_count() > JOB_SERIES_MAX
                     && let Err(error) = totals.merge(std::mem::replace(part, new()))
                 {
@@ -371,7 +433,7 @@ pub(in crate::run) async fn version_prefilters(
     if prefilters.iter().all(|prefilter| !prefilter.predicates.is_empty() || !prefilter.matchers.is_empty())
         && prefilters.iter().any(|prefilter| !prefilter.predicates.is_empty())
     {
-        let columns = NeededColumns::of_any_span(&[]);
+        let (columns, earlier_spans) = (NeededColumns::of_any_span(&[]), fetcher.stats().spans);
         let (mut runs, mut starts_ns) =
             (fetcher.prefiltered_runs(&prefilters, range, &columns, None), Vec::new());
         while let Some(PrefilteredRun { run, .. }) = fetcher.next_run(&mut runs).await? {
@@ -381,10 +443,12 @@ pub(in crate::run) async fn version_prefilters(
         if starts_ns.is_empty() {
             return Ok((Vec::new(), lease));
         }
-        if starts_ns.len() as u64 * SELECTIVE_ONE_IN < fetcher.stats().spans.max(1) || starts_ns.len() < 1024
-        {
+        let scanned_spans = fetcher.stats().spans - earlier_spans;
+        if starts_ns.len() as u64 * SELECTIVE_ONE_IN < scanned_spans || starts_ns.len() < 1024 {
             let times = fetcher.pool.run(move || TimeSet::new(starts_ns)).await?;
             predicates.push(Predicate::Times(times));
+        } else {
+            lease.shrink(lease.bytes());
         }
     }
     let mut streams: Vec<Vec<Matcher>> = Vec::new();
@@ -408,7 +472,7 @@ fn counts_for_its_prefilter(run: &PrefilteredRun, prefilters: &[Prefilter]) -> b
 }
 
 /// Spans of `run` for whose times other runs may have versions, without those that are `replaced`. They are copied, because they are
-/// held until all runs were read.
+/// held until all runs of the slice were read.
 fn shared_part(run: &SpanRun, replaced: &HashSet<usize>) -> Option<SpanRun> {
     let (first_ns, last_ns) = run.spans.shared_ns?;
     let starts_ns = run.spans.starts_ns();

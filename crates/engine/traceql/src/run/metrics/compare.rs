@@ -11,7 +11,7 @@ use crate::run::pipeline::{GroupKey, OriginSpan, Trace, Value};
 use crate::run::search::to_attribute;
 use hashbrown::HashMap;
 use model::attribute;
-use model::{Labels, LabelsBuilder, SpanRef, SpanWeights};
+use model::{Labels, LabelsBuilder, SpanRef, SpanWeights, TimeRange};
 use query_shared::eval::accumulator::{Accumulator, AccumulatorKind};
 use query_shared::eval::series::StepSeries;
 use query_shared::eval::window::{Steps, Windows};
@@ -84,11 +84,12 @@ impl CompareAggregate {
         }
     }
 
-    /// Adds the spans that the pipeline selects in a trace to `out`.
-    pub fn add_trace(&self, spans: &[OriginSpan<'_>], out: &mut PartialSeries) {
+    /// Adds the spans that the pipeline selects in a trace, and that start in `slice`, to `out`.
+    pub fn add_trace(&self, spans: &[OriginSpan<'_>], slice: TimeRange, out: &mut PartialSeries) {
         let trace = Trace::new(spans);
         let mut selected: Vec<usize> =
             trace.run(&self.pipeline).into_iter().flat_map(|set| set.spans).collect();
+        selected.retain(|at| slice.contains(spans[*at].span.start_ns()));
         selected.sort_unstable();
         selected.dedup();
         selected.into_iter().for_each(|at| self.add(&trace, at, out));

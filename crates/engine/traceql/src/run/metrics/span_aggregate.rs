@@ -9,7 +9,7 @@ use crate::run::run_filter::Decisive;
 use crate::run::search::to_attribute;
 use base::unit::go_duration_text;
 use model::attribute;
-use model::{Labels, LabelsBuilder, SpanRef, SpanWeights};
+use model::{Labels, LabelsBuilder, SpanRef, SpanWeights, TimeRange};
 use query_shared::eval::accumulator::{Accumulator, AccumulatorKind};
 use query_shared::eval::series::{METRIC_NAME, StepSeries};
 use query_shared::eval::window::{Steps, Windows};
@@ -87,6 +87,11 @@ impl SpanAggregate {
             RangeFunction::Quantile(_, quantiles) => quantiles.len().max(1),
             _ => 1,
         }
+    }
+
+    /// Whether the function needs all values, for quantiles.
+    pub fn has_quantiles(&self) -> bool {
+        matches!(self.function, RangeFunction::Quantile(..))
     }
 
     /// Whether each single span decides if and where it counts, without the rest of its trace.
@@ -169,11 +174,12 @@ impl SpanAggregate {
         out.add_count(&group, self.accumulator_kind);
     }
 
-    /// Adds the spans that the pipeline selects in a trace to `out`.
-    pub fn add_trace(&self, spans: &[OriginSpan<'_>], out: &mut PartialSeries) {
+    /// Adds the spans that the pipeline selects in a trace, and that start in `slice`, to `out`.
+    pub fn add_trace(&self, spans: &[OriginSpan<'_>], slice: TimeRange, out: &mut PartialSeries) {
         let trace = Trace::new(spans);
         let selected = trace.run(&self.pipeline).into_iter().flat_map(|set| set.spans);
         let mut by_time: Vec<(i64, usize)> = selected.map(|at| (spans[at].span.start_ns(), at)).collect();
+        by_time.retain(|(start_ns, _)| slice.contains(*start_ns));
         // Accumulators are fastest in time order.
         by_time.sort_unstable();
         by_time.dedup();

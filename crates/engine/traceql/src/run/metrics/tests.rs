@@ -11,6 +11,7 @@ use traceql_syntax::ast::{Expr, Pipeline};
 use traceql_syntax::parse;
 
 mod charts;
+mod long_ranges;
 
 fn request(query: &str, minutes: i64, step: i64) -> SpanMetricsRequest {
     let Expr::Metrics(expr) = parse(query).unwrap().expr else { panic!("{query}") };

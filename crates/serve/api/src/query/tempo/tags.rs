@@ -133,5 +133,6 @@ fn tags_query(request: &QueryRequest) -> HttpResult<TagsRequest> {
         range: params::search_range(request)?,
         query: request.params.get("q").to_owned(),
         limit: params::number(request, "limit", 0, LIMIT_MAX)?,
+        completeness: request.missing.completeness(),
     })
 }

@@ -35,6 +35,7 @@ pub async fn count(
         range: selection.range,
         query: selection.query.clone(),
         limit: ATTRIBUTES_MAX,
+        completeness: request.missing.completeness(),
     };
     let scopes = [TagScope::Resource, TagScope::Span];
     let (names, _) = engine.tag_names(&tags, &scopes, &limits).await?;
