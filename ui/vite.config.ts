@@ -25,15 +25,16 @@ const tests = (name: string, include: string[]) => ({
   test: {
     name,
     include,
-    // Scenes take some seconds each; on a machine with other work it may be minutes. Random clicks have their own end.
-    testTimeout: name === 'clicks' ? 0 : 300_000,
+    // Scenes take some seconds each; on a machine with other work it may be minutes. Random clicks have their own end, and the
+    // pages of the company have that of their caller.
+    testTimeout: name === 'clicks' || name === 'company' ? 0 : 300_000,
     expect: { poll: { timeout: 60_000, interval: 50 } },
     fileParallelism: name === 'unit' || name === 'scenes',
     // Scenes often wait for a server, so three at once keep two cores busy.
     ...(name === 'scenes' && { maxWorkers: 3, setupFiles: ['tests/selection/check.ts'], sequence: { groupOrder: 1 } }),
     // Scenes share their modules, and with them the connection to the browser.
     isolate: name === 'unit',
-    globalSetup: name === 'unit' ? [] : ['tests/setup.ts'],
+    globalSetup: name === 'unit' || name === 'company' ? [] : ['tests/setup.ts'],
   },
 })
 
@@ -60,6 +61,7 @@ export default defineConfig({
       tests('screenshots', ['tests/screenshots.ts']),
       tests('speed', ['tests/speed.ts']),
       tests('clicks', ['tests/clicks.ts']),
+      tests('company', ['tests/company.ts']),
     ],
   },
 })

@@ -9,7 +9,10 @@ import { CHROMIUM, launchServer } from './server.ts'
 
 /** Chromium without the windows of a browser. Scenes take a quarter less processor time with it. */
 const HEADLESS_SHELL = '/usr/bin/chromium-headless-shell'
-const BROWSER = !process.env.CHROMIUM && existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : CHROMIUM
+export const BROWSER_OPTIONS = {
+  executablePath: !process.env.CHROMIUM && existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : CHROMIUM,
+  args: ['--no-sandbox', '--disable-dev-shm-usage', '--disable-gpu'],
+}
 
 declare module 'vitest' {
   interface ProvidedContext {
@@ -23,11 +26,7 @@ export default async function setup({ provide }: TestProject): Promise<() => Pro
   const endMs = Math.floor(Date.now() / 60_000) * 60_000
   const incident = { startMs: endMs - 25 * 60_000, endMs: endMs - 8 * 60_000 }
   const options: ShopOptions = { startMs: endMs - 3_600_000, endMs, incident, rate: 40 }
-  const args = ['--no-sandbox', '--disable-dev-shm-usage', '--disable-gpu']
-  const [server, browser] = await Promise.all([
-    launchServer(),
-    chromium.launchServer({ executablePath: BROWSER, args }),
-  ])
+  const [server, browser] = await Promise.all([launchServer(), chromium.launchServer(BROWSER_OPTIONS)])
   await pushShop(server.url, options)
   provide('browser', browser.wsEndpoint())
   provide('shopUrl', server.url)

@@ -31,6 +31,7 @@ const NEEDS: &[(&str, When)] = &[
     ("git", When::Always),
     ("the Python clients", When::Always),
     ("the Node clients", When::Always),
+    ("Chromium and the packages of the UI", When::Always),
     ("nftables and user namespaces", When::Always),
     ("MinIO, nftables and user namespaces", When::Always),
     ("a file system with creation times", When::Always),

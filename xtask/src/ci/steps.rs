@@ -182,7 +182,14 @@ pub const STEPS: &[Step] = &[
     Step {
         name: "tests",
         command: ".ci/tests",
-        needs: &["test-programs", "install-servers", "install-clients", "install-nextest", "install-kafka"],
+        needs: &[
+            "test-programs",
+            "install-servers",
+            "install-clients",
+            "install-nextest",
+            "install-kafka",
+            "install-web",
+        ],
         timeout_seconds: 40 * MINUTE,
         ..BUSY_SUITE
     },

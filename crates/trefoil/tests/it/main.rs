@@ -61,6 +61,7 @@ mod pins;
 mod protective_keys;
 mod pushgateway;
 mod receiver_guards;
+mod reference_company;
 mod replace_prometheus;
 mod roles;
 mod rule_import;
