@@ -19,6 +19,12 @@ pub struct Annotations {
 const ANNOTATIONS_MAX: usize = 10;
 
 impl Annotations {
+    /// Adds the annotations of another part of the same query.
+    pub(super) fn extend(&mut self, other: Self) {
+        other.warnings.into_iter().for_each(|warning| insert(&mut self.warnings, warning));
+        other.infos.into_iter().for_each(|info| insert(&mut self.infos, info));
+    }
+
     /// Adds a warning about `span` of the query `text`.
     pub(super) fn warn(&mut self, text: &str, span: Span, message: &str) {
         insert(&mut self.warnings, format!("PromQL warning: {message} ({})", span.position(text)));

@@ -1,10 +1,12 @@
-//! Evaluates the syntax tree. Every expression is evaluated for all steps at once.
+//! Evaluates the syntax tree. Every expression is evaluated for all steps of a batch at once.
 
 use super::MetricSeries;
 use super::annotations::Annotations;
-use super::fetch::{FetchedData, too_many_samples};
+use super::fetched_data::FetchedData;
 use super::sample::Value;
 use super::sample_counts::SampleCounts;
+use super::series_collector::too_many_samples;
+use crate::plan::Evaluation;
 use crate::query::MetricQuery;
 use base::pool::check_cancelled;
 use base::{Error, Result};
@@ -16,7 +18,7 @@ use promql_syntax::span::Span;
 use query_shared::eval::operand_memory::{OperandMemory, operand_bytes};
 use query_shared::eval::series::{StepSeries, is_metric_label};
 use query_shared::eval::window::Steps;
-use std::cell::{Cell, RefCell, RefMut};
+use std::cell::{Cell, RefCell};
 
 /// Series of an intermediate result.
 pub(super) type Series = StepSeries<Value>;
@@ -38,7 +40,7 @@ pub(super) enum Operand {
     Matrix(Vec<MetricSeries>),
 }
 
-/// Evaluator of one query.
+/// Evaluator of one batch.
 pub(super) struct Evaluator<'a> {
     pub query: &'a MetricQuery,
     pub data: &'a FetchedData,
@@ -46,6 +48,7 @@ pub(super) struct Evaluator<'a> {
     memory: OperandMemory,
     /// Samples held: those that were read, and those of intermediate results.
     samples: Cell<u64>,
+    largest_result_points: Cell<u64>,
     counts: RefCell<SampleCounts>,
     /// Whether the histograms of selectors tell that their counter was reset, see
     /// [`Histogram::as_stored`](super::sample::histogram::Histogram::as_stored).
@@ -53,47 +56,52 @@ pub(super) struct Evaluator<'a> {
 }
 
 impl<'a> Evaluator<'a> {
-    /// Creates an evaluator over `data`.
-    pub fn new(query: &'a MetricQuery, data: &'a FetchedData, memory: OperandMemory) -> Self {
-        let (annotations, sees_resets) = Default::default();
-        let (samples, counts) = (Cell::new(data.samples), RefCell::new(SampleCounts::new(&query.steps)));
-        Self { query, data, annotations, memory, samples, counts, sees_resets }
-    }
-
-    /// Annotations of the evaluation so far.
-    pub fn annotations(&self) -> Annotations {
-        self.annotations.borrow().clone()
-    }
-
-    /// Numbers of samples that were used so far.
-    pub fn counts(&self) -> SampleCounts {
-        self.counts.borrow().clone()
-    }
-
-    /// Calls `count` with the numbers of samples. Subqueries do not count, because the range around them does.
-    pub fn count_samples(&self, steps: &Steps, count: impl FnOnce(&mut SampleCounts)) {
-        if let Some(mut counts) = self.counts_for(steps) {
-            count(&mut counts);
+    /// Creates an evaluator over the `data` of `evaluation`.
+    pub fn new(
+        query: &'a MetricQuery,
+        evaluation: &Evaluation,
+        data: &'a FetchedData,
+        memory: OperandMemory,
+    ) -> Self {
+        Self {
+            query,
+            data,
+            annotations: RefCell::default(),
+            memory,
+            samples: Cell::new(data.samples()),
+            largest_result_points: Cell::new(0),
+            counts: RefCell::new(SampleCounts::new(&evaluation.steps)),
+            sees_resets: Cell::new(evaluation.sees_resets),
         }
     }
 
-    /// Numbers of samples, if those that are used at `steps` count; see [`Evaluator::count_samples`].
-    pub fn counts_for(&self, steps: &Steps) -> Option<RefMut<'_, SampleCounts>> {
-        (*steps == self.query.steps).then(|| self.counts.borrow_mut())
+    /// Returns the annotations and the numbers of samples that were used.
+    pub fn finish(self) -> (Annotations, SampleCounts) {
+        (self.annotations.into_inner(), self.counts.into_inner())
     }
 
-    /// Evaluates the whole query. Series still have the metric names that [`drop_names`] removes.
+    /// Memory of the points of the largest intermediate result, and of the operator that has taken it.
+    pub fn largest_result_bytes(&self) -> u64 {
+        2 * self.largest_result_points.get() * size_of::<(u32, Value)>() as u64
+    }
+
+    /// Calls `count` with the numbers of samples.
+    pub fn count_samples<T>(&self, count: impl FnOnce(&mut SampleCounts) -> T) -> T {
+        count(&mut self.counts.borrow_mut())
+    }
+
+    /// Evaluates a whole query or subquery. Series still have the metric names that [`drop_names`] removes.
     ///
     /// # Errors
     /// See [`super::MetricEngine::metrics`].
-    pub fn evaluate(&self) -> Result<Operand> {
-        let mut expr = &self.query.expr;
+    pub fn evaluate(&self, evaluation: &Evaluation) -> Result<Operand> {
+        let mut expr = &*evaluation.expr;
         while let Expr::Paren(paren) = expr {
             expr = &paren.expr;
         }
         match expr {
-            Expr::Range(_) | Expr::Subquery(_) => self.matrix(expr).map(Operand::Matrix),
-            _ => self.eval(expr, &self.query.steps),
+            Expr::Range(_) | Expr::Subquery(_) => self.matrix(expr, &evaluation.steps).map(Operand::Matrix),
+            _ => self.eval(expr, &evaluation.steps),
         }
     }
 
@@ -102,7 +110,9 @@ impl<'a> Evaluator<'a> {
         let samples = self.samples.get();
         let operand = self.memory.evaluate(|| self.eval_expr(expr, steps), Operand::held_bytes)?;
         // The operands of `expr` were dropped, so only its result still counts.
-        let samples = samples + operand.points();
+        let points = operand.points();
+        self.largest_result_points.set(self.largest_result_points.get().max(points));
+        let samples = samples + points;
         self.samples.set(samples);
         let mut counts = self.counts.borrow_mut();
         counts.peak = counts.peak.max(samples);
@@ -225,7 +235,7 @@ impl<'a> Evaluator<'a> {
 
 impl Operand {
     /// Bytes held, with those of the operator that takes the value.
-    fn held_bytes(&self) -> u64 {
+    pub fn held_bytes(&self) -> u64 {
         match self {
             Self::Scalar(values) => 2 * size_of_val(values.as_slice()) as u64,
             Self::String(_) | Self::Matrix(_) => 0,
@@ -234,6 +244,16 @@ impl Operand {
                 operand_bytes(series) + values.map(Value::held_bytes).sum::<u64>()
             }
         }
+    }
+
+    /// Whether the value has fewer than `points`, counting ten for each series.
+    pub fn is_smaller_than(&self, points: u64) -> bool {
+        let series = match self {
+            Self::Scalar(_) | Self::String(_) => 0,
+            Self::Vector(series) => series.len(),
+            Self::Matrix(series) => series.len(),
+        };
+        10 * (series as u64) < points && 10 * series as u64 + self.points() < points
     }
 
     fn points(&self) -> u64 {

@@ -1,204 +1,206 @@
-//! Reads the planned scans from the store, and keeps their samples until the query is evaluated.
+//! Reads a planned scan from the store.
 
-use super::fetched_series::{FetchedSeries, ReadSamples};
-use super::join::JoinedAnswer;
+use super::fetched_series::{Origin, ReadSamples};
+use super::pruning::Pruning;
 use super::sample::sparse::LinePoints;
+use super::series_collector::{CollectedSeries, SeriesCollector};
 use super::tenants::{labels_with_tenant, tenant_matchers};
-use crate::plan::{SeriesScan, left_open_range};
-use base::{ByteBudget, Error, Lease, Pool, Result};
+use crate::plan::SeriesScan;
+use base::unit::DAY_NS;
+use base::{ByteBudget, Error, Pool, Result};
 use futures_util::{FutureExt as _, StreamExt as _};
-use indexmap::IndexMap;
-use indexmap::map::Entry;
+use hashbrown::HashSet;
 use model::{
     Labels, Matcher, Projection, ReducedBodies, ReducedRows, Reduction, Run, RunRows, RunStream, ScanStats,
-    Select, Selection, Signal, Stream, Tenant, TimeRange,
+    Select, Selection, Signal, SparseTime, Stream, Tenant, TimeRange,
 };
 use std::sync::Arc;
+use xxhash_rust::xxh3::xxh3_64;
 
-/// Bytes of a series besides its labels and samples: map entry, list entry and allocations.
-const SERIES_BYTES: u64 = 256;
 /// Samples that are decoded together, about. A job for each run would cost more than its samples, because many series have
 /// only a few.
 const JOB_SAMPLES: usize = 4096;
 
 /// Samples that are sorted without another thread.
-const SHORT_JOB_SAMPLES: u64 = 4096;
+pub(super) const SHORT_JOB_SAMPLES: u64 = 4096;
 
-/// Samples by the labels of their series, in the order in which the store returns them. It is nearly sorted, so that sorting takes
-/// little time.
-type SeriesMap = IndexMap<Labels, ReadSamples, foldhash::fast::RandomState>;
+/// Days of one selection after its first midnight. The store holds a plan of all its runs, so a longer scan is read in slices.
+const SLICE_DAYS: u64 = 3;
+/// Number of slices beyond which they get longer, about. A window may reach back for centuries.
+const SLICES_MAX: u64 = 128;
 
-/// Result of one scan.
-#[derive(Debug)]
-struct FetchedScan {
-    scan: SeriesScan,
-    series: Vec<FetchedSeries>,
-    has_histograms: bool,
+/// One of `count` parts of all series.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct SeriesShard {
+    pub index: u32,
+    pub count: u32,
 }
 
-/// All series that a query reads, with leases on their memory.
-#[derive(Debug, Default)]
-pub(super) struct FetchedData {
-    scans: Vec<FetchedScan>,
-    /// Answers of the queries in `logql(…)` and `traceql(…)`.
-    pub joined: Vec<JoinedAnswer>,
-    /// Number of selections sent to the store.
-    pub selections: u64,
-    /// Number of samples held.
-    pub samples: u64,
-    leases: Vec<Lease>,
-}
+impl SeriesShard {
+    /// All series.
+    pub const ALL: Self = Self { index: 0, count: 1 };
 
-impl FetchedData {
-    /// Returns the series that match `matchers`. Their samples cover at least `(before_ns, end_ns]`.
-    pub fn series(&self, matchers: &[Matcher], before_ns: i64, end_ns: i64) -> Result<&[FetchedSeries]> {
-        let expected = left_open_range(before_ns, end_ns);
-        let covers = |fetched: &&FetchedScan| {
-            let SeriesScan { matchers: scanned, range, .. } = &fetched.scan;
-            scanned == matchers && range.start_ns <= expected.start_ns && expected.end_ns <= range.end_ns
-        };
-        let fetched = self.scans.iter().find(covers);
-        fetched.map(|fetched| fetched.series.as_slice()).ok_or_else(|| Error::bug("a selector was not read"))
-    }
-
-    /// Whether a series that matches `matchers` has histograms.
-    pub fn has_histograms(&self, matchers: &[Matcher]) -> bool {
-        self.scans.iter().any(|fetched| fetched.has_histograms && fetched.scan.matchers == matchers)
+    fn contains(self, stream: &Stream) -> bool {
+        self.count == 1 || xxh3_64(stream.labels.bytes()) % u64::from(self.count) == u64::from(self.index)
     }
 }
 
-/// Frees the samples before their leases, so that the budget never counts less than is held.
-impl Drop for FetchedData {
-    fn drop(&mut self) {
-        self.scans.clear();
-        self.leases.clear();
-    }
-}
-
-/// Reads scans within the limits of a query.
+/// Reads the scans of a query within its limits.
 pub(super) struct SeriesFetcher<'a> {
     pub select: &'a dyn Select,
     pub pool: &'a Pool,
     pub tenants: &'a [Tenant],
     pub budget: ByteBudget,
     pub scan_stats: Arc<ScanStats>,
-    /// Most series of one selector; 0 disables the limit.
-    pub series_max: usize,
-    /// Most samples of all selectors.
+    pub series: FetchedSeriesLimit,
+    /// Most samples of a scan.
     pub samples_max: u64,
+    /// Number of selections sent to the store.
+    pub selections: u64,
 }
 
 impl SeriesFetcher<'_> {
-    /// Reads all `scans`.
+    /// Reads the series of `scan` that are in `shard`.
     ///
     /// # Errors
     /// Errors of the store, and [`base::ErrorKind::Limit`] for too many series, samples or bytes.
-    pub async fn fetch(&self, scans: Vec<SeriesScan>) -> Result<FetchedData> {
-        let mut data = FetchedData::default();
-        for scan in scans {
-            let mut series = SeriesMap::default();
-            let mut lease = self.budget.lease(0)?;
-            self.fetch_range(&scan, scan.range, &mut series, &mut lease, &mut data).await?;
-            let sparse = self.scan_stats.sparse.get().filter(|time| scan.range.start_ns <= time.until_ns);
-            if let Some(time) = sparse {
-                // The line at the ends of the range needs the next samples, too.
-                let (TimeRange { start_ns, end_ns }, margin_ns) = (scan.range, 2 * time.interval_ns);
-                let before = TimeRange::new(start_ns.saturating_sub(margin_ns), start_ns);
-                let after = TimeRange::new(end_ns, end_ns.saturating_add(margin_ns));
-                for range in [before, after] {
-                    self.fetch_range(&scan, range, &mut series, &mut lease, &mut data).await?;
-                }
-            }
-            let line = sparse.map(|time| LinePoints::new(time, scan.window_ns));
-            let is_short = data.samples <= SHORT_JOB_SAMPLES && line.is_none();
-            let sort = move || sort_series(series, line, lease);
-            let (series, lease) = self.pool.run_unless_short(is_short, sort).await??;
-            data.leases.push(lease);
-            let has_histograms = series.iter().any(FetchedSeries::has_histograms);
-            data.scans.push(FetchedScan { scan, series, has_histograms });
+    pub async fn fetch(&mut self, scan: &SeriesScan, shard: SeriesShard) -> Result<CollectedSeries> {
+        let mut collector = self.collect(scan, shard, Pruning::new(scan.windows.clone())).await?;
+        if collector.lacks_samples(self.sparse_time(scan).is_some()) {
+            drop(collector);
+            collector = self.collect(scan, shard, None).await?;
         }
-        Ok(data)
+        if let Some(time) = self.sparse_time(scan) {
+            // The line at the ends of the range needs the next samples, too.
+            let (TimeRange { start_ns, end_ns }, margin_ns) = (scan.range, 2 * time.interval_ns);
+            let before = TimeRange::new(start_ns.saturating_sub(margin_ns), start_ns);
+            let after = TimeRange::new(end_ns, end_ns.saturating_add(margin_ns));
+            for range in [before, after] {
+                self.read_range(scan, range, shard, &mut collector).await?;
+            }
+        }
+        let line = self.sparse_time(scan).map(|time| LinePoints::new(time, scan.window_ns));
+        let is_short = collector.samples <= SHORT_JOB_SAMPLES && line.is_none();
+        self.pool.run_unless_short(is_short, move || collector.finish(Origin::Store(line))).await?
+    }
+
+    /// The time with few samples that the query has met so far, if it concerns `scan`.
+    fn sparse_time(&self, scan: &SeriesScan) -> Option<SparseTime> {
+        self.scan_stats.sparse.get().filter(|time| scan.range.start_ns <= time.until_ns)
+    }
+
+    async fn collect(
+        &mut self,
+        scan: &SeriesScan,
+        shard: SeriesShard,
+        pruning: Option<Pruning>,
+    ) -> Result<SeriesCollector> {
+        let mut collector = SeriesCollector::new(pruning, self.samples_max, &self.budget)?;
+        for slice in slices(scan.range) {
+            self.read_range(scan, slice, shard, &mut collector).await?;
+            if slice.end_ns < scan.range.end_ns && self.sparse_time(scan).is_none() {
+                let is_short = collector.samples <= SHORT_JOB_SAMPLES;
+                let prune = move || collector.prune_again().map(|()| collector);
+                collector = self.pool.run_unless_short(is_short, prune).await??;
+            }
+        }
+        Ok(collector)
     }
 
     /// Reads the samples of a scan in `range`, of all tenants.
-    async fn fetch_range(
-        &self,
+    async fn read_range(
+        &mut self,
         scan: &SeriesScan,
         range: TimeRange,
-        series: &mut SeriesMap,
-        lease: &mut Lease,
-        data: &mut FetchedData,
+        shard: SeriesShard,
+        collector: &mut SeriesCollector,
     ) -> Result<()> {
-        for tenant in self.tenants {
-            let Some(matchers) = tenant_matchers(self.tenants, tenant, &scan.matchers) else { continue };
-            data.selections += 1;
-            self.fetch_tenant(tenant, matchers, range, series, lease, data).await?;
+        let tenants = self.tenants;
+        for tenant in tenants {
+            let Some(matchers) = tenant_matchers(tenants, tenant, &scan.matchers) else { continue };
+            let runs = self.select_floats(tenant, matchers, range);
+            let (pool, scan_stats, pruning) = (self.pool, self.scan_stats.clone(), collector.pruning.clone());
+            // Several groups are decoded on the pool at the same time. Floats are decoded already.
+            let decoded = group_ready(runs).map(|runs| {
+                // The store reports a time with few samples before it returns runs of that time.
+                let is_sparse =
+                    scan_stats.sparse.get().is_some_and(|time| scan.range.start_ns <= time.until_ns);
+                let pruning = pruning.clone().filter(|_| !is_sparse);
+                let are_floats = runs.iter().flatten().all(|run| is_float_run(&run.rows));
+                let decode_all = move || decode(runs, shard, pruning.as_deref());
+                async move { if are_floats { decode_all() } else { pool.run(decode_all).await? } }
+            });
+            let mut decoded = Box::pin(decoded.buffer_unordered(pool.threads() * 2));
+            while let Some(runs) = decoded.next().await {
+                let with_key = |(stream, samples): (Arc<Stream>, ReadSamples)| {
+                    let labels = labels_with_tenant(tenants, tenant, &stream.labels);
+                    self.series.add(&labels);
+                    ((labels, false), samples)
+                };
+                collector.add(runs?.into_iter().map(with_key))?;
+                self.series.check()?;
+            }
         }
         Ok(())
     }
 
-    async fn fetch_tenant(
-        &self,
-        tenant: &Tenant,
-        matchers: Vec<Matcher>,
-        range: TimeRange,
-        series: &mut SeriesMap,
-        lease: &mut Lease,
-        data: &mut FetchedData,
-    ) -> Result<()> {
-        let runs = self.select.select(Selection {
+    fn select_floats(&mut self, tenant: &Tenant, matchers: Vec<Matcher>, range: TimeRange) -> RunStream {
+        self.selections += 1;
+        self.select.select(Selection {
             matchers,
             projection: Projection { body: true, metadata: false },
             reduction: Some(Arc::new(Reduction::floats())),
             stats: self.scan_stats.clone(),
             ..Selection::new(tenant.clone(), Signal::Sample, range, self.budget.clone())
-        });
-        // Several groups are decoded on the pool at the same time. Floats are decoded already.
-        let decoded = group_ready(runs).map(|runs| async move {
-            let are_floats = runs.iter().flatten().all(|run| is_float_run(&run.rows));
-            let decode_all = move || runs.into_iter().map(decode).collect::<Result<Vec<_>>>();
-            if are_floats { decode_all() } else { self.pool.run(decode_all).await? }
-        });
-        let mut decoded = Box::pin(decoded.buffer_unordered(self.pool.threads() * 2));
-        while let Some(runs) = decoded.next().await {
-            self.add(tenant, runs?, series, lease, data)?;
-        }
-        Ok(())
+        })
+    }
+}
+
+/// Counts the distinct series that a query reads, if they have a limit.
+pub(super) struct FetchedSeriesLimit {
+    /// 0 disables the limit.
+    limit: usize,
+    hashes: HashSet<u64>,
+}
+
+impl FetchedSeriesLimit {
+    /// Creates a counter for `max_fetched_series_per_query`.
+    pub fn new(limit: usize) -> Self {
+        Self { limit, hashes: HashSet::new() }
     }
 
-    /// Adds decoded runs to `series`.
-    fn add(
-        &self,
-        tenant: &Tenant,
-        runs: Vec<(Arc<Stream>, ReadSamples)>,
-        series: &mut SeriesMap,
-        lease: &mut Lease,
-        data: &mut FetchedData,
-    ) -> Result<()> {
-        let mut bytes = 0;
-        for (stream, samples) in runs.into_iter().filter(|(_, samples)| samples.count() > 0) {
-            data.samples += samples.count();
-            if data.samples > self.samples_max {
-                return Err(too_many_samples(self.samples_max));
-            }
-            bytes += samples.held_bytes();
-            let known = series.len();
-            match series.entry(labels_with_tenant(self.tenants, tenant, &stream.labels)) {
-                Entry::Occupied(mut entry) => entry.get_mut().append(samples),
-                Entry::Vacant(_) if self.series_max > 0 && known >= self.series_max => {
-                    return Err(Error::limit(format!(
-                        "the query reads more than {} series of a selector; add label matchers",
-                        self.series_max
-                    )));
-                }
-                Entry::Vacant(entry) => {
-                    bytes += entry.key().bytes().len() as u64 + SERIES_BYTES;
-                    entry.insert(samples);
-                }
-            }
+    fn add(&mut self, labels: &Labels) {
+        if self.limit > 0 {
+            self.hashes.insert(xxh3_64(labels.bytes()));
         }
-        lease.grow(bytes)
     }
+
+    /// Checks the limit.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Limit`] with the id that Mimir gives this error.
+    pub fn check(&self) -> Result<()> {
+        if self.hashes.len() <= self.limit {
+            return Ok(());
+        }
+        Err(Error::limit(format!(
+            "the query reads more than {} series (err-mimir-max-series-per-query); add label matchers, or raise \
+             limits_config.max_fetched_series_per_query",
+            self.limit
+        )))
+    }
+}
+
+/// Divides `range` at midnights UTC, where blocks end, so that no run is decoded twice.
+fn slices(range: TimeRange) -> impl Iterator<Item = TimeRange> {
+    let days = range.end_ns.abs_diff(range.start_ns) / DAY_NS.unsigned_abs();
+    let slice_ns = SLICE_DAYS.max(days / SLICES_MAX) as i64 * DAY_NS;
+    let slice_from = move |start_ns: i64| {
+        let end_ns = start_ns.saturating_add(slice_ns + DAY_NS - start_ns.rem_euclid(DAY_NS));
+        TimeRange::new(start_ns, end_ns.min(range.end_ns))
+    };
+    let next = move |slice: &TimeRange| (slice.end_ns < range.end_ns).then(|| slice_from(slice.end_ns));
+    std::iter::successors(Some(slice_from(range.start_ns)), next)
 }
 
 /// Groups the runs that are ready at the same time, up to about [`JOB_SAMPLES`].
@@ -221,30 +223,18 @@ fn is_float_run(rows: &RunRows) -> bool {
     matches!(rows, RunRows::Reduced(ReducedRows { bodies: ReducedBodies::Floats(_), .. }))
 }
 
-fn decode(run: Result<Run>) -> Result<(Arc<Stream>, ReadSamples)> {
-    let run = run?;
-    Ok((run.stream, ReadSamples::from_run(run.rows)?))
-}
-
-/// Error for a query that exceeds its limit of samples. It begins with the text of Prometheus.
-pub(super) fn too_many_samples(limit: u64) -> Error {
-    Error::limit(format!(
-        "query processing would load too many samples into memory in query execution (limit {limit}); query \
-         a shorter time range or fewer series"
-    ))
-}
-
-/// Sorts series by labels and their samples by time, see [`FetchedSeries::new`].
-fn sort_series(
-    series: SeriesMap,
-    line: Option<LinePoints>,
-    mut lease: Lease,
-) -> Result<(Vec<FetchedSeries>, Lease)> {
-    // Series are unpacked one after the other, so the memory for the largest one suffices.
-    lease.grow(series.values().map(ReadSamples::unpacked_bytes).max().unwrap_or(0))?;
-    let sorted =
-        series.into_iter().map(|(labels, samples)| FetchedSeries::new(labels, samples, line, &mut lease));
-    let mut series = sorted.collect::<Result<Vec<FetchedSeries>>>()?;
-    series.sort_by(|a, b| a.labels.cmp(&b.labels));
-    Ok((series, lease))
+/// Decodes and prunes the runs that are in `shard`.
+fn decode(
+    runs: Vec<Result<Run>>,
+    shard: SeriesShard,
+    pruning: Option<&Pruning>,
+) -> Result<Vec<(Arc<Stream>, ReadSamples)>> {
+    let mut decoded = Vec::with_capacity(runs.len());
+    for run in runs {
+        let Run { stream, rows, .. } = run?;
+        if shard.contains(&stream) {
+            decoded.push((stream, ReadSamples::from_run(&rows, pruning)?));
+        }
+    }
+    Ok(decoded)
 }

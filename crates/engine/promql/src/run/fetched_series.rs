@@ -1,8 +1,9 @@
 //! Series that were read for a query, until they are evaluated.
 
-use super::sample::Samples;
+use super::pruning::{Pruned, Pruning};
 use super::sample::packed::PackedFloats;
 use super::sample::sparse::LinePoints;
+use super::sample::{Omitted, Samples};
 use base::{Lease, Result};
 use model::{Labels, ReducedBodies, ReducedRows, RunRows};
 use smallvec::{SmallVec, smallvec};
@@ -11,13 +12,27 @@ use std::borrow::Cow;
 /// Bytes of a float with its time.
 const FLOAT_BYTES: u64 = size_of::<(i64, f64)>() as u64;
 
+/// Samples of a run below which the run itself takes more memory than they do.
+const SHORT_RUN_SAMPLES: usize = 8;
+
 /// Floats of a series, run by run. Most series have one run.
 type PackedRuns = SmallVec<[PackedFloats; 1]>;
 
-/// Stored series with its samples in the range of a scan.
+/// Where the samples of a series come from.
+#[derive(Clone, Copy, Debug)]
+pub enum Origin {
+    /// The store. The line is that of a time with few samples.
+    Store(Option<LinePoints>),
+    /// A subquery, whose histograms have no reset hints.
+    Subquery,
+}
+
+/// Stored series with its samples in the range of a scan, or a series of a subquery.
 #[derive(Debug)]
 pub struct FetchedSeries {
     pub labels: Labels,
+    /// See [`StepSeries::drops_name`](query_shared::eval::series::StepSeries::drops_name).
+    pub drops_name: bool,
     samples: SeriesSamples,
     /// Whether there may be staleness markers.
     may_have_markers: bool,
@@ -26,42 +41,45 @@ pub struct FetchedSeries {
 /// Samples in the form in which a query holds them.
 #[derive(Debug)]
 enum SeriesSamples {
-    /// Runs in time order that do not overlap.
-    Packed(PackedRuns),
+    /// Runs in time order that do not overlap, and [`Samples::omitted`].
+    Packed(PackedRuns, Vec<(i64, Omitted)>),
     /// Histograms, or floats of a time with few samples.
     Plain(Samples),
 }
 
 impl FetchedSeries {
-    /// Sorts `samples`, adds the points of `line`, and finds the resets of histograms. `lease` counts the memory of the samples.
+    /// Sorts `samples`, adds the points of the line, and finds the resets of histograms. `lease` counts the memory of the samples.
     ///
     /// # Errors
     /// [`base::ErrorKind::Limit`] if the memory does not suffice for the points.
     pub fn new(
-        labels: Labels,
+        (labels, drops_name): (Labels, bool),
         mut samples: ReadSamples,
-        line: Option<LinePoints>,
+        origin: Origin,
         lease: &mut Lease,
     ) -> Result<Self> {
         samples.packed.sort_unstable_by_key(PackedFloats::times_ns);
+        samples.plain.sort_omitted();
         let are_apart = samples.packed.is_sorted_by(|one, next| one.times_ns().1 < next.times_ns().0);
-        if line.is_none() && samples.plain.is_empty() && are_apart {
+        if !matches!(origin, Origin::Store(Some(_))) && samples.plain.is_empty() && are_apart {
             let may_have_markers = samples.packed.iter().any(PackedFloats::may_have_markers);
-            return Ok(Self { labels, samples: SeriesSamples::Packed(samples.packed), may_have_markers });
+            let samples = SeriesSamples::Packed(samples.packed, samples.plain.omitted);
+            return Ok(Self { labels, drops_name, samples, may_have_markers });
         }
         let mut samples = samples.into_plain();
-        samples.sort_and_dedup();
-        samples.detect_resets();
-        if let Some(line) = line {
-            samples.add_line_points(line, |points| lease.grow(points * FLOAT_BYTES))?;
-            samples.add_histogram_points(line, |bytes| lease.grow(bytes))?;
+        if let Origin::Store(line) = origin {
+            samples.detect_resets();
+            if let Some(line) = line {
+                samples.add_line_points(line, |points| lease.grow(points * FLOAT_BYTES))?;
+                samples.add_histogram_points(line, |bytes| lease.grow(bytes))?;
+            }
         }
         let may_have_markers = samples.has_stale_markers();
         let samples = match samples.pack() {
-            Some(floats) => SeriesSamples::Packed(smallvec![floats]),
+            Some(floats) => SeriesSamples::Packed(smallvec![floats], samples.omitted),
             None => SeriesSamples::Plain(samples),
         };
-        Ok(Self { labels, samples, may_have_markers })
+        Ok(Self { labels, drops_name, samples, may_have_markers })
     }
 
     /// Whether there are histograms.
@@ -72,7 +90,9 @@ impl FetchedSeries {
     /// Samples including staleness markers, for instant selectors.
     pub fn samples(&self) -> Cow<'_, Samples> {
         match &self.samples {
-            SeriesSamples::Packed(runs) => Cow::Owned(Samples::unpack(runs)),
+            SeriesSamples::Packed(runs, omitted) => {
+                Cow::Owned(Samples { omitted: omitted.clone(), ..Samples::unpack(runs) })
+            }
             SeriesSamples::Plain(samples) => Cow::Borrowed(samples),
         }
     }
@@ -91,7 +111,11 @@ impl FetchedSeries {
 #[derive(Debug, Default)]
 pub struct ReadSamples {
     packed: PackedRuns,
+    /// Histograms, the floats of runs that have some, and all omitted samples.
     plain: Samples,
+    /// Times of the first and the last sample of each run, before it was pruned.
+    runs_ns: SmallVec<[(i64, i64); 1]>,
+    is_pruned: bool,
 }
 
 impl ReadSamples {
@@ -99,44 +123,135 @@ impl ReadSamples {
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`] for a body that cannot be read.
-    pub fn from_run(rows: RunRows) -> Result<Self> {
-        if let RunRows::Reduced(ReducedRows { ts_ns, bodies: ReducedBodies::Floats(values), .. }) = &rows {
-            return Ok(match PackedFloats::new(ts_ns, values) {
-                Some(floats) => Self { packed: smallvec![floats], ..Self::default() },
-                None => {
-                    let floats = ts_ns.iter().copied().zip(values.iter().copied()).collect();
-                    Self { plain: Samples { floats, ..Samples::default() }, ..Self::default() }
-                }
-            });
+    pub fn from_run(rows: &RunRows, pruning: Option<&Pruning>) -> Result<Self> {
+        let RunRows::Reduced(ReducedRows { ts_ns, bodies: ReducedBodies::Floats(values), .. }) = rows else {
+            return Ok(Self::new(Samples::read(rows.as_ref())?, pruning));
+        };
+        Ok(Self::from_floats(ts_ns, values, Vec::new(), pruning).unwrap_or_else(|| {
+            let floats = ts_ns.iter().copied().zip(values.iter().copied()).collect();
+            Self::new(Samples { floats, ..Samples::default() }, pruning)
+        }))
+    }
+
+    /// All samples that a series has from the first to the last of `samples`.
+    pub fn new(mut samples: Samples, pruning: Option<&Pruning>) -> Self {
+        samples.sort_and_dedup();
+        let Some(times_ns) = samples.times_ns() else { return Self::default() };
+        if samples.histograms.is_empty() {
+            let (ts_ns, values): (Vec<i64>, Vec<f64>) = samples.floats.iter().copied().unzip();
+            if let Some(floats) = Self::from_floats(&ts_ns, &values, samples.omitted.clone(), pruning) {
+                return floats;
+            }
         }
-        Ok(Self { plain: Samples::read(rows.as_ref())?, ..Self::default() })
+        // Where floats and histograms alternate, no sample is like its neighbours.
+        let pruning = pruning.filter(|pruning| {
+            samples.floats.is_empty() && pruning.is_worthwhile(samples.histograms.len(), times_ns)
+        });
+        let pruned = pruning.and_then(|pruning| pruning.histograms(&samples.histograms, &samples.omitted));
+        let is_pruned = pruned.is_some();
+        if let Some(Pruned { kept, omitted }) = pruned {
+            samples = Samples {
+                histograms: at_positions(&samples.histograms, &kept),
+                omitted,
+                ..Samples::default()
+            };
+        }
+        Self { packed: PackedRuns::new(), plain: samples, runs_ns: smallvec![times_ns], is_pruned }
+    }
+
+    /// `None` unless each float is newer than the one before.
+    fn from_floats(
+        ts_ns: &[i64],
+        values: &[f64],
+        omitted: Vec<(i64, Omitted)>,
+        pruning: Option<&Pruning>,
+    ) -> Option<Self> {
+        let times_ns = (*ts_ns.first()?, *ts_ns.last()?);
+        let pruning = pruning.filter(|pruning| pruning.is_worthwhile(ts_ns.len(), times_ns));
+        let (packed, omitted) = match pruning {
+            None => (smallvec![PackedFloats::new(ts_ns, values)?], omitted),
+            Some(pruning) => {
+                let Pruned { kept, omitted } = pruning.floats(ts_ns, values, &omitted)?;
+                let packed = PackedFloats::new(&at_positions(ts_ns, &kept), &at_positions(values, &kept));
+                (packed.into_iter().collect(), omitted)
+            }
+        };
+        let plain = Samples { omitted, ..Samples::default() };
+        Some(Self { packed, plain, runs_ns: smallvec![times_ns], is_pruned: pruning.is_some() })
     }
 
     /// Adds samples of any time.
     pub fn append(&mut self, mut other: Self) {
         self.packed.append(&mut other.packed);
         self.plain.append(other.plain);
+        self.runs_ns.append(&mut other.runs_ns);
+        self.is_pruned |= other.is_pruned;
+    }
+
+    /// Whether samples were dropped.
+    pub fn is_pruned(&self) -> bool {
+        self.is_pruned
+    }
+
+    /// Whether pruning has dropped samples without knowing others that lie among them. That happens where several stored series
+    /// have the same labels for a reader, because the labels in which they differ are hidden.
+    pub fn is_pruned_wrongly(&mut self) -> bool {
+        self.is_pruned && !self.are_runs_apart()
+    }
+
+    fn are_runs_apart(&mut self) -> bool {
+        self.runs_ns.sort_unstable();
+        self.runs_ns.is_sorted_by(|one, next| one.1 < next.0)
+    }
+
+    /// Joins the runs and prunes them again, if that saves memory. No run between them may be missing.
+    pub fn prune_again(&mut self, pruning: &Pruning) {
+        if self.runs_ns.len() < 2 || !self.are_runs_apart() {
+            return;
+        }
+        let times_ns = (self.runs_ns[0].0, self.runs_ns[self.runs_ns.len() - 1].1);
+        let count = self.packed_count() as usize + self.plain.floats.len() + self.plain.histograms.len();
+        let is_worthwhile = pruning.is_worthwhile(count, times_ns);
+        if is_worthwhile || count < SHORT_RUN_SAMPLES * self.runs_ns.len() {
+            let is_pruned = self.is_pruned || is_worthwhile;
+            self.packed.sort_unstable_by_key(PackedFloats::times_ns);
+            self.plain.sort_omitted();
+            let joined = Self::new(std::mem::take(self).into_plain(), Some(pruning));
+            *self = Self { runs_ns: smallvec![times_ns], is_pruned, ..joined };
+        }
     }
 
     /// Number of samples, see [`Samples::count`].
     pub fn count(&self) -> u64 {
-        self.plain.count() + self.packed.iter().map(|floats| floats.count() as u64).sum::<u64>()
+        self.plain.count() + self.packed_count()
+    }
+
+    fn packed_count(&self) -> u64 {
+        self.packed.iter().map(|floats| floats.count() as u64).sum()
     }
 
     /// Memory in bytes, for memory budgets.
     pub fn held_bytes(&self) -> u64 {
-        self.plain.held_bytes() + self.packed.iter().map(PackedFloats::held_bytes).sum::<u64>()
+        let packed_bytes = self.packed.iter().map(PackedFloats::held_bytes).sum::<u64>();
+        self.plain.held_bytes() + packed_bytes + size_of_val(self.runs_ns.as_slice()) as u64
     }
 
     /// Memory that the packed samples take while they are evaluated: unpacked, and copied without staleness markers.
     pub fn unpacked_bytes(&self) -> u64 {
-        2 * FLOAT_BYTES * self.packed.iter().map(|floats| floats.count() as u64).sum::<u64>()
+        2 * (FLOAT_BYTES * self.packed_count() + size_of_val(self.plain.omitted.as_slice()) as u64)
     }
 
+    /// All samples in time order.
     fn into_plain(self) -> Samples {
+        let count = self.packed_count() as usize;
         let mut samples = self.plain;
-        samples.floats.reserve(self.packed.iter().map(PackedFloats::count).sum());
+        samples.floats.reserve(count);
         self.packed.iter().for_each(|floats| floats.unpack(&mut samples.floats));
+        samples.sort_and_dedup();
         samples
     }
+}
+
+fn at_positions<T: Clone>(items: &[T], positions: &[usize]) -> Vec<T> {
+    positions.iter().map(|at| items[*at].clone()).collect()
 }

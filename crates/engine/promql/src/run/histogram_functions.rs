@@ -31,11 +31,7 @@ impl Evaluator<'_> {
             Function::HistogramStdvar => bucket::native_variance(histogram),
             _ => bucket::native_variance(histogram).sqrt(),
         };
-        let needs_no_buckets = matches!(
-            call.function,
-            Function::HistogramCount | Function::HistogramSum | Function::HistogramAvg
-        );
-        let saw_resets = self.sees_resets.replace(needs_no_buckets);
+        let saw_resets = self.sees_resets.replace(crate::plan::sees_resets(call.function) == Some(true));
         let series = self.vector(inner, steps);
         self.sees_resets.set(saw_resets);
         Ok(Operand::Vector(map_values(series?, |_, value| {

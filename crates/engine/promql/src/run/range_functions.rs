@@ -4,7 +4,7 @@ use super::evaluator::{Evaluator, Operand, SeriesSink};
 use super::label_functions::{absent_labels, absent_series};
 use super::sample::range;
 use super::sample::range::{FloatWindow, MovingWindows, map_floats};
-use super::sample::{Annotation, AnnotationSink, Value, Window, trend};
+use super::sample::{Annotation, AnnotationSink, Samples, Value, Window, trend};
 use super::unsupported;
 use base::pool::check_cancelled;
 use base::{Error, Result};
@@ -43,6 +43,11 @@ impl Evaluator<'_> {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for invalid arguments.
     pub fn range_function(&self, call: &Call, steps: &Steps) -> Result<Operand> {
+        if let Some(sharded) = self.data.sharded_call(call) {
+            self.count_samples(|counts| counts.add_all(&sharded.counts));
+            self.reserve(sharded.series.iter().map(|series| series.points.len()).sum())?;
+            return Ok(Operand::Vector(sharded.series.clone()));
+        }
         let mut result = Vec::new();
         self.each_range_result(call, steps, &mut |labels, points, drops_name| {
             self.reserve(points.len())?;
@@ -83,24 +88,26 @@ impl Evaluator<'_> {
         let (mut points, mut found) = (Vec::new(), Vec::new());
         let mut last_name = None;
         let keeps_name = matches!(function, Function::LastOverTime | Function::FirstOverTime);
-        for series in &vector.series {
+        for series in vector.series {
             check_cancelled()?;
             points.clear();
-            let samples = series.samples();
+            let samples = series.samples_without_markers();
+            if !samples.omitted.is_empty() {
+                self.count_samples(|counts| vector.count_omitted(&samples, counts));
+            }
             let floats = vector.float_windows(&samples);
             let is_done = floats.is_some_and(|windows| {
-                let mut counts = self.counts_for(steps);
-                let count = |window: FloatWindow| {
-                    if let Some(counts) = &mut counts {
+                self.count_samples(|counts| {
+                    let count = |window: FloatWindow| {
                         counts.add(window.step, window.sample_count() as u64, window.new as u64);
-                    }
-                };
-                range_function.put_floats(windows, samples.is_sparse, count, &mut points)
+                    };
+                    range_function.put_floats(windows, &samples, count, &mut points)
+                })
             });
             if !is_done {
                 let mut before_ns = i64::MIN;
                 for (step, window) in vector.windows(&samples, is_counter) {
-                    self.count_samples(steps, |counts| counts.add_window(step, &window, before_ns));
+                    self.count_samples(|counts| counts.add_window(step, &window, before_ns));
                     before_ns = window.end_ns;
                     let mut annotate = |annotation: Annotation| {
                         if !found.contains(&annotation) {
@@ -170,19 +177,20 @@ impl RangeFunction<'_> {
     fn put_floats(
         &self,
         windows: MovingWindows<'_>,
-        is_sparse: bool,
+        samples: &Samples,
         count: impl FnMut(FloatWindow),
         points: &mut Vec<(u32, Value)>,
     ) -> bool {
         let put = |step, value| points.push((step, Value::Float(value)));
         match self.function {
+            Function::MaxOverTime => windows.extremes(|value, before| value > before, count, put),
+            Function::MinOverTime => windows.extremes(|value, before| value < before, count, put),
+            _ if !samples.omitted.is_empty() => return false,
             Function::Rate => windows.changes(true, self.range_seconds, count, put),
             Function::Increase => windows.changes(true, 1.0, count, put),
             Function::Delta => windows.changes(false, 1.0, count, put),
-            Function::MaxOverTime => windows.extremes(|value, before| value > before, count, put),
-            Function::MinOverTime => windows.extremes(|value, before| value < before, count, put),
             Function::SumOverTime => return windows.sums(false, count, put),
-            Function::AvgOverTime if !is_sparse => return windows.sums(true, count, put),
+            Function::AvgOverTime if !samples.is_sparse => return windows.sums(true, count, put),
             _ => return false,
         }
         true

@@ -19,6 +19,7 @@ use model::RowsRef;
 use model::sample::{ResetHint, Sample, decode_float, is_stale};
 use packed::PackedFloats;
 use query_shared::eval::counter::is_continuous;
+use query_shared::eval::kahan::KahanSum;
 use std::sync::Arc;
 
 /// Value of a series at one time.
@@ -75,6 +76,20 @@ pub struct Samples {
     pub histograms: Vec<(i64, Arc<Histogram>)>,
     /// Whether most samples may have been removed, see [`sparse`].
     pub is_sparse: bool,
+    /// Samples that pruning has left out, each with the time of the sample before them.
+    pub omitted: Vec<(i64, Omitted)>,
+}
+
+/// Samples between two neighbours in [`Samples`], of which the query needs only their number and sum. A window has all of them and
+/// both neighbours, or none of these.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Omitted {
+    /// Number of samples.
+    pub count: u32,
+    /// Number of earlier omitted samples of the series, modulo 2^32. [`Samples::sort_omitted`] sets it.
+    pub count_before: u32,
+    /// Sum of the floats, if the query needs it.
+    pub sum: KahanSum,
 }
 
 impl Samples {
@@ -105,6 +120,27 @@ impl Samples {
     pub fn append(&mut self, mut other: Self) {
         self.floats.append(&mut other.floats);
         self.histograms.append(&mut other.histograms);
+        // Doubling the capacity would take memory that no budget counts.
+        self.omitted.reserve_exact(other.omitted.len());
+        self.omitted.append(&mut other.omitted);
+    }
+
+    /// Sorts the omitted samples by time, and counts them.
+    pub fn sort_omitted(&mut self) {
+        self.omitted.sort_by_key(|omitted| omitted.0);
+        let mut count = 0u32;
+        for (_, omitted) in &mut self.omitted {
+            (omitted.count_before, count) = (count, count.wrapping_add(omitted.count));
+        }
+    }
+
+    /// Times of the first and the last sample, which must be sorted.
+    pub fn times_ns(&self) -> Option<(i64, i64)> {
+        let floats = [self.floats.first(), self.floats.last()].map(|end| end.map(|sample| sample.0));
+        let histograms =
+            [self.histograms.first(), self.histograms.last()].map(|end| end.map(|sample| sample.0));
+        let ends_ns = floats.into_iter().chain(histograms).flatten();
+        ends_ns.clone().min().zip(ends_ns.max())
     }
 
     /// Sorts by time and removes duplicates. Of several samples at one time the one with the largest bits is kept, and
@@ -167,11 +203,13 @@ impl Samples {
         let never_decreases = is_counter && is_continuous(&self.floats);
         let mut floats = MovingSlice { samples: &self.floats, start: 0, end: 0 };
         let mut histograms = MovingSlice { samples: &self.histograms, start: 0, end: 0 };
+        let mut omitted = MovingSlice { samples: &self.omitted, start: 0, end: 0 };
         ends_ns.iter().map(move |end_ns| {
             let (before_ns, end_ns) = (end_ns.saturating_sub(range_ns), *end_ns);
             Window {
                 floats: floats.advance(before_ns, end_ns),
                 histograms: histograms.advance(before_ns, end_ns),
+                omitted: omitted.advance(before_ns, end_ns),
                 before_ns,
                 end_ns,
                 never_decreases,
@@ -191,7 +229,12 @@ impl Samples {
     pub fn without_stale_markers(&self) -> Self {
         let floats = self.floats.iter().filter(|sample| !is_stale(sample.1)).copied();
         let histograms = self.histograms.iter().filter(|sample| !is_stale(sample.1.sum)).cloned();
-        Self { floats: floats.collect(), histograms: histograms.collect(), is_sparse: self.is_sparse }
+        Self {
+            floats: floats.collect(),
+            histograms: histograms.collect(),
+            is_sparse: self.is_sparse,
+            omitted: self.omitted.clone(),
+        }
     }
 
     /// Packs the samples, if they are floats and sorted, and none was removed.
@@ -220,6 +263,7 @@ impl Samples {
         Window {
             floats: between(&self.floats, before_ns, end_ns),
             histograms: between(&self.histograms, before_ns, end_ns),
+            omitted: between(&self.omitted, before_ns, end_ns),
             before_ns,
             end_ns,
             never_decreases: false,
@@ -284,7 +328,7 @@ impl Samples {
     /// Memory in bytes, for memory budgets.
     pub fn held_bytes(&self) -> u64 {
         let histograms = self.histograms.iter().map(|sample| 32 + sample.1.held_bytes()).sum::<u64>();
-        self.floats.len() as u64 * 16 + histograms
+        self.floats.len() as u64 * 16 + histograms + size_of_val(self.omitted.as_slice()) as u64
     }
 }
 
@@ -333,6 +377,8 @@ pub struct Window<'a> {
     pub floats: &'a [(i64, f64)],
     /// Native histograms in time order.
     pub histograms: &'a [(i64, Arc<Histogram>)],
+    /// See [`Samples::omitted`].
+    pub omitted: &'a [(i64, Omitted)],
     /// Last nanosecond before the window.
     pub before_ns: i64,
     /// Last nanosecond of the window.
@@ -365,6 +411,19 @@ impl Window<'_> {
         let mut samples: Vec<(i64, Value)> = floats.chain(histograms).collect();
         samples.sort_by_key(|sample| sample.0);
         samples
+    }
+
+    /// Number of samples, including omitted ones.
+    pub fn count(&self) -> usize {
+        self.floats.len() + self.histograms.len() + self.omitted_count()
+    }
+
+    /// Number of omitted samples.
+    pub fn omitted_count(&self) -> usize {
+        let (Some((_, first)), Some((_, last))) = (self.omitted.first(), self.omitted.last()) else {
+            return 0;
+        };
+        last.count_before.wrapping_sub(first.count_before) as usize + last.count as usize
     }
 
     /// Whether the window has no samples.

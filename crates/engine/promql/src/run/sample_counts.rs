@@ -31,7 +31,26 @@ impl SampleCounts {
         }
     }
 
-    /// Adds the samples of a window. `before_ns` is the end of the window of the step before.
+    /// Adds the counts of other series at the same steps.
+    pub(super) fn add_all(&mut self, other: &Self) {
+        for (step, (queryable, read)) in (0..).zip(other.queryable.iter().zip(&other.read)) {
+            self.add(step, *queryable, *read);
+        }
+    }
+
+    /// Appends the counts of the next steps.
+    pub(super) fn append(&mut self, mut later: Self) {
+        self.queryable.append(&mut later.queryable);
+        self.read.append(&mut later.read);
+    }
+
+    /// Adds the samples that were omitted from a window. `before_ns` is the end of the window of the step before.
+    pub(super) fn add_omitted(&mut self, step: u32, window: &Window<'_>, before_ns: i64) {
+        let new = window.omitted.iter().rev().take_while(|omitted| omitted.0 > before_ns);
+        self.add(step, window.omitted_count() as u64, new.map(|omitted| u64::from(omitted.1.count)).sum());
+    }
+
+    /// Adds the samples that a window holds. `before_ns` is the end of the window of the step before.
     pub(super) fn add_window(&mut self, step: u32, window: &Window<'_>, before_ns: i64) {
         let new_floats = window.floats.iter().rev().take_while(|sample| sample.0 > before_ns).count() as u64;
         let histograms = window.histograms.iter().rev().map(|sample| (sample.0, sample.1.sample_count()));

@@ -6,26 +6,21 @@ use super::fetched_series::FetchedSeries;
 use super::sample::histogram::Histogram;
 use super::sample::range::MovingWindows;
 use super::sample::{Samples, Value, Window, range};
+use super::sample_counts::SampleCounts;
 use crate::plan::{extension_ns, positive_duration_ns, selector_time_ns};
-use crate::query::SUBQUERY_STEP_NS;
 use base::pool::check_cancelled;
 use base::{Error, Result};
 use model::Labels;
-use promql_syntax::ast::{Expr, ExtendedRange, Modifiers, Selector, Subquery};
+use promql_syntax::ast::{Expr, ExtendedRange, Modifiers, Selector};
 use query_shared::eval::series::{METRIC_NAME, StepSeries};
 use query_shared::eval::window::Steps;
-use std::borrow::Cow;
-use std::sync::Arc;
-
-/// Most steps of a subquery. It is far above the 11,000 points of a range query, as subqueries may cover long ranges.
-const SUBQUERY_STEPS_MAX: i64 = 1_000_000;
 
 /// Labels of a series, and its newest sample at each step: step, Unix nanoseconds of the sample, value.
 pub(super) type NewestSamples = (Labels, Vec<(u32, i64, Value)>);
 
 /// Range vector at all steps: series whose samples are seen through one window for each step.
 pub(super) struct RangeVector<'a> {
-    pub series: Vec<RangeSeries<'a>>,
+    pub series: &'a [FetchedSeries],
     pub range_ns: i64,
     /// Modifier `anchored` or `smoothed`. Windows then contain the samples next to them, too.
     pub extended_range: Option<ExtendedRange>,
@@ -33,28 +28,6 @@ pub(super) struct RangeVector<'a> {
     extension_ns: (i64, i64),
     /// Last nanosecond of the window of each step.
     ends_ns: Vec<i64>,
-}
-
-/// Series of a [`RangeVector`].
-pub(super) struct RangeSeries<'a> {
-    pub labels: Cow<'a, Labels>,
-    samples: RangeSamples<'a>,
-    pub drops_name: bool,
-}
-
-enum RangeSamples<'a> {
-    Stored(&'a FetchedSeries),
-    OfSubquery(Samples),
-}
-
-impl RangeSeries<'_> {
-    /// Samples without staleness markers.
-    pub fn samples(&self) -> Cow<'_, Samples> {
-        match &self.samples {
-            RangeSamples::Stored(series) => series.samples_without_markers(),
-            RangeSamples::OfSubquery(samples) => Cow::Borrowed(samples),
-        }
-    }
 }
 
 impl RangeVector<'_> {
@@ -78,6 +51,15 @@ impl RangeVector<'_> {
             Some((step, window))
         });
         windows.filter(|(_, window)| !window.is_empty())
+    }
+
+    /// Adds the samples that pruning has omitted from each window of a series to `counts`.
+    pub fn count_omitted(&self, samples: &Samples, counts: &mut SampleCounts) {
+        let mut before_ns = i64::MIN;
+        for (step, window) in self.windows(samples, false) {
+            counts.add_omitted(step, &window, before_ns);
+            before_ns = window.end_ns;
+        }
     }
 
     /// The windows of a series with `samples`, if these are only floats, and no samples next to the windows are needed.
@@ -141,7 +123,7 @@ impl Evaluator<'_> {
             if points.is_empty() {
                 continue;
             }
-            self.count_samples(steps, |counts| points.iter().for_each(|(step, _)| counts.add(*step, 1, 1)));
+            self.count_samples(|counts| points.iter().for_each(|(step, _)| counts.add(*step, 1, 1)));
             sink(&one.labels, &mut points, false)?;
         }
         Ok(())
@@ -167,7 +149,7 @@ impl Evaluator<'_> {
             });
             let samples: Vec<_> = samples.collect();
             self.reserve(samples.len())?;
-            self.count_samples(steps, |counts| {
+            self.count_samples(|counts| {
                 for (step, _, value) in &samples {
                     let count = value.histogram().map_or(1, Histogram::sample_count);
                     counts.add(*step, count, count);
@@ -228,7 +210,7 @@ impl Evaluator<'_> {
             Expr::Range(range) => {
                 let selector = &range.selector;
                 let mut vector = RangeVector {
-                    series: Vec::new(),
+                    series: &[],
                     range_ns: positive_duration_ns(&range.range, self.query)?,
                     extended_range: selector.extended_range,
                     extension_ns: extension_ns(selector, self.query),
@@ -239,63 +221,26 @@ impl Evaluator<'_> {
                 };
                 let before_ns = first.saturating_sub(vector.range_ns).saturating_sub(vector.extension_ns.0);
                 let end_ns = last.saturating_add(vector.extension_ns.1);
-                let series = self.data.series(&selector.matchers, before_ns, end_ns)?;
-                let series = series.iter().map(|one| RangeSeries {
-                    labels: Cow::Borrowed(&one.labels),
-                    samples: RangeSamples::Stored(one),
-                    drops_name: false,
-                });
-                vector.series = series.collect();
+                vector.series = self.data.series(&selector.matchers, before_ns, end_ns)?;
                 Ok(vector)
             }
-            Expr::Subquery(subquery) => self.subquery(subquery, steps),
+            Expr::Subquery(subquery) => Ok(RangeVector {
+                series: if steps.count() == 0 { &[] } else { self.data.subquery(subquery)? },
+                range_ns: positive_duration_ns(&subquery.range, self.query)?,
+                extended_range: None,
+                extension_ns: (0, 0),
+                ends_ns: self.selector_times(&subquery.modifiers, steps)?,
+            }),
             _ => Err(Error::bug("the expression is not a range vector")),
         }
     }
 
-    fn subquery(&self, subquery: &Subquery, steps: &Steps) -> Result<RangeVector<'_>> {
-        let mut vector = RangeVector {
-            series: Vec::new(),
-            range_ns: positive_duration_ns(&subquery.range, self.query)?,
-            extended_range: None,
-            extension_ns: (0, 0),
-            ends_ns: self.selector_times(&subquery.modifiers, steps)?,
-        };
-        let (Some(first), Some(last)) = (vector.ends_ns.first(), vector.ends_ns.last()) else {
-            return Ok(vector);
-        };
-        let step_ns = match &subquery.step {
-            Some(step) => positive_duration_ns(step, self.query)?,
-            None => SUBQUERY_STEP_NS,
-        };
-        // Like in Prometheus, the steps are multiples of the step length, so they do not depend on the evaluation time.
-        let before_ns = first.saturating_sub(vector.range_ns);
-        let mut start_ns = before_ns / step_ns * step_ns;
-        if start_ns <= before_ns {
-            start_ns = start_ns.saturating_add(step_ns);
-        }
-        let count = last.saturating_sub(start_ns) / step_ns;
-        if count > SUBQUERY_STEPS_MAX {
-            return Err(Error::limit(format!(
-                "a subquery has {count} steps, limit {SUBQUERY_STEPS_MAX}; use a longer step or a shorter range"
-            )));
-        }
-        let inner = Steps { start_ns, end_ns: *last, step_ns };
-        let series = self.vector(&subquery.expr, &inner)?.into_iter().map(|one| RangeSeries {
-            labels: Cow::Owned(one.labels),
-            samples: RangeSamples::OfSubquery(subquery_samples(one.points, &inner)),
-            drops_name: one.drops_name,
-        });
-        vector.series = series.collect();
-        Ok(vector)
-    }
-
     /// Evaluates a query that consists only of a range selector or a subquery. Its result is the samples themselves.
-    pub fn matrix(&self, expr: &Expr) -> Result<Vec<MetricSeries>> {
-        let vector = self.range_vector(expr, &self.query.steps)?;
+    pub fn matrix(&self, expr: &Expr, steps: &Steps) -> Result<Vec<MetricSeries>> {
+        let vector = self.range_vector(expr, steps)?;
         let mut matrix = Vec::with_capacity(vector.series.len());
-        for series in &vector.series {
-            let samples = series.samples();
+        for series in vector.series {
+            let samples = series.samples_without_markers();
             for (_, window) in vector.windows(&samples, false).take(1) {
                 let points = match vector.extended_range {
                     None => {
@@ -307,9 +252,10 @@ impl Evaluator<'_> {
                         range::samples_with_ends(window, is_smoothed, &mut |_| {})
                     }
                 };
-                let Some(points) = points else { continue };
+                let Some(points): Option<Vec<_>> = points else { continue };
+                self.reserve_bytes(size_of_val(points.as_slice()) as u64)?;
                 let one = StepSeries {
-                    labels: series.labels.clone().into_owned(),
+                    labels: series.labels.clone(),
                     points: vec![(0, Value::Float(0.0))],
                     drops_name: series.drops_name,
                 };
@@ -319,25 +265,4 @@ impl Evaluator<'_> {
         }
         Ok(matrix)
     }
-}
-
-/// Converts the points of a subquery to samples. Its steps may repeat a stored histogram or skip some, so histograms lose
-/// their reset hints: a function of counters would count a repeated reset again, or miss a skipped one.
-fn subquery_samples(points: Vec<(u32, Value)>, steps: &Steps) -> Samples {
-    let mut samples = Samples::default();
-    // The last histogram as it was stored and as it was converted. Its repetitions share the memory.
-    let mut last: Option<(Arc<Histogram>, Arc<Histogram>)> = None;
-    for (step, value) in points {
-        match value {
-            Value::Float(value) => samples.floats.push((steps.ts_ns(step), value)),
-            Value::Histogram(stored) => {
-                let repeated = last.take().filter(|(before, _)| Arc::ptr_eq(before, &stored));
-                let converted =
-                    repeated.map_or_else(|| stored.without_reset_hint(), |(_, converted)| converted);
-                samples.histograms.push((steps.ts_ns(step), converted.clone()));
-                last = Some((stored, converted));
-            }
-        }
-    }
-    samples
 }

@@ -99,6 +99,7 @@ impl Evaluator<'_> {
                 };
                 takes_range(call.function)
                     && call.function != Function::AbsentOverTime
+                    && self.data.sharded_call(call).is_none()
                     && call.args.iter().any(is_of_floats)
             }
             _ => false,

@@ -1,3 +1,5 @@
+mod long_ranges;
+
 use super::*;
 use crate::query::{LOOKBACK_NS, SAMPLES_MAX};
 use model::memory_store::MemoryStore;
@@ -65,12 +67,9 @@ fn samples_series_and_bytes_are_bounded() {
         error.message().starts_with("query processing would load too many samples into memory"),
         "{error}"
     );
-    // Results count too: 2 series of 61 steps read 122 samples and return as many.
-    let few = MetricQuery { samples_max: 200, ..query("m_total") };
-    assert!(evaluate(store(2, 61), few, &Limits::default()).is_err());
-    let narrow = Limits { cardinality_limit: 3, ..Limits::default() };
-    let error = evaluate(store(4, 2), query("m_total"), &narrow).unwrap_err();
-    assert_eq!(error.message(), "the query reads more than 3 series of a selector; add label matchers");
+    // The same samples pass if they need not be held at once.
+    let few = MetricQuery { samples_max: 100, ..query("sum(rate(m_total[1m]))") };
+    assert_eq!(evaluate(store(2, 100), few, &Limits::default()).unwrap().stats.entries_returned, 60);
     let small = Limits { max_query_memory: base::unit::ByteSize(1000), ..Limits::default() };
     let error = evaluate(store(4, 100), query("m_total"), &small).unwrap_err();
     assert!(error.message().starts_with("query memory limit exceeded"), "{error}");
@@ -143,7 +142,7 @@ fn extreme_times_do_not_overflow() {
 
 #[test]
 fn a_result_is_bounded_while_it_is_computed() {
-    let few = MetricQuery { samples_max: 10_000, ..query("sum_over_time(m_total[1h:10ms])") };
+    let few = MetricQuery { samples_max: 10_000, ..query("quantile_over_time(1, m_total[1h:10ms])") };
     let error = evaluate(store(1, 3), few, &Limits::default()).unwrap_err();
     assert!(
         error.message().starts_with("query processing would load too many samples into memory"),

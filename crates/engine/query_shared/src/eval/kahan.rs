@@ -30,6 +30,12 @@ impl KahanSum {
         if self.sum.is_infinite() { self.sum } else { self.sum + self.compensation }
     }
 
+    /// Two numbers whose exact sum is this sum. Adding both to another sum loses no digits.
+    #[inline]
+    pub fn parts(self) -> [f64; 2] {
+        [self.sum, self.compensation]
+    }
+
     /// Multiplies the sum by `factor`.
     #[inline]
     pub fn scale(&mut self, factor: f64) {

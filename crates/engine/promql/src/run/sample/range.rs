@@ -87,11 +87,7 @@ pub fn sum_or_mean(
         if is_mean && window.is_sparse {
             return line_average(window.floats).map(Value::Float);
         }
-        let values = window.floats.iter().map(|sample| sample.1);
-        return Some(Value::Float(match is_mean {
-            true => values.collect::<KahanMean>().value(),
-            false => values.collect::<KahanSum>().value(),
-        }));
+        return Some(Value::Float(float_sum_or_mean(window, is_mean)));
     }
     let mut sum = HistogramSum::new(is_mean);
     for (_, histogram) in window.histograms {
@@ -100,9 +96,29 @@ pub fn sum_or_mean(
     Some(sum.finish(annotate)?.without_empty_buckets().into())
 }
 
+fn float_sum_or_mean(window: Window<'_>, is_mean: bool) -> f64 {
+    let values = window.floats.iter().map(|sample| sample.1);
+    if window.omitted.is_empty() {
+        return if is_mean {
+            values.collect::<KahanMean>().value()
+        } else {
+            values.collect::<KahanSum>().value()
+        };
+    }
+    let values = values.chain(window.omitted.iter().flat_map(|omitted| omitted.1.sum.parts()));
+    let (sum, divisor) =
+        (values.clone().collect::<KahanSum>().value(), if is_mean { count(window) } else { 1.0 });
+    // A mean must not overflow when only the sum does.
+    if sum.is_finite() {
+        sum / divisor
+    } else {
+        values.map(|value| value / divisor).collect::<KahanSum>().value()
+    }
+}
+
 /// Number of samples.
 pub fn count(window: Window<'_>) -> f64 {
-    (window.floats.len() + window.histograms.len()) as f64
+    window.count() as f64
 }
 
 /// Oldest sample with its time.

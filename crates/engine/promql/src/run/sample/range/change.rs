@@ -19,13 +19,13 @@ pub fn extrapolated_change(
     }
     let (before_ns, end_ns) = (window.before_ns, window.end_ns);
     if let [first, .., last] = window.histograms {
-        let sampled = SampledInterval { first_ns: first.0, last_ns: last.0, count: window.histograms.len() };
+        let sampled = SampledInterval { first_ns: first.0, last_ns: last.0, count: window.count() };
         let change = histogram_change(window.histograms, is_counter, annotate)?;
         let zero = distance_of_zero(first.1.count, change.count).filter(|_| is_counter);
         return Some(change.multiply(sampled.extrapolation_factor(before_ns, end_ns, zero)).into());
     }
     let [first, .., last] = window.floats else { return None };
-    let sampled = SampledInterval { first_ns: first.0, last_ns: last.0, count: window.floats.len() };
+    let sampled = SampledInterval { first_ns: first.0, last_ns: last.0, count: window.count() };
     if !is_counter {
         return Some(Value::Float(
             (last.1 - first.1) * sampled.extrapolation_factor(before_ns, end_ns, None),

@@ -1,0 +1,89 @@
+//! Chooses how many steps are evaluated together, and into how many shards series are divided.
+//!
+//! A batch reads the windows of its steps, and decodes the runs at its ends as a whole. Small batches therefore repeat work, and
+//! large ones take memory. The size follows what the batch before has held.
+
+use base::unit::DAY_NS;
+
+/// Time that the first batch covers. Most queries are shorter, and are evaluated at once.
+const FIRST_BATCH_NS: i64 = 2 * DAY_NS;
+/// Windows that the first batch covers at least, so that little is read twice.
+const FIRST_BATCH_WINDOWS: i64 = 4;
+/// Part of a query's memory that the samples and points of a batch should take.
+const MEMORY_PARTS: u64 = 8;
+/// Most bytes that they should take.
+const TARGET_BYTES_MAX: u64 = 256 << 20;
+/// Most that a batch grows. One without series says little about the next one.
+const GROWTH_MAX: u64 = 16;
+/// Factor by which a batch is divided when it does not fit.
+const DIVISOR: u32 = 4;
+/// Most shards. The store decodes all samples for each of them.
+const SHARDS_MAX: u32 = 64;
+
+/// Memory that a batch has held.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct BatchBytes {
+    /// Series without their samples. A smaller batch would have nearly the same.
+    pub labels: u64,
+    /// Samples and intermediate results.
+    pub points: u64,
+}
+
+/// Size of the next batch.
+#[derive(Debug)]
+pub(super) struct BatchSize {
+    /// Number of steps, at least one.
+    pub steps: u32,
+    /// Number of shards in which functions of range selectors are evaluated.
+    pub shards: u32,
+    /// Steps within the longest window. A batch with fewer holds nearly as many samples.
+    window_steps: u32,
+    /// Most steps from now on, after a larger batch did not fit.
+    steps_max: u32,
+    target_bytes: u64,
+}
+
+impl BatchSize {
+    /// Size of the first batch of a query that may take `limit_bytes`.
+    pub fn new(step_ns: i64, longest_window_ns: i64, limit_bytes: u64) -> Self {
+        let steps_in =
+            |length_ns: i64| u32::try_from((length_ns / step_ns).saturating_add(1)).unwrap_or(u32::MAX);
+        Self {
+            steps: steps_in(FIRST_BATCH_NS.max(longest_window_ns.saturating_mul(FIRST_BATCH_WINDOWS))),
+            shards: 1,
+            window_steps: steps_in(longest_window_ns),
+            steps_max: u32::MAX,
+            target_bytes: (limit_bytes / MEMORY_PARTS).min(TARGET_BYTES_MAX),
+        }
+    }
+
+    /// Adapts the size to a batch that has held `bytes`.
+    pub fn adapt(&mut self, bytes: BatchBytes) {
+        let (steps, held_bytes) = (u64::from(self.steps), (bytes.labels + bytes.points).max(1));
+        let fitting = (steps * (bytes.labels + self.target_bytes).min(u64::from(u32::MAX)) / held_bytes)
+            .min(steps * GROWTH_MAX);
+        self.steps = u32::try_from(fitting).unwrap_or(u32::MAX).max(self.window_steps).min(self.steps_max);
+    }
+
+    /// Chooses fewer steps than the `steps` that did not fit, but a window's worth. Returns false if they were no more than that.
+    pub fn shorten_to_window(&mut self, steps: u32) -> bool {
+        steps > self.window_steps && self.limit_steps((steps / DIVISOR).max(self.window_steps))
+    }
+
+    /// Chooses fewer steps than the `steps` that did not fit. Returns false if it was only one.
+    pub fn shorten(&mut self, steps: u32) -> bool {
+        steps > 1 && self.limit_steps((steps / DIVISOR).max(1))
+    }
+
+    fn limit_steps(&mut self, steps: u32) -> bool {
+        (self.steps, self.steps_max) = (steps, steps);
+        true
+    }
+
+    /// Chooses more shards. Returns false if there are enough.
+    pub fn add_shards(&mut self) -> bool {
+        let can_add = self.shards < SHARDS_MAX;
+        self.shards *= if can_add { DIVISOR } else { 1 };
+        can_add
+    }
+}

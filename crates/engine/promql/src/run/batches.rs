@@ -1,0 +1,229 @@
+//! Evaluates an expression for one batch of steps after the other, so that a query holds its result and one batch.
+//!
+//! A batch reads its scans, evaluates its subqueries in batches of their own, and then evaluates the syntax tree. One that does not
+//! fit into the memory is tried again with fewer steps. Where the samples of a single window are too many, functions of range
+//! selectors are evaluated for one shard of their series after the other.
+
+use super::annotations::Annotations;
+use super::batch_size::{BatchBytes, BatchSize};
+use super::evaluator::{Evaluator, Operand};
+use super::fetch::{SHORT_JOB_SAMPLES, SeriesFetcher, SeriesShard};
+use super::fetched_data::{FetchedData, ShardedResult};
+use super::join::JoinedAnswer;
+use super::sample_counts::SampleCounts;
+use super::series_collector::CollectedSeries;
+use super::subquery::SubquerySink;
+use crate::plan::{Evaluation, RangeCalls, SubqueryScan, plan_expr};
+use crate::query::MetricQuery;
+use base::{Error, ErrorKind, Result};
+use model::BoxFuture;
+use promql_syntax::ast::Expr;
+use query_shared::eval::operand_memory::OperandMemory;
+use query_shared::eval::window::Steps;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// Samples times steps that are evaluated without another thread. A function may look at each sample in each step.
+const SHORT_JOB_SAMPLE_STEPS: u64 = 100_000;
+
+/// Collects the values of an expression, batch by batch in time order.
+pub(super) trait BatchSink: Send + 'static {
+    /// Adds the `value` at `steps`.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Limit`] if the result gets too large; [`ErrorKind::Invalid`] if several series have the same labels.
+    fn add(&mut self, value: Operand, steps: &Steps) -> Result<()>;
+}
+
+/// Error of a batch, by what may avoid it if it is a lack of memory.
+pub(super) enum Failure {
+    /// Fewer steps, or more shards.
+    OfSamples(Error),
+    /// Fewer steps.
+    OfResults(Error),
+    /// Nothing.
+    Final(Error),
+}
+
+impl From<Failure> for Error {
+    fn from(failure: Failure) -> Self {
+        let (Failure::OfSamples(error) | Failure::OfResults(error) | Failure::Final(error)) = failure;
+        error
+    }
+}
+
+/// Value of an expression for a batch of steps.
+struct Batch {
+    value: Operand,
+    counts: SampleCounts,
+    bytes: BatchBytes,
+}
+
+/// State of a running query.
+pub(super) struct QueryRun<'a> {
+    pub query: Arc<MetricQuery>,
+    pub fetcher: SeriesFetcher<'a>,
+    pub joined: Arc<[JoinedAnswer]>,
+    pub annotations: Annotations,
+    /// Most samples that any batch has held.
+    pub peak_samples: u64,
+    pub compute_time: Duration,
+}
+
+impl QueryRun<'_> {
+    /// Passes the values of an expression to `sink`. Returns it, and the numbers of samples that were used.
+    pub fn evaluate<'s, S: BatchSink>(
+        &'s mut self,
+        evaluation: &'s Evaluation,
+        mut sink: S,
+    ) -> BoxFuture<'s, Result<(S, SampleCounts), Failure>> {
+        Box::pin(async move {
+            let (all, mut counts, mut done) = (evaluation.steps, SampleCounts::default(), 0);
+            let mut size = self.first_size(evaluation).map_err(Failure::Final)?;
+            loop {
+                let steps = part_of(&all, done, size.steps);
+                let part = Evaluation { steps, ..evaluation.clone() };
+                let batch = match self.batch(&part, SeriesShard::ALL, size.shards).await {
+                    Ok(batch) => batch,
+                    Err(failure) if self.reduce(&mut size, &part, &failure) => continue,
+                    Err(failure) => return Err(Failure::Final(failure.into())),
+                };
+                size.adapt(batch.bytes);
+                counts.append(batch.counts);
+                let is_short = batch.value.is_smaller_than(SHORT_JOB_SAMPLES);
+                let add = move || sink.add(batch.value, &steps).map(|()| sink);
+                sink = self.compute(is_short, add).await.map_err(Failure::OfResults)?;
+                done += steps.count();
+                if done >= all.count() {
+                    return Ok((sink, counts));
+                }
+            }
+        })
+    }
+
+    fn first_size(&self, evaluation: &Evaluation) -> Result<BatchSize> {
+        let window_ns = match evaluation.steps.count() {
+            0 | 1 => 0,
+            _ => plan_expr(evaluation, &self.query, RangeCalls::Scanned)?.longest_window_ns(),
+        };
+        Ok(BatchSize::new(evaluation.steps.step_ns, window_ns, self.fetcher.budget.limit_bytes()))
+    }
+
+    /// Makes `size` smaller after `part` has failed. Returns false if that cannot help.
+    fn reduce(&self, size: &mut BatchSize, part: &Evaluation, failure: &Failure) -> bool {
+        let (Failure::OfSamples(error) | Failure::OfResults(error)) = failure else { return false };
+        let steps = part.steps.count();
+        if error.kind() != ErrorKind::Limit || self.fetcher.series.check().is_err() {
+            return false;
+        }
+        let can_shard = matches!(failure, Failure::OfSamples(_))
+            && plan_expr(part, &self.query, RangeCalls::Sharded)
+                .is_ok_and(|plan| !plan.sharded_calls.is_empty());
+        size.shorten_to_window(steps) || can_shard && size.add_shards() || size.shorten(steps)
+    }
+
+    /// Evaluates an expression over the series of `shard`. Its functions of range selectors are evaluated in `shards`.
+    fn batch<'s>(
+        &'s mut self,
+        evaluation: &'s Evaluation,
+        shard: SeriesShard,
+        shards: u32,
+    ) -> BoxFuture<'s, Result<Batch, Failure>> {
+        Box::pin(async move {
+            let range_calls = if shards > 1 { RangeCalls::Sharded } else { RangeCalls::Scanned };
+            let plan = plan_expr(evaluation, &self.query, range_calls).map_err(Failure::Final)?;
+            let mut data = FetchedData::new(self.joined.clone());
+            // These come first, because they need memory while they run and leave little.
+            for (node, call) in &plan.sharded_calls {
+                data.add_sharded_call(*node, self.sharded_call(call, shards).await?);
+            }
+            for subquery in &plan.subqueries {
+                data.add_subquery(subquery.node, self.subquery(subquery).await?);
+            }
+            for scan in plan.scans {
+                // With shards, the remaining scans are those that more shards would not make smaller.
+                let failure = if shards > 1 { Failure::OfResults } else { Failure::OfSamples };
+                let collected = self.fetcher.fetch(&scan, shard).await.map_err(failure)?;
+                data.add_scan(scan, collected);
+            }
+            self.evaluate_tree(evaluation.clone(), data).await.map_err(Failure::OfResults)
+        })
+    }
+
+    async fn sharded_call(&mut self, call: &Evaluation, shards: u32) -> Result<ShardedResult, Failure> {
+        let lease = self.fetcher.budget.lease(0).map_err(Failure::Final)?;
+        let mut result = ShardedResult { series: Vec::new(), counts: SampleCounts::new(&call.steps), lease };
+        for index in 0..shards {
+            let batch = self.batch(call, SeriesShard { index, count: shards }, 1).await?;
+            result.lease.grow(batch.value.held_bytes()).map_err(Failure::OfResults)?;
+            result.counts.add_all(&batch.counts);
+            if let Operand::Vector(series) = batch.value {
+                result.series.extend(series);
+            }
+        }
+        let sort = move || {
+            result.series.sort_by(|a, b| a.labels.cmp(&b.labels));
+            Ok(result)
+        };
+        self.compute(false, sort).await.map_err(Failure::Final)
+    }
+
+    async fn subquery(&mut self, subquery: &SubqueryScan) -> Result<CollectedSeries, Failure> {
+        let sink = SubquerySink::new(subquery.windows, self.query.samples_max, &self.fetcher.budget);
+        let (sink, _) = self.evaluate(&subquery.inner, sink.map_err(Failure::Final)?).await?;
+        self.compute(sink.is_short(), move || sink.finish()).await.map_err(Failure::OfResults)
+    }
+
+    async fn evaluate_tree(&mut self, evaluation: Evaluation, data: FetchedData) -> Result<Batch> {
+        let (query, memory) = (self.query.clone(), OperandMemory::new(self.fetcher.budget.lease(0)?));
+        let sample_steps = data.samples().saturating_mul(u64::from(evaluation.steps.count()));
+        let is_short = is_simple(&evaluation.expr)
+            && !data.has_sharded_calls()
+            && sample_steps <= SHORT_JOB_SAMPLE_STEPS;
+        let evaluate = move || {
+            let evaluator = Evaluator::new(&query, &evaluation, &data, memory);
+            let value = evaluator.evaluate(&evaluation)?;
+            let points = data.sample_bytes() + evaluator.largest_result_bytes();
+            let bytes = BatchBytes { labels: data.label_bytes(), points };
+            let (annotations, counts) = evaluator.finish();
+            Ok((Batch { value, counts, bytes }, annotations))
+        };
+        let (batch, annotations) = self.compute(is_short, evaluate).await?;
+        self.annotations.extend(annotations);
+        self.peak_samples = self.peak_samples.max(batch.counts.peak);
+        Ok(batch)
+    }
+
+    /// Runs `job` on the compute pool unless it `is_short`, and counts its time.
+    async fn compute<T: Send + 'static>(
+        &mut self,
+        is_short: bool,
+        job: impl FnOnce() -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        let timed = move || {
+            let started = Instant::now();
+            (job(), started.elapsed())
+        };
+        let (result, time) = self.fetcher.pool.run_unless_short(is_short, timed).await?;
+        self.compute_time += time;
+        result
+    }
+}
+
+/// At most `count` of `all` steps, beginning with the step `first`.
+fn part_of(all: &Steps, first: u32, count: u32) -> Steps {
+    let end = first.saturating_add(count);
+    let end_ns = if end >= all.count() { all.end_ns } else { all.ts_ns(end - 1) };
+    Steps { start_ns: all.ts_ns(first), end_ns, step_ns: all.step_ns }
+}
+
+/// Whether an expression is a selector, or a function or an aggregation of one. The time for it depends on the number of samples and
+/// steps alone.
+fn is_simple(expr: &Expr) -> bool {
+    match expr {
+        Expr::Selector(_) | Expr::Range(_) | Expr::Number(_) => true,
+        Expr::Aggregation(aggregation) => is_simple(&aggregation.inner),
+        Expr::Call(call) => call.args.iter().all(is_simple),
+        _ => false,
+    }
+}

@@ -1,0 +1,130 @@
+//! Collects the runs of a scan or a subquery by series, within the memory of the query.
+
+use super::fetched_series::{FetchedSeries, Origin, ReadSamples};
+use super::pruning::Pruning;
+use base::pool::check_cancelled;
+use base::{ByteBudget, Error, Lease, Result};
+use indexmap::IndexMap;
+use indexmap::map::Entry;
+use model::Labels;
+use std::sync::Arc;
+
+/// Bytes of a series besides its labels and samples: map entry, list entry and allocations.
+const SERIES_BYTES: u64 = 320;
+
+/// Labels of a series, and whether it [`drops_name`](FetchedSeries::drops_name).
+pub(super) type SeriesKey = (Labels, bool);
+
+/// Series that are being read.
+#[derive(Debug)]
+pub(super) struct SeriesCollector {
+    /// In the order of their first runs. That of the store is nearly sorted, so that sorting takes little time.
+    series: IndexMap<SeriesKey, ReadSamples, foldhash::fast::RandomState>,
+    pub pruning: Option<Arc<Pruning>>,
+    /// Number of samples held.
+    pub samples: u64,
+    samples_max: u64,
+    /// Part of the lease that does not depend on the number of samples.
+    label_bytes: u64,
+    lease: Lease,
+}
+
+/// Series that were read completely. They are freed before the lease, so that the budget never counts less than is held.
+#[derive(Debug)]
+pub(super) struct CollectedSeries {
+    pub series: Vec<FetchedSeries>,
+    /// Number of samples held.
+    pub samples: u64,
+    /// Part of the lease that does not depend on the number of samples.
+    pub label_bytes: u64,
+    pub lease: Lease,
+}
+
+impl SeriesCollector {
+    /// Creates a collector for at most `samples_max` samples.
+    ///
+    /// # Errors
+    /// Those of [`ByteBudget::lease`].
+    pub fn new(pruning: Option<Pruning>, samples_max: u64, budget: &ByteBudget) -> Result<Self> {
+        let (series, pruning) = (IndexMap::default(), pruning.map(Arc::new));
+        Ok(Self { series, pruning, samples: 0, samples_max, label_bytes: 0, lease: budget.lease(0)? })
+    }
+
+    /// Adds runs of any series and time.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Limit`] for too many samples or bytes.
+    pub fn add(&mut self, runs: impl Iterator<Item = (SeriesKey, ReadSamples)>) -> Result<()> {
+        let (mut sample_bytes, mut label_bytes) = (0, 0);
+        for (key, samples) in runs.filter(|(_, samples)| samples.count() > 0) {
+            self.samples += samples.count();
+            sample_bytes += samples.held_bytes();
+            match self.series.entry(key) {
+                Entry::Occupied(mut entry) => entry.get_mut().append(samples),
+                Entry::Vacant(entry) => {
+                    label_bytes += entry.key().0.bytes().len() as u64 + SERIES_BYTES;
+                    entry.insert(samples);
+                }
+            }
+        }
+        if self.samples > self.samples_max {
+            return Err(too_many_samples(self.samples_max));
+        }
+        self.label_bytes += label_bytes;
+        self.lease.grow(sample_bytes + label_bytes)
+    }
+
+    /// Prunes the runs of each series together. All runs up to the newest one must have been added.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Limit`] if a series cannot be unpacked; the error of a cancelled query.
+    pub fn prune_again(&mut self) -> Result<()> {
+        let Some(pruning) = self.pruning.clone() else { return Ok(()) };
+        let (mut count, mut bytes) = (0, self.label_bytes);
+        self.reserve_unpacked()?;
+        for samples in self.series.values_mut() {
+            check_cancelled()?;
+            samples.prune_again(&pruning);
+            (count, bytes) = (count + samples.count(), bytes + samples.held_bytes());
+        }
+        self.samples = count;
+        self.lease.resize(bytes)
+    }
+
+    /// Whether samples were dropped that may be needed. The line through a time with few samples needs all.
+    pub fn lacks_samples(&mut self, has_line: bool) -> bool {
+        let lacks = |samples: &mut ReadSamples| {
+            if has_line { samples.is_pruned() } else { samples.is_pruned_wrongly() }
+        };
+        self.series.values_mut().any(lacks)
+    }
+
+    /// Sorts the samples of each series by time, and stored series by their labels.
+    ///
+    /// # Errors
+    /// See [`FetchedSeries::new`].
+    pub fn finish(mut self, origin: Origin) -> Result<CollectedSeries> {
+        self.reserve_unpacked()?;
+        let Self { series, samples, label_bytes, mut lease, .. } = self;
+        let series =
+            series.into_iter().map(|(key, samples)| FetchedSeries::new(key, samples, origin, &mut lease));
+        let mut series = series.collect::<Result<Vec<FetchedSeries>>>()?;
+        if matches!(origin, Origin::Store(_)) {
+            series.sort_by(|a, b| a.labels.cmp(&b.labels));
+        }
+        Ok(CollectedSeries { series, samples, label_bytes, lease })
+    }
+
+    /// Series are unpacked one after the other, so the memory for the largest one suffices.
+    fn reserve_unpacked(&mut self) -> Result<()> {
+        self.lease.grow(self.series.values().map(ReadSamples::unpacked_bytes).max().unwrap_or(0))
+    }
+}
+
+/// Error for a query that exceeds its limit of samples. It begins with the text of Prometheus.
+pub(super) fn too_many_samples(limit: u64) -> Error {
+    Error::limit(format!(
+        "query processing would load too many samples into memory in query execution (limit {limit}); query \
+         fewer series or steps, or raise limits_config.max_query_samples"
+    ))
+}
