@@ -10,7 +10,8 @@ use model::sample::FLOAT_BODY_BYTES;
 use model::{ReducedRows, RunRows, ScanStats};
 use std::sync::atomic::Ordering::Relaxed;
 
-/// Returns the rows of `runs` in the time range of `request`, see [`super::scan`]. `None` if any of them is not a float.
+/// Returns the rows of `runs` in the time range of `request`, see [`super::scan`]. Exemplars are left out. `None` if there may be
+/// histograms.
 ///
 /// # Errors
 /// [`base::ErrorKind::Corrupt`].

@@ -4,10 +4,11 @@ use super::clocks::{LaneTimes, Lanes};
 use super::floats::FloatColumn;
 use super::kinds::RowKinds;
 use super::read::lane_lengths;
-use super::{HEADS_TAG, KINDS_TAG, PLANES_TAG};
+use super::{HEADS_TAG, KINDS_TAG, OTHERS_TAG, PLANES_TAG};
 use crate::cached_page::{CacheKey, HeapSize};
 use crate::section::{PageBody, Tag};
 use base::{Error, Result};
+use model::sample::exemplar_body;
 use std::ops::Range;
 
 /// Position of a run in its page, with times and values of its floats.
@@ -19,7 +20,7 @@ struct FloatSections {
     heads: Vec<u8>,
     planes: Vec<u8>,
     lanes: Lanes,
-    /// `None` for a run with rows that are not floats.
+    /// `None` for a run without floats, and for one that may have histograms.
     places: Vec<Option<RunPlace>>,
 }
 
@@ -47,11 +48,17 @@ impl FloatSections {
         let (times, heads, planes) = (section(times_tag)?, section(HEADS_TAG)?, section(PLANES_TAG)?);
         let (mut next_heads, mut next_planes) = (heads.as_slice(), planes.as_slice());
         let (mut places, mut lane) = (Vec::with_capacity(kinds.len()), 0);
+        let other_count = kinds.iter().map(RowKinds::other_count).sum();
+        let has_histograms = other_count > 0 && !are_exemplars(&section(OTHERS_TAG)?, other_count);
         for run in &kinds {
             let (heads_start, planes_start) =
                 (heads.len() - next_heads.len(), planes.len() - next_planes.len());
             let (has_floats, has_others) = (run.float_count() > 0, run.other_count() > 0);
-            places.push((has_floats && !has_others).then_some(RunPlace { lane, heads_start, planes_start }));
+            places.push((has_floats && !(has_others && has_histograms)).then_some(RunPlace {
+                lane,
+                heads_start,
+                planes_start,
+            }));
             if has_floats {
                 FloatColumn::take(run.float_count(), &mut next_heads, &mut next_planes)?;
             }
@@ -61,8 +68,15 @@ impl FloatSections {
     }
 }
 
-/// Floats of the runs at `positions`. The section `times_tag` has clocks, and `rows_of` chooses rows by the times of a run. Runs
-/// without such rows are left out. `None` if the page has no columns of floats, or if any of these runs has other rows.
+/// Whether `bodies` are `count` exemplars.
+fn are_exemplars(bodies: &[u8], count: usize) -> bool {
+    let exemplar = exemplar_body(0.0);
+    bodies.len() == count * exemplar.len()
+        && bodies.chunks_exact(exemplar.len()).all(|body| body[0] == exemplar[0])
+}
+
+/// Floats of the runs at `positions`, without their exemplars. The section `times_tag` has clocks, and `rows_of` chooses rows by the times of a run. Runs
+/// without such rows are left out. `None` if the page has no columns of floats, or if any of these runs may have histograms.
 ///
 /// # Errors
 /// [`base::ErrorKind::Corrupt`].

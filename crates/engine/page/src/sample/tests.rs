@@ -131,8 +131,7 @@ proptest! {
         let projection = Projection { body: true, metadata: false };
         let request = ScanRequest::new(range, &[], projection).with_reduction(Some(model::Reduction::floats().into()));
         let expected = selected.iter().map(|run| (*run, naive_scan(&runs[*run as usize], range, &[], projection)));
-        let expected: Vec<_> = expected.filter(|(_, rows)| !rows.is_empty()).collect();
-        prop_assert_eq!(scan(&sealed, &selected, &request), expected);
+        prop_assert_eq!(without_exemplars(scan(&sealed, &selected, &request)), without_exemplars(expected.collect()));
     }
 
     /// The checksums of sections are not checked here, so that wrong bytes reach the decoders. They must not panic, and
@@ -149,6 +148,25 @@ proptest! {
             crate::decode_untrusted(&bytes);
         }
     }
+}
+
+/// The runs without their exemplars, which a reader of floats may leave out.
+fn without_exemplars(runs: Vec<(u32, RowColumns)>) -> Vec<(u32, RowColumns)> {
+    let is_sample = |row: &RowRef<'_>| row.body.len() != 9 || row.body[0] != exemplar_body(0.0)[0];
+    let runs =
+        runs.into_iter().map(|(run, rows)| (run, RowColumns::from_rows(rows.rows().filter(is_sample))));
+    runs.filter(|(_, rows)| !rows.is_empty()).collect()
+}
+
+#[test]
+fn exemplars_do_not_keep_a_run_from_being_read_as_floats() {
+    let (float, exemplar) = (float_body(1.0), exemplar_body(0.5));
+    let row = |ts_ns, body| RowRef { ts_ns, body, metadata: LabelsRef::EMPTY };
+    let runs = [RowColumns::from_rows([row(1, &float[..]), row(2, &exemplar[..]), row(3, &float[..])])];
+    let request = ScanRequest::new(TimeRange::ALL, &[], Projection { body: true, metadata: false });
+    let request = request.with_reduction(Some(model::Reduction::floats().into()));
+    let found = scan(&seal_runs(&runs, BodyEncoding::Smallest), &[0], &request);
+    assert_eq!(found, [(0, RowColumns::from_rows([row(1, &float[..]), row(3, &float[..])]))]);
 }
 
 /// Series of one scrape target: counters, gauges, constants and buckets. All have the same timestamps.
