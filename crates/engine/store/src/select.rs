@@ -26,6 +26,7 @@ mod read_order;
 mod row_hash;
 mod run_merger;
 mod scan;
+mod stream_table;
 mod task;
 mod time_parts;
 mod windows;
@@ -38,15 +39,14 @@ use crate::key_index::{RowConditions, find_blocks};
 use base::{ByteBudget, Error, Lease, Result};
 pub use estimate::estimate;
 use futures_util::{StreamExt as _, TryStreamExt as _};
-use hashbrown::HashMap;
 use model::select::held_bytes;
 use model::{
-    Deletion, Deletions, Labels, Run, RunStats, RunStream, ScanStats, Selection, Stream, StreamQuery,
-    StreamStats,
+    Deletion, Deletions, Run, RunStats, RunStream, ScanStats, Selection, Stream, StreamQuery, StreamStats,
 };
 pub use read_order::ReadOrder;
 pub use row_hash::hash_bodies;
 use std::sync::Arc;
+use stream_table::StreamTable;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
@@ -150,10 +150,10 @@ pub async fn streams(
 ) -> Result<Vec<StreamStats>> {
     engine.check_ready()?;
     let query = Arc::new(query);
-    let mut table = StreamTable::default();
+    let mut table = StreamTable::new(query.range, &query.budget)?;
     let (recent, lease) = recent_streams(engine, &query, &deletions).await?;
-    table.extend(recent);
-    let mut leases = vec![lease];
+    drop(lease);
+    table.extend(recent)?;
     let metas = find_blocks(
         engine,
         (&query.tenant, query.range),
@@ -177,11 +177,18 @@ pub async fn streams(
     let mut blocks = blocks.buffer_unordered(PARALLEL_BLOCKS);
     while let Some(found) = blocks.try_next().await? {
         if let Some((streams, lease)) = found {
-            table.extend(streams);
-            leases.push(lease);
+            drop(lease);
+            table.extend(streams)?;
+        }
+        if table.has_many_runs() {
+            let add_up = move || {
+                table.add_up_runs();
+                table
+            };
+            table = engine.pool.run(add_up).await?;
         }
     }
-    Ok(table.streams)
+    Ok(table.into_streams())
 }
 
 /// The statistics without the runs that `deletions` remove as a whole.
@@ -264,24 +271,4 @@ async fn block_streams(
         collect(&query.budget, ordinals.into_iter().map(stats_of))
     };
     engine.pool.run(stats).await?
-}
-
-/// Statistics of streams, with one entry for each stream.
-#[derive(Default)]
-struct StreamTable {
-    streams: Vec<StreamStats>,
-    /// Indices into `streams`.
-    indices: HashMap<Labels, usize, foldhash::fast::RandomState>,
-}
-
-impl StreamTable {
-    fn extend(&mut self, stats: impl IntoIterator<Item = (Arc<Stream>, Vec<RunStats>)>) {
-        for (stream, runs) in stats {
-            let index = *self.indices.entry(stream.labels.clone()).or_insert(self.streams.len());
-            match self.streams.get_mut(index) {
-                Some(known) => known.runs.extend(runs),
-                None => self.streams.push(StreamStats { stream, runs }),
-            }
-        }
-    }
 }

@@ -1,0 +1,161 @@
+//! Collects the statistics of streams from many blocks, with one entry for each stream.
+//!
+//! A stream has a run in each block that it lives through, so a month of runs can take far more memory than the streams. Beyond a
+//! part of the budget, the runs of each hour are therefore added up, and then those of each day. Totals stay exact.
+
+use super::StreamRuns;
+use base::unit::{DAY_NS, HOUR_NS};
+use base::{ByteBudget, Lease, Result};
+use hashbrown::HashMap;
+use model::{Labels, RunStats, StreamStats, TimeRange};
+
+/// Lengths of the times whose runs are added up, from the first choice to the last.
+const PERIODS_NS: [i64; 2] = [HOUR_NS, DAY_NS];
+/// Part of the budget that runs may take before more of them are added up.
+const RUN_MEMORY_PARTS: u64 = 16;
+
+/// Statistics of streams, with a lease on their memory.
+pub struct StreamTable {
+    streams: Vec<StreamStats>,
+    /// Indices into `streams`.
+    indices: HashMap<Labels, usize, foldhash::fast::RandomState>,
+    range: TimeRange,
+    /// Number of [`PERIODS_NS`] that were used.
+    periods: usize,
+    run_count: u64,
+    /// Number of runs beyond which they are added up.
+    run_count_max: u64,
+    lease: Lease,
+}
+
+impl StreamTable {
+    /// Creates an empty table for runs that overlap `range`.
+    ///
+    /// # Errors
+    /// Those of [`ByteBudget::lease`].
+    pub fn new(range: TimeRange, budget: &ByteBudget) -> Result<Self> {
+        Ok(Self {
+            streams: Vec::new(),
+            indices: HashMap::default(),
+            range,
+            periods: 0,
+            run_count: 0,
+            run_count_max: budget.limit_bytes() / RUN_MEMORY_PARTS / size_of::<RunStats>() as u64,
+            lease: budget.lease(0)?,
+        })
+    }
+
+    /// Adds the streams of one source.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Limit`] if they exceed the budget.
+    pub fn extend(&mut self, streams: Vec<StreamRuns>) -> Result<()> {
+        let mut new_bytes = 0;
+        for (stream, runs) in streams {
+            self.run_count += runs.len() as u64;
+            let index = *self.indices.entry(stream.labels.clone()).or_insert(self.streams.len());
+            if let Some(known) = self.streams.get_mut(index) {
+                let before_bytes = known.held_bytes();
+                known.runs.extend(runs);
+                new_bytes += known.held_bytes() - before_bytes;
+            } else {
+                let stats = StreamStats { stream, runs };
+                new_bytes += stats.held_bytes();
+                self.streams.push(stats);
+            }
+        }
+        self.lease.grow(new_bytes)
+    }
+
+    /// Whether [`StreamTable::add_up_runs`] is due.
+    pub fn has_many_runs(&self) -> bool {
+        self.run_count > self.run_count_max
+    }
+
+    /// Adds up runs by the shortest period that leaves room for as many again.
+    pub fn add_up_runs(&mut self) {
+        self.periods = self.periods.max(1);
+        self.add_up_by_period();
+        while self.run_count > self.run_count_max / 2 && self.periods < PERIODS_NS.len() {
+            self.periods += 1;
+            self.add_up_by_period();
+        }
+        // What is left cannot be added up, and must not be tried again with each block.
+        self.run_count_max = self.run_count_max.max(2 * self.run_count);
+    }
+
+    fn add_up_by_period(&mut self) {
+        let (range, period_ns) = (self.range, PERIODS_NS[self.periods - 1]);
+        self.streams.iter_mut().for_each(|stats| add_up(&mut stats.runs, range, period_ns));
+        self.run_count = self.streams.iter().map(|stats| stats.runs.len() as u64).sum();
+        let held_bytes: u64 = self.streams.iter().map(StreamStats::held_bytes).sum();
+        self.lease.shrink(self.lease.bytes().saturating_sub(held_bytes));
+    }
+
+    /// The streams, in the order in which they were added first.
+    pub fn into_streams(self) -> Vec<StreamStats> {
+        self.streams
+    }
+}
+
+/// Adds up the runs that lie in the same period. Those that reach out of `range` stay, because only a part of their rows counts.
+fn add_up(runs: &mut Vec<RunStats>, range: TimeRange, period_ns: i64) {
+    let period_of = |run: &RunStats| {
+        let period = run.min_ns.div_euclid(period_ns);
+        let is_inside = range.start_ns <= run.min_ns && run.max_ns < range.end_ns;
+        (is_inside && period == run.max_ns.div_euclid(period_ns)).then_some(period)
+    };
+    runs.sort_by_key(|run| (period_of(run), run.min_ns));
+    runs.dedup_by(|run, sum| {
+        let is_same = period_of(run).is_some() && period_of(run) == period_of(sum);
+        if is_same {
+            (sum.max_ns, sum.rows, sum.bytes) =
+                (sum.max_ns.max(run.max_ns), sum.rows + run.rows, sum.bytes + run.bytes);
+        }
+        is_same
+    });
+    runs.shrink_to_fit();
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base::unit::MINUTE_NS;
+    use model::Stream;
+    use std::sync::Arc;
+
+    /// Runs of a stream that has one every five minutes for `days`, collected within `limit_bytes`.
+    fn collect(days: i64, range: TimeRange, limit_bytes: u64) -> Vec<RunStats> {
+        let stream = Arc::new(Stream::new(Labels::from_pairs([("app", "shop")])));
+        let mut table = StreamTable::new(range, &ByteBudget::new("query", limit_bytes)).unwrap();
+        for min_ns in (0..days * 288).map(|block| block * 5 * MINUTE_NS) {
+            let run = RunStats { min_ns, max_ns: min_ns + 4 * MINUTE_NS, rows: 2, bytes: 30 };
+            table.extend(vec![(stream.clone(), vec![run])]).unwrap();
+            if table.has_many_runs() {
+                table.add_up_runs();
+            }
+        }
+        table.add_up_runs();
+        table.into_streams().remove(0).runs
+    }
+
+    #[test]
+    fn runs_are_added_up_by_hours_and_then_by_days() {
+        let sum = |length_ns: i64, blocks| RunStats {
+            min_ns: 0,
+            max_ns: length_ns - MINUTE_NS,
+            rows: 2 * blocks,
+            bytes: 30 * blocks,
+        };
+        let by_hours = collect(2, TimeRange::ALL, 100_000);
+        assert_eq!((by_hours.len(), by_hours[0]), (48, sum(HOUR_NS, 12)));
+        let by_days = collect(30, TimeRange::ALL, 100_000);
+        assert_eq!((by_days.len(), by_days[0]), (30, sum(DAY_NS, 288)));
+    }
+
+    #[test]
+    fn a_run_that_reaches_out_of_the_range_stays() {
+        let runs = collect(1, TimeRange::new(MINUTE_NS, DAY_NS), 100_000);
+        assert_eq!((runs[0].rows, runs[1].min_ns, runs[1].rows), (2, 5 * MINUTE_NS, 22));
+    }
+}
