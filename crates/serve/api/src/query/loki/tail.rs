@@ -124,7 +124,8 @@ impl TailQuery {
             query: params.get("query").to_owned(),
             start_ns,
             end_ns: request.now_ns.saturating_add(1),
-            step_ns: SECOND_NS,
+            // Lines have no steps, but the number of steps is checked.
+            step_ns: request.now_ns.saturating_sub(start_ns).max(SECOND_NS),
             interval_ns: 0,
             limit,
             direction: Direction::Backward,
