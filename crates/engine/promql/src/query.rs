@@ -10,9 +10,6 @@ pub const LOOKBACK_NS: i64 = 5 * 60 * 1_000_000_000;
 /// Step of subqueries that do not name one: the default evaluation interval of Prometheus.
 pub const SUBQUERY_STEP_NS: i64 = 60 * 1_000_000_000;
 
-/// Default limit for the samples that a query holds in memory, as `query.max-samples` of Prometheus.
-pub const SAMPLES_MAX: u64 = 50_000_000;
-
 /// Instant or range query.
 #[derive(Clone, Debug)]
 pub struct MetricQuery {
@@ -28,6 +25,4 @@ pub struct MetricQuery {
     pub instant: bool,
     /// Age in nanoseconds up to which a sample is the value of its series.
     pub lookback_ns: i64,
-    /// Most samples held in memory at once.
-    pub samples_max: u64,
 }

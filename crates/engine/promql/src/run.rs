@@ -104,6 +104,7 @@ impl MetricEngine {
             let started = Instant::now();
             let scan_stats = self.joins.scan_stats();
             let budget = self.memory(limits);
+            let samples_max = if limits.max_query_samples == 0 { u64::MAX } else { limits.max_query_samples };
             let query = Arc::new(query);
             let scope = JoinScope {
                 tenants: &query.tenants,
@@ -120,8 +121,8 @@ impl MetricEngine {
                     tenants: &query.tenants,
                     budget: budget.clone(),
                     scan_stats: scan_stats.clone(),
-                    series: FetchedSeriesLimit::new(0),
-                    samples_max: query.samples_max,
+                    series: FetchedSeriesLimit::new(limits.max_fetched_series_per_query),
+                    samples_max,
                     selections: 0,
                 },
                 joined: joined.into(),
@@ -132,7 +133,7 @@ impl MetricEngine {
             let whole =
                 Evaluation { expr: Arc::new(query.expr.clone()), steps: query.steps, sees_resets: false };
             let (sink, counts) =
-                run.evaluate(&whole, AnswerSink::new(query.clone(), budget.lease(0)?)).await?;
+                run.evaluate(&whole, AnswerSink::new(query.clone(), samples_max, budget.lease(0)?)).await?;
             let AnswerSink { answer, points, memory, .. } = sink;
             let stats = QueryStats {
                 exec_seconds: started.elapsed().as_secs_f64(),

@@ -15,7 +15,7 @@ use logql::parse::ast::Expr as LogExpr;
 use logql::run::{InstantQuery, LogEngine, RangeQuery, limits};
 use model::attribute::Value;
 use model::{Direction, Labels, LabelsBuilder, Limits, PerSignal, QueryResult, Select, Series, TimeRange};
-use promql::query::{LOOKBACK_NS, MetricQuery, SAMPLES_MAX};
+use promql::query::{LOOKBACK_NS, MetricQuery};
 use promql::run::{MetricAnswer, MetricEngine};
 use query_shared::eval::series::{METRIC_NAME, StepSeries};
 use query_shared::eval::window::Steps;
@@ -347,7 +347,6 @@ fn metric_query(text: &str, steps: Steps, scope: &JoinScope<'_>) -> Result<Metri
         steps,
         instant: false,
         lookback_ns: LOOKBACK_NS,
-        samples_max: SAMPLES_MAX,
     })
 }
 

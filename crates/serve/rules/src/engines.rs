@@ -19,7 +19,7 @@ use policy::Policy;
 use query::logql::run::{InstantQuery, LogEngine, RangeQuery};
 use query::promql::MetricQuery;
 use query::promql::parse::ast::Expr;
-use query::promql::query::{LOOKBACK_NS, SAMPLES_MAX};
+use query::promql::query::LOOKBACK_NS;
 use query::promql::run::sample::Value;
 use query::promql::run::{MetricAnswer, MetricEngine, MetricSeries};
 use query::shared::eval::window::Steps;
@@ -358,7 +358,6 @@ impl Engines {
             steps: times.steps,
             instant: times.instant,
             lookback_ns: times.lookback_ns,
-            samples_max: SAMPLES_MAX,
         };
         Ok(self.metrics.metrics(query, limits).await?.answer)
     }

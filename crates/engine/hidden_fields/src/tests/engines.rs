@@ -48,7 +48,6 @@ async fn metrics(store: &Arc<dyn Select>, text: &str) -> String {
         steps: steps(),
         instant: false,
         lookback_ns: STEP_NS,
-        samples_max: promql::query::SAMPLES_MAX,
     };
     format!(
         "{:?}",

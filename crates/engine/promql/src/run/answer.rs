@@ -18,14 +18,15 @@ pub(super) struct AnswerSink {
     pub answer: MetricAnswer,
     /// Number of values in the answer.
     pub points: u64,
+    samples_max: u64,
     /// Lease on the memory of the answer.
     pub memory: Lease,
 }
 
 impl AnswerSink {
-    /// Creates an empty result.
-    pub fn new(query: Arc<MetricQuery>, memory: Lease) -> Self {
-        Self { query, answer: MetricAnswer::Matrix(Vec::new()), points: 0, memory }
+    /// Creates an empty result for at most `samples_max` values.
+    pub fn new(query: Arc<MetricQuery>, samples_max: u64, memory: Lease) -> Self {
+        Self { query, answer: MetricAnswer::Matrix(Vec::new()), points: 0, samples_max, memory }
     }
 }
 
@@ -38,8 +39,8 @@ impl BatchSink for AnswerSink {
         } else {
             self.points = 1;
         }
-        if self.points > self.query.samples_max {
-            return Err(too_many_samples(self.query.samples_max));
+        if self.points > self.samples_max {
+            return Err(too_many_samples(self.samples_max));
         }
         match (&mut self.answer, later) {
             (MetricAnswer::Matrix(earlier), MetricAnswer::Matrix(later)) if !earlier.is_empty() => {

@@ -169,19 +169,20 @@ impl QueryRun<'_> {
     }
 
     async fn subquery(&mut self, subquery: &SubqueryScan) -> Result<CollectedSeries, Failure> {
-        let sink = SubquerySink::new(subquery.windows, self.query.samples_max, &self.fetcher.budget);
+        let sink = SubquerySink::new(subquery.windows, self.fetcher.samples_max, &self.fetcher.budget);
         let (sink, _) = self.evaluate(&subquery.inner, sink.map_err(Failure::Final)?).await?;
         self.compute(sink.is_short(), move || sink.finish()).await.map_err(Failure::OfResults)
     }
 
     async fn evaluate_tree(&mut self, evaluation: Evaluation, data: FetchedData) -> Result<Batch> {
         let (query, memory) = (self.query.clone(), OperandMemory::new(self.fetcher.budget.lease(0)?));
+        let samples_max = self.fetcher.samples_max;
         let sample_steps = data.samples().saturating_mul(u64::from(evaluation.steps.count()));
         let is_short = is_simple(&evaluation.expr)
             && !data.has_sharded_calls()
             && sample_steps <= SHORT_JOB_SAMPLE_STEPS;
         let evaluate = move || {
-            let evaluator = Evaluator::new(&query, &evaluation, &data, memory);
+            let evaluator = Evaluator::new(&query, &evaluation, &data, memory, samples_max);
             let value = evaluator.evaluate(&evaluation)?;
             let points = data.sample_bytes() + evaluator.largest_result_bytes();
             let bytes = BatchBytes { labels: data.label_bytes(), points };

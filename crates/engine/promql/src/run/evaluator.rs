@@ -48,6 +48,7 @@ pub(super) struct Evaluator<'a> {
     memory: OperandMemory,
     /// Samples held: those that were read, and those of intermediate results.
     samples: Cell<u64>,
+    samples_max: u64,
     largest_result_points: Cell<u64>,
     counts: RefCell<SampleCounts>,
     /// Whether the histograms of selectors tell that their counter was reset, see
@@ -62,6 +63,7 @@ impl<'a> Evaluator<'a> {
         evaluation: &Evaluation,
         data: &'a FetchedData,
         memory: OperandMemory,
+        samples_max: u64,
     ) -> Self {
         Self {
             query,
@@ -69,6 +71,7 @@ impl<'a> Evaluator<'a> {
             annotations: RefCell::default(),
             memory,
             samples: Cell::new(data.samples()),
+            samples_max,
             largest_result_points: Cell::new(0),
             counts: RefCell::new(SampleCounts::new(&evaluation.steps)),
             sees_resets: Cell::new(evaluation.sees_resets),
@@ -116,8 +119,8 @@ impl<'a> Evaluator<'a> {
         self.samples.set(samples);
         let mut counts = self.counts.borrow_mut();
         counts.peak = counts.peak.max(samples);
-        if samples > self.query.samples_max {
-            return Err(too_many_samples(self.query.samples_max));
+        if samples > self.samples_max {
+            return Err(too_many_samples(self.samples_max));
         }
         Ok(operand)
     }
@@ -155,8 +158,8 @@ impl<'a> Evaluator<'a> {
     /// [`base::ErrorKind::Limit`] if the query has too many samples.
     pub fn count_points(&self, points: usize) -> Result<()> {
         let samples = self.samples.get().saturating_add(points as u64);
-        if samples > self.query.samples_max {
-            return Err(too_many_samples(self.query.samples_max));
+        if samples > self.samples_max {
+            return Err(too_many_samples(self.samples_max));
         }
         self.samples.set(samples);
         Ok(())

@@ -14,6 +14,7 @@ use model::{
     Labels, Matcher, Projection, ReducedBodies, ReducedRows, Reduction, Run, RunRows, RunStream, ScanStats,
     Select, Selection, Signal, SparseTime, Stream, Tenant, TimeRange,
 };
+use query_shared::engine::time_slices;
 use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -24,8 +25,8 @@ const JOB_SAMPLES: usize = 4096;
 /// Samples that are sorted without another thread.
 pub(super) const SHORT_JOB_SAMPLES: u64 = 4096;
 
-/// Days of one selection after its first midnight. The store holds a plan of all its runs, so a longer scan is read in slices.
-const SLICE_DAYS: u64 = 3;
+/// Days of one selection. The store holds a plan of all its runs, so a longer scan is read in slices.
+const SLICE_DAYS: u64 = 4;
 /// Number of slices beyond which they get longer, about. A window may reach back for centuries.
 const SLICES_MAX: u64 = 128;
 
@@ -53,7 +54,7 @@ pub(super) struct SeriesFetcher<'a> {
     pub budget: ByteBudget,
     pub scan_stats: Arc<ScanStats>,
     pub series: FetchedSeriesLimit,
-    /// Most samples of a scan.
+    /// Most samples of a scan, and of a batch with its intermediate results.
     pub samples_max: u64,
     /// Number of selections sent to the store.
     pub selections: u64,
@@ -192,15 +193,9 @@ impl FetchedSeriesLimit {
 }
 
 /// Divides `range` at midnights UTC, where blocks end, so that no run is decoded twice.
-fn slices(range: TimeRange) -> impl Iterator<Item = TimeRange> {
+fn slices(range: TimeRange) -> Vec<TimeRange> {
     let days = range.end_ns.abs_diff(range.start_ns) / DAY_NS.unsigned_abs();
-    let slice_ns = SLICE_DAYS.max(days / SLICES_MAX) as i64 * DAY_NS;
-    let slice_from = move |start_ns: i64| {
-        let end_ns = start_ns.saturating_add(slice_ns + DAY_NS - start_ns.rem_euclid(DAY_NS));
-        TimeRange::new(start_ns, end_ns.min(range.end_ns))
-    };
-    let next = move |slice: &TimeRange| (slice.end_ns < range.end_ns).then(|| slice_from(slice.end_ns));
-    std::iter::successors(Some(slice_from(range.start_ns)), next)
+    time_slices(range, SLICE_DAYS.max(days / SLICES_MAX) as i64 * DAY_NS)
 }
 
 /// Groups the runs that are ready at the same time, up to about [`JOB_SAMPLES`].

@@ -1,7 +1,7 @@
 mod long_ranges;
 
 use super::*;
-use crate::query::{LOOKBACK_NS, SAMPLES_MAX};
+use crate::query::LOOKBACK_NS;
 use model::memory_store::MemoryStore;
 use model::sample::float_body;
 use model::{Append as _, BatchBuilder, LabelsRef, RowRef, Signal, Tenant};
@@ -38,7 +38,6 @@ fn query(text: &str) -> MetricQuery {
         steps: Steps { start_ns: 0, end_ns: 600 * SECOND, step_ns: 10 * SECOND },
         instant: false,
         lookback_ns: LOOKBACK_NS,
-        samples_max: SAMPLES_MAX,
     }
 }
 
@@ -61,15 +60,22 @@ fn a_selector_is_read_once_however_often_it_occurs() {
 
 #[test]
 fn samples_series_and_bytes_are_bounded() {
-    let few = MetricQuery { samples_max: 100, ..query("m_total") };
-    let error = evaluate(store(2, 100), few, &Limits::default()).unwrap_err();
+    let few = Limits { max_query_samples: 100, ..Limits::default() };
+    let error = evaluate(store(2, 100), query("m_total"), &few).unwrap_err();
     assert!(
         error.message().starts_with("query processing would load too many samples into memory"),
         "{error}"
     );
     // The same samples pass if they need not be held at once.
-    let few = MetricQuery { samples_max: 100, ..query("sum(rate(m_total[1m]))") };
-    assert_eq!(evaluate(store(2, 100), few, &Limits::default()).unwrap().stats.entries_returned, 60);
+    let few = Limits { max_query_samples: 100, ..Limits::default() };
+    assert_eq!(
+        evaluate(store(2, 100), query("sum(rate(m_total[1m]))"), &few).unwrap().stats.entries_returned,
+        60
+    );
+    let narrow = Limits { max_fetched_series_per_query: 4, ..Limits::default() };
+    assert!(evaluate(store(4, 2), query("m_total + m_total offset 1w"), &narrow).is_ok());
+    let error = evaluate(store(5, 2), query("count(m_total)"), &narrow).unwrap_err();
+    assert!(error.message().starts_with("the query reads more than 4 series"), "{error}");
     let small = Limits { max_query_memory: base::unit::ByteSize(1000), ..Limits::default() };
     let error = evaluate(store(4, 100), query("m_total"), &small).unwrap_err();
     assert!(error.message().starts_with("query memory limit exceeded"), "{error}");
@@ -142,8 +148,8 @@ fn extreme_times_do_not_overflow() {
 
 #[test]
 fn a_result_is_bounded_while_it_is_computed() {
-    let few = MetricQuery { samples_max: 10_000, ..query("quantile_over_time(1, m_total[1h:10ms])") };
-    let error = evaluate(store(1, 3), few, &Limits::default()).unwrap_err();
+    let few = Limits { max_query_samples: 10_000, ..Limits::default() };
+    let error = evaluate(store(1, 3), query("quantile_over_time(1, m_total[1h:10ms])"), &few).unwrap_err();
     assert!(
         error.message().starts_with("query processing would load too many samples into memory"),
         "{error}"

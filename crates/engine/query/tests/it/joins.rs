@@ -12,7 +12,7 @@ use model::{
 use proptest::prelude::*;
 use query::join::{Language, Stores, check};
 use query::logql::run::RangeQuery;
-use query::promql::query::{LOOKBACK_NS, MetricQuery, SAMPLES_MAX};
+use query::promql::query::{LOOKBACK_NS, MetricQuery};
 use query::promql::run::MetricAnswer;
 use query::shared::eval::window::Steps;
 use query::shared::join::trace_id;
@@ -232,7 +232,6 @@ async fn values(stores: &Stores, text: &str) -> Result<BTreeMap<(String, i64), f
         steps: Steps { start_ns: START_NS, end_ns: END_NS, step_ns: MINUTE_NS },
         instant: false,
         lookback_ns: LOOKBACK_NS,
-        samples_max: SAMPLES_MAX,
     };
     let outcome = stores.metrics().metrics(query, &Limits::default()).await?;
     let MetricAnswer::Matrix(series) = outcome.answer else { panic!("{text}") };

@@ -13,7 +13,7 @@ mod script;
 use base::{Error, Pool};
 use model::memory_store::MemoryStore;
 use model::{Append as _, Limits, Tenant};
-use query::promql::query::{LOOKBACK_NS, MetricQuery, SAMPLES_MAX};
+use query::promql::query::{LOOKBACK_NS, MetricQuery};
 use query::promql::run::{MetricAnswer, MetricEngine, MetricOutcome};
 use query::shared::eval::window::Steps;
 use script::{Command, Eval};
@@ -67,7 +67,6 @@ impl Runner {
             steps,
             instant,
             lookback_ns: LOOKBACK_NS,
-            samples_max: SAMPLES_MAX,
         };
         self.runtime.block_on(engine.metrics(query, &Limits::default()))
     }

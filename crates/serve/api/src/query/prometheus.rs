@@ -22,7 +22,7 @@ pub mod usage;
 
 use crate::error::HttpResult;
 use crate::query::{QueryRequest, envelope, json_response};
-use ::query::promql::query::{MetricQuery, SAMPLES_MAX};
+use ::query::promql::query::MetricQuery;
 use ::query::promql::run::sample::Value;
 use ::query::promql::run::{MetricAnswer, MetricEngine, MetricSeries};
 use ::query::shared::eval::window::Steps;
@@ -62,7 +62,6 @@ pub async fn instant_values(
         steps: Steps::instant(time_ns),
         instant: true,
         lookback_ns: request.context.config().querier.lookback_delta.ns(),
-        samples_max: SAMPLES_MAX,
     };
     let outcome = engine(request).metrics(query, &request.limits()).await?;
     let MetricAnswer::Vector(series) = outcome.answer else { return Ok(Vec::new()) };

@@ -21,7 +21,7 @@ fn lengths_are_written_as_in_loki() {
     );
     let forever = Limits { max_query_length: Period(0), ..Limits::default() };
     assert!(check_length(&forever, i64::MIN, i64::MAX).is_ok());
-    assert!(message(check_length(&Limits::default(), 0, 1000 * HOUR_NS)).ends_with("limit: 30d1h)"));
+    assert!(message(check_length(&Limits::default(), 0, 20_000 * HOUR_NS)).ends_with("limit: 732d)"));
 }
 
 #[test]

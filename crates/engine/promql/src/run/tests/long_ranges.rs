@@ -141,7 +141,7 @@ fn histogram(ts_ns: i64, count: f64) -> Sample {
 }
 
 fn at(text: &str, steps: Steps) -> MetricQuery {
-    MetricQuery { steps, instant: steps.count() == 1, samples_max: u64::MAX, ..query(text) }
+    MetricQuery { steps, instant: steps.count() == 1, ..query(text) }
 }
 
 fn steps(start_ns: i64, end_ns: i64, count: i64) -> Steps {

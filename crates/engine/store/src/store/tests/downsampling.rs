@@ -3,7 +3,7 @@
 use super::*;
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS};
 use model::limits::DownsamplingRule;
-use promql::query::{LOOKBACK_NS, MetricQuery, SAMPLES_MAX};
+use promql::query::{LOOKBACK_NS, MetricQuery};
 use promql::run::{MetricAnswer, MetricEngine, MetricSeries};
 use query_shared::eval::window::Steps;
 
@@ -57,7 +57,6 @@ async fn answer(store: &Arc<Store>, text: &str) -> Vec<MetricSeries> {
         steps: Steps { start_ns, end_ns, step_ns: 7 * MINUTE_NS },
         instant: false,
         lookback_ns: LOOKBACK_NS,
-        samples_max: SAMPLES_MAX,
     };
     let engine = MetricEngine::new(store.clone(), POOL.clone());
     match engine.metrics(query, &Limits::default()).await.unwrap().answer {

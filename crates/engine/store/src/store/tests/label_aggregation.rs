@@ -8,7 +8,7 @@ use model::limits::{AggregationRule, DownsamplingRule, StreamRetention};
 use model::sample::{Buckets, Histogram, STALE_BITS, Sample};
 use model::{PinnedRows, PinnedSelection, ReadPins};
 use parking_lot::Mutex;
-use promql::query::{LOOKBACK_NS, MetricQuery, SAMPLES_MAX};
+use promql::query::{LOOKBACK_NS, MetricQuery};
 use promql::run::{MetricAnswer, MetricEngine};
 use query_shared::eval::window::Steps;
 use std::collections::BTreeMap;
@@ -127,7 +127,6 @@ impl Metrics {
             steps: Steps { start_ns, end_ns, step_ns },
             instant: false,
             lookback_ns: LOOKBACK_NS,
-            samples_max: SAMPLES_MAX,
         };
         let engine = MetricEngine::new(Arc::new(self.store.clone()), POOL.clone());
         let answer = engine.metrics(query, &Limits::default()).await.unwrap().answer;

@@ -11,7 +11,7 @@ use base::unit::MS_NS;
 use http::StatusCode;
 use model::TimeRange;
 use query::promql::parse::ast::{Expr, ValueType};
-use query::promql::query::{MetricQuery, SAMPLES_MAX};
+use query::promql::query::MetricQuery;
 use query::promql::run::sample::Value;
 use query::promql::run::{MetricAnswer, MetricOutcome, MetricSeries};
 use query::shared::eval::window::Steps;
@@ -114,7 +114,6 @@ async fn run(request: &QueryRequest, expr: Expr, steps: Steps, instant: bool) ->
         steps,
         instant,
         lookback_ns,
-        samples_max: SAMPLES_MAX,
     };
     let (engine, limits) = (engine(request), request.limits());
     let evaluation = engine.metrics(query, &limits);

@@ -6,8 +6,10 @@ use futures_util::StreamExt as _;
 use hashbrown::HashMap;
 use model::sample::{Histogram, Sample};
 use model::{Labels, Projection, Run, Select, Selection, Signal, Tenant, TimeRange};
-use query::promql::query::SAMPLES_MAX;
 use wire::prometheus::read::ReadQuery;
+
+/// Most samples of one query, which are all held at once. Prometheus' remote read has the same default.
+const SAMPLES_MAX: u64 = 50_000_000;
 
 /// Approximate bytes that a sample takes in memory and in the response.
 const SAMPLE_BYTES: u64 = 40;
