@@ -32,6 +32,7 @@ mod scraper;
 mod services;
 mod slos;
 mod sources;
+mod span_metrics_alert;
 mod stop_signal;
 mod storage;
 mod stored_ingest_rules;

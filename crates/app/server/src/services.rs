@@ -119,10 +119,10 @@ pub async fn start(
     let shared = SharedWithRuler::start(foundation, &core, pins)?;
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));
     let objects = kubernetes::ClusterObjects::new(&config.trefoil.kubernetes, registry)?;
-    let (alertmanager, rules) =
-        start_alerting(foundation, &core, &shared, objects.as_ref(), watched_rule_files)?;
-    let SharedWithRuler { detail, pins, marks, usage } = shared;
     let span_metrics = span_metrics(node, &core);
+    let (alertmanager, rules) =
+        start_alerting(foundation, &core, &shared, &span_metrics, objects.as_ref(), watched_rule_files)?;
+    let SharedWithRuler { detail, pins, marks, usage } = shared;
     slos::start(rules.ruler.clone(), node.slo_peers(&rules.ruler), span_metrics.clone());
     let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks, time.clone()));
     let access = open_access(foundation, &core)?;
@@ -209,6 +209,7 @@ fn start_alerting(
     foundation: &Foundation,
     core: &Core,
     SharedWithRuler { detail, pins, marks, usage }: &SharedWithRuler,
+    span_metrics: &Arc<SpanMetrics>,
     objects: Option<&kubernetes::ClusterObjects>,
     files: watch::Receiver<RuleFiles>,
 ) -> Result<(Arc<AlertmanagerService>, RuleServices)> {
@@ -239,6 +240,9 @@ fn start_alerting(
         files,
     })?;
     rules.others = node.other_rulers(&rules.ruler);
+    let sink =
+        alertmanager::AlertDistributor::new(config, alertmanager.clone(), owners, rules.notifier.clone())?;
+    crate::span_metrics_alert::start(core, span_metrics.clone(), sink);
     Ok((alertmanager, rules))
 }
 

@@ -8,6 +8,7 @@
 mod parents;
 
 use crate::access_labels;
+use crate::overflow::Subject;
 use crate::series::{Family, SeriesTable, holder};
 use crate::settings::{Dimension, Settings};
 use crate::spans::{ResourceLabels, attribute, set, set_access};
@@ -463,6 +464,7 @@ impl<'a> Request<'a> {
             histograms: &[SERVER_SECONDS, CLIENT_SECONDS],
             bounds: &settings.request_bounds,
             is_gauge: false,
+            subject: Subject::Connection,
         };
         let group = table.group(&key, &family, self.client, settings.max_series, now_ns, |labels| {
             set_access(labels, &self.access, is_free);

@@ -16,8 +16,10 @@
 
 mod access_labels;
 mod graph;
+mod limit_watch;
 mod meeting;
 mod moving_spans;
+mod overflow;
 mod series;
 mod service;
 mod settings;
@@ -26,6 +28,7 @@ mod spans;
 mod tenant;
 
 pub use access_labels::AccessLabels;
+pub use limit_watch::ReachedLimit;
 pub use meeting::MeetingPlaces;
 pub use moving_spans::decode_untrusted;
 pub use service::SpanMetrics;

@@ -1,5 +1,7 @@
 //! Counters and histograms of one tenant, and their samples.
 
+use crate::AccessLabels;
+use crate::overflow::{OVERFLOW, Reserve, Reserves, Subject, has_fixed_values, is_essential};
 use base::hex;
 use base::shares::{Holder, Shares};
 use hashbrown::HashMap;
@@ -7,6 +9,7 @@ use model::sample::{STALE_BITS, exemplar_body, float_body};
 use model::span::TraceId;
 use model::stream::fingerprint;
 use model::{BatchBuilder, Labels, LabelsBuilder, LabelsRef, RowRef};
+use std::borrow::Cow;
 use std::sync::Arc;
 
 /// Label with the name of the metric.
@@ -15,8 +18,8 @@ const METRIC_NAME: &str = "__name__";
 /// Label that tells the series of several processes apart, as several generators of Tempo have it.
 const INSTANCE: &str = "__metrics_gen_instance";
 
-/// Label of the series that count what exceeds the limit on series.
-const OVERFLOW: (&str, &str) = ("metric_overflow", "true");
+/// First byte of the keys of groups beyond the limit. The first byte of the family and the labels follow.
+const OVERFLOW_KEY: u8 = u8::MAX - 1;
 
 /// Time after which a group without new spans is forgotten, in nanoseconds.
 const STALE_NS: i64 = 15 * base::unit::MINUTE_NS;
@@ -38,6 +41,8 @@ pub struct Family<'a> {
     pub bounds: &'a [f64],
     /// Whether the counters are gauges, which do not begin at 0.
     pub is_gauge: bool,
+    /// What the group counts.
+    pub subject: Subject,
 }
 
 /// Metrics with the same labels.
@@ -53,6 +58,16 @@ pub struct Group {
     is_counter: bool,
     /// Hashed name of the service.
     holder: u32,
+    room: Room,
+}
+
+/// The bound under which the series of a group count.
+#[derive(Clone, Copy, Debug)]
+enum Room {
+    Limit,
+    Reserve(Reserve),
+    /// The labels have fixed values, so there are few such groups.
+    Fixed,
 }
 
 #[derive(Debug)]
@@ -89,10 +104,19 @@ struct Exemplar {
 #[derive(Debug, Default)]
 pub struct SeriesTable {
     groups: HashMap<Vec<u8>, Group>,
-    /// Number of series in all groups, by service.
+    /// Number of series with all their labels, by service.
     series: Shares,
+    reserves: Reserves,
+    /// Number of series in [`Room::Fixed`].
+    fixed_series: u64,
+    /// Number of groups by the hashed name of their service, without those in [`Room::Fixed`].
+    services: HashMap<u32, u32>,
+    /// Labels that access policies use.
+    pub access: Arc<AccessLabels>,
     /// Number of observations that went to a series for the overflow.
     pub overflowed: u64,
+    /// Number of those among them that lost their service.
+    pub unattributed: u64,
     /// See [`INSTANCE`].
     instance: Option<Arc<str>>,
 }
@@ -108,7 +132,7 @@ impl Family<'_> {
         (self.counters.len() + self.histograms.len() * (self.bounds.len() + 3)) as u32
     }
 
-    fn group(&self, labels: &mut LabelsBuilder, holder: u32) -> Group {
+    fn group(&self, labels: &mut LabelsBuilder, holder: u32, room: Room) -> Group {
         let mut series = |name: &str| Series::new(labels.set(METRIC_NAME, name).build());
         let counters = self.counters.iter().map(|name| series(name)).collect();
         let sums: Vec<_> = self
@@ -125,7 +149,7 @@ impl Family<'_> {
         });
         let histograms = histograms.collect();
         let is_counter = !self.is_gauge;
-        Group { counters, histograms, updated_ns: 0, written_ns: i64::MIN, is_counter, holder }
+        Group { counters, histograms, updated_ns: 0, written_ns: i64::MIN, is_counter, holder, room }
     }
 }
 
@@ -189,7 +213,8 @@ impl SeriesTable {
     }
 
     /// The group with `key`, for a change at `now_ns`. A new one has the labels that `set_labels` sets. Where a new group of a service
-    /// would exceed `max_series` ([`base::shares`]), all of them are one for each family. The first byte of the key names the family.
+    /// would exceed `max_series` ([`base::shares`]), one with fewer labels stands in ([`crate::overflow`]). The first byte of the key
+    /// names the family.
     pub fn group(
         &mut self,
         key: &[u8],
@@ -197,49 +222,98 @@ impl SeriesTable {
         service: &str,
         max_series: usize,
         now_ns: i64,
-        set_labels: impl FnOnce(&mut LabelsBuilder),
+        set_labels: impl Fn(&mut LabelsBuilder),
     ) -> &mut Group {
-        let (series, instance, count) = (&mut self.series, &self.instance, family.series());
-        let max_series = max_series as u64;
-        let is_beyond = series.total() + u64::from(count) > max_series && !self.groups.contains_key(key);
-        let overflows = is_beyond && series.take(holder(service), count, max_series).is_err();
-        let key = if overflows { &key[..1] } else { key };
-        self.overflowed += u64::from(overflows);
-        let group = self.groups.entry_ref(key).or_insert_with(|| {
-            let holder = if overflows { Holder::default() } else { holder(service) };
-            if overflows || !is_beyond {
-                series.add(holder, count);
-            }
+        let (count, max_series) = (family.series(), max_series as u64);
+        let is_beyond = self.series.total() + u64::from(count) > max_series && !self.groups.contains_key(key);
+        let overflows = is_beyond && self.series.take(holder(service), count, max_series).is_err();
+        let overflow = overflows.then(|| {
             let mut labels = LabelsBuilder::default();
+            set_labels(&mut labels);
+            self.overflow(key[0], family, holder(service), max_series, labels)
+        });
+        let (key, stand_in) = match overflow {
+            Some((key, labels, room)) => (Cow::Owned(key), Some((labels, room))),
+            None => (Cow::Borrowed(key), None),
+        };
+        let Self { groups, series, fixed_series, services, instance, .. } = self;
+        let group = groups.entry_ref(&*key).or_insert_with(|| {
+            let service = holder(service);
+            let (mut labels, room) = stand_in.unwrap_or_else(|| {
+                if !is_beyond {
+                    series.add(service, count);
+                }
+                let mut labels = LabelsBuilder::default();
+                set_labels(&mut labels);
+                (labels, Room::Limit)
+            });
+            match room {
+                Room::Fixed => *fixed_series += u64::from(count),
+                Room::Limit | Room::Reserve(_) => *services.entry(service.name).or_default() += 1,
+            }
             if let Some(instance) = instance {
                 labels.set(INSTANCE, instance);
             }
-            if overflows {
-                labels.set(OVERFLOW.0, OVERFLOW.1);
-            } else {
-                set_labels(&mut labels);
-            }
-            family.group(&mut labels, holder.name)
+            family.group(&mut labels, service.name, room)
         });
         group.updated_ns = now_ns;
         group
     }
 
+    /// Key, labels and room of the group that stands in for one with `labels`. If it is new, its room in a reserve is taken.
+    fn overflow(
+        &mut self,
+        family_key: u8,
+        family: &Family<'_>,
+        service: Holder,
+        max_series: u64,
+        mut labels: LabelsBuilder,
+    ) -> (Vec<u8>, LabelsBuilder, Room) {
+        let key_of = |labels: &mut LabelsBuilder| {
+            let mut key = vec![OVERFLOW_KEY, family_key];
+            labels.set(OVERFLOW.0, OVERFLOW.1).write(&mut key);
+            key
+        };
+        self.overflowed += 1;
+        let key = key_of(labels.retain(|name| is_essential(name, &self.access)));
+        let room = self.groups.get(&key).map(|group| group.room).or_else(|| {
+            let is_known = self.services.contains_key(&service.name);
+            self.reserves
+                .take(family.subject, (service, is_known), family.series(), max_series)
+                .map(Room::Reserve)
+        });
+        if let Some(room) = room {
+            return (key, labels, room);
+        }
+        self.unattributed += u64::from(family.subject != Subject::Target);
+        (key_of(labels.retain(has_fixed_values)), labels, Room::Fixed)
+    }
+
     /// Number of series.
     pub fn len(&self) -> usize {
-        self.series.total() as usize
+        (self.series.total() + self.reserves.total() + self.fixed_series) as usize
     }
 
     /// Adds a sample of each series at `now_ns` to `batch`, of idle ones only now and then. Where the last collection, at
     /// `last_ns`, left out a series that changed since, its old value is added for that time; for a new series that is 0. So
     /// an increase is found where it was. Groups that got nothing for long end.
     pub fn collect(&mut self, batch: &mut BatchBuilder, now_ns: i64, last_ns: i64, trace_id_label: &str) {
-        let series = &mut self.series;
+        let Self { series, reserves, fixed_series, services, .. } = self;
         self.groups.retain(|_, group| {
             let is_stale = now_ns.saturating_sub(group.updated_ns) > STALE_NS;
             group.collect(batch, now_ns, last_ns, is_stale, trace_id_label);
             if is_stale {
-                series.remove(group.holder, group.series_count());
+                let (holder, count) = (group.holder, group.series_count());
+                match group.room {
+                    Room::Limit => series.remove(holder, count),
+                    Room::Reserve(reserve) => reserves.release(reserve, holder, count),
+                    Room::Fixed => *fixed_series -= u64::from(count),
+                }
+                if !matches!(group.room, Room::Fixed) {
+                    services
+                        .entry(holder)
+                        .and_replace_entry_with(|_, groups| (groups > 1).then(|| groups - 1));
+                }
             }
             !is_stale
         });

@@ -1,5 +1,6 @@
 //! The metrics of all tenants, and their way into the store.
 
+use crate::limit_watch::{LimitWatch, ReachedLimit};
 use crate::settings::Settings;
 use crate::slo::Thresholds;
 use crate::tenant::{TenantCounts, TenantMetrics};
@@ -57,6 +58,7 @@ pub struct SpanMetrics {
     slos: Mutex<HashMap<Tenant, Arc<Thresholds>>>,
     /// The entry without a tenant holds for the tenants that have none.
     access: Mutex<HashMap<Option<Tenant>, Arc<AccessLabels>>>,
+    limit_watch: Mutex<LimitWatch>,
     limits: TenantLimits,
     append: Arc<dyn Append>,
     clock: Clock,
@@ -81,6 +83,7 @@ impl SpanMetrics {
             tenants,
             slos: Mutex::default(),
             access: Mutex::default(),
+            limit_watch: Mutex::default(),
             limits,
             append,
             clock,
@@ -144,6 +147,11 @@ impl SpanMetrics {
         is_new
     }
 
+    /// The tenants whose spans have exceeded the limit on series in the last minutes.
+    pub fn reached_limits(&self) -> Vec<(Tenant, ReachedLimit)> {
+        self.limit_watch.lock().reached(self.clock.now_ns())
+    }
+
     /// The metrics of each tenant.
     pub(crate) fn tenants(&self) -> Vec<(Tenant, SharedMetrics)> {
         self.tenants.lock().iter().map(|(tenant, metrics)| (tenant.clone(), metrics.clone())).collect()
@@ -179,6 +187,7 @@ impl SpanMetrics {
             };
             if let Some((batch, counts)) = collected {
                 self.report(&tenant, counts);
+                self.limit_watch.lock().update(&tenant, &counts, now_ns);
                 self.write(batch).await;
             }
         }

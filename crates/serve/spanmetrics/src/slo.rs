@@ -3,6 +3,7 @@
 //! A latency threshold is not added to the bounds of the histogram: `sum by (le)` over services or times with different bounds
 //! would give wrong quantiles.
 
+use crate::overflow::Subject;
 use crate::series::{Family, SeriesTable};
 use crate::spans::{ResourceLabels, set, set_access};
 use hashbrown::HashMap;
@@ -18,8 +19,13 @@ pub const BAD_REQUESTS: &str = "traces_slo_bad_requests_total";
 /// First byte of the keys of these counters.
 const SLO_KEY: u8 = u8::MAX;
 
-const FAMILY: Family<'static> =
-    Family { counters: &[REQUESTS, BAD_REQUESTS], histograms: &[], bounds: &[], is_gauge: false };
+const FAMILY: Family<'static> = Family {
+    counters: &[REQUESTS, BAD_REQUESTS],
+    histograms: &[],
+    bounds: &[],
+    is_gauge: false,
+    subject: Subject::Slo,
+};
 
 /// Latency thresholds of each service of a tenant, in nanoseconds. `None` stands for an SLO on failures.
 pub type Thresholds = HashMap<String, BTreeSet<Option<i64>>>;
@@ -48,8 +54,7 @@ pub fn observe(
     let service = resource.service;
     varint::put_bytes(key, service.as_bytes());
     key.extend_from_slice(resource.access.bytes());
-    // The limits on rules bound these series. In the overflow, the first failures of a service would cost no budget.
-    // Senders choose the values of access labels, so these need a bound of their own.
+    // The limits on rules bound these series. But senders choose the values of access labels, so these need a bound of their own.
     let max_series = if resource.access.is_empty() { usize::MAX } else { max_series.saturating_mul(2) };
     let group = table.group(key, &FAMILY, service, max_series, now_ns, |labels| {
         set_access(labels, &resource.access, |_| true);

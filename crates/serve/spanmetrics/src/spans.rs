@@ -1,5 +1,6 @@
 //! Span metrics: calls, latencies and bytes by service, operation, kind and status.
 
+use crate::overflow::Subject;
 use crate::series::{Family, SeriesTable};
 use crate::settings::{Dimension, INTRINSIC_LABELS, Settings, label_name};
 use model::span::{RESOURCE, SPAN_KINDS, STATUS_CODES, SpanHead};
@@ -106,11 +107,12 @@ pub fn observe(
     now_ns: i64,
     key: &mut Vec<u8>,
 ) {
+    let status = STATUS_CODES.get(usize::from(span.status)).copied().unwrap_or(STATUS_CODES[0]);
     let values = [
         resource.service,
         span.name,
         SPAN_KINDS.get(usize::from(span.kind)).copied().unwrap_or(SPAN_KINDS[0]),
-        STATUS_CODES.get(usize::from(span.status)).copied().unwrap_or(STATUS_CODES[0]),
+        status,
         span.status_message,
     ];
     let intrinsic = || {
@@ -141,7 +143,8 @@ pub fn observe(
         (false, false) => &[],
     };
     let histograms: &[_] = if settings.latency { &[LATENCY] } else { &[] };
-    let family = Family { counters, histograms, bounds: &settings.latency_bounds, is_gauge: false };
+    let subject = if status == "STATUS_CODE_ERROR" { Subject::FailedSpans } else { Subject::OtherSpans };
+    let family = Family { counters, histograms, bounds: &settings.latency_bounds, is_gauge: false, subject };
     let group = table.group(key, &family, resource.service, settings.max_series, now_ns, |labels| {
         set_access(labels, &resource.access, is_free);
         intrinsic().for_each(|(label, value)| set(labels, label, value));
@@ -190,7 +193,13 @@ pub fn observe_target(
         varint::put_bytes(key, name.as_bytes());
         varint::put_bytes(key, cut(value).as_bytes());
     }
-    let family = Family { counters: &[TARGET_INFO], histograms: &[], bounds: &[], is_gauge: true };
+    let family = Family {
+        counters: &[TARGET_INFO],
+        histograms: &[],
+        bounds: &[],
+        is_gauge: true,
+        subject: Subject::Target,
+    };
     let group = table.group(key, &family, resource.service, settings.max_series, now_ns, |labels| {
         set_access(labels, &resource.access, |_| true);
         for (name, value) in resource.labels.iter() {

@@ -37,6 +37,8 @@ pub struct TenantCounts {
     pub series: usize,
     /// Observations that went to series for the overflow.
     pub overflowed: u64,
+    /// Those among them that lost their service.
+    pub unattributed: u64,
     /// Spans that the service graph did not take, because too many waited.
     pub dropped_spans: u64,
     /// Spans without a counterpart.
@@ -82,6 +84,7 @@ impl TenantMetrics {
     /// Counts the spans of `batch`.
     pub fn observe(&mut self, batch: &Batch, now_ns: i64) {
         let Self { settings, table, graph, key, late_spans, filtered_spans, slos, access, .. } = self;
+        table.access.clone_from(access);
         for stream in batch.streams() {
             let resource =
                 ResourceLabels::new(stream.labels, access_labels::of_stream(access, stream.labels));
@@ -128,7 +131,8 @@ impl TenantMetrics {
 
     /// Takes spans that look for their counterpart here from now on.
     pub fn pair(&mut self, spans: &[MovingSpan], now_ns: i64) {
-        let Self { settings, table, graph, .. } = self;
+        let Self { settings, table, graph, access, .. } = self;
+        table.access.clone_from(access);
         for MovingSpan { key, span, .. } in spans.iter().filter(|_| settings.graph) {
             let span = WaitingSpan { has_moved: true, ..span.clone() };
             graph.pair(settings, table, *key, span, now_ns);
@@ -153,6 +157,7 @@ impl TenantMetrics {
         let counts = TenantCounts {
             series: self.table.len(),
             overflowed: std::mem::take(&mut self.table.overflowed),
+            unattributed: std::mem::take(&mut self.table.unattributed),
             dropped_spans: std::mem::take(&mut self.graph.dropped),
             expired_spans: std::mem::take(&mut self.graph.expired),
             late_spans: std::mem::take(&mut self.late_spans),

@@ -74,6 +74,7 @@ mod sign_in;
 mod signals;
 mod slos;
 mod snapshot;
+mod span_metrics_limit;
 mod span_pages;
 mod statsd;
 mod stopped_sources;

@@ -3,8 +3,13 @@ use model::sample::{Sample, is_stale};
 use model::{Signal, Tenant};
 
 const SECOND_NS: i64 = 1_000_000_000;
-const FAMILY: Family<'_> =
-    Family { counters: &["c"], histograms: &["h"], bounds: &[1.0, 2.0], is_gauge: false };
+const FAMILY: Family<'_> = Family {
+    counters: &["c"],
+    histograms: &["h"],
+    bounds: &[1.0, 2.0],
+    is_gauge: false,
+    subject: Subject::OtherSpans,
+};
 
 fn add(table: &mut SeriesTable, name: &str, value: f64, now_ns: i64) {
     let key = [&[0], name.as_bytes()].concat();
@@ -102,7 +107,7 @@ fn series_end_when_nothing_comes() {
 #[test]
 fn a_service_that_has_used_up_the_limit_does_not_stop_others() {
     let mut table = SeriesTable::default();
-    let family = Family { counters: &["calls"], histograms: &[], bounds: &[], is_gauge: false };
+    let family = Family { counters: &["calls"], histograms: &[], bounds: &[], ..FAMILY };
     let mut add = |service: &str, names: std::ops::Range<u32>| {
         for name in names {
             let key = [&[0], service.as_bytes(), &name.to_be_bytes()].concat();

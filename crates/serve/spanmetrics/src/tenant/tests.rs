@@ -1,3 +1,5 @@
+mod overflow;
+
 use super::*;
 use model::attribute::Value;
 use model::limits::{FilterAttribute, FilterMatch, FilterPolicy, FilterValue};
