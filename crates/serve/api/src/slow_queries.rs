@@ -96,6 +96,13 @@ impl SlowQueries {
         }
     }
 
+    /// Whether a further query of one of `tenants` would displace one.
+    pub fn is_full(&self, tenants: &[Tenant]) -> bool {
+        let all = self.0.lock();
+        all.values().map(Vec::len).sum::<usize>() >= ALL_QUERIES_MAX
+            || tenants.iter().filter_map(|tenant| all.get(tenant)).any(|queries| queries.len() >= QUERIES_MAX)
+    }
+
     /// Queries that read no other tenants than `tenants`, the slowest first. Queries quote data, so a restricted reader gets only
     /// those with the same `restriction`.
     pub fn list(&self, tenants: &[Tenant], restriction: Option<u64>, now_ms: i64) -> Vec<SlowQuery> {
@@ -168,9 +175,11 @@ mod tests {
         assert_eq!(texts, [("slow", 0.4, 2), ("slower", 0.3, 1)]);
         assert!(queries.list(&[Tenant::new("other").unwrap()], None, 4).is_empty());
         assert_eq!(queries.list(&tenants, None, AGE_MS_MAX + 2).len(), 1, "the older one is forgotten");
+        assert!(!queries.is_full(&tenants));
         for number in 0..QUERIES_MAX {
             add(&format!("query {number}"), 350, 5);
         }
+        assert!(queries.is_full(&tenants));
         let found = queries.list(&tenants, None, 6);
         assert_eq!((found.len(), found[0].query.as_str()), (QUERIES_MAX, "slow"));
         assert!(found.iter().all(|one| one.query != "slower"), "the quickest makes room");

@@ -12,6 +12,8 @@ pub mod export;
 pub mod fields;
 pub mod findings;
 pub mod marks;
+mod name_pattern;
+mod notes;
 pub mod pins;
 pub mod service_map;
 pub mod slow_queries;

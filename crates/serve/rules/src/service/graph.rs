@@ -19,7 +19,7 @@ const EXPLAINED_SHARE_MIN: f64 = 0.5;
 const CAUSES_MAX: usize = 20;
 
 /// PromQL for the requests or failures per second between services, grouped by `labels`. `name` is the end of the metric's name.
-pub fn request_rate(name: &str, labels: &str, seconds: i64) -> String {
+fn request_rate(name: &str, labels: &str, seconds: i64) -> String {
     format!("sum by ({labels}) (rate(traces_service_graph_request_{name}[{seconds}s]))")
 }
 

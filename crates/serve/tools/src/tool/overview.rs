@@ -78,6 +78,7 @@ async fn run(call: &Call<'_>) -> ToolResult {
     let of_lines = get("services of lines", "/loki/api/v1/label/service_name/values").await?;
     let of_spans = get("services of spans", "/api/v2/search/tag/resource.service.name/values").await?;
     let deployments = get("deployments", "/trefoil/api/v1/deployments").await?;
+    call.pass_on_notes(&deployments);
     let diagnosis = get("findings", "/trefoil/api/v1/findings").await?;
     let mut findings: Vec<_> = items(&diagnosis["findings"]).iter().map(findings::headline).collect();
     let short = |value: &Value| cut(text_of(value), VALUE_CHARS_MAX);

@@ -1,18 +1,26 @@
 //! `GET /trefoil/api/v1/deployments`: when services began to run another version. Spans, lines and metrics say it by the version
 //! in their labels, whose times the indexes know. Others report it to the same path (`crate::push::deployment`).
 
+use super::name_pattern::any_of;
+use super::notes::Notes;
 use crate::error::HttpResult;
 use crate::query::loki::query::{range_query_in, run_range};
 use crate::query::{QueryRequest, json_text};
 use base::unit::{DAY_NS, HOUR_NS, MS_NS};
-use model::{Direction, QueryResult, TimeRange};
+use model::{Direction, MatchOp, Matcher, QueryResult, TimeRange};
 use query::logql::run::RangeQuery;
 use rules::service::deployments::{EVENT, EVENT_LABEL, SOURCES, VERSION_LABEL};
-use rules::service::versions::{PAUSE_NS, VersionHistory};
+use rules::service::versions::{PAUSE_NS, VersionChange, VersionHistory};
 use serde::Serialize;
+use std::collections::HashMap;
 
-/// Most deployments in a response. The newest ones stay.
-const DEPLOYMENTS_MAX: usize = 500;
+/// Most deployments in a response. The newest ones stay. A month of 130 services that are released daily fits.
+const DEPLOYMENTS_MAX: usize = 4000;
+
+/// Streams are listed in slices of the range, because each pod brings its own, and those of a year do not fit into memory. A slice
+/// is longer where there would be more than [`SLICES_MAX`].
+const SLICE_NS: i64 = 7 * DAY_NS;
+const SLICES_MAX: i64 = 64;
 
 /// Time before the range in which earlier versions are looked for: as long as the range, within these bounds.
 const LOOKBACK_NS: (i64, i64) = (HOUR_NS, DAY_NS);
@@ -34,48 +42,99 @@ struct Deployment {
 #[derive(Serialize)]
 struct DeploymentList {
     deployments: Vec<Deployment>,
+    #[serde(flatten)]
+    notes: Notes,
 }
 
-/// Returns the deployments in a range, oldest first.
+/// Returns the deployments in a range, oldest first: those of `service`, or of all services without that parameter.
 pub async fn list(request: QueryRequest) -> HttpResult {
     let range = request.params.forward_range(request.now_ns)?;
-    let lookback_ns = range.length_ns().clamp(LOOKBACK_NS.0, LOOKBACK_NS.1);
-    let known = TimeRange::new(range.start_ns.saturating_sub(lookback_ns), range.end_ns);
-    let mut history = VersionHistory::default();
-    for source in &SOURCES {
-        for stats in request.streams(source.signal, known, &source.matchers()?).await?.iter() {
-            source.add(stats, &mut history);
-        }
-    }
-    let mut deployments = reported(&request, range).await?;
-    for change in history.changes(range.start_ns) {
-        let is_reported = |known: &&mut Deployment| {
-            (&known.service, &known.version) == (&change.service, &change.version)
-                && (known.time_ms - change.at_ns / MS_NS).abs() < PAUSE_NS / MS_NS
-        };
-        match deployments.iter_mut().find(is_reported) {
-            Some(known) => known.previous = change.previous,
-            None => deployments.push(Deployment {
-                service: change.service,
-                version: change.version,
-                previous: change.previous,
-                time_ms: change.at_ns / MS_NS,
-                text: String::new(),
-            }),
-        }
-    }
-    deployments.sort_by(|a, b| (a.time_ms, &a.service).cmp(&(b.time_ms, &b.service)));
-    deployments.drain(..deployments.len().saturating_sub(DEPLOYMENTS_MAX));
-    request.json_with_warnings(json_text(&DeploymentList { deployments })?)
+    let service = Some(request.params.get("service")).filter(|name| !name.is_empty());
+    // One more report than the limit is read, which tells whether there are more.
+    let limit = match request.limits().max_entries_limit_per_query {
+        0 => DEPLOYMENTS_MAX,
+        lines_max => DEPLOYMENTS_MAX.min(lines_max - 1),
+    };
+    let reports = reported(&request, range, service, limit + 1).await?;
+    let mut deployments = merged(reports, observed(&request, range, service).await?);
+    deployments.sort_by(|a, b| (b.time_ms, &b.service).cmp(&(a.time_ms, &a.service)));
+    let mut notes = Notes::default();
+    notes.truncate(&mut deployments, limit, || {
+        format!("Only the newest {limit} deployments are shown. Choose a service or a shorter range.")
+    });
+    deployments.reverse();
+    request.json_with_warnings(json_text(&DeploymentList { deployments, notes })?)
 }
 
-/// Deployments that were reported in `range`.
-async fn reported(request: &QueryRequest, range: TimeRange) -> HttpResult<Vec<Deployment>> {
+/// Changes of versions in `range`, as the labels of streams show them.
+async fn observed(
+    request: &QueryRequest,
+    range: TimeRange,
+    service: Option<&str>,
+) -> HttpResult<Vec<VersionChange>> {
+    let lookback_ns = range.length_ns().clamp(LOOKBACK_NS.0, LOOKBACK_NS.1);
+    let slice_ns = SLICE_NS.max(range.length_ns() / SLICES_MAX);
+    let (mut history, mut lease) = (VersionHistory::default(), request.resources.memory.lease(0)?);
+    for source in &SOURCES {
+        let mut matchers = source.matchers()?;
+        if let Some(service) = service {
+            // A namespace may stand before the name.
+            matchers.push(Matcher::new(
+                source.service,
+                MatchOp::Regex,
+                &format!("(.*/)?{}", any_of([service])),
+            )?);
+        }
+        let mut start_ns = range.start_ns.saturating_sub(lookback_ns);
+        while start_ns < range.end_ns {
+            let slice = TimeRange::new(start_ns, start_ns.saturating_add(slice_ns).min(range.end_ns));
+            let streams = request.streams(source.signal, slice, &matchers).await?;
+            let runs: usize = streams.iter().map(|stats| stats.runs.len()).sum();
+            lease.grow((runs * size_of::<(i64, i64)>()) as u64)?;
+            streams.iter().for_each(|stats| source.add(stats, &mut history));
+            start_ns = slice.end_ns;
+        }
+    }
+    Ok(history.changes(range.start_ns))
+}
+
+/// The `reports` and the `changes`. A change that was also reported adds its previous version to the report.
+fn merged(mut reports: Vec<Deployment>, changes: Vec<VersionChange>) -> Vec<Deployment> {
+    let mut by_version: HashMap<(String, String), Vec<&mut Deployment>> = HashMap::new();
+    for report in &mut reports {
+        by_version.entry((report.service.clone(), report.version.clone())).or_default().push(report);
+    }
+    let mut unreported = Vec::new();
+    for VersionChange { service, version, previous, at_ns } in changes {
+        let (key, time_ms) = ((service, version), at_ns / MS_NS);
+        let mut same = by_version.get_mut(&key).into_iter().flatten();
+        if let Some(report) = same.find(|report| (report.time_ms - time_ms).abs() < PAUSE_NS / MS_NS) {
+            report.previous = previous;
+        } else {
+            let (service, version) = key;
+            unreported.push(Deployment { service, version, previous, time_ms, text: String::new() });
+        }
+    }
+    reports.append(&mut unreported);
+    reports
+}
+
+/// The newest `limit` deployments that were reported in `range`.
+async fn reported(
+    request: &QueryRequest,
+    range: TimeRange,
+    service: Option<&str>,
+    limit: usize,
+) -> HttpResult<Vec<Deployment>> {
+    let of_service = match service {
+        Some(service) => format!(", {}", Matcher::new("service_name", MatchOp::Equal, service)?),
+        None => String::new(),
+    };
     let query = RangeQuery {
-        query: format!("{{{EVENT_LABEL}=\"{EVENT}\"}}"),
+        query: format!("{{{EVENT_LABEL}=\"{EVENT}\"{of_service}}}"),
         direction: Direction::Backward,
         cursor: None,
-        ..range_query_in(request, range, DEPLOYMENTS_MAX)?
+        ..range_query_in(request, range, limit)?
     };
     let QueryResult::Streams(streams) = run_range(request, query).await?.answer else {
         return Ok(Vec::new());

@@ -7,6 +7,7 @@ mod counts;
 mod lines;
 mod spans;
 
+use super::notes::Notes;
 use crate::error::{HttpError, HttpResult};
 use crate::query::{QueryRequest, json_text};
 use counts::{FieldCounts, FieldValues};
@@ -34,6 +35,8 @@ struct FieldsResponse {
     /// Rows that were looked at in the first and in the second selection.
     rows: [u64; 2],
     fields: Vec<FieldValues>,
+    #[serde(flatten)]
+    notes: Notes,
 }
 
 /// Returns fields with their most frequent values: those that differ most come first, without a second selection those that
@@ -55,7 +58,8 @@ pub async fn fields(request: QueryRequest) -> HttpResult {
             }
         }
     }
-    let response = FieldsResponse { rows: counts.rows(), fields: counts.into_fields(values_max) };
+    let notes = std::mem::take(&mut counts.notes);
+    let response = FieldsResponse { rows: counts.rows(), fields: counts.into_fields(values_max), notes };
     request.json_with_warnings(json_text(&response)?)
 }
 

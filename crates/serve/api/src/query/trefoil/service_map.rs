@@ -1,13 +1,21 @@
 //! `/trefoil/api/v1/service-map`: requests between services in a range, from the metrics that are made of spans. Grafana computes its
 //! service graph from the same metrics.
 
-use crate::error::HttpResult;
+use super::name_pattern::any_of;
+use super::notes::Notes;
+use crate::error::{HttpError, HttpResult};
 use crate::query::prometheus::instant_values;
 use crate::query::{QueryRequest, json_text};
 use base::unit::SECOND_NS;
-use rules::service::graph::request_rate;
+use model::{MatchOp, Matcher, TimeRange};
 use serde::Serialize;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Most servers that a selector names. For more, the durations of all connections are read.
+const NAMED_SERVERS_MAX: usize = 200;
+
+const UNATTRIBUTED_NOTE: &str = "Some requests between services are not shown, because span metrics have reached their limit. \
+    Raise metrics_generator_max_active_series.";
 
 /// Labels that tell requests apart.
 const LABELS: &str = "client, server, connection_type";
@@ -22,64 +30,143 @@ struct Calls {
     connection_type: String,
     requests_per_second: f64,
     failures_per_second: f64,
-    /// Mean duration that the server measured or, if it sends no spans, the client.
-    mean_seconds: f64,
+    /// Mean duration that the server measured or, if it sends no spans, the client. Like the next, it is missing with
+    /// `durations=false`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    mean_seconds: Option<f64>,
     /// 95% of the requests are quicker, by the same measure.
-    p95_seconds: f64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    p95_seconds: Option<f64>,
 }
 
 /// Body of the response.
 #[derive(Serialize)]
 struct ServiceMap {
     calls: Vec<Calls>,
+    #[serde(flatten)]
+    notes: Notes,
 }
 
-/// Returns the requests between all services.
+/// Values of [`LABELS`].
+type Connection = [String; 3];
+
+/// Returns the requests from and to `service`, or between all services without that parameter. `durations=false` leaves out the
+/// histograms, which are most of the samples.
 pub async fn service_map(request: QueryRequest) -> HttpResult {
-    let range = request.params.forward_range(request.now_ns)?;
-    let seconds = (range.length_ns() / SECOND_NS).max(1);
-    let mut calls: BTreeMap<[String; 3], Calls> = BTreeMap::new();
-    // Measures of clients come first, those of servers replace them.
-    for (text, set) in queries(seconds) {
-        for (labels, value) in instant_values(&request, text, range.end_ns).await? {
-            let label = |name: &str| labels.get(name).unwrap_or_default().to_owned();
-            let key = [label("client"), label("server"), label("connection_type")];
-            if value.is_finite() {
-                set(calls.entry(key).or_default(), value);
-            }
+    let has_durations = match request.params.get("durations") {
+        "" | "true" => true,
+        "false" => false,
+        _ => return Err(HttpError::bad_request("durations must be true or false")),
+    };
+    let graph = Graph::new(&request)?;
+    let requests = graph.values(graph.rate("total", LABELS)).await?;
+    let failures = graph.values(graph.rate("failed_total", LABELS)).await?;
+    let (mut calls, mut notes) = (BTreeMap::new(), Notes::default());
+    for (connection, requests_per_second) in requests.into_iter().filter(|(_, rate)| *rate > 0.0) {
+        let [client, server, connection_type] = connection.clone();
+        if client.is_empty() && server.is_empty() {
+            notes.add_cut(UNATTRIBUTED_NOTE.to_owned());
+            continue;
         }
+        let failures_per_second = failures.get(&connection).copied().unwrap_or(0.0);
+        let rates = Calls {
+            client,
+            server,
+            connection_type,
+            requests_per_second,
+            failures_per_second,
+            ..Calls::default()
+        };
+        calls.insert(connection, rates);
     }
-    let calls = calls.into_iter().filter(|(_, calls)| calls.requests_per_second > 0.0);
-    let calls = calls.map(|([client, server, connection_type], calls)| Calls {
-        client,
-        server,
-        connection_type,
-        ..calls
-    });
-    request.json_with_warnings(json_text(&ServiceMap { calls: calls.collect() })?)
+    if has_durations {
+        add_durations(graph, &mut calls).await?;
+    }
+    request.json_with_warnings(json_text(&ServiceMap { calls: calls.into_values().collect(), notes })?)
 }
 
-/// Stores a value of a query.
-type Set = fn(&mut Calls, f64);
-
-/// Queries over the last `seconds`, and where their values belong.
-fn queries(seconds: i64) -> Vec<(String, Set)> {
-    let rate = |metric: &str| request_rate(metric, LABELS, seconds);
-    let mut queries: Vec<(String, Set)> = vec![
-        (rate("total"), |calls, value| calls.requests_per_second = value),
-        (rate("failed_total"), |calls, value| calls.failures_per_second = value),
-    ];
-    for side in ["client", "server"] {
-        let mean =
-            format!("{} / {}", rate(&format!("{side}_seconds_sum")), rate(&format!("{side}_seconds_count")));
-        let p95 = format!(
-            "histogram_quantile(0.95, sum by (le, {LABELS}) \
-             (rate(traces_service_graph_request_{side}_seconds_bucket[{seconds}s])))"
-        );
-        queries.push((mean, |calls, value| calls.mean_seconds = value));
-        queries.push((p95, |calls, value| calls.p95_seconds = value));
+/// Sets the durations of all `calls`, to 0 where nobody has measured them. The histograms of clients are read only for the servers
+/// that have measured nothing.
+async fn add_durations(graph: Graph<'_>, calls: &mut BTreeMap<Connection, Calls>) -> HttpResult<()> {
+    if calls.is_empty() {
+        return Ok(());
     }
-    queries
+    graph.fill_durations("server", calls).await?;
+    let unmeasured = calls.values().filter(|one| one.mean_seconds.is_none() || one.p95_seconds.is_none());
+    let servers: BTreeSet<&str> = unmeasured.map(|one| one.server.as_str()).collect();
+    if !servers.is_empty() {
+        graph.narrowed_to(&servers)?.fill_durations("client", calls).await?;
+    }
+    for one in calls.values_mut() {
+        one.mean_seconds.get_or_insert(0.0);
+        one.p95_seconds.get_or_insert(0.0);
+    }
+    Ok(())
+}
+
+/// A part of the service graph in a range.
+struct Graph<'a> {
+    request: &'a QueryRequest,
+    range: TimeRange,
+    /// A series belongs to the part if it matches one of these.
+    selectors: Vec<Vec<Matcher>>,
+}
+
+impl<'a> Graph<'a> {
+    fn new(request: &'a QueryRequest) -> HttpResult<Self> {
+        let equal = |label, value| Matcher::new(label, MatchOp::Equal, value);
+        let selectors = match request.params.get("service") {
+            "" => vec![Vec::new()],
+            // The series without ends may have requests of any service.
+            service => vec![
+                vec![equal("client", service)?],
+                vec![equal("server", service)?],
+                vec![equal("client", "")?, equal("server", "")?],
+            ],
+        };
+        Ok(Self { request, range: request.params.forward_range(request.now_ns)?, selectors })
+    }
+
+    fn narrowed_to(mut self, servers: &BTreeSet<&str>) -> HttpResult<Self> {
+        if servers.len() <= NAMED_SERVERS_MAX {
+            let matcher = Matcher::new("server", MatchOp::Regex, &any_of(servers.iter().copied()))?;
+            self.selectors.iter_mut().for_each(|selector| selector.push(matcher.clone()));
+        }
+        Ok(self)
+    }
+
+    /// PromQL for the rate of the metric whose name ends with `name`, grouped by `labels`.
+    fn rate(&self, name: &str, labels: &str) -> String {
+        let seconds = (self.range.length_ns() / SECOND_NS).max(1);
+        let rates = self.selectors.iter().map(|selector| {
+            let matchers = Vec::from_iter(selector.iter().map(Matcher::to_string)).join(", ");
+            format!("rate(traces_service_graph_request_{name}{{{matchers}}}[{seconds}s])")
+        });
+        format!("sum by ({labels}) ({})", Vec::from_iter(rates).join(" or "))
+    }
+
+    /// The finite values of the query `text`.
+    async fn values(&self, text: String) -> HttpResult<BTreeMap<Connection, f64>> {
+        let values = instant_values(self.request, text, self.range.end_ns).await?;
+        let finite = values.into_iter().filter(|(_, value)| value.is_finite()).map(|(labels, value)| {
+            let label = |name: &str| labels.get(name).unwrap_or_default().to_owned();
+            ([label("client"), label("server"), label("connection_type")], value)
+        });
+        Ok(finite.collect())
+    }
+
+    /// Gives the `calls` that lack durations those that `side` has measured.
+    async fn fill_durations(&self, side: &str, calls: &mut BTreeMap<Connection, Calls>) -> HttpResult<()> {
+        let rate = |suffix: &str, labels: &str| self.rate(&format!("{side}_seconds_{suffix}"), labels);
+        let means = self.values(format!("{} / {}", rate("sum", LABELS), rate("count", LABELS))).await?;
+        let buckets = rate("bucket", &format!("le, {LABELS}"));
+        let p95s = self.values(format!("histogram_quantile(0.95, {buckets})")).await?;
+        for (connection, one) in calls {
+            one.mean_seconds = one.mean_seconds.or(means.get(connection).copied());
+            one.p95_seconds = one.p95_seconds.or(p95s.get(connection).copied());
+        }
+        Ok(())
+    }
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! `/trefoil/api/v1/slow-queries`: the slowest queries of the last day.
 
+use super::notes::Notes;
 use crate::context::Context;
 use crate::error::HttpResult;
 use crate::query::json_of;
@@ -14,6 +15,8 @@ use serde::Serialize;
 #[derive(Serialize)]
 struct SlowQueriesResponse {
     queries: Vec<SlowQuery>,
+    #[serde(flatten)]
+    notes: Notes,
 }
 
 /// Returns the slow queries of the tenants, as this process has seen them.
@@ -23,5 +26,9 @@ pub async fn list(State(context): State<Context>, tenants: Tenants) -> HttpResul
         restriction_id(&tenants),
         context.clock().now_ns() / MS_NS,
     );
-    json_of(&SlowQueriesResponse { queries })
+    let mut notes = Notes::default();
+    if context.slow_queries().is_full(tenants.all()) {
+        notes.add_cut("The list of slow queries is full, so only the slowest are kept.".to_owned());
+    }
+    json_of(&SlowQueriesResponse { queries, notes })
 }

@@ -66,3 +66,36 @@ async fn observed_and_reported_deployments_are_listed() {
     ]});
     assert_eq!(serde_json::from_slice::<Value>(&body).unwrap(), expected);
 }
+
+#[tokio::test]
+async fn the_filter_applies_before_the_limit_and_a_cut_is_declared() {
+    const DAY_S: i64 = 86_400;
+    let limits = model::Limits { max_entries_limit_per_query: 5, ..model::Limits::default() };
+    let context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap()).with(|parts| {
+        parts.core.clock = Clock::manual(NOW_S * SECOND_NS);
+        parts.core.limits = limits.fixed();
+    });
+    let (router, path) = (crate::router::http(&context, ""), "/trefoil/api/v1/deployments");
+    // The versions lie in different slices.
+    for (version, days_ago) in [("1", 28), ("2", 20), ("3", 10)] {
+        assert_eq!(post(&router, "/v1/traces", span(version, days_ago * DAY_S)).await.0, StatusCode::OK);
+    }
+    for (at, service) in ["c.rt", "a", "b", "c", "d"].into_iter().enumerate() {
+        let report = json!({"service": service, "version": "9", "timeMs": (NOW_S - 100 + at as i64) * 1000});
+        assert_eq!(post(&router, path, report).await.0, StatusCode::NO_CONTENT);
+    }
+    let list = async |seconds: i64, service: &str| {
+        let url = format!("{path}?start={}&end={NOW_S}&service={service}", NOW_S - seconds);
+        let answer = router.clone().oneshot(Request::get(url).body(Body::empty()).unwrap()).await.unwrap();
+        let body: Value =
+            serde_json::from_slice(&answer.into_body().collect().await.unwrap().to_bytes()).unwrap();
+        let text = |one: &Value| ["service", "version"].map(|name| one[name].as_str().unwrap()).concat();
+        assert_eq!(body["notes"].is_array(), body["truncated"] == true);
+        let texts = Vec::from_iter(body["deployments"].as_array().unwrap().iter().map(text));
+        (texts.join(" "), body["truncated"] == true)
+    };
+    assert_eq!(list(30 * DAY_S, "").await, ("a9 b9 c9 d9".to_owned(), true));
+    assert_eq!(list(99, "").await, ("a9 b9 c9 d9".to_owned(), false));
+    assert_eq!(list(30 * DAY_S, "cart").await, ("cart2 cart3".to_owned(), false));
+    assert_eq!(list(30 * DAY_S, "c.rt").await, ("c.rt9".to_owned(), false));
+}

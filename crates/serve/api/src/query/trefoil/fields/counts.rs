@@ -1,5 +1,6 @@
 //! Counts of the values of fields in two selections, and the distance between them.
 
+use crate::query::trefoil::notes::Notes;
 use hashbrown::HashMap;
 use indexmap::IndexMap;
 use serde::Serialize;
@@ -45,6 +46,8 @@ pub enum Origin {
 pub struct FieldCounts {
     rows: [u64; 2],
     fields: IndexMap<(Origin, String), Field>,
+    /// Fields that were left out.
+    pub notes: Notes,
 }
 
 #[derive(Default)]
@@ -96,6 +99,7 @@ impl FieldCounts {
         }
         let key = (origin, name.to_owned());
         if self.fields.len() >= FIELDS_MAX && !self.fields.contains_key(&key) {
+            self.notes.add_cut(format!("Only the first {FIELDS_MAX} fields are compared. Narrow the query."));
             return;
         }
         let field = self.fields.entry(key).or_default();

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 /// Most spans of one trace that are looked at, so that a large trace does not outweigh the others.
 const SPANS_PER_TRACE: usize = 10;
 
-/// Most attributes that are compared.
+/// Most attributes of resources that are compared, and most of spans.
 const ATTRIBUTES_MAX: usize = 200;
 
 /// Counts the values of all fields in spans of `selection`.
@@ -34,14 +34,17 @@ pub async fn count(
         tenants: tenants.clone(),
         range: selection.range,
         query: selection.query.clone(),
-        limit: ATTRIBUTES_MAX,
+        limit: ATTRIBUTES_MAX + 1,
         completeness: request.missing.completeness(),
     };
     let scopes = [TagScope::Resource, TagScope::Span];
     let (names, _) = engine.tag_names(&tags, &scopes, &limits).await?;
     let mut fields = vec![Field::Intrinsic(Intrinsic::Status), Field::Intrinsic(Intrinsic::Kind)];
     let mut origins = BTreeMap::new();
-    for (tag_scope, names) in names {
+    for (tag_scope, mut names) in names {
+        counts.notes.truncate(&mut names, ATTRIBUTES_MAX, || {
+            format!("Only the first {ATTRIBUTES_MAX} attributes in alphabetical order are compared. Narrow the query.")
+        });
         let (scope, origin) = match tag_scope {
             TagScope::Resource => (Scope::Resource, Origin::Resource),
             _ => (Scope::Span, Origin::Span),

@@ -54,3 +54,13 @@ fn ids_and_long_texts_are_left_out() {
     let fields = counts.into_fields(10);
     assert_eq!(fields.iter().map(|field| field.name.as_str()).collect::<Vec<_>>(), ["pod"]);
 }
+
+#[test]
+fn fields_beyond_the_limit_are_declared() {
+    let mut counts = FieldCounts::default();
+    for at in 0..=FIELDS_MAX {
+        assert_eq!(serde_json::to_string(&counts.notes).unwrap(), "{}");
+        counts.add(0, Origin::Line, &at.to_string(), "x", None);
+    }
+    assert_eq!(serde_json::to_value(&counts.notes).unwrap()["truncated"], true);
+}
