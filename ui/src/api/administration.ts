@@ -1,6 +1,6 @@
 // Calls of the Server page: agents, slow queries, the cluster, the configuration and the metrics of the process.
 
-import { getJson, getText } from './client'
+import { getJson, getList, getText } from './client'
 
 const API = 'trefoil/api/v1/'
 
@@ -37,7 +37,7 @@ export interface SlowQuery {
 }
 
 export const fetchSlowQueries = async (signal?: AbortSignal): Promise<SlowQuery[]> =>
-  (await getJson<{ queries: SlowQuery[] }>(`${API}slow-queries`, {}, { signal })).queries
+  (await getList<{ queries: SlowQuery[] }>(`${API}slow-queries`, {}, signal)).queries
 
 export interface Member {
   id: string

@@ -155,6 +155,13 @@ export async function getJson<T>(path: string, params?: Params, options?: Reques
   return (await (await send(path, params, options)).json()) as T
 }
 
+/** Like `getJson`, for an answer whose `notes` say what a limit has left out. The page shows them until `signal` is aborted. */
+export async function getList<T>(path: string, params: Params, signal: AbortSignal | undefined): Promise<T> {
+  const answer = await getJson<T & { notes?: string[] }>(path, params, { signal })
+  incomplete.addNotes(answer.notes ?? [], signal)
+  return answer
+}
+
 export async function getText(path: string, params?: Params, options?: RequestOptions): Promise<string> {
   return (await send(path, params, options)).text()
 }

@@ -67,8 +67,11 @@ export async function fetchMetricLabelValues(
   return (await getJson<Answer<string[]>>(path, params, { signal })).data
 }
 
+/** Most series that `fetchMetricSeries` returns. */
+export const LISTED_SERIES_MAX = 1000
+
 export async function fetchMetricSeries(match: string, range: TimeRange, signal?: AbortSignal): Promise<Labels[]> {
-  const params = { ...rangeParams(range), 'match[]': match, limit: 1000 }
+  const params = { ...rangeParams(range), 'match[]': match, limit: LISTED_SERIES_MAX }
   return (await getJson<Answer<Labels[]>>(`${API}series`, params, { signal })).data
 }
 

@@ -1,7 +1,7 @@
 // Calls of the server's own API.
 
 import type { TimeRange } from '../state/time'
-import { getJson, send } from './client'
+import { getJson, getList, send } from './client'
 
 const API = 'trefoil/api/v1/'
 
@@ -152,7 +152,7 @@ export function fetchFieldValues(
     vs_start: second && nanoseconds(second.range.startMs),
     vs_end: second && nanoseconds(second.range.endMs),
   }
-  return getJson<FieldsAnswer>(`${API}fields`, params, { signal })
+  return getList<FieldsAnswer>(`${API}fields`, params, signal)
 }
 
 /** A service that began to run a version. */
@@ -166,10 +166,21 @@ export interface Deployment {
   text: string
 }
 
-/** Deployments in a range, oldest first. */
-export async function fetchDeployments({ startMs, endMs }: TimeRange, signal?: AbortSignal): Promise<Deployment[]> {
-  const params = { start: nanoseconds(startMs), end: nanoseconds(endMs) }
-  return (await getJson<{ deployments: Deployment[] }>(`${API}deployments`, params, { signal })).deployments
+export interface DeploymentList {
+  /** Oldest first. */
+  deployments: Deployment[]
+  /** What a limit has left out. */
+  notes?: string[]
+}
+
+/** Deployments of a service in a range, or those of all services if `service` is empty. */
+export function fetchDeployments(
+  { startMs, endMs }: TimeRange,
+  service: string,
+  signal?: AbortSignal,
+): Promise<DeploymentList> {
+  const params = { start: nanoseconds(startMs), end: nanoseconds(endMs), service: service || undefined }
+  return getJson<DeploymentList>(`${API}deployments`, params, { signal })
 }
 
 export interface ServiceCalls {
@@ -178,14 +189,20 @@ export interface ServiceCalls {
   requestsPerSecond: number
   failuresPerSecond: number
   connectionType: string
-  p95Seconds: number
+  /** Only in the calls of one service. */
+  p95Seconds?: number
 }
 
-/** Requests between services, as the server counted them in their spans. */
-export const fetchServiceCalls = async (
+/** Requests from and to a service. If `service` is empty, those between all services, without the costly durations. */
+export async function fetchServiceCalls(
   { startMs, endMs }: TimeRange,
+  service: string,
   signal?: AbortSignal,
-): Promise<ServiceCalls[]> => {
-  const params = { start: nanoseconds(startMs), end: nanoseconds(endMs) }
-  return (await getJson<{ calls: ServiceCalls[] }>(`${API}service-map`, params, { signal })).calls
+): Promise<ServiceCalls[]> {
+  const params = {
+    start: nanoseconds(startMs),
+    end: nanoseconds(endMs),
+    ...(service ? { service } : { durations: 'false' }),
+  }
+  return (await getList<{ calls: ServiceCalls[] }>(`${API}service-map`, params, signal)).calls
 }

@@ -30,14 +30,12 @@
   }
 
   const shown = $derived(range ?? route.range)
-  const deployed = $derived(
-    service ? deployments.in(shown).filter((one) => one.service === service) : deployments.shownIn(shown),
-  )
+  const deployed = $derived(service ? deployments.in(shown, service) : deployments.shownIn(shown))
   const marked = $derived([
     ...deployed.map((one) => ({ ms: one.timeMs, text: deploymentText(one) })),
     ...(events ?? []),
   ])
-  $effect(() => deployments.load(shown))
+  $effect(() => deployments.load(shown, service))
 
   $effect(() => {
     void settings.paint

@@ -6,6 +6,7 @@
   import { href, route } from '../state/route.svelte'
   import { agoText } from '../state/time'
   import { fullCount } from '../state/units'
+  import CutNote from './CutNote.svelte'
   import DataSection from './DataSection.svelte'
   import { filters, serviceUrl } from './serviceLinks'
 
@@ -55,4 +56,5 @@
       {/each}
     </tbody>
   </table>
+  <CutNote max={SHOWN_MAX} total={groups.length} what="unresolved errors" />
 </DataSection>

@@ -2,6 +2,7 @@
 <script lang="ts">
   import type { FieldsAnswer, FieldValues } from '../api/server'
   import { fullCount, percentText } from '../state/units'
+  import CutNote from './CutNote.svelte'
 
   interface Props {
     answer: FieldsAnswer
@@ -71,6 +72,7 @@
           <span class="number dim">{percentText(share(second, answer.rows[1]))}</span>
         </div>
       {/each}
+      {#if !scattered}<CutNote max={VALUES_MAX} total={field.distinct} what="values" />{/if}
     </section>
   {:else}
     <p class="dim">

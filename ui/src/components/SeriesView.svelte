@@ -16,6 +16,7 @@
   import { fullCount, percentText } from '../state/units'
   import Chart from './Chart.svelte'
   import { isDashed, seriesColour, type ChartMark, type ChartSeries } from './chartOptions'
+  import CutNote from './CutNote.svelte'
   import SaveMenu from './SaveMenu.svelte'
 
   interface Props {
@@ -172,6 +173,7 @@
         {/each}
       </tbody>
     </table>
+    <CutNote max={ROWS_MAX} total={sorted.length} what="series" hint="Sort the table to see others." />
   </div>
 </div>
 

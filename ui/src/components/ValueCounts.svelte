@@ -9,6 +9,7 @@
 <script lang="ts">
   import { query as ask } from '../api/query.svelte'
   import { fullCount, percentText, shortCount } from '../state/units'
+  import CutNote from './CutNote.svelte'
 
   interface Props {
     /** Returns values, the most frequent first. */
@@ -18,13 +19,15 @@
   }
   let { load, colour, keep }: Props = $props()
 
+  const SHOWN_MAX = 10
+
   const values = ask((signal) => load(signal))
   const most = $derived(values.data?.[0]?.count ?? 1)
   const sum = $derived(values.data?.reduce((total, one) => total + one.count, 0) ?? 1)
 </script>
 
 <ul class:waiting={values.loading}>
-  {#each values.data ?? [] as { value, count }, at (at)}
+  {#each values.data?.slice(0, SHOWN_MAX) ?? [] as { value, count }, at (at)}
     <li title="{value || '(not set)'}: {fullCount(count)}, {percentText(count / sum)}">
       <button class="value" onclick={() => keep(value, true)}>
         <span class="fill" style:width="{(100 * count) / most}%" style:background={colour?.(value)}></span>
@@ -51,6 +54,7 @@
     {/if}
   {/each}
 </ul>
+<CutNote max={SHOWN_MAX} total={values.data?.length ?? 0} what="values" />
 
 <style>
   ul {

@@ -12,20 +12,34 @@ import { PEER_ATTRIBUTES, peerCondition } from './serviceLinks'
 /** Parts of the range from which traces are sampled, traces of each part, and spans of each trace. */
 const [PARTS, TRACES, SPANS] = [6, 40, 100]
 
+/** Longest part in seconds if the sample only adds peers to the counted calls. */
+const ADDING_PART_S_MAX = 3600
+
 const SELECTED = ['span:parentID', 'resource.service.name', 'status', 'kind']
 
 interface SearchAnswer {
   traces?: { spanSets?: { spans?: { spanID?: string; durationNanos?: string; attributes?: Attribute[] }[] }[] }[]
 }
 
-/** The spans of traces from all parts of the range. With `name`, only traces in which it takes part. */
-async function sampleTraces(name: string, range: TimeRange, signal: AbortSignal): Promise<SampledSpan[][]> {
+/** The spans of traces from the last `partSMax` seconds of all parts of the range. With `name`, only traces in which it takes part. */
+async function sampleTraces(
+  name: string,
+  range: TimeRange,
+  partSMax: number,
+  signal: AbortSignal,
+): Promise<SampledSpan[][]> {
   const own = name && `{ resource.service.name = ${JSON.stringify(name)} || ${peerCondition(name)} } && `
   const q = `${own}{ } | select(${[...SELECTED, ...PEER_ATTRIBUTES.map((key) => `span.${key}`)].join(', ')})`
   const lengthS = (range.endMs - range.startMs) / 1000 / PARTS
   const parts = Array.from({ length: PARTS }, (_, at) => {
-    const start = range.startMs / 1000 + at * lengthS
-    const params = { q, start: Math.floor(start), end: Math.ceil(start + lengthS), limit: TRACES, spss: SPANS }
+    const end = range.startMs / 1000 + (at + 1) * lengthS
+    const params = {
+      q,
+      start: Math.floor(end - Math.min(lengthS, partSMax)),
+      end: Math.ceil(end),
+      limit: TRACES,
+      spss: SPANS,
+    }
     return getJson<SearchAnswer>('tempo/api/search', params, { signal })
   })
   return (await Promise.all(parts))
@@ -50,7 +64,7 @@ function joined(counted: ServiceCalls[]): Call[] {
     const ends = { from: one.client, to: one.server }
     // `user` stands for clients that send no spans, so the server of such a call is a service.
     const kind = one.client === 'user' ? 'service' : (KINDS[one.connectionType] ?? 'service')
-    const empty: Call = { ...ends, kind, perSecond: 0, failedShare: 0, p95S: one.p95Seconds, isEstimate: false }
+    const empty: Call = { ...ends, kind, perSecond: 0, failedShare: 0, p95S: one.p95Seconds ?? 0, isEstimate: false }
     const call = calls.get(keyOf(ends)) ?? empty
     const failures = call.perSecond * call.failedShare + one.failuresPerSecond
     call.perSecond += one.requestsPerSecond
@@ -69,11 +83,14 @@ export async function fetchCalls(
   const isWanted = ({ from, to }: Call) =>
     from !== to && (scope.service ? from === scope.service || to === scope.service : rates.has(from))
   // An incident file of some services has whole traces, but only these services' part of the service graph.
-  const counted = info.start?.incident?.services.length ? [] : joined(await fetchServiceCalls(scope.range, signal))
+  const counted = info.start?.incident?.services.length
+    ? []
+    : joined(await fetchServiceCalls(scope.range, scope.service, signal))
   const exact = counted.filter((call) => isWanted(call) && call.from !== 'user')
   const isComplete = isCounted(counted, rates)
   if (isComplete && !scope.service) return exact
-  const sampled = callsOf(await sampleTraces(scope.service, scope.range, signal), rates).filter(isWanted)
+  const traces = await sampleTraces(scope.service, scope.range, isComplete ? ADDING_PART_S_MAX : Infinity, signal)
+  const sampled = callsOf(traces, rates).filter(isWanted)
   // Span metrics may name a peer by another attribute, so the second source adds only the kinds of peers that the first lacks.
   const [first, second] = isComplete ? [exact, sampled] : [sampled, exact]
   const keys = new Set(first.map(keyOf))

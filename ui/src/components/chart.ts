@@ -142,6 +142,11 @@ function fillTooltip(tooltip: HTMLElement, plot: uPlot, at: number, options: Cha
     row.textContent = `▼ ${dateTimeText(ms, options.utc)} ${text}`
     return row
   })
+  if (near.length > events.length) {
+    const more = document.createElement('div')
+    more.textContent = `▼ and ${near.length - events.length} more`
+    events.push(more)
+  }
   tooltip.replaceChildren(title, ...events, ...elements)
   if (rows.length > shown.length && !options.stacked) {
     tooltip.append(`and ${rows.length - shown.length} more`)

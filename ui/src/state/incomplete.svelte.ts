@@ -20,6 +20,14 @@ class Incomplete {
     this.#update()
   }
 
+  /** Like `add`, for whole sentences. */
+  addNotes(notes: string[], signal?: AbortSignal): void {
+    this.add(
+      notes.map((note) => note.replace(/\.$/, '')),
+      signal,
+    )
+  }
+
   #remove(signal: AbortSignal): void {
     this.#bySignal.delete(signal)
     setTimeout(() => this.#update(), LINGER_MS)

@@ -5,6 +5,7 @@
   import { query as ask } from '../../api/query.svelte'
   import { fetchManagedAlerts } from '../../api/routing'
   import { session } from '../../api/session.svelte'
+  import CutNote from '../../components/CutNote.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import { route } from '../../state/route.svelte'
@@ -67,6 +68,7 @@
         </p>
       </div>
     {/each}
+    <CutNote max={SHOWN_MAX} total={alerts.length} what="alerts" />
   </form>
 {/if}
 

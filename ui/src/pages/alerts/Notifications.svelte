@@ -70,6 +70,9 @@
       </li>
     {:else}<li class="dim none">No notifications in the last 30 days.</li>{/each}
   </ul>
+  {#if answer.data.length >= LIMIT}<p class="dim">
+      Only the newest {LIMIT} notifications are shown. Filter by labels to find older ones.
+    </p>{/if}
 {/if}
 
 <style>

@@ -148,6 +148,10 @@
         <a href={href('alerts', { view: 'notifications', receiver: name })}>
           Last notified {agoText(Date.parse(last.time), Date.now())}{last.error ? ', without success' : ''}
         </a>
+      {:else if (history.data?.length ?? 0) >= HISTORY_LENGTH}
+        <a href={href('alerts', { view: 'notifications', receiver: name })}>
+          Not among the last {HISTORY_LENGTH} notifications
+        </a>
       {/if}
       {#if typeof result === 'string'}<p class="level-error" role="alert">{result}</p>{/if}
     </li>

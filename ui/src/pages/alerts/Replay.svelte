@@ -5,6 +5,7 @@
   import { replay, type PastAlert } from '../../api/noise'
   import { query as ask } from '../../api/query.svelte'
   import { session } from '../../api/session.svelte'
+  import CutNote from '../../components/CutNote.svelte'
   import Dialog from '../../components/Dialog.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import { notice } from '../../state/notice.svelte'
@@ -158,6 +159,7 @@
             {/each}
           </tbody>
         </table>
+        <CutNote max={SHOWN_MAX} total={before.alerts.length} what="alerts" hint="They are the newest." />
       </div>
     {/if}
     {#if fault}<p class="level-error" role="alert">{fault}</p>{/if}

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { fetchManagedAlerts, type ManagedAlert, type Routing } from '../../api/routing'
   import { query as ask } from '../../api/query.svelte'
+  import CutNote from '../../components/CutNote.svelte'
   import Icon from '../../components/Icon.svelte'
   import Menu from '../../components/Menu.svelte'
   import { go, route } from '../../state/route.svelte'
@@ -63,6 +64,7 @@
             {labelsText(one.labels)}
           </button>
         {/each}
+        <CutNote max={OFFERED_MAX} total={alerts.data?.length ?? 0} what="alerts" />
       {/snippet}
     </Menu>
   {/if}

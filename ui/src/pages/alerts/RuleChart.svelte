@@ -5,6 +5,7 @@
   import { seriesNames } from '../../api/series'
   import Chart from '../../components/Chart.svelte'
   import { isDashed, seriesColour } from '../../components/chartOptions'
+  import CutNote from '../../components/CutNote.svelte'
   import { isSpanMetric, withFixedWindow } from '../../language/alertQuery'
   import { unitOf } from '../../language/promql'
   import { query as ask } from '../../api/query.svelte'
@@ -54,6 +55,7 @@
     />
   {/if}
 </div>
+<CutNote max={SERIES_MAX} total={answer.data?.series.length ?? 0} what="series" />
 {#if stepS > 60}<small class="dim">
     Each point is the {isLowerBound ? 'min' : 'max'} of {secondsText(stepS)}.
   </small>{/if}

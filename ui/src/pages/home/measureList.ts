@@ -53,11 +53,10 @@ const TELLING =
   /cpu|mem(ory)?_|disk|load|utili[sz]ation|usage|saturation|busy|percent|ratio|queue|backlog|pending|lag|temperature/i
 const NOT_TELLING =
   /_(total|sum|count|bucket|created|info|max|min|limit|limits|size|capacity|threshold|timestamp(_seconds)?)$|^(node|container|kube|machine|go|process|traces|trefoil|prometheus|scrape|ALERTS)_/
-const GUESSED_MAX = 8
 
-/** The measures that a tenant with these metrics has. */
-export function measuresOf(names: Set<string>): Measure[] {
+/** The measures that a tenant with these metrics has: well-known ones, and those that are guessed from their names. */
+export function measuresOf(names: Set<string>): { known: Measure[]; guessed: Measure[] } {
   const known = KNOWN.filter((measure) => measure.needs.every((name) => names.has(name)))
-  const guessed = [...names].filter((name) => TELLING.test(name) && !NOT_TELLING.test(name)).slice(0, GUESSED_MAX)
-  return [...known, ...guessed.map((name) => ({ title: name, needs: [name], query: name }))]
+  const guessed = [...names].filter((name) => TELLING.test(name) && !NOT_TELLING.test(name))
+  return { known, guessed: guessed.map((name) => ({ title: name, needs: [name], query: name })) }
 }

@@ -18,8 +18,17 @@ export interface Reading {
   series: number
 }
 
-/** Series of a measure that are read. Of more, those with the highest values count. */
+export interface Readings {
+  readings: Reading[]
+  /** Says which measures were left out; empty if none was. */
+  note: string
+}
+
+/** Series of a measure that are fetched. For more, the server computes the median and the count. */
 const SERIES_MAX = 500
+const GUESSED_MAX = 8
+/** Time before the end of the range in which a metric must have samples. */
+const LOOKBACK_MS = 300_000
 
 async function read({ title, query, isShare }: Measure, atMs: number, signal: AbortSignal): Promise<Reading[]> {
   const found = await fetchValues(`topk(${SERIES_MAX}, ${query})`, atMs, { signal })
@@ -27,13 +36,25 @@ async function read({ title, query, isShare }: Measure, atMs: number, signal: Ab
   const [top] = values
   if (!top) return []
   const who = seriesNames(values.map((one) => one.labels))[0] ?? ''
-  const median = values[Math.floor(values.length / 2)]?.value ?? 0
+  const ofAll = async (text: string) => (await fetchValues(text, atMs, { signal }))[0]?.value ?? 0
+  const finite = `(${query}) > -Inf < Inf`
+  const [median, series] =
+    found.length < SERIES_MAX
+      ? [values[Math.floor(values.length / 2)]?.value ?? 0, values.length]
+      : await Promise.all([ofAll(`quantile(0.5, ${finite})`), ofAll(`count(${finite})`)])
   const format = isShare ? percentText : shortCount
-  return [{ title, query, format, who, highest: top.value, median, series: values.length }]
+  return [{ title, query, format, who, highest: top.value, median, series }]
 }
 
 /** Readings of all measures at the end of a range. */
-export async function fetchReadings(range: TimeRange, signal: AbortSignal): Promise<Reading[]> {
-  const names = new Set(await fetchMetricLabelValues('__name__', range, undefined, signal))
-  return (await Promise.all(measuresOf(names).map((measure) => read(measure, range.endMs, signal)))).flat()
+export async function fetchReadings({ endMs }: TimeRange, signal: AbortSignal): Promise<Readings> {
+  const names = await fetchMetricLabelValues('__name__', { startMs: endMs - LOOKBACK_MS, endMs }, undefined, signal)
+  const { known, guessed } = measuresOf(new Set(names))
+  const measures = [...known, ...guessed.slice(0, GUESSED_MAX)]
+  const readings = (await Promise.all(measures.map((measure) => read(measure, endMs, signal)))).flat()
+  const more = guessed.length - GUESSED_MAX
+  return {
+    readings,
+    note: more > 0 ? `Metrics that look like resource usage but are not shown: ${more}. The Metrics page has all.` : '',
+  }
 }

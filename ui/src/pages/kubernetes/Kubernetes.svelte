@@ -2,6 +2,7 @@
 <script lang="ts">
   import { fetchMetricLabelValues, fetchValues } from '../../api/prometheus'
   import { query as ask } from '../../api/query.svelte'
+  import CutNote from '../../components/CutNote.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import { go, href, route } from '../../state/route.svelte'
@@ -128,6 +129,7 @@
             <a href={href('metrics', { q: name + podSelector })}>{name}</a>
           {/each}
         </div>
+        <CutNote max={METRICS_MAX} total={ownMetrics.length} what="metrics" />
       </section>
     {/if}
   {/if}

@@ -1,5 +1,6 @@
 <!-- The unhealthy objects of a scope with their onset, and the pods that take from their neighbours. -->
 <script lang="ts">
+  import CutNote from '../../components/CutNote.svelte'
   import { route } from '../../state/route.svelte'
   import { agoText, dateTimeText } from '../../state/time'
   import { percentText } from '../../state/units'
@@ -49,6 +50,7 @@
             {#if one.sinceMs !== undefined}
               for {one.isOlder ? 'more than ' : ''}{lengthText(one.sinceMs)}
               {#if !one.isOlder}<span class="dim">since about {dateTimeText(one.sinceMs, route.utc)}</span>{/if}
+            {:else}<span class="dim">too many to look up the onset</span>
             {/if}
           </td>
         </tr>
@@ -71,5 +73,6 @@
         {resource === 'cpu' ? 'CPU' : 'memory'}.
       </p>
     {/each}
+    <CutNote max={SHOWN} total={neighbours.length} what="noisy neighbours" hint="Choose a node to see its own." />
   </section>
 {/if}

@@ -33,6 +33,7 @@
       { signal },
     )
   })
+  const count = $derived(answer.data?.series.length ?? 0)
   const names = $derived(seriesNames(answer.data?.series.map((one) => one.labels) ?? []))
 
   /** Cards run their query when they are scrolled into view. */
@@ -70,7 +71,11 @@
       <p class="dim">No samples in this range.</p>
     {/if}
   </div>
-  <p class="dim cut">{[kind === 'unknown' ? '' : kind, help].filter(Boolean).join(' · ')}</p>
+  <p class="dim cut">
+    {[count > SERIES_MAX && `${SERIES_MAX} of ${count} series`, kind === 'unknown' ? '' : kind, help]
+      .filter(Boolean)
+      .join(' · ')}
+  </p>
 </a>
 
 <style>

@@ -1,6 +1,6 @@
 <!-- Metrics by name or description, and the labels of the present one. -->
 <script lang="ts">
-  import { fetchMetricSeries, type MetricMetadata } from '../../api/prometheus'
+  import { fetchMetricSeries, LISTED_SERIES_MAX, type MetricMetadata } from '../../api/prometheus'
   import { metricKind, type MetricKind } from '../../language/promql'
   import { query as ask } from '../../api/query.svelte'
   import { route } from '../../state/route.svelte'
@@ -58,6 +58,9 @@
           <span class="cut">{name}</span><span class="dim">{count}</span>
         </button>
       {/each}
+      {#if series.data?.length === LISTED_SERIES_MAX}<p class="dim">
+          Counted in the first {LISTED_SERIES_MAX} series.
+        </p>{/if}
     </section>
   {/if}
   <section>

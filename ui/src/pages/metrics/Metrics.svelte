@@ -17,6 +17,7 @@
   import { session } from '../../api/session.svelte'
   import AddToDashboard from '../../components/AddToDashboard.svelte'
   import AlertWhen from '../../components/AlertWhen.svelte'
+  import CutNote from '../../components/CutNote.svelte'
   import Editor from '../../components/Editor.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import ExplainSteps from '../../components/ExplainSteps.svelte'
@@ -304,10 +305,11 @@
         {/if}
       </div>
     {:else}
+      {@const cards = (names.data ?? []).filter(
+        (name) => !/_(sum|count)$/.test(name) && name.toLowerCase().includes(wanted.toLowerCase()),
+      )}
       <div class="cards">
-        {#each (names.data ?? [])
-          .filter((name) => !/_(sum|count)$/.test(name) && name.toLowerCase().includes(wanted.toLowerCase()))
-          .slice(0, CARDS_MAX) as name (name)}
+        {#each cards.slice(0, CARDS_MAX) as name (name)}
           {@const info = metadata.data?.[name]?.[0] ?? metadata.data?.[name.replace(/_bucket$/, '')]?.[0]}
           <MetricCard {name} kind={metricKind(name, info?.type)} help={info?.help ?? ''} selector="" />
         {:else}
@@ -315,6 +317,7 @@
               No metrics in this range. Send metrics with Prometheus remote write or OpenTelemetry.
             </p>{/if}
         {/each}
+        <CutNote max={CARDS_MAX} total={cards.length} what="metrics" hint="Use the search to find the others." />
       </div>
     {/if}
   </section>

@@ -14,8 +14,8 @@
 
   const SHOWN_MAX = 20
 
-  const deployments = ask((signal) => fetchDeployments(scope.range, signal))
-  const own = $derived((deployments.data ?? []).filter(({ service }) => service === scope.service).reverse())
+  const deployments = ask((signal) => fetchDeployments(scope.range, scope.service, signal))
+  const own = $derived(deployments.data?.deployments.toReversed() ?? [])
   const pods = ask((signal) => fetchPods(scope, signal))
   const slos = ask((signal) => fetchSlos(scope, signal))
 
@@ -27,7 +27,12 @@
   title="Deployments"
   query={deployments}
   empty={own.length === 0 && 'No deployment in this range.'}
-  note={cutText(own.length)}
+  note={[
+    own.length > SHOWN_MAX && `The newest ${SHOWN_MAX} of ${own.length} are shown.`,
+    ...(deployments.data?.notes ?? []),
+  ]
+    .filter(Boolean)
+    .join(' ')}
 >
   <table class="data">
     <thead><tr><th>Time</th><th>Version</th></tr></thead>

@@ -1,22 +1,30 @@
 <!-- The routes of a service over the range. A name selects its route for the charts, and a figure opens its traces. -->
 <script lang="ts">
-  import type { Query } from '../../api/query.svelte'
+  import { query as ask, type Query } from '../../api/query.svelte'
   import DataSection from '../../components/DataSection.svelte'
+  import ErrorBox from '../../components/ErrorBox.svelte'
   import { orDash, perSecondText } from '../../components/figures'
   import { requestsUrl } from '../../components/serviceLinks'
   import { hrefHere, route } from '../../state/route.svelte'
   import { percentText, secondsText } from '../../state/units'
-  import { QUANTILES, type Requests } from './requests'
+  import { fetchRouteLatencies, QUANTILES, type Requests } from './requests'
 
   let { requests }: { requests: Query<Requests> } = $props()
 
   const SHOWN_MAX = 50
 
   const { routes = [], family, hasSpans, scope } = $derived<Partial<Requests>>(requests.data ?? {})
+  const latencies = ask((signal) =>
+    requests.data?.routes.length ? fetchRouteLatencies(requests.data, signal) : undefined,
+  )
   const note = $derived(
     [
       family ? `From the metric ${family.counter}.` : 'From spans.',
       family && hasSpans && 'The metric does not count spans that arrived late.',
+      family &&
+        hasSpans &&
+        routes.some(({ name }) => !name) &&
+        'Span metrics count requests without their route while they are at their limit, so other routes may lack requests and failures.',
       'The figures cover the whole range, and percentiles are estimated from histograms.',
       routes.length > SHOWN_MAX && `The busiest ${SHOWN_MAX} of ${routes.length} routes are shown.`,
     ]
@@ -47,16 +55,21 @@
       </tr>
     </thead>
     <tbody>
-      {#each routes.slice(0, SHOWN_MAX) as { name, perSecond, failedShare, latencies }, row (row)}
+      {#each routes.slice(0, SHOWN_MAX) as { name, perSecond, failedShare }, row (row)}
         <tr class:chosen={name && name === route.get('route')}>
           <td class="long cut" title={name}>
             {#if name}<a href={hrefHere({ route: name })}><b>{name}</b></a>{:else}Without a route{/if}
           </td>
           <td class="number">{@render figure(perSecondText(perSecond), name, '')}</td>
           <td class="number">{@render figure(percentText(failedShare), name, 'status = error')}</td>
-          {#each latencies as seconds, at (at)}
+          {#each QUANTILES as p, at (p)}
+            {@const seconds = latencies.data?.get(name)?.[at]}
             <td class="number" class:optional={at !== 1}>
-              {@render figure(orDash(seconds, secondsText), name, `duration > ${(0.8 * (seconds || 0)).toFixed(4)}s`)}
+              {@render figure(
+                latencies.loading && !latencies.data ? '…' : orDash(seconds, secondsText),
+                name,
+                `duration > ${(0.8 * (seconds || 0)).toFixed(4)}s`,
+              )}
             </td>
           {/each}
         </tr>
@@ -64,6 +77,7 @@
     </tbody>
   </table>
 </DataSection>
+{#if latencies.error}<ErrorBox error={latencies.error} retry={() => latencies.again()} />{/if}
 
 <style>
   .chosen {

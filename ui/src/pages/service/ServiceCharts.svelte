@@ -9,13 +9,16 @@
   import { logsQuery } from '../../components/serviceLinks'
   import { niceStep } from '../../state/time'
   import { percentText, secondsText } from '../../state/units'
-  import { fetchRequestSeries, QUANTILES, type Requests } from './requests'
+  import { fetchLatencySeries, fetchRateSeries, QUANTILES, type Requests } from './requests'
 
   let { requests, routeName }: { requests: Requests; routeName: string } = $props()
 
   const { service, range } = $derived(requests.scope)
   const series = ask((signal) =>
-    requests.routes.length > 0 ? fetchRequestSeries(requests, routeName, signal) : undefined,
+    requests.routes.length > 0 ? fetchRateSeries(requests, routeName, signal) : undefined,
+  )
+  const latencies = ask((signal) =>
+    requests.routes.length > 0 ? fetchLatencySeries(requests, routeName, signal) : undefined,
   )
   const logs = ask((signal) => {
     const stepS = niceStep(range, 60)
@@ -47,20 +50,21 @@
 {/snippet}
 
 {#if series.error}<ErrorBox error={series.error} retry={() => series.again()} />{/if}
+{#if latencies.error}<ErrorBox error={latencies.error} retry={() => latencies.again()} />{/if}
 {#if logs.error}<ErrorBox error={logs.error} retry={() => logs.again()} />{/if}
 <div class="charts">
   {#if series.data}
-    {@const { times, perSecond, failedShare, latencies } = series.data}
+    {@const { times, perSecond, failedShare } = series.data}
     {@const quantiles = QUANTILES.map((p, at) => ({
       name: `p${p * 100}`,
       colour: seriesColour(at),
-      values: latencies[at] ?? [],
+      values: times.map((time, step) => (perSecond[step] ? (latencies.data?.get(time)?.[at] ?? null) : null)),
     }))}
     {@const rate = { name: 'Requests', colour: '--bar-info', values: perSecond, fill: 0.12 }}
     {@const failed = { name: 'Failed', colour: '--bar-error', values: failedShare, fill: 0.12 }}
     {@render panel('Requests', times, [rate], perSecondText)}
     {@render panel('Failed requests', times, [failed], percentText)}
-    {@render panel('Latency', times, quantiles, secondsText)}
+    {@render panel(latencies.data || latencies.error ? 'Latency' : 'Latency (loading…)', times, quantiles, secondsText)}
   {/if}
   {#if logs.data && levels.length > 0 && !routeName}
     {@render panel('Log lines', logs.data.frame.times, levels, perSecondText)}

@@ -7,6 +7,7 @@ import { fetchValues } from '../../api/prometheus'
 import { fetchSpanValues, fetchTagValues } from '../../api/tempo'
 import { logsQuery, spansQuery } from '../../components/serviceLinks'
 import { escapedRegex, quoted } from '../../language/tokens'
+import { incomplete } from '../../state/incomplete.svelte'
 import type { TimeRange } from '../../state/time'
 import { lengthS, valueOf, type Requests } from './requests'
 
@@ -86,7 +87,10 @@ export async function fetchPods({ service, range, namespace }: Scope, signal: Ab
   const names = [...new Set(named.flatMap((name) => name || []))]
   // Kubernetes makes the suffixes of pods without vowels, so those of `cart-admin` do not match `cart`.
   const ofWorkload = `${escapedRegex(service)}-([0-9]+|([b-df-hj-np-tv-z0-9]{6,10}-)?[b-df-hj-np-tv-z0-9]{5})`
-  const pattern = [ofWorkload, ...names.slice(0, POD_NAMES_MAX).map(escapedRegex)].join('|')
+  const others = names.filter((name) => !new RegExp(`^${ofWorkload}$`).test(name))
+  if (others.length > POD_NAMES_MAX)
+    incomplete.add([`only ${POD_NAMES_MAX} of the pods that spans and logs name were looked up`], signal)
+  const pattern = [ofWorkload, ...others.slice(0, POD_NAMES_MAX).map(escapedRegex)].join('|')
   const of = `pod=~${quoted(pattern)}${namespace && `, namespace=${quoted(namespace)}`}`
   const byPod = (query: string) =>
     fetchValues(`sum by (namespace, pod) (max by (namespace, pod, container) (${query}))`, range.endMs, { signal })

@@ -9,6 +9,7 @@ import { fetchSpanSeries, fetchSpanValues } from '../../api/tempo'
 import { REQUESTS, spansQuery } from '../../components/serviceLinks'
 import { escapedRegex, quoted } from '../../language/tokens'
 import { niceStep, type TimeRange } from '../../state/time'
+import { quantileOf } from './buckets'
 
 export const QUANTILES = [0.5, 0.95, 0.99]
 
@@ -71,8 +72,6 @@ export interface Route {
   name: string
   perSecond: number
   failedShare: number
-  /** Seconds, in the order of QUANTILES. */
-  latencies: (number | undefined)[]
 }
 
 export interface Requests {
@@ -91,41 +90,56 @@ export const lengthS = ({ startMs, endMs }: TimeRange): number => Math.ceil((end
 export const valueOf = (values: InstantValue[], labels: Record<string, string>): number | undefined =>
   values.find((one) => Object.entries(labels).every(([name, value]) => (one.labels[name] ?? '') === value))?.value
 
-function routesOf(label: string, [all = [], failed = [], latencies = []]: InstantValue[][]): Route[] {
+function routesOf(label: string, [all = [], failed = []]: InstantValue[][]): Route[] {
   return all
     .filter(({ value }) => value > 0)
     .map(({ labels: { [label]: name = '' }, value }) => ({
       name,
       perSecond: value,
       failedShare: (valueOf(failed, { [label]: name }) ?? 0) / value,
-      latencies: QUANTILES.map((p) => valueOf(latencies, { [label]: name, p: String(p) })),
     }))
     .sort((a, b) => b.perSecond - a.perSecond)
 }
 
-/** TraceQL for the rate of all requests, that of failed ones, and the quantiles with the label `p`. */
-const spanQueries = (service: string, condition: string, by: string) => [
-  `${spansQuery(service, REQUESTS, condition)} | rate()${by}`,
-  `${spansQuery(service, REQUESTS, condition, 'status = error')} | rate()${by}`,
-  `${spansQuery(service, REQUESTS, condition)} | quantile_over_time(duration, ${QUANTILES.join(', ')})${by}`,
-]
+interface Queries {
+  /** The rate of all requests, and that of failed ones. */
+  rates: string[]
+  /** Reads many times more than the rates, so it is loaded apart from them. */
+  latency: string
+}
 
-/** The same three in PromQL. */
-function metricQueries(family: Family, service: string, condition: string, by: string, windowS: number): string[] {
+/** TraceQL. The quantiles have the label `p`. */
+const spanQueries = (service: string, condition: string, by: string): Queries => ({
+  rates: [
+    `${spansQuery(service, REQUESTS, condition)} | rate()${by}`,
+    `${spansQuery(service, REQUESTS, condition, 'status = error')} | rate()${by}`,
+  ],
+  latency: `${spansQuery(service, REQUESTS, condition)} | quantile_over_time(duration, ${QUANTILES.join(', ')})${by}`,
+})
+
+/** PromQL. The latency is given as buckets with the label `le`. */
+function metricQueries(family: Family, service: string, condition: string, by: string, windowS: number): Queries {
   const rate = (metric: string, more = '') =>
-    `rate(${metric}{${[family.selector(service), condition, more].filter(Boolean).join(', ')}}[${windowS}s])`
-  const quantile = (p: number) =>
-    `label_replace(histogram_quantile(${p}, sum by (le, ${by}) (${rate(family.buckets)})), "p", "${p}", "", "")`
-  return [
-    `sum by (${by}) (${rate(family.counter)})`,
-    `sum by (${by}) (${family.failed.map((failed) => rate(family.counter, failed)).join(' or ')})`,
-    QUANTILES.map(quantile).join(' or '),
-  ]
+    `rate(${metric}{${[family.selector(service), condition, more].filter(Boolean).join(', ')}}[${Math.max(WINDOW_S_MIN, windowS)}s])`
+  return {
+    rates: [
+      `sum by (${by}) (${rate(family.counter)})`,
+      `sum by (${by}) (${family.failed.map((failed) => rate(family.counter, failed)).join(' or ')})`,
+    ],
+    latency: `sum by (le, ${by}) (${rate(family.buckets)})`,
+  }
+}
+
+/** Seconds in the order of QUANTILES, from the result of a query for the latency of one route at one time. */
+function latenciesOf(values: InstantValue[], family: Family | undefined): (number | undefined)[] {
+  if (!family) return QUANTILES.map((p) => values.find(({ labels }) => Number(labels.p) === p)?.value)
+  const buckets = values.map(({ labels, value }) => ({ le: labels.le ?? '', count: value }))
+  return QUANTILES.map((p) => quantileOf(p, buckets))
 }
 
 async function fetchSpanRoutes({ service, range }: Scope, signal: AbortSignal): Promise<Route[]> {
   if (!server.start?.newestNs.traces || range.endMs - range.startMs > SPANS_RANGE_MS_MAX) return []
-  const queries = spanQueries(service, '', ' by (name)')
+  const queries = spanQueries(service, '', ' by (name)').rates
   const [counted] = await fetchValues(`sum(increase(${SPAN_METRICS.counter}[${lengthS(range)}s]))`, range.endMs, {
     signal,
   })
@@ -145,7 +159,7 @@ export async function fetchRequests(scope: Scope, signal: AbortSignal): Promise<
   })
   if (routes.length > 0) return { scope, family: undefined, hasSpans: true, routes }
   for (const family of FAMILIES) {
-    const queries = metricQueries(family, service, '', family.route, Math.max(WINDOW_S_MIN, lengthS(range)))
+    const queries = metricQueries(family, service, '', family.route, lengthS(range)).rates
     const values = await Promise.all(queries.map((query) => fetchValues(query, range.endMs, { signal })))
     const counted = routesOf(family.route, values)
     if (counted.length > 0) return { scope, family, hasSpans: family === SPAN_METRICS, routes: counted }
@@ -154,39 +168,63 @@ export async function fetchRequests(scope: Scope, signal: AbortSignal): Promise<
   return { scope, family: undefined, hasSpans: false, routes: [] }
 }
 
-export interface RequestSeries {
+/** The latencies of each route over the range, in seconds and in the order of QUANTILES. */
+export async function fetchRouteLatencies(
+  { scope: { service, range }, family }: Requests,
+  signal: AbortSignal,
+): Promise<Map<string, (number | undefined)[]>> {
+  const values = await (family
+    ? fetchValues(metricQueries(family, service, '', family.route, lengthS(range)).latency, range.endMs, { signal })
+    : fetchSpanValues(spanQueries(service, '', ' by (name)').latency, range, { signal }))
+  const routes = new Map<string, InstantValue[]>()
+  for (const one of values) {
+    const name = one.labels[family?.route ?? 'name'] ?? ''
+    routes.set(name, [...(routes.get(name) ?? []), one])
+  }
+  return new Map([...routes].map(([name, own]) => [name, latenciesOf(own, family)]))
+}
+
+/** The queries of the charts, of one route or, if `route` is empty, of all. */
+function chartQueries({ scope: { service, range }, family }: Requests, route: string): Queries {
+  return family
+    ? metricQueries(family, service, route && `${family.route}=${quoted(route)}`, '', niceStep(range, POINTS))
+    : spanQueries(service, route && `name = ${JSON.stringify(route)}`, '')
+}
+
+const fetchFrame = ({ scope: { range }, family }: Requests, query: string, signal: AbortSignal): Promise<Frame> =>
+  (family ? fetchSeries : fetchSpanSeries)(query, range, niceStep(range, POINTS), { signal })
+
+export interface RateSeries {
   /** Unix seconds. */
   times: number[]
   perSecond: (number | null)[]
   failedShare: (number | null)[]
-  /** Seconds, in the order of QUANTILES. */
-  latencies: (number | null)[][]
 }
 
-/** The figures over time, of one route or, if `route` is empty, of all. */
-export async function fetchRequestSeries(
-  { scope: { service, range }, family }: Requests,
+/** The rates over time, of one route or, if `route` is empty, of all. */
+export async function fetchRateSeries(requests: Requests, route: string, signal: AbortSignal): Promise<RateSeries> {
+  const { range } = requests.scope
+  const [all, failed] = await Promise.all(
+    chartQueries(requests, route).rates.map((query) => fetchFrame(requests, query, signal)),
+  )
+  // The range covers its first and last step only in part, so their rates would be too low.
+  const isWhole = (time: number) =>
+    (time - niceStep(range, POINTS)) * 1000 >= range.startMs && time * 1000 <= range.endMs
+  const times = all?.times.filter(isWhole) ?? []
+  const aligned = (frame: Frame | undefined) =>
+    times.map((time) => frame?.series[0]?.values[frame.times.indexOf(time)] ?? null)
+  const [perSecond, failures] = [aligned(all), aligned(failed)]
+  return { times, perSecond, failedShare: perSecond.map((rate, at) => (rate ? (failures[at] ?? 0) / rate : null)) }
+}
+
+/** The latencies by Unix seconds, each in seconds and in the order of QUANTILES. */
+export async function fetchLatencySeries(
+  requests: Requests,
   route: string,
   signal: AbortSignal,
-): Promise<RequestSeries> {
-  const stepS = niceStep(range, POINTS)
-  const queries = family
-    ? metricQueries(family, service, route && `${family.route}=${quoted(route)}`, '', Math.max(WINDOW_S_MIN, stepS))
-    : spanQueries(service, route && `name = ${JSON.stringify(route)}`, '')
-  const fetch = family ? fetchSeries : fetchSpanSeries
-  const [all, failed, latencies] = await Promise.all(queries.map((query) => fetch(query, range, stepS, { signal })))
-  // The range covers its first and last step only in part, so their rates would be too low.
-  const isWhole = (time: number) => (time - stepS) * 1000 >= range.startMs && time * 1000 <= range.endMs
-  const times = all?.times.filter(isWhole) ?? []
-  const aligned = (frame: Frame | undefined, p?: number) => {
-    const series = frame?.series.find(({ labels }) => p === undefined || Number(labels.p) === p)
-    return times.map((time) => series?.values[frame?.times.indexOf(time) ?? -1] ?? null)
-  }
-  const [perSecond, failures] = [aligned(all), aligned(failed)]
-  return {
-    times,
-    perSecond,
-    failedShare: perSecond.map((rate, at) => (rate ? (failures[at] ?? 0) / rate : null)),
-    latencies: QUANTILES.map((p) => aligned(latencies, p).map((value, at) => (perSecond[at] ? value : null))),
-  }
+): Promise<Map<number, (number | undefined)[]>> {
+  const { times, series } = await fetchFrame(requests, chartQueries(requests, route).latency, signal)
+  const valuesAt = (at: number) =>
+    series.flatMap(({ labels, values: { [at]: value = null } }) => (value === null ? [] : [{ labels, value }]))
+  return new Map(times.map((time, at) => [time, latenciesOf(valuesAt(at), requests.family)]))
 }

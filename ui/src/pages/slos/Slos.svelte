@@ -2,7 +2,7 @@
 <script lang="ts">
   import { deleteGroup, fetchRules, saveGroup, WAIT_FOR_CAUSE } from '../../api/alerts'
   import { asApiError } from '../../api/client'
-  import { fetchValues } from '../../api/prometheus'
+  import { fetchMetricLabelValues } from '../../api/prometheus'
   import { query as ask } from '../../api/query.svelte'
   import { ruleNamespace } from '../../api/ruleNamespace'
   import { session } from '../../api/session.svelte'
@@ -14,13 +14,15 @@
 
   /** Namespace of SLOs that are made here. Each is a group of its own. */
   const NAMESPACE = ruleNamespace('web-slos')
-  const SERVICES =
-    'count by (service) (last_over_time(traces_spanmetrics_calls_total{span_kind=~"SPAN_KIND_(SERVER|CONSUMER)"}[1h]))'
+  const REQUESTS = 'traces_spanmetrics_calls_total{span_kind=~"SPAN_KIND_(SERVER|CONSUMER)"}'
+  const HOUR_MS = 3_600_000
 
   const groups = ask((signal) => (void route.nowMs, fetchRules(signal)))
   const slos = $derived(slosOf(groups.data ?? []))
   const states = ask((signal) => fetchStates(slos, signal))
-  const services = ask((signal) => fetchValues(SERVICES, route.nowMs, { signal }))
+  const services = ask((signal) =>
+    fetchMetricLabelValues('service', { startMs: route.nowMs - HOUR_MS, endMs: route.nowMs }, REQUESTS, signal),
+  )
   let service = $state('')
   let target = $state(99.9)
   let latency = $state('')
@@ -46,7 +48,7 @@
       return
     }
     if (same && !confirm(`Replace the SLO of ${name}?`)) return
-    const isUnknown = services.data?.every(({ labels }) => labels.service !== service)
+    const isUnknown = services.data?.every((name) => name !== service)
     if (
       isUnknown &&
       !confirm(`No service named ${service} has answered requests in the last hour. Add the SLO anyway?`)
@@ -79,7 +81,7 @@
       % of the requests to
       <input class="input" list="services" aria-label="Service" placeholder="service" bind:value={service} required />
       <datalist id="services">
-        {#each services.data ?? [] as { labels }, at (at)}<option value={labels.service}></option>{/each}
+        {#each services.data ?? [] as name, at (at)}<option value={name}></option>{/each}
       </datalist>
       succeed, or take at most
       <input class="input" aria-label="Latency" placeholder="such as 500ms" size="12" bind:value={latency} />

@@ -73,7 +73,7 @@
     <p class="dim">Entries with a bar at the left contain “{wanted}”. The other entries belong to the same traces.</p>
   {:else if found}
     <p>
-      No log line or span contains “{wanted}” in this range.
+      No log line or span with “{wanted}” was found in this range.
       <button class="button small" onclick={() => go({ from: 'now-1d', to: 'now' })}>Search the last day</button>
       <button class="button small" onclick={() => go({ from: 'now-7d', to: 'now' })}>Search the last 7 days</button>
     </p>

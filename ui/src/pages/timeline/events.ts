@@ -1,11 +1,13 @@
 // Everything that lines and spans of all services say about a text: an order, a mail address, a customer. Lines and spans that have
 // it lead to their traces, and these to what does not name it.
 
+import { asApiError } from '../../api/client'
 import { traceOf } from '../../api/lineFields'
 import { fetchFields, fetchLines, type Level, type Line } from '../../api/loki'
 import { fetchTags, fetchTrace, searchTraces, type Span } from '../../api/tempo'
 import { ALL_STREAMS } from '../../language/logql'
 import { quoted } from '../../language/tokens'
+import { incomplete } from '../../state/incomplete.svelte'
 import type { TimeRange } from '../../state/time'
 
 export interface TimelineEvent {
@@ -46,18 +48,21 @@ const NAMING = /id$|user|customer|client|account|order|mail|address|phone|sessio
 const TECHNICAL =
   /^(trace_?id|span_?id|detected_level|level|severity.*|service[._].*|scope.*|telemetry.*|process.*|k8s.*|host.*|os\..*|http\.(request\.method|response\.status_code|scheme|flavor)|status.*|thread.*|code\..*)$/i
 
-export function searchedNames(names: string[]): string[] {
+function searchedNames(names: string[], what: string, signal: AbortSignal): string[] {
   const own = names.filter((name) => !TECHNICAL.test(name))
+  if (own.length > NAMES_MAX) incomplete.add([`only ${NAMES_MAX} of ${own.length} ${what} were searched`], signal)
   return own.toSorted((a, b) => Number(NAMING.test(b)) - Number(NAMING.test(a))).slice(0, NAMES_MAX)
 }
 
 const groups = <T>(all: T[], size: number): T[][] =>
   Array.from({ length: Math.ceil(all.length / size) }, (_, at) => all.slice(at * size, (at + 1) * size))
 
-/** Signals that a tenant does not send have nothing. */
-const orNone = <T>(load: Promise<T[]>): Promise<T[]> =>
+/** A search that fails, for example by a limit, finds nothing, and the page says why. Lines may name a trace that is not stored. */
+const orNone = <T>(load: Promise<T[]>, signal: AbortSignal): Promise<T[]> =>
   load.catch((error: unknown) => {
     if (error instanceof DOMException) throw error
+    const { status, message } = asApiError(error)
+    if (status !== 404) incomplete.addNotes([`a search has failed: ${message}`], signal)
     return []
   })
 
@@ -66,18 +71,22 @@ async function linesWith(text: string, range: TimeRange, signal: AbortSignal): P
   const inText = async () => (await fetchLines(`${ALL_STREAMS} |= ${quoted(text)}`, range, options)).lines
   const inMetadata = async () => {
     const fields = await fetchFields(ALL_STREAMS, range, signal)
-    const names = searchedNames(fields.filter((field) => !field.parsers?.length).map((field) => field.label))
+    const names = searchedNames(
+      fields.filter((field) => !field.parsers?.length).map((field) => field.label),
+      'fields of log lines',
+      signal,
+    )
     if (names.length === 0) return []
     const conditions = names.map((name) => `${name}=${quoted(text)}`).join(' or ')
     return (await fetchLines(`${ALL_STREAMS} | ${conditions}`, range, options)).lines
   }
-  return (await Promise.all([orNone(inText()), orNone(inMetadata())])).flat()
+  return (await Promise.all([orNone(inText(), signal), orNone(inMetadata(), signal)])).flat()
 }
 
 /** Ids of traces in which a span has an attribute with this value. */
 async function tracesWith(text: string, range: TimeRange, signal: AbortSignal): Promise<string[]> {
   const scopes = await fetchTags(range, signal)
-  const names = searchedNames(scopes.find((scope) => scope.name === 'span')?.tags ?? [])
+  const names = searchedNames(scopes.find((scope) => scope.name === 'span')?.tags ?? [], 'attributes of spans', signal)
   const values = [JSON.stringify(text), ...(/^\d{1,15}$/.test(text) ? [text] : [])]
   const found = await Promise.all(
     groups(names, NAMES_PER_QUERY).map((some) => {
@@ -85,7 +94,7 @@ async function tracesWith(text: string, range: TimeRange, signal: AbortSignal): 
         const field = /^[\w.\-/]+$/.test(name) ? `span.${name}` : `span.${JSON.stringify(name)}`
         return values.map((value) => `${field} = ${value}`)
       })
-      return orNone(searchTraces(`{ ${conditions.join(' || ')} }`, range, TRACES_MAX, { signal }))
+      return orNone(searchTraces(`{ ${conditions.join(' || ')} }`, range, TRACES_MAX + 1, { signal }), signal)
     }),
   )
   return found.flat().map((trace) => trace.id.padStart(32, '0'))
@@ -95,7 +104,7 @@ async function linesOfTraces(ids: string[], range: TimeRange, signal: AbortSigna
   const any = quoted(ids.join('|'))
   const queries = [`${ALL_STREAMS} | trace_id=~${any}`, `${ALL_STREAMS} |~ ${any}`]
   const pages = queries.map(async (query) => (await fetchLines(query, range, { limit: LINES_MAX, signal })).lines)
-  return (await Promise.all(pages.map(orNone))).flat()
+  return (await Promise.all(pages.map((page) => orNone(page, signal)))).flat()
 }
 
 const lineKey = (line: Line) => `${line.ns} ${JSON.stringify(line.labels)} ${line.text}`
@@ -110,11 +119,20 @@ function shownSpans(spans: Span[], text: string): { span: Span; isNamed: boolean
 }
 
 export async function fetchTimeline(text: string, range: TimeRange, signal: AbortSignal): Promise<TimelineAnswer> {
-  const [named, found] = await Promise.all([linesWith(text, range, signal), orNone(tracesWith(text, range, signal))])
+  const [named, found] = await Promise.all([
+    linesWith(text, range, signal),
+    orNone(tracesWith(text, range, signal), signal),
+  ])
   const ids = [...new Set([...named.flatMap((line) => traceOf(line)?.traceId.padStart(32, '0') ?? []), ...found])]
   const shown = ids.slice(0, TRACES_MAX)
   const traces = await Promise.all(
-    shown.map(async (id) => ({ id, spans: await orNone(fetchTrace(id, signal).then((trace) => trace.spans)) })),
+    shown.map(async (id) => ({
+      id,
+      spans: await orNone(
+        fetchTrace(id, signal).then((trace) => trace.spans),
+        signal,
+      ),
+    })),
   )
   const times = [...named.map((line) => line.ms), ...traces.flatMap(({ spans }) => spans.map((span) => span.startMs))]
   const around = {
@@ -155,6 +173,10 @@ export async function fetchTimeline(text: string, range: TimeRange, signal: Abor
     text,
     events: events.sort((a, b) => a.ms - b.ms),
     traces: shown.length,
-    isCut: ids.length > shown.length || named.length >= LINES_MAX || related.length >= LINES_MAX,
+    isCut:
+      ids.length > shown.length ||
+      named.length >= LINES_MAX ||
+      related.length >= LINES_MAX ||
+      traces.some(({ spans }) => spans.length > SPANS_MAX),
   }
 }

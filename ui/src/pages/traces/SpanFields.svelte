@@ -14,8 +14,6 @@
 
   const FIRST = ['resource.service.name', 'name', 'status', 'kind']
 
-  const VALUES_MAX = 10
-
   let wanted = $state('')
   let toggled = $state.raw<Record<string, boolean>>({})
 
@@ -39,7 +37,6 @@
       .map(({ labels, value }) => ({ value: labels[name] ?? '', count: value }))
       .filter((one) => one.count > 0)
       .sort((a, b) => b.count - a.count)
-      .slice(0, VALUES_MAX)
   }
 </script>
 

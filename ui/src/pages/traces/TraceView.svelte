@@ -118,7 +118,7 @@
         class="button small"
         href={href('logs', { q: linesQuery, from: Math.round(range.startMs), to: Math.round(range.endMs) })}
       >
-        Logs: {lines.data.length}
+        Logs: {lines.data.length}{lines.data.length >= LINES_MAX ? '+' : ''}
       </a>
     {/if}
     {#if range}<PinButton selection={{ ...range, traceIds: [id.padStart(32, '0')] }} />{/if}
