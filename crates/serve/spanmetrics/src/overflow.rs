@@ -17,7 +17,7 @@ const RESERVE_PART: u64 = 5;
 /// Least series of a reserve. Each node of a cluster has a part of the limit, but sees all services.
 const RESERVE_SERIES_MIN: u64 = 6000;
 
-/// What a group of series counts. It decides on the reserves that the group may use.
+/// Kind of thing that a group of series counts. It decides on the reserves that the group may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Subject {
     /// Spans with the status error.

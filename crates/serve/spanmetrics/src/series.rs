@@ -41,7 +41,7 @@ pub struct Family<'a> {
     pub bounds: &'a [f64],
     /// Whether the counters are gauges, which do not begin at 0.
     pub is_gauge: bool,
-    /// What the group counts.
+    /// Kind of thing that the group counts.
     pub subject: Subject,
 }
 
@@ -115,7 +115,7 @@ pub struct SeriesTable {
     pub access: Arc<AccessLabels>,
     /// Number of observations that went to a series for the overflow.
     pub overflowed: u64,
-    /// Number of those among them that lost their service.
+    /// Number of observations that also lost their service.
     pub unattributed: u64,
     /// See [`INSTANCE`].
     instance: Option<Arc<str>>,

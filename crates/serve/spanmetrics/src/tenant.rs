@@ -37,7 +37,7 @@ pub struct TenantCounts {
     pub series: usize,
     /// Observations that went to series for the overflow.
     pub overflowed: u64,
-    /// Those among them that lost their service.
+    /// Observations that also lost their service.
     pub unattributed: u64,
     /// Spans that the service graph did not take, because too many waited.
     pub dropped_spans: u64,

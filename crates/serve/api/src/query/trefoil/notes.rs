@@ -1,4 +1,4 @@
-//! What an answer leaves out. Lists are cut through [`Notes`], so that no cut is silent.
+//! Notes on the parts that an answer leaves out. Lists are cut through [`Notes`], so that no cut is silent.
 
 use serde::Serialize;
 
