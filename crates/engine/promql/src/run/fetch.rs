@@ -26,7 +26,7 @@ const JOB_SAMPLES: usize = 4096;
 pub(super) const SHORT_JOB_SAMPLES: u64 = 4096;
 
 /// Days of one selection. The store holds a plan of all its runs, so a longer scan is read in slices.
-const SLICE_DAYS: u64 = 4;
+const SLICE_DAYS: u64 = 3;
 /// Number of slices beyond which they get longer, about. A window may reach back for centuries.
 const SLICES_MAX: u64 = 128;
 
