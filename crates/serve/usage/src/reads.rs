@@ -3,6 +3,8 @@
 mod awaited;
 mod matching;
 
+pub(crate) use matching::GroupReads;
+
 use crate::attribution::{METRIC_LABEL, names_owner};
 use crate::document::pairs;
 use base::{Error, Result};

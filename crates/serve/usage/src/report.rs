@@ -1,5 +1,6 @@
 //! The usage in a time range: volumes, growth, last reads and proposals.
 
+mod days;
 mod patterns;
 mod proposals;
 mod tally;
@@ -138,7 +139,9 @@ pub fn report(source: Source, request: ReportRequest) -> BoxFuture<'static, Resu
         let start_ns = request.step_start_ns(if request.is_detailed { 0 } else { STEPS });
         let mut warnings = warnings(&source, &request, start_ns);
         let range = TimeRange::new(start_ns, request.range.end_ns);
-        let mut tally = source.fold(range, Tally::new(source.clone(), request)?, Tally::add).await?;
+        let own = source.clone();
+        let tally = source.pool.run(move || Tally::new(own, request, range)).await??;
+        let mut tally = days::read(tally, range, &mut warnings).await?;
         let (mut rows, tally) =
             source.pool.run(move || tally.rows().map(|rows| (rows, Arc::new(tally)))).await??;
         if tally.request.by == Dimension::Pattern {

@@ -1,6 +1,6 @@
 //! Reads volumes from the indexes of a store.
 
-use base::unit::{DAY_NS, HOUR_NS};
+use base::unit::HOUR_NS;
 use base::{ByteBudget, ErrorKind, Pool, Result};
 use model::{Limits, RunStats, Select, Signal, StreamQuery, StreamStats, Tenant, TimeRange};
 use policy::Policy;
@@ -73,20 +73,21 @@ impl Source {
         self.now_ns.saturating_sub(self.lifetime_ns())
     }
 
-    /// Calls `add` on the pool for each stream in each slice of `range`. A slice is a day, or less if the memory requires it.
+    /// Calls `add` on the pool for each stream in each slice of `range`. Slices take `slice_ns`, which shrinks if the memory requires it.
     pub(crate) async fn fold<S: Send + 'static>(
         &self,
         range: TimeRange,
+        slice_ns: &mut i64,
         mut state: S,
         add: fn(&mut S, &StreamStats, TimeRange) -> Result<()>,
     ) -> Result<S> {
-        let (mut start_ns, mut slice_ns) = (range.start_ns, DAY_NS.min(range.length_ns()));
+        let mut start_ns = range.start_ns;
         while start_ns < range.end_ns {
-            let slice = TimeRange::new(start_ns, start_ns.saturating_add(slice_ns).min(range.end_ns));
+            let slice = TimeRange::new(start_ns, start_ns.saturating_add(*slice_ns).min(range.end_ns));
             let query = StreamQuery::new(self.tenant.clone(), self.signal, slice, self.memory.clone());
             let streams = match self.store.streams(query).await {
-                Err(error) if error.kind() == ErrorKind::Limit && slice_ns > HOUR_NS => {
-                    slice_ns /= 3;
+                Err(error) if error.kind() == ErrorKind::Limit && slice.length_ns() > HOUR_NS => {
+                    *slice_ns = slice.length_ns() / 3;
                     continue;
                 }
                 streams => streams?,

@@ -136,6 +136,65 @@ async fn a_report_equals_a_count_of_the_lines() {
     }
 }
 
+/// Pushes a line of ten bytes at noon of each of the 60 days before the fixture's time, from `pods` pods that live for that day.
+async fn push_months_of_pods(fixture: &Fixture, pods: usize) -> ReportRequest {
+    for (day, pod) in (0..60).flat_map(|day| (0..pods).map(move |pod| (day, pod))) {
+        let line = (MARCH_NS - day * DAY_NS - 12 * HOUR_NS, "x".repeat(10));
+        fixture.push(&[("app", "shop"), ("pod", &format!("shop-{day}-{pod:0100}"))], &[line]).await;
+    }
+    let range = TimeRange::new(MARCH_NS - 30 * DAY_NS, MARCH_NS);
+    ReportRequest { is_detailed: true, ..ReportRequest::new(Dimension::Service, range, None) }
+}
+
+#[tokio::test]
+async fn the_memory_of_a_report_does_not_grow_with_the_pods_of_its_range() {
+    let fixture = Fixture::new();
+    let mut log = reads::ReadLog::default();
+    for pod in ["shop-0-.+", "shop-(3|59)-.+", "shop-60-.+"] {
+        let matchers = vec![["pod", "=~", pod].map(str::to_owned)];
+        let selector = reads::Selector { signal: Signal::Line, matchers, policy: Vec::new() };
+        log.add(selector, reads::Reads::one(reads::Reader::Query, 1));
+    }
+    let request = ReportRequest { reads: Some(Arc::new(log)), ..push_months_of_pods(&fixture, 50).await };
+    // The labels of all pods take 360 kB.
+    let source = Source { memory: ByteBudget::new("test", 100_000), ..fixture.source(&[]) };
+    let report = report(source, request).await.unwrap();
+    let month = Volume { bytes: 15_000, rows: 1500, series: 1500 };
+    assert_eq!((report.total, report.previous_total, report.rows[0].last_read.count), (month, month, 2));
+    assert_eq!(report.rows[0].queries, [r#"{app="shop", service="", service_name=""}"#]);
+    assert!(report.warnings.concat().contains("counts again"), "{:?}", report.warnings);
+}
+
+/// A store that takes two seconds to list streams.
+struct SlowIndex(Arc<dyn Select>);
+
+impl Select for SlowIndex {
+    fn select(&self, selection: Selection) -> model::RunStream {
+        self.0.select(selection)
+    }
+
+    fn streams(
+        &self,
+        query: model::StreamQuery,
+    ) -> model::BoxFuture<'_, base::Result<Vec<model::StreamStats>>> {
+        Box::pin(async move {
+            tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+            self.0.streams(query).await
+        })
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn days_for_which_there_is_no_time_are_estimated() {
+    let fixture = Fixture::new();
+    let request = push_months_of_pods(&fixture, 2).await;
+    let exact = report(fixture.source(&[]), request.clone()).await.unwrap();
+    let source = Source { store: Arc::new(SlowIndex(fixture.store.clone())), ..fixture.source(&[]) };
+    let estimate = report(source, request).await.unwrap();
+    assert_eq!((estimate.points, estimate.previous_total.bytes), (exact.points, exact.previous_total.bytes));
+    assert!(exact.warnings.is_empty() && estimate.warnings[0].contains("only 15 of 60 days"), "{estimate:?}");
+}
+
 #[tokio::test]
 async fn patterns_are_within_a_tenth_of_their_real_bytes() {
     let (fixture, mut random) = (Fixture::new(), Random(1));

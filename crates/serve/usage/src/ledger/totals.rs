@@ -56,6 +56,7 @@ impl MonthTotals {
         if self.until_ns < complete_from_ns {
             self.complete_from_ns = complete_from_ns;
         }
+        let mut slice_ns = DAY_NS;
         while self.until_ns < range.end_ns {
             let end_ns = ((self.until_ns / DAY_NS + 1) * DAY_NS).min(range.end_ns);
             let day = DayTotals {
@@ -65,7 +66,9 @@ impl MonthTotals {
                 fingerprints: HashSet::new(),
                 lease: source.memory.lease(0)?,
             };
-            let day = source.fold(TimeRange::new(self.until_ns, end_ns), day, DayTotals::add).await?;
+            let day = source
+                .fold(TimeRange::new(self.until_ns, end_ns), &mut slice_ns, day, DayTotals::add)
+                .await?;
             self = source.pool.run(move || self.with_day(day, end_ns)).await?;
         }
         Ok(self)

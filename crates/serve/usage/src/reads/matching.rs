@@ -11,18 +11,55 @@ use std::collections::hash_map::Entry;
 /// Positions of streams by the value of one label.
 type Postings<'a> = HashMap<&'a str, Vec<usize>>;
 
+/// The reads of groups of streams, which are matched in batches.
+#[derive(Default)]
+pub(crate) struct GroupReads {
+    reads: Vec<Reads>,
+    /// For each selector, a bit for each group for which it has counted.
+    counted: Vec<Vec<u64>>,
+}
+
+impl GroupReads {
+    pub(crate) fn of(&self, group: usize) -> Reads {
+        self.reads.get(group).copied().unwrap_or_default()
+    }
+
+    fn has_counted(&self, selector: usize, group: usize) -> bool {
+        let word = self.counted.get(selector).and_then(|words| words.get(group / 64));
+        word.is_some_and(|word| word & (1 << (group % 64)) != 0)
+    }
+
+    /// Returns the bytes that this takes.
+    fn count(&mut self, selector: usize, group: usize, reads: Reads) -> u64 {
+        let bytes = extend_to(&mut self.counted, selector)
+            + extend_to(&mut self.counted[selector], group / 64)
+            + extend_to(&mut self.reads, group);
+        self.counted[selector][group / 64] |= 1 << (group % 64);
+        self.reads[group].merge(reads);
+        bytes as u64
+    }
+}
+
+/// Makes `position` valid, and returns the bytes that were added.
+fn extend_to<T: Clone + Default>(list: &mut Vec<T>, position: usize) -> usize {
+    let added = (position + 1).saturating_sub(list.len());
+    list.resize(list.len() + added, T::default());
+    added * size_of::<T>()
+}
+
 impl ReadLog {
-    /// Returns the reads of each of `groups` groups. Each stream has the number of its group. A selector counts once for a group
-    /// if it matches any of its streams.
-    pub(crate) fn of_groups(
+    /// Adds the reads of `streams` to `found`, whose memory is on `lease`. Each stream has the number of its group. A selector counts
+    /// once for a group if it matches any of its streams in any batch.
+    pub(crate) fn match_streams(
         &self,
         signal: Signal,
-        streams: &[(&Labels, usize)],
-        groups: usize,
+        streams: &[(Labels, usize)],
+        found: &mut GroupReads,
         lease: &mut Lease,
-    ) -> Result<Vec<Reads>> {
-        let (mut found, mut last_selector) = (vec![Reads::default(); groups], vec![usize::MAX; groups]);
+    ) -> Result<()> {
+        let bytes_before = lease.bytes();
         let (index, all) = (self.index(signal, streams, lease)?, Vec::from_iter(0..streams.len()));
+        let index_bytes = lease.bytes() - bytes_before;
         let mut policies = HashMap::new();
         for (number, (selector, reads)) in
             self.selectors.iter().filter(|(one, _)| one.signal == signal).enumerate()
@@ -52,24 +89,24 @@ impl ReadLog {
                         .collect(),
                     None => vec![&all],
                 };
-            for (labels, group) in candidates.into_iter().flatten().map(|at| streams[*at]) {
-                if last_selector[group] != number
+            for (labels, group) in candidates.into_iter().flatten().map(|at| &streams[*at]) {
+                if !found.has_counted(number, *group)
                     && matchers.iter().all(|matcher| matcher.matches_labels(labels.as_ref()))
                     && policy.permits(signal, labels.as_ref())
                 {
-                    last_selector[group] = number;
-                    found[group].merge(*reads);
+                    lease.grow(found.count(number, *group, *reads))?;
                 }
             }
         }
-        Ok(found)
+        lease.shrink(index_bytes);
+        Ok(())
     }
 
     /// Indexes the streams by every label that a selector names.
     fn index<'a>(
         &'a self,
         signal: Signal,
-        streams: &[(&'a Labels, usize)],
+        streams: &'a [(Labels, usize)],
         lease: &mut Lease,
     ) -> Result<HashMap<&'a str, Postings<'a>>> {
         let matchers = self.selectors.keys().filter(|one| one.signal == signal).flat_map(|one| &one.matchers);

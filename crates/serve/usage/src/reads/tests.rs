@@ -35,9 +35,12 @@ fn random_log(random: &mut Random, reads: i64) -> ReadLog {
 }
 
 fn of_groups(log: &ReadLog, streams: &[Labels]) -> Vec<Reads> {
-    let streams: Vec<_> = streams.iter().zip((0..GROUPS).cycle()).collect();
-    log.of_groups(Signal::Sample, &streams, GROUPS, &mut ByteBudget::unbounded("test").lease(0).unwrap())
-        .unwrap()
+    let streams: Vec<_> = streams.iter().cloned().zip((0..GROUPS).cycle()).collect();
+    let (mut found, mut lease) = (GroupReads::default(), ByteBudget::unbounded("test").lease(0).unwrap());
+    for batch in streams.chunks(streams.len().div_ceil(3).max(1)) {
+        log.match_streams(Signal::Sample, batch, &mut found, &mut lease).unwrap();
+    }
+    (0..GROUPS).map(|group| found.of(group)).collect()
 }
 
 #[test]

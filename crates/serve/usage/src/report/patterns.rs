@@ -51,6 +51,13 @@ pub async fn split(tally: &Arc<Tally>, services: Vec<Row>, warnings: &mut Vec<St
     for service in services.into_iter().take(SERVICES_MAX) {
         let (shared, group) = (tally.clone(), service.group);
         let selectors = source.pool.run(move || shared.selectors(group)).await?;
+        if selectors.len() > SELECTORS_MAX {
+            warnings.push(format!(
+                "The patterns of {} come from {SELECTORS_MAX} of its {} selectors.",
+                service.name,
+                selectors.len()
+            ));
+        }
         let mut selections = Vec::new();
         for selector in selectors.iter().take(SELECTORS_MAX) {
             selections.push(Selection { matchers: compile(selector)?, ..all.clone() });

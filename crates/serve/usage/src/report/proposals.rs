@@ -12,7 +12,7 @@ use row_selector::parse_row_selector;
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::cmp::Reverse;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 /// Proposed periods. The longest one below the current period is chosen.
 const PERIOD_DAYS: [i64; 3] = [7, 3, 1];
@@ -22,6 +22,8 @@ const SAMPLE_RATE: f64 = 0.1;
 
 /// A row that needs more selectors gets no proposals.
 const SELECTORS_MAX: usize = 16;
+
+const SERVER_LOG_LABEL: &str = "service_name";
 
 /// Each list has an entry for each selector of the row, or none.
 #[derive(Debug, Default, Serialize)]
@@ -35,8 +37,7 @@ pub struct Proposals {
 /// Adds queries and proposals to the rows that have a name.
 pub fn add(tally: &Tally, rows: &mut [Row]) {
     let (source, signal) = (&tally.source, tally.source.signal);
-    let parsed = |rule: StreamRetention| Some((parse_row_selector(signal, &rule.selector).ok()?, rule));
-    let rules: Vec<_> = signal.stream_retention(&source.limits).into_iter().filter_map(parsed).collect();
+    let rules = retention_rules(source);
     let is_masked = |text: &str| !source.policy.hidden().is_empty() && text.contains(hidden_fields::MASK);
     let mut texts = HashMap::new();
     for row in rows.iter_mut().filter(|row| !row.name.is_empty()) {
@@ -73,9 +74,21 @@ pub fn add(tally: &Tally, rows: &mut [Row]) {
     }
 }
 
+fn retention_rules(source: &Source) -> Vec<(RowSelector, StreamRetention)> {
+    let parsed =
+        |rule: StreamRetention| Some((parse_row_selector(source.signal, &rule.selector).ok()?, rule));
+    source.signal.stream_retention(&source.limits).into_iter().filter_map(parsed).collect()
+}
+
+/// The labels of streams on which proposals depend, besides those of their selectors.
+pub fn label_names(source: &Source) -> impl Iterator<Item = String> + use<> {
+    let matchers = retention_rules(source).into_iter().flat_map(|(selector, _)| selector.streams);
+    matchers.map(|matcher| matcher.name.clone()).chain([SERVER_LOG_LABEL, METRIC_LABEL].map(str::to_owned))
+}
+
 /// The server's logs share their service with the audit log, which a proposal must not shorten even if the reader cannot see it.
 fn is_server_log(labels: &Labels) -> bool {
-    labels.get("service_name") == Some("trefoil")
+    labels.get(SERVER_LOG_LABEL) == Some("trefoil")
 }
 
 /// Ingest rules do not apply to the metrics that the server writes.
@@ -128,7 +141,7 @@ fn ingest_rule(signal: Signal, row: &Row, selector: &str) -> Value {
 fn shorter_retention(
     source: &Source,
     rules: &[(RowSelector, StreamRetention)],
-    streams: &[Labels],
+    streams: &BTreeSet<Labels>,
 ) -> Option<(i64, i64)> {
     let covering = rules.iter().filter(|(selector, _)| {
         selector.rows.is_empty() && streams.iter().all(|labels| selector.matches_stream(labels.as_ref()))

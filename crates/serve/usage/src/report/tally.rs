@@ -1,53 +1,117 @@
-//! Sums the runs of streams by group and step.
+//! Sums the runs of streams by group and step. Its memory follows the groups, and not the streams that come and go in a long range.
 
-use super::{ReportRequest, Row, STEPS};
+use super::{ReportRequest, Row, STEPS, proposals};
 use crate::attribution::Attribution;
-use crate::reads::Reads;
+use crate::reads::{GroupReads, ReadLog, Reads};
 use crate::source::{Source, Volume};
+use base::unit::DAY_NS;
 use base::{Lease, Result};
-use model::{Labels, Matcher, Signal, StreamStats, TimeRange};
+use model::{Labels, Matcher, RunStats, Signal, StreamStats, TimeRange};
 use std::collections::{BTreeSet, HashMap};
 
-/// Approximate memory of a stream in a tally, besides its labels.
-const STREAM_BYTES: usize = 96;
+/// Approximate memory of a stream in a list, besides its labels.
+const STREAM_BYTES: u64 = 96;
+/// Approximate memory of a [`SeenSeries`] in its table.
+const SERIES_BYTES: u64 = 32;
+/// Most memory of new streams that wait to be matched with reads, and of the series of past days. Each also gets at most an eighth of
+/// the memory of the query.
+const BUFFER_BYTES_MAX: u64 = 64 << 20;
 
 /// The streams with one name.
 pub struct Group {
-    pub streams: Vec<Labels>,
+    /// The streams with only those labels on which selectors and proposals depend.
+    pub streams: BTreeSet<Labels>,
     /// A stream counts as a series in one step of each period.
     pub steps: [Volume; 2 * STEPS],
+}
+
+#[derive(Default)]
+struct SeenSeries {
+    /// Whether it is counted in the previous period and in the range.
+    is_counted: [bool; 2],
+    /// Number of the last day that was read with it.
+    day: u32,
 }
 
 pub struct Tally {
     pub source: Source,
     pub request: ReportRequest,
     pub groups: Vec<Group>,
+    /// Whether a series may have been counted twice.
+    pub has_forgotten_series: bool,
+    /// The time that is counted.
+    range: TimeRange,
     attribution: Attribution,
     /// The conditions of a policy with selectors.
     permitted: Vec<Vec<Matcher>>,
+    /// Names of the labels in [`Group::streams`].
+    kept_names: BTreeSet<Vec<u8>>,
     step_starts_ns: [i64; 2 * STEPS + 1],
     positions: HashMap<String, usize>,
-    /// For each fingerprint, whether it is counted in the previous period and in the range.
-    counted: HashMap<u64, [bool; 2]>,
+    /// By fingerprint.
+    series: HashMap<u64, SeenSeries>,
+    /// Number of the day that is being read, and of the days that it stands for.
+    day: u32,
+    day_weight: i64,
+    /// Streams with their groups, and their memory.
+    unmatched: (Vec<(Labels, usize)>, Lease),
+    /// The selectors that wait for streams, as [`ReadLog::awaited`] returns them.
+    awaited: ReadLog,
+    /// The matches of the recorded selectors, and of the awaiting ones.
+    reads: [GroupReads; 2],
     lease: Lease,
 }
 
 impl Tally {
-    pub fn new(source: Source, request: ReportRequest) -> Result<Self> {
-        Ok(Self {
+    pub fn new(source: Source, request: ReportRequest, range: TimeRange) -> Result<Self> {
+        let mut tally = Self {
             groups: Vec::new(),
+            has_forgotten_series: false,
+            range,
             attribution: Attribution::new(source.signal, &source.limits),
             permitted: match source.policy.selectors() {
                 [] => Vec::new(),
                 _ => source.policy.conditions(source.signal, &[])?,
             },
+            kept_names: BTreeSet::new(),
             step_starts_ns: std::array::from_fn(|step| request.step_start_ns(step)),
             positions: HashMap::new(),
-            counted: HashMap::new(),
-            lease: source.memory.lease(request.reads.as_ref().map_or(0, |log| log.held_bytes as u64))?,
+            series: HashMap::new(),
+            day: 0,
+            day_weight: 1,
+            unmatched: (Vec::new(), source.memory.lease(0)?),
+            awaited: ReadLog::default(),
+            reads: Default::default(),
+            lease: source.memory.lease(0)?,
             source,
             request,
-        })
+        };
+        let of_rows = tally.attribution.labels(tally.request.by).iter().cloned();
+        let names = tally.scope().into_iter().map(str::to_owned).chain(of_rows);
+        let kept_names = names.chain(proposals::label_names(&tally.source)).map(String::into_bytes).collect();
+        tally.kept_names = kept_names;
+        if let Some(log) = &tally.request.reads {
+            let awaited =
+                log.awaited(tally.source.signal, &tally.attribution, tally.request.by, &tally.scope())?;
+            tally.lease.grow((log.held_bytes + awaited.held_bytes) as u64)?;
+            tally.awaited = awaited;
+        }
+        Ok(tally)
+    }
+
+    fn buffer_bytes_max(&self) -> u64 {
+        BUFFER_BYTES_MAX.min(self.source.memory.limit_bytes() / 8)
+    }
+
+    /// Says that the next streams are those of an earlier day, which also stands for `weight - 1` days before it.
+    pub fn begin_day(&mut self, weight: i64) {
+        let count = self.series.len();
+        if count as u64 * SERIES_BYTES > self.buffer_bytes_max() {
+            self.series.retain(|_, series| series.day == self.day);
+            self.has_forgotten_series |= self.series.len() < count;
+            self.lease.shrink((count - self.series.len()) as u64 * SERIES_BYTES);
+        }
+        (self.day, self.day_weight) = (self.day + 1, weight);
     }
 
     pub fn add(&mut self, stats: &StreamStats, slice: TimeRange) -> Result<()> {
@@ -60,61 +124,76 @@ impl Tally {
         if position == self.groups.len() {
             self.lease.grow((size_of::<Group>() + size_of::<Row>() + 2 * name.len()) as u64)?;
             self.positions.insert(name.to_owned(), position);
-            self.groups.push(Group { streams: Vec::new(), steps: [Volume::default(); 2 * STEPS] });
+            self.groups.push(Group { streams: BTreeSet::new(), steps: [Volume::default(); 2 * STEPS] });
         }
-        let (group, counted) =
-            (&mut self.groups[position], self.counted.entry(stats.stream.fingerprint).or_default());
-        if *counted == [false; 2] {
-            self.lease.grow((STREAM_BYTES + labels.bytes().len()) as u64)?;
-            group.streams.push(labels.clone());
+        if !self.series.contains_key(&stats.stream.fingerprint) {
+            self.add_new_stream(labels, position)?;
         }
-        let starts_ns = &self.step_starts_ns;
-        for run in stats.runs.iter().filter(|run| slice.overlaps(run.min_ns, run.max_ns)) {
-            let step_of =
-                |time_ns: i64| starts_ns[1..2 * STEPS].partition_point(|start_ns| *start_ns <= time_ns);
-            for step in step_of(run.min_ns.max(slice.start_ns))..=step_of(run.max_ns.min(slice.end_ns - 1)) {
-                let part = TimeRange::new(
-                    starts_ns[step].max(slice.start_ns),
-                    starts_ns[step + 1].min(slice.end_ns),
-                );
-                let is_new = !std::mem::replace(&mut counted[step / STEPS], true);
-                group.steps[step].add(Volume { series: is_new.into(), ..Volume::of_run(run, part) });
+        let series = self.series.entry(stats.stream.fingerprint).or_default();
+        series.day = self.day;
+        let (group, starts_ns) = (&mut self.groups[position], &self.step_starts_ns);
+        let step_of = |time_ns: i64| starts_ns[1..2 * STEPS].partition_point(|start_ns| *start_ns <= time_ns);
+        for shift_ns in (0..self.day_weight).map(|days| days * DAY_NS) {
+            let (start_ns, end_ns) =
+                ((slice.start_ns - shift_ns).max(self.range.start_ns), slice.end_ns - shift_ns);
+            let shifted = |run: &RunStats| {
+                let [min_ns, max_ns] = [run.min_ns, run.max_ns].map(|ns| ns.saturating_sub(shift_ns));
+                RunStats { min_ns, max_ns, ..*run }
+            };
+            let is_inside = |run: &RunStats| run.min_ns.max(start_ns) <= run.max_ns.min(end_ns - 1);
+            for run in stats.runs.iter().map(shifted).filter(is_inside) {
+                for step in step_of(run.min_ns.max(start_ns))..=step_of(run.max_ns.min(end_ns - 1)) {
+                    let part = TimeRange::new(starts_ns[step].max(start_ns), starts_ns[step + 1].min(end_ns));
+                    let is_new = !std::mem::replace(&mut series.is_counted[step / STEPS], true);
+                    group.steps[step].add(Volume { series: is_new.into(), ..Volume::of_run(&run, part) });
+                }
             }
         }
         Ok(())
     }
 
+    fn add_new_stream(&mut self, labels: &Labels, group: usize) -> Result<()> {
+        let kept = labels.as_ref().filtered(|name, _| self.kept_names.contains(name));
+        let kept_bytes = STREAM_BYTES + kept.bytes().len() as u64;
+        let is_new = self.groups[group].streams.insert(kept);
+        self.lease.grow(SERIES_BYTES + if is_new { kept_bytes } else { 0 })?;
+        if self.request.reads.is_some() {
+            self.unmatched.1.grow(STREAM_BYTES + labels.bytes().len() as u64)?;
+            self.unmatched.0.push((labels.clone(), group));
+        }
+        if self.unmatched.1.bytes() > self.buffer_bytes_max() { self.match_reads() } else { Ok(()) }
+    }
+
+    fn match_reads(&mut self) -> Result<()> {
+        let Some(log) = &self.request.reads else { return Ok(()) };
+        for (log, found) in [&**log, &self.awaited].into_iter().zip(&mut self.reads) {
+            log.match_streams(self.source.signal, &self.unmatched.0, found, &mut self.lease)?;
+        }
+        self.unmatched.0.clear();
+        self.unmatched.1.resize(0)
+    }
+
+    fn reads_of(&self, group: usize) -> Reads {
+        let [mut reads, awaited] = self.reads.each_ref().map(|found| found.of(group));
+        // Both logs can have the same read.
+        reads.merge(Reads { count: awaited.count.saturating_sub(reads.count), ..awaited });
+        // How often a query selects lines or spans depends on what it has found, also in other teams' data.
+        if self.source.signal != Signal::Sample && !self.source.policy.selectors().is_empty() {
+            reads.count = reads.count.min(1);
+        }
+        reads
+    }
+
     /// Returns a row for each group that the request asks for, in any order.
     pub fn rows(&mut self) -> Result<Vec<Row>> {
-        let groups = self.groups.iter().enumerate();
-        let streams: Vec<_> =
-            groups.flat_map(|(at, group)| group.streams.iter().map(move |labels| (labels, at))).collect();
-        let reads = match &self.request.reads {
-            Some(log) => {
-                let (signal, groups) = (self.source.signal, self.groups.len());
-                let awaited = log.awaited(signal, &self.attribution, self.request.by, &self.scope())?;
-                self.lease.grow(awaited.held_bytes as u64)?;
-                let mut reads = log.of_groups(signal, &streams, groups, &mut self.lease)?;
-                for (reads, more) in
-                    reads.iter_mut().zip(awaited.of_groups(signal, &streams, groups, &mut self.lease)?)
-                {
-                    // Both logs can have the same read.
-                    reads.merge(Reads { count: more.count.saturating_sub(reads.count), ..more });
-                }
-                // How often a query selects lines or spans depends on what it has found, also in other teams' data.
-                if signal != Signal::Sample && !self.source.policy.selectors().is_empty() {
-                    reads.iter_mut().for_each(|reads| reads.count = reads.count.min(1));
-                }
-                reads
-            }
-            None => vec![Reads::default(); self.groups.len()],
-        };
+        self.match_reads()?;
+        let positions = std::mem::take(&mut self.positions);
         let row = |(name, group): (String, usize)| {
-            let mut row = Row { name, group, last_read: reads[group], ..Row::default() };
+            let mut row = Row { name, group, last_read: self.reads_of(group), ..Row::default() };
             (0..).zip(self.groups[group].steps).for_each(|(step, volume)| row.add(step, volume));
             row
         };
-        let rows = self.positions.drain().map(row);
+        let rows = positions.into_iter().map(row);
         Ok(rows.filter(|row| !self.request.only_unread || row.last_read.count == 0).collect())
     }
 
