@@ -15,7 +15,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 const EVIDENCE_MAX: usize = 8;
-const AFFECTED_MAX: usize = 50;
 const CANDIDATES_MAX: usize = 3;
 /// Symptoms whose spans are searched for the onset.
 const ONSET_SYMPTOMS_MAX: usize = 3;
@@ -245,7 +244,8 @@ impl<'a> Group<'a> {
             end_ms: (!is_ongoing).then(|| timeline.start_ms(latest.end)),
             occurrences: self.occurrences.len() as u32,
             is_expected,
-            affected: names(&mut self.symptoms.iter().flat_map(|one| &one.path).copied(), AFFECTED_MAX),
+            // Findings are filtered by this list, so it is complete.
+            affected: names(&mut self.symptoms.iter().flat_map(|one| &one.path).copied(), usize::MAX),
             candidates,
             evidence,
             chart: lead.chart.clone(),

@@ -32,6 +32,8 @@ pub struct Context<'a> {
     pub now_ns: i64,
     /// Whether the grid is that of the day before, of which only counts and means are compared.
     pub is_day_before: bool,
+    /// Whether the grid is that of an overview, which has no pods, processes and percentiles.
+    pub is_overview: bool,
     /// Oldest time that the tenant may read.
     oldest_ns: i64,
     notes: Mutex<BTreeSet<String>>,
@@ -43,7 +45,17 @@ impl<'a> Context<'a> {
     pub fn new(reader: &'a Reader, grid: Grid, oldest_ns: i64, now_ns: i64) -> Self {
         let range = TimeRange::new(grid.start_ns, crate::grid::start_of(grid, grid.steps));
         let (notes, leases) = Default::default();
-        Self { reader, grid, range, now_ns, is_day_before: false, oldest_ns, notes, leases }
+        Self {
+            reader,
+            grid,
+            range,
+            now_ns,
+            is_day_before: false,
+            is_overview: false,
+            oldest_ns,
+            notes,
+            leases,
+        }
     }
 
     /// A context for `grid`, if that lies before this one's and may be read.

@@ -10,7 +10,7 @@ use model::{MatchOp, Matcher, Projection, Run, Selection, Signal};
 use std::sync::Arc;
 
 /// Most reported deployments that are read.
-const REPORTED_MAX: usize = 2_000;
+const REPORTED_MAX: usize = 20_000;
 
 /// Deployments that were reported as lines.
 struct Reports {

@@ -10,6 +10,7 @@ mod inventory;
 mod logs;
 mod measures;
 mod metric;
+mod overview;
 mod requests;
 mod spans;
 pub mod version_labels;
@@ -21,7 +22,9 @@ use diagnosis::{Observations, Report};
 use inventory::Inventory;
 use logql::run::limits::{check_length, clip_to_lookback};
 use model::{BoxFuture, Limits, PerSignal, Select, Tenant, TimeRange};
+use overview::Budget;
 use std::sync::Arc;
+use tokio::time::Instant;
 
 /// The stores, with the permissions and limits of one caller.
 #[derive(Clone)]
@@ -65,31 +68,53 @@ impl Reader {
         Box::pin(async move {
             let timeout = self.limits.query_timeout;
             if timeout.is_zero() {
-                return self.read_and_diagnose(request).await;
+                return self.diagnose_within(request, overview::BUDGET, None).await;
             }
-            tokio::time::timeout(timeout.duration(), self.read_and_diagnose(request)).await.unwrap_or_else(
-                |_| {
-                    let text = format!(
-                        "the diagnosis took longer than query_timeout ({timeout}); choose a shorter range"
-                    );
-                    Err(Error::new(ErrorKind::Cancelled, text))
-                },
-            )
+            let deadline = Instant::now() + timeout.duration() * 3 / 4;
+            let diagnosis = self.diagnose_within(request, overview::BUDGET, Some(deadline));
+            tokio::time::timeout(timeout.duration(), diagnosis).await.unwrap_or_else(|_| {
+                let text = format!(
+                    "the diagnosis took longer than query_timeout ({timeout}); choose a shorter range"
+                );
+                Err(Error::new(ErrorKind::Cancelled, text))
+            })
         })
     }
 
-    async fn read_and_diagnose(&self, request: &Request) -> Result<Diagnosis> {
+    /// Diagnoses the range at once, or in two parts if it exceeds `budget`.
+    async fn diagnose_within(
+        &self,
+        request: &Request,
+        budget: Budget,
+        deadline: Option<Instant>,
+    ) -> Result<Diagnosis> {
+        check_length(&self.limits, request.range.start_ns, request.range.end_ns)?;
+        match Box::pin(overview::divide(self, request, budget)).await? {
+            Some(division) => Box::pin(overview::diagnose(self, request, division, deadline)).await,
+            None => Ok(Box::pin(self.read_and_diagnose(request)).await?.0),
+        }
+    }
+
+    async fn read_and_diagnose(&self, request: &Request) -> Result<(Diagnosis, Inventory)> {
         let context = self.context(request.range)?;
         let inventory = Inventory::read(&context, request).await?;
         let observations = observe(&context, &inventory, request).await?;
         let report = self.pool.run(move || diagnosis::diagnose(&observations)).await?;
-        Ok(Diagnosis { report, environments: inventory.environments, namespaces: inventory.namespaces })
+        let (environments, namespaces) = (inventory.environments.clone(), inventory.namespaces.clone());
+        // The memory of the lists of streams is counted only as long as the context lives.
+        let inventory = Inventory { spans: None, lines: Arc::default(), ..inventory };
+        Ok((Diagnosis { report, environments, namespaces }, inventory))
+    }
+
+    /// Oldest time that the tenant may read.
+    fn oldest_ns(&self) -> i64 {
+        let now_ns = self.clock.now_ns();
+        clip_to_lookback(&self.limits, i64::MIN, now_ns, now_ns).unwrap_or(now_ns)
     }
 
     fn context(&self, range: TimeRange) -> Result<Context<'_>> {
         check_length(&self.limits, range.start_ns, range.end_ns)?;
-        let now_ns = self.clock.now_ns();
-        let oldest_ns = clip_to_lookback(&self.limits, i64::MIN, now_ns, now_ns).unwrap_or(now_ns);
+        let (now_ns, oldest_ns) = (self.clock.now_ns(), self.oldest_ns());
         let context = Context::new(self, grid::of_range(range, oldest_ns, now_ns), oldest_ns, now_ns);
         if range.start_ns < oldest_ns {
             let limit = self.limits.max_query_lookback;
@@ -110,9 +135,6 @@ async fn observe(context: &Context<'_>, inventory: &Inventory, request: &Request
         .await?;
     logs::add_exceptions(&mut messages, exceptions);
     Ok(Observations {
-        grid: context.grid,
-        range_start_ns: request.range.start_ns.clamp(context.range.start_ns, context.range.end_ns),
-        unsettled_ns: context.unsettled_ns(),
         spans: traffic.spans,
         aggregates: traffic.aggregates,
         day_before: traffic.day_before,
@@ -120,9 +142,20 @@ async fn observe(context: &Context<'_>, inventory: &Inventory, request: &Request
         messages: messages.into_iter().map(|group| group.message).collect(),
         measures,
         deployments,
+        ..observations(context, request)
+    })
+}
+
+/// Observations without data, with the notes of all that was read so far.
+fn observations(context: &Context<'_>, request: &Request) -> Observations {
+    Observations {
+        grid: context.grid,
+        range_start_ns: request.range.start_ns.clamp(context.range.start_ns, context.range.end_ns),
+        unsettled_ns: context.unsettled_ns(),
         expected: request.expected.clone(),
         notes: context.notes(),
-    })
+        ..Observations::default()
+    }
 }
 
 #[cfg(test)]

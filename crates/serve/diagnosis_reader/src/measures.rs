@@ -6,7 +6,7 @@ use crate::context::Context;
 use crate::grid;
 use crate::identity::{self, POD, first};
 use crate::inventory::{Inventory, Scope};
-use crate::metric::{self, Conditions, Metric, Reading, SERIES_MAX};
+use crate::metric::{self, Conditions, Metric, Reading, SERIES_MAX, Selector};
 use base::Result;
 use base::unit::MINUTE_NS;
 use diagnosis::observations::{Grid, Measure, MeasureKind, Name, Series};
@@ -39,10 +39,14 @@ type Members<'a> = Vec<&'a (Labels, Series)>;
 struct Plan {
     recipe: Recipe,
     name: String,
-    other: Option<(String, Conditions)>,
+    other: Option<Selector>,
 }
 
-fn plans(context: &Context<'_>, inventory: &Inventory) -> Vec<Plan> {
+fn telling_gauges(inventory: &Inventory) -> impl Iterator<Item = &String> {
+    inventory.metrics.values().filter(|name| recipes::is_telling(name))
+}
+
+fn plans(inventory: &Inventory) -> Vec<Plan> {
     let stored = |stem: &str| inventory.metrics.get(stem).cloned();
     let plan = |recipe: &Recipe| {
         let other = match recipe.formula {
@@ -62,21 +66,34 @@ fn plans(context: &Context<'_>, inventory: &Inventory) -> Vec<Plan> {
         })
     };
     let recipe = recipes::sum(MeasureKind::Other, "", Subject::Process, "", Reading::Gauge);
-    let telling: Vec<&String> = inventory.metrics.values().filter(|name| recipes::is_telling(name)).collect();
-    if telling.len() > GUESSED_MAX {
-        context.note(format!(
-            "Of {} further gauges whose names suggest load, the first {GUESSED_MAX} were read.",
-            telling.len()
-        ));
-    }
-    let guessed =
-        telling.into_iter().take(GUESSED_MAX).map(|name| Plan { recipe, name: name.clone(), other: None });
+    let guessed = telling_gauges(inventory).take(GUESSED_MAX).map(|name| Plan {
+        recipe,
+        name: name.clone(),
+        other: None,
+    });
     RECIPES.iter().filter_map(plan).chain(guessed).collect()
 }
 
+/// The metrics that are read: those whose subjects last, and the others.
+pub fn selectors(inventory: &Inventory) -> [Vec<Selector>; 2] {
+    let mut selectors = [Vec::new(), Vec::new()];
+    for plan in plans(inventory) {
+        let own = &mut selectors[usize::from(!plan.has_lasting_subjects())];
+        own.extend([(plan.name, plan.recipe.conditions)].into_iter().chain(plan.other));
+    }
+    selectors
+}
+
 pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<Vec<Measure>> {
-    let reads: Vec<_> =
-        plans(context, inventory).into_iter().map(|plan| read_plan(context, inventory, plan)).collect();
+    let telling = telling_gauges(inventory).count();
+    if telling > GUESSED_MAX && !context.is_overview {
+        context.note(format!(
+            "Of {telling} further gauges whose names suggest load, the first {GUESSED_MAX} were read."
+        ));
+    }
+    let plans =
+        plans(inventory).into_iter().filter(|plan| !context.is_overview || plan.has_lasting_subjects());
+    let reads: Vec<_> = plans.map(|plan| read_plan(context, inventory, plan)).collect();
     let mut reads = futures_util::stream::iter(reads).buffered(CONCURRENT_READS);
     let (mut measures, mut known) = (Vec::new(), BTreeSet::new());
     while let Some(own) = reads.next().await {
@@ -116,6 +133,11 @@ async fn read_plan(context: &Context<'_>, inventory: &Inventory, plan: Plan) -> 
 }
 
 impl Plan {
+    /// Whether a longer range has about the same series. Pods and their processes are replaced.
+    fn has_lasting_subjects(&self) -> bool {
+        matches!(self.recipe.subject, Subject::Host | Subject::Consumer)
+    }
+
     fn other_reading(&self) -> Reading {
         if self.recipe.reading == Reading::Rate { Reading::Rate } else { Reading::Gauge }
     }

@@ -17,8 +17,8 @@ use std::sync::Arc;
 
 /// Most series of one metric, unless `cardinality_limit` is lower.
 pub const SERIES_MAX: usize = 50_000;
-/// Most samples of one metric.
-const SAMPLES_MAX: usize = 100_000_000;
+/// Most samples of one metric. An overview has a deadline instead.
+const SAMPLES_MAX: usize = 500_000_000;
 /// Time around the grid in which the neighbours of its first and last samples are looked for.
 const MARGIN_NS: i64 = 2 * MINUTE_NS;
 /// Interval of a series that has only one sample.
@@ -43,6 +43,9 @@ pub enum Reading {
 
 /// Conditions on labels: name, operator and value.
 pub type Conditions = &'static [(&'static str, MatchOp, &'static str)];
+
+/// The stored name of a metric, with conditions on its series.
+pub type Selector = (String, Conditions);
 
 /// The series of a metric, sorted by labels, and their memory.
 pub struct Metric {
@@ -69,7 +72,13 @@ struct Reducer {
     series: HashMap<(usize, Labels), Partial>,
     series_max: usize,
     samples: usize,
+    samples_max: usize,
     memory: Lease,
+}
+
+pub fn matchers((name, conditions): (&str, Conditions)) -> Result<Vec<Matcher>> {
+    let all = conditions.iter().copied().chain([("__name__", MatchOp::Equal, name)]);
+    all.map(|(name, op, value)| Matcher::new(name, op, value)).collect()
 }
 
 /// Reads the series of the metric `name` that meet `conditions`.
@@ -79,12 +88,11 @@ pub async fn read(
     reading: Reading,
     series_max: usize,
 ) -> Result<Metric> {
-    let conditions = conditions.iter().copied().chain([("__name__", MatchOp::Equal, name)]);
     let margin_ns = if reading == Reading::Gauge { 0 } else { MARGIN_NS };
     let range =
         TimeRange::new(context.range.start_ns - margin_ns, context.range.end_ns.saturating_add(margin_ns));
     let selection = Selection {
-        matchers: conditions.map(|(name, op, value)| Matcher::new(name, op, value)).collect::<Result<_>>()?,
+        matchers: matchers((name, conditions))?,
         projection: Projection { body: true, metadata: false },
         reduction: Some(Arc::new(Reduction::floats())),
         ..context.selection(Signal::Sample, range)?
@@ -92,7 +100,9 @@ pub async fn read(
     let limit = context.reader.limits.cardinality_limit;
     let series_max = if limit == 0 { series_max } else { series_max.min(limit) };
     let (grid, memory, now_ns) = (context.grid, context.lease()?, context.now_ns);
-    let reducer = Reducer { grid, reading, series: HashMap::new(), series_max, samples: 0, memory };
+    let samples_max = if context.is_overview { usize::MAX } else { SAMPLES_MAX };
+    let reducer =
+        Reducer { grid, reading, series: HashMap::new(), series_max, samples: 0, samples_max, memory };
     let reducer = context.scan(selection, reducer).await?;
     context.reader.pool.run(move || reducer.finish(now_ns)).await
 }
@@ -100,8 +110,8 @@ pub async fn read(
 impl Sink for Reducer {
     fn add(&mut self, tenant: usize, run: &Run) -> Result<()> {
         self.samples += run.rows.len();
-        if self.samples > SAMPLES_MAX {
-            return Err(too_many(SAMPLES_MAX, "samples"));
+        if self.samples > self.samples_max {
+            return Err(too_many(self.samples_max, "samples"));
         }
         let (grid, reading, key) = (self.grid, self.reading, (tenant, run.stream.labels.clone()));
         let mut bytes = size_of::<(Point, Point)>();
@@ -173,8 +183,18 @@ impl Partial {
         }
         let Some(first) = points.next() else { return };
         let (mut before_last, mut last) = (None, first);
+        // Most samples of a long grid lie in the step of the one before, and need no division.
+        let (is_spread, mut step, mut step_end_ns) =
+            (matches!(reading, Reading::Increase | Reading::Rate), 0, i64::MIN);
         for point in points {
-            self.add_increase(grid, reading, last, point);
+            if point.0 < step_end_ns {
+                self.values[step] += increase(last.1, point.1);
+            } else {
+                self.add_increase(grid, reading, last, point);
+                if let Some(next) = step_of(grid, point.0).filter(|_| is_spread) {
+                    (step, step_end_ns) = (next, grid::start_of(grid, next + 1));
+                }
+            }
             (before_last, last) = (Some(last), point);
         }
         self.ends.push((first, last));

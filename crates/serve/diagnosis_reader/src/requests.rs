@@ -4,7 +4,7 @@ use crate::context::Context;
 use crate::grid;
 use crate::identity;
 use crate::inventory::{Inventory, Scope, stem};
-use crate::metric::{self, Conditions, Metric, Reading, SERIES_MAX};
+use crate::metric::{self, Conditions, Metric, Reading, SERIES_MAX, Selector};
 use base::{ErrorKind, Result};
 use diagnosis::observations::{Calls, Grid, Name, OTHER_OPERATIONS, PeerKind, Requests, Series};
 use model::{LabelsRef, MatchOp, Matcher, Signal};
@@ -72,6 +72,24 @@ const GRAPH_METRICS: [&str; 4] = [
 /// Client that the service graph gives to requests that begin a trace.
 const USER: &str = "user";
 
+/// The metrics of which an overview reads requests and calls.
+pub fn selectors(inventory: &Inventory) -> Vec<Selector> {
+    let stored =
+        |name: &str, conditions: Conditions| Some((inventory.metrics.get(&stem(name))?.clone(), conditions));
+    let of_families = |families: &[Family]| -> Vec<Selector> {
+        let of_family = |one: &Family| {
+            [stored(one.counter, one.conditions), stored(&format!("{}_sum", one.histogram), one.conditions)]
+        };
+        families.iter().flat_map(of_family).flatten().collect()
+    };
+    let mut selectors = of_families(&SPAN_FAMILIES);
+    if selectors.is_empty() {
+        selectors = of_families(&SERVER_FAMILIES);
+    }
+    selectors.extend(GRAPH_METRICS.iter().filter_map(|name| stored(name, &[])));
+    selectors
+}
+
 /// Increases of a counter; `None` if there is no such metric.
 async fn increases(
     context: &Context<'_>,
@@ -124,7 +142,7 @@ async fn read_family(
     let [sum, bucket] = ["sum", "bucket"].map(|suffix| format!("{}_{suffix}", family.histogram));
     let sums = increases(context, inventory, (&sum, family.conditions), SERIES_MAX).await?;
     let mut buckets = None;
-    if counts.series.len() <= COUNTERS_WITH_BUCKETS_MAX && !context.is_day_before {
+    if counts.series.len() <= COUNTERS_WITH_BUCKETS_MAX && !context.is_day_before && !context.is_overview {
         buckets = match increases(context, inventory, (&bucket, family.conditions), BUCKETS_MAX).await {
             // Means tell of latency without them.
             Err(error) if error.kind() == ErrorKind::Limit => None,

@@ -63,7 +63,8 @@ async fn read_grid(
     let estimate = streams.map_or(f64::INFINITY, |streams| grid::total(&streams.rows));
     let longest = context.reader.limits.max_search_duration;
     // The baseline comes on top of the range that the limit is about.
-    let may_scan = longest.is_zero() || context.range.length_ns() / 2 <= longest.ns() + context.grid.step_ns;
+    let is_short = longest.is_zero() || context.range.length_ns() / 2 <= longest.ns() + context.grid.step_ns;
+    let may_scan = is_short || inventory.spans.as_ref().is_some_and(|streams| streams.is_empty());
     let scannable = streams.filter(|_| may_scan);
     if let Some(streams) = scannable.filter(|streams| estimate <= streams.spans_max as f64) {
         match Box::pin(scan(context, inventory, streams, 1)).await {
@@ -89,8 +90,14 @@ async fn read_grid(
                 return Ok(thinned);
             }
         }
+        let reason = match may_scan {
+            true => format!("About {estimate:.0} spans are too many to read"),
+            false => {
+                format!("The range is too long to read all spans within max_search_duration ({longest})")
+            }
+        };
         context.note(format!(
-            "About {estimate:.0} spans are too many to read, and span metrics do not cover them, so requests may be missing. \
+            "{reason}, and span metrics do not cover them, so requests may be missing. \
              Choose a shorter range, an environment or a namespace, and check metrics_generator_processors."
         ));
     }

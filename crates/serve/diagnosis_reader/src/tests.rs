@@ -295,6 +295,52 @@ async fn an_old_fault_is_found_in_the_spans_or_metrics_of_the_day_before() {
 }
 
 #[tokio::test]
+async fn a_range_beyond_the_limit_on_searches_has_a_note_only_if_it_has_spans() {
+    let mut world = World::new();
+    Arc::make_mut(&mut world.reader.limits).max_search_duration = base::unit::Period(7 * DAY_NS);
+    world.request.range.start_ns = NOW_NS - 30 * DAY_NS;
+    assert_eq!(world.observe().await.notes, [""; 0]);
+    world.spans("shop", [span(1, (1, 0), 2, START_NS)]).await;
+    let notes = world.observe().await.notes.concat();
+    assert!(notes.contains("within max_search_duration") && !notes.contains("too many"), "{notes}");
+}
+
+#[tokio::test]
+async fn a_large_range_has_recent_findings_from_logs_and_earlier_ones_from_metrics() {
+    let mut world = World::new();
+    world.request.range.start_ns = NOW_NS - DAY_NS;
+    let stream = |code| [("__name__", "http_requests_total"), ("job", "api"), ("code", code)];
+    world.samples(&stream("200"), -2880..60, |minute| (minute + 2880) as f64 * 600.0).await;
+    world.samples(&stream("500"), -2880..60, |minute| (minute + 600).clamp(0, 60) as f64 * 300.0).await;
+    let line = |second: i64| {
+        let (level, text) = if second < 600 { ("error", "the disk is full") } else { ("info", "done") };
+        (NOW_NS - second * SECOND_NS, text.into(), labels(&[("detected_level", level)]))
+    };
+    world.append(Signal::Line, &[("service_name", "mail")], (1..7200).step_by(2).map(line).collect()).await;
+    let diagnose =
+        async |budget| world.reader.diagnose_within(&world.request, budget, None).await.unwrap().report;
+    let ids = |report: &Report| report.findings.iter().map(|one| one.id.clone()).collect::<Vec<_>>();
+
+    let undivided = diagnose(overview::BUDGET).await;
+    assert!(!undivided.notes.concat().contains("too much data"), "{:?}", undivided.notes);
+    let divided = diagnose(Budget { lines: 10_000.0, ..overview::BUDGET }).await;
+    assert_eq!(ids(&divided), ["newerrors-mail", "errors-api"]);
+    let earlier = undivided.findings.iter().find(|one| one.id == "errors-api").unwrap();
+    assert_eq!(
+        (divided.findings[1].start_ms, divided.findings[1].end_ms),
+        (earlier.start_ms, earlier.end_ms)
+    );
+    assert!(divided.notes[0].contains("only since 2027-01-15T07:00:00Z"), "{:?}", divided.notes);
+    let known = |values: &[f64]| values.iter().filter(|value| value.is_finite()).count();
+    let [api, mail] = &divided.services[..] else { panic!("{:?}", divided.services) };
+    assert_eq!((known(&api.requests_per_second.values), known(&mail.lines_per_second.values)), (60, 3));
+
+    let short = diagnose(Budget { lines: 10_000.0, overview_samples: 700.0, ..overview::BUDGET }).await;
+    assert_eq!(ids(&short), ["newerrors-mail"]);
+    assert!(short.notes[0].contains("Since 2027-01-15T03:00:00Z"), "{:?}", short.notes);
+}
+
+#[tokio::test]
 async fn odd_ranges_have_a_bounded_grid() {
     let mut world = World::new();
     world.errors("shop", "prod").await;

@@ -1,0 +1,156 @@
+//! Diagnoses a range with too much data in two parts: its recent time from all signals, and an overview of the whole from the metrics
+//! that do not grow with pods and traffic. A signal that covered only a part of one grid would look as if it had just begun.
+
+mod merge;
+
+use crate::context::Context;
+use crate::inventory::Inventory;
+use crate::metric::{self, Selector};
+use crate::requests::{self, SERVER_FAMILIES, SPAN_FAMILIES};
+use crate::{Diagnosis, Reader, Request, deployments, grid, measures, observations};
+use base::Result;
+use base::unit::{HOUR_NS, MINUTE_NS};
+use diagnosis::observations::Aggregates;
+use diagnosis::{Observations, Report};
+use model::time::rfc3339;
+use model::{Signal, StreamStats, TimeRange};
+use std::collections::BTreeSet;
+use tokio::time::Instant;
+
+/// Longest range that is never divided.
+const UNDIVIDED_NS_MAX: i64 = 3 * HOUR_NS;
+
+/// The amounts that a diagnosis may read, with its baseline.
+#[derive(Clone, Copy)]
+pub struct Budget {
+    pub lines: f64,
+    pub spans: f64,
+    pub samples: f64,
+    /// Series of one metric about pods or processes.
+    pub series: f64,
+    pub overview_samples: f64,
+}
+
+/// It stays below the bounds of the single reads, because other hours may have more data than the last.
+pub const BUDGET: Budget =
+    Budget { lines: 80e6, spans: 200e6, samples: 400e6, series: 25_000.0, overview_samples: 2.5e9 };
+
+/// Share of the budget for the recent time of a divided range. All its errors are then searched for messages.
+const RECENT_SHARE: f64 = 0.25;
+/// Assumed life of a pod.
+const POD_HOURS: f64 = 24.0;
+
+/// The two parts of a range.
+pub struct Division {
+    recent: TimeRange,
+    /// Oldest time that the overview reads, as range or as baseline.
+    oldest_ns: i64,
+}
+
+fn rows_in(context: &Context<'_>, streams: &[StreamStats]) -> f64 {
+    let hour = diagnosis::observations::Grid { step_ns: context.range.length_ns(), steps: 1, ..context.grid };
+    let mut rows = [0.0];
+    streams.iter().for_each(|stats| grid::add_rows(hour, &mut rows, stats));
+    rows[0]
+}
+
+/// The samples of all `selectors` in the grid, and the series of the one with the most.
+async fn size_of_metrics(context: &Context<'_>, selectors: Vec<Selector>) -> Result<(f64, f64)> {
+    let (mut samples, mut series) = (0.0, 0);
+    for (name, conditions) in selectors {
+        let streams = context.streams(Signal::Sample, metric::matchers((&name, conditions))?).await;
+        // The diagnosis leaves such a metric out, and says so.
+        let streams = context.optional(&name, streams)?.unwrap_or_default();
+        (samples, series) = (samples + rows_in(context, &streams), series.max(streams.len()));
+    }
+    Ok((samples, series as f64))
+}
+
+/// Divides the range of `request` if it exceeds `budget` at the rates of its last hour, which the indexes tell.
+pub async fn divide(reader: &Reader, request: &Request, budget: Budget) -> Result<Option<Division>> {
+    let end_ns = request.range.end_ns.min(reader.clock.now_ns());
+    let range = TimeRange::new(request.range.start_ns.max(reader.oldest_ns()), end_ns);
+    if range.length_ns() <= UNDIVIDED_NS_MAX {
+        return Ok(None);
+    }
+    // With its baseline, this is an hour.
+    let hour = reader.context(TimeRange::new(end_ns - 30 * MINUTE_NS, end_ns))?;
+    let inventory = Inventory::read(&hour, request).await?;
+    let [lasting, changing] = measures::selectors(&inventory);
+    let (lasting, _) = size_of_metrics(&hour, [lasting, requests::selectors(&inventory)].concat()).await?;
+    let (changing, series) = size_of_metrics(&hour, changing).await?;
+    let spans = inventory.spans.as_ref().map_or(0.0, |streams| rows_in(&hour, streams));
+    let affordable_hours = (budget.lines / rows_in(&hour, &inventory.lines))
+        .min(budget.spans / spans)
+        .min(budget.samples / (lasting + changing))
+        .min((budget.series / series - 1.0) * POD_HOURS);
+    // The baseline is as long as the range.
+    let ns_of = |hours: f64| (hours as i64).max(1).saturating_mul(HOUR_NS);
+    if ns_of(affordable_hours / 2.0) >= range.length_ns() {
+        return Ok(None);
+    }
+    let recent_ns = ns_of(affordable_hours / 2.0 * RECENT_SHARE);
+    Ok(Some(Division {
+        recent: TimeRange::new(end_ns - recent_ns, end_ns),
+        oldest_ns: end_ns.saturating_sub(ns_of(budget.overview_samples / lasting)).max(reader.oldest_ns()),
+    }))
+}
+
+/// Diagnoses both parts. The overview is left out, with a note, if it is not done at `deadline`.
+pub async fn diagnose(
+    reader: &Reader,
+    request: &Request,
+    Division { recent, oldest_ns }: Division,
+    deadline: Option<Instant>,
+) -> Result<Diagnosis> {
+    let (mut diagnosis, inventory) =
+        Box::pin(reader.read_and_diagnose(&Request { range: recent, ..request.clone() })).await?;
+    let now_ns = reader.clock.now_ns();
+    let mut context =
+        Context::new(reader, grid::of_range(request.range, oldest_ns, now_ns), oldest_ns, now_ns);
+    context.is_overview = true;
+    let read = Box::pin(diagnose_overview(&context, &inventory, request));
+    let overview = match deadline {
+        Some(deadline) => tokio::time::timeout_at(deadline, read).await.ok().transpose()?,
+        None => Some(read.await?),
+    };
+    let [recent_start, start] = [recent.start_ns, request.range.start_ns.max(oldest_ns)].map(rfc3339);
+    let note = match overview {
+        Some(_) => format!(
+            "The range has too much data, so logs, spans, pods and processes were diagnosed only since {recent_start}. \
+             Since {start}, the metrics of requests, hosts and queues were diagnosed. Choose a shorter range to see all about an earlier time."
+        ),
+        None => format!(
+            "Only the time since {recent_start} was diagnosed, because the rest has too much data to read within query_timeout. \
+             Choose a shorter range to see an earlier time."
+        ),
+    };
+    let whole = TimeRange::new(request.range.start_ns.max(oldest_ns), recent.end_ns);
+    diagnosis.report = merge::reports((diagnosis.report, recent), (overview.unwrap_or_default(), whole));
+    diagnosis.report.notes.insert(0, note);
+    Ok(diagnosis)
+}
+
+/// `inventory` is that of the recent time.
+async fn diagnose_overview(
+    context: &Context<'_>,
+    inventory: &Inventory,
+    request: &Request,
+) -> Result<Report> {
+    let mut known = BTreeSet::new();
+    let mut requests = requests::read(context, inventory, &SPAN_FAMILIES, &mut known).await?;
+    if requests.is_empty() {
+        requests = requests::read(context, inventory, &SERVER_FAMILIES, &mut known).await?;
+    }
+    let calls = Box::pin(requests::read_calls(context, inventory)).await;
+    let calls = context.optional("The calls between services", calls)?.unwrap_or_default();
+    let measures = Box::pin(measures::read(context, inventory)).await?;
+    let deployments = deployments::read(context, inventory).await?;
+    let observations = Observations {
+        aggregates: (!requests.is_empty()).then_some(Aggregates { requests, calls }),
+        measures,
+        deployments,
+        ..observations(context, request)
+    };
+    context.reader.pool.run(move || diagnosis::diagnose(&observations)).await
+}
