@@ -56,6 +56,8 @@ export interface ErrorList {
   errors: ErrorGroup[]
   /** Say what is approximate or missing. */
   notes: string[]
+  /** Start of the time that was read, if there was no time for the whole range. The same request then gets further. */
+  coveredSinceMs?: number
 }
 
 /** An empty text does not filter. */

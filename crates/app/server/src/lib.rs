@@ -12,6 +12,7 @@ mod daily_export;
 mod deletes;
 mod detail;
 pub mod document_copies;
+mod error_cache;
 pub mod error_text;
 mod external_url;
 mod ha_tracker;

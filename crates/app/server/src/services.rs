@@ -137,6 +137,7 @@ pub async fn start(
     let services = Services {
         dashboards: Some(open_dashboards(foundation, &core, objects.as_ref())?),
         marks: Some(marks),
+        error_cache: Some(crate::error_cache::start(&core, stores, &deletes)),
         usage: Some(usage.clone()),
         rules: Some(rules.clone()),
         alertmanager: Some(alertmanager),

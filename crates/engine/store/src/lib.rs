@@ -103,4 +103,5 @@ pub use resources::{Maintains, SharedResources};
 pub use retention::RetentionStats;
 pub use retention::preview::{ExpiredRows, expired_rows};
 pub use retention_rules::SelectorParser;
+pub use select::RowSource;
 pub use store::{DiskUsage, Store};

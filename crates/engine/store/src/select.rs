@@ -24,6 +24,7 @@ mod pieces;
 mod plan;
 mod read_order;
 mod row_hash;
+mod row_sources;
 mod run_merger;
 mod scan;
 mod stream_table;
@@ -45,6 +46,7 @@ use model::{
 };
 pub use read_order::ReadOrder;
 pub use row_hash::hash_bodies;
+pub use row_sources::{RowSource, row_sources};
 use std::sync::Arc;
 use stream_table::StreamTable;
 use tokio::sync::mpsc;

@@ -109,6 +109,14 @@ impl Store {
         self.engine.catalogue.tenants()
     }
 
+    /// Lists the blocks and the runs in heads that may have rows of `query`, without opening a block.
+    ///
+    /// # Errors
+    /// Errors of [`Select::streams`].
+    pub fn row_sources(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<select::RowSource>>> {
+        Box::pin(select::row_sources(&self.engine, query))
+    }
+
     /// Times at which the blocks in memory, which include the newest, received their last rows, by the wall clocks of their writers.
     /// `None` until the catalogue has been read from the bucket.
     pub fn receive_times_ns(&self) -> Option<Vec<i64>> {

@@ -35,10 +35,14 @@ impl FromStr for State {
 
 /// The groups of a time range.
 #[derive(Clone, Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
 pub struct ErrorList {
     pub errors: Vec<Group>,
     /// Sentences that say what is approximate or was not read.
     pub notes: Vec<String>,
+    /// Start of the time that was read, if there was no time for the whole range. The same request gets further the next time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub covered_since_ms: Option<i64>,
 }
 
 /// The occurrences of one error in one service.
@@ -63,7 +67,7 @@ pub struct Group {
     pub last_version: String,
     /// Occurrences in the range.
     pub count: u64,
-    /// Distinct users in the range.
+    /// Distinct users in the range. A large number is an estimate.
     pub users: usize,
     pub histogram: Histogram,
     /// The trace of the newest occurrence that has one.

@@ -3,11 +3,15 @@
 //! Every service has a share of its own, so that a flood in one service hides no error of another. Within a service, repetitions
 //! are recognised without parsing them, so that a flood of one error hides no rare one.
 
+mod summary;
+
+pub use summary::Summary;
+
 use crate::context::{self, Context, USER_ATTRIBUTES};
-use crate::group::{GroupStats, USERS_MAX};
+use crate::group::GroupStats;
 use crate::marks::Marks;
 use crate::pairing::Pairing;
-use crate::{Request, search_query};
+use crate::{Histogram, Request, search_query};
 use base::{Error, Lease, Result, hex};
 use exceptions::{Exception, group_number};
 use model::attribute::Value;
@@ -34,6 +38,8 @@ const ALL_USERS_MAX: usize = 1_000_000;
 /// Approximate memory of a group, and of an entry in a hash table.
 const GROUP_BYTES: usize = 4096;
 const ENTRY_BYTES: usize = 32;
+/// Service of streams that name none.
+pub const UNKNOWN_SERVICE: &str = "unknown_service";
 
 impl Share {
     fn allows(&self, own: usize, total: usize) -> bool {
@@ -60,13 +66,35 @@ struct Report<'a> {
     query: &'a dyn Fn(&Exception) -> crate::Query,
 }
 
+/// What the groups lack, for the notes of an answer.
+#[derive(Clone, Default)]
+pub struct Gaps {
+    /// Services of which some occurrences were left out.
+    pub incomplete: BTreeSet<String>,
+    /// Whether a limit of the tenant has ended a scan.
+    pub has_exceeded_limit: bool,
+    /// Services that send each line of a stack trace as a log line.
+    fragmented: BTreeSet<String>,
+    /// Services with an error of which only a cut stack trace is known.
+    truncated: BTreeSet<String>,
+    /// Whether there were too many occurrences to pair all lines and events.
+    may_count_twice: bool,
+    lacks_users: bool,
+    notes: BTreeSet<String>,
+}
+
 pub struct Collector {
     pub request: Request,
+    /// Lines and spans that begin outside this part of the range are only paired with those inside it.
+    pub counted: TimeRange,
+    /// The empty histogram of new groups.
+    pub steps: Histogram,
+    pub gaps: Gaps,
+    /// Start of the time that was read, if there was no time for the whole range.
+    pub covered_since_ns: Option<i64>,
     pub groups: BTreeMap<u64, GroupStats>,
     /// Set while the time before the range is read: occurrences are not counted then, and make no groups.
     pub is_looking_back: bool,
-    /// Services of which some occurrences were left out.
-    pub incomplete: BTreeSet<String>,
     /// Services of which some occurrences before the range were left out.
     pub incomplete_before: BTreeSet<String>,
     /// Whether the limits of the tenant allow to read its log lines.
@@ -75,22 +103,18 @@ pub struct Collector {
     pub is_cut_short: bool,
     /// The reason why the time before the range could not be read.
     pub look_back_failure: Option<Error>,
-    /// Services that send each line of a stack trace as a log line.
-    fragmented: BTreeSet<String>,
     /// Length to which stack traces in spans are cut at ingest; 0 is no limit.
     pub attribute_bytes_max: u64,
-    /// Services with an error of which only a cut stack trace is known.
-    truncated: BTreeSet<String>,
     marks: Marks,
     detailed: Option<u64>,
     words: Vec<String>,
     usage: HashMap<String, Usage>,
     total: Usage,
     users: usize,
+    has_events: bool,
     /// The group of each text that was parsed, by [`shape`].
     shapes: HashMap<u64, Option<u64>>,
     pairing: Pairing,
-    notes: BTreeSet<String>,
     memory: Lease,
 }
 
@@ -98,25 +122,26 @@ impl Collector {
     pub fn new(request: &Request, marks: &Marks, detailed: Option<u64>, memory: Lease) -> Self {
         Self {
             request: request.clone(),
+            counted: request.range,
+            steps: Histogram::of_range(request.range),
+            gaps: Gaps::default(),
+            covered_since_ns: None,
             groups: BTreeMap::new(),
             is_looking_back: false,
-            incomplete: BTreeSet::new(),
             incomplete_before: BTreeSet::new(),
             has_logs: true,
             is_cut_short: false,
             look_back_failure: None,
-            fragmented: BTreeSet::new(),
             attribute_bytes_max: 0,
-            truncated: BTreeSet::new(),
             marks: marks.clone(),
             detailed,
             words: request.search.split_whitespace().map(str::to_lowercase).collect(),
             usage: HashMap::new(),
             total: Usage::default(),
             users: 0,
+            has_events: false,
             shapes: HashMap::new(),
             pairing: Pairing::default(),
-            notes: BTreeSet::new(),
             memory,
         }
     }
@@ -144,15 +169,15 @@ impl Collector {
     }
 
     pub fn note(&mut self, note: String) {
-        self.notes.insert(note);
+        self.gaps.notes.insert(note);
     }
 
     pub fn notes(&self) -> Vec<String> {
-        let mut notes: Vec<String> = self.notes.iter().cloned().collect();
-        if !self.incomplete.is_empty() {
+        let mut notes: Vec<String> = self.gaps.notes.iter().cloned().collect();
+        if !self.gaps.incomplete.is_empty() {
             notes.push(format!(
                 "Counts are lower bounds and older errors may be missing for {}: there are too many. Choose a shorter range.",
-                names(&self.incomplete)
+                names(&self.gaps.incomplete)
             ));
         }
         if !self.incomplete_before.is_empty() {
@@ -165,29 +190,31 @@ impl Collector {
             notes
                 .push(format!("Errors may be older than shown, because older data cannot be read: {error}."));
         }
-        if !self.fragmented.is_empty() {
+        if !self.gaps.fragmented.is_empty() {
             notes.push(format!(
                 "Stack traces of {} arrive as separate lines, and are left out. Join them with the stage multiline of your collector.",
-                names(&self.fragmented)
+                names(&self.gaps.fragmented)
             ));
         }
-        if !self.truncated.is_empty() {
+        if !self.gaps.truncated.is_empty() {
             notes.push(format!(
                 "Stack traces in the spans of {} were cut at {} bytes, and may lack their root cause. Set ingestion_max_attribute_bytes to more than that.",
-                names(&self.truncated),
+                names(&self.gaps.truncated),
                 self.attribute_bytes_max
             ));
         }
-        if self.pairing.has_overflowed && self.groups.values().any(|group| group.has_events) {
+        if self.gaps.may_count_twice {
             notes.push(
                 "There are so many occurrences that some may count twice, as a log line and as a span event."
                     .to_owned(),
             );
         }
-        if self.users >= ALL_USERS_MAX || self.groups.values().any(|group| group.users.len() >= USERS_MAX) {
+        if self.gaps.lacks_users {
             notes.push(format!(
-                "Numbers of users are lower bounds: at most {USERS_MAX} are counted for an error."
+                "Numbers of users are lower bounds: at most {ALL_USERS_MAX} are counted for all errors."
             ));
+        } else if self.groups.values().any(|group| !group.users.is_exact()) {
+            notes.push("Large numbers of users are estimates.".to_owned());
         }
         notes
     }
@@ -201,7 +228,7 @@ impl Collector {
         if !context::is_in(labels, &self.request.environment, &self.request.namespace) {
             return Ok(());
         }
-        let service = labels.get(context::service_label(signal)).unwrap_or("unknown_service");
+        let service = labels.get(context::service_label(signal)).unwrap_or(UNKNOWN_SERVICE);
         let stream = Context::default().or_pairs(&mut labels.iter());
         match run.rows {
             RunRows::Spans(spans) => {
@@ -218,6 +245,8 @@ impl Collector {
                 .rev()
                 .for_each(|row| self.add_line(service, stream, row, has_no_level)),
         }
+        self.gaps.lacks_users |= self.users >= ALL_USERS_MAX;
+        self.gaps.may_count_twice |= self.pairing.has_overflowed && self.has_events;
         let entries = (self.shapes.len() + self.users) * ENTRY_BYTES;
         self.memory.resize((self.groups.len() * GROUP_BYTES + entries + self.pairing.held_bytes()) as u64)
     }
@@ -227,7 +256,7 @@ impl Collector {
         let get = |name| metadata.get(name).unwrap_or("");
         if is_fragment(&line) {
             if !self.is_looking_back {
-                remember(&mut self.fragmented, service);
+                remember(&mut self.gaps.fragmented, service);
             }
             return;
         }
@@ -260,7 +289,9 @@ impl Collector {
         }
         let context = context.or_line(&line);
         self.pairing.add_line(context.trace_id(), number, row.ts_ns);
-        self.record(number, &report, &context, true);
+        if self.counted.contains(row.ts_ns) {
+            self.record(number, &report, &context, true);
+        }
     }
 
     fn add_span(&mut self, service: &str, stream: Context<'_>, span: SpanRef<'_>) {
@@ -289,12 +320,16 @@ impl Collector {
                 self.see(number, report.ts_ns, &context);
             } else {
                 let (number, is_counted) = self.pair(span, number, report.ts_ns);
+                self.has_events = true;
+                if !self.counted.contains(span.start_ns()) {
+                    continue;
+                }
                 self.record(number, &report, &context, is_counted);
                 // A cut may fall into a character of four bytes.
                 let is_cut =
                     self.attribute_bytes_max.checked_sub(stack.len() as u64).is_some_and(|gap| gap < 4);
                 if is_counted && is_cut && !stack.is_empty() {
-                    remember(&mut self.truncated, service);
+                    remember(&mut self.gaps.truncated, service);
                 }
             }
         }
@@ -314,7 +349,9 @@ impl Collector {
         let has_stack = event.language.is_some();
         match self.groups.get_mut(&line.group) {
             Some(logged) if line.group != number && has_stack && logged.language.is_none() => {
-                logged.change_count(line.ts_ns, -1);
+                if self.counted.contains(line.ts_ns) {
+                    logged.change_count(line.ts_ns, -1);
+                }
                 (number, true)
             }
             _ => (line.group, false),
@@ -337,8 +374,7 @@ impl Collector {
             usize::from(group.add_context(report.ts_ns, &Context { user, ..*context }, report.signal));
         if !group.matches_search {
             let others = [report.service, context.user, context.version, context.trace, &group.id];
-            let text = [report.texts, others].concat().join("\n").to_lowercase();
-            group.matches_search = self.words.iter().all(|word| text.contains(word));
+            group.matches_search = has_words(&[report.texts, others].concat(), &self.words);
         }
     }
 
@@ -376,12 +412,15 @@ impl Collector {
         let number = group_number(report.service, exception.fingerprint());
         if !self.is_looking_back && !self.groups.contains_key(&number) {
             let is_detailed = self.detailed == Some(number);
-            if !is_detailed && !GROUPS.allows(usage.groups, self.total.groups) {
+            // The groups that a search is about have a second share, which the others cannot use up.
+            let shares = if !self.words.is_empty() && has_words(&report.texts, &self.words) { 2 } else { 1 };
+            if !is_detailed && !GROUPS.allows(usage.groups / shares, self.total.groups / shares) {
                 return self.leave_out(report.service);
             }
             usage.groups += 1;
             self.total.groups += 1;
-            let mut group = GroupStats::new(number, report.service, report.signal, &exception, self.range());
+            let mut group =
+                GroupStats::new(number, report.service, report.signal, &exception, self.steps.clone());
             group.query = (report.query)(&exception);
             group.examples = is_detailed.then(Box::default);
             group.set_mark(self.marks.get(&group.id));
@@ -392,10 +431,17 @@ impl Collector {
     }
 
     fn leave_out(&mut self, service: &str) -> Option<u64> {
-        let services = if self.is_looking_back { &mut self.incomplete_before } else { &mut self.incomplete };
+        let services =
+            if self.is_looking_back { &mut self.incomplete_before } else { &mut self.gaps.incomplete };
         remember(services, service);
         None
     }
+}
+
+/// Whether `texts` together contain all `words`, which are in lower case.
+fn has_words(texts: &[&str], words: &[String]) -> bool {
+    let text = texts.join("\n").to_lowercase();
+    words.iter().all(|word| text.contains(word))
 }
 
 /// Whether `line` is a single line from within a stack trace.

@@ -3,18 +3,16 @@
 use crate::answer::{Detail, Group, Histogram, Occurrence, Query, State, VersionCount};
 use crate::context::Context;
 use crate::marks::{Mark, MarkState};
+use crate::users::Users;
 use base::hex;
-use base::unit::{MS_NS, SECOND_NS};
+use base::unit::MS_NS;
 use exceptions::{Exception, Frame, Language, cut, pattern_of};
+use model::Signal;
 use model::span::TraceId;
-use model::{Signal, TimeRange};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, HashSet};
-use xxhash_rust::xxh3::xxh3_64;
+use std::collections::BTreeMap;
 
-const HISTOGRAM_STEPS_MAX: i64 = 60;
-pub const USERS_MAX: usize = 10_000;
-const VERSIONS_MAX: usize = 50;
+pub const VERSIONS_MAX: usize = 500;
 const OCCURRENCES_MAX: usize = 20;
 /// Longest message in a list or an occurrence.
 const MESSAGE_BYTES_MAX: usize = 500;
@@ -27,21 +25,38 @@ pub struct Sighting {
 }
 
 /// The parts that only the detail of a group needs.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Examples {
     /// The newest that was parsed, with its time.
     exception: Option<(i64, Exception)>,
-    versions: BTreeMap<String, u64>,
     /// The newest first.
     occurrences: Vec<Occurrence>,
 }
 
+impl Examples {
+    pub fn is_empty(&self) -> bool {
+        self.occurrences.is_empty()
+    }
+
+    pub fn is_full(&self) -> bool {
+        self.occurrences.len() >= OCCURRENCES_MAX
+    }
+
+    /// Adds the examples of an earlier time.
+    pub fn append(&mut self, older: Self) {
+        self.exception = self.exception.take().or(older.exception);
+        self.occurrences.extend(older.occurrences);
+        self.occurrences.sort_by_key(|one| Reverse(one.time_ms));
+        self.occurrences.truncate(OCCURRENCES_MAX);
+    }
+}
+
+#[derive(Clone)]
 pub struct GroupStats {
     pub id: String,
     pub service: String,
     /// The signal in which the group was found first.
     pub signal: Signal,
-    pub has_events: bool,
     pub title: String,
     pub query: Query,
     pub count: u64,
@@ -51,7 +66,10 @@ pub struct GroupStats {
     pub mark: Option<(MarkState, i64)>,
     /// The first occurrence after the group was resolved.
     pub returned_ns: Option<i64>,
-    pub users: HashSet<u64>,
+    pub users: Users,
+    /// Occurrences by version.
+    pub versions: BTreeMap<String, u64>,
+    pub histogram: Histogram,
     pub examples: Option<Box<Examples>>,
     pub language: Option<Language>,
     kind: String,
@@ -59,22 +77,18 @@ pub struct GroupStats {
     message: String,
     pattern: String,
     top_frame: String,
-    histogram: Histogram,
     /// The greatest is the best: one whose span is stored, and then the newest.
     trace: Option<(bool, i64, TraceId)>,
 }
 
 impl GroupStats {
-    /// A group without occurrences.
-    pub fn new(number: u64, service: &str, signal: Signal, exception: &Exception, range: TimeRange) -> Self {
-        let step_ms = (range.length_ns().saturating_sub(1) / HISTOGRAM_STEPS_MAX / SECOND_NS + 1) * 1000;
-        let steps = range.length_ns().saturating_sub(1) / MS_NS / step_ms + 1;
+    /// A group without occurrences, which are counted in the empty histogram `steps`.
+    pub fn new(number: u64, service: &str, signal: Signal, exception: &Exception, steps: Histogram) -> Self {
         let message = cut(&exception.message, MESSAGE_BYTES_MAX);
         Self {
             id: format!("{number:016x}"),
             service: service.to_owned(),
             signal,
-            has_events: false,
             title: exception.title(),
             query: Query::default(),
             count: 0,
@@ -83,7 +97,8 @@ impl GroupStats {
             last: Sighting { ts_ns: i64::MIN, version: String::new() },
             mark: None,
             returned_ns: None,
-            users: HashSet::new(),
+            users: Users::default(),
+            versions: BTreeMap::new(),
             examples: None,
             language: exception.language,
             kind: exception.kind.clone(),
@@ -91,13 +106,52 @@ impl GroupStats {
             message: message.to_owned(),
             pattern: pattern_of(message),
             top_frame: exception.top_frame().map(frame_text).unwrap_or_default(),
-            histogram: Histogram {
-                start_ms: range.start_ns.div_euclid(MS_NS),
-                step_ms,
-                values: vec![0; steps as usize],
-            },
+            histogram: steps,
             trace: None,
         }
+    }
+
+    /// The same group with the empty histogram `steps`, to which [`GroupStats::merge`] adds the counts of slices.
+    pub fn without_occurrences(&self, steps: Histogram) -> Self {
+        Self { count: 0, versions: BTreeMap::new(), histogram: steps, ..self.clone() }
+    }
+
+    /// Adds the occurrences of the same group in another slice of time.
+    pub fn merge(&mut self, other: &Self) {
+        // Afterwards `returned_ns` is an occurrence after the mark, but perhaps not the first.
+        if other.first.ts_ns <= other.last.ts_ns {
+            self.see(other.first.ts_ns, &other.first.version);
+            self.see(other.last.ts_ns, &other.last.version);
+        }
+        // Traces may be sampled and logs are not.
+        if (self.signal, other.signal) == (Signal::Span, Signal::Line) {
+            (self.signal, self.query) = (Signal::Line, other.query.clone());
+        }
+        self.count += other.count;
+        self.matches_search |= other.matches_search;
+        self.trace = self.trace.max(other.trace);
+        self.users.merge(&other.users);
+        self.histogram.merge(&other.histogram);
+        other.versions.iter().for_each(|(version, count)| self.count_version(version, *count));
+    }
+
+    fn count_version(&mut self, version: &str, count: u64) {
+        if let Some(known) = self.versions.get_mut(version) {
+            *known += count;
+        } else if !version.is_empty() && self.versions.len() < VERSIONS_MAX {
+            self.versions.insert(version.to_owned(), count);
+        }
+    }
+
+    /// Approximate memory behind the pointers of a group without examples.
+    pub fn heap_bytes(&self) -> usize {
+        let names = [&self.id, &self.service, &self.kind, &self.short_kind, &self.top_frame];
+        let texts = [&self.title, &self.message, &self.pattern, &self.query.text];
+        let versions = [&self.first.version, &self.last.version].into_iter().chain(self.versions.keys());
+        let all = names.into_iter().chain(texts).chain(versions);
+        all.map(|text| text.capacity() + 2 * size_of::<String>()).sum::<usize>()
+            + self.histogram.values.len() * size_of::<u32>()
+            + self.users.held_bytes()
     }
 
     pub fn set_mark(&mut self, mark: Option<&Mark>) {
@@ -125,12 +179,8 @@ impl GroupStats {
     pub fn add(&mut self, ts_ns: i64, context: &Context<'_>, exception: &dyn Fn() -> Exception) {
         self.see(ts_ns, context.version);
         self.change_count(ts_ns, 1);
+        self.count_version(context.version, 1);
         let Some(examples) = &mut self.examples else { return };
-        if !context.version.is_empty()
-            && (examples.versions.len() < VERSIONS_MAX || examples.versions.contains_key(context.version))
-        {
-            *examples.versions.entry(context.version.to_owned()).or_default() += 1;
-        }
         let time_ms = ts_ns.div_euclid(MS_NS);
         let position = examples.occurrences.partition_point(|newer| newer.time_ms >= time_ms);
         if position < OCCURRENCES_MAX {
@@ -152,7 +202,6 @@ impl GroupStats {
 
     /// Takes the user and the trace of an occurrence, also of a second report of it. Returns whether the user is new.
     pub fn add_context(&mut self, ts_ns: i64, context: &Context<'_>, signal: Signal) -> bool {
-        self.has_events |= signal == Signal::Span;
         self.trace = self.trace.max(context.trace_id().map(|id| (signal == Signal::Span, ts_ns, id)));
         if let Some(examples) = &mut self.examples {
             let same_trace = examples
@@ -161,17 +210,12 @@ impl GroupStats {
                 .filter(|one| !one.trace_id.is_empty() && one.trace_id == context.trace);
             same_trace.filter(|one| one.user.is_empty()).for_each(|one| one.user = context.user.to_owned());
         }
-        !context.user.is_empty()
-            && self.users.len() < USERS_MAX
-            && self.users.insert(xxh3_64(context.user.as_bytes()))
+        !context.user.is_empty() && self.users.add(context.user)
     }
 
     pub fn change_count(&mut self, ts_ns: i64, change: i32) {
         self.count = self.count.saturating_add_signed(change.into());
-        let Histogram { start_ms, step_ms, values } = &mut self.histogram;
-        // An event may happen after the end of the range, in a span that began in it.
-        let step = ((ts_ns.div_euclid(MS_NS) - *start_ms) / *step_ms).clamp(0, values.len() as i64 - 1);
-        if let Some(value) = values.get_mut(step as usize) {
+        if let Some(value) = self.histogram.value_mut(ts_ns.div_euclid(MS_NS)) {
             *value = value.saturating_add_signed(change);
         }
     }
@@ -211,7 +255,7 @@ impl GroupStats {
             first_version: self.first.version.clone(),
             last_version: self.last.version.clone(),
             count: self.count,
-            users: self.users.len(),
+            users: self.users.count(),
             histogram: self.histogram.clone(),
             trace_id: self.trace_id(),
             query: self.query.clone(),
@@ -223,13 +267,12 @@ impl GroupStats {
         let examples = self.examples.as_deref().unwrap_or(&none);
         let exception = examples.exception.clone().unwrap_or_default().1;
         let Exception { kind, message, stack_trace, frames, causes, .. } = exception;
-        let versions = examples
-            .versions
-            .iter()
-            .map(|(value, count)| VersionCount { value: value.clone(), count: *count });
+        let versions =
+            self.versions.iter().map(|(value, count)| VersionCount { value: value.clone(), count: *count });
         let mut versions: Vec<VersionCount> = versions.collect();
         versions.sort_by_key(|version| Reverse(version.count));
-        let group = Group { kind, message, ..self.answer(is_new) };
+        let group = self.answer(is_new);
+        let group = if examples.is_empty() { group } else { Group { kind, message, ..group } };
         Detail {
             group,
             stack_trace,

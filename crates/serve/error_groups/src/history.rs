@@ -24,7 +24,7 @@ const QUIET_NS: i64 = 10 * MINUTE_NS;
 pub struct History {
     /// Length of the time before the range that was read.
     pub covered_ns: i64,
-    /// Time of the oldest data of each service, within a day before the range.
+    /// Time of the oldest data that was found of each service, at most a day before the range.
     data_since_ns: HashMap<(Signal, String), i64>,
 }
 
@@ -32,7 +32,7 @@ impl History {
     /// Whether `group` began in the range, as far as that is certain.
     pub fn is_new(&self, group: &GroupStats, collector: &Collector) -> bool {
         let is_complete = self.covered_ns > 0
-            && !collector.incomplete.contains(&group.service)
+            && !collector.gaps.incomplete.contains(&group.service)
             && !collector.incomplete_before.contains(&group.service);
         is_complete && self.has_begun(group, collector.range())
     }
@@ -63,7 +63,8 @@ impl Reader {
         patience_ns: i64,
     ) -> Result<(Collector, History)> {
         let mut history = History::default();
-        if collector.groups.is_empty() {
+        // An error may have begun in the part of the range that was not read.
+        if collector.groups.is_empty() || collector.covered_since_ns.is_some() {
             return Ok((collector, history));
         }
         let services: BTreeSet<String> =
@@ -96,17 +97,22 @@ impl Reader {
                 break;
             }
         }
-        let day = TimeRange::new(range.start_ns.saturating_sub(DAY_NS), range.end_ns);
-        for signal in [Signal::Line, Signal::Span] {
-            let recent = collector
-                .groups
-                .values()
-                .filter(|group| group.signal == signal && group.first.ts_ns >= range.start_ns);
-            let services: BTreeSet<String> = recent.map(|group| group.service.clone()).collect();
+        // Most services have data in the hour before the range. Listing all streams of a long range would cost much more.
+        let hour = TimeRange::new(range.start_ns.saturating_sub(HOUR_NS), range.start_ns);
+        let all = TimeRange::new(range.start_ns.saturating_sub(DAY_NS), range.end_ns);
+        for (signal, time) in
+            [hour, all].into_iter().flat_map(|time| [(Signal::Line, time), (Signal::Span, time)])
+        {
+            let undecided = collector.groups.values().filter(|group| {
+                group.signal == signal
+                    && group.first.ts_ns >= range.start_ns
+                    && !history.has_begun(group, range)
+            });
+            let services: BTreeSet<String> = undecided.map(|group| group.service.clone()).collect();
             if !services.is_empty() {
                 let scope =
                     Scope { services: services.into_iter().collect(), stats: Arc::default(), ..scope };
-                if let Err(error) = self.find_oldest_data(&mut history, signal, day, &scope).await {
+                if let Err(error) = self.find_oldest_data(&mut history, signal, time, &scope).await {
                     return Ok((collector.fail(error)?, History::default()));
                 }
             }

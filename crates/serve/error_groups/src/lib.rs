@@ -1,29 +1,38 @@
 //! Reads exceptions and error lines from the stores, and groups them (`docs/guide/errors.md`).
 //!
-//! Groups are computed for each request; only the states that users give them are stored, in the [`MarkStore`].
+//! Groups are computed from the rows, and those of past hours and days are kept in the [`SummaryCache`]. Only the states that users give
+//! them are stored, in the [`MarkStore`].
 
 mod answer;
+mod cache;
 mod collector;
 mod context;
 mod group;
+mod histogram;
 mod history;
 mod id;
 mod marks;
 mod pairing;
 mod scan;
 mod search_query;
+mod slices;
+mod users;
 mod watch;
 
 pub use answer::{Detail, ErrorList, Group, Histogram, Occurrence, Query, State, VersionCount};
+pub use cache::{CacheAccess, Dependency, ListDependencies, SummaryCache};
 pub use marks::{Mark, MarkState, MarkStore, Marks, Subject};
 pub use watch::{News, Reason, Watch};
 
-use base::unit::{Period, SECOND_NS};
+use base::unit::{MS_NS, Period, SECOND_NS};
 use base::{ByteBudget, Clock, Error, ErrorKind, Pool, Result};
 use collector::Collector;
 use logql::run::LogEngine;
 use model::labels::GoQuoted;
+use model::time::rfc3339;
 use model::{BoxFuture, Limits, PerSignal, Select, Signal, Tenant, TimeRange};
+use scan::Scope;
+use slices::Slices;
 use std::cmp::Reverse;
 use std::sync::Arc;
 
@@ -43,6 +52,8 @@ pub struct Reader {
     pub tenants: Vec<Tenant>,
     pub limits: Arc<Limits>,
     pub memory: ByteBudget,
+    /// Without it, every range is read at once.
+    pub cache: Option<CacheAccess>,
 }
 
 /// The errors that a caller wants. An empty text matches all.
@@ -96,9 +107,14 @@ impl Reader {
                     "The list has the first {LISTED_MAX} of {} errors. Choose a service or search.",
                     errors.len()
                 ));
+                // Clients show new and open errors by default, so closed ones must not take their places.
+                errors.sort_by_key(|group| {
+                    !group.is_new && matches!(group.state, State::Resolved | State::Ignored)
+                });
                 errors.truncate(LISTED_MAX);
             }
-            Ok(ErrorList { errors, notes })
+            let covered_since_ms = collector.covered_since_ns.map(|since_ns| since_ns.div_euclid(MS_NS));
+            Ok(ErrorList { errors, notes, covered_since_ms })
         })
     }
 
@@ -115,14 +131,28 @@ impl Reader {
         Box::pin(async move {
             let number = id::parse_id(id)?;
             let mut collector = self.collect(request, marks, Some(number)).await?;
+            let is_crowded = !collector.groups.contains_key(&number) && !collector.gaps.incomplete.is_empty();
+            if is_crowded && self.cache.is_some() {
+                // Summaries have no room for a group beyond the share of its service, which a search may have found.
+                let uncached = Self { cache: None, ..self.clone() };
+                collector = uncached.collect(request, marks, Some(number)).await?;
+            }
             collector.groups.retain(|own, group| *own == number && group.count > 0);
             let (collector, history) = self.look_back(collector, LOOK_BACK_PATIENCE_NS).await?;
             let Some(group) = collector.groups.get(&number) else {
-                let text = format!("the error {id} does not occur in this time range; choose a longer one");
+                let text = match collector.covered_since_ns.map(rfc3339) {
+                    None => format!("the error {id} does not occur in this time range; choose a longer one"),
+                    Some(time) => format!(
+                        "the error {id} does not occur since {time}, and there was no time to read further; try again"
+                    ),
+                };
                 return Err(Error::new(ErrorKind::Missing, text));
             };
             let mut notes = collector.notes();
             notes.extend(history.note());
+            if group.versions.len() >= group::VERSIONS_MAX {
+                notes.push(format!("At most {} versions are counted.", group::VERSIONS_MAX));
+            }
             Ok(group.detail(history.is_new(group, &collector), notes))
         })
     }
@@ -139,9 +169,7 @@ impl Reader {
                 Period(range.length_ns())
             )));
         }
-        let mut collector = Collector::new(request, marks, detailed, self.memory.lease(0)?);
-        collector.attribute_bytes_max =
-            exceptions::stack_trace_bytes_max(self.limits.ingestion_max_attribute_bytes.0);
+        let mut collector = self.collector(request, marks, detailed)?;
         let allowed = TimeRange::new(range.start_ns.max(self.oldest_allowed_ns()), range.end_ns);
         if allowed != range {
             collector.note(
@@ -154,8 +182,6 @@ impl Reader {
                     .to_owned(),
             );
         }
-        let services: Vec<String> =
-            Some(request.service.clone()).into_iter().filter(|name| !name.is_empty()).collect();
         if let Some(note) = self.refusal_of_logs(&request.service, allowed).await? {
             collector.has_logs = false;
             collector.note(note);
@@ -163,16 +189,34 @@ impl Reader {
         let search_max = self.limits.max_search_duration;
         let spans_since_ns =
             if search_max.is_zero() { i64::MIN } else { allowed.end_ns.saturating_sub(search_max.ns()) };
-        if spans_since_ns > allowed.start_ns {
+        let scope = Scope::of_service(&request.service, collector.has_logs, spans_since_ns);
+        let Some(mut slices) = Slices::plan(self, request, allowed, &scope).await? else {
+            note_unread_spans(&mut collector, allowed.start_ns, spans_since_ns);
+            return self.scan(collector, allowed, &scope).await;
+        };
+        let mut collector = Box::pin(slices.read(collector)).await?;
+        note_unread_spans(&mut collector, slices.covered_since_ns, slices.spans_since_ns);
+        if slices.covered_since_ns > allowed.start_ns {
+            collector.covered_since_ns = Some(slices.covered_since_ns);
             collector.note(format!(
-                "Spans were read only for the last {} of the range, because of the limit max_search_duration.",
-                search_max.prometheus_text()
+                "Only the errors since {} are counted, because there was no time to read more. The next request continues from there.",
+                rfc3339(slices.covered_since_ns)
             ));
         }
-        let has_logs = collector.has_logs;
-        let scope =
-            scan::Scope { services, has_logs, spans_since_ns, deadline_ns: i64::MAX, stats: Arc::default() };
-        self.scan(collector, allowed, &scope).await
+        match detailed {
+            Some(number) => Box::pin(slices.add_examples(collector, number)).await,
+            None => Ok(collector),
+        }
+    }
+
+    fn collector(&self, request: &Request, marks: &Marks, detailed: Option<u64>) -> Result<Collector> {
+        let mut collector = Collector::new(request, marks, detailed, self.memory.lease(0)?);
+        collector.attribute_bytes_max = self.attribute_bytes_max();
+        Ok(collector)
+    }
+
+    fn attribute_bytes_max(&self) -> u64 {
+        exceptions::stack_trace_bytes_max(self.limits.ingestion_max_attribute_bytes.0)
     }
 
     /// A note if limits such as `required_labels` or `blocked_queries` reject the selector of the lines as a query.
@@ -195,6 +239,14 @@ impl Reader {
             0 => i64::MIN,
             lookback_ns => self.clock.now_ns().saturating_sub(lookback_ns),
         }
+    }
+}
+
+fn note_unread_spans(collector: &mut Collector, start_ns: i64, spans_since_ns: i64) {
+    if spans_since_ns > start_ns {
+        let time = rfc3339(spans_since_ns);
+        collector
+            .note(format!("Spans before {time} were not read, because of the limit max_search_duration."));
     }
 }
 

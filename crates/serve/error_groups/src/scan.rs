@@ -49,10 +49,17 @@ pub struct Scope {
     pub spans_since_ns: i64,
     /// Time at which a look-back stops.
     pub deadline_ns: i64,
+    /// The work of a look-back, which is limited as a whole.
     pub stats: Arc<ScanStats>,
 }
 
 impl Scope {
+    /// The scope of `service`, or of all services if it is empty.
+    pub fn of_service(service: &str, has_logs: bool, spans_since_ns: i64) -> Self {
+        let services = Vec::from_iter((!service.is_empty()).then(|| service.to_owned()));
+        Self { services, has_logs, spans_since_ns, deadline_ns: i64::MAX, stats: Arc::default() }
+    }
+
     pub fn matchers(&self, signal: Signal) -> Result<Vec<Matcher>> {
         let name = service_label(signal);
         Ok(match &self.services[..] {
@@ -91,12 +98,14 @@ impl Reader {
         range: TimeRange,
         scope: &Scope,
     ) -> Result<Collector> {
+        let is_looking_back = collector.is_looking_back;
         for tenant in self.tenants.iter().filter(|_| range.start_ns < range.end_ns) {
             let selection = |signal| -> Result<Selection> {
                 Ok(Selection {
                     matchers: scope.matchers(signal)?,
                     direction: Direction::Backward,
-                    stats: scope.stats.clone(),
+                    // Several selections scan the same lines, so each has the limit on bytes for itself.
+                    stats: if is_looking_back { scope.stats.clone() } else { Arc::default() },
                     ..Selection::new(tenant.clone(), signal, range, self.memory.clone())
                 })
             };
@@ -127,7 +136,8 @@ impl Reader {
         scope: &Scope,
         has_no_level: bool,
     ) -> Result<Collector> {
-        let signal = selection.signal;
+        let (signal, stats) = (selection.signal, selection.stats.clone());
+        let range = selection.range;
         let (rows_max, noun) =
             if signal == Signal::Span { (SPANS_MAX, "Spans") } else { (LINES_MAX, "Log lines") };
         let mut runs = self.stores[signal].select(selection);
@@ -141,9 +151,6 @@ impl Reader {
                 Ok(batch) => batch,
                 Err(error) => return collector.fail(error),
             };
-            if !collector.is_looking_back {
-                check_scanned_bytes(&scope.stats, &self.limits)?;
-            }
             let Some(bound_ns) = batch.last().map(|run| run.bound_ns) else { return Ok(collector) };
             let batch_rows: usize = batch.iter().map(|run| run.rows.len()).sum();
             let add = move || match batch
@@ -155,14 +162,24 @@ impl Reader {
             };
             collector = self.pool.run(add).await??;
             rows += batch_rows;
-            if rows >= rows_max {
-                collector.is_cut_short = true;
-                if !collector.is_looking_back {
-                    let time = rfc3339(bound_ns);
-                    collector.note(format!("{noun} before {time} were not read: there are more than {rows_max}. Choose a service or a shorter range."));
-                }
+            if batch_rows < BATCH_ROWS {
+                return Ok(collector);
             }
-            if rows >= rows_max || batch_rows < BATCH_ROWS {
+            let has_exceeded_limit =
+                !collector.is_looking_back && check_scanned_bytes(&stats, &self.limits).is_err();
+            if rows >= rows_max || has_exceeded_limit {
+                collector.is_cut_short = true;
+                collector.gaps.has_exceeded_limit |= has_exceeded_limit;
+                let reason = match has_exceeded_limit {
+                    true => "the scan has reached the limit max_querier_bytes_read".to_owned(),
+                    false => format!("there are more than {rows_max}"),
+                };
+                if !collector.is_looking_back {
+                    let (from, to) = (rfc3339(range.start_ns), rfc3339(bound_ns));
+                    collector.note(format!(
+                        "{noun} from {from} to {to} were not all read: {reason}. Choose a service or a shorter range."
+                    ));
+                }
                 return Ok(collector);
             }
         }

@@ -5,12 +5,12 @@ use model::memory_store::MemoryStore;
 use model::span::{Event, Span};
 use model::{Append as _, BatchBuilder, Labels, RowRef};
 
-const NOW_NS: i64 = 1_800_000_000 * SECOND_NS;
-const STACK: &str = "java.lang.IllegalStateException: no stock\n\tat com.shop.Stock.take(Stock.java:12)";
+pub const NOW_NS: i64 = 1_800_000_000 * SECOND_NS;
+pub const STACK: &str = "java.lang.IllegalStateException: no stock\n\tat com.shop.Stock.take(Stock.java:12)";
 
-struct World {
+pub struct World {
     stores: PerSignal<Arc<MemoryStore>>,
-    reader: Reader,
+    pub reader: Reader,
 }
 
 fn ago(minutes: i64) -> i64 {
@@ -21,7 +21,7 @@ fn last_hour() -> Request {
     Request::new(TimeRange::new(NOW_NS - HOUR_NS, NOW_NS))
 }
 
-fn trace(number: u128) -> String {
+pub fn trace(number: u128) -> String {
     format!("{number:032x}")
 }
 
@@ -30,7 +30,7 @@ fn marked(id: &str, state: MarkState, ts_ns: i64) -> Marks {
 }
 
 impl World {
-    fn new() -> Self {
+    pub fn new() -> Self {
         let stores = PerSignal::new(|_| Arc::new(MemoryStore::new()));
         let reader = Reader {
             stores: stores.as_ref().map(|store| store.clone() as Arc<dyn Select>),
@@ -39,6 +39,7 @@ impl World {
             tenants: vec![Tenant::single()],
             limits: Arc::default(),
             memory: ByteBudget::unbounded("test"),
+            cache: None,
         };
         Self { stores, reader }
     }
@@ -50,7 +51,7 @@ impl World {
     }
 
     /// The level is `error` unless `metadata` has one.
-    async fn lines(&self, service: &str, lines: &[(i64, String)], metadata: &[(&str, &str)]) {
+    pub async fn lines(&self, service: &str, lines: &[(i64, String)], metadata: &[(&str, &str)]) {
         let mut all = model::LabelsBuilder::default();
         for (name, value) in [("detected_level", "error")].iter().chain(metadata) {
             all.set(name, value);
@@ -64,11 +65,11 @@ impl World {
         self.append(Signal::Line, &[("service_name", service), ("env", "prod")], rows.collect()).await;
     }
 
-    async fn line(&self, service: &str, ts_ns: i64, line: &str, metadata: &[(&str, &str)]) {
+    pub async fn line(&self, service: &str, ts_ns: i64, line: &str, metadata: &[(&str, &str)]) {
         self.lines(service, &[(ts_ns, line.to_owned())], metadata).await;
     }
 
-    async fn event(&self, ts_ns: i64, trace: u128, name: &str, value: &str) {
+    pub async fn event(&self, ts_ns: i64, trace: u128, name: &str, value: &str) {
         let text = |name: &str, value: &str| vec![(name.to_owned(), Value::String(value.to_owned()))];
         let mut span = Span {
             trace_id: trace.to_be_bytes(),
@@ -318,6 +319,24 @@ async fn floods_hide_no_rare_error_and_are_named() {
     );
     let shop = world.counts(&Request { service: "shop".into(), ..last_hour() }).await;
     assert_eq!(shop.iter().map(|(_, count)| *count).collect::<Vec<_>>(), [21_000, 1]);
+}
+
+#[tokio::test]
+async fn filters_find_errors_beyond_the_limits_of_the_list() {
+    let world = World::new();
+    let word = |at: i64| at.to_string().bytes().map(|digit| char::from(digit + 49)).collect::<String>();
+    let lines: Vec<_> = (0..1000).map(|at| (ago(5) + at, word(at / 2))).collect();
+    world.lines("noisy", &lines, &[]).await;
+    world.line("noisy", ago(6), "needle", &[]).await;
+    assert_eq!(
+        world.counts(&Request { search: "needle".into(), ..last_hour() }).await,
+        [("needle".into(), 1)]
+    );
+
+    world.line("shop", ago(7), "rare", &[]).await;
+    let id = exceptions::Exception::of_log("b", []).group_id("noisy");
+    let list = world.reader.list(&last_hour(), &marked(&id, MarkState::Ignored, 0)).await.unwrap();
+    assert!(list.errors.len() == 500 && list.errors.iter().any(|group| group.message == "rare"));
 }
 
 #[tokio::test]

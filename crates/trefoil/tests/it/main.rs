@@ -29,6 +29,7 @@ mod derived_limits;
 mod detail;
 mod diagnosis;
 mod earlier_release;
+mod error_cache;
 mod fitness;
 mod format_version;
 mod grafana;

@@ -1,5 +1,6 @@
 <!-- The error groups of the time range, with filters that are kept in the URL. -->
 <script lang="ts">
+  import { untrack } from 'svelte'
   import { fetchErrors, type ErrorGroup } from '../../api/errors'
   import { server } from '../../api/info.svelte'
   import { query } from '../../api/query.svelte'
@@ -22,11 +23,23 @@
   const wanted = $derived(route.get('state'))
   const order = $derived(ORDERS.find(({ name }) => name === route.get('order')) ?? ORDERS[0])
   const limit = $derived(Number(route.get('limit')) || PAGE)
+  /** The last request, and how far back its answers have reached. */
+  let progress = { request: '', sinceMs: Infinity }
   const answer = query((signal) => {
     const [environment, namespace, search] = [route.get('environment'), route.get('namespace'), route.get('q')]
     // The server filters before it cuts the list, so it gets every state that it knows.
     const state = ['resolved', 'ignored', 'regressed'].includes(wanted) ? wanted : ''
-    return fetchErrors(route.range, { service, environment, namespace, search, state }, signal)
+    const filter = { service, environment, namespace, search, state }
+    const request = JSON.stringify([route.range, filter])
+    if (request !== progress.request) progress = { request, sinceMs: Infinity }
+    return fetchErrors(route.range, filter, signal)
+  })
+  $effect(() => {
+    // The server keeps what it has read of a long range, so the request is repeated for as long as it gets further.
+    const sinceMs = answer.data?.coveredSinceMs
+    if (sinceMs === undefined || sinceMs >= progress.sinceMs) return
+    progress.sinceMs = sinceMs
+    untrack(() => answer.again())
   })
   const all = $derived(answer.data?.errors ?? [])
   const groups = $derived(all.filter((group) => isShown(group, wanted)).toSorted(order.compare))
@@ -143,7 +156,7 @@
       <h2>No errors match these filters</h2>
       <a class="button" href={href('errors', { state: 'all' })}>Show all errors</a>
     {:else}
-      <h2>No errors in this time range</h2>
+      <h2>No errors in {answer.data.coveredSinceMs ? 'the time that was read' : 'this time range'}</h2>
       <p class="dim">
         Errors are read from stack traces in log lines, from the attributes <code>exception.*</code> and from the exception
         events of spans.

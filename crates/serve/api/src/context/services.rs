@@ -23,6 +23,8 @@ pub struct Services {
     pub dashboards: Option<DashboardStore>,
     /// States of errors, and the findings that are expected.
     pub marks: Option<MarkStore>,
+    /// The groups of errors of past hours and days.
+    pub error_cache: Option<Arc<error_groups::SummaryCache>>,
     /// Recorded reads and monthly volumes.
     pub usage: Option<Arc<usage::UsageService>>,
     /// Recording and alerting rules.

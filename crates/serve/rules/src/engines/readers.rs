@@ -21,7 +21,8 @@ impl Engines {
 
     /// Diagnoses all services in `range`.
     pub(crate) async fn diagnose(&self, scope: &Scope, range: TimeRange) -> Result<Report> {
-        let error_groups::Reader { stores, pool, clock, tenants, limits, memory } = self.error_reader(scope);
+        let error_groups::Reader { stores, pool, clock, tenants, limits, memory, .. } =
+            self.error_reader(scope);
         let reader = diagnosis_reader::Reader { stores, pool, clock, tenants, limits, memory };
         let request = diagnosis_reader::Request {
             range,
@@ -82,6 +83,7 @@ impl Engines {
             tenants: scope.tenants.clone(),
             memory: self.memory_part(&limits).unwrap_or_else(own),
             limits,
+            cache: None,
         }
     }
 }

@@ -7,10 +7,11 @@ use crate::query::limits::clamp_range;
 use crate::query::{QueryRequest, json_text};
 use axum::extract::Path;
 use base::Error;
-use error_groups::{Reader, Request, Subject};
+use error_groups::{CacheAccess, Reader, Request, Subject};
 use model::{PerSignal, TimeRange};
 use serde::Serialize;
 use serde_json::Value;
+use std::sync::Arc;
 
 /// Returns the groups that occur in the range.
 pub async fn list(request: QueryRequest) -> HttpResult {
@@ -23,7 +24,7 @@ pub async fn detail(Path(id): Path<String>, request: QueryRequest) -> HttpResult
     marks::check_id(&id)?;
     let subject = subject(&request, request.params.forward_range(request.now_ns)?)?;
     let (states, note) = marks::of_query(&request, Subject::Error).await;
-    let detail = reader(&request).detail(&id, &subject, &states).await?;
+    let detail = reader(&request)?.detail(&id, &subject, &states).await?;
     request.json_with_warnings(json_text(&with_notes(&request, &detail, note)?)?)
 }
 
@@ -31,7 +32,7 @@ pub async fn detail(Path(id): Path<String>, request: QueryRequest) -> HttpResult
 pub(super) async fn groups(request: &QueryRequest, range: TimeRange) -> HttpResult<Value> {
     let subject = subject(request, range)?;
     let (states, note) = marks::of_query(request, Subject::Error).await;
-    with_notes(request, &reader(request).list(&subject, &states).await?, note)
+    with_notes(request, &reader(request)?.list(&subject, &states).await?, note)
 }
 
 fn subject(request: &QueryRequest, range: TimeRange) -> HttpResult<Request> {
@@ -47,15 +48,28 @@ fn subject(request: &QueryRequest, range: TimeRange) -> HttpResult<Request> {
     Ok(subject)
 }
 
-fn reader(request: &QueryRequest) -> Reader {
-    Reader {
+fn reader(request: &QueryRequest) -> HttpResult<Reader> {
+    Ok(Reader {
         stores: PerSignal::new(|signal| request.store(signal)),
         pool: request.resources.pool.clone(),
         clock: request.context.clock().clone(),
         tenants: request.tenants.all().to_vec(),
         limits: request.limits(),
         memory: request.resources.memory.clone(),
-    }
+        cache: cache_access(request)?,
+    })
+}
+
+/// Readers share summaries only if they have the same policy in each tenant.
+fn cache_access(request: &QueryRequest) -> HttpResult<Option<CacheAccess>> {
+    let Some(cache) = request.context.services().error_cache.clone() else { return Ok(None) };
+    let policies: Vec<_> =
+        request.tenants.all().iter().map(|tenant| request.tenants.policy(tenant)).collect();
+    let view = serde_json::to_string(&policies)
+        .map_err(|e| Error::bug("a policy cannot be written as JSON").with_source(e))?;
+    let missing = request.missing.clone();
+    let is_complete = Arc::new(move || missing.require_none().is_ok());
+    Ok(Some(CacheAccess { cache, view: view.into(), is_complete }))
 }
 
 /// The object `answer` as JSON, with `note` and what an incident file lacks at the end of its field `notes`.

@@ -1,0 +1,160 @@
+//! Keeps the summaries of past hours and days (`docs/design/errors.md`).
+//!
+//! An entry has the revision of the data that it was made of, and is used only while the data has that revision. So nothing has to
+//! tell the cache of a late row, a deletion or retention.
+
+use crate::collector::Summary;
+use base::{ByteBudget, Lease, Result};
+use model::{BoxFuture, PartialResponse, StreamQuery, Tenant, TimeRange};
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+/// Approximate memory of an entry, besides its texts and groups.
+const ENTRY_BYTES: usize = 1024;
+
+/// Something on which the rows of a time depend: a block, a run in a head, or a delete request.
+#[derive(Clone, Copy, Debug)]
+pub struct Dependency {
+    /// A hash that changes with its content. `None` if it may change at any time.
+    pub id: Option<u64>,
+    /// Time of the oldest row, Unix nanoseconds.
+    pub min_ns: i64,
+    /// Time of the newest row, Unix nanoseconds.
+    pub max_ns: i64,
+    /// Bytes of its rows before compression.
+    pub bytes: u64,
+}
+
+/// Knows what the rows in the stores depend on, without reading rows or indexes of blocks.
+pub trait ListDependencies: Send + Sync {
+    /// Returns everything that the rows of `query` depend on, whatever the policy of a reader.
+    fn list(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<Dependency>>>;
+}
+
+/// What the log lines and spans of some tenants depend on, at one moment.
+pub(crate) struct Dependencies(Vec<Dependency>);
+
+impl Dependencies {
+    fn within(&self, range: TimeRange) -> impl Iterator<Item = &Dependency> {
+        self.0.iter().filter(move |one| range.overlaps(one.min_ns, one.max_ns))
+    }
+
+    /// A number that changes with the rows of `range`. `None` if they may change at any time.
+    pub fn revision(&self, range: TimeRange) -> Option<u64> {
+        self.within(range).try_fold(0_u64, |sum, one| Some(sum.wrapping_add(one.id?)))
+    }
+
+    /// An upper bound of the bytes in `range`.
+    pub fn bytes(&self, range: TimeRange) -> u64 {
+        self.within(range).map(|one| one.bytes).sum()
+    }
+}
+
+/// Everything but the data that a summary depends on.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Key {
+    pub tenants: Vec<Tenant>,
+    pub view: Arc<str>,
+    /// Service, environment, namespace and search.
+    pub filters: [String; 4],
+    pub start_ns: i64,
+    pub end_ns: i64,
+    pub has_logs: bool,
+    pub has_spans: bool,
+    pub attribute_bytes_max: u64,
+}
+
+struct Entry {
+    revision: u64,
+    summary: Arc<Summary>,
+    last_use: u64,
+    _memory: Lease,
+}
+
+#[derive(Default)]
+struct Entries {
+    by_key: HashMap<Arc<Key>, Entry>,
+    /// Least recently used first.
+    by_use: BTreeMap<u64, Arc<Key>>,
+    uses: u64,
+}
+
+impl Entries {
+    fn remove(&mut self, key: &Key) -> Option<(Arc<Key>, Entry)> {
+        let (key, entry) = self.by_key.remove_entry(key)?;
+        self.by_use.remove(&entry.last_use);
+        Some((key, entry))
+    }
+
+    fn insert(&mut self, key: Arc<Key>, entry: Entry) {
+        self.uses += 1;
+        self.by_use.insert(self.uses, key.clone());
+        self.by_key.insert(key, Entry { last_use: self.uses, ..entry });
+    }
+}
+
+/// The summaries of all readers of a process. The least recently used ones make room for new ones.
+pub struct SummaryCache {
+    dependencies: Box<dyn ListDependencies>,
+    memory: ByteBudget,
+    entries: Mutex<Entries>,
+}
+
+impl SummaryCache {
+    /// An empty cache whose entries are counted on `memory`.
+    pub fn new(dependencies: Box<dyn ListDependencies>, memory: ByteBudget) -> Self {
+        Self { dependencies, memory, entries: Mutex::default() }
+    }
+
+    /// The dependencies of all `queries`.
+    pub(crate) async fn dependencies(&self, queries: Vec<StreamQuery>) -> Result<Dependencies> {
+        let mut all = Vec::new();
+        for query in queries {
+            let (partial, TimeRange { start_ns, end_ns }) = (PartialResponse::default(), query.range);
+            let completeness = partial.completeness();
+            all.extend(self.dependencies.list(StreamQuery { completeness, ..query }).await?);
+            // The scans meet the same reasons, and report them.
+            if !partial.reasons().is_empty() {
+                all.push(Dependency { id: None, min_ns: start_ns, max_ns: end_ns, bytes: 0 });
+            }
+        }
+        Ok(Dependencies(all))
+    }
+
+    pub(crate) fn get(&self, key: &Key, revision: u64) -> Option<Arc<Summary>> {
+        let mut entries = self.entries.lock();
+        let (key, entry) = entries.remove(key).filter(|(_, entry)| entry.revision == revision)?;
+        let summary = entry.summary.clone();
+        entries.insert(key, entry);
+        Some(summary)
+    }
+
+    pub(crate) fn insert(&self, key: Key, revision: u64, summary: Arc<Summary>) {
+        let texts = key.view.len() + key.filters.iter().map(String::len).sum::<usize>();
+        let bytes = (ENTRY_BYTES + texts + summary.held_bytes()) as u64;
+        if bytes > self.memory.limit_bytes() / 2 {
+            return;
+        }
+        let mut entries = self.entries.lock();
+        entries.remove(&key);
+        loop {
+            if let Ok(memory) = self.memory.lease(bytes) {
+                return entries
+                    .insert(Arc::new(key), Entry { revision, summary, last_use: 0, _memory: memory });
+            }
+            let Some((_, oldest)) = entries.by_use.pop_first() else { return };
+            entries.remove(&oldest);
+        }
+    }
+}
+
+/// The cache as one reader may use it.
+#[derive(Clone)]
+pub struct CacheAccess {
+    pub cache: Arc<SummaryCache>,
+    /// A text that is equal for two readers of the same tenants only if the stores show them the same rows.
+    pub view: Arc<str>,
+    /// Whether the reader's stores have reported no missing data so far.
+    pub is_complete: Arc<dyn Fn() -> bool + Send + Sync>,
+}

@@ -1,0 +1,84 @@
+//! The groups of a slice of time, in a form that can be kept and added up.
+
+use super::{Collector, GROUP_BYTES, Gaps, remember};
+use crate::group::GroupStats;
+use base::Result;
+use std::collections::BTreeMap;
+
+/// Most groups of all slices of a range.
+const MERGED_GROUPS_MAX: usize = 20_000;
+/// Hashes of users that a group keeps in a summary.
+const USERS_KEPT: usize = 256;
+
+/// The result of a [`Collector`] without marks.
+pub struct Summary {
+    groups: BTreeMap<u64, GroupStats>,
+    gaps: Gaps,
+}
+
+impl Summary {
+    /// Whether the groups of `service` are what a collector of that service alone would find.
+    pub fn has_all_of(&self, service: &str) -> bool {
+        self.gaps.notes.is_empty() && !self.gaps.may_count_twice && !self.gaps.incomplete.contains(service)
+    }
+
+    /// The part of `service`.
+    pub fn of_service(&self, service: &str) -> Self {
+        let groups = self.groups.iter().filter(|(_, group)| group.service == service);
+        let mut gaps = self.gaps.clone();
+        for services in [&mut gaps.incomplete, &mut gaps.fragmented, &mut gaps.truncated] {
+            services.retain(|name| name == service);
+        }
+        Self { groups: groups.map(|(number, group)| (*number, group.clone())).collect(), gaps }
+    }
+
+    pub fn held_bytes(&self) -> usize {
+        let Gaps { incomplete, fragmented, truncated, notes, .. } = &self.gaps;
+        let texts = [incomplete, fragmented, truncated, notes].into_iter().flatten();
+        // The nodes of a B-tree are about half full.
+        let of_group = |group: &GroupStats| 2 * size_of::<GroupStats>() + group.heap_bytes();
+        self.groups.values().map(of_group).chain(texts.map(|text| 2 * size_of::<String>() + text.len())).sum()
+    }
+}
+
+impl Collector {
+    pub fn into_summary(mut self) -> Summary {
+        for group in self.groups.values_mut() {
+            group.users.keep(USERS_KEPT);
+            group.users.shrink_to_fit();
+        }
+        Summary { groups: self.groups, gaps: self.gaps }
+    }
+
+    /// Adds the summary of a slice. Slices come newest first, so a group has the texts of its newest occurrence.
+    ///
+    /// # Errors
+    /// The rejection of the memory budget.
+    pub fn add_summary(&mut self, Summary { groups, gaps }: &Summary) -> Result<()> {
+        for (number, other) in groups {
+            if self.groups.len() >= MERGED_GROUPS_MAX && !self.groups.contains_key(number) {
+                remember(&mut self.gaps.incomplete, &other.service);
+                continue;
+            }
+            let group = self.groups.entry(*number).or_insert_with(|| {
+                let mut group = other.without_occurrences(self.steps.clone());
+                group.set_mark(self.marks.get(&group.id));
+                group
+            });
+            group.merge(other);
+        }
+        for (own, others) in [
+            (&mut self.gaps.incomplete, &gaps.incomplete),
+            (&mut self.gaps.fragmented, &gaps.fragmented),
+            (&mut self.gaps.truncated, &gaps.truncated),
+        ] {
+            others.iter().for_each(|service| remember(own, service));
+        }
+        self.gaps.notes.extend(gaps.notes.iter().cloned());
+        self.gaps.may_count_twice |= gaps.may_count_twice;
+        self.gaps.lacks_users |= gaps.lacks_users;
+        self.gaps.has_exceeded_limit |= gaps.has_exceeded_limit;
+        let bytes: usize = self.groups.values().map(|group| GROUP_BYTES + group.users.held_bytes()).sum();
+        self.memory.resize(bytes as u64)
+    }
+}

@@ -1,0 +1,53 @@
+//! Reads the newest occurrences of one group, which summaries do not have.
+
+use super::{MARGIN_NS, Slices};
+use crate::collector::{Collector, UNKNOWN_SERVICE};
+use crate::group::Examples;
+use crate::{Marks, Request};
+use base::Result;
+use base::unit::MS_NS;
+use model::TimeRange;
+
+impl Slices<'_> {
+    /// Gives the group `number` of `all` its examples, from the newest steps of its histogram that have occurrences.
+    pub async fn add_examples(&self, mut all: Collector, number: u64) -> Result<Collector> {
+        let Some(group) = all.groups.get_mut(&number) else { return Ok(all) };
+        // No label has the name that stands for a missing one.
+        let service = if group.service == UNKNOWN_SERVICE { &self.request.service } else { &group.service };
+        let step_ns = group.histogram.step_ms * MS_NS;
+        let starts_ns: Vec<i64> = group.histogram.occupied_steps().map(|(ms, _)| ms * MS_NS).collect();
+        let (mut examples, mut is_late) = (Examples::default(), false);
+        let mut end_ns = self.range.end_ns.min(group.last.ts_ns.saturating_add(1));
+        for start_ns in starts_ns.into_iter().rev() {
+            if examples.is_full() || is_late {
+                break;
+            }
+            // The span of an event may have begun in the step before.
+            let slice = TimeRange::new(
+                start_ns.saturating_sub(MARGIN_NS).max(self.covered_since_ns),
+                end_ns.min(start_ns.saturating_add(step_ns)),
+            );
+            let request = Request { range: self.read_range(slice), ..self.request.clone() };
+            let mut collector = self.reader.collector(&request, &Marks::new(), Some(number))?;
+            collector.counted = slice;
+            let mut scope = self.scope(slice, service);
+            scope.spans_since_ns = self.spans_since_ns;
+            let found = match examples.is_empty() || self.is_patient() {
+                true => self.before_timeout(self.reader.scan(collector, request.range, &scope)).await?,
+                false => None,
+            };
+            is_late = found.is_none();
+            if let Some(older) = found.and_then(|mut found| found.groups.remove(&number)?.examples) {
+                examples.append(*older);
+            }
+            end_ns = slice.start_ns;
+        }
+        group.examples = Some(Box::new(examples));
+        if is_late {
+            all.note(
+                "There was no time to read all of the newest occurrences. Choose a shorter range.".into(),
+            );
+        }
+        Ok(all)
+    }
+}
