@@ -37,6 +37,8 @@ pub const BUDGET: Budget =
 
 /// Share of the budget for the recent time of a divided range. All its errors are then searched for messages.
 const RECENT_SHARE: f64 = 0.25;
+/// Share of a limit on scanned bytes that is planned for.
+const SCANNED_SHARE: f64 = 0.8;
 /// Assumed life of a pod.
 const POD_HOURS: f64 = 24.0;
 
@@ -52,6 +54,17 @@ fn rows_in(context: &Context<'_>, streams: &[StreamStats]) -> f64 {
     let mut rows = [0.0];
     streams.iter().for_each(|stats| grid::add_rows(hour, &mut rows, stats));
     rows[0]
+}
+
+/// The number of times that the lines of the grid fit into the tenant's limits on scanned bytes, with a margin.
+fn fitting_scans(context: &Context<'_>, lines: &[StreamStats]) -> f64 {
+    let (limits, mut bytes) = (&context.reader.limits, grid::zeros(context.grid));
+    for run in lines.iter().flat_map(|stats| &stats.runs) {
+        grid::spread(context.grid, &mut bytes, (run.min_ns, run.max_ns), run.bytes as f64);
+    }
+    let limits = [limits.max_querier_bytes_read.0, limits.max_query_bytes_read.0];
+    let limit_bytes = limits.into_iter().filter(|bytes| *bytes > 0).min();
+    limit_bytes.map_or(f64::INFINITY, |limit| SCANNED_SHARE * limit as f64 / grid::total(&bytes).max(1.0))
 }
 
 /// The samples of all `selectors` in the grid, and the series of the one with the most.
@@ -81,6 +94,7 @@ pub async fn divide(reader: &Reader, request: &Request, budget: Budget) -> Resul
     let (changing, series) = size_of_metrics(&hour, changing).await?;
     let spans = inventory.spans.as_ref().map_or(0.0, |streams| rows_in(&hour, streams));
     let affordable_hours = (budget.lines / rows_in(&hour, &inventory.lines))
+        .min(fitting_scans(&hour, &inventory.lines))
         .min(budget.spans / spans)
         .min(budget.samples / (lasting + changing))
         .min((budget.series / series - 1.0) * POD_HOURS);

@@ -338,6 +338,10 @@ async fn a_large_range_has_recent_findings_from_logs_and_earlier_ones_from_metri
     let short = diagnose(Budget { lines: 10_000.0, overview_samples: 700.0, ..overview::BUDGET }).await;
     assert_eq!(ids(&short), ["newerrors-mail"]);
     assert!(short.notes[0].contains("Since 2027-01-15T03:00:00Z"), "{:?}", short.notes);
+
+    Arc::make_mut(&mut world.reader.limits).max_querier_bytes_read = base::unit::ByteSize(500_000);
+    let limited = world.reader.diagnose(&world.request).await.unwrap().report;
+    assert!(limited.notes[0].contains("only since 2027-01-15T07:00:00Z"), "{:?}", limited.notes);
 }
 
 #[tokio::test]

@@ -31,7 +31,7 @@ impl Reader {
     /// Pushes an error of `service` in each of `hours` before the end.
     async fn push(&self, service: &str, text: &str, hours: std::ops::Range<i64>) {
         let line = json!({"level": "error", "msg": text, "padding": "x".repeat(500)}).to_string();
-        let value = |hour| json!([(self.end_ns - hour * HOUR_NS + 30 * MINUTE_NS).to_string(), line]);
+        let value = |hour: i64| json!([(self.end_ns - hour * HOUR_NS + 30 * MINUTE_NS).to_string(), line]);
         let values: Vec<Value> = hours.rev().map(value).collect();
         let body = json!({"streams": [{"stream": {"service_name": service}, "values": values}]});
         let request = self.client.request(Method::POST, "/loki/api/v1/push").body(body.to_string());
@@ -59,7 +59,7 @@ impl Reader {
 /// Fills the cache behind `reader`, and then changes the past through `writer`, which is a client of `ingester`.
 async fn check_late_rows_and_deletions(ingester: &Server, writer: &Reader, reader: &Reader) {
     let flush = async || {
-        let request = http_client().post(format!("{}/flush", ingester.url()));
+        let request = http_client().post(format!("{}/flush", ingester.url())).header("x-scope-orgid", "acme");
         let token = if writer.client.token.is_empty() { "" } else { &ingester.admin().token };
         assert_eq!(request.bearer_auth(token).send().await.unwrap().status(), 204);
     };
