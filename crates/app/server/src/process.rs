@@ -91,7 +91,7 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let (cleaned, interval) = (stores.clone(), config.compactor.compaction_interval.duration());
     task::spawn_restarting("cache_cleanup", move || cleaned.clone().clean_caches(interval));
     let watched = stores.clone();
-    task::spawn_restarting("disk_space", move || watched.clone().watch_disks());
+    task::spawn_restarting("disk_space", move || watched.clone().make_room());
     let process = process_info(&config, product, build, log_level, stores.clone(), start_ns);
     let flush_on_shutdown = config.ingester.wal.flush_on_shutdown;
     let foundation = Foundation { config, clock, registry, pool, bucket, limits, node, stores, time };

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 const CACHE_INTERVAL_MAX: Duration = Duration::from_secs(60);
 const CACHE_INTERVAL_MIN: Duration = Duration::from_secs(1);
 
-/// Time between two looks at the disks.
+/// Time between two attempts to make room on the disk.
 const DISK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Time for which the status waits for a check of lost blocks.
@@ -110,12 +110,16 @@ impl Stores {
         }
     }
 
-    /// Watches the free space on the disks. Never returns.
-    pub async fn watch_disks(self) {
-        let mut progress = self.startup_progress();
-        while progress.phase() != Phase::Ready && progress.changed().await {}
+    /// See [`Store::measure_disks`].
+    pub async fn measure_disks(&self) -> Vec<store::Disk> {
+        let stores = self.0.clone();
+        task::run_blocking(move || Store::measure_disks(&stores.values())).await
+    }
+
+    /// Lets retention make room on the disk, also during the replay, which may wait for that. Never returns.
+    pub async fn make_room(self) {
         loop {
-            if let Err(error) = Store::check_disks(&self.0.values()).await {
+            if let Err(error) = Store::make_room(&self.0.values()).await {
                 tracing::warn!(%error, "cannot free space on the disk; will try again");
             }
             tokio::time::sleep(DISK_INTERVAL).await;

@@ -1,8 +1,8 @@
 //! Appending a batch.
 //!
 //! ```text
-//! limits ─▶ pace ─▶ memory ─▶ gate ─▶ log (synced) ─▶ head ─▶ followers ─▶ acknowledged
-//!                                      └─▶ logs of other nodes, in a cluster ─┘
+//! limits ─▶ pace ─▶ disk ─▶ memory ─▶ gate ─▶ log (synced) ─▶ head ─▶ followers ─▶ acknowledged
+//!                                              └─▶ logs of other nodes, in a cluster ─┘
 //! ```
 //!
 //! - Memory is reserved before the gate is entered: an append that waits for memory waits for a flush, and a
@@ -88,7 +88,9 @@ impl Engine {
     }
 
     async fn store_batch(self: &Arc<Self>, tenant: &Arc<TenantState>, batch: Batch) -> Result<()> {
-        self.keep_pace(tenant, batch.bytes().len() as u64).await;
+        let batch_bytes = batch.bytes().len() as u64;
+        self.keep_pace(tenant, batch_bytes).await;
+        self.check_reserve(batch_bytes).inspect_err(|_| self.request_empty_log())?;
         let cost = memory_cost_bytes(&batch);
         let reservation = match self.head_budget.try_reserve(cost) {
             Some(reservation) => reservation,
@@ -133,8 +135,7 @@ impl Engine {
         head.begin_append(self.last_position());
         let position = self.log(tenant, &batch, written).await.inspect_err(|error| {
             if error.kind() == ErrorKind::Unavailable {
-                self.wal_rejected_record.store(true, Ordering::Relaxed);
-                self.wake.notify_one();
+                self.request_empty_log();
             }
         })?;
         self.advance_last_position(position);
@@ -148,6 +149,12 @@ impl Engine {
             self.wake.notify_one();
         }
         Ok(position)
+    }
+
+    /// Has the background loop flush all rows, which frees the space of their records.
+    fn request_empty_log(&self) {
+        self.wal_rejected_record.store(true, Ordering::Relaxed);
+        self.wake.notify_one();
     }
 
     fn accepts_blocks(&self) -> bool {

@@ -24,6 +24,8 @@ const COPIES_INTERVAL: Period = Period::seconds(10);
 const LOST_BLOCKS_INTERVAL: Period = Period::seconds(10);
 /// Maximum interval between searches for rows beyond their retention period.
 const RETENTION_INTERVAL: Period = Period(10 * MINUTE_NS);
+/// The same for blocks that have to be rewritten, while the disk is full. Whole blocks are removed by [`crate::disk_space`].
+const URGENT_RETENTION_INTERVAL: Period = Period(MINUTE_NS);
 
 /// Minimum size of the WAL to be emptied before its disk is full. Emptying a smaller one would only write
 /// tiny blocks.
@@ -230,12 +232,15 @@ async fn run_compaction_loop(engine: &Engine) {
     let mut compaction = Schedule::new(engine.config.compactor.compaction_interval, now_ns);
     let mut orphans = Schedule::new(ORPHAN_INTERVAL, now_ns.saturating_sub(ORPHAN_INTERVAL.ns()));
     let mut retention = Schedule::new(retention_interval(engine), now_ns);
+    let mut urgent_retention =
+        Schedule::new(retention_interval(engine).min(URGENT_RETENTION_INTERVAL), now_ns);
     let mut row_retention = Schedule::new(retention_interval(engine), now_ns);
     let mut aggregation = Schedule::new(rewriting_interval(engine), now_ns);
     let mut downsampling = Schedule::new(rewriting_interval(engine), now_ns);
     loop {
         let now_ns = engine.clock.confirmed_ns();
-        if retention.is_due(now_ns)
+        let is_urgent = urgent_retention.is_due(now_ns) && engine.is_disk_full();
+        if (retention.is_due(now_ns) || is_urgent)
             && (engine.maintains)(engine.signal)
             && let Err(error) = engine.drop_expired_streams(now_ns, CompactionMode::Background).await
         {
@@ -293,6 +298,7 @@ async fn run_key_index_loop(engine: &Engine) {
     loop {
         if indexing.is_due(engine.clock.now_ns())
             && (engine.maintains)(engine.signal)
+            && !engine.is_disk_full()
             && let Err(error) = engine.maintain_key_indexes(CompactionMode::Background).await
         {
             tracing::warn!(%error, "cannot write key indexes; will try again");
@@ -342,8 +348,12 @@ fn flush_for_log(engine: &Arc<Engine>, tenants: &[Arc<TenantState>], log_bytes: 
     let has_rows = |tenant: &&Arc<TenantState>| !tenant.active().is_empty();
     // Appends go on while the rows are flushed, so the WAL may grow by its size until then.
     let has_little_space = |free_bytes| log_bytes >= free_bytes;
-    let is_space_short =
-        || log_bytes >= LOG_BYTES_MIN && engine.wal.free_bytes().is_some_and(has_little_space);
+    // The new blocks take space beyond the reserve, too, before their heads are dropped.
+    let nears_reserve = || has_little_space(engine.spare_bytes() / 2);
+    let is_space_short = || {
+        log_bytes >= LOG_BYTES_MIN
+            && (engine.wal.free_bytes().is_some_and(has_little_space) || nears_reserve())
+    };
     if engine.wal_rejected_record.swap(false, Ordering::Relaxed) || is_space_short() {
         if !engine.is_emptying_log.swap(true, Ordering::Relaxed) {
             task::spawn_job("empty_log", empty_log(engine.clone()));

@@ -108,7 +108,11 @@ impl Engine {
             let policy = CompactionPolicy { separation_times: &separation_times, ..policy };
             plan::plan_merge(&blocks, &unmergeable, policy)
         };
-        self.pool.run(plan).await
+        // The inputs stay beside the outputs for a while, and must not push these into the reserve.
+        let fits = |inputs: &Vec<Arc<BlockMeta>>| {
+            inputs.iter().map(|meta| meta.size_bytes).sum::<u64>() <= self.spare_bytes()
+        };
+        Ok(self.pool.run(plan).await?.filter(fits))
     }
 
     /// Compacts `inputs`. Adds blocks that cannot be compacted to `unmergeable`.

@@ -1,19 +1,23 @@
-//! Free space on the disks of this process: metrics that warn before it ends, and deletion of the oldest blocks where the settings
-//! want it.
+//! Makes room on the disk of the blocks, as far as the settings allow it (`docs/design/disk.md`).
 //!
 //! The disk of the bucket has blocks of all signals. So they are chosen together, those with the oldest rows first.
+
+mod forecast;
+mod measure;
+mod reserve;
+
+pub use measure::{Disk, DiskKind, measure};
 
 use crate::block::BlockMeta;
 use crate::catalogue::{Change, Tombstone};
 use crate::compact::CompactionMode;
-use crate::engine::Engine;
+use crate::engine::{Engine, Phase};
 use crate::retention::pinned::PinReader;
 use crate::retention_rules::RowRetention;
-use base::Result;
-use base::disk::DiskSpace;
-use base::metrics::Metric;
 use base::unit::{DAY_NS, Period};
+use base::{Error, Result};
 use model::{BoxFuture, PerSignal, PinnedRows};
+use std::io;
 use std::sync::Arc;
 
 /// Time for which removed blocks stay if space is short. Queries that read them have ended then, as a rule.
@@ -22,49 +26,50 @@ const DELETE_DELAY: Period = Period::seconds(60);
 /// Age of the newest rows that can be removed. Another program may have filled the disk, and nothing that is deleted here would help.
 const KEPT_NS: i64 = DAY_NS;
 
-static FREE_BYTES: Metric = Metric::gauge(
-    "trefoil_disk_free_bytes",
-    "Free space on a disk in bytes: that of the write-ahead logs, and that of the blocks if they are in a directory.",
-    &["disk"],
-);
-
-static TOTAL_BYTES: Metric = Metric::gauge("trefoil_disk_size_bytes", "Size of a disk in bytes.", &["disk"]);
-
-/// Updates the metrics about the disks, and removes blocks if `compactor.retention_free_space` is not free. `engines` are those of all
-/// signals.
+/// Applies retention at once if the disk is full, and removes blocks if `compactor.retention_free_space` is not free. `engines` are
+/// those of all signals. They may still replay their logs.
 ///
 /// # Errors
-/// [`base::ErrorKind::Unavailable`]. Blocks that were already removed stay removed.
-pub fn check<'a>(engines: &'a [&'a Arc<Engine>]) -> BoxFuture<'a, Result<()>> {
+/// [`base::ErrorKind::Unavailable`], after all steps were tried. Blocks that were already removed stay removed.
+pub fn make_room<'a>(engines: &'a [&'a Arc<Engine>]) -> BoxFuture<'a, Result<()>> {
     Box::pin(async move {
         let Some(first) = engines.first() else { return Ok(()) };
-        let observe = |disk, space: Option<DiskSpace>| {
-            let space = space?;
-            first.registry.gauge(&FREE_BYTES, &[disk]).set(space.free_bytes as f64);
-            first.registry.gauge(&TOTAL_BYTES, &[disk]).set(space.total_bytes as f64);
-            Some(space)
-        };
-        observe("wal", DiskSpace::of(&first.config.wal_directory()));
-        let blocks = observe("blocks", first.bucket.local_directory().and_then(DiskSpace::of));
-        let wanted_bytes = first.config.compactor.retention_free_space.0;
-        match blocks {
-            Some(space) if space.free_bytes < wanted_bytes => {
-                free(engines, wanted_bytes - space.free_bytes).await
+        if !engines.iter().all(|engine| engine.has_read_catalogue()) {
+            return Ok(());
+        }
+        let mut result = Ok(());
+        if first.is_disk_full() {
+            for engine in engines {
+                result = result.and(engine.delete_unneeded().await);
             }
-            _ => Ok(()),
+        }
+        match missing_bytes(first).await {
+            0 => result,
+            missing_bytes => result.and(free(engines, missing_bytes).await),
         }
     })
+}
+
+/// Bytes by which the free space is below `compactor.retention_free_space`. A setting within the reserve would never take effect,
+/// because pushes are rejected first, so it counts as a little more than the reserve.
+async fn missing_bytes(engine: &Engine) -> u64 {
+    let (setting_bytes, disk) = (engine.config.compactor.retention_free_space.0, engine.block_disk.clone());
+    if setting_bytes == 0 {
+        return 0;
+    }
+    let Some(space) = task::run_blocking(move || disk.measure()).await else { return 0 };
+    let least_bytes = engine.reserve_bytes(space) + reserve::margin_bytes(space);
+    setting_bytes.max(least_bytes).saturating_sub(space.free_bytes)
 }
 
 /// Removes the oldest blocks until `missing_bytes` are free, or will be when the objects of removed blocks are deleted.
 ///
 /// # Errors
-/// Errors of [`check`].
+/// Errors of [`make_room`].
 pub fn free<'a>(engines: &'a [&'a Arc<Engine>], missing_bytes: u64) -> BoxFuture<'a, Result<()>> {
     Box::pin(async move {
-        let engines = engines.iter().filter(|engine| (engine.maintains)(engine.signal));
-        let (mut blocks, mut freed_bytes) = (Vec::new(), 0);
-        for engine in engines {
+        let (mut blocks, mut freed_bytes, mut result) = (Vec::new(), 0, Ok(()));
+        for engine in engines.iter().filter(|engine| (engine.maintains)(engine.signal)) {
             let now_ns = engine.clock.confirmed_ns();
             engine.catalogue.complete_state().await?;
             engine.catalogue.refresh().await?;
@@ -72,7 +77,7 @@ pub fn free<'a>(engines: &'a [&'a Arc<Engine>], missing_bytes: u64) -> BoxFuture
             for tombstone in engine.catalogue.state().tombstones() {
                 freed_bytes += engine.bucket.size(&tombstone.name).await.unwrap_or(0);
             }
-            engine.delete_removed_after(now_ns, DELETE_DELAY).await?;
+            result = result.and(engine.delete_removed_after(now_ns, DELETE_DELAY).await.map(drop));
             let state = engine.catalogue.state();
             // By the confirmed time, all blocks since an unconfirmed step would be too new, and the disk would fill up.
             let kept_since_ns = engine.clock.now_ns().saturating_sub(KEPT_NS);
@@ -80,7 +85,7 @@ pub fn free<'a>(engines: &'a [&'a Arc<Engine>], missing_bytes: u64) -> BoxFuture
             blocks.extend(state.all_blocks().filter(is_old).map(|meta| (meta.clone(), engine)));
         }
         blocks.sort_by_key(|(meta, _)| meta.max_ns);
-        let mut readers = PerSignal::new(|_| None);
+        let (mut readers, mut chosen) = (PerSignal::new(|_| None), Vec::new());
         for (meta, engine) in blocks {
             if freed_bytes >= missing_bytes {
                 break;
@@ -88,22 +93,36 @@ pub fn free<'a>(engines: &'a [&'a Arc<Engine>], missing_bytes: u64) -> BoxFuture
             let new_reader = || PinReader::new(engine, engine.clock.confirmed_ns());
             let pins = readers[engine.signal].get_or_insert_with(new_reader);
             let Some(pinned) = pins.overlapping(&meta).await else { continue };
-            if !pinned.is_empty() {
+            if pinned.is_empty() {
+                freed_bytes += meta.size_bytes;
+                chosen.push(meta);
+            } else {
+                // A rewrite takes long enough for somebody to pin the chosen blocks.
+                result = result.and(remove_oldest(engines, &std::mem::take(&mut chosen)).await);
                 freed_bytes += free_unpinned(engine, &meta, pinned).await;
-                continue;
+                pins.invalidate();
             }
-            freed_bytes += meta.size_bytes;
+        }
+        result.and(remove_oldest(engines, &chosen).await)
+    })
+}
+
+/// Removes `blocks` with one catalogue entry for each signal.
+async fn remove_oldest(engines: &[&Arc<Engine>], blocks: &[Arc<BlockMeta>]) -> Result<()> {
+    let mut result = Ok(());
+    for engine in engines {
+        let mut removed = Vec::new();
+        for meta in blocks.iter().filter(|meta| meta.signal == engine.signal) {
             let (tenant, name, at_ns) = (meta.tenant.clone(), meta.name.clone(), engine.clock.confirmed_ns());
             tracing::warn!(
                 %tenant, block = name, rows = meta.rows, bytes = meta.size_bytes,
                 "removing the oldest block, because less than compactor.retention_free_space is free"
             );
-            let removed = vec![Tombstone { tenant, name, at_ns }];
-            engine.catalogue.commit(&Change { removed, ..Change::default() }).await?;
-            engine.metrics.blocks_retired.inc();
+            removed.push(Tombstone { tenant, name, at_ns });
         }
-        Ok(())
-    })
+        result = result.and(engine.remove_blocks(removed).await);
+    }
+    result
 }
 
 /// Reduces a block to its pinned rows, and returns the bytes that this frees.
@@ -125,4 +144,62 @@ async fn free_unpinned(engine: &Engine, meta: &Arc<BlockMeta>, pinned: PinnedRow
             0
         }
     }
+}
+
+impl Engine {
+    /// Whether the catalogue is read and the time confirmed, as retention needs them. The log may still be replayed.
+    fn has_read_catalogue(&self) -> bool {
+        let is_open = matches!(*self.phase().borrow(), Phase::Replaying { .. } | Phase::Ready);
+        is_open && self.catalogue.is_read() && self.clock.has_confirmed_time()
+    }
+
+    /// Deletes what the background work would delete later: spare segments, expired blocks and the objects of removed ones.
+    async fn delete_unneeded(&self) -> Result<()> {
+        self.wal.remove_spares().await?;
+        if !(self.maintains)(self.signal) {
+            return Ok(());
+        }
+        self.catalogue.complete_state().await?;
+        let now_ns = self.clock.confirmed_ns();
+        let deleted = self.delete_removed_after(now_ns, DELETE_DELAY).await;
+        if self.config.compactor.retention_enabled {
+            self.retain(now_ns).await?;
+        }
+        deleted.map(drop)
+    }
+
+    /// Removes blocks from the catalogue whose rows retention has given up. If the disk has no space for that entry, some of their
+    /// objects are deleted first. Until the entry is written, a query that needs one fails as with a lost block.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`].
+    pub async fn remove_blocks(&self, removed: Vec<Tombstone>) -> Result<()> {
+        if removed.is_empty() {
+            return Ok(());
+        }
+        let (change, mut deleted) = (Change { removed, ..Change::default() }, 0);
+        while let Err(error) = self.catalogue.commit(&change).await {
+            if !is_lack_of_space(&error) || deleted == change.removed.len() {
+                return Err(error);
+            }
+            // Twice as many each time, because every attempt takes a while.
+            let end = change.removed.len().min(2 * deleted + 1);
+            for Tombstone { name, .. } in &change.removed[deleted..end] {
+                tracing::warn!(block = name, "deleting a block at once, to make room for the catalogue");
+                self.bucket.delete(name).await?;
+                self.block_cache.remove(name);
+            }
+            deleted = end;
+        }
+        self.metrics.blocks_retired.add(change.removed.len() as f64);
+        Ok(())
+    }
+}
+
+/// Whether a write has failed for a full disk or quota. Errors of the bucket keep their cause only as text.
+fn is_lack_of_space(error: &Error) -> bool {
+    let text = error.to_string();
+    let number = text.split_once("(os error ").and_then(|(_, rest)| rest.split_once(')')?.0.parse().ok());
+    let kind = number.map(|number| io::Error::from_raw_os_error(number).kind());
+    matches!(kind, Some(io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded))
 }

@@ -89,7 +89,7 @@ pub struct Engine {
     pub wal: Wal,
     /// Subscribers to new batches.
     pub followers: Followers,
-    /// Set when the WAL has rejected a record, for example because its disk is full. The background loop then
+    /// Set when a record was not written to the WAL, for example because the disk is full. The background loop then
     /// empties the WAL.
     pub wal_rejected_record: AtomicBool,
     /// Whether the WAL is being emptied.

@@ -285,6 +285,7 @@ impl Engine {
                 }
                 put => put?,
             }
+            self.block_disk.note_put(meta.size_bytes);
             if meta.max_ns >= self.clock.now_ns().saturating_sub(CACHED_AGE_NS) {
                 self.bucket.keep_cached(&meta.name, bytes).await?;
             }

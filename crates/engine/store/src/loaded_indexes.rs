@@ -345,6 +345,17 @@ impl KeyIndexes {
         }
         names
     }
+
+    /// Stored size of the indexes whose manifests are in memory.
+    pub fn loaded_bytes(&self) -> u64 {
+        let mut bytes = 0;
+        for (_, known) in self.all() {
+            for index in known.loaded() {
+                bytes += index.size_bytes;
+            }
+        }
+        bytes
+    }
 }
 
 pub fn prefix(signal: Signal) -> String {

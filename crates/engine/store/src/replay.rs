@@ -15,6 +15,8 @@ use wal::{Position, Record, Replay};
 
 /// Bytes of the WAL between two updates of the progress.
 const PROGRESS_STEP_BYTES: u64 = 16 << 20;
+/// Fraction of their budget by which the heads may exceed it during a replay on a full disk.
+const EXCESS_SHARE: u64 = 4;
 /// Pause between attempts to read the catalogue after a start without the bucket.
 const OUTAGE_PAUSE: Duration = Duration::from_millis(500);
 
@@ -67,6 +69,10 @@ impl Engine {
         let reach = self.wal.contents_at_open().reach;
         if catalogue.checkpoints_of(&writer).is_some_and(|covered| covered.values().any(|at| *at >= reach)) {
             self.rename_log(&writer);
+        }
+        // Retention waits for this phase, and already the first record may wait for the space that it frees.
+        if let total_bytes @ 1.. = replay.progress().total_bytes {
+            self.enter_phase(Phase::Replaying { done_bytes: 0, total_bytes });
         }
         while let Some(record) = replay.next() {
             let Record { position, payload } = record?;
@@ -147,7 +153,8 @@ impl Engine {
         tenant.metrics.streams_created.add(tenant.admission.register(batch, &policies) as f64);
         tenant.metrics.streams.set(tenant.admission.len() as f64);
         tenant.active().insert(batch, position);
-        if self.head_budget.must_flush() || tenant.held_bytes() > self.flush_bytes {
+        let is_flush_due = self.head_budget.must_flush() || tenant.held_bytes() > self.flush_bytes;
+        if is_flush_due && !self.defers_flush() {
             // The disk may be a clone, whose original still covers the old name.
             if self.is_copied {
                 self.rename_log(old_name);
@@ -155,6 +162,14 @@ impl Engine {
             self.flush_largest_tenant()?;
         }
         Ok(())
+    }
+
+    /// Whether the replay keeps its rows in memory, because a flush might wait for space and no query would be answered meanwhile. The
+    /// process that acknowledged the rows held them in memory, too.
+    fn defers_flush(&self) -> bool {
+        let limit_bytes = self.head_budget.limit_bytes();
+        self.head_budget.used_bytes() <= limit_bytes.saturating_add(limit_bytes / EXCESS_SHARE)
+            && self.spare_bytes() == 0
     }
 
     /// Flushes the tenant with the most rows in memory and waits for it.

@@ -1,6 +1,7 @@
 //! Resources that all stores of a process share.
 
 use crate::block_cache::BlockCache;
+use crate::block_disk::BlockDisk;
 use crate::head::HeadBudget;
 use crate::result_cache::ResultCache;
 use crate::retention_rules::SelectorParser;
@@ -31,6 +32,8 @@ pub struct SharedResources {
     pub(crate) memory: MemoryPlan,
     /// Holds blocks and catalogues.
     pub(crate) bucket: Bucket,
+    /// The disk of the bucket, if that is a directory.
+    pub(crate) block_disk: Arc<BlockDisk>,
     /// Current limits of each tenant.
     pub(crate) limits: TenantLimits,
     /// Source of the current time.
@@ -85,10 +88,12 @@ impl SharedResources {
         let flush_permits = Arc::new(Semaphore::new(FLUSH_PERMITS));
         let compaction_memory = ByteBudget::new("compaction", COMPACTION_MEMORY_BYTES);
         let unmergeable_blocks = Arc::default();
+        let block_disk = Arc::new(BlockDisk::new(bucket.local_directory(), &config.wal_directory()));
         Self {
             config,
             memory,
             bucket,
+            block_disk,
             limits,
             clock,
             registry,

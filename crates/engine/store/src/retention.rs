@@ -111,8 +111,7 @@ impl Engine {
                     blocks = removed.len(),
                     "removing blocks that are beyond their retention period or size"
                 );
-                self.catalogue.commit(&Change { removed, ..Change::default() }).await?;
-                self.metrics.blocks_retired.add(done.removed as f64);
+                self.remove_blocks(removed).await?;
             }
             done.deleted = self.delete_removed(now_ns).await?;
             Ok(done)

@@ -67,7 +67,8 @@ impl RetentionRules {
         Ok(Self { streams: rules.into_iter().map(parsed).collect::<Result<_>>()?, default })
     }
 
-    fn periods(&self) -> impl Iterator<Item = Period> {
+    /// The periods of all rules, and that of the other streams. 0 keeps rows forever.
+    pub fn periods(&self) -> impl Iterator<Item = Period> {
         self.streams.iter().map(|rule| rule.period).chain([self.default])
     }
 

@@ -217,15 +217,20 @@ impl Store {
         })
     }
 
-    /// Updates the metrics about the disks of this process, and removes the oldest blocks while too little space is free. `stores` are
-    /// those of all signals.
+    /// Measures the disks of this process, and updates their metrics. `stores` are those of all signals. Blocks on the disks.
+    pub fn measure_disks(stores: &[&Self]) -> Vec<crate::Disk> {
+        disk_space::measure(&Vec::from_iter(stores.iter().map(|store| &store.engine)))
+    }
+
+    /// Removes the blocks that retention gives up while too little space is free, also during the replay. `stores` are those of all
+    /// signals.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`].
-    pub fn check_disks<'a>(stores: &'a [&'a Self]) -> BoxFuture<'a, Result<()>> {
+    pub fn make_room<'a>(stores: &'a [&'a Self]) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let engines: Vec<_> = stores.iter().map(|store| &store.engine).collect();
-            disk_space::check(&engines).await
+            disk_space::make_room(&engines).await
         })
     }
 

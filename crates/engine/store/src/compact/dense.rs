@@ -57,7 +57,7 @@ impl Engine {
                     break;
                 }
                 for meta in &due {
-                    if !may_go_on() {
+                    if !may_go_on() || meta.size_bytes > self.spare_bytes() {
                         break;
                     }
                     match self.encode_block(meta, mode).await {

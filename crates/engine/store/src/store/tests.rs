@@ -20,6 +20,7 @@ mod overlap;
 mod pace;
 mod pins;
 mod requests;
+mod reserve;
 mod retention;
 mod signals;
 mod slices;

@@ -1,0 +1,66 @@
+//! The space on the disk of the blocks, as far as a process knows it.
+
+use base::disk::DiskSpace;
+use parking_lot::Mutex;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+/// The space on the disk of `directory`. Some network file systems report a size of 0, which does not mean that they are full.
+pub fn space_of(directory: &Path) -> Option<DiskSpace> {
+    DiskSpace::of(directory).filter(|space| space.total_bytes > 0)
+}
+
+/// The disk of a bucket that is a directory. The stores of a process share it.
+#[derive(Debug)]
+pub struct BlockDisk {
+    /// `None` for an object store.
+    directory: Option<PathBuf>,
+    /// Whether the write-ahead logs are on this disk, too.
+    pub has_wal: bool,
+    /// The last measurement, less the blocks that were put since.
+    space: Mutex<Option<DiskSpace>>,
+    /// Monotonic time of the last push that was rejected for the reserve.
+    pub rejected_ns: Mutex<Option<i64>>,
+}
+
+impl BlockDisk {
+    /// The disk of `directory`. Blocks on the disk.
+    pub fn new(directory: Option<&Path>, wal_directory: &Path) -> Self {
+        // The directory of the logs may not exist yet.
+        let device = |path: &Path| {
+            let path = std::path::absolute(path).ok()?;
+            path.ancestors().find_map(|path| path.metadata().ok()).map(|metadata| metadata.dev())
+        };
+        Self {
+            directory: directory.map(Path::to_owned),
+            has_wal: directory.and_then(device).is_some_and(|own| device(wal_directory) == Some(own)),
+            space: Mutex::new(directory.and_then(space_of)),
+            rejected_ns: Mutex::default(),
+        }
+    }
+
+    /// Asks the system for the space. Blocks on the disk.
+    pub fn measure(&self) -> Option<DiskSpace> {
+        if let Some(directory) = &self.directory {
+            self.set_space(space_of(directory));
+        }
+        *self.space.lock()
+    }
+
+    pub fn set_space(&self, space: Option<DiskSpace>) {
+        *self.space.lock() = space;
+    }
+
+    /// The space as far as it is known. Pushes must not wait for any other disk than that of the logs, such as a network file system
+    /// that hangs, so only that disk is measured here.
+    pub fn space(&self) -> Option<DiskSpace> {
+        if self.has_wal { self.measure() } else { *self.space.lock() }
+    }
+
+    /// Counts a new object until the next measurement.
+    pub fn note_put(&self, bytes: u64) {
+        if let Some(space) = &mut *self.space.lock() {
+            space.free_bytes = space.free_bytes.saturating_sub(bytes);
+        }
+    }
+}

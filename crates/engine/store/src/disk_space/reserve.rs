@@ -1,0 +1,57 @@
+//! The reserve on the disk of the blocks: the space that flushes, the catalogue and retention need, and that pushes may not take.
+//!
+//! It consists of a fixed margin and of the memory of all heads, which bounds the size of their blocks. A disk with only the
+//! write-ahead log needs no reserve, because truncating the log takes no space.
+
+use crate::engine::Engine;
+use base::disk::DiskSpace;
+use base::unit::MINUTE_NS;
+use base::{Error, Result};
+
+/// The margin is this fraction of the disk, and at most the size of two large blocks, so that retention can rewrite one.
+const MARGIN_SHARE: u64 = 64;
+const MARGIN_BYTES_MAX: u64 = 256 << 20;
+
+/// Time after a rejected push for which the disk counts as full, although smaller pushes may fit.
+const FULL_FOR_NS: i64 = MINUTE_NS;
+
+/// The part of the reserve that does not depend on the heads.
+pub fn margin_bytes(space: DiskSpace) -> u64 {
+    (space.total_bytes / MARGIN_SHARE).min(MARGIN_BYTES_MAX)
+}
+
+impl Engine {
+    /// The present size of the reserve on a disk with `space`.
+    pub(super) fn reserve_bytes(&self, space: DiskSpace) -> u64 {
+        margin_bytes(space) + self.head_budget.used_bytes()
+    }
+
+    /// Free bytes beyond the reserve; `u64::MAX` if the blocks are on no disk.
+    pub fn spare_bytes(&self) -> u64 {
+        let space = self.block_disk.space();
+        space.map_or(u64::MAX, |space| space.free_bytes.saturating_sub(self.reserve_bytes(space)))
+    }
+
+    /// Whether the disk of the blocks has no space for pushes.
+    pub fn is_disk_full(&self) -> bool {
+        let rejected_ns = *self.block_disk.rejected_ns.lock();
+        rejected_ns.is_some_and(|at_ns| self.clock.monotonic_ns() - at_ns < FULL_FOR_NS)
+            || self.spare_bytes() == 0
+    }
+
+    /// Checks that a batch of `batch_bytes` leaves the reserve free, as a record and then also as a part of a block.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`]. Any tenant reads its text, which therefore has no paths and no sizes.
+    pub fn check_reserve(&self, batch_bytes: u64) -> Result<()> {
+        let copies = if self.block_disk.has_wal { 2 } else { 1 };
+        if self.spare_bytes() >= copies * batch_bytes {
+            return Ok(());
+        }
+        *self.block_disk.rejected_ns.lock() = Some(self.clock.monotonic_ns());
+        self.wal.metrics().disk_full.inc();
+        Err(Error::unavailable(
+            "the disk of the server is full; try again when its operator has enlarged the disk or set retention",
+        ))
+    }
+}

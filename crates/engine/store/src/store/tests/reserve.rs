@@ -1,0 +1,93 @@
+//! The reserve on the disk of the blocks. Its space is made up, because the bucket of these tests is in memory.
+
+use super::*;
+use base::disk::DiskSpace;
+use base::unit::DAY_NS;
+
+/// The margin of a disk of 64 MiB.
+const MARGIN_BYTES: u64 = 1 << 20;
+
+fn set_free(shared: &SharedResources, free_bytes: u64) {
+    shared.block_disk.set_space(Some(DiskSpace { free_bytes, total_bytes: 64 << 20 }));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn pushes_are_rejected_while_the_acknowledged_rows_still_fit() {
+    let setup = TestSetup::new();
+    let store = setup.open().await;
+    set_free(&store.engine, MARGIN_BYTES + 1_000_000);
+    let (text, mut accepted) = ("x".repeat(100_000), 0);
+    let error = loop {
+        match store.append(batch("a", &[(accepted, &format!("{accepted}{text}"))])).await {
+            Ok(_) => accepted += 1,
+            Err(error) => break error,
+        }
+        assert!(accepted <= 10, "the rows in memory count");
+    };
+    assert!(accepted > 0 && store.engine.is_disk_full());
+    assert_eq!(error.kind(), ErrorKind::Unavailable);
+    assert!(error.to_string().starts_with("the disk of the server is full"), "{error}");
+
+    store.flush(None).await.unwrap();
+    assert_eq!(texts(&store).await.len() as i64, accepted);
+    set_free(&store.engine, 32 << 20);
+    push(&store, "a", &[(accepted, &text)]).await;
+    kill(store).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replay_on_a_full_disk_does_not_wait_for_a_flush() {
+    let mut setup = TestSetup::new();
+    let store = setup.open().await;
+    for ts_ns in 0..20 {
+        push(&store, "a", &[(ts_ns, &"x".repeat(1000))]).await;
+    }
+    kill(store).await;
+
+    setup.config.trefoil.flush_bytes = ByteSize(1000);
+    let shared = setup.shared();
+    set_free(&shared, 0);
+    let store = Store::open(Signal::Line, shared).await.unwrap();
+    store.started().await.unwrap();
+    assert!(blocks(&store) <= 1, "only the flush after the replay");
+    assert_eq!(texts(&store).await.len(), 20);
+    kill(store).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_full_disk_hastens_retention_but_never_enables_it() {
+    for (is_enabled, free_bytes, remaining) in [(false, 0, 2), (true, 32 << 20, 2), (true, 0, 1)] {
+        let mut setup = TestSetup::new();
+        setup.config.compactor.retention_enabled = is_enabled;
+        setup.limits = Limits { retention_period: Period(7 * DAY_NS), ..Limits::default() }.fixed();
+        let store = setup.open().await;
+        for age_days in [1, 30] {
+            push(&store, "a", &[(NOW_NS - age_days * DAY_NS, "row")]).await;
+            store.flush(None).await.unwrap();
+        }
+        set_free(&store.engine, free_bytes);
+        Store::make_room(&[&store]).await.unwrap();
+        setup.clock.advance(61 * SECOND_NS);
+        Store::make_room(&[&store]).await.unwrap();
+        let objects = setup.bucket.list("").await.unwrap();
+        let stored = objects.iter().filter(|object| object.name.contains(".block")).count();
+        assert_eq!((blocks(&store), stored), (remaining, remaining), "{is_enabled} {free_bytes}");
+        kill(store).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn compaction_leaves_the_reserve_free() {
+    let setup = TestSetup::new();
+    let store = setup.open().await;
+    for ts_ns in 0..4 {
+        push(&store, "a", &[(NOW_NS + ts_ns, "row")]).await;
+        store.flush(None).await.unwrap();
+    }
+    for (free_bytes, remaining) in [(MARGIN_BYTES, 4), (32 << 20, 1)] {
+        set_free(&store.engine, free_bytes);
+        store.compact_now().await.unwrap();
+        assert_eq!(blocks(&store), remaining);
+    }
+    kill(store).await;
+}
