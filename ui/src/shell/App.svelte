@@ -147,6 +147,9 @@
     {/if}
   </main>
   <IncompleteNotice />
+  {#if session.isLoaded && session.isServerAdmin && !route.isPrint}
+    <Part load={() => import('./DiskNotice.svelte')} />
+  {/if}
 </div>
 {#if isPaletteOpen}<Palette {pages} close={() => (isPaletteOpen = false)} />{/if}
 {#if isHelpOpen}

@@ -1,6 +1,7 @@
 //! This process as a member of a cluster: its record, gossip, and the port for requests of other nodes.
 
 mod alerts;
+mod disk_peers;
 mod disk_traces;
 mod disk_watch;
 mod document_repair;
@@ -14,6 +15,7 @@ mod time_peers;
 mod volume;
 
 pub use alerts::AlertmanagerOwners;
+pub use disk_peers::DiskReports;
 pub use http::HttpCluster;
 pub use slos::SloPeers;
 pub use time_peers::ClusterTime;
@@ -393,8 +395,9 @@ impl ClusterNode {
         stores: Stores,
         older_blocks: Option<Arc<MissingRows>>,
         time: ClusterTime,
+        disks: Arc<DiskReports>,
     ) -> HttpCluster {
-        HttpCluster::new(self, stores, older_blocks, time)
+        HttpCluster::new(self, stores, older_blocks, time, disks)
     }
 
     /// Exchanges records with other members, and tells them when the stores are ready. Returns only when this process must stop,

@@ -11,6 +11,7 @@ mod confirmed_time;
 mod daily_export;
 mod deletes;
 mod detail;
+mod disk_warnings;
 pub mod document_copies;
 mod error_cache;
 pub mod error_text;

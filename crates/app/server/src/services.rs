@@ -124,7 +124,8 @@ pub async fn start(
         start_alerting(foundation, &core, &shared, &span_metrics, objects.as_ref(), watched_rule_files)?;
     let SharedWithRuler { detail, pins, marks, usage } = shared;
     slos::start(rules.ruler.clone(), node.slo_peers(&rules.ruler), span_metrics.clone());
-    let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks, time.clone()));
+    let disks = crate::disk_warnings::start(&core, node, stores, &alertmanager, &rules)?;
+    let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks, time.clone(), disks));
     let access = open_access(foundation, &core)?;
     crate::daily_export::start(&core, bucket, stores, node, cluster.clone())?;
     let metric_metadata = keep_metric_metadata(&core, bucket, &stores.shared().metrics)?;

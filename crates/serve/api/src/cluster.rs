@@ -119,6 +119,49 @@ pub trait Cluster: Send + Sync {
         let _ = time_ns;
         Box::pin(std::future::ready(Vec::new()))
     }
+
+    /// Asks all nodes for the state of their disks.
+    fn disks(&self) -> BoxFuture<'_, ClusterDisks> {
+        Box::pin(std::future::ready(ClusterDisks::default()))
+    }
+}
+
+/// The disks of all nodes.
+#[derive(Clone, Debug, Default, serde::Serialize)]
+pub struct ClusterDisks {
+    /// Ordered by node.
+    pub disks: Vec<DiskReport>,
+    /// Names of the nodes whose disks are missing, because they are down or of an earlier release.
+    pub unanswered: Vec<String>,
+}
+
+/// State of one disk of a node. Nodes send it to each other.
+#[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+pub struct DiskReport {
+    /// Name of the node.
+    pub node: String,
+    /// `blocks`, or `wal` for a disk that has the write-ahead logs but no blocks.
+    pub disk: String,
+    /// Free space.
+    pub free_bytes: u64,
+    /// Size of the disk.
+    pub size_bytes: u64,
+    /// Whether pushes are rejected.
+    pub full: bool,
+    /// Estimated time until they are; `None` if that is unknown, or more than a year.
+    pub full_in_seconds: Option<i64>,
+    /// Set if the operator has to act.
+    pub warning: Option<DiskWarning>,
+}
+
+/// A warning about a disk, in whole sentences.
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
+pub struct DiskWarning {
+    /// The state of the disk, with its free space.
+    pub problem: String,
+    /// The actions that help.
+    pub fix: String,
 }
 
 /// The answer of one node to a time that the operator has confirmed.

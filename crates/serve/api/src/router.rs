@@ -588,6 +588,7 @@ fn ring_endpoints() -> Table {
         .route("/memberlist", get(ring::members).and(POST, ring::forget, ADMINISTERS))
         .route("/cluster/raise-format", post(cluster_status::raise_format, ADMINISTERS))
         .route("/cluster/status", get(cluster_status::status))
+        .route("/cluster/disks", get(cluster_status::disks))
         .route("/cluster/confirm-loss", post(cluster_status::confirm_loss, ADMINISTERS))
         .route("/cluster/confirm-time", post(cluster_status::confirm_time, ADMINISTERS))
 }

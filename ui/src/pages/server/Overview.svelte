@@ -1,14 +1,16 @@
 <!-- Ingestion, what it costs, who sends most, and what is wrong. -->
 <script lang="ts">
   import { fetchMembers, fetchServices } from '../../api/administration'
+  import type { ClusterDisks } from '../../api/disks'
   import { query as ask } from '../../api/query.svelte'
   import Spark from '../../components/Spark.svelte'
   import { route } from '../../state/route.svelte'
   import { agoText } from '../../state/time'
   import { bytesText, fullCount, percentText, rateText, secondsText, shortCount, threeDigits } from '../../state/units'
+  import Disks from './Disks.svelte'
   import { KEPT, quantile, rate, ratesBy, sumBy, sumOf, type Finding, type Reading } from './readings'
 
-  let { readings, problems }: { readings: Reading[]; problems: Finding[] } = $props()
+  let { readings, problems, disks }: { readings: Reading[]; problems: Finding[]; disks?: ClusterDisks } = $props()
 
   const TENANTS_MAX = 20
 
@@ -136,6 +138,10 @@
     </div>
   {/each}
 </div>
+{#if disks && disks.disks.length > 0}
+  <h2>Disks</h2>
+  <Disks {...disks} />
+{/if}
 {#if tenants.length > 1}
   <h2>Tenants, the largest first</h2>
   <table class="data">

@@ -1,6 +1,7 @@
 <!-- The server itself, in several views. -->
 <script lang="ts">
   import { asApiError } from '../../api/client'
+  import { fetchDisks } from '../../api/disks'
   import { server } from '../../api/info.svelte'
   import { query as ask } from '../../api/query.svelte'
   import {
@@ -17,7 +18,7 @@
   import { go, route } from '../../state/route.svelte'
   import Agents from './Agents.svelte'
   import Overview from './Overview.svelte'
-  import { findings, KEPT, type Reading } from './readings'
+  import { diskFindings, findings, KEPT, type Reading } from './readings'
   import SlowQueries from './SlowQueries.svelte'
   import Space from './Space.svelte'
 
@@ -41,6 +42,7 @@
   const view = $derived(route.get('view') in VIEWS ? route.get('view') : Object.keys(VIEWS)[0])
   const agents = ask((signal) => (void route.nowMs, 'agents' in VIEWS ? fetchAgents(signal) : undefined))
   const cluster = ask((signal) => (void route.nowMs, isServerAdmin ? fetchClusterStatus(signal) : undefined))
+  const disks = ask((signal) => (void route.nowMs, isServerAdmin ? fetchDisks(signal) : undefined))
   const text = ask((signal) => {
     if (view === 'limits') return fetchTenantLimits(signal)
     return view === 'config' ? fetchConfig(route.get('mode'), signal) : undefined
@@ -50,7 +52,10 @@
     const word = wanted.toLowerCase()
     return word ? lines.filter((line) => line.toLowerCase().includes(word)).join('\n') : lines.join('\n')
   })
-  const problems = $derived(findings(readings.at(-1)?.samples ?? [], agents.data ?? [], fault, cluster.data))
+  const problems = $derived([
+    ...diskFindings(disks.data?.disks ?? []),
+    ...findings(readings.at(-1)?.samples ?? [], agents.data ?? [], fault, cluster.data),
+  ])
 
   async function read(): Promise<void> {
     try {
@@ -75,6 +80,7 @@
       void read()
       agents.again()
       cluster.again()
+      disks.again()
     }, ASKED_EVERY_MS)
     return () => {
       clearTimeout(second)
@@ -139,7 +145,7 @@
     </div>
     <pre>{text.error?.message ??
         (text.data === undefined ? '…' : shownText.trim() || 'No setting matches the search.')}</pre>
-  {:else}<Overview {readings} {problems} />{/if}
+  {:else}<Overview {readings} {problems} disks={disks.data} />{/if}
 </div>
 
 <style>

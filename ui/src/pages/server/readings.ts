@@ -1,6 +1,7 @@
 // Figures from the metrics of the process, read every few seconds.
 
 import type { AgentReport, ClusterStatus, MetricSample } from '../../api/administration'
+import type { Disk } from '../../api/disks'
 
 /** Readings that are kept for the small charts. */
 export const KEPT = 60
@@ -60,6 +61,14 @@ export function quantile(
 export interface Finding {
   title: string
   help: string
+}
+
+/** The warnings about disks. They name their node if there are several. */
+export function diskFindings(disks: Disk[]): Finding[] {
+  const isCluster = new Set(disks.map(({ node }) => node)).size > 1
+  return disks.flatMap(({ node, warning }) =>
+    warning ? [{ title: isCluster ? `${node}: ${warning.problem}` : warning.problem, help: warning.fix }] : [],
+  )
 }
 
 /** The problems of the server, each with its fix. */

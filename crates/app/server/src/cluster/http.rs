@@ -1,5 +1,6 @@
 //! The cluster for the HTTP API: ring pages, and requests that another member answers.
 
+use super::disk_peers::{DiskPeers, DiskReports};
 use super::{ClusterNode, ClusterTime, Network};
 use crate::older_blocks::MissingRows;
 use crate::sources::Sources;
@@ -36,6 +37,7 @@ pub struct HttpCluster {
     network: Option<(Forwarder, Arc<Gossip>)>,
     presence: Option<Arc<Presence>>,
     time: ClusterTime,
+    disks: DiskPeers,
 }
 
 impl HttpCluster {
@@ -44,6 +46,7 @@ impl HttpCluster {
         stores: Stores,
         older_blocks: Option<Arc<MissingRows>>,
         time: ClusterTime,
+        disks: Arc<DiskReports>,
     ) -> Self {
         let connect = |network: &Network| (Forwarder::new(network.security.clone()), network.gossip.clone());
         Self {
@@ -59,6 +62,7 @@ impl HttpCluster {
             network: node.network.as_ref().map(connect),
             presence: node.presence.clone(),
             time,
+            disks: DiskPeers::new(node, disks),
         }
     }
 
@@ -250,6 +254,10 @@ impl Cluster for HttpCluster {
                 !problems.is_empty() && problems.len() == notices.losses.block_problem_count();
             ClusterHealth { problems, has_only_lost_blocks, notes, flush_failure: notices.flush_failure() }
         })
+    }
+
+    fn disks(&self) -> BoxFuture<'_, api::cluster::ClusterDisks> {
+        Box::pin(self.disks.disks())
     }
 
     fn confirm_time(&self, time_ns: i64) -> BoxFuture<'_, Vec<api::cluster::TimeConfirmation>> {

@@ -76,6 +76,11 @@ pub async fn status(State(context): State<Context>, params: Params) -> HttpResul
     }
 }
 
+/// `GET /cluster/disks`
+pub async fn disks(_: Administrator, State(context): State<Context>) -> HttpResult {
+    Ok(Json(context.cluster().disks().await).into_response())
+}
+
 /// `POST /cluster/raise-format`
 pub async fn raise_format(_: Administrator, State(context): State<Context>) -> HttpResult {
     // A node that has not joined yet may not know of an older one.

@@ -1,0 +1,174 @@
+//! Watches the disks of this process, and warns of their end in the log, with built-in alerts and through the API.
+
+mod judgement;
+
+use crate::alertmanager::AlertDistributor;
+use crate::cluster::{ClusterNode, DiskReports};
+use crate::external_url::external_url;
+use crate::stores::Stores;
+use alertmanager::AlertmanagerService;
+use anyhow::Result;
+use api::cluster::{DiskReport, DiskWarning};
+use api::context::{Core, RuleServices};
+use base::Clock;
+use base::unit::{HOUR_NS, MINUTE_NS, SECOND_NS};
+use config::Config;
+use judgement::Severity;
+use model::{Labels, Tenant};
+use parking_lot::Mutex;
+use policy::{Policy, Provenance};
+use rules::alert::AlertMessage;
+use rules::evaluator::AlertSink as _;
+use rules::expand::AlertTexts;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use store::{Disk, DiskKind};
+
+/// Time between two measurements.
+const INTERVAL: Duration = Duration::from_secs(10);
+/// Time after which a firing alert is sent again, and after which it counts as resolved if it is not.
+const RESEND_NS: i64 = MINUTE_NS;
+const VALID_NS: i64 = 4 * RESEND_NS;
+/// Time after which a warning is logged again.
+const LOG_INTERVAL_NS: i64 = HOUR_NS;
+
+/// The warnings about the disks of this process, and their recipients.
+struct DiskWarnings {
+    stores: Stores,
+    clock: Clock,
+    node: Arc<str>,
+    sink: AlertDistributor,
+    /// The tenant that gets the alerts.
+    tenant: Tenant,
+    /// The page of the UI that the alerts link to.
+    page_url: String,
+    reports: Arc<DiskReports>,
+    firing: Mutex<BTreeMap<(DiskKind, Severity), FiringAlert>>,
+}
+
+struct FiringAlert {
+    /// Wall time.
+    starts_ns: i64,
+    /// Monotonic times at which it is sent and logged again.
+    resend_ns: i64,
+    log_ns: i64,
+    warning: DiskWarning,
+}
+
+/// Watches the disks from now on, also while the stores start.
+///
+/// # Errors
+/// Invalid settings of alerts.
+pub fn start(
+    Core { config, clock, .. }: &Core,
+    node: &ClusterNode,
+    stores: &Stores,
+    alertmanager: &Arc<AlertmanagerService>,
+    rules: &RuleServices,
+) -> Result<Arc<DiskReports>> {
+    let (owners, notifier) = (node.alertmanager_owners(), rules.notifier.clone());
+    let warnings = Arc::new(DiskWarnings {
+        stores: stores.clone(),
+        clock: clock.clone(),
+        node: node.name(),
+        sink: AlertDistributor::new(config, alertmanager.clone(), owners, notifier)?,
+        tenant: operator_tenant(config),
+        page_url: format!("{}/ui/server", external_url(config)),
+        reports: Arc::default(),
+        firing: Mutex::default(),
+    });
+    let reports = warnings.reports.clone();
+    task::spawn_restarting("disk_warnings", move || warnings.clone().run());
+    Ok(reports)
+}
+
+/// Among several tenants, the one with the audit log belongs to the operator.
+fn operator_tenant(config: &Config) -> Tenant {
+    let audited = Tenant::new(config.trefoil.audit_tenant.as_str()).ok();
+    audited.filter(|_| config.auth_enabled).unwrap_or_else(Tenant::single)
+}
+
+impl DiskWarnings {
+    async fn run(self: Arc<Self>) {
+        loop {
+            let disks = self.stores.measure_disks().await;
+            self.reports.set(disks.iter().map(|disk| self.report(disk)).collect());
+            tokio::time::sleep(INTERVAL).await;
+        }
+    }
+
+    /// Judges `disk`, and updates its alerts.
+    fn report(&self, disk: &Disk) -> DiskReport {
+        let was_warned = self.firing.lock().contains_key(&(disk.kind, Severity::Warning));
+        let severity = judgement::severity(disk, was_warned);
+        let warning = severity.map(|_| judgement::warning(disk));
+        // The warning goes on beside the critical alert, because its end would tell its receivers that all is well.
+        for alert in [Severity::Warning, Severity::Critical] {
+            match warning.as_ref().filter(|_| severity >= Some(alert)) {
+                Some(warning) => self.fire(disk.kind, alert, warning, severity == Some(alert)),
+                None => self.resolve(disk.kind, alert),
+            }
+        }
+        DiskReport {
+            node: self.node.to_string(),
+            disk: disk.kind.name().to_owned(),
+            free_bytes: disk.space.free_bytes,
+            size_bytes: disk.space.total_bytes,
+            full: disk.is_full,
+            full_in_seconds: disk.full_in_ns.map(|left_ns| left_ns / SECOND_NS),
+            warning,
+        }
+    }
+
+    fn fire(&self, disk: DiskKind, severity: Severity, warning: &DiskWarning, is_logged: bool) {
+        let (now_ns, monotonic_ns) = (self.clock.now_ns(), self.clock.monotonic_ns());
+        let mut firing = self.firing.lock();
+        let alert = firing.entry((disk, severity)).or_insert_with(|| FiringAlert {
+            starts_ns: now_ns,
+            resend_ns: monotonic_ns,
+            log_ns: monotonic_ns,
+            warning: warning.clone(),
+        });
+        alert.warning.clone_from(warning);
+        if is_logged && monotonic_ns >= alert.log_ns {
+            alert.log_ns = monotonic_ns + LOG_INTERVAL_NS;
+            tracing::warn!(fix = warning.fix, "{}", warning.problem);
+        }
+        if monotonic_ns >= alert.resend_ns {
+            alert.resend_ns = monotonic_ns + RESEND_NS;
+            self.send(disk, severity, alert, now_ns + VALID_NS);
+        }
+    }
+
+    fn resolve(&self, disk: DiskKind, severity: Severity) {
+        let Some(alert) = self.firing.lock().remove(&(disk, severity)) else { return };
+        match severity {
+            Severity::Warning => tracing::info!(disk = disk.name(), "the disk has enough space again"),
+            Severity::Critical => tracing::info!(disk = disk.name(), "the disk is no longer full"),
+        }
+        self.send(disk, severity, &alert, self.clock.now_ns());
+    }
+
+    fn send(&self, disk: DiskKind, severity: Severity, alert: &FiringAlert, ends_ns: i64) {
+        let (name, severity) = match severity {
+            Severity::Warning => ("TrefoilDiskRunningOut", "warning"),
+            Severity::Critical => ("TrefoilDiskFull", "critical"),
+        };
+        let labels =
+            [("alertname", name), ("disk", disk.name()), ("instance", &*self.node), ("severity", severity)];
+        let DiskWarning { problem, fix } = alert.warning.clone();
+        let annotations = [("description".to_owned(), fix), ("summary".to_owned(), problem)];
+        let message = AlertMessage {
+            texts: AlertTexts { labels: Labels::from_pairs(labels), annotations: annotations.into() },
+            // The clock may have been set back.
+            starts_ns: alert.starts_ns.min(ends_ns),
+            ends_ns,
+            generator_url: self.page_url.clone(),
+            // Readers who may see only some streams do not get the alert.
+            provenance: Some(Provenance::opaque(Policy::unrestricted()).into()),
+            failure: None,
+        };
+        self.sink.send(&self.tenant, vec![message]);
+    }
+}

@@ -1,0 +1,97 @@
+//! Decides whether a disk needs a warning, and words it.
+
+use api::cluster::DiskWarning;
+use base::unit::{DAY_NS, HOUR_NS};
+use store::{Disk, DiskKind};
+
+/// Time before the estimated end at which the warning begins.
+const NOTICE_NS: i64 = 7 * DAY_NS;
+/// Space is low below this fraction of the disk.
+const LOW_SHARE: u64 = 10;
+/// On a disk that mostly other programs use, a tenth can last for years. There, space is low below a tenth of what the server has and
+/// can get, or below this size.
+const LOW_BYTES: u64 = 2 << 30;
+/// A warning lasts until time and space are beyond their limits by this fraction, so that flushes and compactions do not end it.
+const HYSTERESIS_SHARE: u8 = 4;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Severity {
+    /// The disk will be full soon, or has little space.
+    Warning,
+    /// Pushes are rejected.
+    Critical,
+}
+
+/// The state of `disk`; `None` if it needs no warning. `was_warned` says whether it had one at the last measurement.
+pub fn severity(disk: &Disk, was_warned: bool) -> Option<Severity> {
+    let (mut notice_ns, mut low_bytes) = (NOTICE_NS, low_bytes(disk));
+    if was_warned {
+        notice_ns += notice_ns / i64::from(HYSTERESIS_SHARE);
+        low_bytes += low_bytes / u64::from(HYSTERESIS_SHARE);
+    }
+    let is_near = disk.full_in_ns.is_some_and(|left_ns| left_ns <= notice_ns);
+    match disk.is_full {
+        true => Some(Severity::Critical),
+        false => (is_near || disk.usable_bytes < low_bytes).then_some(Severity::Warning),
+    }
+}
+
+/// Usable space below which `disk` needs a warning without an estimate.
+fn low_bytes(disk: &Disk) -> u64 {
+    let own_bytes = disk.stored_bytes.saturating_add(disk.usable_bytes);
+    let low_bytes = (disk.space.total_bytes / LOW_SHARE).min(LOW_BYTES.max(own_bytes / LOW_SHARE));
+    match disk.kept_free_bytes {
+        0 => low_bytes,
+        // The operator has chosen the free space. Much less means that retention finds nothing to remove.
+        kept_bytes => low_bytes.min(kept_bytes / 2),
+    }
+}
+
+/// The words for a disk that needs a warning. They have no paths, because members of the operator's tenant read them.
+pub fn warning(disk: &Disk) -> DiskWarning {
+    let (name, fix) = match (disk.kind, disk.kept_free_bytes) {
+        (DiskKind::Blocks, 0) => (
+            "The disk of the stored data",
+            "Enlarge the disk, or keep less: set compactor.retention_enabled with a shorter retention period or with \
+             compactor.retention_free_space, and restart the server.",
+        ),
+        (DiskKind::Blocks, _) => (
+            "The disk of the stored data",
+            "Enlarge the disk, or remove other files from it. compactor.retention_free_space deletes neither pinned data nor that of \
+             the last day.",
+        ),
+        (DiskKind::Wal, _) => (
+            "The disk of the write-ahead log",
+            "Enlarge the disk, remove other files from it, or reduce trefoil.cache_size. If blocks cannot be stored, fix that first, \
+             because the log grows meanwhile.",
+        ),
+    };
+    let state = match disk.full_in_ns {
+        _ if disk.is_full => "is full, so pushes are rejected".to_owned(),
+        Some(left_ns) => format!("will be full in {}", time_text(left_ns)),
+        None => "has little space left".to_owned(),
+    };
+    let (free, total) = (bytes_text(disk.space.free_bytes), bytes_text(disk.space.total_bytes));
+    DiskWarning { problem: format!("{name} {state}: {free} of {total} are free."), fix: fix.to_owned() }
+}
+
+fn time_text(duration_ns: i64) -> String {
+    match (duration_ns + HOUR_NS / 2) / HOUR_NS {
+        ..=1 => "an hour or less".to_owned(),
+        hours @ ..48 => format!("about {hours} hours"),
+        _ => format!("about {} days", (duration_ns + DAY_NS / 2) / DAY_NS),
+    }
+}
+
+/// A size in the decimal units of the UI.
+fn bytes_text(bytes: u64) -> String {
+    let (unit_bytes, unit) = match bytes {
+        1_000_000_000_000.. => (1e12, "TB"),
+        1_000_000_000.. => (1e9, "GB"),
+        _ => (1e6, "MB"),
+    };
+    format!("{:.1} {unit}", bytes as f64 / unit_bytes)
+}
+
+#[cfg(test)]
+mod tests;
