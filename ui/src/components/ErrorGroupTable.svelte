@@ -19,16 +19,13 @@
     return fetchErrors(range, filter, signal)
   })
   const groups = $derived(answer.data?.errors.filter(({ state }) => state !== 'resolved' && state !== 'ignored') ?? [])
-  const cut = $derived(
-    groups.length > SHOWN_MAX ? [`These are the first ${SHOWN_MAX} of ${fullCount(groups.length)} errors.`] : [],
-  )
 </script>
 
 <DataSection
   title="Errors"
   query={answer}
   empty={groups.length === 0 && 'No unresolved errors in this range.'}
-  note={[...cut, ...(answer.data?.notes ?? [])].join(' ')}
+  note={answer.data?.notes.join(' ')}
   link={{ text: 'All errors', url: href('errors', { service: scope.service, ...filters() }) }}
 >
   <table class="data">
