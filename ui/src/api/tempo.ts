@@ -3,8 +3,7 @@
 import type { TimeRange } from '../state/time'
 import { getJson, type RequestOptions } from './client'
 import type { Frame, Labels } from './series'
-
-const API = 'tempo/api/'
+import { API, seconds } from './tempoTags'
 
 export interface AttributeValue {
   stringValue?: string
@@ -57,11 +56,6 @@ interface SearchAnswer {
     serviceStats?: Record<string, { spanCount?: number; errorCount?: number }>
   }[]
 }
-
-const seconds = ({ startMs, endMs }: TimeRange) => ({
-  start: Math.floor(startMs / 1000),
-  end: Math.ceil(endMs / 1000),
-})
 
 export async function searchTraces(
   query: string,
@@ -134,22 +128,6 @@ export async function fetchSpanValues(query: string, range: TimeRange, options: 
   const params = { q: query, start: range.startMs / 1000, end: range.endMs / 1000 }
   const { series = [] } = await getJson<{ series?: SpanSeries[] }>(`${API}metrics/query`, params, options)
   return series.map((one) => ({ labels: attributesOf(one.labels), value: one.value ?? 0 }))
-}
-
-export interface TagScope {
-  name: string
-  tags: string[]
-}
-
-export async function fetchTags(range: TimeRange, signal?: AbortSignal): Promise<TagScope[]> {
-  return (await getJson<{ scopes?: TagScope[] }>(`${API}v2/search/tags`, seconds(range), { signal })).scopes ?? []
-}
-
-export async function fetchTagValues(tag: string, range: TimeRange, query = '', signal?: AbortSignal) {
-  const params = { ...seconds(range), q: query || undefined, limit: 200 }
-  const path = `${API}v2/search/tag/${encodeURIComponent(tag)}/values`
-  const answer = await getJson<{ tagValues?: { type: string; value: string }[] }>(path, params, { signal })
-  return answer.tagValues ?? []
 }
 
 export interface SpanEvent {

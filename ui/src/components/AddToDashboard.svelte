@@ -1,7 +1,7 @@
 <!-- Puts the present queries as a panel on a dashboard. -->
 <script lang="ts">
   import { asApiError } from '../api/client'
-  import { listDocuments, readDocument, writeDocument, type DocumentEntry } from '../api/server'
+  import { listDocuments, readDocument, writeDocument, type DocumentEntry } from '../api/documents'
   import { canEditIn, foldersForPermissions } from '../pages/dashboards/folders'
   import { notice } from '../state/notice.svelte'
   import { href } from '../state/route.svelte'

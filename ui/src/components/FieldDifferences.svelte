@@ -1,6 +1,6 @@
 <!-- Fields in the order of how far their values differ between two selections. -->
 <script lang="ts">
-  import type { FieldsAnswer, FieldValues } from '../api/server'
+  import type { FieldsAnswer, FieldValues } from '../api/fieldValues'
   import { fullCount, percentText } from '../state/units'
   import CutNote from './CutNote.svelte'
 

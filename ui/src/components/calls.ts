@@ -3,7 +3,7 @@
 import { getJson } from '../api/client'
 import { meanOf, type Report } from '../api/findings'
 import { server as info } from '../api/info.svelte'
-import { fetchServiceCalls, type ServiceCalls } from '../api/server'
+import { fetchServiceCalls, type ServiceCalls } from '../api/serviceCalls'
 import { attributesOf, type Attribute } from '../api/tempo'
 import type { TimeRange } from '../state/time'
 import { callsOf, isCounted, keyOf, type Call, type SampledSpan } from './callSample'

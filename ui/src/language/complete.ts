@@ -2,7 +2,7 @@
 
 import { fetchFields, fetchLabelNames, fetchLabelValues } from '../api/loki'
 import { fetchMetadata, fetchMetricLabels, fetchMetricLabelValues } from '../api/prometheus'
-import { fetchTags, fetchTagValues } from '../api/tempo'
+import { fetchTags, fetchTagValues } from '../api/tempoTags'
 import { route } from '../state/route.svelte'
 import { openJoin, withoutJoins, type Language } from './joins'
 import { selectorOf } from './logql'

@@ -1,7 +1,7 @@
 <!-- Keeps the present address under a name. The palette finds it. -->
 <script lang="ts">
   import { asApiError } from '../api/client'
-  import { writeDocument } from '../api/server'
+  import { writeDocument } from '../api/documents'
   import Menu from '../components/Menu.svelte'
   import { notice } from '../state/notice.svelte'
   import { documentName } from '../state/documentName'

@@ -1,6 +1,6 @@
 <!-- Dashboards by their folders, filtered by tags. -->
 <script lang="ts">
-  import type { DocumentEntry } from '../../api/server'
+  import type { DocumentEntry } from '../../api/documents'
   import Icon from '../../components/Icon.svelte'
   import { href } from '../../state/route.svelte'
   import { canEditIn, folderTitles } from './folders'

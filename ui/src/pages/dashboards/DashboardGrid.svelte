@@ -1,6 +1,6 @@
 <!-- Panels of a section in their positions. While the dashboard is edited, they are moved and resized by their handles. -->
 <script lang="ts">
-  import type { DocumentEntry } from '../../api/server'
+  import type { DocumentEntry } from '../../api/documents'
   import type { ChartEvent } from '../../components/chartOptions'
   import { copyPanel, movePanelTo, replacePanel } from './edits'
   import { placed, type GridPlace, type PlacedPanel } from './layout'

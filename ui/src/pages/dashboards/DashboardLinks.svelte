@@ -1,6 +1,6 @@
 <!-- Links of a dashboard: to addresses, and to its linked dashboards with the same tags. -->
 <script lang="ts">
-  import type { DocumentEntry } from '../../api/server'
+  import type { DocumentEntry } from '../../api/documents'
   import Icon from '../../components/Icon.svelte'
   import Menu from '../../components/Menu.svelte'
   import { shownLink, sisterDashboards, type ShownLink } from './links'

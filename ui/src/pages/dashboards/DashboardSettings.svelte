@@ -2,7 +2,7 @@
 <script lang="ts">
   import { query as ask } from '../../api/query.svelte'
   import { asApiError } from '../../api/client'
-  import { listDocuments } from '../../api/server'
+  import { listDocuments } from '../../api/documents'
   import Dialog from '../../components/Dialog.svelte'
   import { notice } from '../../state/notice.svelte'
   import { makeFolder, uidOf } from './folders'

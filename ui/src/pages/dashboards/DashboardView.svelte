@@ -3,7 +3,7 @@
   import { untrack } from 'svelte'
   import { asApiError } from '../../api/client'
   import { query as ask } from '../../api/query.svelte'
-  import { listDocuments, readDocument, writeDocument } from '../../api/server'
+  import { listDocuments, readDocument, writeDocument } from '../../api/documents'
   import { session } from '../../api/session.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import Icon from '../../components/Icon.svelte'

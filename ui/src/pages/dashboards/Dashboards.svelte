@@ -1,7 +1,7 @@
 <!-- Dashboards: the list with import, or one open dashboard. -->
 <script lang="ts">
   import { asApiError } from '../../api/client'
-  import { deleteDocument, listDocuments, writeDocument, type DocumentEntry } from '../../api/server'
+  import { deleteDocument, listDocuments, writeDocument, type DocumentEntry } from '../../api/documents'
   import { session } from '../../api/session.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import Icon from '../../components/Icon.svelte'

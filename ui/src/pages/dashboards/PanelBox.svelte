@@ -2,7 +2,7 @@
 <script lang="ts">
   import { fetchTraceMarks } from '../../api/exemplars'
   import { query as ask } from '../../api/query.svelte'
-  import type { DocumentEntry } from '../../api/server'
+  import type { DocumentEntry } from '../../api/documents'
   import type { ChartEvent } from '../../components/chartOptions'
   import Icon from '../../components/Icon.svelte'
   import Menu from '../../components/Menu.svelte'

@@ -2,7 +2,7 @@
 <script lang="ts">
   import { asApiError } from '../../api/client'
   import { query as ask } from '../../api/query.svelte'
-  import { listVersions, readVersion, writeDocument } from '../../api/server'
+  import { listVersions, readVersion, writeDocument } from '../../api/documents'
   import Dialog from '../../components/Dialog.svelte'
   import { notice } from '../../state/notice.svelte'
   import { route } from '../../state/route.svelte'

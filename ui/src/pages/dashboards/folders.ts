@@ -1,6 +1,6 @@
 // Folders of dashboards. A dashboard names the uid of its folder.
 
-import { listDocuments, writeDocument, type DocumentEntry } from '../../api/server'
+import { listDocuments, writeDocument, type DocumentEntry } from '../../api/documents'
 import { session } from '../../api/session.svelte'
 import { documentName, NAME_LENGTH_MAX } from '../../state/documentName'
 

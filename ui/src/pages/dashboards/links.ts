@@ -1,6 +1,6 @@
 // Links of dashboards, panels and values, with variables in their addresses.
 
-import type { DocumentEntry } from '../../api/server'
+import type { DocumentEntry } from '../../api/documents'
 import { href, route } from '../../state/route.svelte'
 import type { Cell } from './frames'
 import { dashboardAt } from './linkedDashboards'

@@ -1,7 +1,7 @@
 <!-- Compares two selections of lines: errors and the others, a part of the range and the whole, or this range and
      the one before. -->
 <script lang="ts">
-  import { fetchFieldValues, type FieldValues, type Selection } from '../../api/server'
+  import { fetchFieldValues, type FieldValues, type Selection } from '../../api/fieldValues'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import FieldDifferences from '../../components/FieldDifferences.svelte'
   import Waiting from '../../components/Waiting.svelte'

@@ -1,6 +1,6 @@
 <!-- Compares spans: those in the chosen box and the others, or errors and the others. -->
 <script lang="ts">
-  import { fetchFieldValues, type FieldValues, type Selection } from '../../api/server'
+  import { fetchFieldValues, type FieldValues, type Selection } from '../../api/fieldValues'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import FieldDifferences from '../../components/FieldDifferences.svelte'
   import type { Box } from '../../components/Heatmap.svelte'

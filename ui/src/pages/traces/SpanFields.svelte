@@ -1,6 +1,7 @@
 <!-- Attributes of the found spans with counts of their values. -->
 <script lang="ts">
-  import { fetchSpanValues, fetchTags } from '../../api/tempo'
+  import { fetchSpanValues } from '../../api/tempo'
+  import { fetchTags } from '../../api/tempoTags'
   import ValueCounts, { type ValueCount } from '../../components/ValueCounts.svelte'
   import { traceValue } from '../../language/traceql'
   import { query as ask } from '../../api/query.svelte'

@@ -3,7 +3,7 @@
   import { asApiError, send } from '../../api/client'
   import { fetchLabelValues } from '../../api/loki'
   import { query } from '../../api/query.svelte'
-  import { fetchTagValues } from '../../api/tempo'
+  import { fetchTagValues } from '../../api/tempoTags'
   import Dialog from '../../components/Dialog.svelte'
   import { download, notice } from '../../state/notice.svelte'
   import { route } from '../../state/route.svelte'

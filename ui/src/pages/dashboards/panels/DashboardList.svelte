@@ -1,7 +1,7 @@
 <!-- Links to the other dashboards. -->
 <script lang="ts">
   import { query as ask } from '../../../api/query.svelte'
-  import { listDocuments } from '../../../api/server'
+  import { listDocuments } from '../../../api/documents'
   import { href } from '../../../state/route.svelte'
   import type { Panel } from '../model'
 

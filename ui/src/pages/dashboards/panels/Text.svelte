@@ -1,5 +1,5 @@
 <script lang="ts">
-  import type { DocumentEntry } from '../../../api/server'
+  import type { DocumentEntry } from '../../../api/documents'
   import { shownLink } from '../links'
   import type { Panel } from '../model'
   import { interpolate, type Values } from '../variables'

@@ -3,7 +3,7 @@
 import type { Component } from 'svelte'
 import type { TraceMark } from '../../../api/exemplars'
 import type { Line } from '../../../api/loki'
-import type { DocumentEntry } from '../../../api/server'
+import type { DocumentEntry } from '../../../api/documents'
 import type { ChartEvent } from '../../../components/chartOptions'
 import type { TimeRange } from '../../../state/time'
 import type { ShownLink } from '../links'
