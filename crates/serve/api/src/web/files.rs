@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-6755c0a99e28";
+pub const VERSION: &str = "v-9f8adc13f119";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
@@ -10,9 +10,11 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("AlertWhen.js", include_bytes!("files/AlertWhen.js")),
     ("Alerts2.js", include_bytes!("files/Alerts2.js")),
     ("Chart2.js", include_bytes!("files/Chart2.js")),
+    ("CutNote.js", include_bytes!("files/CutNote.js")),
     ("Dashboards.js", include_bytes!("files/Dashboards.js")),
     ("Device.js", include_bytes!("files/Device.js")),
     ("Differs.js", include_bytes!("files/Differs.js")),
+    ("DiskNotice.js", include_bytes!("files/DiskNotice.js")),
     ("Editor.js", include_bytes!("files/Editor.js")),
     ("ErrorBox.js", include_bytes!("files/ErrorBox.js")),
     ("Errors2.js", include_bytes!("files/Errors2.js")),
@@ -67,7 +69,9 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("chartOptions.js", include_bytes!("files/chartOptions.js")),
     ("codemirror.js", include_bytes!("files/codemirror.js")),
     ("deployments.svelte.js", include_bytes!("files/deployments.svelte.js")),
+    ("disks.js", include_bytes!("files/disks.js")),
     ("documentName.js", include_bytes!("files/documentName.js")),
+    ("documents.js", include_bytes!("files/documents.js")),
     ("download.js", include_bytes!("files/download.js")),
     ("edits.js", include_bytes!("files/edits.js")),
     ("errors.js", include_bytes!("files/errors.js")),
@@ -96,6 +100,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("series.js", include_bytes!("files/series.js")),
     ("style.css", include_bytes!("files/style.css")),
     ("tempo.js", include_bytes!("files/tempo.js")),
+    ("tempoTags.js", include_bytes!("files/tempoTags.js")),
     ("units.js", include_bytes!("files/units.js")),
     ("words.js", include_bytes!("files/words.js")),
 ];
