@@ -32,7 +32,7 @@ pub trait ListDependencies: Send + Sync {
     fn list(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<Dependency>>>;
 }
 
-/// What the log lines and spans of some tenants depend on, at one moment.
+/// The dependencies of the log lines and spans of some tenants, at one moment.
 pub(crate) struct Dependencies(Vec<Dependency>);
 
 impl Dependencies {

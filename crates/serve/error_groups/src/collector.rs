@@ -66,7 +66,7 @@ struct Report<'a> {
     query: &'a dyn Fn(&Exception) -> crate::Query,
 }
 
-/// What the groups lack, for the notes of an answer.
+/// The gaps in the groups, for the notes of an answer.
 #[derive(Clone, Default)]
 pub struct Gaps {
     /// Services of which some occurrences were left out.

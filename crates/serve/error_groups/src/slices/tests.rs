@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
-/// What a test says about its stores, and learns from them.
+/// The state of the stores that a test sets, and the reads that it observes.
 #[derive(Default)]
 struct Storage {
     dependencies: Mutex<Vec<Dependency>>,
