@@ -19,8 +19,8 @@ pub struct BlockDisk {
     pub has_wal: bool,
     /// The last measurement, less the blocks that were put since.
     space: Mutex<Option<DiskSpace>>,
-    /// Monotonic time of the last push that was rejected for the reserve.
-    pub rejected_ns: Mutex<Option<i64>>,
+    /// Monotonic time of the last push that was rejected for the reserve, and the bytes that it needed.
+    pub last_rejection: Mutex<Option<(i64, u64)>>,
 }
 
 impl BlockDisk {
@@ -35,7 +35,7 @@ impl BlockDisk {
             directory: directory.map(Path::to_owned),
             has_wal: directory.and_then(device).is_some_and(|own| device(wal_directory) == Some(own)),
             space: Mutex::new(directory.and_then(space_of)),
-            rejected_ns: Mutex::default(),
+            last_rejection: Mutex::default(),
         }
     }
 

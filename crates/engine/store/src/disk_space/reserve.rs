@@ -12,7 +12,7 @@ use base::{Error, Result};
 const MARGIN_SHARE: u64 = 64;
 const MARGIN_BYTES_MAX: u64 = 256 << 20;
 
-/// Time after a rejected push for which the disk counts as full, although smaller pushes may fit.
+/// Time after a rejected push for which the disk counts as full while that push does not fit, although smaller ones may.
 const FULL_FOR_NS: i64 = MINUTE_NS;
 
 /// The part of the reserve that does not depend on the heads.
@@ -34,9 +34,9 @@ impl Engine {
 
     /// Whether the disk of the blocks has no space for pushes.
     pub fn is_disk_full(&self) -> bool {
-        let rejected_ns = *self.block_disk.rejected_ns.lock();
-        rejected_ns.is_some_and(|at_ns| self.clock.monotonic_ns() - at_ns < FULL_FOR_NS)
-            || self.spare_bytes() == 0
+        let rejection = *self.block_disk.last_rejection.lock();
+        let recent = rejection.filter(|(at_ns, _)| self.clock.monotonic_ns() - at_ns < FULL_FOR_NS);
+        self.spare_bytes() < recent.map_or(1, |(_, needed_bytes)| needed_bytes)
     }
 
     /// Checks that a batch of `batch_bytes` leaves the reserve free, as a record and then also as a part of a block.
@@ -44,11 +44,11 @@ impl Engine {
     /// # Errors
     /// [`base::ErrorKind::Unavailable`]. Any tenant reads its text, which therefore has no paths and no sizes.
     pub fn check_reserve(&self, batch_bytes: u64) -> Result<()> {
-        let copies = if self.block_disk.has_wal { 2 } else { 1 };
-        if self.spare_bytes() >= copies * batch_bytes {
+        let needed_bytes = if self.block_disk.has_wal { 2 * batch_bytes } else { batch_bytes };
+        if self.spare_bytes() >= needed_bytes {
             return Ok(());
         }
-        *self.block_disk.rejected_ns.lock() = Some(self.clock.monotonic_ns());
+        *self.block_disk.last_rejection.lock() = Some((self.clock.monotonic_ns(), needed_bytes));
         self.wal.metrics().disk_full.inc();
         Err(Error::unavailable(
             "the disk of the server is full; try again when its operator has enlarged the disk or set retention",

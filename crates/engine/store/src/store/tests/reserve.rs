@@ -24,13 +24,16 @@ async fn pushes_are_rejected_while_the_acknowledged_rows_still_fit() {
         }
         assert!(accepted <= 10, "the rows in memory count");
     };
-    assert!(accepted > 0 && store.engine.is_disk_full());
+    assert!(accepted > 0);
     assert_eq!(error.kind(), ErrorKind::Unavailable);
     assert!(error.to_string().starts_with("the disk of the server is full"), "{error}");
 
     store.flush(None).await.unwrap();
     assert_eq!(texts(&store).await.len() as i64, accepted);
-    set_free(&store.engine, 32 << 20);
+    for (free_bytes, is_full) in [(MARGIN_BYTES + 50_000, true), (32 << 20, false)] {
+        set_free(&store.engine, free_bytes);
+        assert_eq!(store.engine.is_disk_full(), is_full);
+    }
     push(&store, "a", &[(accepted, &text)]).await;
     kill(store).await;
 }
