@@ -265,7 +265,7 @@ fn set_p95(requests: &mut [Requests], scope: &Scope, buckets: &Metric, unit: f64
 pub async fn read_calls(context: &Context<'_>, inventory: &Inventory) -> Result<Vec<Calls>> {
     let reads = GRAPH_METRICS.map(|name| increases(context, inventory, (name, &[]), SERIES_MAX));
     let metrics = futures_util::future::try_join_all(reads).await?;
-    // The series of the overflow have no other label.
+    // The last series of the overflow have no service.
     let overflow = vec![
         Matcher::new(
             "__name__",
@@ -275,7 +275,7 @@ pub async fn read_calls(context: &Context<'_>, inventory: &Inventory) -> Result<
         Matcher::new("metric_overflow", MatchOp::Equal, "true")?,
     ];
     if !context.streams(Signal::Sample, overflow).await?.is_empty() {
-        context.note("Span metrics lack some requests and calls. Raise metrics_generator_max_active_series, which they have reached.".into());
+        context.note("Span metrics have reached metrics_generator_max_active_series, so some requests are counted without their operation or service. Raise that limit.".into());
     }
     let (grid, scope) = (context.grid, inventory.scope.clone());
     let calls = context.reader.pool.run(move || calls(grid, &scope, &metrics)).await?;
