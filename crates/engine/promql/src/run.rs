@@ -123,6 +123,7 @@ impl MetricEngine {
                     scan_stats: scan_stats.clone(),
                     series: FetchedSeriesLimit::new(limits.max_fetched_series_per_query),
                     samples_max,
+                    is_sliced: true,
                     selections: 0,
                 },
                 joined: joined.into(),

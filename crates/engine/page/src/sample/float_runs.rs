@@ -75,8 +75,9 @@ fn are_exemplars(bodies: &[u8], count: usize) -> bool {
         && bodies.chunks_exact(exemplar.len()).all(|body| body[0] == exemplar[0])
 }
 
-/// Floats of the runs at `positions`, without their exemplars. The section `times_tag` has clocks, and `rows_of` chooses rows by the times of a run. Runs
-/// without such rows are left out. `None` if the page has no columns of floats, or if any of these runs may have histograms.
+/// Floats of the runs at `positions`, without their exemplars. The section `times_tag` has clocks, and `rows_of` chooses rows by the
+/// times of a run. Runs without such rows are left out. `None` if the page has no columns of floats, or if any of these runs may have
+/// histograms.
 ///
 /// # Errors
 /// [`base::ErrorKind::Corrupt`].

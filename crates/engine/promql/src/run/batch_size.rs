@@ -4,6 +4,7 @@
 //! large ones take memory. The size follows what the batch before has held.
 
 use base::unit::DAY_NS;
+use query_shared::eval::window::Steps;
 
 /// Time that the first batch covers. Most queries are shorter, and are evaluated at once.
 const FIRST_BATCH_NS: i64 = 2 * DAY_NS;
@@ -17,8 +18,14 @@ const TARGET_BYTES_MAX: u64 = 256 << 20;
 const GROWTH_MAX: u64 = 16;
 /// Factor by which a batch is divided when it does not fit.
 const DIVISOR: u32 = 4;
-/// Most shards. The store decodes all samples for each of them.
-const SHARDS_MAX: u32 = 64;
+/// Most times that a sample is read, for several shards and for batches that are shorter than a window. A query that needs more gets
+/// the error of its memory limit at once, instead of a timeout.
+const READS_MAX: u64 = 64;
+
+/// Whether `steps` with their longest window cover more than a first batch.
+pub(super) fn is_long(steps: &Steps, window_ns: i64) -> bool {
+    steps.end_ns.saturating_sub(steps.start_ns).saturating_add(window_ns) > FIRST_BATCH_NS
+}
 
 /// Memory that a batch has held.
 #[derive(Clone, Copy, Debug, Default)]
@@ -45,13 +52,13 @@ pub(super) struct BatchSize {
 
 impl BatchSize {
     /// Size of the first batch of a query that may take `limit_bytes`.
-    pub fn new(step_ns: i64, longest_window_ns: i64, limit_bytes: u64) -> Self {
+    pub fn new(all: &Steps, longest_window_ns: i64, limit_bytes: u64) -> Self {
         let steps_in =
-            |length_ns: i64| u32::try_from((length_ns / step_ns).saturating_add(1)).unwrap_or(u32::MAX);
+            |length_ns: i64| u32::try_from((length_ns / all.step_ns).saturating_add(1)).unwrap_or(u32::MAX);
         Self {
             steps: steps_in(FIRST_BATCH_NS.max(longest_window_ns.saturating_mul(FIRST_BATCH_WINDOWS))),
             shards: 1,
-            window_steps: steps_in(longest_window_ns),
+            window_steps: steps_in(longest_window_ns).min(all.count()).max(1),
             steps_max: u32::MAX,
             target_bytes: (limit_bytes / MEMORY_PARTS).min(TARGET_BYTES_MAX),
         }
@@ -70,9 +77,15 @@ impl BatchSize {
         steps > self.window_steps && self.limit_steps((steps / DIVISOR).max(self.window_steps))
     }
 
-    /// Chooses fewer steps than the `steps` that did not fit. Returns false if it was only one.
+    /// Chooses fewer steps than the `steps` that did not fit. Returns false if there cannot be fewer.
     pub fn shorten(&mut self, steps: u32) -> bool {
-        steps > 1 && self.limit_steps((steps / DIVISOR).max(1))
+        let fewer = (steps / DIVISOR).max(1);
+        steps > 1 && self.reads(fewer, self.shards) <= READS_MAX && self.limit_steps(fewer)
+    }
+
+    /// Number of times that a sample is read with batches of `steps` and `shards`, about.
+    fn reads(&self, steps: u32, shards: u32) -> u64 {
+        u64::from(self.window_steps.div_ceil(steps)) * u64::from(shards)
     }
 
     fn limit_steps(&mut self, steps: u32) -> bool {
@@ -82,7 +95,7 @@ impl BatchSize {
 
     /// Chooses more shards. Returns false if there are enough.
     pub fn add_shards(&mut self) -> bool {
-        let can_add = self.shards < SHARDS_MAX;
+        let can_add = self.reads(self.steps, self.shards * DIVISOR) <= READS_MAX;
         self.shards *= if can_add { DIVISOR } else { 1 };
         can_add
     }

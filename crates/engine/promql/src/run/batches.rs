@@ -5,7 +5,7 @@
 //! selectors are evaluated for one shard of their series after the other.
 
 use super::annotations::Annotations;
-use super::batch_size::{BatchBytes, BatchSize};
+use super::batch_size::{BatchBytes, BatchSize, is_long};
 use super::evaluator::{Evaluator, Operand};
 use super::fetch::{SHORT_JOB_SAMPLES, SeriesFetcher, SeriesShard};
 use super::fetched_data::{FetchedData, ShardedResult};
@@ -15,6 +15,7 @@ use super::series_collector::CollectedSeries;
 use super::subquery::SubquerySink;
 use crate::plan::{Evaluation, RangeCalls, SubqueryScan, plan_expr};
 use crate::query::MetricQuery;
+use base::budget::Refusal;
 use base::{Error, ErrorKind, Result};
 use model::BoxFuture;
 use promql_syntax::ast::Expr;
@@ -26,6 +27,10 @@ use std::time::{Duration, Instant};
 /// Samples times steps that are evaluated without another thread. A function may look at each sample in each step.
 const SHORT_JOB_SAMPLE_STEPS: u64 = 100_000;
 
+/// Part of its memory in which a long query is first tried as a whole. That decodes each run once, although imported runs may cover
+/// weeks.
+const AT_ONCE_PARTS: u64 = 4;
+
 /// Collects the values of an expression, batch by batch in time order.
 pub(super) trait BatchSink: Send + 'static {
     /// Adds the `value` at `steps`.
@@ -35,7 +40,7 @@ pub(super) trait BatchSink: Send + 'static {
     fn add(&mut self, value: Operand, steps: &Steps) -> Result<()>;
 }
 
-/// Error of a batch, by what may avoid it if it is a lack of memory.
+/// Error of a batch. The variant says what may help if memory ran out.
 pub(super) enum Failure {
     /// Fewer steps, or more shards.
     OfSamples(Error),
@@ -79,20 +84,29 @@ impl QueryRun<'_> {
     ) -> BoxFuture<'s, Result<(S, SampleCounts), Failure>> {
         Box::pin(async move {
             let (all, mut counts, mut done) = (evaluation.steps, SampleCounts::default(), 0);
-            let mut size = self.first_size(evaluation).map_err(Failure::Final)?;
+            let plan = plan_expr(evaluation, &self.query, RangeCalls::Scanned).map_err(Failure::Final)?;
+            let window_ns = plan.longest_window_ns();
+            if is_long(&all, window_ns)
+                && let Some(batch) = self.try_at_once(evaluation).await?
+            {
+                return Ok((self.add(sink, batch.value, all).await?, batch.counts));
+            }
+            let mut size = BatchSize::new(&all, window_ns, self.fetcher.budget.limit_bytes());
             loop {
                 let steps = part_of(&all, done, size.steps);
                 let part = Evaluation { steps, ..evaluation.clone() };
+                // Smaller batches cannot free what the results of earlier ones hold, and would only postpone the error.
+                let has_room = self.fetcher.budget.used_bytes() <= self.fetcher.budget.limit_bytes() / 4 * 3;
                 let batch = match self.batch(&part, SeriesShard::ALL, size.shards).await {
                     Ok(batch) => batch,
-                    Err(failure) if self.reduce(&mut size, &part, &failure) => continue,
-                    Err(failure) => return Err(Failure::Final(failure.into())),
+                    Err(failure) if has_room && self.reduce(&mut size, &part, &failure) => continue,
+                    Err(Failure::Final(error)) => return Err(Failure::Final(error)),
+                    // The expression around a subquery may still fit with fewer steps.
+                    Err(failure) => return Err(Failure::OfResults(failure.into())),
                 };
                 size.adapt(batch.bytes);
                 counts.append(batch.counts);
-                let is_short = batch.value.is_smaller_than(SHORT_JOB_SAMPLES);
-                let add = move || sink.add(batch.value, &steps).map(|()| sink);
-                sink = self.compute(is_short, add).await.map_err(Failure::OfResults)?;
+                sink = self.add(sink, batch.value, steps).await?;
                 done += steps.count();
                 if done >= all.count() {
                     return Ok((sink, counts));
@@ -101,19 +115,35 @@ impl QueryRun<'_> {
         })
     }
 
-    fn first_size(&self, evaluation: &Evaluation) -> Result<BatchSize> {
-        let window_ns = match evaluation.steps.count() {
-            0 | 1 => 0,
-            _ => plan_expr(evaluation, &self.query, RangeCalls::Scanned)?.longest_window_ns(),
-        };
-        Ok(BatchSize::new(evaluation.steps.step_ns, window_ns, self.fetcher.budget.limit_bytes()))
+    /// Evaluates all steps with one selection for each scan, in a part of the memory. `None` if that is too little.
+    async fn try_at_once(&mut self, evaluation: &Evaluation) -> Result<Option<Batch>, Failure> {
+        let whole = self.fetcher.budget.clone();
+        self.fetcher.budget = whole.part("query", whole.limit_bytes() / AT_ONCE_PARTS, Refusal::default());
+        let was_sliced = std::mem::replace(&mut self.fetcher.is_sliced, false);
+        let batch = self.batch(evaluation, SeriesShard::ALL, 1).await;
+        (self.fetcher.budget, self.fetcher.is_sliced) = (whole, was_sliced);
+        match batch {
+            Err(failure) if self.lacks_memory(&failure) => Ok(None),
+            batch => batch.map(Some),
+        }
+    }
+
+    async fn add<S: BatchSink>(&mut self, mut sink: S, value: Operand, steps: Steps) -> Result<S, Failure> {
+        let is_short = value.is_smaller_than(SHORT_JOB_SAMPLES);
+        self.compute(is_short, move || sink.add(value, &steps).map(|()| sink))
+            .await
+            .map_err(Failure::OfResults)
+    }
+
+    fn lacks_memory(&self, failure: &Failure) -> bool {
+        let (Failure::OfSamples(error) | Failure::OfResults(error)) = failure else { return false };
+        error.kind() == ErrorKind::Limit && self.fetcher.series.check().is_ok()
     }
 
     /// Makes `size` smaller after `part` has failed. Returns false if that cannot help.
     fn reduce(&self, size: &mut BatchSize, part: &Evaluation, failure: &Failure) -> bool {
-        let (Failure::OfSamples(error) | Failure::OfResults(error)) = failure else { return false };
         let steps = part.steps.count();
-        if error.kind() != ErrorKind::Limit || self.fetcher.series.check().is_err() {
+        if !self.lacks_memory(failure) {
             return false;
         }
         let can_shard = matches!(failure, Failure::OfSamples(_))

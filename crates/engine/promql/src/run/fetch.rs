@@ -56,6 +56,8 @@ pub(super) struct SeriesFetcher<'a> {
     pub series: FetchedSeriesLimit,
     /// Most samples of a scan, and of a batch with its intermediate results.
     pub samples_max: u64,
+    /// Whether long scans are read in slices of time.
+    pub is_sliced: bool,
     /// Number of selections sent to the store.
     pub selections: u64,
 }
@@ -85,7 +87,7 @@ impl SeriesFetcher<'_> {
         self.pool.run_unless_short(is_short, move || collector.finish(Origin::Store(line))).await?
     }
 
-    /// The time with few samples that the query has met so far, if it concerns `scan`.
+    /// The downsampled period that the query has read so far, if `scan` reaches into it.
     fn sparse_time(&self, scan: &SeriesScan) -> Option<SparseTime> {
         self.scan_stats.sparse.get().filter(|time| scan.range.start_ns <= time.until_ns)
     }
@@ -97,7 +99,7 @@ impl SeriesFetcher<'_> {
         pruning: Option<Pruning>,
     ) -> Result<SeriesCollector> {
         let mut collector = SeriesCollector::new(pruning, self.samples_max, &self.budget)?;
-        for slice in slices(scan.range) {
+        for slice in if self.is_sliced { slices(scan.range) } else { vec![scan.range] } {
             self.read_range(scan, slice, shard, &mut collector).await?;
             if slice.end_ns < scan.range.end_ns && self.sparse_time(scan).is_none() {
                 let is_short = collector.samples <= SHORT_JOB_SAMPLES;
@@ -123,7 +125,7 @@ impl SeriesFetcher<'_> {
             let (pool, scan_stats, pruning) = (self.pool, self.scan_stats.clone(), collector.pruning.clone());
             // Several groups are decoded on the pool at the same time. Floats are decoded already.
             let decoded = group_ready(runs).map(|runs| {
-                // The store reports a time with few samples before it returns runs of that time.
+                // The store reports a downsampled period before it returns its runs.
                 let is_sparse =
                     scan_stats.sparse.get().is_some_and(|time| scan.range.start_ns <= time.until_ns);
                 let pruning = pruning.clone().filter(|_| !is_sparse);

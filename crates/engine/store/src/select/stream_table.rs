@@ -1,7 +1,7 @@
 //! Collects the statistics of streams from many blocks, with one entry for each stream.
 //!
 //! A stream has a run in each block that it lives through, so a month of runs can take far more memory than the streams. Beyond a
-//! part of the budget, the runs of each hour are therefore added up, and then those of each day. Totals stay exact.
+//! part of the budget, the runs of each hour are therefore added up, and then those of each day.
 
 use super::StreamRuns;
 use base::unit::{DAY_NS, HOUR_NS};
@@ -105,7 +105,9 @@ fn add_up(runs: &mut Vec<RunStats>, range: TimeRange, period_ns: i64) {
         let is_inside = range.start_ns <= run.min_ns && run.max_ns < range.end_ns;
         (is_inside && period == run.max_ns.div_euclid(period_ns)).then_some(period)
     };
-    runs.sort_by_key(|run| (period_of(run), run.min_ns));
+    runs.sort_by_key(|run| (period_of(run), run.min_ns, run.max_ns, run.rows, run.bytes));
+    // Equal runs were written by two nodes. Usage reports count them once, and could not find them in a sum.
+    runs.dedup();
     runs.dedup_by(|run, sum| {
         let is_same = period_of(run).is_some() && period_of(run) == period_of(sum);
         if is_same {
@@ -141,7 +143,7 @@ mod tests {
 
     #[test]
     fn runs_are_added_up_by_hours_and_then_by_days() {
-        let sum = |length_ns: i64, blocks| RunStats {
+        let sum = |length_ns: i64, blocks: u64| RunStats {
             min_ns: 0,
             max_ns: length_ns - MINUTE_NS,
             rows: 2 * blocks,

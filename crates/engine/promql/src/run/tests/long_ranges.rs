@@ -14,6 +14,8 @@ use model::{
 };
 use query_shared::eval::window::Steps;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 
 /// Store whose series are lists of samples. It returns them in runs of `run_ns`, the first two of them exchanged.
 #[derive(Clone)]
@@ -21,13 +23,19 @@ struct ListStore {
     series: Arc<Vec<(Labels, Vec<(i64, Sample)>)>>,
     run_ns: i64,
     sparse: Option<SparseTime>,
+    selections: Arc<AtomicU64>,
 }
 
 impl ListStore {
     fn new(series: impl IntoIterator<Item = Vec<(i64, Sample)>>, run_ns: i64) -> Self {
         let labels =
             |number: usize| Labels::from_pairs([("__name__", "m_total"), ("s", number.to_string().as_str())]);
-        Self { series: Arc::new((0..).map(labels).zip(series).collect()), run_ns, sparse: None }
+        Self {
+            series: Arc::new((0..).map(labels).zip(series).collect()),
+            run_ns,
+            sparse: None,
+            selections: Arc::default(),
+        }
     }
 
     fn evaluate(&self, query: MetricQuery, memory_bytes: u64) -> Result<MetricOutcome> {
@@ -46,6 +54,7 @@ impl ListStore {
 
 impl Select for ListStore {
     fn select(&self, selection: Selection) -> RunStream {
+        self.selections.fetch_add(1, Relaxed);
         let mut runs = Vec::new();
         for (labels, samples) in &*self.series {
             let until = |ts_ns: i64| samples.partition_point(|sample| sample.0 < ts_ns);
@@ -271,24 +280,34 @@ fn a_subquery_at_the_times_of_the_samples_has_their_values() {
 }
 
 #[test]
-fn memory_follows_the_result_and_not_the_range() {
+fn a_chart_of_a_month_is_read_at_once_in_the_memory_of_three_days() {
     let store = steady_counters(10, 30 * DAY_NS);
-    for (text, count) in [
-        ("sum(rate(m_total[45m]))", 100),
-        ("count(m_total)", 30),
-        ("sum(increase(m_total[RANGE]))", 0),
-        ("max_over_time(sum(rate(m_total[10m]))[RANGE:5m])", 0),
+    let stats = |days: i64| {
+        store.evaluate(at("sum(rate(m_total[45m]))", steps(0, days * DAY_NS, 100)), 1 << 30).unwrap().stats
+    };
+    let (of_days, of_month) = (stats(3), stats(30));
+    assert_eq!(of_month.selections, 1);
+    assert!(of_month.peak_memory_bytes <= 2 * of_days.peak_memory_bytes, "{of_days:?} {of_month:?}");
+}
+
+#[test]
+fn slices_and_batches_give_the_answer_of_one_read_in_a_fraction_of_its_memory() {
+    let series =
+        |sample: fn(i64, f64) -> Sample| (1..=3).map(move |seed| troubled_counter(seed, 30 * DAY_NS, sample));
+    let (floats, histograms) =
+        (ListStore::new(series(float), HOUR_NS), ListStore::new(series(histogram), 3 * HOUR_NS));
+    let (chart, end) = (steps(0, 30 * DAY_NS, 720), Steps::instant(30 * DAY_NS));
+    for (store, text, steps) in [
+        (&floats, "sum(rate(m_total[45m]))", chart),
+        (&floats, "increase(m_total[30d])", end),
+        (&floats, "count_over_time(m_total[30d]) + irate(m_total[29d])", end),
+        (&floats, "max_over_time(count(rate(m_total[20m]))[30d:5m])", end),
+        (&histograms, "increase(m_total[30d])", end),
     ] {
-        let peak_bytes = |days: i64| {
-            let steps =
-                if count == 0 { Steps::instant(days * DAY_NS) } else { steps(0, days * DAY_NS, count) };
-            let outcome =
-                store.evaluate(at(&text.replace("RANGE", &format!("{days}d")), steps), 2 << 20).unwrap();
-            assert_eq!(series_of(&outcome).len(), 1);
-            outcome.stats.peak_memory_bytes
-        };
-        let (of_days, of_month) = (peak_bytes(3), peak_bytes(30));
-        assert!(of_month <= 2 * of_days, "{text}: {of_days} bytes for three days, {of_month} for 30");
+        let at_once = store.evaluate(at(text, steps), u64::MAX).unwrap();
+        let divided = store.evaluate(at(text, steps), at_once.stats.peak_memory_bytes / 2).unwrap();
+        assert!(divided.stats.selections >= 10, "{text}");
+        assert_same(&divided, &at_once, text);
     }
 }
 
@@ -298,6 +317,7 @@ fn a_query_that_does_not_fit_is_divided_by_steps_or_by_series() {
     for (text, steps) in [
         ("quantile(0.5, m_total * 2)", steps(0, DAY_NS, 720)),
         ("sum(quantile_over_time(0.5 + 0.4, m_total[1d])) / count(m_total)", Steps::instant(DAY_NS)),
+        ("sum(quantile_over_time(0.9, m_total[1h:1m]))", steps(0, DAY_NS, 24)),
     ] {
         let (at_once, divided) = (
             store.evaluate(at(text, steps), 1 << 30).unwrap(),
@@ -307,8 +327,18 @@ fn a_query_that_does_not_fit_is_divided_by_steps_or_by_series() {
         assert_same(&divided, &at_once, text);
         assert_eq!(divided.samples.queryable, at_once.samples.queryable, "{text}");
     }
-    let error = store.evaluate(at("m_total", steps(0, DAY_NS, 720)), 200_000).unwrap_err();
-    assert!(error.message().starts_with("query memory limit exceeded"), "{error}");
+}
+
+#[test]
+fn a_query_that_cannot_fit_fails_after_few_selections() {
+    let store = steady_counters(40, 2 * DAY_NS);
+    for text in ["m_total", "sum(quantile_over_time(0.9, m_total[1d:1m]))"] {
+        let before = store.selections.load(Relaxed);
+        let error = store.evaluate(at(text, steps(DAY_NS, 2 * DAY_NS, 720)), 200_000).unwrap_err();
+        assert!(error.message().starts_with("query memory limit exceeded"), "{error}");
+        let selections = store.selections.load(Relaxed) - before;
+        assert!(selections < 300, "{text}: {selections}");
+    }
 }
 
 #[test]
