@@ -1,4 +1,4 @@
-//! Watches the disks of this process, and warns of their end in the log, with built-in alerts and through the API.
+//! Watches the disks of this process, and warns before they are full in the log, with built-in alerts and through the API.
 
 mod judgement;
 

@@ -1,9 +1,11 @@
 //! The space on the disk of the blocks, as far as a process knows it.
 
 use base::disk::DiskSpace;
+use model::PerSignal;
 use parking_lot::Mutex;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicU64;
 
 /// The space on the disk of `directory`. Some network file systems report a size of 0, which does not mean that they are full.
 pub fn space_of(directory: &Path) -> Option<DiskSpace> {
@@ -21,6 +23,10 @@ pub struct BlockDisk {
     space: Mutex<Option<DiskSpace>>,
     /// Monotonic time of the last push that was rejected for the reserve, and the bytes that it needed.
     pub last_rejection: Mutex<Option<(i64, u64)>>,
+    /// Monotonic time at which little more than the reserve was last free.
+    pub last_shortage_ns: Mutex<Option<i64>>,
+    /// Size of each write-ahead log at its last measurement, with the batches since. It is huge before the first one.
+    pub wal_bytes: PerSignal<AtomicU64>,
 }
 
 impl BlockDisk {
@@ -36,6 +42,8 @@ impl BlockDisk {
             has_wal: directory.and_then(device).is_some_and(|own| device(wal_directory) == Some(own)),
             space: Mutex::new(directory.and_then(space_of)),
             last_rejection: Mutex::default(),
+            last_shortage_ns: Mutex::default(),
+            wal_bytes: PerSignal::new(|_| AtomicU64::new(1 << 56)),
         }
     }
 

@@ -26,7 +26,7 @@ const DELETE_DELAY: Period = Period::seconds(60);
 /// Age of the newest rows that can be removed. Another program may have filled the disk, and nothing that is deleted here would help.
 const KEPT_NS: i64 = DAY_NS;
 
-/// Applies retention at once if the disk is full, and removes blocks if `compactor.retention_free_space` is not free. `engines` are
+/// Applies retention at once if the disk is nearly full, and removes blocks if `compactor.retention_free_space` is not free. `engines` are
 /// those of all signals. They may still replay their logs.
 ///
 /// # Errors
@@ -38,7 +38,7 @@ pub fn make_room<'a>(engines: &'a [&'a Arc<Engine>]) -> BoxFuture<'a, Result<()>
             return Ok(());
         }
         let mut result = Ok(());
-        if first.is_disk_full() {
+        if first.is_short_of_space() {
             for engine in engines {
                 result = result.and(engine.delete_unneeded().await);
             }
@@ -116,7 +116,7 @@ async fn remove_oldest(engines: &[&Arc<Engine>], blocks: &[Arc<BlockMeta>]) -> R
             let (tenant, name, at_ns) = (meta.tenant.clone(), meta.name.clone(), engine.clock.confirmed_ns());
             tracing::warn!(
                 %tenant, block = name, rows = meta.rows, bytes = meta.size_bytes,
-                "removing the oldest block, because less than compactor.retention_free_space is free"
+                "removing the oldest block, because less than compactor.retention_free_space or the reserve is free"
             );
             removed.push(Tombstone { tenant, name, at_ns });
         }
@@ -197,7 +197,7 @@ impl Engine {
 }
 
 /// Whether a write has failed for a full disk or quota. Errors of the bucket keep their cause only as text.
-fn is_lack_of_space(error: &Error) -> bool {
+pub fn is_lack_of_space(error: &Error) -> bool {
     let text = error.to_string();
     let number = text.split_once("(os error ").and_then(|(_, rest)| rest.split_once(')')?.0.parse().ok());
     let kind = number.map(|number| io::Error::from_raw_os_error(number).kind());

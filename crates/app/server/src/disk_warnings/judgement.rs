@@ -57,8 +57,8 @@ pub fn warning(disk: &Disk) -> DiskWarning {
         ),
         (DiskKind::Blocks, _) => (
             "The disk of the stored data",
-            "Enlarge the disk, or remove other files from it. compactor.retention_free_space deletes neither pinned data nor that of \
-             the last day.",
+            "Enlarge the disk, or remove other files from it. compactor.retention_free_space never deletes pinned data or data from \
+             the last 24 hours.",
         ),
         (DiskKind::Wal, _) => (
             "The disk of the write-ahead log",

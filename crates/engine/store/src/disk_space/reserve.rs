@@ -1,12 +1,14 @@
 //! The reserve on the disk of the blocks: the space that flushes, the catalogue and retention need, and that pushes may not take.
 //!
-//! It consists of a fixed margin and of the memory of all heads, which bounds the size of their blocks. A disk with only the
-//! write-ahead log needs no reserve, because truncating the log takes no space.
+//! It consists of a fixed margin and of room for the blocks of all heads. A disk with only the write-ahead log needs no reserve,
+//! because truncating the log takes no space.
 
 use crate::engine::Engine;
 use base::disk::DiskSpace;
 use base::unit::MINUTE_NS;
 use base::{Error, Result};
+use model::Signal;
+use std::sync::atomic::Ordering::Relaxed;
 
 /// The margin is this fraction of the disk, and at most the size of two large blocks, so that retention can rewrite one.
 const MARGIN_SHARE: u64 = 64;
@@ -14,6 +16,12 @@ const MARGIN_BYTES_MAX: u64 = 256 << 20;
 
 /// Time after a rejected push for which the disk counts as full while that push does not fit, although smaller ones may.
 const FULL_FOR_NS: i64 = MINUTE_NS;
+
+/// Time for which a shortage of space hastens retention. The objects of removed blocks are deleted within it.
+const SHORTAGE_NS: i64 = 3 * MINUTE_NS;
+
+/// Most bytes of blocks for each byte of the write-ahead log, with their filters and keys.
+const BLOCK_BYTES_PER_WAL_BYTE: u64 = 2;
 
 /// The part of the reserve that does not depend on the heads.
 pub fn margin_bytes(space: DiskSpace) -> u64 {
@@ -23,7 +31,10 @@ pub fn margin_bytes(space: DiskSpace) -> u64 {
 impl Engine {
     /// The present size of the reserve on a disk with `space`.
     pub(super) fn reserve_bytes(&self, space: DiskSpace) -> u64 {
-        margin_bytes(space) + self.head_budget.used_bytes()
+        // Both bound the size of the blocks. Series take many times as much memory as their records.
+        let wal_bytes: u64 =
+            Signal::ALL.iter().map(|signal| self.block_disk.wal_bytes[*signal].load(Relaxed)).sum();
+        margin_bytes(space) + self.head_budget.used_bytes().min(BLOCK_BYTES_PER_WAL_BYTE * wal_bytes)
     }
 
     /// Free bytes beyond the reserve; `u64::MAX` if the blocks are on no disk.
@@ -39,6 +50,18 @@ impl Engine {
         self.spare_bytes() < recent.map_or(1, |(_, needed_bytes)| needed_bytes)
     }
 
+    /// Whether the disk is full or nearly so, or was a moment ago. A compactor has no heads, and so must not wait until its own
+    /// reserve is reached.
+    pub(super) fn is_short_of_space(&self) -> bool {
+        let is_short = self.is_disk_full()
+            || self.block_disk.space().is_some_and(|space| self.spare_bytes() < margin_bytes(space));
+        let (now_ns, mut last_ns) = (self.clock.monotonic_ns(), self.block_disk.last_shortage_ns.lock());
+        if is_short {
+            *last_ns = Some(now_ns);
+        }
+        last_ns.is_some_and(|last_ns| now_ns - last_ns < SHORTAGE_NS)
+    }
+
     /// Checks that a batch of `batch_bytes` leaves the reserve free, as a record and then also as a part of a block.
     ///
     /// # Errors
@@ -46,10 +69,13 @@ impl Engine {
     pub fn check_reserve(&self, batch_bytes: u64) -> Result<()> {
         let needed_bytes = if self.block_disk.has_wal { 2 * batch_bytes } else { batch_bytes };
         if self.spare_bytes() >= needed_bytes {
+            self.block_disk.wal_bytes[self.signal].fetch_add(batch_bytes, Relaxed);
             return Ok(());
         }
         *self.block_disk.last_rejection.lock() = Some((self.clock.monotonic_ns(), needed_bytes));
-        self.wal.metrics().disk_full.inc();
+        if self.block_disk.has_wal {
+            self.wal.metrics().disk_full.inc();
+        }
         Err(Error::unavailable(
             "the disk of the server is full; try again when its operator has enlarged the disk or set retention",
         ))

@@ -11,7 +11,9 @@ use super::RetentionStats;
 use super::pinned::PinReader;
 use crate::block::{Block, BlockMeta, Downsampling};
 use crate::block_cache::RoundTrips;
+use crate::catalogue::Tombstone;
 use crate::compact::{BlockCursor, CompactionMode, MergeError};
+use crate::disk_space::is_lack_of_space;
 use crate::engine::Engine;
 use crate::retention_rules::{BlockRetention, RetentionRules, RowRetention, TenantSchedule};
 use crate::sync_points::SyncPoint;
@@ -35,7 +37,7 @@ impl Engine {
             let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
             let mut done = RetentionStats::default();
             let mut pins = PinReader::new(self, now_ns);
-            let mut before = std::mem::take(&mut schedule.0);
+            let (mut before, mut lack_of_space) = (std::mem::take(&mut schedule.0), None);
             for tenant in state.tenants() {
                 let Some(rules) = rules_by_tenant.get(tenant) else { continue };
                 let before = before.remove(tenant).filter(|before| before.rules == rules);
@@ -51,7 +53,11 @@ impl Engine {
                     let mut next_ns = before_ns.remove(&meta.name).unwrap_or(now_ns);
                     if next_ns <= now_ns && pins.is_unpinned(&meta).await {
                         let done_before = done;
-                        next_ns = self.retain_streams(&meta, &rules, now_ns, mode, &mut done).await?;
+                        match self.retain_streams(&meta, &rules, now_ns, mode, &mut done).await {
+                            // A later block may need no rewrite, and make room for this one.
+                            Err(error) if is_lack_of_space(&error) => lack_of_space = Some(error),
+                            result => next_ns = result?,
+                        }
                         if done != done_before {
                             pins.invalidate();
                         }
@@ -60,7 +66,7 @@ impl Engine {
                 }
             }
             self.trim_pinned_blocks(now_ns, mode, &mut done).await?;
-            Ok(done)
+            lack_of_space.map_or(Ok(done), Err)
         })
     }
 
@@ -133,11 +139,11 @@ impl Engine {
         let (kept, rows) = match self.pool.run(move || applied.apply(&opened, now_ns)).await?? {
             BlockRetention::Unchanged { until_ns } => return Ok(until_ns),
             BlockRetention::Expired => {
-                if self.replace(std::slice::from_ref(meta), Vec::new()).await? {
-                    tracing::info!(tenant = %meta.tenant, block = meta.name, "removed a block whose streams have all expired");
-                    self.metrics.blocks_retired.inc();
-                    done.removed += 1;
-                }
+                let (tenant, name) = (meta.tenant.clone(), meta.name.clone());
+                self.remove_blocks(vec![Tombstone { tenant, name, at_ns: self.clock.confirmed_ns() }])
+                    .await?;
+                tracing::info!(tenant = %meta.tenant, block = meta.name, "removed a block whose streams have all expired");
+                done.removed += 1;
                 return Ok(now_ns);
             }
             BlockRetention::Partial(kept) => (kept, None),

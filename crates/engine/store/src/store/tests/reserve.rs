@@ -80,6 +80,23 @@ async fn a_full_disk_hastens_retention_but_never_enables_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn removed_blocks_are_deleted_soon_also_if_the_first_ones_end_the_shortage() {
+    let mut setup = TestSetup::new();
+    setup.config.compactor.retention_enabled = true;
+    setup.limits = Limits { retention_period: Period(7 * DAY_NS), ..Limits::default() }.fixed();
+    let store = setup.open().await;
+    push(&store, "a", &[(NOW_NS - 30 * DAY_NS, "row")]).await;
+    store.flush(None).await.unwrap();
+    for free_bytes in [MARGIN_BYTES * 3 / 2, 32 << 20] {
+        set_free(&store.engine, free_bytes);
+        Store::make_room(&[&store]).await.unwrap();
+        setup.clock.advance(61 * SECOND_NS);
+    }
+    assert!(!setup.bucket.list("").await.unwrap().iter().any(|object| object.name.contains(".block")));
+    kill(store).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn compaction_leaves_the_reserve_free() {
     let setup = TestSetup::new();
     let store = setup.open().await;
