@@ -199,8 +199,9 @@ impl Reader {
         if slices.covered_since_ns > allowed.start_ns {
             collector.covered_since_ns = Some(slices.covered_since_ns);
             collector.note(format!(
-                "Only the errors since {} are counted, because there was no time to read more. The next request continues from there.",
-                rfc3339(slices.covered_since_ns)
+                "Only the errors since {} are counted, because there was no time to read more. {}",
+                rfc3339(slices.covered_since_ns),
+                if slices.has_advanced { "Reload to read further." } else { "Choose a shorter range." }
             ));
         }
         match detailed {

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Ranges with so few whole hours are read at once. The upper bound keeps the number of slices finite without `max_query_length`.
+/// Lengths of the ranges that may be sliced. Shorter ones are read at once. The upper bound keeps the number of slices finite without `max_query_length`.
 const SLICED_NS: std::ops::RangeInclusive<i64> = 2 * HOUR_NS + 1..=3650 * DAY_NS;
 /// Shortest range that is made of days. Its histogram has steps of whole hours.
 const DAYS_NS_MIN: i64 = 60 * HOUR_NS;
@@ -38,7 +38,7 @@ pub struct Slices<'a> {
     pub spans_since_ns: i64,
     began: Instant,
     /// Whether a slice was read that a later request finds in the cache. Until then, a request is patient.
-    has_advanced: bool,
+    pub has_advanced: bool,
     /// Start of the time that was read without a gap.
     pub covered_since_ns: i64,
 }
@@ -162,7 +162,6 @@ impl<'a> Slices<'a> {
         };
         let Some(collector) = collector else { return Ok(None) };
         self.covered_since_ns = slice.start_ns;
-        self.has_advanced |= self.revision(slice).is_some();
         self.keep(slice, collector).await.map(Some)
     }
 
@@ -238,7 +237,7 @@ impl<'a> Slices<'a> {
     }
 
     /// Returns the summary of `slice`, and caches it if it is made of all the rows of one revision.
-    async fn keep(&self, slice: TimeRange, collector: Collector) -> Result<Arc<Summary>> {
+    async fn keep(&mut self, slice: TimeRange, collector: Collector) -> Result<Arc<Summary>> {
         // A limit that has ended the scan may be raised.
         let is_complete = !collector.gaps.has_exceeded_limit && (self.access.is_complete)();
         let summary = Arc::new(collector.into_summary());
@@ -246,6 +245,7 @@ impl<'a> Slices<'a> {
             let read = with_margins(slice);
             if self.reader.dependencies(self.access, read).await?.revision(read) == Some(revision) {
                 self.access.cache.insert(self.key(slice, &self.request.service), revision, summary.clone());
+                self.has_advanced = true;
             }
         }
         Ok(summary)

@@ -70,13 +70,13 @@ impl World {
     }
 
     pub async fn event(&self, ts_ns: i64, trace: u128, name: &str, value: &str) {
+        self.event_in_span((ts_ns - MS_NS, ts_ns), trace, name, value).await;
+    }
+
+    pub async fn event_in_span(&self, (start_ns, ts_ns): (i64, i64), trace: u128, name: &str, value: &str) {
         let text = |name: &str, value: &str| vec![(name.to_owned(), Value::String(value.to_owned()))];
-        let mut span = Span {
-            trace_id: trace.to_be_bytes(),
-            span_id: ts_ns.to_be_bytes(),
-            start_ns: ts_ns - MS_NS,
-            ..Span::default()
-        };
+        let mut span =
+            Span { trace_id: trace.to_be_bytes(), span_id: ts_ns.to_be_bytes(), start_ns, ..Span::default() };
         span.attributes = text("enduser.id", &format!("user{trace}"));
         span.details.events.push(Event { ts_ns, attributes: text(name, value), ..Event::default() });
         let (mut body, metadata) = (Vec::new(), span.metadata());

@@ -1,12 +1,12 @@
 //! The groups of a slice of time, in a form that can be kept and added up.
 
-use super::{Collector, GROUP_BYTES, Gaps, remember};
+use super::{Collector, GROUP_BYTES, Gaps, Share, remember};
 use crate::group::GroupStats;
 use base::Result;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
-/// Most groups of all slices of a range.
-const MERGED_GROUPS_MAX: usize = 20_000;
+/// Groups of all slices of a range. Those that a search finds have as many again.
+const MERGED_GROUPS: Share = Share { guaranteed: 20, service_max: 2000, total: 20_000 };
 /// Hashes of users that a group keeps in a summary.
 const USERS_KEPT: usize = 256;
 
@@ -55,10 +55,17 @@ impl Collector {
     /// # Errors
     /// The rejection of the memory budget.
     pub fn add_summary(&mut self, Summary { groups, gaps }: &Summary) -> Result<()> {
+        let mut counts: HashMap<String, usize> = HashMap::new();
+        self.groups.values().for_each(|group| *counts.entry(group.service.clone()).or_default() += 1);
         for (number, other) in groups {
-            if self.groups.len() >= MERGED_GROUPS_MAX && !self.groups.contains_key(number) {
-                remember(&mut self.gaps.incomplete, &other.service);
-                continue;
+            if !self.groups.contains_key(number) {
+                let own = counts.entry(other.service.clone()).or_default();
+                let shares = if !self.words.is_empty() && other.matches_search { 2 } else { 1 };
+                if !MERGED_GROUPS.allows(*own / shares, self.groups.len() / shares) {
+                    remember(&mut self.gaps.incomplete, &other.service);
+                    continue;
+                }
+                *own += 1;
             }
             let group = self.groups.entry(*number).or_insert_with(|| {
                 let mut group = other.without_occurrences(self.steps.clone());

@@ -5,12 +5,25 @@ use crate::collector::{Collector, UNKNOWN_SERVICE};
 use crate::group::Examples;
 use crate::{Marks, Request};
 use base::Result;
-use base::unit::MS_NS;
+use base::unit::{DAY_NS, HOUR_NS, MS_NS};
 use model::TimeRange;
 
 impl Slices<'_> {
     /// Gives the group `number` of `all` its examples, from the newest steps of its histogram that have occurrences.
     pub async fn add_examples(&self, mut all: Collector, number: u64) -> Result<Collector> {
+        // The span of an event may have begun long before it, but within the same slice.
+        for span_ns in [0, HOUR_NS, DAY_NS] {
+            all = self.read_examples(all, number, span_ns + MARGIN_NS).await?;
+            let examples = all.groups.get(&number).and_then(|group| group.examples.as_ref());
+            if examples.is_none_or(|examples| !examples.is_empty()) {
+                break;
+            }
+        }
+        Ok(all)
+    }
+
+    /// Does that for the lines, and the spans that began at most `span_ns` before the step of their event.
+    async fn read_examples(&self, mut all: Collector, number: u64, span_ns: i64) -> Result<Collector> {
         let Some(group) = all.groups.get_mut(&number) else { return Ok(all) };
         // No label has the name that stands for a missing one.
         let service = if group.service == UNKNOWN_SERVICE { &self.request.service } else { &group.service };
@@ -22,9 +35,8 @@ impl Slices<'_> {
             if examples.is_full() || is_late {
                 break;
             }
-            // The span of an event may have begun in the step before.
             let slice = TimeRange::new(
-                start_ns.saturating_sub(MARGIN_NS).max(self.covered_since_ns),
+                start_ns.saturating_sub(span_ns).max(self.covered_since_ns),
                 end_ns.min(start_ns.saturating_add(step_ns)),
             );
             let request = Request { range: self.read_range(slice), ..self.request.clone() };

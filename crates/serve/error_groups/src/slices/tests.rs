@@ -262,3 +262,40 @@ async fn many_users_are_estimated_and_a_scan_over_its_limit_is_named() {
         assert!(notes[0].contains("max_querier_bytes_read"), "{notes:?}");
     }
 }
+
+#[tokio::test]
+async fn an_exception_at_the_end_of_a_long_span_keeps_its_examples() {
+    let (company, none) = (Company::new(u64::MAX).await, Marks::new());
+    let start_ns = NOW_NS - 5 * HOUR_NS + MINUTE_NS;
+    company
+        .world
+        .event_in_span((start_ns, start_ns + 2 * HOUR_NS), 1, "exception.message", "the job gave up")
+        .await;
+    let errors = company.cached.list(&last(12), &none).await.unwrap().errors;
+    let group = errors.iter().find(|group| group.message == "the job gave up").unwrap();
+    assert_eq!(company.cached.detail(&group.id, &last(12), &none).await.unwrap().occurrences.len(), 1);
+}
+
+#[tokio::test]
+async fn a_service_with_endless_errors_leaves_room_for_the_older_ones_of_others() {
+    let company = Company::new(u64::MAX).await;
+    let word = |number: i64| {
+        format!("{number:05}").bytes().map(|digit| char::from(digit - b'0' + b'k')).collect::<String>()
+    };
+    let line =
+        |number: i64| (NOW_NS - HOUR_NS - number * 7200 * MS_NS, format!("cannot find {}", word(number)));
+    company.world.lines("noisy", &Vec::from_iter((0..21_000).map(line)), &[]).await;
+    company.world.line("pay", NOW_NS - 46 * HOUR_NS, "the card was declined", &[]).await;
+    let request = Request { search: "declined".into(), ..last(48) };
+    let list = company.cached.list(&request, &Marks::new()).await.unwrap();
+    assert_eq!(Vec::from_iter(list.errors.iter().map(|group| &*group.service)), ["pay"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_request_that_can_cache_nothing_promises_no_progress() {
+    let company = Company::new(u64::MAX).await;
+    company.storage.lacks_data.store(true, Relaxed);
+    *company.storage.delay.lock() = Duration::from_secs(5);
+    let notes = company.cached.list(&last(48), &Marks::new()).await.unwrap().notes;
+    assert!(notes[0].ends_with("Choose a shorter range."), "{notes:?}");
+}
