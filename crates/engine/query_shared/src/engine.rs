@@ -12,7 +12,7 @@ const SHARD_BYTES_MAX: u64 = 600 << 20;
 /// First words of the error for `max_querier_bytes_read`.
 pub const SPLIT_TOO_LARGE: &str = "query too large to execute on a single querier";
 
-/// Number of slices from which on they get longer instead of more. Hours suffice for 400 days.
+/// Most slices of a range; a longer range gets longer slices. Hours suffice for 400 days.
 const SLICES_MAX: u64 = 10_000;
 
 /// Returns the memory that an engine was given, or makes a budget of `max_query_memory`.
@@ -90,16 +90,18 @@ pub fn check_scanned_bytes(stats: &ScanStats, limits: &Limits) -> Result<()> {
     check_split_bytes(scanned_bytes(stats), limits)
 }
 
-/// Checks the `bytes` that were scanned for one split of a query against `max_querier_bytes_read`. Loki applies this limit to each
-/// shard of a split, so a limit that admits a full shard rejects nothing.
+/// Most bytes that one split of a query may scan. Loki applies `max_querier_bytes_read` to each shard of a split, so a limit that
+/// admits a full shard rejects nothing.
+pub fn split_bytes_max(limits: &Limits) -> Option<u64> {
+    Some(limits.max_querier_bytes_read.0).filter(|limit| (1..SHARD_BYTES_MAX).contains(limit))
+}
+
+/// Checks the `bytes` that were scanned for one split of a query against [`split_bytes_max`].
 ///
 /// # Errors
 /// [`base::ErrorKind::Limit`] with the text of Loki.
 pub fn check_split_bytes(bytes: u64, limits: &Limits) -> Result<()> {
-    let limit = limits.max_querier_bytes_read.0;
-    if limit == 0 || bytes.min(SHARD_BYTES_MAX) <= limit {
-        return Ok(());
-    }
+    let Some(limit) = split_bytes_max(limits).filter(|limit| bytes > *limit) else { return Ok(()) };
     Err(Error::limit(format!(
         "{SPLIT_TOO_LARGE}: (query: {}, limit: {}); consider adding more specific \
          stream selectors, reduce the time range of the query, or raise max_querier_bytes_read",

@@ -20,6 +20,9 @@ use tokio::time::Instant;
 /// Longest range that is never divided.
 const UNDIVIDED_NS_MAX: i64 = 3 * HOUR_NS;
 
+/// Ages of the hours whose rates are measured. The last one alone may be in a night, a weekend or an outage.
+const MEASURED_AGES_NS: [i64; 3] = [0, 12 * HOUR_NS, 72 * HOUR_NS];
+
 /// The amounts that a diagnosis may read, with its baseline.
 #[derive(Clone, Copy)]
 pub struct Budget {
@@ -31,7 +34,7 @@ pub struct Budget {
     pub overview_samples: f64,
 }
 
-/// It stays below the bounds of the single reads, because other hours may have more data than the last.
+/// It stays below the bounds of the single reads, because other hours may have more data than those that were measured.
 pub const BUDGET: Budget =
     Budget { lines: 80e6, spans: 200e6, samples: 400e6, series: 25_000.0, overview_samples: 2.5e9 };
 
@@ -62,7 +65,7 @@ fn fitting_scans(context: &Context<'_>, lines: &[StreamStats]) -> f64 {
     for run in lines.iter().flat_map(|stats| &stats.runs) {
         grid::spread(context.grid, &mut bytes, (run.min_ns, run.max_ns), run.bytes as f64);
     }
-    let limits = [limits.max_querier_bytes_read.0, limits.max_query_bytes_read.0];
+    let limits = [query_shared::engine::split_bytes_max(limits).unwrap_or(0), limits.max_query_bytes_read.0];
     let limit_bytes = limits.into_iter().filter(|bytes| *bytes > 0).min();
     limit_bytes.map_or(f64::INFINITY, |limit| SCANNED_SHARE * limit as f64 / grid::total(&bytes).max(1.0))
 }
@@ -79,13 +82,8 @@ async fn size_of_metrics(context: &Context<'_>, selectors: Vec<Selector>) -> Res
     Ok((samples, series as f64))
 }
 
-/// Divides the range of `request` if it exceeds `budget` at the rates of its last hour, which the indexes tell.
-pub async fn divide(reader: &Reader, request: &Request, budget: Budget) -> Result<Option<Division>> {
-    let end_ns = request.range.end_ns.min(reader.clock.now_ns());
-    let range = TimeRange::new(request.range.start_ns.max(reader.oldest_ns()), end_ns);
-    if range.length_ns() <= UNDIVIDED_NS_MAX {
-        return Ok(None);
-    }
+/// The hours that `budget` suffices for at the rates of the hour before `end_ns`, and that hour's samples for an overview.
+async fn measure_hour(reader: &Reader, request: &Request, budget: Budget, end_ns: i64) -> Result<(f64, f64)> {
     // With its baseline, this is an hour.
     let hour = reader.context(TimeRange::new(end_ns - 30 * MINUTE_NS, end_ns))?;
     let inventory = Inventory::read(&hour, request).await?;
@@ -98,6 +96,21 @@ pub async fn divide(reader: &Reader, request: &Request, budget: Budget) -> Resul
         .min(budget.spans / spans)
         .min(budget.samples / (lasting + changing))
         .min((budget.series / series - 1.0) * POD_HOURS);
+    Ok((affordable_hours, lasting))
+}
+
+/// Divides the range of `request` if it exceeds `budget` at the rates of some of its hours, which the indexes tell.
+pub async fn divide(reader: &Reader, request: &Request, budget: Budget) -> Result<Option<Division>> {
+    let end_ns = request.range.end_ns.min(reader.clock.now_ns());
+    let range = TimeRange::new(request.range.start_ns.max(reader.oldest_ns()), end_ns);
+    if range.length_ns() <= UNDIVIDED_NS_MAX {
+        return Ok(None);
+    }
+    let (mut affordable_hours, mut lasting) = (f64::INFINITY, 0.0_f64);
+    for age_ns in MEASURED_AGES_NS.into_iter().filter(|age_ns| *age_ns < range.length_ns()) {
+        let (hours, samples) = measure_hour(reader, request, budget, end_ns - age_ns).await?;
+        (affordable_hours, lasting) = (affordable_hours.min(hours), lasting.max(samples));
+    }
     // The baseline is as long as the range.
     let ns_of = |hours: f64| (hours as i64).max(1).saturating_mul(HOUR_NS);
     if ns_of(affordable_hours / 2.0) >= range.length_ns() {
