@@ -24,7 +24,8 @@
 <DataSection
   title="Errors"
   query={answer}
-  empty={groups.length === 0 && 'No unresolved errors in this range.'}
+  empty={groups.length === 0 &&
+    `No unresolved errors in ${answer.data?.coveredSinceMs ? 'the time that was read' : 'this range'}.`}
   note={answer.data?.notes.join(' ')}
   link={{ text: 'All errors', url: href('errors', { service: scope.service, ...filters() }) }}
 >

@@ -25,12 +25,17 @@
       })
       .join('')
   })
+  /** Pixels that a mark needs. More marks than fit would hide the values, so none is drawn then. */
+  const MARK_WIDTH = 12
 </script>
 
 <svg viewBox="0 0 {width} {height}" {width} {height} role="img" aria-label={label}>
   <path class="base" d="M0 {height - 0.5}H{width}" />
   <path d={path} style:fill={colour} />
-  {#each marks as mark, at (at)}<path class="mark" d="M{(mark * width).toFixed(1)} 0v{height}" />{/each}
+  {#each marks.length > width / MARK_WIDTH ? [] : marks as mark, at (at)}<path
+      class="mark"
+      d="M{(mark * width).toFixed(1)} 0v{height}"
+    />{/each}
 </svg>
 
 <style>

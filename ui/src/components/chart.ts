@@ -185,6 +185,8 @@ function tooltipPlugin(options: ChartOptions): uPlot.Plugin {
   }
 }
 
+const EVENT_LINES_MAX = 12
+
 /** Draws a line with a triangle at its top for each event, and a strip for as long as it went on. */
 function drawEvents(host: HTMLElement, { ctx, bbox, valToPos }: uPlot, events: ChartEvent[]): void {
   const size = 5 * devicePixelRatio
@@ -201,7 +203,8 @@ function drawEvents(host: HTMLElement, { ctx, bbox, valToPos }: uPlot, events: C
     if (x < bbox.left) continue
     ctx.beginPath()
     ctx.moveTo(x, bbox.top)
-    ctx.lineTo(x, bbox.top + bbox.height)
+    // Many lines would hide the values.
+    if (events.length <= EVENT_LINES_MAX) ctx.lineTo(x, bbox.top + bbox.height)
     ctx.stroke()
     ctx.beginPath()
     ctx.moveTo(x - size, bbox.top)

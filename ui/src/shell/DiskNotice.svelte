@@ -2,6 +2,7 @@
 <script lang="ts">
   import { fetchDisks } from '../api/disks'
   import { query as ask } from '../api/query.svelte'
+  import { href, route } from '../state/route.svelte'
 
   const ASKED_EVERY_MS = 60_000
 
@@ -17,11 +18,11 @@
   })
 </script>
 
-{#if worst?.warning}
+{#if worst?.warning && route.page !== 'server'}
   <div role="status" class:full={worst.full}>
     <strong>{isCluster ? `${worst.node}: ` : ''}{worst.warning.problem}</strong>
-    {worst.warning.fix}
-    {warned.length > 1 ? `The Server page lists all ${warned.length} disks with a warning.` : ''}
+    <span>{worst.warning.fix}</span>
+    <a href={href('server')}>See the Server page.</a>
   </div>
 {/if}
 
@@ -35,5 +36,10 @@
   }
   .full {
     border-color: var(--error);
+  }
+  @media (max-width: 700px) {
+    span {
+      display: none;
+    }
   }
 </style>

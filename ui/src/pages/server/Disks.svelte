@@ -7,7 +7,7 @@
 
   function outlook({ full, full_in_seconds: seconds }: Disk): string {
     if (full) return 'now'
-    if (seconds === null) return 'not foreseeable'
+    if (seconds === null) return 'no estimate'
     const hours = Math.round(seconds / 3600)
     if (hours <= 1) return 'in an hour or less'
     return hours < 48 ? `in about ${hours} hours` : `in about ${Math.round(seconds / 86_400)} days`
