@@ -215,6 +215,7 @@ pub fn translate_limits(limits: &Value) -> Translation {
     LIMITS_REVIEW.refuse_nulls(&mut translation.effects, &[]);
     replace_effect(&mut translation.effects, CARDINALITY_LIMIT);
     translation.file = tree::take(&mut translation.file, "limits_config").unwrap_or_else(tree::empty);
+    tempo::inherit_zero_durations(limits, &mut translation.file);
     translation
 }
 

@@ -28,7 +28,7 @@ struct Formula {
     raise: fn(&mut Limits, u64) -> u64,
 }
 
-/// The limit on span metrics depends on that on all series, and so comes after it.
+/// The limit on span metrics depends on that on all series, and a burst on its rate, so they come after these.
 const FORMULAS: [Formula; 7] = [
     Formula {
         name: "max_global_series_per_user",
@@ -49,7 +49,10 @@ const FORMULAS: [Formula; 7] = [
     Formula {
         name: "ingestion_burst_size_mb",
         per_gib: 64,
-        raise: |limits, value| raise_megabytes(&mut limits.ingestion_burst_size_mb, value),
+        raise: |limits, value| {
+            let value = burst(value, limits.ingestion_rate_mb as u64);
+            raise_megabytes(&mut limits.ingestion_burst_size_mb, value)
+        },
     },
     Formula {
         name: "ingestion_rate_limit_bytes",
@@ -59,7 +62,11 @@ const FORMULAS: [Formula; 7] = [
     Formula {
         name: "ingestion_burst_size_bytes",
         per_gib: 64_000_000,
-        raise: |limits, value| raise_size(&mut limits.ingestion_burst_size_bytes, value),
+        raise: |limits, value| {
+            let rate_bytes = limits.ingestion_rate_limit_bytes.0;
+            let value = if rate_bytes == 0 { value } else { burst(value, rate_bytes) };
+            raise_size(&mut limits.ingestion_burst_size_bytes, value)
+        },
     },
 ];
 
@@ -79,6 +86,11 @@ impl Config {
         };
         FORMULAS.iter().filter(|formula| !is_set(formula.name)).map(derive).collect()
     }
+}
+
+/// A burst of at most `value` that lasts no longer than two seconds, also at a lower rate that the operator has set.
+fn burst(value: u64, rate: u64) -> u64 {
+    value.min(rate.saturating_mul(2))
 }
 
 fn raise_count(limit: &mut u64, value: u64) -> u64 {

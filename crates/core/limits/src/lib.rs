@@ -305,7 +305,7 @@ limits! {
         /// Maximum size of data that a query can read, as estimated before it starts; 0 disables the limit.
         max_query_bytes_read: ByteSize = ByteSize(0) => smallest,
         /// Maximum size of data that one split of a query can read, as counted while it runs; 0 disables the limit. As in Loki, it applies
-        /// to each shard of 600 MB, so a larger value rejects nothing. `max_query_bytes_read` limits the whole query.
+        /// to each shard of 600 MiB, so a larger value rejects nothing. `max_query_bytes_read` limits the whole query.
         max_querier_bytes_read: ByteSize = ByteSize(150 << 30) => smallest,
         /// Maximum memory for a query.
         max_query_memory: ByteSize = ByteSize(1 << 30) => smallest,

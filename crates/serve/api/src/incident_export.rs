@@ -14,7 +14,7 @@ use http::{StatusCode, header};
 use incident::{Document, Export, HISTORY_JOB, Manifest, Redactor, Rule};
 use model::labels::GoQuoted;
 use model::{Matcher, PerSignal, TimeRange};
-use query::shared::engine::check_scanned_bytes;
+use query::shared::engine::{check_split_bytes, scanned_bytes};
 use serde_json::Value;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -43,12 +43,13 @@ pub async fn export(caller: InternalClient, request: QueryRequest) -> HttpResult
     let (has_service_lines, has_history) = allowed_lines(&request, &mut manifest).await?;
     let limits = request.limits();
     let lookback_ns = limits.max_query_lookback.ns();
+    let splits = query::logql::run::limits::split_count(&limits, manifest.range());
     let mut export = Export {
         tenant,
         oldest_ns: if lookback_ns > 0 { request.now_ns.saturating_sub(lookback_ns) } else { i64::MIN },
         has_service_lines,
         has_history,
-        check_scan: Box::new(move |stats| check_scanned_bytes(stats, &limits)),
+        check_scan: Box::new(move |stats| check_split_bytes(scanned_bytes(stats) / splits, &limits)),
         more_lines,
         more_series: selectors(&request, "metrics", |text| {
             query::promql::parse_selector(text)

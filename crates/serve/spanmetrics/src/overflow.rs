@@ -11,7 +11,7 @@ pub const OVERFLOW: (&str, &str) = ("metric_overflow", "true");
 const ESSENTIAL_LABELS: [&str; 7] =
     ["service", "span_kind", "status_code", "client", "server", "connection_type", "latency"];
 
-/// Each reserve has one part in this many of the limit.
+/// The size of a reserve is the limit divided by this.
 const RESERVE_PART: u64 = 5;
 
 /// Least series of a reserve. Each node of a cluster has a part of the limit, but sees all services.

@@ -12,6 +12,10 @@ const IN_BLOCKS: KeyEffect =
 const HTTP_CLIENT: KeyEffect = not_needed("connections to the store have fixed limits");
 const UNSUPPORTED_STORE: KeyEffect = refused("the store is not supported; use s3, azure, gcs or filesystem");
 
+/// Cortex's name of the limit on the range of PromQL, which is read as Loki's limit.
+const MAX_QUERY_LENGTH: (&str, KeyEffect) =
+    ("limits_config.max_query_length", ignored("it limits only LogQL; max_total_query_length limits PromQL"));
+
 /// Loki's limit of this name, which is read from Mimir's files too, and its effect there.
 const BLOCKED_QUERIES: (&str, KeyEffect) = (
     "limits_config.blocked_queries",
@@ -134,6 +138,7 @@ pub fn complete(original: &Value, translation: &mut Translation) {
     let Translation { file, effects } = translation;
     let text = |path: &str| tree::text(original, path);
     replace_effect(effects, BLOCKED_QUERIES);
+    replace_effect(effects, MAX_QUERY_LENGTH);
     set_default(file, "auth_enabled", true.into());
     set_default(file, "server.http_listen_port", 8080.into());
     set_default(file, "ruler.prefer_promql", true.into());

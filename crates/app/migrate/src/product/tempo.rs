@@ -321,10 +321,7 @@ pub fn translate(walk: &Walk<'_>, file: &Value, reviewer: Reviewer<'_>) -> Trans
     let mut translation = walk.translate_with(&with_endpoints(file), reviewer);
     let mut limits = walk.translate(&json!({ "overrides": file.get("overrides") })).file;
     for key in PERIODS_OF_COMPONENTS {
-        let period = tree::at(&limits, key).cloned();
-        if period
-            .is_some_and(|period| config::yaml::read(period).is_ok_and(|period: Period| period.is_zero()))
-        {
+        if is_zero_period(&limits, key) {
             tree::take(&mut limits, key);
         }
     }
@@ -333,6 +330,21 @@ pub fn translate(walk: &Walk<'_>, file: &Value, reviewer: Reviewer<'_>) -> Trans
     tree::merge(&mut translation.file, of_frontend);
     tree::merge(&mut translation.file, limits);
     translation
+}
+
+/// Removes the durations of queries from `translated` that a tenant's grouped `limits` set to 0, which stands for the value of the
+/// query frontend.
+pub fn inherit_zero_durations(limits: &Value, translated: &mut Value) {
+    for name in ["max_search_duration", "max_metrics_duration"] {
+        if is_zero_period(limits, &format!("read.{name}")) {
+            tree::take(translated, name);
+        }
+    }
+}
+
+fn is_zero_period(file: &Value, key: &str) -> bool {
+    let period = tree::at(file, key).cloned();
+    period.is_some_and(|period| config::yaml::read(period).is_ok_and(|period: Period| period.is_zero()))
 }
 
 /// The file with the endpoints that it leaves out.

@@ -132,3 +132,11 @@ fn limits_without_effect_are_named_with_the_setting_that_protects() {
         parse_overrides("overrides: {a: {cardinality_limit: 5}}", &flag.config.limits_config).unwrap();
     assert_named(&warnings, "overrides.a.cardinality_limit", "max_query_memory");
 }
+
+#[test]
+fn a_duration_of_zero_in_the_grouped_limits_of_a_tenant_is_inherited() {
+    let translated = |limits| crate::product::translate_limits(&limits).file;
+    let zero = serde_json::json!({"max_search_duration": "0s"});
+    assert_eq!(translated(serde_json::json!({"read": zero})), serde_json::json!({}));
+    assert_eq!(translated(zero.clone()), zero);
+}

@@ -74,3 +74,11 @@ fn the_helm_chart_has_the_same_numbers() {
     }
     assert_eq!(compared, 4);
 }
+
+#[test]
+fn a_burst_follows_a_rate_that_is_set() {
+    let mut config = Config::default();
+    config.limits_config.ingestion_rate_mb = 10.0;
+    config.derive_limits(16_384 * MIB, &|name| name == "ingestion_rate_mb");
+    assert_eq!(config.limits_config.ingestion_burst_size_mb as u64, 20);
+}

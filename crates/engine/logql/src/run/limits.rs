@@ -18,6 +18,9 @@ const STEPS_MAX: i64 = 11_000;
 /// First words of the error for `max_query_series`.
 const TOO_MANY_SERIES: &str = "maximum number of series";
 
+/// First words of the error for `max_query_bytes_read`.
+const TOO_MANY_BYTES: &str = "the query would read too many bytes";
+
 /// Rejects a range query whose step is not positive or that has too many steps.
 ///
 /// # Errors
@@ -212,10 +215,11 @@ pub fn too_many_series(limit: usize) -> Error {
 }
 
 /// Whether `error` may be a lack of memory. Stores and joins have their own texts for that, so this holds for every limit but those
-/// on series and scanned bytes. The other limits are checked before rows are read.
+/// on series and on bytes to read. The other limits are checked before the first attempt.
 pub(super) fn may_lack_memory(error: &Error) -> bool {
-    let is_other_limit =
-        [TOO_MANY_SERIES, SPLIT_TOO_LARGE].iter().any(|text| error.message().starts_with(text));
+    let is_other_limit = [TOO_MANY_SERIES, TOO_MANY_BYTES, SPLIT_TOO_LARGE]
+        .iter()
+        .any(|text| error.message().starts_with(text));
     error.kind() == ErrorKind::Limit && !is_other_limit
 }
 
@@ -229,7 +233,7 @@ pub fn check_bytes_to_read(limits: &Limits, bytes: u64) -> Result<()> {
         return Ok(());
     }
     Err(Error::limit(format!(
-        "the query would read too many bytes (query: {}, limit: {}); consider adding more specific stream \
+        "{TOO_MANY_BYTES} (query: {}, limit: {}); consider adding more specific stream \
          selectors or reduce the time range of the query",
         byte_size::write(bytes),
         byte_size::write(limit)

@@ -32,8 +32,10 @@ pub async fn read(mut tally: Tally, range: TimeRange, warnings: &mut Vec<String>
         ));
     }
     if tally.has_forgotten_series {
-        warnings
-            .push("There are so many series that one counts again if it has paused for a day.".to_owned());
+        warnings.push(
+            "There are too many series to track, so a series with a gap of a day may be counted twice."
+                .to_owned(),
+        );
     }
     Ok(tally)
 }
