@@ -48,6 +48,7 @@ const MONOTONIC_CLOCK: Rule = Rule {
     exempt: &[
         "engine/logql/src/run",
         "engine/promql/src/run.rs",
+        "engine/promql/src/run/batches.rs",
         "engine/store/src/compact",
         "engine/store/src/flush.rs",
         "engine/store/src/key_index/build.rs",

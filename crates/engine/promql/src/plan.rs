@@ -73,7 +73,7 @@ pub struct SubqueryScan {
     pub windows: Windows,
 }
 
-/// What must be read or computed before an expression is evaluated.
+/// The leaves that must be read or computed before an expression is evaluated.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Plan {
     pub scans: Vec<SeriesScan>,

@@ -9,15 +9,15 @@ mod reserve;
 pub use measure::{Disk, DiskKind, measure};
 
 use crate::block::BlockMeta;
+use crate::block_disk::is_lack_of_space;
 use crate::catalogue::{Change, Tombstone};
 use crate::compact::CompactionMode;
 use crate::engine::{Engine, Phase};
 use crate::retention::pinned::PinReader;
 use crate::retention_rules::RowRetention;
+use base::Result;
 use base::unit::{DAY_NS, Period};
-use base::{Error, Result};
 use model::{BoxFuture, PerSignal, PinnedRows};
-use std::io;
 use std::sync::Arc;
 
 /// Time for which removed blocks stay if space is short. Queries that read them have ended then, as a rule.
@@ -194,12 +194,4 @@ impl Engine {
         self.metrics.blocks_retired.add(change.removed.len() as f64);
         Ok(())
     }
-}
-
-/// Whether a write has failed for a full disk or quota. Errors of the bucket keep their cause only as text.
-pub fn is_lack_of_space(error: &Error) -> bool {
-    let text = error.to_string();
-    let number = text.split_once("(os error ").and_then(|(_, rest)| rest.split_once(')')?.0.parse().ok());
-    let kind = number.map(|number| io::Error::from_raw_os_error(number).kind());
-    matches!(kind, Some(io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded))
 }

@@ -42,9 +42,9 @@ pub enum Need {
     Ends,
     /// The last two.
     LastTwo,
-    /// Those before and after a decrease.
+    /// The samples before and after a decrease.
     Resets,
-    /// Those before and after a change.
+    /// The samples before and after a change.
     Changes,
     /// The smallest and the largest one.
     Extremes,

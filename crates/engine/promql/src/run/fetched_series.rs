@@ -1,9 +1,9 @@
 //! Series that were read for a query, until they are evaluated.
 
-use super::pruning::{Pruned, Pruning};
+use super::pruning::{PrunedSamples, Pruning};
 use super::sample::packed::PackedFloats;
 use super::sample::sparse::LinePoints;
-use super::sample::{Omitted, Samples};
+use super::sample::{OmittedSamples, Samples};
 use base::{Lease, Result};
 use model::{Labels, ReducedBodies, ReducedRows, RunRows};
 use smallvec::{SmallVec, smallvec};
@@ -42,7 +42,7 @@ pub struct FetchedSeries {
 #[derive(Debug)]
 enum SeriesSamples {
     /// Runs in time order that do not overlap, and [`Samples::omitted`].
-    Packed(PackedRuns, Vec<(i64, Omitted)>),
+    Packed(PackedRuns, Vec<(i64, OmittedSamples)>),
     /// Histograms, or floats of a time with few samples.
     Plain(Samples),
 }
@@ -149,7 +149,7 @@ impl ReadSamples {
         });
         let pruned = pruning.and_then(|pruning| pruning.histograms(&samples.histograms, &samples.omitted));
         let is_pruned = pruned.is_some();
-        if let Some(Pruned { kept, omitted }) = pruned {
+        if let Some(PrunedSamples { kept, omitted }) = pruned {
             samples = Samples {
                 histograms: at_positions(&samples.histograms, &kept),
                 omitted,
@@ -163,7 +163,7 @@ impl ReadSamples {
     fn from_floats(
         ts_ns: &[i64],
         values: &[f64],
-        omitted: Vec<(i64, Omitted)>,
+        omitted: Vec<(i64, OmittedSamples)>,
         pruning: Option<&Pruning>,
     ) -> Option<Self> {
         let times_ns = (*ts_ns.first()?, *ts_ns.last()?);
@@ -171,7 +171,7 @@ impl ReadSamples {
         let (packed, omitted) = match pruning {
             None => (smallvec![PackedFloats::new(ts_ns, values)?], omitted),
             Some(pruning) => {
-                let Pruned { kept, omitted } = pruning.floats(ts_ns, values, &omitted)?;
+                let PrunedSamples { kept, omitted } = pruning.floats(ts_ns, values, &omitted)?;
                 let packed = PackedFloats::new(&at_positions(ts_ns, &kept), &at_positions(values, &kept));
                 (packed.into_iter().collect(), omitted)
             }

@@ -1,11 +1,11 @@
 //! Drops the samples of a series on which no value of the query depends.
 //!
 //! Time is cut into *panes* at every start and end of a window, so a window consists of whole panes. Panes outside all windows are
-//! dropped. Of the others, those samples stay that the functions need (see [`Need`]), and an [`Omitted`] stands for the samples
+//! dropped. Of the others, those samples stay that the functions need (see [`Need`]), and an [`OmittedSamples`] stands for the samples
 //! between two of them. The functions then have the same values on a few samples per step as on all. Pruned samples can be
 //! joined and pruned again, so a window of a month holds no more than one of a day.
 
-use super::sample::Omitted;
+use super::sample::OmittedSamples;
 use super::sample::histogram::Histogram;
 use crate::plan::{Need, Windows};
 use model::day_border;
@@ -38,11 +38,11 @@ struct Pane {
 
 /// Result of pruning some samples.
 #[derive(Debug, Default, PartialEq)]
-pub(super) struct Pruned {
+pub(super) struct PrunedSamples {
     /// Positions of the samples that stay, ascending.
     pub kept: Vec<usize>,
     /// See [`Samples::omitted`](super::sample::Samples::omitted).
-    pub omitted: Vec<(i64, Omitted)>,
+    pub omitted: Vec<(i64, OmittedSamples)>,
 }
 
 impl Pruning {
@@ -65,13 +65,18 @@ impl Pruning {
     }
 
     /// Prunes floats in time order, between which `omitted` were left out before. `None` if several have the same time.
-    pub fn floats(&self, ts_ns: &[i64], values: &[f64], omitted: &[(i64, Omitted)]) -> Option<Pruned> {
+    pub fn floats(
+        &self,
+        ts_ns: &[i64],
+        values: &[f64],
+        omitted: &[(i64, OmittedSamples)],
+    ) -> Option<PrunedSamples> {
         let mut breaks = day_cuts(ts_ns)?;
         let panes = self.positions_of_panes(ts_ns);
         let mut kept = Vec::with_capacity(2 * panes.len());
         if self.needs_only(Need::Newest) {
             kept.extend(panes.iter().map(|pane| pane.end - 1));
-            return Some(Pruned { kept, omitted: Vec::new() });
+            return Some(PrunedSamples { kept, omitted: Vec::new() });
         }
         if !self.needs(Need::All) {
             self.add_float_breaks(values, &mut breaks);
@@ -91,8 +96,8 @@ impl Pruning {
     pub fn histograms(
         &self,
         samples: &[(i64, Arc<Histogram>)],
-        omitted: &[(i64, Omitted)],
-    ) -> Option<Pruned> {
+        omitted: &[(i64, OmittedSamples)],
+    ) -> Option<PrunedSamples> {
         let ts_ns: Vec<i64> = samples.iter().map(|sample| sample.0).collect();
         let mut breaks = day_cuts(&ts_ns)?;
         breaks.extend((1..samples.len()).filter(|at| !continues(&samples[at - 1].1, &samples[*at].1)));
@@ -158,10 +163,10 @@ impl Pruning {
         &self,
         mut kept: Vec<usize>,
         panes: &[Range<usize>],
-        (ts_ns, mut earlier): (&[i64], &[(i64, Omitted)]),
+        (ts_ns, mut earlier): (&[i64], &[(i64, OmittedSamples)]),
         keeps_panes: bool,
         sum: impl Fn(Range<usize>) -> KahanSum,
-    ) -> Pruned {
+    ) -> PrunedSamples {
         if keeps_panes || kept.len() > ts_ns.len() / 2 {
             kept.extend(panes.iter().flat_map(Range::clone));
         }
@@ -182,10 +187,10 @@ impl Pruning {
                 earlier = &earlier[1..];
             }
             if count > 0 {
-                omitted.push((ts_ns[one], Omitted { count, count_before: 0, sum: total }));
+                omitted.push((ts_ns[one], OmittedSamples { count, count_before: 0, sum: total }));
             }
         }
-        Pruned { kept, omitted }
+        PrunedSamples { kept, omitted }
     }
 }
 

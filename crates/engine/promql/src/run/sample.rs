@@ -77,13 +77,13 @@ pub struct Samples {
     /// Whether most samples may have been removed, see [`sparse`].
     pub is_sparse: bool,
     /// Samples that pruning has left out, each with the time of the sample before them.
-    pub omitted: Vec<(i64, Omitted)>,
+    pub omitted: Vec<(i64, OmittedSamples)>,
 }
 
 /// Samples between two neighbours in [`Samples`], of which the query needs only their number and sum. A window has all of them and
 /// both neighbours, or none of these.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Omitted {
+pub struct OmittedSamples {
     /// Number of samples.
     pub count: u32,
     /// Number of earlier omitted samples of the series, modulo 2^32. [`Samples::sort_omitted`] sets it.
@@ -378,7 +378,7 @@ pub struct Window<'a> {
     /// Native histograms in time order.
     pub histograms: &'a [(i64, Arc<Histogram>)],
     /// See [`Samples::omitted`].
-    pub omitted: &'a [(i64, Omitted)],
+    pub omitted: &'a [(i64, OmittedSamples)],
     /// Last nanosecond before the window.
     pub before_ns: i64,
     /// Last nanosecond of the window.

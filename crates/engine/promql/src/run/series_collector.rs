@@ -44,7 +44,7 @@ impl SeriesCollector {
     /// Creates a collector for at most `samples_max` samples.
     ///
     /// # Errors
-    /// Those of [`ByteBudget::lease`].
+    /// Errors of [`ByteBudget::lease`].
     pub fn new(pruning: Option<Pruning>, samples_max: u64, budget: &ByteBudget) -> Result<Self> {
         let (series, pruning) = (IndexMap::default(), pruning.map(Arc::new));
         Ok(Self { series, pruning, samples: 0, samples_max, label_bytes: 0, lease: budget.lease(0)? })

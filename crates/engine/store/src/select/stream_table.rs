@@ -32,7 +32,7 @@ impl StreamTable {
     /// Creates an empty table for runs that overlap `range`.
     ///
     /// # Errors
-    /// Those of [`ByteBudget::lease`].
+    /// Errors of [`ByteBudget::lease`].
     pub fn new(range: TimeRange, budget: &ByteBudget) -> Result<Self> {
         Ok(Self {
             streams: Vec::new(),
@@ -80,7 +80,7 @@ impl StreamTable {
             self.periods += 1;
             self.add_up_by_period();
         }
-        // What is left cannot be added up, and must not be tried again with each block.
+        // The remaining runs cannot be added up, and must not be tried again with each block.
         self.run_count_max = self.run_count_max.max(2 * self.run_count);
     }
 
