@@ -7,6 +7,7 @@ nor hide one.
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import random
@@ -318,10 +319,16 @@ def test_full_disk(tmp_path: Path) -> None:
     mount = 'mount -t tmpfs -o size=16m tmpfs "$0" && exec "$@"'
     text = random.Random(1).randbytes(100_000).hex()
     with Target(data, prefix=("unshare", "--mount", "sh", "-c", mount, str(data))) as running:
-        for _ in range(200):
-            if running.push(text) == 503:
-                break
-        readings = running.observe(lambda running: running.push(text))
+        # Pushes alone leave a reserve, with which a flush frees the disk again.
+        other_file = Path(f"/proc/{running.process.pid}/root{data}/other")
+
+        def fill_and_push(running: Target) -> None:
+            with contextlib.suppress(OSError), other_file.open("ab") as file:
+                file.write(bytes(16 << 20))
+            running.push(text)
+
+        assert running.push(text) == 204
+        readings = running.observe(fill_and_push)
     assert {"TrefoilLogDiskFull", "TrefoilRequestErrors"} <= firing(readings, tmp_path)
 
 
