@@ -17,10 +17,12 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
+type SampleList = Vec<(i64, Sample)>;
+
 /// Store whose series are lists of samples. It returns them in runs of `run_ns`, the first two of them exchanged.
 #[derive(Clone)]
 struct ListStore {
-    series: Arc<Vec<(Labels, Vec<(i64, Sample)>)>>,
+    series: Arc<Vec<(Labels, SampleList)>>,
     run_ns: i64,
     sparse: Option<SparseTime>,
     selections: Arc<AtomicU64>,
