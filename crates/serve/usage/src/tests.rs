@@ -162,7 +162,7 @@ async fn the_memory_of_a_report_does_not_grow_with_the_pods_of_its_range() {
     let month = Volume { bytes: 15_000, rows: 1500, series: 1500 };
     assert_eq!((report.total, report.previous_total, report.rows[0].last_read.count), (month, month, 2));
     assert_eq!(report.rows[0].queries, [r#"{app="shop", service="", service_name=""}"#]);
-    assert!(report.warnings.concat().contains("counts again"), "{:?}", report.warnings);
+    assert!(report.warnings.concat().contains("may be counted twice"), "{:?}", report.warnings);
 }
 
 /// A store that takes two seconds to list streams.
