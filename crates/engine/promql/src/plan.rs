@@ -95,9 +95,9 @@ impl Plan {
 /// How functions of range selectors are planned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RangeCalls {
-    /// As scans, together with all other selectors.
+    /// Reads their selectors together with all others.
     Scanned,
-    /// As [`Plan::sharded_calls`], where the result for a series depends on nothing else.
+    /// Adds a call to [`Plan::sharded_calls`] if its result for a series depends on no other series.
     Sharded,
 }
 
