@@ -50,7 +50,7 @@ fn origins(target: &str) -> &'static [Origin] {
             Files("deploy/tests/values", ".yaml"),
         ],
         "disk_cache_page" => &[Files("crates/engine/bucket/src/disk_cache", ".page")],
-        "document" => &[Files("crates/engine/bucket/src/documents/golden", "")],
+        "document" => &[Files("crates/engine/tenant_state/src/documents/golden", "")],
         "go_template" => &[Tests("crates/core/template"), Tests("crates/serve/alertmanager")],
         "grafana_alerting" => &[Tests("crates/app/migrate/src/grafana")],
         "hidden_fields" => &[Files("crates/engine/hidden_fields/src/tests", ".txt")],

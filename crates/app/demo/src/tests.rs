@@ -9,7 +9,7 @@ use api::Context;
 use base::metrics::Registry;
 use base::unit::{HOUR_NS, MINUTE_NS, SECOND_NS};
 use base::{Clock, Pool};
-use bucket::{Bucket, Documents};
+use bucket::Bucket;
 use model::memory_store::MemoryStore;
 use model::{PerSignal, Select, Tenant};
 use rules::alert::AlertMessage;
@@ -25,6 +25,7 @@ use server::to_posted_alert;
 use spanmetrics::SpanMetrics;
 use std::sync::Arc;
 use std::time::Duration;
+use tenant_state::{Documents, StateKind};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::sync::mpsc;
 
@@ -73,7 +74,7 @@ async fn first_messages(rules: &str) -> Vec<Value> {
     let alertmanager = AlertmanagerEnvironment {
         append: store.clone(),
         select: store.clone(),
-        documents: Documents::new(Bucket::memory().with_prefix("alerts").unwrap()),
+        documents: Documents::in_memory(StateKind::AlertmanagerObjects),
         clock: clock.clone(),
         external_url: String::new(),
         registry: Registry::default(),

@@ -10,7 +10,7 @@ use anyhow::{Context as _, Result, bail};
 use api::context::SignalStore;
 use base::Reload;
 use base::metrics::Registry;
-use bucket::{Bucket, Documents};
+use bucket::Bucket;
 use config::Config;
 use config::alerting::AlertmanagerConfig;
 use model::{Labels, Tenant};
@@ -23,6 +23,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+use tenant_state::{Documents, StateKind};
 
 /// Time between two checks whether the configuration file has changed.
 const FILE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
@@ -45,7 +46,7 @@ pub fn start(
     let environment = Environment {
         append: logs.append.clone(),
         select: logs.select.clone(),
-        documents: Documents::urgent(bucket.with_prefix("alerts")?),
+        documents: Documents::open(&bucket, StateKind::AlertmanagerObjects),
         clock: bucket.clock().clone(),
         external_url: match settings.external_url.trim_end_matches('/') {
             "" => format!("{}/alertmanager", external_url(config)),

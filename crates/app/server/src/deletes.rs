@@ -11,6 +11,7 @@ use retention::deletes::worker::{self, WorkerConfig};
 use retention::deletes::{DeleteRequests, VisibleRows};
 use std::sync::Arc;
 use store::Maintains;
+use tenant_state::{Documents, StateKind};
 
 /// Mode of tenants whose rows are removed from storage.
 const DELETES: &str = "filter-and-delete";
@@ -28,7 +29,9 @@ pub fn start(
     maintains: Maintains,
 ) -> Result<Arc<DeleteRequests>> {
     let operate = stores.as_ref().map(|store| store.operate.clone());
-    let requests = DeleteRequests::new(bucket, bucket.clock().clone())?.with_quotas(quotas.clone());
+    let requests =
+        DeleteRequests::new(Documents::open(&bucket, StateKind::DeleteRequests), bucket.clock().clone())
+            .with_quotas(quotas.clone());
     let requests = Arc::new(requests.with_stores(operate.clone()));
     for signal in Signal::ALL {
         // The requests hold the stores.

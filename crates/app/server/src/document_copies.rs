@@ -1,31 +1,13 @@
 //! Rules, alerting, dashboards and other documents of tenants in a backup (`docs/format/document.md`).
 
 use anyhow::{Context as _, Result};
-use bucket::{Bucket, Documents};
+use bucket::Bucket;
 use model::Tenant;
 use retention::deletes::DeleteRequests;
-use retention::deletes::requests::{PARTS, with_forgotten};
+use retention::deletes::requests::with_forgotten;
 use std::collections::BTreeSet;
-
-/// Parts of a bucket whose documents are copied as they are. The first part of a document's name is the tenant.
-const FOLDERS: [&str; 10] = [
-    "rules",
-    ingest_control::FOLDER,
-    "alerts",
-    "web",
-    "marks",
-    "metadata/metrics",
-    pushgateway::FOLDER,
-    "sampling",
-    "usage",
-    pins::FOLDER,
-];
-
-/// Part of a bucket with the tokens of all tenants. It is copied if all tenants are.
-const ACCESS: &str = "access";
-
-/// Part of a bucket with the requests to delete rows. A backup keeps also those that the storage has forgotten.
-const DELETES: &str = PARTS[0];
+use tenant_state::kind::Backup;
+use tenant_state::{Documents, StateKind};
 
 /// Result of a copy.
 #[derive(Default)]
@@ -39,8 +21,8 @@ pub struct DocumentStats {
 /// Copies the newest version of each document to a backup, where it replaces the version of an earlier backup.
 pub async fn backup(storage: &Bucket, folder: &Bucket, tenant: Option<&Tenant>) -> Result<DocumentStats> {
     let mut stats = DocumentStats::default();
-    for part in FOLDERS.into_iter().chain(PARTS).chain(tenant.is_none().then_some(ACCESS)) {
-        copy(storage, folder, part, tenant, true, &mut stats).await?;
+    for kind in kinds(tenant) {
+        copy(storage, folder, kind, tenant, true, &mut stats).await?;
     }
     Ok(stats)
 }
@@ -48,17 +30,19 @@ pub async fn backup(storage: &Bucket, folder: &Bucket, tenant: Option<&Tenant>) 
 /// Copies documents that the storage does not have.
 pub async fn restore(folder: &Bucket, storage: &Bucket, tenant: Option<&Tenant>) -> Result<DocumentStats> {
     let mut stats = DocumentStats::default();
-    for part in FOLDERS.into_iter().chain(tenant.is_none().then_some(ACCESS)) {
-        copy(folder, storage, part, tenant, false, &mut stats).await?;
+    for kind in kinds(tenant).filter(|kind| kind.declaration().backup != Backup::Merged) {
+        copy(folder, storage, kind, tenant, false, &mut stats).await?;
     }
     Ok(stats)
 }
 
 /// Adds the requests to delete rows, and applies all of them again: restored blocks may have their rows.
 pub async fn restore_deletes(folder: &Bucket, storage: &Bucket, tenant: Option<&Tenant>) -> Result<()> {
-    let backup = DeleteRequests::new(folder, storage.clock().clone())?;
+    let backup =
+        DeleteRequests::new(Documents::open(&folder, StateKind::DeleteRequests), storage.clock().clone());
     backup.refresh().await.context("the delete requests in the backup cannot be read")?;
-    let requests = DeleteRequests::new(storage, storage.clock().clone())?;
+    let requests =
+        DeleteRequests::new(Documents::open(&storage, StateKind::DeleteRequests), storage.clock().clone());
     requests.refresh().await?;
     let tenants: BTreeSet<Tenant> = backup.tenants().into_iter().chain(requests.tenants()).collect();
     for name in tenants.iter().filter(|name| tenant.is_none_or(|tenant| tenant == *name)) {
@@ -67,19 +51,31 @@ pub async fn restore_deletes(folder: &Bucket, storage: &Bucket, tenant: Option<&
     Ok(())
 }
 
+/// The kinds with documents that a backup of `tenant`, or of all tenants, has. Of kinds that share a folder, one stands for all.
+fn kinds(tenant: Option<&Tenant>) -> impl Iterator<Item = StateKind> {
+    let is_included = move |kind: &StateKind| match kind.declaration().backup {
+        Backup::Copied | Backup::Merged => true,
+        Backup::WithAllTenants => tenant.is_none(),
+        Backup::WithRows | Backup::Omitted => false,
+    };
+    let mut folders = BTreeSet::new();
+    StateKind::ALL.iter().copied().filter(is_included).filter(move |kind| folders.insert(kind.folder()))
+}
+
 async fn copy(
     from: &Bucket,
     to: &Bucket,
-    part: &str,
+    kind: StateKind,
     tenant: Option<&Tenant>,
     replaces: bool,
     stats: &mut DocumentStats,
 ) -> Result<()> {
-    let (from, to) = (Documents::new(from.with_prefix(part)?), Documents::new(to.with_prefix(part)?));
+    let (from, to, part) =
+        (Documents::open(from, kind), Documents::open(to, kind), kind.folder().unwrap_or_default());
     for name in from.versions("").await?.into_keys().filter(|name| belongs_to(name, tenant)) {
         let Some(mut document) = from.read(&name).await? else { continue };
         let present = to.read(&name).await?;
-        if let Some(present) = present.as_ref().filter(|_| replaces && part == DELETES) {
+        if let Some(present) = present.as_ref().filter(|_| replaces && kind == StateKind::DeleteRequests) {
             document.content = with_forgotten(&present.content, &document.content)?.into();
         }
         let version = match present {
@@ -110,13 +106,19 @@ mod tests {
     use super::*;
     use retention::deletes::requests::DeleteRequest;
 
+    const DELETES: &str = "deletes";
+
+    fn documents(bucket: &Bucket, folder: &str) -> Documents {
+        Documents::open(bucket, *StateKind::ALL.iter().find(|kind| kind.folder() == Some(folder)).unwrap())
+    }
+
     async fn write(bucket: &Bucket, part: &str, name: &str, version: u64, content: &str) {
-        let documents = Documents::new(bucket.with_prefix(part).unwrap());
+        let documents = documents(bucket, part);
         assert!(documents.replace(name, version, content.as_bytes()).await.unwrap());
     }
 
     async fn read(bucket: &Bucket, part: &str, name: &str) -> Option<String> {
-        let document = Documents::new(bucket.with_prefix(part).unwrap()).read(name).await.unwrap()?;
+        let document = documents(bucket, part).read(name).await.unwrap()?;
         Some(String::from_utf8(document.content.to_vec()).unwrap())
     }
 
@@ -125,13 +127,13 @@ mod tests {
         let [storage, folder, target] = [0; 3].map(|_| Bucket::memory());
         let acme = Tenant::new("acme").unwrap();
         write(&storage, "rules", "acme/loki", 0, "old").await;
-        write(&storage, "metadata", "metrics/acme", 0, "{}").await;
+        write(&storage, "metadata/metrics", "acme", 0, "{}").await;
         write(&storage, "rules", "other/loki", 0, "other").await;
         assert_eq!(backup(&storage, &folder, Some(&acme)).await.unwrap().copied, 2);
         write(&storage, "rules", "acme/loki", 1, "new").await;
         assert_eq!(backup(&storage, &folder, Some(&acme)).await.unwrap().copied, 1);
 
-        write(&target, "metadata", "metrics/acme", 0, "{\"up\":{}}").await;
+        write(&target, "metadata/metrics", "acme", 0, "{\"up\":{}}").await;
         let stats = restore(&folder, &target, Some(&acme)).await.unwrap();
         assert_eq!((stats.copied, stats.kept), (1, vec!["metadata/metrics/acme".to_owned()]));
         assert_eq!(read(&target, "rules", "acme/loki").await.as_deref(), Some("new"));

@@ -1,12 +1,13 @@
 //! Saves which of several Prometheus servers with the same targets was chosen, and shares it with other nodes.
 
 use base::{Error, Result};
-use bucket::{Bucket, Documents};
+use bucket::Bucket;
 use config::Config;
 use ingest::AdmissionState;
 use ingest::samples::{Election, HaTracker};
 use std::sync::Arc;
 use std::time::Duration;
+use tenant_state::{Documents, StateKind};
 
 /// Name of the document with all choices.
 const DOCUMENT: &str = "elections";
@@ -23,7 +24,7 @@ pub async fn start(config: &Config, bucket: &Bucket) -> Result<Arc<AdmissionStat
     let tracker = HaTracker::new(config.ha_tracker_failover_timeout.ns());
     let admission = Arc::new(AdmissionState::new(tracker));
     if config.enable_ha_tracker {
-        let documents = Documents::unwatched(bucket.with_prefix("ha-tracker")?);
+        let documents = Documents::open(&bucket, StateKind::HaElections);
         let interval = config.ha_tracker_update_timeout.duration().max(Duration::from_secs(1));
         let first = exchange(&admission, &documents, interval);
         match tokio::time::timeout(START_TIMEOUT, first).await {

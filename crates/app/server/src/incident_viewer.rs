@@ -8,7 +8,7 @@ use api::cluster::SingleProcess;
 use api::context::{Access, ContextParts, Core, Incidents, Process, Services};
 use base::metrics::Registry;
 use base::{Clock, Pool};
-use bucket::{Bucket, Documents};
+use bucket::Bucket;
 use bytes::Bytes;
 use config::Config;
 use dashboards::DashboardStore;
@@ -20,6 +20,7 @@ use std::path::Path;
 use std::sync::Arc;
 use store::{Phase, SharedResources};
 use tempfile::TempDir;
+use tenant_state::{Documents, StateKind};
 
 /// Encodes the blocks of files.
 pub const ENCODER: incident::BlockEncoder =
@@ -93,7 +94,11 @@ async fn open(file: &Path, port: Option<u16>) -> Result<IncidentViewer> {
         core: Core { registry, clock, ..Core::new(config, stores.by_signal(), pool, bucket.clock().clone()) },
         access: Access::default(),
         services: Services {
-            dashboards: Some(DashboardStore::new(bucket.with_prefix("web")?, "", Quotas::default())),
+            dashboards: Some(DashboardStore::new(
+                Documents::open(&bucket, StateKind::Dashboards),
+                "",
+                Quotas::default(),
+            )),
             incidents: Incidents { encoder: Some(ENCODER), opened: Some(manifest.clone()) },
             ..Services::default()
         },
@@ -116,7 +121,7 @@ async fn load(path: &Path, bucket: &Bucket) -> Result<Manifest> {
     let rows = |signal| blocks.iter().filter(|block| block.signal == signal).map(|block| block.rows).sum();
     (manifest.lines, manifest.samples, manifest.spans) =
         (rows(Signal::Line), rows(Signal::Sample), rows(Signal::Span));
-    let store = Documents::new(bucket.with_prefix("web")?);
+    let store = Documents::open(&bucket, StateKind::Dashboards);
     for document in documents {
         store.replace(&format!("{tenant}/{}", document.name), 0, &document.content).await?;
     }

@@ -17,6 +17,7 @@ mod error_cache;
 pub mod error_text;
 mod external_url;
 mod ha_tracker;
+mod holders;
 mod incident_viewer;
 mod kafka;
 mod kubernetes;

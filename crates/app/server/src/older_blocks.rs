@@ -7,7 +7,7 @@ use crate::document_copies as documents;
 use crate::stores::Stores;
 use anyhow::{Result, bail};
 use api::context::SignalStore;
-use bucket::{Bucket, Documents};
+use bucket::Bucket;
 use config::Config;
 pub use missing_rows::MissingRows;
 use missing_rows::{Ranges, publish};
@@ -17,6 +17,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 use store::BlockCopy;
+use tenant_state::{Documents, StateKind};
 use tokio::time::Instant;
 
 /// Part of the local storage that tells where its blocks went.
@@ -201,14 +202,14 @@ impl OlderBlocks {
 }
 
 async fn write_marker(local: &Bucket, marker: &Marker) -> Result<()> {
-    let documents = Documents::new(local.with_prefix(MARKER_FOLDER)?);
+    let documents = Documents::open(&local, StateKind::MoveMarker);
     let version = documents.read(MARKER).await?.map_or(0, |document| document.version);
     documents.replace(MARKER, version, &serde_json::to_vec(marker)?).await?;
     Ok(())
 }
 
 async fn read_marker(local: &Bucket) -> Result<Option<Marker>> {
-    let Some(document) = Documents::new(local.with_prefix(MARKER_FOLDER)?).read(MARKER).await? else {
+    let Some(document) = Documents::open(&local, StateKind::MoveMarker).read(MARKER).await? else {
         return Ok(None);
     };
     Ok(Some(serde_json::from_slice(&document.content)?))

@@ -20,6 +20,7 @@ use model::BoxFuture;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use store::SharedResources;
+use tenant_state::{Documents, StateKind};
 
 /// Everything that a server gets from the command line.
 pub struct ServerOptions {
@@ -72,7 +73,7 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let release = format!("{} (commit {:.12})", build.version, build.revision);
     let node = ClusterNode::open(&config, &bucket, &registry, release).await?;
     let limits = runtime_limits.by_tenant();
-    let pins = Arc::new(pins::PinStore::new(&bucket)?);
+    let pins = Arc::new(pins::PinStore::new(Documents::open(&bucket, StateKind::Pins)));
     let shared = SharedResources::new(
         config.clone(),
         bucket.clone(),

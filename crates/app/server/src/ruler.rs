@@ -10,7 +10,7 @@ use alertmanager::AlertmanagerService;
 use anyhow::{Context as _, Result};
 use api::context::{RuleServices, SignalStore};
 use base::{ByteBudget, Clock, Pool};
-use bucket::{Bucket, Documents};
+use bucket::Bucket;
 use config::Config;
 use model::{Labels, PerSignal, TenantLimits};
 use rules::engines::Engines;
@@ -27,6 +27,7 @@ use rules::{GroupKey, Origin, Ruler};
 use std::sync::Arc;
 use std::time::Duration;
 use store::Phase;
+use tenant_state::{Documents, StateKind};
 use tokio::sync::watch;
 
 /// Time between two checks whether rule files have changed.
@@ -95,7 +96,7 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
     let defaults = GroupDefaults { interval_ns: config.ruler.evaluation_interval.ns(), ambiguous };
     let ruler = Ruler::new(environment, defaults);
     let ruler = Arc::new(ruler.with_ownership(of_chosen_tenants(&config, parts.ownership.clone())));
-    let documents = Documents::urgent(parts.bucket.with_prefix("rules")?);
+    let documents = Documents::open(&parts.bucket, StateKind::RuleGroups);
     let allows_source_tenants = config.ruler.tenant_federation.enabled;
     let store = || Arc::new(rules::store::RuleStore::new(documents, ruler.clone(), allows_source_tenants));
     let services = RuleServices {

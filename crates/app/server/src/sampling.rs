@@ -3,10 +3,11 @@
 use crate::stores::Stores;
 use anyhow::Result;
 use api::context::SignalStore;
-use bucket::{Bucket, Documents};
+use bucket::Bucket;
 use model::{PerSignal, Signal, TenantLimits};
 use retention::sampling::{Sampler, SamplerParts};
 use store::Maintains;
+use tenant_state::{Documents, StateKind};
 
 /// Starts to sample the traces of tenants that have set `trace_sampling_after`.
 ///
@@ -25,7 +26,7 @@ pub fn start(
         stores: by_signal.as_ref().map(|store| store.select.clone()),
         operate: by_signal.traces.operate.clone(),
         pins,
-        documents: Documents::unwatched(bucket.with_prefix("sampling")?),
+        documents: Documents::open(&bucket, StateKind::SamplingProgress),
         limits: limits.clone(),
         clock: bucket.clock().clone(),
         tenants: Box::new(move || store.tenants_with_blocks()),

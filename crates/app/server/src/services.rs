@@ -18,7 +18,7 @@ use auth::audit::AuditLog;
 use auth::token::SharedTokens;
 use base::metrics::Registry;
 use base::{Clock, Pool};
-use bucket::{Bucket, Documents};
+use bucket::Bucket;
 use cluster::handoff::Handoff;
 use config::Config;
 use dashboards::DashboardStore;
@@ -30,12 +30,10 @@ use quota::Quotas;
 use rules::source::RuleFiles;
 use spanmetrics::SpanMetrics;
 use std::sync::Arc;
+use tenant_state::{Documents, Holders, StateKind};
 use tokio::sync::watch;
 use usage::UsageService;
 use wire::series::MetricType;
-
-/// Part of the bucket with the tokens and sessions that all nodes know.
-const ACCESS_FOLDER: &str = "access";
 
 /// Components that all services use.
 pub struct Foundation {
@@ -67,6 +65,8 @@ pub struct RunningServices {
     usage: Arc<UsageService>,
     reloaded: ReloadedParts,
     consumers: Consumers,
+    /// The delete requests only borrow them, because some of them hold the stores.
+    _holders: Arc<Holders>,
 }
 
 impl RunningServices {
@@ -148,7 +148,7 @@ pub async fn start(
         ingest_rule_store: Some(ingest_rule_store),
         tenant_rules: Some(tenant_rules),
         span_metrics: Some(span_metrics.clone()),
-        deletes: Some(deletes),
+        deletes: Some(deletes.clone()),
         detail: Some(detail),
         pins: Some(pins),
         lifecycle: Some(Reloader::start(source, &core, reloaded.clone(), access.audit.clone())),
@@ -157,7 +157,9 @@ pub async fn start(
     let context = Context::new(ContextParts { core, access, services, cluster, process: Arc::new(process) });
     let consumers = Consumers::start(&context, stores, node.sources())?;
     keep_documents(bucket);
-    let running = RunningServices { rules, span_metrics, metric_metadata, usage, reloaded, consumers };
+    let _holders = crate::holders::start(&context, &deletes)?;
+    let running =
+        RunningServices { rules, span_metrics, metric_metadata, usage, reloaded, consumers, _holders };
     Ok((context, running, handoff))
 }
 
@@ -172,12 +174,19 @@ struct SharedWithRuler {
 impl SharedWithRuler {
     fn start(foundation: &Foundation, core: &Core, pins: Arc<pins::PinStore>) -> Result<Self> {
         let Foundation { bucket, node, stores, .. } = foundation;
-        let detail =
-            DetailRequests::new(documents(bucket, "detail")?, core.clock.clone(), core.quotas.clone());
+        let detail = DetailRequests::new(
+            Documents::open(bucket, StateKind::DetailRequests),
+            core.clock.clone(),
+            core.quotas.clone(),
+        );
         Ok(Self {
             detail: Arc::new(detail),
             pins: crate::pinning::start(core, pins, node.maintenance()),
-            marks: MarkStore::new(bucket.with_prefix("marks")?, core.quotas.clone(), core.clock.clone()),
+            marks: MarkStore::new(
+                Documents::open(&bucket, StateKind::Marks),
+                core.quotas.clone(),
+                core.clock.clone(),
+            ),
             usage: crate::usage_records::start(core, stores, bucket, node.maintenance())?,
         })
     }
@@ -197,13 +206,8 @@ fn share_pseudonyms(config: &Config) -> Result<()> {
 fn keep_documents(bucket: &Bucket) {
     if bucket.local_copy().is_some() {
         let bucket = bucket.clone();
-        task::spawn_restarting("document_copy", move || bucket.keep_documents());
+        task::spawn_restarting("document_copy", move || tenant_state::keep_documents(&bucket));
     }
-}
-
-/// The documents below `folder` of the bucket.
-fn documents(bucket: &Bucket, folder: &str) -> Result<Documents> {
-    Ok(Documents::unwatched(bucket.with_prefix(folder)?))
 }
 
 /// Starts the Alertmanager, and the ruler that sends to it.
@@ -268,7 +272,7 @@ fn open_dashboards(
 ) -> Result<DashboardStore> {
     let settings = &foundation.config.trefoil;
     let store = DashboardStore::new(
-        foundation.bucket.with_prefix("web")?,
+        Documents::open(&foundation.bucket, StateKind::Dashboards),
         &settings.dashboards_directory,
         core.quotas.clone(),
     );
@@ -284,7 +288,7 @@ fn open_access(foundation: &Foundation, core: &Core) -> Result<Access> {
     // An operator who names the file gives it to each node, and takes tokens back by changing it.
     let shares_file = config.trefoil.token_file.is_empty();
     let disk = node.disk_in_cluster().filter(|_| shares_file);
-    let shared_tokens = SharedTokens::new(documents(bucket, ACCESS_FOLDER)?, disk);
+    let shared_tokens = SharedTokens::new(Documents::open(bucket, StateKind::Tokens), disk);
     let audit = match config.trefoil.audit_tenant.as_str() {
         "" => None,
         tenant => {
@@ -296,7 +300,7 @@ fn open_access(foundation: &Foundation, core: &Core) -> Result<Access> {
     let access = Access::open(config, Some(shared_tokens), audit, core.clock.clone(), core.quotas.clone())?;
     Ok(access.with_sign_in(
         config,
-        documents(bucket, ACCESS_FOLDER)?,
+        Documents::open(bucket, StateKind::Sessions),
         core.clock.clone(),
         core.registry.clone(),
     )?)
@@ -308,8 +312,10 @@ fn keep_metric_metadata(
     bucket: &Bucket,
     metrics: &store::Store,
 ) -> Result<Arc<StoredMetricMetadata>> {
-    let metadata =
-        Arc::new(StoredMetricMetadata::new(core.admission.clone(), documents(bucket, "metadata")?));
+    let metadata = Arc::new(StoredMetricMetadata::new(
+        core.admission.clone(),
+        Documents::open(bucket, StateKind::MetricMetadata),
+    ));
     let saved = metadata.clone();
     task::spawn_restarting("metric_metadata", move || saved.clone().run());
     let read = metadata.clone();

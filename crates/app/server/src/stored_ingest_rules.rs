@@ -7,6 +7,7 @@ use bucket::Bucket;
 use ingest_control::IngestRuleStore;
 use ingest_rules::{HashKey, TenantRules};
 use std::sync::Arc;
+use tenant_state::{Documents, StateKind};
 
 /// Follows the stored rules from now on. Returns their store, and all rules for pushes.
 ///
@@ -18,7 +19,11 @@ pub fn start(
     node: &ClusterNode,
 ) -> Result<(Arc<IngestRuleStore>, Arc<TenantRules>)> {
     let Core { config, registry, quotas, .. } = core;
-    let store = Arc::new(IngestRuleStore::new(bucket, quotas.clone(), core.clock.clone())?);
+    let store = Arc::new(IngestRuleStore::new(
+        Documents::open(&bucket, StateKind::IngestRules),
+        quotas.clone(),
+        core.clock.clone(),
+    ));
     node.share_ingest_rules(&store);
     let followed = store.clone();
     task::spawn_restarting("ingest_rule_store", move || followed.clone().run());

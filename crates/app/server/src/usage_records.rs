@@ -4,10 +4,11 @@ use crate::stores::Stores;
 use anyhow::{Result, ensure};
 use api::context::Core;
 use base::unit::SECOND_NS;
-use bucket::{Bucket, Documents};
+use bucket::Bucket;
 use model::Signal;
 use std::sync::Arc;
 use store::Maintains;
+use tenant_state::{Documents, StateKind};
 use usage::{UsageParts, UsageService};
 
 /// Starts to save reads, and the monthly volumes of the signals that this node maintains.
@@ -24,7 +25,7 @@ pub fn start(
     ensure!(interval.ns() >= SECOND_NS, "trefoil.usage_save_interval is {interval}; set it to at least 1s");
     let service = Arc::new(UsageService::new(UsageParts {
         stores: core.stores.as_ref().map(|store| store.select.clone()),
-        documents: Documents::unwatched(bucket.with_prefix("usage")?),
+        documents: Documents::open(&bucket, StateKind::UsageRecords),
         limits: core.limits.clone(),
         memory: core.query_memory.clone(),
         pool: core.pool.clone(),

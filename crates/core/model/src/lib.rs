@@ -8,7 +8,6 @@
 
 pub mod append;
 pub mod attribute;
-pub mod audit;
 pub mod batch;
 pub mod completeness;
 pub mod day_border;
@@ -23,6 +22,7 @@ pub mod limits;
 pub mod log_copy;
 pub mod matcher;
 pub mod memory_store;
+mod own_stream;
 pub mod path_pattern;
 pub mod per_signal;
 pub mod pinned;
@@ -62,6 +62,7 @@ pub use labels::{Labels, LabelsBuilder, LabelsRef};
 pub use limits::{Limits, TenantLimits};
 pub use log_copy::{Copies, LogCopy, LogName, Replicate};
 pub use matcher::{MatchOp, Matcher, RowSelector};
+pub use own_stream::OwnStream;
 pub use per_signal::PerSignal;
 pub use pinned::{PinnedRows, PinnedSelection, ReadPins};
 pub use projection::Projection;

@@ -39,6 +39,15 @@ const ALONE_MARK_AGE: Duration = Duration::from_secs(65);
 const ALONE_LISTING_AGE: Duration = Duration::from_secs(3600);
 /// The same for a node of a cluster, which reads the mark each time.
 const CLUSTER_LISTING_AGE: Duration = Duration::from_secs(300);
+/// Time for which a node that follows documents relies on a mark.
+const CLUSTER_MARK_AGE: Duration = Duration::from_secs(5);
+/// Times between two listings without a mark: in an object store, and in a directory or the local copy.
+const LISTING_PAUSE: Duration = Duration::from_secs(10);
+const FREE_LISTING_PAUSE: Duration = Duration::from_secs(2);
+
+/// The state of the bucket at which a follower has last listed it; see [`Bucket::may_have_changed`].
+#[derive(Debug, Default)]
+pub struct ChangeCursor(Option<(Option<ChangeMark>, Instant)>);
 
 /// Servers that use the bucket besides this one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -134,28 +143,28 @@ impl Bucket {
     }
 
     /// Leaves the announcement of a change to the next look. It concerns only the local copies of other servers.
-    pub(crate) fn announce_later(&self) {
+    pub fn announce_later(&self) {
         if self.local_directory().is_none() && self.local_copy().is_some() && !self.is_alone() {
             self.inner.changes.known.lock().made += 1;
         }
     }
 
     /// Notes that the other servers should compare their local copies with the bucket.
-    pub(crate) fn ask_others_later(&self) {
+    pub fn ask_others_later(&self) {
         if self.local_directory().is_none() && !self.is_alone() {
             self.inner.changes.known.lock().asks_others = true;
         }
     }
 
     /// Does what [`Bucket::ask_others_later`] has noted. It is tried once, because credentials that only read never allow it.
-    pub(crate) async fn ask_others(&self) {
+    async fn ask_others(&self) {
         let is_due = std::mem::take(&mut self.inner.changes.known.lock().asks_others);
         if is_due {
             let _ = timeout(TIMEOUT, self.root().delete(NAME)).await;
         }
     }
 
-    pub(crate) async fn announce_owed(&self) {
+    async fn announce_owed(&self) {
         let is_announced = matches!(timeout(TIMEOUT, self.finish_announcements()).await, Ok(Ok(())));
         let has_warned = std::mem::replace(&mut self.inner.changes.known.lock().has_warned, !is_announced);
         if !is_announced {
@@ -170,9 +179,36 @@ impl Bucket {
         }
     }
 
-    /// Ends the pause after a failure to read the mark, because an outage explains that failure.
-    pub(crate) fn retry_change_mark(&self) {
-        self.inner.changes.known.lock().failure = None;
+    /// Makes the announcements that were left for later. During an outage, it looks whether that has ended.
+    pub async fn announce_pending(&self) {
+        match self.unless_away(Box::pin(async { Ok(()) })).await {
+            Ok(()) => {
+                self.announce_owed().await;
+                self.ask_others().await;
+            }
+            // The outage explains a failure to read the mark, so no pause follows it.
+            Err(_) => self.inner.changes.known.lock().failure = None,
+        }
+    }
+
+    /// Whether a [watched listing](Bucket::list_watched) of this part may differ from one made when `cursor` last got `true`. It is meant
+    /// to be asked every second or more often, and needs few requests.
+    pub fn may_have_changed<'a>(&'a self, cursor: &'a mut ChangeCursor) -> BoxFuture<'a, bool> {
+        Box::pin(async move {
+            let is_free = self.local_directory().is_some() || self.outage().is_some();
+            let (mark, pause) = match self.other_servers() {
+                _ if is_free => (None, FREE_LISTING_PAUSE),
+                OtherServers::None => (self.change_mark(ALONE_MARK_AGE).await, ALONE_LISTING_AGE),
+                OtherServers::Announcing => (self.change_mark(CLUSTER_MARK_AGE).await, CLUSTER_LISTING_AGE),
+                OtherServers::Unknown => (None, LISTING_PAUSE),
+            };
+            let pause = if mark.is_none() { pause.min(LISTING_PAUSE) } else { pause };
+            let is_same = cursor.0.as_ref().is_some_and(|(known, at)| *known == mark && at.elapsed() < pause);
+            if !is_same {
+                cursor.0 = Some((mark, Instant::now()));
+            }
+            !is_same
+        })
     }
 
     /// Repeats an announcement that has failed, with the time and the retries of any request. A command calls this before it ends,
@@ -302,7 +338,9 @@ impl Bucket {
         }
     }
 
-    pub(crate) fn root(&self) -> Self {
+    /// The whole bucket, of which this may be a part.
+    #[must_use]
+    pub fn root(&self) -> Self {
         Self { inner: self.inner.clone(), prefix: self.inner.changes.root.as_str().into() }
     }
 }

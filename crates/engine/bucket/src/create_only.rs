@@ -25,11 +25,10 @@ const ADVICE: &str = "so blocks could be lost; use a store that supports conditi
 impl Bucket {
     /// Like [`Bucket::create`], for writers that may choose equal bytes, as two that delete the same record do. An equal object
     /// counts as the caller's own only if an earlier request of this call has failed, and may have created it.
-    pub(crate) fn create_unless_taken<'a>(
-        &'a self,
-        name: &'a str,
-        bytes: Bytes,
-    ) -> BoxFuture<'a, Result<bool>> {
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`]; the object may have been created or not.
+    pub fn create_unless_taken<'a>(&'a self, name: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<bool>> {
         Box::pin(async move {
             let attempts = AtomicU64::new(0);
             match self.put_new_counting(name, bytes.clone(), &attempts).await {

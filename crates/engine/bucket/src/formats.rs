@@ -150,7 +150,6 @@ impl Bucket {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Documents;
     use base::metrics::Registry;
 
     #[tokio::test]
@@ -159,12 +158,12 @@ mod tests {
         config.common.path_prefix = directory.path().display().to_string();
         config.common.storage.object_store.storage_prefix = "pins".to_owned();
         let bucket = Bucket::open(&config, &Registry::default()).unwrap();
-        let pins = Documents::new(bucket.with_prefix("pins").unwrap());
+        let pins = bucket.with_prefix("pins").unwrap();
         let block = || bytes::Bytes::from_static(b"TRFB\x02\0\0\0");
 
         bucket.set_format_version(1, "upgrade node-2");
         assert_eq!(
-            pins.replace("acme", 0, b"[]").await.unwrap_err().to_string(),
+            pins.create("acme/1", "[]".into()).await.unwrap_err().to_string(),
             "pins need format version 2, but the cluster has version 1; upgrade node-2"
         );
         assert!(bucket.put("acme/traces/1.block", block()).await.is_err());
@@ -173,7 +172,7 @@ mod tests {
         bucket.put("pins/day/1.block", "TRFB\x01".into()).await.unwrap();
 
         bucket.set_format_version(2, "");
-        assert!(pins.replace("acme", 0, b"[]").await.unwrap());
+        assert!(pins.create("acme/1", "[]".into()).await.unwrap());
         bucket.put("acme/traces/1.block", block()).await.unwrap();
     }
 }

@@ -18,10 +18,8 @@ mod access;
 mod availability;
 mod backend;
 mod changes;
-pub mod collection;
 mod create_only;
 mod disk_cache;
-pub mod documents;
 mod fault_injection;
 mod fetch;
 pub mod formats;
@@ -41,10 +39,8 @@ mod temporary_files;
 mod write_failures;
 
 pub use access::Access;
-pub use changes::{ChangeMark, OtherServers};
-pub use collection::Collection;
+pub use changes::{ChangeCursor, ChangeMark, OtherServers};
 pub use disk_cache::page;
-pub use documents::{Document, Documents};
 pub use fault_injection::Connection;
 pub use formats::StoredFormat;
 pub use lost_blocks::LostBlocks;
@@ -71,6 +67,7 @@ use object_store::{GetOptions, ObjectMeta, ObjectStoreExt as _, PutMode, collect
 use peer_caches::Sources;
 use repairs::RepairLog;
 use request::{ATTEMPT_TIMEOUT, Progress, RETRIES_MAX, Request, RequestExecutor};
+use std::any::Any;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -98,13 +95,13 @@ struct Inner {
     lost_blocks: parking_lot::Mutex<BTreeMap<String, LostBlocks>>,
     write_failures: write_failures::WriteFailures,
     peer_caches: OnceLock<Arc<dyn PeerCaches>>,
-    document_parts: documents::Parts,
+    attachment: OnceLock<Box<dyn Any + Send + Sync>>,
     clock: OnceLock<Clock>,
 }
 
 impl Inner {
     fn new(backend: Backend, requests: RequestExecutor) -> Self {
-        let (cache, changes, local_copy, repairs, write_failures, peer_caches, document_parts, clock) =
+        let (cache, changes, local_copy, repairs, write_failures, peer_caches, attachment, clock) =
             Default::default();
         Self {
             backend,
@@ -117,7 +114,7 @@ impl Inner {
             lost_blocks: parking_lot::Mutex::default(),
             write_failures,
             peer_caches,
-            document_parts,
+            attachment,
             clock,
         }
     }
@@ -171,6 +168,12 @@ impl Bucket {
         self.inner.clock.get().unwrap_or(&Clock::System)
     }
 
+    /// State that the crate for documents keeps for this connection, made at the first call. All handles of a connection must share
+    /// it, because it has their locks. Returns `None` if an earlier call has asked for another type.
+    pub fn attachment<T: Any + Send + Sync + Default>(&self) -> Option<&T> {
+        self.inner.attachment.get_or_init(|| Box::new(T::default())).downcast_ref()
+    }
+
     /// An empty bucket in memory, for tests.
     pub fn memory() -> Self {
         Self::faulty_memory(&FaultInjectionConfig::default(), RETRIES_MAX)
@@ -187,12 +190,18 @@ impl Bucket {
     /// The same objects as another process sees them, without cache and local copy, for tests.
     #[must_use]
     pub fn reconnect(&self) -> Self {
-        Self { inner: Arc::new(self.reconnected()), prefix: self.prefix.clone() }
+        self.reconnect_with(&FaultInjectionConfig::default())
     }
 
-    fn reconnected(&self) -> Inner {
+    /// The same with injected faults.
+    #[must_use]
+    pub fn reconnect_with(&self, faults: &FaultInjectionConfig) -> Self {
+        Self { inner: Arc::new(self.reconnected(faults)), prefix: self.prefix.clone() }
+    }
+
+    fn reconnected(&self, faults: &FaultInjectionConfig) -> Inner {
         let (backend, metrics) = (self.inner.backend.clone(), BucketMetrics::new(&Registry::default()));
-        let requests = RequestExecutor::new(&backend, RETRIES_MAX, &FaultInjectionConfig::default(), metrics);
+        let requests = RequestExecutor::new(&backend, RETRIES_MAX, faults, metrics);
         Inner::new(backend, requests)
     }
 
@@ -272,7 +281,11 @@ impl Bucket {
         })
     }
 
-    fn put_new<'a>(&'a self, name: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<()>> {
+    /// Creates an object with a single request and its retries.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Conflict`] if the name is taken, [`ErrorKind::Unavailable`].
+    pub fn put_new<'a>(&'a self, name: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move { self.put_new_counting(name, bytes, &AtomicU64::new(0)).await })
     }
 

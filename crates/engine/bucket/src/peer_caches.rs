@@ -45,7 +45,7 @@ impl Bucket {
     pub fn reconnect_with_cache(&self, directory: &std::path::Path) -> Result<Self> {
         let metrics = BucketMetrics::new(&Registry::default());
         let cache = Some(DiskCache::open(directory, 1 << 30, self.address(), metrics)?);
-        let inner = Inner { cache, ..self.reconnected() };
+        let inner = Inner { cache, ..self.reconnected(&config::storage::FaultInjectionConfig::default()) };
         Ok(Self { inner: Arc::new(inner), prefix: self.prefix.clone() })
     }
 

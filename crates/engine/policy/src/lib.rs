@@ -13,7 +13,7 @@ mod tenant_views;
 
 use base::{Error, Pool, Result};
 pub use hidden_fields::HiddenFields;
-use model::audit::{AUDIT_JOB, AUDIT_LABEL};
+use model::OwnStream;
 use model::{Batch, LabelsRef, MatchOp, Matcher, Select, Signal};
 use placeholders::PlaceholderSelect;
 pub use placeholders::is_placeholder;
@@ -153,14 +153,15 @@ impl Policy {
         }
         match (self.hidden.is_empty(), self.hides_audit_log) {
             (false, _) => &SERVER_JOBS,
-            (true, true) => &[AUDIT_JOB],
+            (true, true) => const { &[OwnStream::Audit.job()] },
             (true, false) => &[],
         }
     }
 
     /// Whether a stream with `labels` is permitted. Alerts and scrape targets have labels as [`Signal::Sample`] does.
     pub fn permits(&self, signal: Signal, labels: LabelsRef<'_>) -> bool {
-        let is_withheld = self.withheld_jobs(signal).iter().any(|job| labels.get(AUDIT_LABEL) == Some(*job));
+        let is_withheld =
+            self.withheld_jobs(signal).iter().any(|job| labels.get(OwnStream::LABEL) == Some(*job));
         self.selectors.permits(signal, labels) && !is_withheld
     }
 
@@ -171,7 +172,7 @@ impl Policy {
     pub fn conditions(&self, signal: Signal, matchers: &[Matcher]) -> Result<Vec<Vec<Matcher>>> {
         let jobs = self.withheld_jobs(signal);
         if !jobs.is_empty() {
-            let others = jobs.iter().map(|job| Matcher::new(AUDIT_LABEL, MatchOp::NotEqual, job));
+            let others = jobs.iter().map(|job| Matcher::new(OwnStream::LABEL, MatchOp::NotEqual, job));
             return Ok(Vec::from_iter(conjunction::and(matchers, &others.collect::<Result<Vec<_>>>()?)));
         }
         Ok(self.selectors.parts(signal)?.iter().filter_map(|part| conjunction::and(matchers, part)).collect())

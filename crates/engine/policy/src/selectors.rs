@@ -3,7 +3,7 @@
 use crate::conjunction::{self, Conjunction};
 use crate::spelling;
 use base::{Error, Result};
-use model::audit::AUDIT_JOB;
+use model::OwnStream;
 use model::labels::GoQuoted;
 use model::{LabelsRef, MatchOp, Matcher, PerSignal, Signal};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -21,7 +21,7 @@ const TEXT_BYTES_MAX: usize = 32 << 10;
 
 /// Jobs of the log streams in which the server writes about all teams. No selector permits them.
 pub const SERVER_JOBS: [&str; 5] = [
-    AUDIT_JOB,
+    OwnStream::Audit.job(),
     "trefoil/alerts",
     "trefoil/notifications",
     "trefoil/failed-notifications",

@@ -39,8 +39,6 @@ use crate::notification_log::NotificationLog;
 use crate::silence::Silences;
 use base::Clock;
 use base::metrics::Registry;
-use bucket::Documents;
-use bucket::documents::Freshness;
 use documents::DocumentState;
 use model::{Append, Labels, Select, Tenant};
 use parking_lot::Mutex;
@@ -51,6 +49,8 @@ use startup::Readiness;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tenant_state::Documents;
+use tenant_state::documents::Freshness;
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::task::JoinHandle;
 

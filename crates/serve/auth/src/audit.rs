@@ -5,7 +5,7 @@ use crate::Principal;
 use base::unit::MINUTE_NS;
 use base::{Clock, Result};
 use hashbrown::HashMap;
-use model::audit::{AUDIT_JOB, AUDIT_LABEL};
+use model::OwnStream;
 use model::time::rfc3339;
 use model::{Append, BatchBuilder, BoxFuture, Labels, LabelsRef, RowRef, Signal, Tenant, TimeRange};
 use parking_lot::Mutex;
@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Labels of the stream.
-const STREAM: [(&str, &str); 2] = [(AUDIT_LABEL, AUDIT_JOB), ("service_name", "trefoil")];
+const STREAM: [(&str, &str); 2] = [(OwnStream::LABEL, OwnStream::Audit.job()), ("service_name", "trefoil")];
 
 /// Longest text in a field of an entry; the rest is cut off.
 const TEXT_CHARS_MAX: usize = 2_000;

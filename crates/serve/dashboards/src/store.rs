@@ -1,4 +1,4 @@
-//! The dashboards, folders and saved views of tenants. They are JSON documents that change as a whole (`bucket::Documents`). Provisioned
+//! The dashboards, folders and saved views of tenants. They are JSON documents that change as a whole (`tenant_state::Documents`). Provisioned
 //! dashboards, from `trefoil.dashboards_directory` or from ConfigMaps, cannot be changed.
 
 mod access;
@@ -17,7 +17,7 @@ use crate::entry::{Entry, name_of};
 use crate::provisioned::{ProvidedDashboards, ProvisionedDashboards};
 use base::unit::{HOUR_NS, MINUTE_NS};
 use base::{ByteBudget, Error, ErrorKind, Result};
-use bucket::{Bucket, Document, Documents};
+use bucket::Bucket;
 use bytes::Bytes;
 use files::Files;
 use index::Index;
@@ -28,6 +28,7 @@ use quota::{ObjectKind, Quotas};
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tenant_state::{Document, Documents};
 
 /// Longest name.
 const NAME_CHARS_MAX: usize = 100;
@@ -145,10 +146,10 @@ struct TenantState {
 }
 
 impl DashboardStore {
-    /// A store in `bucket`. Every tenant also sees the dashboards in `directory`, unless that is empty.
-    pub fn new(bucket: Bucket, directory: &str, quotas: Quotas) -> Self {
+    /// A store in `documents`. Every tenant also sees the dashboards in `directory`, unless that is empty.
+    pub fn new(documents: Documents, directory: &str, quotas: Quotas) -> Self {
         let (provisioned, tenants) = Default::default();
-        let documents = Documents::bulky(bucket.clone());
+        let bucket = documents.bucket().clone();
         Self { bucket, documents, files: Arc::new(Files::new(directory)), provisioned, quotas, tenants }
     }
 

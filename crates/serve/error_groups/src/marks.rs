@@ -2,13 +2,13 @@
 
 use base::unit::MS_NS;
 use base::{Clock, Error, Result};
-use bucket::{Bucket, Documents};
 use model::{BoxFuture, Tenant};
 use parking_lot::Mutex;
 use quota::{Charge, ObjectKind, Quotas};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
+use tenant_state::Documents;
 
 const ID_BYTES_MAX: usize = 256;
 const COMMENT_BYTES_MAX: usize = 1000;
@@ -69,14 +69,8 @@ pub struct MarkStore {
 
 impl MarkStore {
     /// `bucket` is the part `marks` of the storage.
-    pub fn new(bucket: Bucket, quotas: Quotas, clock: Clock) -> Self {
-        Self {
-            documents: Documents::urgent(bucket),
-            quotas,
-            clock,
-            cache: Arc::default(),
-            suffix: String::new(),
-        }
+    pub fn new(documents: Documents, quotas: Quotas, clock: Clock) -> Self {
+        Self { documents, quotas, clock, cache: Arc::default(), suffix: String::new() }
     }
 
     /// The marks of the readers whose selectors have the id `team`; with `None`, of those who read all streams. Teams have marks of

@@ -4,6 +4,7 @@ use model::attribute::Value;
 use model::memory_store::MemoryStore;
 use model::span::{Event, Span};
 use model::{Append as _, BatchBuilder, Labels, RowRef};
+use tenant_state::{Documents, StateKind};
 
 pub const NOW_NS: i64 = 1_800_000_000 * SECOND_NS;
 pub const STACK: &str = "java.lang.IllegalStateException: no stock\n\tat com.shop.Stock.take(Stock.java:12)";
@@ -286,7 +287,13 @@ async fn a_failed_look_back_keeps_the_list_and_postpones_the_alert() {
 #[tokio::test]
 async fn marks_follow_a_bucket_that_goes_back_to_an_older_version() {
     let (bucket, tenant) = (bucket::Bucket::memory(), Tenant::single());
-    let open = || MarkStore::new(bucket.clone(), quota::Quotas::default(), Clock::manual(NOW_NS));
+    let open = || {
+        MarkStore::new(
+            Documents::open(&bucket, StateKind::Marks),
+            quota::Quotas::default(),
+            Clock::manual(NOW_NS),
+        )
+    };
     let store = open();
     for id in ["a", "b"] {
         store.set(&tenant, Subject::Finding, id, MarkState::Expected, "").await.unwrap();
@@ -383,7 +390,13 @@ async fn news_are_new_or_returned_errors() {
 #[tokio::test]
 async fn marks_are_shared_and_kept_apart() {
     let (bucket, tenant, id) = (bucket::Bucket::memory(), Tenant::single(), "0123456789abcdef");
-    let open = || MarkStore::new(bucket.clone(), quota::Quotas::default(), Clock::manual(NOW_NS));
+    let open = || {
+        MarkStore::new(
+            Documents::open(&bucket, StateKind::Marks),
+            quota::Quotas::default(),
+            Clock::manual(NOW_NS),
+        )
+    };
     let (one, other) = (open(), open());
     assert_eq!(other.list(&tenant, Subject::Error).await.unwrap(), Marks::new());
     one.set(&tenant, Subject::Error, id, MarkState::Resolved, "").await.unwrap();
@@ -401,11 +414,15 @@ async fn marks_are_shared_and_kept_apart() {
 #[tokio::test]
 async fn the_teams_with_marks_are_limited() {
     let (bucket, tenant) = (bucket::Bucket::memory(), Tenant::single());
-    let documents = bucket::Documents::urgent(bucket.clone());
+    let documents = Documents::open(&bucket, StateKind::Marks);
     for team in 1..crate::marks::DOCUMENTS_MAX {
         assert!(documents.replace(&format!("{tenant}/findings-{team}"), 0, b"{}").await.unwrap());
     }
-    let store = MarkStore::new(bucket, quota::Quotas::default(), Clock::manual(NOW_NS));
+    let store = MarkStore::new(
+        Documents::open(&bucket, StateKind::Marks),
+        quota::Quotas::default(),
+        Clock::manual(NOW_NS),
+    );
     for (team, is_accepted) in [(Some("last"), true), (Some("more"), false), (Some("1"), true), (None, true)]
     {
         let store = store.of_team(team.map(str::to_owned));

@@ -12,7 +12,6 @@ pub use triggers::{ALERT_ANNOTATION, canonical, for_alert, for_query};
 
 use base::unit::{DAY_NS, HOUR_NS, MS_NS};
 use base::{Clock, Error, ErrorKind, Result};
-use bucket::Documents;
 use model::Tenant;
 use parking_lot::Mutex;
 use progress::Progress;
@@ -21,6 +20,7 @@ use retention::deletes::compile_in_turn;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::sync::Arc;
+use tenant_state::Documents;
 use wire::agents::{DetailOrigin, DetailReport, DetailRequest};
 
 /// Longest time range of a request.

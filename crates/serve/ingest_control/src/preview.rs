@@ -50,7 +50,7 @@ const PREVIEW_KEY: &str = "the key of previews is no secret";
 
 /// Values of the label `job` in the logs that the server writes.
 const OWN_JOBS: [&str; 5] = [
-    model::audit::AUDIT_JOB,
+    model::OwnStream::Audit.job(),
     "trefoil/alerts",
     "trefoil/notifications",
     "trefoil/failed-notifications",

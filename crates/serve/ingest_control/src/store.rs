@@ -10,8 +10,7 @@ pub use edit::{Edit, TEXT_BYTES};
 pub use peers::Peers;
 
 use base::{Clock, Error, ErrorKind, Result};
-use bucket::documents::Freshness;
-use bucket::{Bucket, Documents, OtherServers};
+use bucket::{Bucket, OtherServers};
 use futures_util::stream::{self, StreamExt as _};
 use ingest_rules::{HashKey, IngestRule, RuleSet, StoredRules};
 use model::{BoxFuture, Tenant};
@@ -21,6 +20,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
+use tenant_state::Documents;
+use tenant_state::documents::Freshness;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -110,15 +111,11 @@ pub struct IngestRuleStore {
 }
 
 impl IngestRuleStore {
-    /// A store in the [`FOLDER`] of `bucket`.
-    ///
-    /// # Errors
-    /// Errors of [`Bucket::with_prefix`].
-    pub fn new(bucket: &Bucket, quotas: Quotas, clock: Clock) -> Result<Self> {
-        let bucket = bucket.with_prefix(FOLDER)?;
-        let (documents, listed) = (Documents::urgent(bucket.clone()), watch::Sender::new(None));
+    /// A store in `documents`.
+    pub fn new(documents: Documents, quotas: Quotas, clock: Clock) -> Self {
+        let (bucket, listed) = (documents.bucket().clone(), watch::Sender::new(None));
         let (lists, empty, freshness, peers) = Default::default();
-        Ok(Self { bucket, documents, quotas, clock, listed, lists, empty, freshness, peers })
+        Self { bucket, documents, quotas, clock, listed, lists, empty, freshness, peers }
     }
 
     /// Follows the changes of other processes. Never returns.

@@ -1,7 +1,7 @@
 //! The limits of a tenant, applied again to what rules have changed. Errors quote no values, which a later rule might have masked.
 
 use base::{Error, Result};
-use model::audit::{AUDIT_JOB, AUDIT_LABEL};
+use model::OwnStream;
 use model::time::rfc3339;
 use model::{Batch, DETECTED_LEVEL, LabelsRef, Limits, RowRef, Signal};
 use wire::otlp::translate::SERVICE_NAME;
@@ -80,8 +80,8 @@ fn log_labels(limits: &Limits, old: LabelsRef<'_>, new: LabelsRef<'_>) -> Result
     let is_removed = |name: &&String| old.get(name).is_some() && new.get(name).is_none();
     let problem = if new.is_empty() {
         "a stream has no labels".to_owned()
-    } else if new.get(AUDIT_LABEL) == Some(AUDIT_JOB) {
-        format!("the label {AUDIT_LABEL}={AUDIT_JOB:?} is reserved for the audit log")
+    } else if new.get(OwnStream::LABEL) == Some(OwnStream::Audit.job()) {
+        format!("the label job=\"trefoil/audit\" is reserved for the audit log")
     } else if let Some(name) = new.iter().map(|(name, _)| name).find(is_invalid) {
         format!("\"{name:.100}\" is no valid label name")
     } else if let Some(name) = limits.enforced_labels.iter().find(is_removed) {

@@ -4,10 +4,10 @@ use crate::pin::Pin;
 use crate::selections::compile;
 use base::unit::MS_NS;
 use base::{Error, Result};
-use bucket::{Bucket, Documents};
 use model::{BoxFuture, PerSignal, PinnedRows, ReadPins, Signal, Tenant};
 use parking_lot::Mutex;
 use std::sync::Arc;
+use tenant_state::Documents;
 
 /// Part of the bucket with the pins.
 pub const FOLDER: &str = "pins";
@@ -33,12 +33,9 @@ struct CompiledPins {
 type Change<'a> = &'a (dyn Fn(&mut Vec<Pin>) -> Result<()> + Sync);
 
 impl PinStore {
-    /// Opens the pins in `bucket`.
-    ///
-    /// # Errors
-    /// Errors of [`Bucket::with_prefix`].
-    pub fn new(bucket: &Bucket) -> Result<Self> {
-        Ok(Self { documents: Documents::new(bucket.with_prefix(FOLDER)?), compiled: Mutex::default() })
+    /// Opens the pins in `documents`.
+    pub fn new(documents: Documents) -> Self {
+        Self { documents, compiled: Mutex::default() }
     }
 
     pub(crate) async fn tenants(&self) -> Result<Vec<Tenant>> {

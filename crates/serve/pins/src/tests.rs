@@ -4,7 +4,7 @@ use crate::{FOLDER, Pin, PinService, PinStore};
 use base::metrics::Registry;
 use base::unit::{ByteSize, DAY_NS, MINUTE_NS, MS_NS};
 use base::{ByteBudget, Clock, ErrorKind, Result};
-use bucket::{Bucket, Documents};
+use bucket::Bucket;
 use model::memory_store::MemoryStore;
 use model::{
     Append as _, BatchBuilder, Labels, LabelsRef, Limits, PerSignal, ReadPins as _, RowRef, Select, Signal,
@@ -17,6 +17,7 @@ use rules::expand::AlertTexts;
 use rules::expression::Ambiguous;
 use serde_json::{Value, json};
 use std::sync::Arc;
+use tenant_state::{Documents, StateKind};
 
 const NOW_MS: i64 = 1_760_002_000_000;
 const WINDOW_MS: i64 = 15 * 60_000;
@@ -34,7 +35,7 @@ impl Setup {
         let limits = Limits { max_pinned_size_bytes: ByteSize(max_bytes), ..Limits::default() };
         let clock = Clock::manual(NOW_MS * MS_NS);
         let service = PinService {
-            store: Arc::new(PinStore::new(&bucket).unwrap()),
+            store: Arc::new(PinStore::new(Documents::open(&bucket, StateKind::Pins))),
             stores: PerSignal::new(|_| Arc::new(data.clone()) as Arc<dyn Select>),
             query_memory: ByteBudget::unbounded("query"),
             quotas: Quotas::new(limits.fixed(), u64::MAX, clock.clone(), registry.clone()),
@@ -142,7 +143,7 @@ async fn the_size_does_not_confirm_a_guess_of_a_hidden_value() {
 async fn stored_pins_hold_until_they_expire_even_if_new_ones_are_disabled() {
     let (setup, tenant, golden) = (Setup::new(0), Tenant::single(), include_str!("golden/pins.json"));
     assert!(setup.add(shop()).await.unwrap_err().message().contains("max_pinned_size_bytes"));
-    let documents = Documents::new(setup.bucket.with_prefix(FOLDER).unwrap());
+    let documents = Documents::open(&setup.bucket, StateKind::Pins);
     assert!(documents.replace(tenant.as_str(), 0, golden.as_bytes()).await.unwrap());
     let pins = setup.list().await;
     assert_eq!(serde_json::to_string(&pins).unwrap(), golden);

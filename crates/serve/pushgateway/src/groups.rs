@@ -2,13 +2,13 @@
 
 use crate::group::{AdmittedPush, Family, Group};
 use base::{Error, Result};
-use bucket::collection::{Record, UpdateContent};
 use bytes::Bytes;
 use ingest_rules::ActiveRules;
 use model::{Labels, Tenant};
 use quota::{Charge, Limit, ObjectKind, Quotas};
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
+use tenant_state::collection::{Record, UpdateContent};
 use wire::series::MetricType;
 
 /// Size of all records of a tenant. A document may be a third larger, which leaves room for labels that new rules add.

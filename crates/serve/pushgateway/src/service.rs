@@ -8,13 +8,14 @@ use crate::key::GroupingKey;
 use crate::sampling::Sampling;
 use crate::worker::Worker;
 use base::{Error, Result};
-use bucket::{ChangeMark, Documents};
+use bucket::ChangeMark;
 use model::{BoxFuture, Tenant};
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 use stopped_sources::Report;
+use tenant_state::{Documents, StateKind};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
@@ -65,7 +66,7 @@ impl Pushgateway {
     /// The errors of [`Bucket::with_prefix`].
     pub fn new(environment: Environment) -> Result<Arc<Self>> {
         Ok(Arc::new(Self {
-            documents: Documents::unwatched(environment.bucket.with_prefix(crate::FOLDER)?),
+            documents: Documents::open(&environment.bucket, StateKind::PushGroups),
             environment: Arc::new(environment),
             versions: Mutex::default(),
             workers: Mutex::default(),

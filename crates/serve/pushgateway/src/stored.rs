@@ -6,11 +6,12 @@ use crate::groups::{Change, Groups, parse_document};
 use crate::local_copy;
 use base::unit::{MINUTE_NS, MS_NS};
 use base::{Error, Result};
-use bucket::collection::{Frame, Update, UpdateContent};
-use bucket::{Collection, Documents, OtherServers};
+use bucket::OtherServers;
 use model::Tenant;
 use parking_lot::Mutex;
 use std::sync::Arc;
+use tenant_state::collection::{Frame, Update, UpdateContent};
+use tenant_state::{Collection, Documents};
 
 /// Attempts to write. Two nodes write only while they disagree about the owner of the tenant.
 const ATTEMPTS: usize = 8;

@@ -2,7 +2,7 @@ use super::*;
 use base::metrics::{Metric, Registry};
 use base::unit::{MS_NS, Period, SECOND_NS};
 use base::{Clock, Error, ErrorKind, Pool, Result};
-use bucket::{Bucket, Connection, Documents};
+use bucket::{Bucket, Connection};
 use ingest_rules::{HashKey, TenantRules};
 use model::sample::is_stale;
 use model::{Ack, Append, Batch, BoxFuture, Limits, Tenant, TenantLimits, decode_float};
@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
+use tenant_state::{Documents, StateKind};
 
 static RECEIVED: Metric = Metric::counter("received_total", "Samples.", &[]);
 
@@ -103,7 +104,7 @@ impl World {
     }
 
     fn documents(&self) -> Documents {
-        Documents::unwatched(self.bucket.with_prefix(FOLDER).unwrap())
+        Documents::open(&self.bucket, StateKind::PushGroups)
     }
 
     async fn document(&self) -> (u64, String) {

@@ -9,10 +9,10 @@ use crate::stored::{Commit, StoredGroups};
 use base::metrics::Metric;
 use base::unit::{MINUTE_NS, MS_NS, SECOND_NS};
 use base::{Error, ErrorKind, Result};
-use bucket::Documents;
 use model::{Signal, Tenant};
 use std::sync::Arc;
 use stopped_sources::LabelValues;
+use tenant_state::Documents;
 
 const INTERVAL_NS_MIN: i64 = 100 * MS_NS;
 

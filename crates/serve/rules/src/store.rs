@@ -13,8 +13,6 @@ use crate::owner::{Caller, Owner};
 use crate::ruler::Ruler;
 use admission::Admission;
 use base::{Error, ErrorKind, Result};
-use bucket::Documents;
-use bucket::collection::{Collection, Record, UpdateContent};
 use document::{Change, Loader};
 use index::GroupIndex;
 use model::{BoxFuture, Tenant};
@@ -23,6 +21,8 @@ use policy::Policy;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use tenant_state::Documents;
+use tenant_state::collection::{Collection, Record, UpdateContent};
 
 /// Attempts to change the rules of a tenant while others change them, too.
 const CHANGE_ATTEMPTS: usize = 10;

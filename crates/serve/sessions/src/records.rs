@@ -4,11 +4,11 @@ use crate::secrets::sha256;
 use auth::Person;
 use auth::token::Permissions;
 use base::{Error, Result};
-use bucket::collection::{Frame, Record};
 use model::Tenant;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use tenant_state::collection::{Frame, Record};
 
 /// Version of the content. A program rejects later versions and unknown fields, which may restrict a credential.
 const VERSION: u32 = 1;

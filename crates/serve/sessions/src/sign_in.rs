@@ -20,7 +20,6 @@ use auth::token::{Permission, Rejection};
 use auth::{Person, Principal, Roles, SignInMethod};
 use base::metrics::{Metric, Registry};
 use base::{Clock, Error, Result};
-use bucket::Documents;
 use config::Config;
 use config::sign_in::SignInConfig;
 use identity::{Failure, Profile};
@@ -30,6 +29,7 @@ use policy::Policy;
 use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
 use std::sync::Arc;
+use tenant_state::Documents;
 
 /// Begin the secrets of sessions and of personal tokens. A service token has only digits after `trefoil_`.
 const SESSION_PREFIX: &str = "trefoil_session_";

@@ -4,12 +4,12 @@ use crate::records::{Edits, Entries, FRAME};
 use crate::secrets::random_bytes;
 use base::unit::SECOND_NS;
 use base::{Clock, Error, ErrorKind, Result};
-use bucket::collection::UpdateContent;
-use bucket::{Collection, Documents};
 use model::BoxFuture;
 use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 use std::sync::Arc;
 use std::time::Duration;
+use tenant_state::collection::UpdateContent;
+use tenant_state::{Collection, Documents};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 /// Name of the document.

@@ -12,11 +12,12 @@ use auth::{Role, Roles};
 use base::Clock;
 use base::metrics::Registry;
 use base::unit::SECOND_NS;
-use bucket::{Bucket, Documents};
+use bucket::Bucket;
 use config::Config;
 use model::Tenant;
 use serde_json::{Value, json};
 use std::sync::Arc;
+use tenant_state::{Documents, StateKind};
 
 /// Hash of `secret` with the lowest cost.
 const HASH: &str = "$2b$04$vfuiL1I1BggJMJwxGaiy2.0Ugc8VdV0drDSw.KyAvPGUqE8i8DoBW";
@@ -60,7 +61,13 @@ impl Cluster {
         let roles = Arc::new(Roles::new(&config).unwrap());
         SignIn::open(
             &config,
-            SignInParts { documents: Documents::unwatched(bucket), roles, audit: None, clock, registry },
+            SignInParts {
+                documents: Documents::open(&bucket, StateKind::Sessions),
+                roles,
+                audit: None,
+                clock,
+                registry,
+            },
         )
         .unwrap()
     }
@@ -71,7 +78,8 @@ impl Cluster {
 
     /// Version and content of the document.
     async fn stored(&self) -> (u64, String) {
-        let document = Documents::unwatched(self.bucket.clone()).read("sessions").await.unwrap().unwrap();
+        let document =
+            Documents::open(&self.bucket, StateKind::Sessions).read("sessions").await.unwrap().unwrap();
         (document.version, String::from_utf8(document.content.to_vec()).unwrap())
     }
 }

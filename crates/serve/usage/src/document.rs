@@ -1,9 +1,9 @@
 //! Reads and writes the documents of this crate as JSON (`docs/format/document.md`).
 
 use base::{Error, Pool, Result};
-use bucket::Documents;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tenant_state::Documents;
 
 /// Documents that may be too large to parse on a thread that serves connections.
 #[derive(Clone)]

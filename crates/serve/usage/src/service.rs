@@ -8,13 +8,13 @@ use crate::source::Source;
 use base::budget::Refusal;
 use base::unit::MS_NS;
 use base::{ByteBudget, Clock, Error, ErrorKind, Pool, Result};
-use bucket::Documents;
 use futures_util::StreamExt as _;
 use model::{BoxFuture, PerSignal, Select, Signal, StreamQuery, Tenant, TenantLimits, TimeRange};
 use policy::Policy;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
+use tenant_state::Documents;
 
 /// Document with the Unix millisecond since which reads are recorded, or `null`. No tenant can have this name.
 const SINCE_DOCUMENT: &str = "@recording";

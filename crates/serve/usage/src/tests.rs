@@ -3,7 +3,7 @@ use crate::ledger::{Month, MonthTotals};
 use crate::report::{Report, ReportRequest, report};
 use base::unit::{DAY_NS, HOUR_NS, MS_NS, Period, SECOND_NS};
 use base::{ByteBudget, Clock, Pool};
-use bucket::{Bucket, Documents};
+use bucket::Bucket;
 use model::limits::StreamRetention;
 use model::memory_store::MemoryStore;
 use model::{
@@ -12,6 +12,7 @@ use model::{
 };
 use policy::{HiddenFields, Policy};
 use std::sync::Arc;
+use tenant_state::{Documents, StateKind};
 
 /// 2025-03-01T00:00:00Z.
 const MARCH_NS: i64 = 1_740_787_200 * SECOND_NS;
@@ -41,7 +42,7 @@ impl Fixture {
     fn node(&self, records_reads: bool) -> UsageService {
         UsageService::new(UsageParts {
             stores: PerSignal::new(|_| -> Arc<dyn Select> { self.store.clone() }),
-            documents: Documents::unwatched(self.bucket.clone()),
+            documents: Documents::open(&self.bucket, StateKind::UsageRecords),
             limits: self.limits.clone().fixed(),
             memory: ByteBudget::unbounded("test"),
             pool: Pool::inline(),

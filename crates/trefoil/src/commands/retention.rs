@@ -8,6 +8,7 @@ use base::metrics::Registry;
 use bucket::Bucket;
 use model::Signal;
 use server::RuntimeLimits;
+use tenant_state::{Documents, StateKind};
 
 /// Runs `trefoil retention`.
 pub async fn run(options: RetentionOptions) -> Result<()> {
@@ -18,7 +19,7 @@ pub async fn run(options: RetentionOptions) -> Result<()> {
     let bucket = Bucket::open(&config, &Registry::default())?;
     let limits = RuntimeLimits::open(&config)?.by_tenant();
     let (parse_selector, now_ns) = (query::parse_row_selector, Clock::System.now_ns());
-    let pins = pins::PinStore::new(&bucket)?;
+    let pins = pins::PinStore::new(Documents::open(&bucket, StateKind::Pins));
     let mut rows = Vec::new();
     for signal in Signal::ALL {
         for expired in

@@ -53,6 +53,6 @@ struct RepairService(Bucket);
 
 impl Service for RepairService {
     fn answer(&self, _body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
-        Box::pin(async move { self.0.repair_urgent_documents().await.map(|()| Bytes::new()) })
+        Box::pin(async move { tenant_state::repair_urgent_documents(&self.0).await.map(|()| Bytes::new()) })
     }
 }

@@ -3,7 +3,7 @@
 
 use api::context::SignalStore;
 use base::{Error, Result};
-use bucket::{Bucket, Documents};
+use bucket::Bucket;
 use model::{
     BoxFuture, Completeness, Deletions, Estimate, Operate, PerSignal, RunStream, Select, Selection, Signal,
     StreamQuery, StreamStats, TimeRange,
@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tenant_state::{Documents, StateKind};
 use tokio::time::Instant;
 
 /// Part of the bucket with one document for each node that had a local storage.
@@ -58,7 +59,7 @@ impl Ranges {
 /// # Errors
 /// Errors of the bucket.
 pub async fn publish(bucket: &Bucket, node: &str, ranges: &Ranges) -> Result<()> {
-    let (documents, name) = (Documents::new(bucket.with_prefix(FOLDER)?), document_name(node));
+    let (documents, name) = (Documents::open(&bucket, StateKind::OlderBlocks), document_name(node));
     let content = serde_json::to_vec(ranges)
         .map_err(|error| Error::bug("cannot write the time ranges of missing data").with_source(error))?;
     loop {
@@ -92,7 +93,7 @@ impl MissingRows {
     /// # Errors
     /// Errors of [`Bucket::with_prefix`].
     pub fn new(bucket: &Bucket, node: &str, stores: Vec<Arc<dyn Operate>>) -> Result<Self> {
-        let documents = Documents::new(bucket.with_prefix(FOLDER)?);
+        let documents = Documents::open(&bucket, StateKind::OlderBlocks);
         let (bucket, own_name) = (bucket.clone(), document_name(node));
         Ok(Self { bucket, documents, own_name, stores, nodes: RwLock::default() })
     }

@@ -3,6 +3,7 @@ use base::Clock;
 use model::{Labels, LabelsRef, PartialResponse, RowColumns, RowRef, Stream, Tenant, TimeRange};
 use store::block;
 use store::catalogue::{Catalogue, Change};
+use tenant_state::{Documents, StateKind};
 
 const DAY_NS: i64 = base::unit::DAY_NS;
 
@@ -35,7 +36,7 @@ fn warnings(missing: &MissingRows, signal: Signal, days: std::ops::Range<i64>) -
 }
 
 async fn write_rules(bucket: &Bucket, content: &str) {
-    let rules = Documents::new(bucket.with_prefix("rules").unwrap());
+    let rules = Documents::open(&bucket, StateKind::RuleGroups);
     assert!(rules.replace("fake/loki", 0, content.as_bytes()).await.unwrap());
 }
 
@@ -61,8 +62,7 @@ async fn a_disk_moves_into_an_object_store_once() {
         "the newest day comes first"
     );
     assert_eq!(times(&bucket, Signal::Sample).await, [DAY_NS]);
-    let rules =
-        Documents::new(bucket.with_prefix("rules").unwrap()).read("fake/loki").await.unwrap().unwrap();
+    let rules = Documents::open(&bucket, StateKind::RuleGroups).read("fake/loki").await.unwrap().unwrap();
     assert_eq!(rules.content, "old");
 
     add(&local, Signal::Line, 6 * DAY_NS).await;

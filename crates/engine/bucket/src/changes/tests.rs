@@ -1,5 +1,5 @@
 use super::*;
-use crate::{Documents, backend};
+use crate::backend;
 use base::metrics::Registry;
 use base::unit::{Period, SECOND_NS};
 use config::Config;
@@ -10,7 +10,7 @@ use std::sync::Arc;
 /// A process over a bucket that others have, too.
 struct Process {
     bucket: Bucket,
-    rules: Documents,
+    rules: Bucket,
 }
 
 fn process(backend: &backend::Backend, others: OtherServers) -> Process {
@@ -24,18 +24,22 @@ fn faulty_process(backend: &backend::Backend, others: OtherServers, faults: Faul
     "blue".clone_into(&mut config.common.storage.object_store.storage_prefix);
     let bucket = Bucket::open_backend(backend.clone(), &config, &Registry::default()).unwrap();
     bucket.set_other_servers(move || others);
-    Process { rules: Documents::new(bucket.with_prefix("rules").unwrap()), bucket }
+    Process { rules: bucket.with_prefix("rules").unwrap(), bucket }
 }
 
 impl Process {
     async fn version(&self) -> u64 {
-        self.rules.watched_versions("").await.unwrap().get("a").copied().unwrap_or(0)
+        self.rules.list_watched("").await.unwrap().len() as u64
     }
 
     /// Changes the document as a program that does not know the mark.
     async fn replace_silently(&self, version: u64) {
-        let rules = Documents::unwatched(self.bucket.with_prefix("rules").unwrap());
-        assert!(rules.replace("a", version, b"").await.unwrap());
+        assert!(self.rules.create(&format!("a/{}", version + 1), Bytes::new()).await.unwrap());
+    }
+
+    async fn replace(&self, version: u64) {
+        self.replace_silently(version).await;
+        self.bucket.announce_change().await;
     }
 }
 
@@ -45,7 +49,7 @@ async fn a_node_sees_announced_changes_at_once_and_others_within_minutes() {
     let [reader, writer] = [(); 2].map(|()| process(&backend, OtherServers::Announcing));
     for version in 0..3 {
         assert_eq!([reader.version().await, writer.version().await], [version; 2]);
-        assert!(writer.rules.replace("a", version, b"").await.unwrap());
+        writer.replace(version).await;
     }
     // The writer creates the next mark.
     assert_eq!([writer.version().await, reader.version().await], [3; 2]);
@@ -61,9 +65,9 @@ async fn the_only_server_sees_its_own_changes_at_once_and_those_of_commands_afte
     let backend = backend::memory();
     let (server, command) = (process(&backend, OtherServers::None), process(&backend, OtherServers::Unknown));
     assert_eq!(server.version().await, 0);
-    assert!(server.rules.replace("a", 0, b"").await.unwrap());
+    server.replace(0).await;
     assert_eq!(server.version().await, 1);
-    assert!(command.rules.replace("a", 1, b"").await.unwrap());
+    command.replace(1).await;
     assert_eq!(server.version().await, 1, "the mark is not read");
     tokio::time::advance(ALONE_MARK_AGE).await;
     assert_eq!(server.version().await, 2);
@@ -97,7 +101,7 @@ async fn an_announcement_that_failed_follows_with_the_next_look_or_at_the_end_of
             };
             let writer = faulty_process(&backend, OtherServers::Announcing, slow);
             assert_eq!(reader.version().await, 0);
-            assert!(writer.rules.replace("a", 0, b"").await.unwrap());
+            writer.replace(0).await;
             if reader.version().await == 1 {
                 continue;
             }
@@ -133,7 +137,7 @@ async fn a_mark_that_cannot_be_deleted_is_overwritten() {
     let reader = process(&backend, OtherServers::Announcing);
     for version in 0..2 {
         assert_eq!(reader.version().await, version);
-        assert!(writer.rules.replace("a", version, b"").await.unwrap());
+        writer.replace(version).await;
     }
     assert_eq!(reader.version().await, 2);
 }
@@ -143,7 +147,7 @@ async fn a_store_with_a_rate_limit_gets_no_new_mark_during_a_series_of_changes()
     let server = process(&backend::memory(), OtherServers::Announcing);
     server.bucket.inner.requests.has_rate_limit.store(true, Ordering::Relaxed);
     for version in 0..5 {
-        assert!(server.rules.replace("a", version, b"").await.unwrap());
+        server.replace(version).await;
         assert_eq!(server.version().await, version + 1);
         assert_eq!(server.bucket.size(NAME).await.unwrap_err().kind(), ErrorKind::Missing);
     }

@@ -71,18 +71,6 @@ async fn objects_are_deleted_one_at_a_time() {
 }
 
 #[tokio::test]
-async fn a_document_is_stored_even_if_its_old_version_cannot_be_deleted() {
-    let (server, bucket) = start().await;
-    let documents = Documents::new(bucket);
-    server.refuse("DELETE", 403, "AccessDenied", 9);
-    for version in 0..3 {
-        assert!(documents.replace("rules", version, version.to_string().as_bytes()).await.unwrap());
-    }
-    let newest = documents.read("rules").await.unwrap().unwrap();
-    assert_eq!((newest.version, &*newest.content), (3, b"2".as_slice()));
-}
-
-#[tokio::test]
 async fn checksums_are_sent_once_the_bucket_demands_them() {
     let (server, bucket) = start().await;
     let requests_for = async |name: &str| {

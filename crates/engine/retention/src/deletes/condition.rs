@@ -1,10 +1,12 @@
 //! Rows that a query chooses: lines by LogQL, samples by a selector of PromQL, spans by a filter of TraceQL.
 
+mod values;
+
 use base::{Error, Result};
 use logql::reserved_labels::ERROR_LABEL;
 use logql::run::pipeline::{Pipeline, PipelineOutput, Scratch};
 use logql_syntax::ast::Expr;
-use model::audit::{AUDIT_JOB, AUDIT_LABEL};
+use model::OwnStream;
 use model::deletion::CLOCK_DIFFERENCE_MAX_NS;
 use model::{Deletion, LabelsRef, MatchOp, Matcher, RowColumns, RowRef, Signal, Tenant, TimeRange};
 use traceql::SpanFilter;
@@ -60,7 +62,9 @@ impl RowDeletion {
     pub fn names_audit_log(&self) -> bool {
         let has = |op| {
             let is_it = |matcher: &Matcher| {
-                matcher.name == AUDIT_LABEL && matcher.op == op && matcher.value == AUDIT_JOB
+                matcher.name == OwnStream::LABEL
+                    && matcher.op == op
+                    && matcher.value == OwnStream::Audit.job()
             };
             self.matchers.iter().any(is_it)
         };
@@ -115,7 +119,7 @@ fn lines(query: &str) -> Result<(Vec<Matcher>, Condition)> {
         stages => Condition::Lines(Pipeline::compile(stages, PipelineOutput::Lines)?),
     };
     let mut matchers = log.matchers;
-    matchers.push(Matcher::new(AUDIT_LABEL, MatchOp::NotEqual, AUDIT_JOB)?);
+    matchers.push(Matcher::new(OwnStream::LABEL, MatchOp::NotEqual, OwnStream::Audit.job())?);
     Ok((matchers, condition))
 }
 

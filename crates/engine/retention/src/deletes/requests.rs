@@ -1,11 +1,11 @@
 //! Requests to delete rows, kept in the bucket.
 
+mod derived;
+
 use crate::deletes::condition::RowDeletion;
 use crate::deletes::memory::{self, compile_in_turn, query_memory_bytes};
 use base::unit::{DAY_NS, MINUTE_NS};
 use base::{Clock, Error, ErrorKind, Result};
-use bucket::documents::Freshness;
-use bucket::{Bucket, Document, Documents};
 use model::{BoxFuture, Deletion, Deletions, Matcher, Operate, PerSignal, Signal, Tenant, TimeRange};
 use parking_lot::{Mutex, RwLock};
 use quota::{Charge, Limit, ObjectKind, Quotas};
@@ -14,13 +14,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
-
-/// Parts of a bucket with documents of each tenant: its requests, and the times until which the rows of restored ones were received, by
-/// their identities. Programs of earlier releases reject requests with keys that they do not know.
-pub const PARTS: [&str; 2] = ["deletes", "deletes-received"];
-
-/// Attempts to change the requests of a tenant while others change them, too.
-const CHANGE_ATTEMPTS: usize = 10;
+use tenant_state::{Document, Documents, Edit, StateKind, Turn};
 
 /// Most requests of a tenant with the finished ones, and the size of all their queries: they are one document. [`ObjectKind`] has the
 /// limit for those that are not finished, because each query applies all of them.
@@ -103,10 +97,16 @@ fn is_default(signal: &Signal) -> bool {
 #[derive(Clone)]
 struct ParsedRequest {
     request: DeleteRequest,
-    deletion: Arc<dyn Deletion>,
+    deletion: Arc<RowDeletion>,
     whole_streams: Option<Arc<dyn Deletion>>,
     /// Memory of both. Clones share it.
     _charge: Arc<Charge>,
+}
+
+impl ParsedRequest {
+    fn rows(&self) -> Arc<dyn Deletion> {
+        self.deletion.clone()
+    }
 }
 
 /// Whether a request is rejected if there is no memory for it.
@@ -126,13 +126,13 @@ struct TenantRequests {
 /// Requests of all tenants.
 pub struct DeleteRequests {
     documents: Documents,
-    /// See [`PARTS`].
+    /// The times until which the rows of restored requests were received. They are apart, because earlier releases reject requests
+    /// with keys that they do not know.
     received: Documents,
     clock: Clock,
     quotas: Quotas,
     /// `None` until they were read.
     loaded: RwLock<Option<BTreeMap<Tenant, TenantRequests>>>,
-    freshness: Freshness,
     /// Stores with the rows. `None` if only the requests are read or changed.
     stores: Option<PerSignal<Arc<dyn Operate>>>,
     /// Times until which rows are not stored apart from later ones yet. They are not kept over a restart: the rows that the store
@@ -140,28 +140,15 @@ pub struct DeleteRequests {
     waiting: Mutex<BTreeSet<(Tenant, Signal, i64)>>,
     /// Requests by tenant and identity whose streams this node does not count as active any more.
     ended: Mutex<BTreeSet<(Tenant, String)>>,
+    derived: derived::DerivedState,
 }
 
 impl DeleteRequests {
-    /// Keeps requests in `bucket`.
-    ///
-    /// # Errors
-    /// Errors of [`Bucket::with_prefix`].
-    pub fn new(bucket: &Bucket, clock: Clock) -> Result<Self> {
-        let [documents, received] = PARTS.map(|part| bucket.with_prefix(part).map(Documents::new));
-        let (documents, received) = (documents?, received?);
-        let (quotas, waiting, ended) = Default::default();
-        Ok(Self {
-            documents,
-            received,
-            clock,
-            quotas,
-            loaded: RwLock::new(None),
-            freshness: Freshness::default(),
-            stores: None,
-            waiting,
-            ended,
-        })
+    /// Keeps requests in `documents`.
+    pub fn new(documents: Documents, clock: Clock) -> Self {
+        let received = documents.of_kind(StateKind::RestoredDeleteTimes);
+        let (quotas, loaded, waiting, ended, derived) = Default::default();
+        Self { documents, received, clock, quotas, loaded, stores: None, waiting, ended, derived }
     }
 
     /// Charges the requests to `quotas`.
@@ -233,7 +220,6 @@ impl DeleteRequests {
     /// Errors of the bucket, and [`ErrorKind::Corrupt`]: rows that should be hidden would become visible otherwise.
     pub fn refresh(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
-            let began_ns = self.clock.now_ns();
             let versions = self.documents.watched_versions("").await?;
             let mut changed = Vec::new();
             for (name, version) in versions {
@@ -248,21 +234,23 @@ impl DeleteRequests {
             for (tenant, requests) in changed {
                 apply(loaded, tenant, requests);
             }
-            self.freshness.note(began_ns);
             Ok(())
         })
     }
 
+    /// Follows the changes of other servers. Never returns.
+    pub async fn follow(&self) {
+        self.documents.follow(&|| self.refresh()).await;
+    }
+
     /// Whether the requests were read too long ago for a query, as after a pause of the process.
     pub(crate) fn are_old(&self) -> bool {
-        self.freshness.is_old(&self.clock)
+        self.documents.is_old()
     }
 
     /// Reads the requests if they are old. Those that are known stay in force if that fails.
     pub(crate) async fn refresh_if_old(&self) {
-        if self.are_old() {
-            self.freshness.ensure(&self.clock, self.refresh()).await;
-        }
+        self.documents.refresh_if_old(|| self.refresh()).await;
     }
 
     /// Whether a refresh reads the bucket, and not the local copy.
@@ -333,11 +321,14 @@ impl DeleteRequests {
             });
             let parsed = self.parse_all(tenant, new.collect(), Origin::New).await?;
             self.change(tenant, |requests| {
+                // A write that counts as lost may have been stored.
+                requests.retain(|known| known.request.id != id);
                 self.check_room(tenant, requests, queries)?;
                 requests.extend(parsed.iter().cloned());
                 Ok(())
             })
             .await?;
+            self.hide_derived().await;
             self.separate_later(tenant, &parsed);
             let separated = tokio::time::timeout(SEPARATION_TIMEOUT, self.separate()).await;
             if let Err(error) = separated.unwrap_or_else(|_| Err(Error::unavailable("it takes too long"))) {
@@ -459,7 +450,7 @@ impl DeleteRequests {
     ) -> Result<Vec<Arc<dyn Deletion>>> {
         let deletion = |parsed: &ParsedRequest| {
             let DeleteRequest { start_ns, end_ns, .. } = parsed.request;
-            range.overlaps(start_ns, end_ns - 1).then(|| parsed.deletion.clone())
+            range.overlaps(start_ns, end_ns - 1).then(|| parsed.rows())
         };
         self.hiding(signal, tenant, deletion)
     }
@@ -477,7 +468,7 @@ impl DeleteRequests {
             self.refresh_if_old().await;
             let TenantRequests { version, requests } = self.of_tenant(tenant)?;
             let of_signal = requests.iter().filter(|parsed| parsed.request.signal == signal);
-            Ok((version > 0).then(|| of_signal.map(|parsed| parsed.deletion.clone()).collect()))
+            Ok((version > 0).then(|| of_signal.map(ParsedRequest::rows).collect()))
         })
     }
 
@@ -539,8 +530,7 @@ impl DeleteRequests {
         let due = all.filter(|(_, ParsedRequest { request, .. })| {
             request.finished_ns.is_none() && request.created_ns <= latest_ns
         });
-        due.map(|(tenant, parsed)| (tenant.clone(), parsed.request.clone(), parsed.deletion.clone()))
-            .collect()
+        due.map(|(tenant, parsed)| (tenant.clone(), parsed.request.clone(), parsed.rows())).collect()
     }
 
     fn of_tenant(&self, tenant: &Tenant) -> Result<TenantRequests> {
@@ -549,13 +539,14 @@ impl DeleteRequests {
     }
 
     /// Changes the requests of a tenant. If another server changes them first, `edit` is applied to its version.
-    async fn change(
-        &self,
-        tenant: &Tenant,
+    async fn change<'a>(
+        &'a self,
+        tenant: &'a Tenant,
         edit: impl Fn(&mut Vec<ParsedRequest>) -> Result<()>,
     ) -> Result<()> {
-        let mut known = self.of_tenant(tenant)?;
-        for _ in 0..CHANGE_ATTEMPTS {
+        let edit = &edit;
+        let attempt = |turn: Turn<'a>| async move {
+            let known = if turn.is_repeated() { self.read(tenant).await? } else { self.of_tenant(tenant)? };
             let (version, mut requests) = (known.version, known.requests.to_vec());
             edit(&mut requests)?;
             let now_ns = self.clock.confirmed_ns();
@@ -563,15 +554,14 @@ impl DeleteRequests {
             let content: Vec<_> = requests.iter().map(|parsed| &parsed.request).collect();
             // First, because without it a request would hide rows that were loaded again.
             self.write_received(tenant, &content).await?;
-            let content = encode(&content)?;
-            if self.documents.replace(tenant.as_str(), version, &content).await? {
-                let changed = TenantRequests { version: version + 1, requests: Arc::new(requests) };
-                apply(self.loaded.write().get_or_insert_default(), tenant.clone(), changed);
-                return Ok(());
+            if !turn.replace(version, &encode(&content)?).await? {
+                return Ok(None);
             }
-            known = self.read(tenant).await?;
-        }
-        Err(busy())
+            let changed = TenantRequests { version: version + 1, requests: Arc::new(requests) };
+            apply(self.loaded.write().get_or_insert_default(), tenant.clone(), changed);
+            Ok(Some(()))
+        };
+        self.documents.change(tenant.as_str(), attempt).await
     }
 
     async fn read(&self, tenant: &Tenant) -> Result<TenantRequests> {
@@ -579,7 +569,7 @@ impl DeleteRequests {
             return Ok(TenantRequests::default());
         };
         let mut requests: Vec<DeleteRequest> = decode(tenant, &document)?;
-        let received = self.read_received(tenant).await?.1;
+        let received = self.read_received(tenant).await?;
         for request in &mut requests {
             request.received_until_ns = request.received_until_ns.or(received.get(&request.id).copied());
         }
@@ -644,12 +634,9 @@ impl DeleteRequests {
 type ReceivedTimes = BTreeMap<String, i64>;
 
 impl DeleteRequests {
-    /// The times of `tenant`, with the version of their document.
-    async fn read_received(&self, tenant: &Tenant) -> Result<(u64, ReceivedTimes)> {
-        let Some(document) = self.received.read(tenant.as_str()).await? else {
-            return Ok(Default::default());
-        };
-        Ok((document.version, decode(tenant, &document)?))
+    async fn read_received(&self, tenant: &Tenant) -> Result<ReceivedTimes> {
+        let document = self.received.read(tenant.as_str()).await?;
+        Ok(document.map(|document| decode(tenant, &document)).transpose()?.unwrap_or_default())
     }
 
     /// Adds the times of `requests`. Those of others stay: somebody may be about to restore them.
@@ -659,15 +646,14 @@ impl DeleteRequests {
         if own.is_empty() {
             return Ok(());
         }
-        for _ in 0..CHANGE_ATTEMPTS {
-            let (version, mut times) = self.read_received(tenant).await?;
-            let known = times.clone();
+        let add = |present: Option<Document>| {
+            let known: ReceivedTimes =
+                present.map(|present| decode(tenant, &present)).transpose()?.unwrap_or_default();
+            let mut times = known.clone();
             times.extend(own.clone());
-            if times == known || self.received.replace(tenant.as_str(), version, &encode(&times)?).await? {
-                return Ok(());
-            }
-        }
-        Err(busy())
+            Ok(if times == known { Edit::Keep(()) } else { Edit::Replace(encode(&times)?, ()) })
+        };
+        self.received.update(tenant.as_str(), add).await
     }
 }
 
@@ -697,10 +683,6 @@ fn decode<T: DeserializeOwned>(tenant: &Tenant, document: &Document) -> Result<T
     serde_json::from_slice(&document.content).map_err(|error| {
         Error::corrupt(format!("the delete requests of {tenant} cannot be read")).with_source(error)
     })
-}
-
-fn busy() -> Error {
-    Error::new(ErrorKind::Conflict, "other requests keep changing the delete requests; try again")
 }
 
 /// Replaces the requests of a tenant, unless newer ones are known already.

@@ -6,8 +6,11 @@ use model::{BoxFuture, Operate, PerSignal, Signal, Tenant};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Time between two searches for new requests of other servers, and for those that are due.
+/// Time between two searches for requests that are due.
 const INTERVAL: Duration = Duration::from_secs(10);
+
+/// Time between two searches in memory for requests that the holders of derived state lack.
+const DERIVED_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Settings of the worker.
 pub struct WorkerConfig {
@@ -26,26 +29,36 @@ pub fn run(
     config: WorkerConfig,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        loop {
-            let were_current = requests.are_current();
-            if let Err(error) = requests.refresh().await {
-                tracing::warn!(%error, "cannot read the delete requests; will try again");
-            } else if were_current && requests.are_current() {
-                // The local copy may have a request that was cancelled since, so it only hides rows.
-                if let Err(error) = requests.separate().await {
-                    tracing::debug!(
-                        %error,
-                        "the data to delete is not stored separately from newer data yet"
-                    );
-                }
-                if let Err(error) = requests.end_streams().await {
-                    tracing::debug!(%error, "deleted streams count as active for now");
-                }
-                delete_due(&requests, &stores, &config).await;
-            }
-            tokio::time::sleep(INTERVAL).await;
-        }
+        tokio::join!(requests.follow(), hide_derived(&requests), work(&requests, &stores, &config));
     })
+}
+
+async fn hide_derived(requests: &DeleteRequests) {
+    loop {
+        requests.hide_derived().await;
+        tokio::time::sleep(DERIVED_INTERVAL).await;
+    }
+}
+
+async fn work(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operate>>, config: &WorkerConfig) {
+    loop {
+        requests.refresh_if_old().await;
+        // The local copy may have a request that was cancelled since, so it only hides rows.
+        if !requests.due(0).is_empty()
+            && requests.are_current()
+            && requests.refresh().await.is_ok()
+            && requests.are_current()
+        {
+            if let Err(error) = requests.separate().await {
+                tracing::debug!(%error, "the data to delete is not stored separately from newer data yet");
+            }
+            if let Err(error) = requests.end_streams().await {
+                tracing::debug!(%error, "deleted streams count as active for now");
+            }
+            delete_due(requests, stores, config).await;
+        }
+        tokio::time::sleep(INTERVAL).await;
+    }
 }
 
 async fn delete_due(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operate>>, config: &WorkerConfig) {
@@ -56,6 +69,7 @@ async fn delete_due(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operat
         let (id, signal) = (&request.id, request.signal.name());
         let finished = async {
             let rows = stores[request.signal].delete(deletion).await?;
+            requests.erase_derived(&tenant, &request).await?;
             requests.finish(&tenant, &request, rows).await?;
             Ok::<_, base::Error>(rows)
         };

@@ -4,7 +4,6 @@ use crate::sampling::references::References;
 use crate::sampling::survey::{KeptTraces, Survey};
 use base::unit::{HOUR_NS, MINUTE_NS};
 use base::{ByteBudget, Clock, Error, ErrorKind, Result};
-use bucket::Documents;
 use futures_util::StreamExt as _;
 use model::BoxFuture;
 use model::row::RowColumnsBuilder;
@@ -17,6 +16,7 @@ use model::{
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
+use tenant_state::Documents;
 
 /// Time between two searches for windows that are old enough.
 const INTERVAL: Duration = Duration::from_secs(600);

@@ -4,11 +4,11 @@
 use super::documents::{CHANGE_ATTEMPTS, changes_too_often};
 use super::{AlertmanagerState, Environment, State};
 use base::{Error, Result};
-use bucket::collection::{Collection, Frame, Record, UpdateContent};
 use model::Tenant;
 use quota::{Charge, ObjectKind};
 use serde_json::value::RawValue;
 use std::collections::{BTreeMap, HashSet};
+use tenant_state::collection::{Collection, Frame, Record, UpdateContent};
 use tokio::sync::Mutex;
 
 /// Names of the documents below the tenant, with the kinds of their items.

@@ -8,6 +8,7 @@ use base::ErrorKind;
 use bucket::Bucket;
 use model::memory_store::MemoryStore;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use tenant_state::{Documents, StateKind};
 
 pub(super) const S: i64 = 1_000_000_000;
 /// Time at which all tests begin.
@@ -20,7 +21,7 @@ pub(super) fn environment(bucket: &Bucket, store: &Arc<MemoryStore>) -> Arc<Envi
     Arc::new(Environment {
         append: store.clone(),
         select: store.clone(),
-        documents: Documents::new(bucket.with_prefix("alerts").unwrap()),
+        documents: Documents::open(&bucket, StateKind::AlertmanagerObjects),
         clock: Clock::manual(START),
         external_url: "http://trefoil/alertmanager".to_owned(),
         registry: Registry::default(),

@@ -5,11 +5,11 @@ use auth::audit::AuditLog;
 use auth::token::{SharedTokens, TokenRegistry};
 use base::metrics::Registry;
 use base::{Clock, Result};
-use bucket::Documents;
 use config::Config;
 use quota::Quotas;
 use sessions::{SignIn, SignInParts};
 use std::sync::Arc;
+use tenant_state::Documents;
 
 /// Authentication and audit of a server. The default knows no token and writes no audit log.
 #[derive(Clone, Default)]

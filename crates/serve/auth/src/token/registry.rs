@@ -7,8 +7,6 @@ use super::{Permission, Rejection, SECRET_PREFIX, SharedTokens, Token, TokenFile
 use crate::audit::{AuditEntry, AuditLog};
 use base::{Clock, Error, Reload, Result};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use bucket::Collection;
-use bucket::collection::{Record, UpdateContent};
 use config::{Config, Secret};
 use http::{HeaderMap, StatusCode, header};
 use model::time::rfc3339;
@@ -19,6 +17,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+use tenant_state::Collection;
+use tenant_state::collection::{Record, UpdateContent};
 use tokio::time::Instant;
 
 /// Time between two looks at the file. A token that was revoked there may be used this long.

@@ -5,12 +5,12 @@
 
 use super::{Permissions, Restriction, Token, hash};
 use base::{Error, Result};
-use bucket::collection::{Frame, Record};
-use bucket::documents::Freshness;
-use bucket::{Collection, Documents};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use tenant_state::collection::{Frame, Record};
+use tenant_state::documents::Freshness;
+use tenant_state::{Collection, Documents};
 
 /// Name of the document.
 const NAME: &str = "tokens";

@@ -2,11 +2,12 @@ use super::*;
 use base::Clock;
 use base::unit::SECOND_NS;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use bucket::{Bucket, Connection, Documents, OtherServers};
+use bucket::{Bucket, Connection, OtherServers};
 use config::Config;
 use http::{HeaderMap, header};
 use std::sync::Arc;
 use std::time::Duration;
+use tenant_state::{Documents, StateKind};
 
 fn token(name: &str) -> (String, Token) {
     Token::create(request(name, &["shop"], &[Permission::Read]), SECOND_NS).unwrap()
@@ -166,7 +167,7 @@ fn tokens_without_a_use_are_refused() {
 
 /// A node of a cluster with its data in `dir`.
 async fn node(dir: &std::path::Path, bucket: &Bucket, disk: &str) -> Arc<TokenRegistry> {
-    let shared = SharedTokens::new(Documents::new(bucket.clone()), Some(disk.into()));
+    let shared = SharedTokens::new(Documents::open(&bucket, StateKind::Tokens), Some(disk.into()));
     let registry = TokenRegistry::open(&config(dir), Some(shared), Clock::manual(SECOND_NS)).unwrap();
     registry.start().await;
     Arc::new(registry)
@@ -205,7 +206,7 @@ async fn a_revocation_counts_within_seconds_without_an_announcement() {
         let (dirs, bucket) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Bucket::memory());
         bucket.set_other_servers(move || others);
         let server = node(dirs[0].path(), &bucket, "a").await;
-        let shared = SharedTokens::new(Documents::unwatched(bucket), None);
+        let shared = SharedTokens::new(Documents::open(&bucket, StateKind::Tokens), None);
         let silent = TokenRegistry::open(&config(dirs[1].path()), Some(shared), Clock::manual(0)).unwrap();
         let reloading = server.clone();
         tokio::spawn(async move { reloading.reload_on_change().await });
@@ -226,7 +227,7 @@ async fn tokens_are_current_after_a_pause_and_work_after_a_restart_in_an_outage(
         let bucket = bucket.reconnect();
         bucket.set_local_copy(copy.clone());
         bucket.set_connection(connection);
-        let shared = SharedTokens::new(Documents::unwatched(bucket), None);
+        let shared = SharedTokens::new(Documents::open(&bucket, StateKind::Tokens), None);
         let registry = TokenRegistry::open(&config(dirs[0].path()), Some(shared), clock.clone()).unwrap();
         registry.start().await;
         registry
@@ -249,7 +250,7 @@ async fn tokens_are_current_after_a_pause_and_work_after_a_restart_in_an_outage(
 #[tokio::test(start_paused = true)]
 async fn requests_do_not_wait_while_the_regular_looks_time_out() {
     let (dir, bucket, clock) = (tempfile::tempdir().unwrap(), Bucket::memory(), Clock::manual(0));
-    let shared = SharedTokens::new(Documents::unwatched(bucket.clone()), None);
+    let shared = SharedTokens::new(Documents::open(&bucket, StateKind::Tokens), None);
     let registry = TokenRegistry::open(&config(dir.path()), Some(shared), clock.clone()).unwrap();
     let (secret, _) = registry.create(request("agents", &["shop"], &[Permission::Push])).await.unwrap();
     bucket.set_connection(Connection::Hangs);
@@ -422,7 +423,7 @@ async fn restricted_tokens_stay_out_of_the_bucket_during_an_upgrade() {
     let (secret, token) = Token::create(request.clone(), 0).unwrap();
     TokenFile::new(config(dirs[0].path()).token_file()).add(token.clone()).unwrap();
     bucket.set_format_version(1, "finish the upgrade");
-    let shared = SharedTokens::new(Documents::new(bucket.clone()), Some("a".into()));
+    let shared = SharedTokens::new(Documents::open(&bucket, StateKind::Tokens), Some("a".into()));
     let upgraded = TokenRegistry::open(&config(dirs[0].path()), Some(shared), Clock::manual(0)).unwrap();
     upgraded.start().await;
     assert!(upgraded.create(request).await.unwrap_err().to_string().contains("finish the upgrade"));

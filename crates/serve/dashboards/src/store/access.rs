@@ -6,11 +6,11 @@
 use super::{Kind, TenantDashboards, Version, WriteError};
 use crate::entry::Entry;
 use base::Result;
-use bucket::Document;
 use bytes::Bytes;
 use model::BoxFuture;
 use std::collections::HashMap;
 use std::sync::Arc;
+use tenant_state::Document;
 use tokio::sync::OnceCell;
 
 /// Folders that are followed upwards. It ends cycles, whose members then count as the top level.

@@ -2,10 +2,11 @@
 
 use crate::memory::leased;
 use base::{ByteBudget, Result};
-use bucket::{Bucket, Document, Documents, Object};
+use bucket::{Bucket, Object};
 use bytes::Bytes;
 use model::Tenant;
 use std::collections::BTreeMap;
+use tenant_state::{Document, Documents};
 
 /// Folder of the marks that tell other nodes of a new alias. A mark is no document, so backups leave it out.
 const MARKS_FOLDER: &str = "alias-marks";

@@ -3,9 +3,10 @@ use base::Clock;
 use base::metrics::Registry;
 use base::unit::ByteSize;
 use model::Limits;
+use tenant_state::{Documents, StateKind};
 
 fn node(bucket: &Bucket, limits: Limits) -> DashboardStore {
-    DashboardStore::new(bucket.clone(), "", Quotas::fixed(limits))
+    DashboardStore::new(Documents::open(&bucket, StateKind::Dashboards), "", Quotas::fixed(limits))
 }
 
 fn at(store: &DashboardStore, now_ns: i64) -> TenantDashboards {
@@ -132,7 +133,7 @@ async fn histories_share_a_limit() {
 #[tokio::test]
 async fn summaries_are_bounded_charged_and_dropped() {
     let quotas = Quotas::new(Limits::default().fixed(), 100_000, Clock::System, Registry::default());
-    let store = DashboardStore::new(Bucket::memory(), "", quotas.clone());
+    let store = DashboardStore::new(Documents::in_memory(StateKind::Dashboards), "", quotas.clone());
     let charged = || quotas.charged_bytes(&Tenant::single(), ObjectKind::Dashboard);
     let content =
         serde_json::json!({"title": "€".repeat(9000), "tags": vec!["x".repeat(900); 900]}).to_string();

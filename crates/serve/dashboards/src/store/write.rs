@@ -4,11 +4,11 @@ use super::index::State;
 use super::{Author, Kind, TenantDashboards, Version, WriteError, history, valid_name};
 use crate::entry::Entry;
 use base::{Error, ErrorKind, Lease, Result};
-use bucket::Document;
 use bytes::Bytes;
 use model::BoxFuture;
 use quota::{Charge, ObjectKind, limit};
 use std::sync::Arc;
+use tenant_state::Document;
 use tokio::sync::SemaphorePermit;
 
 /// Times that a write without an expected version is repeated after another writer was faster.

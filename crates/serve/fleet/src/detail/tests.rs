@@ -2,6 +2,7 @@ use super::*;
 use base::unit::SECOND_NS;
 use bucket::Bucket;
 use model::{Labels, Limits, TimeRange};
+use tenant_state::{Documents, StateKind};
 use wire::agents::DetailProgress;
 
 const NOW_MS: i64 = 1_000_000_000;
@@ -9,7 +10,7 @@ const SHOP: &str = r#"{app="shop"}"#;
 
 /// Two nodes with one bucket, and a tenant whose agent has reported to the second.
 async fn nodes() -> (Clock, [DetailRequests; 2], Tenant) {
-    let (clock, documents) = (Clock::manual(NOW_MS * MS_NS), Documents::new(Bucket::memory()));
+    let (clock, documents) = (Clock::manual(NOW_MS * MS_NS), Documents::in_memory(StateKind::DetailRequests));
     let quotas = Quotas::fixed(Limits { max_agents_count: 2, ..Limits::default() });
     let nodes = [(); 2].map(|()| DetailRequests::new(documents.clone(), clock.clone(), quotas.clone()));
     let tenant = Tenant::new("a").unwrap();

@@ -1,7 +1,7 @@
 //! Checks of a log stream's labels.
 
 use crate::lines::rejections::{LineRejectReason, LineRejection};
-use model::audit::{AUDIT_JOB, AUDIT_LABEL};
+use model::OwnStream;
 use model::labels::GoQuoted;
 use model::{LabelsRef, Limits, Tenant, varint};
 use std::borrow::Cow;
@@ -69,9 +69,9 @@ impl<'p> StreamLabels<'p> {
     /// Reason and text of the first failed check. Texts are those of Loki.
     pub fn check(&self, limits: &Limits) -> Result<(), LineRejection> {
         self.check_pairs(limits)?;
-        if self.get(AUDIT_LABEL) == Some(AUDIT_JOB) {
+        if self.get(OwnStream::LABEL) == Some(OwnStream::Audit.job()) {
             let text = format!(
-                "stream '{}' is reserved for the audit log of the server; give the label {AUDIT_LABEL} another value",
+                "stream '{}' is reserved for the audit log of the server; give the label job another value",
                 self.text()
             );
             return Err((LineRejectReason::ReservedStream, text));

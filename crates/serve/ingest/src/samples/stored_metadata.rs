@@ -4,12 +4,12 @@
 use super::{CachedMetadata, MetadataByMetric};
 use crate::AdmissionState;
 use base::{Error, Result};
-use bucket::{Document, Documents};
 use model::Tenant;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tenant_state::{Document, Documents};
 use wire::series::MetricType;
 
 /// Time between two attempts to load or store metadata.
@@ -18,8 +18,6 @@ const INTERVAL: Duration = Duration::from_secs(60);
 const SAVE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Attempts to replace a document while other nodes replace it.
 const ATTEMPTS: usize = 5;
-/// Part of the names of all documents.
-const FOLDER: &str = "metrics";
 
 /// Metadata of a metric in a document.
 #[derive(Debug, Serialize, Deserialize)]
@@ -79,8 +77,8 @@ impl StoredMetricMetadata {
     }
 
     async fn load(&self) -> Result<()> {
-        for name in self.documents.versions(FOLDER).await?.into_keys() {
-            let tenant = name.strip_prefix(FOLDER).and_then(|name| Tenant::new(name.strip_prefix('/')?).ok());
+        for name in self.documents.versions("").await?.into_keys() {
+            let tenant = Tenant::new(&name).ok();
             if let Some(tenant) = tenant {
                 self.load_tenant(&tenant).await?;
             }
@@ -135,7 +133,7 @@ impl StoredMetricMetadata {
 }
 
 fn document_name(tenant: &Tenant) -> String {
-    format!("{FOLDER}/{tenant}")
+    tenant.to_string()
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 use super::*;
 use bucket::Connection;
 use model::Limits;
+use tenant_state::{Documents, StateKind};
 
 struct Node {
     store: Arc<IngestRuleStore>,
@@ -26,8 +27,12 @@ impl Node {
         bucket.set_other_servers(|| OtherServers::Announcing);
         bucket.set_connection(connection);
         let quotas = Quotas::fixed(Limits { max_ingest_rules_count: 3, ..Limits::default() });
-        let store = Arc::new(IngestRuleStore::new(&bucket, quotas, Clock::manual(7)).unwrap());
-        Self { tasks: [store.clone().run(), bucket.keep_documents()].map(tokio::spawn), store }
+        let store = Arc::new(IngestRuleStore::new(
+            Documents::open(&bucket, StateKind::IngestRules),
+            quotas,
+            Clock::manual(7),
+        ));
+        Self { tasks: [store.clone().run(), tenant_state::keep_documents(&bucket)].map(tokio::spawn), store }
     }
 
     fn fresh(objects: &Bucket) -> Self {
@@ -113,7 +118,7 @@ async fn a_node_that_starts_in_an_outage_applies_the_rules_or_rejects_pushes() {
 async fn the_first_format_stays_readable_and_an_unknown_one_stops_pushes_until_it_is_replaced() {
     let golden = r#"{"rules":[{"action":"mask","name":"a","selector":"{}","signal":"logs","values":["email"]}],"updated_by":"anna","updated_ns":7}"#;
     let objects = Bucket::memory();
-    let documents = Documents::new(objects.with_prefix(FOLDER).unwrap());
+    let documents = Documents::open(&objects, StateKind::IngestRules);
     documents.replace("old", 0, golden.as_bytes()).await.unwrap();
     documents.replace("fake", 0, golden.replace("values", "later").as_bytes()).await.unwrap();
     objects.put(&format!("{FOLDER}/torn/{:020}", 1), "torn".into()).await.unwrap();

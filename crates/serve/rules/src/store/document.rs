@@ -4,11 +4,11 @@ use crate::file::{GroupSize, RuleGroup, parse_namespaces, to_yaml};
 use crate::group::{Group, GroupKey, Origin};
 use crate::ruler::Ruler;
 use base::{Error, Result};
-use bucket::collection::{Frame, Record};
 use bytes::Bytes;
 use model::Tenant;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Weak};
+use tenant_state::collection::{Frame, Record};
 
 /// The document is its headings and records, without anything around them.
 pub const FRAME: Frame = Frame::new("", "", "", NO_GROUPS);

@@ -7,6 +7,7 @@ use bucket::Bucket;
 use model::memory_store::MemoryStore;
 use model::{Limits, PerSignal, Select};
 use quota::{ObjectKind, Quotas};
+use tenant_state::{Documents, StateKind};
 
 struct NoSink;
 
@@ -38,7 +39,7 @@ fn with_memory(bucket: &Bucket, limits: Limits, object_bytes: u64) -> (Arc<Ruler
         stops: Default::default(),
     };
     let ruler = Arc::new(Ruler::new(environment, GroupDefaults::every(base::unit::HOUR_NS)));
-    let documents = Documents::new(bucket.with_prefix("rules").unwrap());
+    let documents = Documents::open(&bucket, StateKind::RuleGroups);
     let store = RuleStore::new(documents, ruler.clone(), false);
     (ruler, store)
 }
@@ -210,7 +211,7 @@ async fn two_stores_and_the_parser_of_whole_documents_agree_with_a_simple_list()
     let mut expected: Namespaces =
         names[..9].iter().map(|name| ((*name).to_owned(), vec![group(3), group(1)])).collect();
     let (documents, name) =
-        (Documents::new(bucket.with_prefix("rules").unwrap()), document_name(&(tenant.clone(), API)));
+        (Documents::open(&bucket, StateKind::RuleGroups), document_name(&(tenant.clone(), API)));
     let yaml = to_yaml(&expected).unwrap();
     assert!(documents.replace(&name, 0, yaml.as_bytes()).await.unwrap());
     let stores = [(); 2].map(|()| rule_store(&bucket, Limits::default()));

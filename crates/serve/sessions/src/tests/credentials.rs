@@ -5,6 +5,7 @@ use auth::token::Permission;
 use futures_util::future::join_all;
 use http::HeaderMap;
 use std::time::Duration;
+use tenant_state::{Documents, StateKind};
 
 const USER: &str = "shop-editor";
 
@@ -175,7 +176,7 @@ async fn the_golden_document_stays_readable_and_a_newer_one_admits_nobody() {
     assert!(grant("a1").unwrap().refresh_token == "refresh" && grant("a2").is_none());
     let (version, content) = cluster.stored().await;
     let newer = content.replace(r#""token":null"#, r#""token":null,"networks":[]"#);
-    Documents::unwatched(cluster.bucket.clone())
+    Documents::open(&cluster.bucket, StateKind::Sessions)
         .replace("sessions", version, newer.as_bytes())
         .await
         .unwrap();

@@ -3,6 +3,7 @@ use super::*;
 use bucket::Connection;
 use futures_util::future::join_all;
 use std::time::Duration;
+use tenant_state::{Documents, StateKind};
 
 async fn signed_in() -> (Provider, Cluster, Arc<SignIn>, Proof) {
     let (provider, cluster) = Provider::start().await;
@@ -110,7 +111,7 @@ async fn the_lease_of_a_dead_node_is_taken_over_whatever_its_clock_showed() {
     let lease = format!(r#""lease":{{"id":"dead","taken_ns":{}}}"#, START_NS - 120 * SECOND_NS);
     let content = content.replace(r#""lease":null"#, &lease);
     assert!(
-        Documents::unwatched(cluster.bucket.clone())
+        Documents::open(&cluster.bucket, StateKind::Sessions)
             .replace("sessions", version, content.as_bytes())
             .await
             .unwrap()

@@ -6,6 +6,7 @@ use model::{
     Append as _, BatchBuilder, Completeness, Direction, Labels, LabelsRef, RowRef, ScanStats, Signal, Tenant,
     TimeRange,
 };
+use tenant_state::{Documents, StateKind};
 
 fn selection() -> Selection {
     Selection {
@@ -60,7 +61,10 @@ async fn requests_hide_their_lines_at_once() {
     push(&store, 0, "b", &["one", "three"]).await;
     let bucket = Bucket::memory();
     bucket.set_connection(Connection::Refuses);
-    let requests = Arc::new(DeleteRequests::new(&bucket, Clock::manual(1_000_000)).unwrap());
+    let requests = Arc::new(DeleteRequests::new(
+        Documents::open(&bucket, StateKind::DeleteRequests),
+        Clock::manual(1_000_000),
+    ));
     let visible = VisibleRows::new(store, requests.clone(), Pool::new(1).unwrap());
     assert!(visible.select(selection()).next().await.unwrap().is_err(), "the requests are not read yet");
     bucket.set_connection(Connection::Works);
@@ -89,10 +93,12 @@ async fn the_first_query_after_a_pause_or_a_restart_in_an_outage_knows_the_reque
         let bucket = bucket.reconnect();
         bucket.set_local_copy(copy.clone());
         bucket.set_connection(connection);
-        let requests = Arc::new(DeleteRequests::new(&bucket, clock.clone()).unwrap());
+        bucket.set_clock(clock.clone());
+        let requests =
+            Arc::new(DeleteRequests::new(Documents::open(&bucket, StateKind::DeleteRequests), clock.clone()));
         (
             VisibleRows::new(store.clone(), requests, Pool::new(1).unwrap()),
-            tokio::spawn(bucket.keep_documents()),
+            tokio::spawn(tenant_state::keep_documents(&bucket)),
         )
     };
     let (paused, background) = start(Connection::Works);
@@ -101,7 +107,7 @@ async fn the_first_query_after_a_pause_or_a_restart_in_an_outage_knows_the_reque
         tokio::task::yield_now().await;
     }
     background.abort();
-    let other = DeleteRequests::new(&bucket, clock.clone()).unwrap();
+    let other = DeleteRequests::new(Documents::open(&bucket, StateKind::DeleteRequests), clock.clone());
     other.refresh().await.unwrap();
     let query = [(Signal::Line, r#"{app="a"} |= "one""#)];
     other.add(&Tenant::single(), &query, TimeRange::new(0, 10)).await.unwrap();

@@ -1,11 +1,12 @@
 use super::*;
 use base::unit::{HOUR_NS, SECOND_NS};
 use bucket::Bucket;
+use tenant_state::{Documents, StateKind};
 
 const QUERY: &str = "{app=\"shop\"} |= \"secret\"";
 
 fn requests(bucket: &Bucket, clock: &Clock) -> DeleteRequests {
-    DeleteRequests::new(bucket, clock.clone()).unwrap()
+    DeleteRequests::new(Documents::open(&bucket, StateKind::DeleteRequests), clock.clone())
 }
 
 #[tokio::test]
@@ -125,7 +126,7 @@ async fn programs_of_the_first_release_read_restored_requests() {
     old.add(&tenant, &[(Signal::Line, QUERY)], TimeRange::ALL).await.unwrap();
     clock.advance(HOUR_NS);
     new.restore(&tenant, old.all(&tenant).unwrap()).await.unwrap();
-    let documents = Documents::new(target.with_prefix("deletes").unwrap());
+    let documents = Documents::open(&target, StateKind::DeleteRequests);
     let document = documents.read(tenant.as_str()).await.unwrap().unwrap();
     assert_eq!(serde_json::from_slice::<Vec<FirstRelease>>(&document.content).unwrap().len(), 1);
 

@@ -1,10 +1,10 @@
 use super::*;
-use bucket::Bucket;
 use model::memory_store::MemoryStore;
 use model::span::{Origin, Span};
 use model::{Append as _, BatchBuilder, BoxFuture, Labels, PinnedRows, PinnedSelection, Predicate};
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
+use tenant_state::{Documents, StateKind};
 
 /// Time at which a window begins.
 const START_NS: i64 = 100 * WINDOW_NS;
@@ -78,7 +78,7 @@ async fn ordinary_traces_are_removed_from_old_windows() {
         stores: PerSignal::new(|_| Arc::new(store.clone()) as Arc<dyn Select>),
         operate: deletions.clone(),
         pins: Arc::new(PinnedTrace),
-        documents: Documents::new(Bucket::memory().with_prefix("sampling").unwrap()),
+        documents: Documents::in_memory(StateKind::SamplingProgress),
         limits: limits.fixed(),
         clock: clock.clone(),
         tenants: Box::new(|| vec![Tenant::single()]),

@@ -3,12 +3,12 @@
 use crate::context::Context;
 use axum::body::Body;
 use base::Pool;
-use bucket::Bucket;
 use http::{Request, header};
 use http_body_util::BodyExt as _;
 use model::memory_store::MemoryStore;
 use serde_json::{Value, json};
 use std::sync::Arc;
+use tenant_state::{Documents, StateKind};
 use tower::ServiceExt as _;
 
 struct Client(Context);
@@ -17,8 +17,11 @@ impl Client {
     fn new() -> Self {
         let mut context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
         context = context.with(|parts| {
-            parts.services.dashboards =
-                Some(dashboards::DashboardStore::new(Bucket::memory(), "", parts.core.quotas.clone()))
+            parts.services.dashboards = Some(dashboards::DashboardStore::new(
+                Documents::in_memory(StateKind::Dashboards),
+                "",
+                parts.core.quotas.clone(),
+            ))
         });
         Self(context)
     }

@@ -5,7 +5,6 @@ use alertmanager::AlertmanagerService;
 use alertmanager::tenant::ConfigFiles;
 use base::unit::HOUR_NS;
 use base::{Clock, Lease, Pool, Result};
-use bucket::{Bucket, Documents};
 use model::memory_store::MemoryStore;
 use model::{
     BoxFuture, Completeness, PerSignal, RunStream, Select, Selection, StreamQuery, StreamStats, Tenant,
@@ -15,6 +14,7 @@ use rules::group::{GroupDefaults, GroupKey, GroupStatus};
 use rules::ruler::OtherRulers;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use tenant_state::{Documents, StateKind};
 
 pub const NOW_NS: i64 = 1_741_640_400_000_000_000;
 
@@ -70,7 +70,7 @@ impl AlertSink for Outage {
 }
 
 pub fn documents() -> Documents {
-    Documents::new(Bucket::memory().with_prefix("documents").unwrap())
+    Documents::in_memory(StateKind::RuleGroups)
 }
 
 /// A server that reads through `outage`.
@@ -85,13 +85,24 @@ pub async fn context(outage: &Arc<Outage>) -> Context {
     let (clock, quotas) = (context.clock(), context.quotas());
     let (rules, alertmanager) = (rule_services(&context, outage), alertmanager(&context, outage));
     alertmanager.for_tenant(&Tenant::single()).ready().await;
-    let deletes = retention::deletes::DeleteRequests::new(&Bucket::memory(), clock.clone()).unwrap();
+    let deletes = retention::deletes::DeleteRequests::new(
+        Documents::in_memory(StateKind::DeleteRequests),
+        clock.clone(),
+    );
     deletes.refresh().await.unwrap();
     context.with(|parts| {
         let services = &mut parts.services;
         (services.rules, services.alertmanager) = (Some(rules), Some(alertmanager));
-        services.dashboards = Some(dashboards::DashboardStore::new(Bucket::memory(), "", quotas.clone()));
-        services.marks = Some(error_groups::MarkStore::new(Bucket::memory(), quotas.clone(), clock.clone()));
+        services.dashboards = Some(dashboards::DashboardStore::new(
+            Documents::in_memory(StateKind::Dashboards),
+            "",
+            quotas.clone(),
+        ));
+        services.marks = Some(error_groups::MarkStore::new(
+            Documents::in_memory(StateKind::Marks),
+            quotas.clone(),
+            clock.clone(),
+        ));
         services.deletes = Some(Arc::new(deletes));
         let detail = fleet::detail::DetailRequests::new(documents(), clock.clone(), quotas.clone());
         services.detail = Some(Arc::new(detail));

@@ -1,5 +1,6 @@
 use super::*;
 use bucket::Bucket;
+use tenant_state::{Documents, StateKind};
 
 fn metadata(help: &str) -> CachedMetadata {
     CachedMetadata { kind: MetricType::Counter, help: help.to_owned(), unit: String::new() }
@@ -7,7 +8,7 @@ fn metadata(help: &str) -> CachedMetadata {
 
 #[tokio::test]
 async fn metadata_survive_a_restart_and_are_shared_by_nodes() {
-    let documents = Documents::new(Bucket::memory());
+    let documents = Documents::in_memory(StateKind::MetricMetadata);
     let node = || StoredMetricMetadata::new(Arc::default(), documents.clone());
     let put = |node: &StoredMetricMetadata, name: &str, help: &str| {
         let metrics = MetadataByMetric::from([(name.to_owned(), metadata(help))]);

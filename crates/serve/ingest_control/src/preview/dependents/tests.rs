@@ -6,6 +6,7 @@ use model::memory_store::MemoryStore;
 use model::span::Span;
 use rules::group::{GroupDefaults, GroupKey, Origin};
 use serde_json::{Value, json};
+use tenant_state::{Documents, StateKind};
 
 async fn store() -> Arc<MemoryStore> {
     let store = Arc::new(MemoryStore::new());
@@ -31,7 +32,8 @@ async fn store() -> Arc<MemoryStore> {
 /// Returns the `keys` of all listed queries, one query on a line.
 async fn listed(rule: &str, dashboard: Value, rule_file: &str, keys: &[&str]) -> String {
     let mut preview = preview(&store().await, rule);
-    let dashboards = DashboardStore::new(bucket::Bucket::memory(), "", quota::Quotas::default());
+    let dashboards =
+        DashboardStore::new(Documents::in_memory(StateKind::Dashboards), "", quota::Quotas::default());
     let dashboards = dashboards.of(&preview.tenant, 0, preview.memory.clone());
     dashboards
         .write(dashboards::Kind::Dashboard, "shop", None, &dashboard.to_string().into(), Author::default())

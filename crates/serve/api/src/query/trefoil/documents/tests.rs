@@ -1,11 +1,12 @@
 use super::*;
 use axum::body::Body;
 use base::Pool;
-use bucket::{Bucket, Documents};
+use bucket::Bucket;
 use http::Request;
 use http_body_util::BodyExt as _;
 use model::memory_store::MemoryStore;
 use std::sync::Arc;
+use tenant_state::{Documents, StateKind};
 use tower::ServiceExt as _;
 
 async fn call(
@@ -29,7 +30,11 @@ async fn call(
 
 /// A server that keeps dashboards in `bucket`, and provisions those in `directory`.
 fn with_dashboards(bucket: &Bucket, directory: &str) -> Context {
-    let store = dashboards::DashboardStore::new(bucket.clone(), directory, quota::Quotas::default());
+    let store = dashboards::DashboardStore::new(
+        Documents::open(&bucket, StateKind::Dashboards),
+        directory,
+        quota::Quotas::default(),
+    );
     Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap())
         .with(|parts| parts.services.dashboards = Some(store))
 }
@@ -39,8 +44,11 @@ async fn documents_are_written_changed_listed_and_deleted() {
     let mut context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
     assert_eq!(call(&context, "GET", "board", "", "").await.0, 501);
     context = context.with(|parts| {
-        parts.services.dashboards =
-            Some(dashboards::DashboardStore::new(Bucket::memory(), "", parts.core.quotas.clone()))
+        parts.services.dashboards = Some(dashboards::DashboardStore::new(
+            Documents::in_memory(StateKind::Dashboards),
+            "",
+            parts.core.quotas.clone(),
+        ))
     });
     let call = async |method, path, version, body| call(&context, method, path, version, body).await;
     assert_eq!(call("GET", "board/shop", "", "").await.0, 404);
@@ -133,7 +141,12 @@ async fn versions_of_dashboards_are_kept() {
     assert_eq!(get("shop/1").await, (200, r#"{"title":"One"}"#.into()));
     assert_eq!((get("shop/3").await.0, get("shop/9").await.0, get("Shop").await.0), (404, 404, 400));
     // Dashboards that were written before there was a history keep their last version.
-    assert!(Documents::new(bucket).replace("fake/board/old", 0, br#"{"title":"Old"}"#).await.unwrap());
+    assert!(
+        Documents::open(&bucket, StateKind::Dashboards)
+            .replace("fake/board/old", 0, br#"{"title":"Old"}"#)
+            .await
+            .unwrap()
+    );
     call(&context, "PUT", "board/old", "\"1\"", r#"{"title":"New"}"#).await;
     assert_eq!(get("old/1").await, (200, r#"{"title":"Old"}"#.into()));
     for number in 0..60 {

@@ -1,5 +1,6 @@
 use super::*;
-use crate::Bucket;
+use crate::StateKind;
+use bucket::Bucket;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
@@ -61,7 +62,7 @@ impl Owner {
 fn documents(format_version: u32) -> Documents {
     let bucket = Bucket::memory();
     bucket.set_format_version(format_version, "");
-    Documents::new(bucket)
+    Documents::open(&bucket, StateKind::AlertmanagerObjects)
 }
 
 async fn newest_format(documents: &Documents) -> Format {

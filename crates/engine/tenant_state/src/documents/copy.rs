@@ -1,9 +1,10 @@
 //! The documents of one part of the bucket in the local copy. It has the objects of the newest version of each, and no others.
 
+use super::Documents;
 use super::listing::{Listing, by_document, object_name};
-use super::{Announcement, Documents};
-use crate::Bucket;
+use crate::kind::DocumentUsage;
 use base::{Error, ErrorKind, Result};
+use bucket::Bucket;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -81,7 +82,7 @@ impl DocumentCopy<'_> {
             Err(error) if error.kind() == ErrorKind::Missing => {}
             _ => self.bucket.delete(name).await?,
         }
-        if self.documents.announcement == Announcement::Later
+        if self.documents.usage == DocumentUsage::Bulky
             && let Some(Ok(disk)) = self.bucket.local_directory().map(rustix::fs::statvfs)
             && disk.f_bavail.saturating_mul(disk.f_frsize) < FREE_BYTES_MIN
         {
@@ -129,7 +130,7 @@ impl DocumentCopy<'_> {
         }
         if let Some(directory) = self.bucket.local_directory() {
             // This fails for a folder that is not empty.
-            let _ = std::fs::remove_dir(directory.join(self.bucket.path(name)?.as_ref()));
+            let _ = std::fs::remove_dir(directory.join(self.bucket.prefix()).join(name));
         }
         Ok(())
     }

@@ -4,7 +4,7 @@ use super::*;
 
 #[tokio::test]
 async fn each_version_is_replaced_once() {
-    let documents = Documents::new(Bucket::memory().with_prefix("rules").unwrap());
+    let documents = Documents::in_memory(StateKind::RuleGroups);
     assert_eq!(documents.read("a/x").await.unwrap(), None);
     assert!(documents.replace("a/x", 0, b"one").await.unwrap());
     assert!(!documents.replace("a/x", 0, b"other").await.unwrap(), "another writer was first");
@@ -19,7 +19,7 @@ async fn each_version_is_replaced_once() {
 
 #[tokio::test]
 async fn a_writer_that_is_far_behind_does_not_win() {
-    let documents = Documents::new(Bucket::memory());
+    let documents = Documents::in_memory(StateKind::RuleGroups);
     for version in 0..5 {
         assert!(documents.replace("x", version, version.to_string().as_bytes()).await.unwrap());
     }
@@ -32,7 +32,7 @@ async fn a_writer_that_is_far_behind_does_not_win() {
 
 #[tokio::test]
 async fn the_equal_version_of_another_writer_is_a_conflict() {
-    let documents = Documents::new(Bucket::memory());
+    let documents = Documents::in_memory(StateKind::RuleGroups);
     for (version, content) in [(0, "rule"), (1, ""), (2, "new rule")] {
         assert!(documents.replace("x", version, content.as_bytes()).await.unwrap());
     }
@@ -43,7 +43,7 @@ async fn the_equal_version_of_another_writer_is_a_conflict() {
 #[tokio::test(start_paused = true)]
 async fn a_write_whose_response_is_lost_counts() {
     let faults = config::storage::FaultInjectionConfig { fail_percent: 30, ..Default::default() };
-    let documents = Documents::new(Bucket::faulty_memory(&faults, 20));
+    let documents = Documents::open(&Bucket::faulty_memory(&faults, 20), StateKind::RuleGroups);
     for version in 0..50 {
         assert!(documents.replace("x", version, b"same").await.unwrap(), "version {version}");
     }

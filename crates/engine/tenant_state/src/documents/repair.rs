@@ -8,9 +8,10 @@
 use super::listing::{Listing, object_name, repair_mark_name};
 use super::sources::{Places, Sources};
 use super::{Documents, REQUESTS_AT_ONCE};
-use crate::RepairKind;
+use crate::kind::DocumentUsage;
 use base::unit::SECOND_NS;
 use base::{Error, Result};
+use bucket::RepairKind;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
@@ -88,7 +89,7 @@ impl Documents {
 
     /// Fails for a document under repair if this process has not seen it intact: its copy may have what was deleted long ago.
     pub(crate) fn check_readable(&self, name: &str, stored: &Listing) -> Result<()> {
-        if self.part.is_urgent.load(std::sync::atomic::Ordering::Relaxed) {
+        if self.usage == DocumentUsage::Urgent {
             return Ok(());
         }
         let synchronized_ns = self.part.synchronized_ns.get();
@@ -111,7 +112,7 @@ impl Documents {
         Error::unavailable(format!(
             "{} has lost the document {}{name}, and the servers are putting back its newest version; try again in {} seconds",
             self.bucket.address(),
-            self.bucket.prefix,
+            self.bucket.prefix(),
             REPAIR_NS / SECOND_NS
         ))
     }
@@ -147,7 +148,7 @@ impl Documents {
     }
 
     fn removal_name(&self, name: &str) -> String {
-        let part = self.bucket.prefix.strip_prefix(&*self.bucket.root().prefix).unwrap_or_default();
+        let part = self.bucket.prefix().strip_prefix(self.bucket.root().prefix()).unwrap_or_default();
         format!("{REMOVED_FOLDER}/{part}{name}")
     }
 }

@@ -4,14 +4,12 @@
 //! then one version for each change. A new snapshot follows when the changes are an eighth as many as the records.
 //! [`Documents::read`] gives the same content for both, so backups need not know the difference.
 //!
-//! The owner keeps the parsed records, and the collection behind a lock that it holds for a whole change:
+//! The owner keeps the parsed records, and the collection behind a lock. In each attempt of [`Documents::change`], it does this:
 //!
 //! ```text
-//! loop {
-//!     changes = what the request does to the parsed records
-//!     if collection.write(changes) { apply the changes to the parsed records; break }
-//!     update = collection.read(); apply it to the parsed records; collection.advance(update)
-//! }
+//! if the turn is repeated: update = collection.read(); apply it to the parsed records; collection.advance(update)
+//! changes = what the request does to the parsed records
+//! if turn.write(collection, changes): apply the changes to the parsed records
 //! ```
 
 mod journal;
@@ -106,6 +104,11 @@ impl Collection {
     /// The collection in the document `name`, before it is read.
     pub fn new(documents: Documents, name: &str, frame: Frame) -> Self {
         Self { documents, name: name.to_owned(), frame, version: 0, records: None, journal: None }
+    }
+
+    /// Name of its document.
+    pub fn name(&self) -> &str {
+        &self.name
     }
 
     /// The known version; 0 for none.
@@ -316,7 +319,7 @@ impl Collection {
                 return Ok(false);
             }
             let is_journal = bytes >= JOURNAL_BYTES_MIN
-                && self.documents.bucket().may_write(crate::StoredFormat::Journals);
+                && self.documents.bucket().may_write(bucket::StoredFormat::Journals);
             let changes_max = (records.count() as u64 / 8).clamp(CHANGES_MIN, CHANGES_MAX);
             let has_room = |journal: &JournalPosition| {
                 self.version - journal.snapshot_version < changes_max && journal.changed_bytes < bytes

@@ -2,9 +2,9 @@
 
 use super::*;
 use crate::collection::{Collection, Frame, Record, UpdateContent};
-use crate::{Connection, OtherServers};
 use base::Clock;
 use base::unit::SECOND_NS;
+use bucket::{Connection, OtherServers};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use std::time::Duration;
@@ -16,6 +16,7 @@ const JOURNAL: &str = "shop/journal";
 struct World {
     objects: Bucket,
     clock: Clock,
+    kind: StateKind,
 }
 
 struct Server {
@@ -34,7 +35,7 @@ impl Drop for Server {
 
 impl World {
     fn new() -> Self {
-        Self { objects: Bucket::memory(), clock: Clock::manual(SECOND_NS) }
+        Self { objects: Bucket::memory(), clock: Clock::manual(SECOND_NS), kind: StateKind::Pins }
     }
 
     fn start(&self, copy: Bucket, others: OtherServers, connection: Connection) -> Server {
@@ -43,9 +44,9 @@ impl World {
         bucket.set_other_servers(move || others);
         bucket.set_connection(connection);
         bucket.set_clock(self.clock.clone());
-        let documents = Documents::new(bucket.with_prefix("rules").unwrap());
+        let documents = Documents::open(&bucket, self.kind);
         let journal = Collection::new(documents.clone(), JOURNAL, Frame::JSON_LIST);
-        Server { background: tokio::spawn(bucket.keep_documents()), bucket, copy, documents, journal }
+        Server { background: tokio::spawn(keep_documents(&bucket)), bucket, copy, documents, journal }
     }
 
     fn node(&self, copy: Bucket) -> Server {
@@ -70,7 +71,7 @@ impl World {
 
     /// A document as a process without a local copy reads it.
     async fn stored(&self, name: &str) -> Option<Document> {
-        Documents::new(self.objects.with_prefix("rules").unwrap()).read(name).await.unwrap()
+        Documents::open(&self.objects, self.kind).read(name).await.unwrap()
     }
 }
 
@@ -119,7 +120,7 @@ async fn a_restarted_server_reads_its_copy_during_an_outage_and_cannot_write() {
         }
         let kept: Vec<_> =
             reader.copy.list("").await.unwrap().into_iter().map(|object| object.name).collect();
-        assert_eq!(kept, ["rules/@complete".to_owned(), object_name("rules/a", 2)]);
+        assert_eq!(kept, ["pins/@complete".to_owned(), object_name("pins/a", 2)]);
         let (server, began) =
             (world.start(reader.copy.clone(), OtherServers::Announcing, connection), Instant::now());
         assert_eq!(server.documents.watched_versions("").await.unwrap(), [("a".to_owned(), 2)].into());
@@ -144,7 +145,7 @@ async fn the_only_server_puts_back_at_once() {
     for step in 0..3 {
         server.append(step).await.unwrap();
     }
-    world.objects.delete(&object_name(&format!("rules/{JOURNAL}"), 1)).await.unwrap();
+    world.objects.delete(&object_name(&format!("pins/{JOURNAL}"), 1)).await.unwrap();
     assert_eq!(Some(server.append(3).await.unwrap()), world.stored(JOURNAL).await);
     world.lose("", || true).await;
     assert_eq!(server.documents.versions("").await.unwrap(), [(JOURNAL.to_owned(), 4)].into());
@@ -162,7 +163,7 @@ async fn a_node_with_an_old_copy_neither_shows_nor_overwrites_what_was_deleted()
     current.write("a", "").await.unwrap();
     current.documents.remove("removed", 1).await.unwrap();
     world.wait(25).await;
-    world.lose("rules", || true).await;
+    world.lose("pins", || true).await;
     let old = world.node(old_copy);
     assert_eq!(old.text("a").await.unwrap_err().kind(), ErrorKind::Unavailable);
     assert_eq!(old.documents.replace("a", 1, b"fork").await.unwrap_err().kind(), ErrorKind::Unavailable);
@@ -175,18 +176,14 @@ async fn a_node_with_an_old_copy_neither_shows_nor_overwrites_what_was_deleted()
 
 #[tokio::test(start_paused = true)]
 async fn a_starting_node_reads_its_copy_of_an_urgent_document_under_repair() {
-    let world = World::new();
+    let world = World { kind: StateKind::RuleGroups, ..World::new() };
     let current = world.node(Bucket::memory());
     current.write("a", "old routes").await.unwrap();
     let old_copy = snapshot(&current.copy).await;
     current.write("a", "new routes").await.unwrap();
     world.wait(25).await;
     world.lose("rules", || true).await;
-    let [old, empty] = [old_copy, Bucket::memory()].map(|copy| {
-        let mut node = world.node(copy);
-        node.documents = Documents::urgent(node.bucket.with_prefix("rules").unwrap());
-        node
-    });
+    let [old, empty] = [old_copy, Bucket::memory()].map(|copy| world.node(copy));
     assert_eq!(old.text("a").await.unwrap().unwrap(), "old routes");
     assert_eq!(old.documents.replace("a", 1, b"fork").await.unwrap_err().kind(), ErrorKind::Unavailable);
     assert_eq!(empty.text("a").await.unwrap().unwrap(), "old routes");
@@ -199,7 +196,7 @@ async fn a_copy_that_is_damaged_or_cannot_be_written_fails_no_request() {
     let world = World::new();
     let server = world.node(Bucket::memory());
     server.write("a", "one").await.unwrap();
-    let object = object_name("rules/a", 1);
+    let object = object_name("pins/a", 1);
     server.copy.delete(&object).await.unwrap();
     server.copy.put(&object, "damaged".into()).await.unwrap();
     assert_eq!(server.text("a").await.unwrap().unwrap(), "one");
@@ -260,7 +257,7 @@ async fn run_history(seed: u64) {
             16 => {
                 // The loss is noticed first by a node that has an old copy, or by the announcement of an empty one.
                 world.wait(26).await;
-                world.lose("rules", || true).await;
+                world.lose("pins", || true).await;
                 nodes[1] = world.node(snapshot(&snapshots[random.random_range(0..snapshots.len())]).await);
                 if let Ok(Some(document)) = nodes[1].documents.read(name).await {
                     assert_eq!(Some(&document), expected.get(name), "{context}");

@@ -2,8 +2,8 @@
 
 use super::listing::{Listing, object_name};
 use super::{Documents, Format, decode};
-use crate::Bucket;
 use base::Result;
+use bucket::Bucket;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! The objects of one document, as a listing of the bucket or of the local copy shows them.
 
-use crate::{Bucket, Object};
 use base::Result;
+use bucket::{Bucket, Object};
 use std::collections::BTreeMap;
 
 /// Start of the name of a repair mark, before its time.

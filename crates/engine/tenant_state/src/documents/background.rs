@@ -3,11 +3,14 @@
 //! Each part of the bucket for which this process has made [`Documents`] is listed after the change mark has changed, and rarely
 //! otherwise. The mark is the one that other tasks read anyway.
 
+use super::Documents;
+use super::change::Writers;
 use super::copy::DocumentCopy;
 use super::listing::{Listing, by_document, repair_mark_name};
-use super::{Announcement, Documents};
-use crate::{Bucket, ChangeMark};
+use crate::StateKind;
+use crate::kind::DocumentUsage;
 use base::{ErrorKind, Result};
+use bucket::{Bucket, ChangeMark};
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, FuturesUnordered, StreamExt as _, TryStreamExt as _};
 use parking_lot::Mutex;
@@ -33,22 +36,24 @@ const ALONE_AGES: (Duration, Duration) = (Duration::from_secs(75), Duration::fro
 /// Documents that are copied at a time. Each is in memory as a whole.
 const DOCUMENTS_AT_ONCE: usize = 4;
 
-type PartEntry = (Announcement, Arc<Part>);
-
-/// The parts of a bucket with documents, by their prefixes.
+/// The parts of a bucket with documents, by their prefixes. Each has the kind that was opened in it first.
 #[derive(Debug, Default)]
-pub(crate) struct Parts {
-    by_prefix: Mutex<BTreeMap<Arc<str>, PartEntry>>,
+pub(super) struct Parts {
+    by_prefix: Mutex<BTreeMap<String, (StateKind, Arc<Part>)>>,
 }
 
 impl Parts {
-    pub(super) fn register(&self, prefix: &Arc<str>, announcement: Announcement) -> Arc<Part> {
-        self.by_prefix
-            .lock()
-            .entry(prefix.clone())
-            .or_insert_with(|| (announcement, Arc::default()))
-            .1
-            .clone()
+    pub(super) fn of(bucket: &Bucket) -> &Self {
+        bucket.attachment().expect("only this crate attaches state to a bucket")
+    }
+
+    pub(super) fn register(&self, prefix: &str, kind: StateKind) -> Arc<Part> {
+        self.by_prefix.lock().entry(prefix.to_owned()).or_insert_with(|| (kind, Arc::default())).1.clone()
+    }
+
+    /// One kind of each part that this process has opened.
+    fn kinds(&self) -> Vec<StateKind> {
+        self.by_prefix.lock().values().map(|(kind, _)| *kind).collect()
     }
 }
 
@@ -59,8 +64,8 @@ pub(super) struct Part {
     pub synchronized_ns: OnceLock<i64>,
     /// Whether a listing has lacked something that the copy has.
     pub has_losses: AtomicBool,
-    /// Whether a document under repair is read, however old its known version is.
-    pub is_urgent: AtomicBool,
+    /// The writers of this process.
+    pub writers: Writers,
     /// Number of documents that were discarded from the copy.
     pub discards: AtomicU64,
     /// Held while the copy is declared complete or incomplete.
@@ -77,63 +82,51 @@ struct Round {
     error: Option<String>,
 }
 
-impl Bucket {
-    /// Keeps all documents in the local copy, and puts back those that the bucket loses. Returns only if there is no local copy.
-    pub fn keep_documents(&self) -> BoxFuture<'static, ()> {
-        let bucket = self.clone();
-        Box::pin(async move {
-            let Some(copy) = bucket.local_copy() else { return };
-            // A file that a crash has left may have a secret.
-            if let Err(error) = copy.remove_temporary_files(LONG_PAUSE).await {
-                tracing::warn!(%error, "temporary files stay in the local copy of the bucket");
-            }
-            let (mut started, mut parts) = (BTreeSet::new(), FuturesUnordered::<BoxFuture<'_, ()>>::new());
-            parts.push(Box::pin(bucket.keep_announcing()));
-            loop {
-                let known = bucket.inner.document_parts.by_prefix.lock().clone();
-                for (prefix, (announcement, part)) in known {
-                    if started.insert(prefix.clone()) {
-                        let bucket = Self { inner: bucket.inner.clone(), prefix };
-                        parts.push(Box::pin(Documents { bucket, announcement, part }.keep_part()));
-                    }
-                }
-                let _ = timeout(INTERVAL, parts.next()).await;
-            }
-        })
-    }
-
-    /// Compares the [urgent](Documents::urgent) documents with the local copy now, and puts back those that the bucket has lost.
-    ///
-    /// # Errors
-    /// Errors of the bucket and of the disk.
-    pub fn repair_urgent_documents(&self) -> BoxFuture<'_, Result<()>> {
-        Box::pin(async move {
-            let (known, mut outcome) = (self.inner.document_parts.by_prefix.lock().clone(), Ok(()));
-            for (prefix, (announcement, part)) in known {
-                let documents =
-                    Documents { bucket: Self { inner: self.inner.clone(), prefix }, announcement, part };
-                if documents.part.is_urgent.load(Ordering::Relaxed)
-                    && let Some(copy) = documents.copy()
-                {
-                    outcome = outcome.and(documents.synchronize_all(&copy, &mut 0).await);
-                }
-            }
-            outcome
-        })
-    }
-
-    async fn keep_announcing(&self) {
+/// Keeps all documents of `bucket` in the local copy, and puts back those that the bucket loses. Returns only if there is no local copy.
+pub fn keep_documents(bucket: &Bucket) -> BoxFuture<'static, ()> {
+    let bucket = bucket.clone();
+    Box::pin(async move {
+        let Some(copy) = bucket.local_copy() else { return };
+        // A file that a crash has left may have a secret.
+        if let Err(error) = copy.remove_temporary_files(LONG_PAUSE).await {
+            tracing::warn!(%error, "temporary files stay in the local copy of the bucket");
+        }
+        let (mut started, mut parts) = (BTreeSet::new(), FuturesUnordered::<BoxFuture<'_, ()>>::new());
+        parts.push(Box::pin(keep_announcing(&bucket)));
         loop {
-            sleep(INTERVAL).await;
-            // During an outage, this looks whether it has ended.
-            match self.unless_away(Box::pin(async { Ok(()) })).await {
-                Ok(()) => {
-                    self.announce_owed().await;
-                    self.ask_others().await;
+            for kind in Parts::of(&bucket).kinds() {
+                if started.insert(kind) {
+                    parts.push(Box::pin(Documents::open(&bucket, kind).keep_part()));
                 }
-                Err(_) => self.retry_change_mark(),
+            }
+            let _ = timeout(INTERVAL, parts.next()).await;
+        }
+    })
+}
+
+/// Compares the [urgent](DocumentUsage::Urgent) documents with the local copy now, and puts back those that the bucket has lost.
+///
+/// # Errors
+/// Errors of the bucket and of the disk.
+pub fn repair_urgent_documents(bucket: &Bucket) -> BoxFuture<'_, Result<()>> {
+    Box::pin(async move {
+        let mut outcome = Ok(());
+        for kind in Parts::of(bucket).kinds() {
+            let documents = Documents::open(bucket, kind);
+            if documents.usage == DocumentUsage::Urgent
+                && let Some(copy) = documents.copy()
+            {
+                outcome = outcome.and(documents.synchronize_all(&copy, &mut 0).await);
             }
         }
+        outcome
+    })
+}
+
+async fn keep_announcing(bucket: &Bucket) {
+    loop {
+        sleep(INTERVAL).await;
+        bucket.announce_pending().await;
     }
 }
 
@@ -166,7 +159,7 @@ impl Documents {
         let (elapsed, is_free) = (last.ended.elapsed(), self.bucket.local_directory().is_some());
         let has_changed = mark.is_none() || *mark != last.mark;
         let is_announced =
-            self.announcement != Announcement::Never && mark.is_some() && !self.bucket.is_alone();
+            self.usage != DocumentUsage::Unannounced && mark.is_some() && !self.bucket.is_alone();
         if elapsed >= LONG_PAUSE * last.pages {
             return has_changed
                 || last.error.is_some()
@@ -192,7 +185,7 @@ impl Documents {
             return None;
         }
         if let Some(error) = error.as_ref().filter(|_| last.is_none_or(|last| last.error.is_none())) {
-            let folder = &*self.bucket.prefix;
+            let folder = self.bucket.prefix();
             tracing::warn!(
                 error,
                 folder,

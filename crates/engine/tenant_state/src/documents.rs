@@ -7,19 +7,25 @@
 //! and put back what the bucket has lost. Writes always need the bucket.
 
 mod background;
+mod change;
 mod copy;
+mod follow;
 mod freshness;
 mod listing;
 mod repair;
 mod sources;
 
-pub(crate) use background::Parts;
+pub use background::{keep_documents, repair_urgent_documents};
+pub use change::{Edit, Turn};
+pub use follow::Refresh;
 pub use freshness::Freshness;
 pub(crate) use sources::{Places, Sources};
 
-use crate::{Bucket, Object};
-use background::Part;
+use crate::StateKind;
+use crate::kind::{DocumentUsage, Place};
+use background::{Part, Parts};
 use base::{Error, ErrorKind, Result};
+use bucket::{Bucket, Object, StoredFormat};
 use bytes::Bytes;
 use copy::DocumentCopy;
 use futures_util::future::BoxFuture;
@@ -55,20 +61,19 @@ const CONTENT_BYTES_MAX: usize = 64 << 20;
 /// Objects of a document that are read or deleted at a time.
 pub(crate) const REQUESTS_AT_ONCE: usize = 16;
 
-/// Documents in a part of a bucket.
+/// Newest version by the name of a document.
+pub type Versions = BTreeMap<String, u64>;
+
+/// The documents of one kind. Their names begin with the tenant, if they belong to one.
 #[derive(Clone, Debug)]
 pub struct Documents {
+    kind: StateKind,
+    usage: DocumentUsage,
+    /// The whole bucket, and the folder of the kind in it.
+    root: Bucket,
     bucket: Bucket,
-    announcement: Announcement,
     part: Arc<Part>,
-}
-
-/// Time at which the change mark tells of a write.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Announcement {
-    AtOnce,
-    Later,
-    Never,
+    freshness: Arc<Freshness>,
 }
 
 /// Version of a document.
@@ -80,40 +85,43 @@ pub struct Document {
 }
 
 impl Documents {
-    /// Documents whose objects are in `bucket`. [`Bucket::keep_documents`] copies all of them from now on.
-    pub fn new(bucket: Bucket) -> Self {
-        Self::open(bucket, Announcement::AtOnce)
+    /// The documents of `kind` in `root`, a whole bucket. [`keep_documents`] copies all of them from now on.
+    ///
+    /// # Panics
+    /// If `kind` has no documents.
+    pub fn open(root: &Bucket, kind: StateKind) -> Self {
+        let Place::Documents { folder, usage } = kind.declaration().place else {
+            panic!("{kind:?} is not kept in documents");
+        };
+        let bucket = root.with_prefix(folder).expect("the folders of the registry are valid names");
+        let part = Parts::of(root).register(bucket.prefix(), kind);
+        Self { kind, usage, root: root.clone(), bucket, part, freshness: Arc::default() }
     }
 
-    /// Documents that alerts need. A starting server uses its local copy of one that is under repair, as it does during an outage,
-    /// instead of waiting for the newest version.
-    pub fn urgent(bucket: Bucket) -> Self {
-        let documents = Self::new(bucket);
-        documents.part.is_urgent.store(true, std::sync::atomic::Ordering::Relaxed);
-        documents
+    /// The documents of `kind` in a new bucket in memory, for tests.
+    pub fn in_memory(kind: StateKind) -> Self {
+        Self::open(&Bucket::memory(), kind)
     }
 
-    /// Documents that nobody reads by [`Documents::watched_versions`]. Their changes are not announced.
-    pub fn unwatched(bucket: Bucket) -> Self {
-        Self::open(bucket, Announcement::Never)
+    /// The documents of another kind in the same bucket.
+    #[must_use]
+    pub fn of_kind(&self, kind: StateKind) -> Self {
+        Self::open(&self.root, kind)
     }
 
-    /// Unwatched documents that can be many and large. Their changes are announced together within seconds, for the local copies of
-    /// other nodes, and they are not copied to a disk that is nearly full.
-    pub fn bulky(bucket: Bucket) -> Self {
-        Self::open(bucket, Announcement::Later)
-    }
-
-    fn open(bucket: Bucket, announcement: Announcement) -> Self {
-        let part = bucket.inner.document_parts.register(&bucket.prefix, announcement);
-        Self { bucket, announcement, part }
+    /// Checks that all nodes can read `format`.
+    ///
+    /// # Errors
+    /// Errors of [`Bucket::check_format`].
+    pub fn check_format(&self, format: StoredFormat) -> Result<()> {
+        self.bucket.check_format(format)
     }
 
     /// Newest version of each document whose name begins with `prefix` and a `/`.
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
-    pub fn versions<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<BTreeMap<String, u64>>> {
+    pub fn versions<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<Versions>> {
         Box::pin(async move { Ok(newest_versions(self.list(prefix, self.bucket.list(prefix)).await?)) })
     }
 
@@ -121,7 +129,7 @@ impl Documents {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
-    pub fn watched_versions<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<BTreeMap<String, u64>>> {
+    pub fn watched_versions<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<Versions>> {
         Box::pin(
             async move { Ok(newest_versions(self.list(prefix, self.bucket.list_watched(prefix)).await?)) },
         )
@@ -235,10 +243,10 @@ impl Documents {
         let key = object_name(name, version);
         let created = self.while_writable(name, self.bucket.create_unless_taken(&key, object)).await;
         // After an error it may exist, and after a lost race this process has an outdated listing.
-        match self.announcement {
-            Announcement::AtOnce => self.bucket.announce_change().await,
-            Announcement::Later => self.bucket.announce_later(),
-            Announcement::Never => {}
+        match self.usage {
+            DocumentUsage::Followed | DocumentUsage::Urgent => self.bucket.announce_change().await,
+            DocumentUsage::Bulky => self.bucket.announce_later(),
+            DocumentUsage::Unannounced => {}
         }
         created
     }
@@ -259,7 +267,7 @@ impl Documents {
         self.bucket.unless_away(step).await.map_err(|error| match self.is_outage(&error) {
             true => Error::unavailable(format!(
                 "{}{name} cannot be changed while the bucket is unavailable; try again when it is back: {error}",
-                self.bucket.prefix
+                self.bucket.prefix()
             )),
             false => error,
         })

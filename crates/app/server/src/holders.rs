@@ -1,0 +1,34 @@
+//! The holders of state in this process: each kind that must learn of deletions or of removed tenants has one.
+
+use anyhow::Result;
+use api::context::Context;
+use retention::deletes::DeleteRequests;
+use std::sync::Arc;
+use tenant_state::Holders;
+
+/// Collects the holders, and passes the delete requests to them for as long as the result lives.
+///
+/// # Errors
+/// Only for a faulty program.
+pub fn start(context: &Context, deletes: &DeleteRequests) -> Result<Arc<Holders>> {
+    let mut holders = Holders::default();
+    add_alerts(&mut holders, context);
+    add_objects(&mut holders, context);
+    add_records(&mut holders, context);
+    add_caches(&mut holders, context);
+    let holders = Arc::new(holders);
+    deletes.set_holders(&holders);
+    Ok(holders)
+}
+
+/// Adds the holders of alerts and notifications.
+fn add_alerts(_holders: &mut Holders, _context: &Context) {}
+
+/// Adds the holders of what people have written.
+fn add_objects(_holders: &mut Holders, _context: &Context) {}
+
+/// Adds the holders of documents that the server writes by itself.
+fn add_records(_holders: &mut Holders, _context: &Context) {}
+
+/// Adds the holders of state that is only in memory.
+fn add_caches(_holders: &mut Holders, _context: &Context) {}

@@ -1,0 +1,126 @@
+//! The log streams that the server writes itself. Pushes cannot have their labels, no limit of a tenant rejects them, and they match
+//! only selectors that name them: otherwise an alert on a word would match the record of its own notification.
+
+use crate::append::Append;
+use crate::batch::BatchBuilder;
+use crate::labels::{Labels, LabelsRef};
+use crate::matcher::{MatchOp, Matcher};
+use crate::row::RowRef;
+use crate::signal::Signal;
+use crate::tenant::Tenant;
+use base::{Error, Result};
+
+/// The service of all these streams, and the start of their jobs.
+const SERVICE: &str = "trefoil";
+const SERVICE_LABEL: &str = "service_name";
+
+/// Size of the lines after which a batch is written.
+const BATCH_BYTES_MAX: usize = 1 << 20;
+
+/// A log stream that only the server writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum OwnStream {
+    /// Changes, deletions and failed authentication.
+    Audit,
+    /// Alerts that begin to fire, and those that are resolved.
+    AlertHistory,
+    /// Notifications that were sent.
+    SentNotifications,
+    /// Notifications that could not be sent.
+    FailedNotifications,
+    /// Alerts that were held back.
+    HeldNotifications,
+}
+
+impl OwnStream {
+    /// All streams.
+    pub const ALL: [Self; 5] = [
+        Self::Audit,
+        Self::AlertHistory,
+        Self::SentNotifications,
+        Self::FailedNotifications,
+        Self::HeldNotifications,
+    ];
+
+    /// Name of the label that tells them apart.
+    pub const LABEL: &str = "job";
+
+    /// Its value of [`OwnStream::LABEL`].
+    pub const fn job(self) -> &'static str {
+        match self {
+            Self::Audit => "trefoil/audit",
+            Self::AlertHistory => "trefoil/alerts",
+            Self::SentNotifications => "trefoil/notifications",
+            Self::FailedNotifications => "trefoil/failed-notifications",
+            Self::HeldNotifications => "trefoil/held-notifications",
+        }
+    }
+
+    /// The stream with this job.
+    pub fn with_job(job: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|stream| stream.job() == job)
+    }
+
+    /// The own stream that a stream of `signal` with `labels` is, or would pass for.
+    pub fn of(signal: Signal, labels: LabelsRef<'_>) -> Option<Self> {
+        Self::with_job(labels.get(Self::LABEL).filter(|_| signal == Signal::Line)?)
+    }
+
+    /// All its labels.
+    pub fn labels(self) -> Labels {
+        Labels::from_pairs([(Self::LABEL, self.job()), (SERVICE_LABEL, SERVICE)])
+    }
+
+    /// Whether a selector asks for the server's own streams: by `service_name="trefoil"`, or by a matcher of jobs that spells out
+    /// `trefoil`.
+    pub fn are_named_by(matchers: &[Matcher]) -> bool {
+        matchers.iter().any(|matcher| match (matcher.name.as_str(), matcher.op) {
+            (SERVICE_LABEL, MatchOp::Equal | MatchOp::Regex) => matcher.value == SERVICE,
+            (Self::LABEL, MatchOp::Equal | MatchOp::Regex) => matcher.value.contains(SERVICE),
+            _ => false,
+        })
+    }
+
+    /// Writes `lines` with their times in Unix nanoseconds to this stream of `tenant`. It is the only writer of these streams.
+    ///
+    /// # Errors
+    /// Errors of the store, also if that has rejected the stream. Lines that are written again count once.
+    pub async fn write(
+        self,
+        logs: &dyn Append,
+        tenant: &Tenant,
+        lines: &[(i64, String)],
+        now_ns: i64,
+    ) -> Result<()> {
+        let mut rest = lines;
+        while !rest.is_empty() {
+            let mut bytes = 0;
+            let has_room = |(_, text): &&(i64, String)| {
+                let had_room = bytes < BATCH_BYTES_MAX;
+                bytes += text.len();
+                had_room
+            };
+            let part;
+            (part, rest) = rest.split_at(rest.iter().take_while(has_room).count());
+            let rows = part.iter().map(|(ts_ns, text)| RowRef {
+                ts_ns: *ts_ns,
+                body: text.as_bytes(),
+                metadata: LabelsRef::EMPTY,
+            });
+            let mut batch = BatchBuilder::new(tenant.clone(), Signal::Line, now_ns);
+            batch.add_rows(self.labels().as_ref(), rows);
+            // A backfill batch has no rate limit, so a flood of changes or alerts cannot keep a line out.
+            if !logs.append(batch.build().into_backfill()).await?.rejected.is_empty() {
+                return Err(Error::limit(format!("a limit of the tenant {tenant} rejects {}", self.job())));
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Signal {
+    /// Whether a new stream with these labels is stored whatever the limits on streams say.
+    pub fn is_exempt_from_limits(self, labels: LabelsRef<'_>) -> bool {
+        OwnStream::of(self, labels).is_some()
+    }
+}

@@ -1,0 +1,84 @@
+//! Passes delete requests on to the holders of state that is derived from rows.
+
+use super::{DeleteRequest, DeleteRequests, ParsedRequest};
+use base::Result;
+use model::{Signal, Tenant};
+use parking_lot::Mutex;
+use std::collections::BTreeSet;
+use std::sync::{Arc, OnceLock, Weak};
+use tenant_state::{Erasure, ErasureStage, Holders};
+
+/// Identifies one selection of a request.
+type SelectionKey = (Tenant, String, Signal, String);
+
+/// The holders of this process, and what they know.
+#[derive(Default)]
+pub(super) struct DerivedState {
+    holders: OnceLock<Weak<Holders>>,
+    /// The requests that all holders have got.
+    applied: Mutex<BTreeSet<SelectionKey>>,
+    /// Held while requests are passed on.
+    turn: tokio::sync::Mutex<()>,
+}
+
+impl DeleteRequests {
+    /// Passes all requests to `holders` from now on, for as long as the caller keeps them. Only the first call counts.
+    pub fn set_holders(&self, holders: &Arc<Holders>) {
+        let _ = self.derived.holders.set(Arc::downgrade(holders));
+    }
+
+    fn holders(&self) -> Option<Arc<Holders>> {
+        self.derived.holders.get()?.upgrade()
+    }
+
+    /// Tells the holders of the requests that they do not know yet. After a failure, the next call tries again.
+    pub(crate) async fn hide_derived(&self) {
+        let Some(holders) = self.holders() else { return };
+        let _turn = self.derived.turn.lock().await;
+        for (key, erasure) in self.new_erasures() {
+            match holders.erase(&erasure).await {
+                Ok(()) => drop(self.derived.applied.lock().insert(key)),
+                Err(error) => {
+                    tracing::debug!(%error, "copies of deleted data are still visible; will try again")
+                }
+            }
+        }
+    }
+
+    /// The requests that the holders lack. Processed ones count too: this node may have been cut off for the whole cancel period.
+    fn new_erasures(&self) -> Vec<(SelectionKey, Erasure)> {
+        let (loaded, mut applied) = (self.loaded.read(), self.derived.applied.lock());
+        let (known, mut new) = (std::mem::take(&mut *applied), Vec::new());
+        for (tenant, of_tenant) in loaded.iter().flatten() {
+            for parsed in of_tenant.requests.iter() {
+                let DeleteRequest { id, signal, query, .. } = &parsed.request;
+                let key = (tenant.clone(), id.clone(), *signal, query.clone());
+                match known.contains(&key) {
+                    true => drop(applied.insert(key)),
+                    false => new.push((key, parsed.erasure(ErasureStage::Hidden))),
+                }
+            }
+        }
+        new
+    }
+
+    /// Removes the values of a due `request` from the documents of all holders.
+    pub(crate) async fn erase_derived(&self, tenant: &Tenant, request: &DeleteRequest) -> Result<()> {
+        let Some(holders) = self.holders() else { return Ok(()) };
+        let requests = self.of_tenant(tenant)?.requests;
+        let parsed = requests.iter().find(|parsed| parsed.request == *request).ok_or_else(super::missing)?;
+        holders.erase(&parsed.erasure(ErasureStage::Due)).await
+    }
+}
+
+impl ParsedRequest {
+    fn erasure(&self, stage: ErasureStage) -> Erasure {
+        Erasure {
+            stage,
+            signal: self.request.signal,
+            created_ns: self.request.received_until_ns(),
+            rows: self.deletion.clone(),
+            values: self.deletion.clone(),
+        }
+    }
+}

@@ -1,0 +1,50 @@
+use super::*;
+use crate::StateKind;
+use base::unit::{MS_NS, Period};
+use bucket::Bucket;
+use config::storage::FaultInjectionConfig;
+use futures_util::future::try_join_all;
+
+async fn add_line(documents: &Documents, line: String) -> Result<()> {
+    let add = |present: Option<Document>| {
+        let content = present.map_or_else(Vec::new, |present| present.content.to_vec());
+        Ok(match String::from_utf8_lossy(&content).contains(&line) {
+            true => Edit::Keep(()),
+            false => Edit::Replace([&content, line.as_bytes()].concat(), ()),
+        })
+    };
+    documents.update("shop", add).await
+}
+
+#[tokio::test(start_paused = true)]
+async fn twenty_writers_on_each_of_three_nodes_all_succeed() {
+    let objects = Bucket::memory();
+    let faults = FaultInjectionConfig { hang_percent: 100, hang: Period(20 * MS_NS), ..Default::default() };
+    let nodes = [(); 3].map(|()| Documents::open(&objects.reconnect_with(&faults), StateKind::Pins));
+    try_join_all((0..60).map(|client| add_line(&nodes[client % 3], format!("<{client}>\n")))).await.unwrap();
+    let content = nodes[0].read("shop").await.unwrap().unwrap().content;
+    assert_eq!(String::from_utf8_lossy(&content).lines().count(), 60);
+    assert!(nodes.iter().all(|node| node.part.writers.0.lock().is_empty()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_writer_that_always_loses_gives_up() {
+    let (documents, began) = (Documents::in_memory(StateKind::Pins), Instant::now());
+    let error = documents.change("shop", |_| async { Ok(None::<()>) }).await.unwrap_err();
+    assert_eq!(error.to_string(), "other servers have kept changing pins/shop for 30 seconds; try again");
+    assert_eq!(began.elapsed().as_secs(), CONTENTION_MAX.as_secs());
+}
+
+#[tokio::test]
+async fn an_erased_history_leaves_only_the_present_content() {
+    let documents = Documents::in_memory(StateKind::Pins);
+    for content in ["secret", "public"] {
+        documents.update("shop", |_| Ok(Edit::Replace(content.into(), ()))).await.unwrap();
+    }
+    documents.erase_history("shop").await.unwrap();
+    let versions = documents.stored_versions("shop").await.unwrap();
+    assert_eq!(versions, [3, 4]);
+    for version in versions {
+        assert_eq!(documents.get("shop", version).await.unwrap().1, "public");
+    }
+}

@@ -1,0 +1,62 @@
+//! Owners that keep documents in memory learn here when to read them again. None has a timer of its own.
+//!
+//! A follower falls behind while the process is paused or starved, and a request may run before it afterwards. That request would show
+//! a row that was deleted, or accept a token that was revoked. So requests call [`Documents::refresh_if_old`] first.
+
+use super::Documents;
+use base::Result;
+use bucket::ChangeCursor;
+use futures_util::future::BoxFuture;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// Time between two questions whether the bucket has changed. Most need no request.
+const TICK: Duration = Duration::from_millis(500);
+
+/// Time after which a refresh that has failed is repeated.
+const RETRY_PAUSE: Duration = Duration::from_secs(2);
+
+/// Reads the documents that have changed. It finds them with [`Documents::watched_versions`].
+pub type Refresh<'a> = &'a (dyn Fn() -> BoxFuture<'a, Result<()>> + Sync);
+
+impl Documents {
+    /// Runs `refresh` now, and whenever any process has changed one of these documents. Never returns.
+    pub fn follow<'a>(&'a self, refresh: Refresh<'a>) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            let (mut cursor, mut known, mut failed_at) = (ChangeCursor::default(), None, None::<Instant>);
+            loop {
+                let began_ns = self.now_ns();
+                let is_retry = failed_at.is_some_and(|at| at.elapsed() >= RETRY_PAUSE);
+                if self.bucket.may_have_changed(&mut cursor).await || is_retry {
+                    // Owners also act on the end of an outage, after which the same versions are current.
+                    let listed =
+                        self.watched_versions("").await.ok().map(|all| (all, self.check_current().is_ok()));
+                    if listed.is_none() || listed != known || failed_at.is_some() {
+                        let error = refresh().await.err();
+                        if let Some(error) = error.as_ref().filter(|_| failed_at.is_none()) {
+                            tracing::warn!(%error, "cannot read the {}; will try again", self.kind.declaration().name);
+                        }
+                        (known, failed_at) = (listed, error.map(|_| Instant::now()));
+                    }
+                }
+                if failed_at.is_none() {
+                    self.freshness.note(began_ns);
+                }
+                sleep(TICK).await;
+            }
+        })
+    }
+
+    /// Whether the follower of these documents and of their clones has not looked at them for too long, or never.
+    pub fn is_old(&self) -> bool {
+        self.freshness.is_old(self.bucket.clock())
+    }
+
+    /// Runs `refresh` if [`Documents::is_old`]. After a failure the caller goes on with what is known, and so do the next callers; the
+    /// follower reports the cause.
+    pub async fn refresh_if_old<'a>(&'a self, refresh: impl FnOnce() -> BoxFuture<'a, Result<()>>) {
+        if self.is_old() {
+            self.freshness.ensure(self.bucket.clock(), refresh()).await;
+        }
+    }
+}

@@ -1,0 +1,24 @@
+//! Everything that a server keeps beside its rows: rules, dashboards, tokens, alerts, caches (`docs/design/tenant-state.md`).
+//!
+//! ```text
+//! StateKind    the registry: each kind declares its readers, deletion, removal, expiry, quota and backup
+//! Documents    the stored state of a kind, with writes under contention, the local copy and notice of changes
+//! Holders      the owners of state in this process, which learn of deletions and of removed tenants
+//! ```
+
+pub mod collection;
+pub mod documents;
+mod erasure;
+mod holders;
+mod in_memory;
+pub mod kind;
+mod removal;
+
+pub use bucket::StoredFormat;
+pub use collection::Collection;
+pub use documents::{Document, Documents, Edit, Turn, Versions, keep_documents, repair_urgent_documents};
+pub use erasure::{DeletedValues, Erasure, ErasureStage};
+pub use holders::{Holder, Holders};
+pub use in_memory::InMemory;
+pub use kind::StateKind;
+pub use removal::empty_documents;
