@@ -4,6 +4,7 @@ mod alerts;
 mod disk_peers;
 mod disk_traces;
 mod disk_watch;
+mod document_peers;
 mod document_repair;
 mod http;
 mod ingest_rule_peers;
@@ -233,6 +234,7 @@ impl ClusterNode {
         }
         services.add(DISKS, Arc::new(DisksService(members.clone())));
         document_repair::serve(&services, bucket);
+        document_peers::share(&services, bucket, client.clone(), members.clone());
         let (stop, stopped) = oneshot::channel::<()>();
         let stopped = async { drop(stopped.await) };
         let server = task::spawn("cluster_server", server.run(services.clone(), stopped));

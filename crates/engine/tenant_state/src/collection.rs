@@ -135,13 +135,15 @@ impl Collection {
                     }
                     Ok(if update.version > self.version { update } else { self.no_update() })
                 }
-                Err(error) if self.documents.is_outage(&error) => match self
-                    .read_from(Places::LocalCopy)
-                    .await
-                {
-                    Ok((update, sources)) if sources.newest() > 0 || copy.is_complete().await => Ok(update),
-                    _ => Err(documents::not_copied(&error)),
-                },
+                Err(error) if self.documents.is_outage(&error) => {
+                    self.documents.catch_up_with_peers(&copy).await;
+                    match self.read_from(Places::LocalCopy).await {
+                        Ok((update, sources)) if sources.newest() > 0 || copy.is_complete().await => {
+                            Ok(update)
+                        }
+                        _ => Err(documents::not_copied(&error)),
+                    }
+                }
                 Err(error) => Err(error),
             }
         })

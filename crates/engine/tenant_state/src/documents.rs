@@ -4,7 +4,7 @@
 //! replace the same version exactly one succeeds.
 //!
 //! A server with a local copy of the bucket keeps every document there. Reads and listings answer from the copy during an outage,
-//! and put back what the bucket has lost. Writes always need the bucket.
+//! after asking the other nodes for newer versions. They also put back what the bucket has lost. Writes always need the bucket.
 
 mod background;
 mod change;
@@ -12,6 +12,7 @@ mod copy;
 mod follow;
 mod freshness;
 mod listing;
+mod peers;
 mod repair;
 mod sources;
 
@@ -19,6 +20,7 @@ pub use background::{keep_documents, repair_urgent_documents};
 pub use change::{Edit, Turn};
 pub use follow::Refresh;
 pub use freshness::Freshness;
+pub use peers::{Peers, answer_peer, set_peers};
 pub(crate) use sources::{Places, Sources};
 
 use crate::StateKind;
@@ -162,7 +164,8 @@ impl Documents {
         let mut stored = match self.bucket.unless_away(listing).await {
             Ok(objects) => by_document(&objects),
             Err(error) if self.is_outage(&error) => {
-                return match kept {
+                self.catch_up_with_peers(&copy).await;
+                return match copy.list(prefix).await {
                     Ok(kept) if kept.contains_key(prefix) || copy.is_complete().await => Ok(kept),
                     _ => Err(not_copied(&error)),
                 };

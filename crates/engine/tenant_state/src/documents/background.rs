@@ -37,8 +37,9 @@ const ALONE_AGES: (Duration, Duration) = (Duration::from_secs(75), Duration::fro
 const DOCUMENTS_AT_ONCE: usize = 4;
 
 /// The parts of a bucket with documents, by their prefixes. Each has the kind that was opened in it first.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct Parts {
+    pub peers: OnceLock<Box<dyn super::Peers>>,
     by_prefix: Mutex<BTreeMap<String, (StateKind, Arc<Part>)>>,
 }
 
@@ -64,6 +65,8 @@ pub(super) struct Part {
     pub synchronized_ns: OnceLock<i64>,
     /// Whether a listing has lacked something that the copy has.
     pub has_losses: AtomicBool,
+    /// End of the last exchange with peers. The lock is held during one.
+    pub exchanged_at: tokio::sync::Mutex<Option<Instant>>,
     /// The writers of this process.
     pub writers: Writers,
     /// Number of documents that were discarded from the copy.

@@ -285,3 +285,59 @@ async fn run_history(seed: u64) {
         assert_eq!(world.stored(name).await.as_ref(), Some(document), "seed {seed}, {name}");
     }
 }
+
+/// Peers that answer from their local copies.
+struct Neighbours(Vec<Bucket>);
+
+impl Peers for Neighbours {
+    fn ask(&self, request: Bytes) -> BoxFuture<'_, Vec<Bytes>> {
+        Box::pin(async move {
+            let answers =
+                futures_util::future::join_all(self.0.iter().map(|peer| answer_peer(peer, &request)));
+            answers.await.into_iter().flatten().collect()
+        })
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_without_the_bucket_follows_its_peers() {
+    let world = World::new();
+    let mut writer = world.node(Bucket::memory());
+    writer.write("a", "old").await.unwrap();
+    world.wait(5).await;
+    let old_copy = snapshot(&writer.copy).await;
+    let cut_off = [old_copy, Bucket::memory()].map(|copy| {
+        let node = world.start(copy, OtherServers::Announcing, Connection::Refuses);
+        set_peers(&node.bucket, Box::new(Neighbours(vec![writer.bucket.clone()])));
+        node
+    });
+    for round in 0..40 {
+        writer.write("a", &format!("round {round}")).await.unwrap();
+        let record = Record::new(&round.to_string(), format!("\"{round:02000}\"").into_bytes());
+        assert!(writer.journal.write(&[record], &|| Ok(Vec::new())).await.unwrap());
+        world.wait(1).await;
+        for node in &cut_off {
+            assert_eq!(
+                node.documents.versions("").await.unwrap(),
+                writer.documents.versions("").await.unwrap()
+            );
+            for name in ["a", JOURNAL, "never-written"] {
+                assert_eq!(
+                    node.text(name).await.unwrap(),
+                    writer.text(name).await.unwrap(),
+                    "{name} {round}"
+                );
+            }
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_peer_that_knows_nothing_does_not_make_a_copy_complete() {
+    let world = World::new();
+    world.node(Bucket::memory()).write("a", "masks").await.unwrap();
+    let [one, other] =
+        [(); 2].map(|()| world.start(Bucket::memory(), OtherServers::Announcing, Connection::Refuses));
+    set_peers(&one.bucket, Box::new(Neighbours(vec![other.bucket.clone()])));
+    assert_eq!(one.documents.versions("").await.unwrap_err().kind(), ErrorKind::Unavailable);
+}
