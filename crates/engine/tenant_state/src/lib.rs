@@ -21,4 +21,3 @@ pub use erasure::{DeletedValues, Erasure, ErasureStage};
 pub use holders::{Holder, Holders};
 pub use in_memory::InMemory;
 pub use kind::StateKind;
-pub use removal::empty_documents;

@@ -1,9 +1,8 @@
 //! Removal of the documents of a tenant.
 
 use crate::kind::OnRemoval;
-use crate::{Documents, Edit, StateKind};
-use base::Result;
-use bucket::Bucket;
+use crate::{Document, Documents, Edit, StateKind};
+use base::{ErrorKind, Result};
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use model::Tenant;
@@ -11,36 +10,80 @@ use model::Tenant;
 /// Documents that are emptied at a time.
 const DOCUMENTS_AT_ONCE: usize = 16;
 
-/// Empties all documents of `tenant` as their kinds declare, and deletes their earlier versions. Returns the number of documents that
-/// had content.
-///
-/// # Errors
-/// Errors of the bucket. A repeated call goes on.
-pub fn empty_documents<'a>(bucket: &'a Bucket, tenant: &'a Tenant) -> BoxFuture<'a, Result<u64>> {
-    Box::pin(async move {
-        let mut count = 0;
-        for kind in StateKind::ALL {
-            let OnRemoval::Emptied(empty_content) = kind.declaration().on_removal else { continue };
-            let documents = &Documents::open(bucket, *kind);
-            documents.check_current()?;
-            let names = documents.versions(tenant.as_str()).await?.into_keys();
-            let empty = |name: String| async move { empty(documents, &name, empty_content(&name)).await };
-            let had_content: Vec<bool> =
-                stream::iter(names).map(empty).buffer_unordered(DOCUMENTS_AT_ONCE).try_collect().await?;
-            count += had_content.into_iter().map(u64::from).sum::<u64>();
+impl Documents {
+    /// Empties the documents of `tenant`, those of all kinds in this bucket, and deletes their earlier versions.
+    ///
+    /// # Errors
+    /// Errors of the bucket. A repeated call goes on.
+    pub fn empty_all_kinds<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            for kind in StateKind::ALL {
+                let OnRemoval::Emptied(empty_content) = kind.declaration().on_removal else { continue };
+                let documents = &self.of_kind(*kind);
+                let versions = documents.versions(tenant.as_str()).await?;
+                documents.check_current()?;
+                let empty = |(name, version): (String, u64)| async move {
+                    documents.empty(&name, version, empty_content(&name)).await
+                };
+                stream::iter(versions)
+                    .map(empty)
+                    .buffer_unordered(DOCUMENTS_AT_ONCE)
+                    .try_collect::<()>()
+                    .await?;
+            }
+            Ok(())
+        })
+    }
+
+    /// Gives the document `name`, which was listed with `version`, the `content` in all its versions.
+    async fn empty(&self, name: &str, version: u64, content: &str) -> Result<()> {
+        let replace =
+            |present: Option<Document>| match present.is_some_and(|present| present.content != content) {
+                true => Ok(Edit::Replace(content.into(), ())),
+                false => Ok(Edit::Keep(())),
+            };
+        match self.update(name, replace).await {
+            // A damaged document has data too.
+            Err(error) if error.kind() == ErrorKind::Corrupt => {
+                self.change(
+                    name,
+                    |turn| async move { turn.replace(version, content.as_bytes()).await.map(Some) },
+                )
+                .await?;
+            }
+            result => result?,
         }
-        Ok(count)
-    })
+        self.erase_history(name).await
+    }
 }
 
-/// Returns whether the document had other content.
-async fn empty(documents: &Documents, name: &str, content: &str) -> Result<bool> {
-    let had_content = documents
-        .update(name, |present| match present.is_some_and(|present| present.content != content) {
-            true => Ok(Edit::Replace(content.into(), true)),
-            false => Ok(Edit::Keep(false)),
-        })
-        .await?;
-    documents.erase_history(name).await?;
-    Ok(had_content)
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use bucket::Bucket;
+
+    #[tokio::test]
+    async fn no_object_keeps_the_content_of_a_removed_tenant() {
+        let bucket = Bucket::memory();
+        let is_emptied = |kind: &&StateKind| matches!(kind.declaration().on_removal, OnRemoval::Emptied(_));
+        let kinds: Vec<_> = StateKind::ALL.iter().filter(is_emptied).collect();
+        for kind in &kinds {
+            for name in ["shop", "shop/a", "shop/a", "shop-2"] {
+                let content = format!("of {name}.");
+                let write = |_| Ok(Edit::Replace(content.clone().into(), ()));
+                Documents::open(&bucket, **kind).update(name, write).await.unwrap();
+            }
+        }
+        bucket.put("pins/shop/b/00000000000000000007", "damaged, of shop/b.".into()).await.unwrap();
+        Documents::open(&bucket, StateKind::Pins)
+            .empty_all_kinds(&Tenant::new("shop").unwrap())
+            .await
+            .unwrap();
+        let mut contents = Vec::new();
+        for object in bucket.list("").await.unwrap() {
+            let content = String::from_utf8(bucket.get(&object.name).await.unwrap().to_vec()).unwrap();
+            contents.extend(content.split_once("of ").map(|(_, owner)| owner.to_owned()));
+        }
+        assert_eq!(contents, vec!["shop-2."; kinds.len()]);
+    }
 }

@@ -9,6 +9,7 @@ pub mod process;
 pub mod ring;
 pub mod storage;
 pub mod targets;
+pub mod tenants;
 pub mod tokens;
 mod twin_metrics;
 mod usage;

@@ -17,7 +17,9 @@ mod table;
 
 pub use sign_in::is_public;
 
-use crate::admin::{cluster_status, delete, ha_tracker, lifecycle, process, ring, storage, targets, tokens};
+use crate::admin::{
+    cluster_status, delete, ha_tracker, lifecycle, process, ring, storage, targets, tenants, tokens,
+};
 use crate::agent_targets;
 use crate::alerts::{
     acknowledgements, active, config as alert_config, errors_as_strings, history, on_call, on_owner, routing,
@@ -569,6 +571,7 @@ fn admin_endpoints() -> Table {
         .route("/services", get(process::services))
         .route("/trefoil/api/v1/tokens", get(tokens::list).and(POST, tokens::create, Stores(Token)))
         .route("/trefoil/api/v1/tokens/{name}", on(DELETE, tokens::revoke, Removes(Token)))
+        .route("/trefoil/api/v1/tenants/{tenant}", on(DELETE, tenants::remove, ADMINISTERS))
         .route("/distributor/ha_tracker", get(ha_tracker::elections))
         .route("/distributor/all_user_stats", get(prometheus::usage::of_all))
         .route("/log_level", get(process::log_level).and(POST, process::set_log_level, ADMINISTERS))

@@ -11,6 +11,8 @@ use model::deletion::CLOCK_DIFFERENCE_MAX_NS;
 use model::{Deletion, LabelsRef, MatchOp, Matcher, RowColumns, RowRef, Signal, Tenant, TimeRange};
 use traceql::SpanFilter;
 
+pub const WHOLE_TENANT: &str = r#"{service_name=~".+"} # the whole tenant"#;
+
 /// Rows of a tenant that match a query.
 #[derive(Clone, Debug)]
 pub struct RowDeletion {

@@ -1,6 +1,7 @@
 //! Requests to delete rows, kept in the bucket.
 
 mod derived;
+mod removal;
 
 use crate::deletes::condition::RowDeletion;
 use crate::deletes::memory::{self, compile_in_turn, query_memory_bytes};
@@ -306,8 +307,22 @@ impl DeleteRequests {
         range: TimeRange,
     ) -> BoxFuture<'a, Result<String>> {
         Box::pin(async move {
-            let (id, created_ns) = (format!("{:08x}", rand::random::<u32>()), self.clock.now_ns());
+            removal::check_no_removal(queries)?;
             self.ensure_room(tenant, queries).await?;
+            self.put(tenant, new_id(), queries, range).await
+        })
+    }
+
+    /// Stores the requests with the identity `id`, in the place of earlier ones with it, and returns `id`.
+    fn put<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        id: String,
+        queries: &'a [(Signal, &'a str)],
+        range: TimeRange,
+    ) -> BoxFuture<'a, Result<String>> {
+        Box::pin(async move {
+            let created_ns = self.clock.now_ns();
             let new = queries.iter().map(|(signal, query)| DeleteRequest {
                 id: id.clone(),
                 signal: *signal,
@@ -321,7 +336,7 @@ impl DeleteRequests {
             });
             let parsed = self.parse_all(tenant, new.collect(), Origin::New).await?;
             self.change(tenant, |requests| {
-                // A write that counts as lost may have been stored.
+                // A write that counts as lost may also have stored them.
                 requests.retain(|known| known.request.id != id);
                 self.check_room(tenant, requests, queries)?;
                 requests.extend(parsed.iter().cloned());
@@ -711,6 +726,10 @@ fn parse(quotas: &Quotas, tenant: &Tenant, request: DeleteRequest, origin: Origi
     let deletion = Arc::new(if is_restored { deletion.in_backup() } else { deletion });
     let whole_streams = deletion.of_whole_streams().map(|part| -> Arc<dyn Deletion> { Arc::new(part) });
     Ok(ParsedRequest { request, deletion, whole_streams, _charge: Arc::new(charge) })
+}
+
+fn new_id() -> String {
+    format!("{:08x}", rand::random::<u32>())
 }
 
 fn missing() -> Error {

@@ -9,12 +9,13 @@ use std::sync::{Arc, OnceLock, Weak};
 use tenant_state::{Erasure, ErasureStage, Holders};
 
 /// Identifies one selection of a request.
-type SelectionKey = (Tenant, String, Signal, String);
+type SelectionKey = (Tenant, String, i64, Signal, String);
 
 /// The holders of this process, and what they know.
 #[derive(Default)]
 pub(super) struct DerivedState {
-    holders: OnceLock<Weak<Holders>>,
+    /// The holders, and the time since which they exist.
+    holders: OnceLock<(Weak<Holders>, i64)>,
     /// The requests that all holders have got.
     applied: Mutex<BTreeSet<SelectionKey>>,
     /// Held while requests are passed on.
@@ -24,19 +25,26 @@ pub(super) struct DerivedState {
 impl DeleteRequests {
     /// Passes all requests to `holders` from now on, for as long as the caller keeps them. Only the first call counts.
     pub fn set_holders(&self, holders: &Arc<Holders>) {
-        let _ = self.derived.holders.set(Arc::downgrade(holders));
+        let _ = self.derived.holders.set((Arc::downgrade(holders), self.clock.now_ns()));
     }
 
     fn holders(&self) -> Option<Arc<Holders>> {
-        self.derived.holders.get()?.upgrade()
+        self.derived.holders.get()?.0.upgrade()
     }
 
     /// Tells the holders of the requests that they do not know yet. After a failure, the next call tries again.
     pub(crate) async fn hide_derived(&self) {
         let Some(holders) = self.holders() else { return };
         let _turn = self.derived.turn.lock().await;
-        for (key, erasure) in self.new_erasures() {
-            match holders.erase(&erasure).await {
+        let started_ns = self.derived.holders.get().map_or(0, |(_, started_ns)| *started_ns);
+        for (key, parsed) in self.new_requests() {
+            // After an earlier removal, the holders have only what a new tenant with that name has brought.
+            if parsed.request.removes_tenant() && parsed.request.created_ns >= started_ns {
+                holders.forget_tenant(&key.0).await;
+                self.derived.applied.lock().insert(key);
+                continue;
+            }
+            match holders.erase(&parsed.erasure(ErasureStage::Hidden)).await {
                 Ok(()) => drop(self.derived.applied.lock().insert(key)),
                 Err(error) => {
                     tracing::debug!(%error, "copies of deleted data are still visible; will try again")
@@ -46,16 +54,16 @@ impl DeleteRequests {
     }
 
     /// The requests that the holders lack. Processed ones count too: this node may have been cut off for the whole cancel period.
-    fn new_erasures(&self) -> Vec<(SelectionKey, Erasure)> {
+    fn new_requests(&self) -> Vec<(SelectionKey, ParsedRequest)> {
         let (loaded, mut applied) = (self.loaded.read(), self.derived.applied.lock());
         let (known, mut new) = (std::mem::take(&mut *applied), Vec::new());
         for (tenant, of_tenant) in loaded.iter().flatten() {
             for parsed in of_tenant.requests.iter() {
-                let DeleteRequest { id, signal, query, .. } = &parsed.request;
-                let key = (tenant.clone(), id.clone(), *signal, query.clone());
+                let DeleteRequest { id, created_ns, signal, query, .. } = &parsed.request;
+                let key = (tenant.clone(), id.clone(), *created_ns, *signal, query.clone());
                 match known.contains(&key) {
                     true => drop(applied.insert(key)),
-                    false => new.push((key, parsed.erasure(ErasureStage::Hidden))),
+                    false => new.push((key, parsed.clone())),
                 }
             }
         }

@@ -1,0 +1,57 @@
+//! Removal of a whole tenant. Its record is a delete request for all rows, which every node follows anyway.
+
+use super::{DeleteRequest, DeleteRequests, new_id};
+use crate::deletes::condition::WHOLE_TENANT;
+use base::unit::DAY_NS;
+use base::{Error, Result};
+use model::{BoxFuture, Signal, Tenant, TimeRange};
+use std::time::Duration;
+
+/// The selections of all rows.
+const ALL_ROWS: [(Signal, &str); 3] =
+    [(Signal::Line, WHOLE_TENANT), (Signal::Sample, "{}"), (Signal::Span, "{}")];
+
+/// Time in which all nodes notice a change of documents, and stop the work that these had asked for.
+const SETTLING_TIME: Duration = Duration::from_secs(5);
+
+/// Time by which the timestamps of stored rows may be ahead of the clock.
+const FUTURE_NS: i64 = DAY_NS;
+
+impl DeleteRequests {
+    /// Empties the documents of `tenant`, has all nodes forget it, and deletes its rows. Returns the identity of the request for these.
+    ///
+    /// # Errors
+    /// Errors of [`DeleteRequests::add`]. The tenant may be removed in part then, and a repeated call goes on.
+    pub fn remove_tenant<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<String>> {
+        Box::pin(async move {
+            self.ensure_room(tenant, &ALL_ROWS).await?;
+            let id = self.remove_once(tenant, new_id()).await?;
+            // Until they notice, nodes evaluate rules, write span metrics and save what they have in memory.
+            tokio::time::sleep(SETTLING_TIME).await;
+            self.remove_once(tenant, id).await
+        })
+    }
+
+    async fn remove_once(&self, tenant: &Tenant, id: String) -> Result<String> {
+        self.documents.empty_all_kinds(tenant).await?;
+        let range = TimeRange::new(i64::MIN, self.clock.now_ns().saturating_add(FUTURE_NS));
+        self.put(tenant, id, &ALL_ROWS, range).await
+    }
+}
+
+impl DeleteRequest {
+    /// Whether it stands for the removal of its tenant. One that a backup has brought back only deletes rows.
+    pub(super) fn removes_tenant(&self) -> bool {
+        self.query == WHOLE_TENANT && self.received_until_ns.is_none()
+    }
+}
+
+/// Checks that a request for `queries` would not pass for a removal, which needs another permission.
+pub(super) fn check_no_removal(queries: &[(Signal, &str)]) -> Result<()> {
+    match queries.iter().any(|(_, query)| *query == WHOLE_TENANT) {
+        true => Err(Error::invalid(format!(
+            "the query {WHOLE_TENANT} is reserved for the removal of a tenant; leave out its comment"
+        ))),
+        false => Ok(()),
+    }
+}

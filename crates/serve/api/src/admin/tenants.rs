@@ -1,0 +1,39 @@
+//! Removal of a whole tenant.
+
+use super::delete::{REQUEST_ID, check_tenant, requests};
+use crate::context::Context;
+use crate::error::{HttpError, HttpResult};
+use crate::query::json_response;
+use crate::tenant::{Administrator, Tenants};
+use auth::audit::Change;
+use axum::Extension;
+use axum::extract::{Path, State};
+use axum::response::IntoResponse as _;
+use base::Error;
+use http::StatusCode;
+use model::Tenant;
+use serde_json::json;
+
+/// `DELETE /trefoil/api/v1/tenants/{tenant}`. The path names the tenant, so that a missing header cannot choose the default one.
+pub async fn remove(
+    _: Administrator,
+    State(context): State<Context>,
+    Path(name): Path<String>,
+) -> HttpResult {
+    let tenant = Tenant::new(&name)?;
+    check_tenant(&context, &Tenants::from(tenant.clone()))?;
+    // It goes on if the client does not wait.
+    let removal = task::spawn_job("tenant_removal", async move {
+        // The tokens go first: their senders would bring the tenant back.
+        let remaining_tokens: Vec<String> = Vec::new();
+        let id = requests(&context)?.remove_tenant(&tenant).await?;
+        Ok::<_, HttpError>((id, remaining_tokens))
+    });
+    let (id, remaining_tokens) = removal
+        .await
+        .map_err(|error| Error::bug("the removal of a tenant has failed").with_source(error))??;
+    let change = Change(format!("removed the tenant {name}; delete request {id}"));
+    let body = json!({"request_id": id, "remaining_tokens": remaining_tokens});
+    let body = json_response(body.to_string().into_bytes());
+    Ok((StatusCode::ACCEPTED, [(REQUEST_ID, id)], Extension(change), body).into_response())
+}
