@@ -84,6 +84,7 @@ mod targets;
 #[cfg(debug_assertions)]
 mod task_panics;
 mod team_alerts;
+mod tenant_removal;
 mod tools;
 mod tracers;
 mod traffic;
