@@ -17,6 +17,7 @@ mod own_config;
 mod receiver_access;
 mod recipients;
 mod replay;
+mod rule_alerts;
 mod setup;
 mod silences;
 mod snapshot;
@@ -145,6 +146,7 @@ struct State {
     /// How far the groups of a changed configuration are made.
     regrouping: Option<admission::Regrouping>,
     refusals: admission::Refusals,
+    rule_alerts: rule_alerts::RuleAlerts,
     /// Time of the last report of a skipped recipient, by the receivers of this configuration.
     skips_reported_ns: HashMap<String, i64>,
     tenant: Tenant,
@@ -168,6 +170,7 @@ impl State {
             has_whole_log: false,
             regrouping: None,
             refusals: admission::Refusals::default(),
+            rule_alerts: rule_alerts::RuleAlerts::default(),
             skips_reported_ns: HashMap::new(),
             tenant: tenant.clone(),
             quotas: quotas.clone(),

@@ -129,6 +129,10 @@ async fn one_node_evaluates_and_one_notifies() {
         }
     }
 
+    for node in [&a, &b, &c] {
+        a_posted_end_is_ignored(node).await;
+    }
+
     // The server logs a notification after the answer of the receiver.
     for tenant in TENANTS {
         wait_for("the log of notifications", async || {
@@ -143,6 +147,20 @@ async fn one_node_evaluates_and_one_notifies() {
     let second = notified(&mut bodies, "Second").await;
     assert!(!second.keys().any(|alert| alert.starts_with("First") || alert == "Silenced a"), "{second:?}");
     one_node_evaluates_each_group(&[&b, &c]).await;
+    a_posted_end_is_ignored(&b).await;
+}
+
+/// Posts the end of the alert `First` of each tenant to `node`, and checks that the alert still fires.
+async fn a_posted_end_is_ignored(node: &Server) {
+    for tenant in TENANTS {
+        let labels = json!({"alertname": "First", "team": tenant});
+        let request = http_client().post(format!("{}/api/v2/alerts", node.url()));
+        let request = request.header("x-scope-orgid", tenant).header("content-type", "application/json");
+        let body = json!([{"labels": labels, "endsAt": "2020-01-01T00:00:00Z"}]);
+        assert_eq!(request.body(body.to_string()).send().await.unwrap().status(), 200);
+        let alerts = node.get_as(tenant, "/alertmanager/api/v2/alerts").await.unwrap();
+        assert!(alerts.as_array().unwrap().iter().any(|alert| alert["labels"] == labels), "{alerts}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

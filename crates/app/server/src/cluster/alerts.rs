@@ -16,6 +16,7 @@ use cluster::transport::{Request, Service, Transport as _};
 use copies::AlertCopies;
 use futures_util::future::BoxFuture;
 use model::{Labels, Tenant};
+use policy::{Policy, Provenance};
 use rules::evaluator::AlertSource;
 use serde::{Deserialize, Serialize};
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
@@ -221,8 +222,12 @@ impl Service for AlertsService {
     fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
         let service = self.0.clone();
         Box::pin(task::run_blocking(move || -> Result<Bytes> {
-            let AlertsMessage { tenant, alerts } = serde_json::from_slice(&body)
+            let AlertsMessage { tenant, mut alerts } = serde_json::from_slice(&body)
                 .map_err(|e| Error::invalid("cannot read the alerts of another node").with_source(e))?;
+            // Only rulers send these, but those of earlier releases name no provenance, without which an alert counts as posted.
+            for alert in &mut alerts {
+                alert.provenance.get_or_insert_with(|| Provenance::opaque(Policy::unrestricted()).into());
+            }
             service.put(&tenant, alerts)?;
             Ok(Bytes::new())
         }))

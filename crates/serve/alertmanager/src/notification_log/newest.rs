@@ -218,6 +218,13 @@ impl NotificationLog {
         alerts
     }
 
+    /// Labels of the alerts of rules among those that [`NotificationLog::take_firing_alerts`] has yet to take.
+    pub fn restored_rule_alerts(&self) -> impl Iterator<Item = &model::Labels> {
+        let restored = self.entries.values().filter_map(|entry| entry.restored.as_deref());
+        let alerts = restored.flat_map(|(_, alerts)| alerts);
+        alerts.filter(|alert| alert.provenance.is_some()).map(|alert| &alert.labels)
+    }
+
     /// The `fingerprints` that any of `receivers` was notified of in the newest notification of a group.
     pub fn told(&self, receivers: &[String], fingerprints: &BTreeSet<u64>) -> ToldAlerts {
         let mut told = ToldAlerts::default();

@@ -1,7 +1,7 @@
 //! Admission of alerts under the limits of a tenant, and their removal. The cost for one alert does not depend on the number of others.
 
 use super::inhibition::Inhibitors;
-use super::{Alertmanager, AlertmanagerState, PostedAlert, State};
+use super::{Alertmanager, AlertmanagerState, PostedAlert, State, rule_alerts};
 use crate::alert::Alert;
 use crate::dispatch::{AlertGroup, Dispatcher};
 use crate::notification_log::{self, Notification, NotificationKey};
@@ -78,7 +78,8 @@ impl Problems {
 }
 
 impl Alertmanager {
-    /// Adds messages about alerts. The others are accepted even if some are invalid or beyond a limit.
+    /// Adds messages about alerts. The others are accepted even if some are invalid or beyond a limit. A message without
+    /// a provenance about an alert of a rule is ignored.
     ///
     /// # Errors
     /// [`ErrorKind::Limit`], [`ErrorKind::Busy`] or [`ErrorKind::Invalid`] with the number of rejected alerts and the first reasons.
@@ -191,8 +192,13 @@ impl AlertmanagerState {
 impl State {
     /// Stores a message about an alert and puts the alert into its groups. `is_known` says that receivers know it already.
     pub(super) fn admit(&mut self, alert: Alert, limits: &Limits, now_ns: i64, is_known: bool) -> Result<()> {
+        if self.ignores(&alert, now_ns) {
+            return Ok(());
+        }
         let older = self.alerts.get(&alert.labels).cloned();
+        let displaces = older.as_ref().is_some_and(|older| rule_alerts::displaces(&alert, older, now_ns));
         let mut alert = Arc::new(match &older {
+            Some(older) if displaces => Alert { labels: older.labels.clone(), ..alert },
             Some(older) => alert.following(older),
             None => alert,
         });
@@ -201,7 +207,14 @@ impl State {
             let Some(older) = &older else { return stored };
             // Only the longer texts are rejected. Otherwise the alert would end by its timeout, or its end would be lost.
             let Alert { starts_ns, ends_ns, updated_ns, has_timeout, .. } = *alert;
-            alert = Arc::new(Alert { starts_ns, ends_ns, updated_ns, has_timeout, ..Alert::clone(older) });
+            alert = Arc::new(match displaces {
+                true => Alert {
+                    annotations: Labels::default(),
+                    generator_url: String::new(),
+                    ..Alert::clone(&alert)
+                },
+                false => Alert { starts_ns, ends_ns, updated_ns, has_timeout, ..Alert::clone(older) },
+            });
             self.alerts.put(alert.clone())?;
         }
         let setup = self.setup().clone();
@@ -272,7 +285,7 @@ impl State {
         ended.inspect(|alert| self.remove_alert(alert)).is_some()
     }
 
-    fn remove_alert(&mut self, alert: &Arc<Alert>) {
+    pub(super) fn remove_alert(&mut self, alert: &Arc<Alert>) {
         let setup = self.setup().clone();
         self.dispatcher.remove(&setup.config.route, alert);
         self.inhibitors.remove(&setup.config.inhibit_rules, alert);

@@ -129,6 +129,25 @@ async fn the_end_of_an_alert_is_sent_when_the_log_is_back() {
     assert!(body.contains("\"status\":\"resolved\""), "{body}");
 }
 
+#[tokio::test]
+async fn a_part_of_the_log_protects_the_alerts_of_rules_in_it() {
+    let (url, mut requests) = server(&[]).await;
+    let (environment, store) = faulty(&Bucket::memory());
+    let alertmanager = start(&environment, &config(&url));
+    let provenance = Some(Provenance::opaque(policy::Policy::unrestricted()).into());
+    alertmanager.put(vec![PostedAlert { provenance, ..posted("A", "page") }]).unwrap();
+    settle(&alertmanager).await;
+    next(&mut requests).await;
+    drop(alertmanager);
+    *store.fault.lock() = Fault::LacksFrom(START + S);
+    environment.clock.advance(10 * S);
+    let alertmanager = start(&environment, &config(&url));
+    alertmanager.ready().await;
+    alertmanager.put(vec![PostedAlert { ends_ns: Some(START), ..posted("A", "page") }]).unwrap();
+    settle(&alertmanager).await;
+    assert_eq!(requests.try_recv().ok(), None);
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_notification_is_logged_when_the_store_is_back() {
     let (environment, store) = faulty(&Bucket::memory());

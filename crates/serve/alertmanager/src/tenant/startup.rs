@@ -115,10 +115,15 @@ impl AlertmanagerState {
         let select = &*self.environment.select;
         let (log, missing) =
             notification_log::read(select, &self.tenant, until_ns, self.alert_charge()).await?;
-        self.state.lock().log.absorb(log);
+        {
+            let mut state = self.state.lock();
+            state.log.absorb(log);
+            state.expect_rule_alerts();
+        }
         // A part of the log may show alerts as firing that have ended long ago, so only the whole log brings them back.
         if missing.is_empty() {
             self.take_known_alerts().await;
+            self.state.lock().rule_alerts.expect_none();
             self.state.lock().has_whole_log = true;
             self.has_changed.notify_one();
         }
@@ -153,6 +158,7 @@ impl AlertmanagerState {
         let mut state = self.state.lock();
         (state.alerts, state.log) =
             (AlertStore::new(self.alert_charge()), NotificationLog::new(self.alert_charge()));
+        state.rule_alerts.expect_none();
         state.regroup(self.environment.clock.now_ns());
     }
 
