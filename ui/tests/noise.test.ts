@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { expectNoErrors, openPage, pushText, startServer } from './harness.ts'
+import { expectNoErrors, openPage, startServer } from './harness.ts'
 
 const MINUTE_MS = 60_000
 const MINUTES = 180
@@ -16,20 +16,21 @@ test('a longer time makes a noisy rule quiet, and the page shows it before', asy
     asDouble: isSlow(minute) ? 9.5 : 0.1,
   }))
   const metrics = [{ name: 'latency', gauge: { dataPoints } }]
-  const rules = { name: 'g', interval: '1m', rules: [{ alert: 'Slow', expr: 'latency > 5' }] }
-  for (const [path, type, body] of [
-    ['otlp/v1/metrics', 'application/json', { resourceMetrics: [{ scopeMetrics: [{ metrics }] }] }],
-    ['prometheus/config/v1/rules/web', 'application/yaml', rules],
-  ] as const) {
+  const post = async (path: string, type: string, body: object) => {
     const headers = { 'Content-Type': type }
     const answer = await fetch(`${server.url}/${path}`, { method: 'POST', headers, body: JSON.stringify(body) })
     expect(answer.ok).toBe(true)
   }
-  const line = (state: string) => JSON.stringify({ state, labels: { alertname: 'Slow' } })
-  await pushText(server.url, { job: 'trefoil/alerts', service_name: 'trefoil' }, [
-    [timeMs(5), line('firing')],
-    [timeMs(7), line('resolved')],
-  ])
+  const saveRule = (interval: string, expr: string) => {
+    const group = { name: 'g', interval, rules: [{ alert: 'Slow', expr }] }
+    return post('prometheus/config/v1/rules/web', 'application/yaml', group)
+  }
+  await post('otlp/v1/metrics', 'application/json', { resourceMetrics: [{ scopeMetrics: [{ metrics }] }] })
+  // The page lists the rules that have fired, and only the server writes their history.
+  await saveRule('1s', 'vector(1)')
+  const noise = async () => (await fetch(`${server.url}/trefoil/api/v1/noise`)).text()
+  await expect.poll(noise, { timeout: 20_000 }).toContain('"alerts":1')
+  await saveRule('1m', 'latency > 5')
 
   const page = await openPage(`${server.url}/ui/alerts?view=noise`)
   await page.getByRole('button', { name: 'Tune Slow' }).click()

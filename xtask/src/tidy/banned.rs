@@ -28,6 +28,17 @@ const BANS: &[Ban] = &[
         except: &["config"],
         advice: "use `config::yaml`; each further deserializer is compiled again for every type",
     },
+    Ban {
+        texts: &[
+            "trefoil/audit",
+            "trefoil/alerts",
+            "trefoil/notifications",
+            "trefoil/failed-notifications",
+            "trefoil/held-notifications",
+        ],
+        except: &["model"],
+        advice: "name the server's own streams with `model::OwnStream`, which also writes them",
+    },
 ];
 
 /// Reports banned texts, and errors that are plain strings.
@@ -78,6 +89,8 @@ mod tests {
             ),
             ("crates/engine/store/src/a/tests.rs", "tokio::spawn(run());", 0),
             ("crates/core/task/src/lib.rs", "tokio::spawn(run());", 0),
+            ("crates/serve/rules/src/a.rs", r#"const JOB: &str = "trefoil/alerts";"#, 1),
+            ("crates/core/model/src/own_stream.rs", r#"Self::Audit => "trefoil/audit","#, 0),
         ] {
             let findings = check(&[Source { path: path.into(), text: text.to_owned() }]);
             assert_eq!(findings.len(), count, "{path}: {text}: {findings:?}");

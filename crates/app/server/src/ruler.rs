@@ -146,7 +146,11 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
         parts.registry,
         parts.clock,
     )?;
-    let stores = parts.by_signal.as_ref().map(|store| store.select.clone());
+    // Rules read as users do, also those without an owner.
+    let view = |store: &SignalStore| {
+        policy::Policy::unrestricted().restrict(store.select.clone(), parts.pool.clone())
+    };
+    let stores = parts.by_signal.as_ref().map(view);
     let labels = ruler.external_labels.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     // Rules do not wait for the evaluation of other queries.
     let pool = parts.pool.sibling();

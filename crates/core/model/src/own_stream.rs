@@ -71,6 +71,22 @@ impl OwnStream {
         Labels::from_pairs([(Self::LABEL, self.job()), (SERVICE_LABEL, SERVICE)])
     }
 
+    /// The matcher that selects this stream.
+    ///
+    /// # Errors
+    /// Errors of [`Matcher::new`].
+    pub fn matcher(self) -> Result<Matcher> {
+        Matcher::new(Self::LABEL, MatchOp::Equal, self.job())
+    }
+
+    /// The matcher that selects all streams but the server's own.
+    ///
+    /// # Errors
+    /// Errors of [`Matcher::new`].
+    pub fn matcher_of_others() -> Result<Matcher> {
+        Matcher::new(Self::LABEL, MatchOp::NotRegex, &Self::ALL.map(Self::job).join("|"))
+    }
+
     /// Whether a selector asks for the server's own streams: by `service_name="trefoil"`, or by a matcher of jobs that spells out
     /// `trefoil`.
     pub fn are_named_by(matchers: &[Matcher]) -> bool {
@@ -79,6 +95,25 @@ impl OwnStream {
             (Self::LABEL, MatchOp::Equal | MatchOp::Regex) => matcher.value.contains(SERVICE),
             _ => false,
         })
+    }
+
+    /// Returns `matchers` with further ones that leave out the server's own streams, unless they name them. Most selectors cannot
+    /// match these streams, and stay as they are.
+    ///
+    /// # Errors
+    /// Errors of [`Matcher::new`].
+    pub fn exclude_unless_named(mut matchers: Vec<Matcher>) -> Result<Vec<Matcher>> {
+        if Self::are_named_by(&matchers) {
+            return Ok(matchers);
+        }
+        for stream in Self::ALL {
+            let labels = stream.labels();
+            if matchers.iter().all(|matcher| matcher.matches_labels(labels.as_ref())) {
+                // An index looks up one value, whereas it would test a regular expression on all jobs.
+                matchers.push(Matcher::new(Self::LABEL, MatchOp::NotEqual, stream.job())?);
+            }
+        }
+        Ok(matchers)
     }
 
     /// Writes `lines` with their times in Unix nanoseconds to this stream of `tenant`. It is the only writer of these streams.
@@ -110,7 +145,11 @@ impl OwnStream {
             let mut batch = BatchBuilder::new(tenant.clone(), Signal::Line, now_ns);
             batch.add_rows(self.labels().as_ref(), rows);
             // A backfill batch has no rate limit, so a flood of changes or alerts cannot keep a line out.
-            if !logs.append(batch.build().into_backfill()).await?.rejected.is_empty() {
+            let batch = batch.build().into_backfill();
+            // Nodes of earlier releases apply the limit on streams to all but imports. Tails skip imports, so they come second.
+            if !logs.append(batch.clone()).await?.rejected.is_empty()
+                && !logs.append(batch.into_import()).await?.rejected.is_empty()
+            {
                 return Err(Error::limit(format!("a limit of the tenant {tenant} rejects {}", self.job())));
             }
         }
@@ -124,3 +163,6 @@ impl Signal {
         OwnStream::of(self, labels).is_some()
     }
 }
+
+#[cfg(test)]
+mod tests;

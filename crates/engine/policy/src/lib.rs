@@ -3,6 +3,7 @@
 mod confine;
 mod conjunction;
 mod merge;
+mod own_streams;
 mod placeholders;
 mod provenance;
 mod restricted;
@@ -15,11 +16,12 @@ use base::{Error, Pool, Result};
 pub use hidden_fields::HiddenFields;
 use model::OwnStream;
 use model::{Batch, LabelsRef, MatchOp, Matcher, Select, Signal};
+use own_streams::OwnStreamsByName;
 use placeholders::PlaceholderSelect;
 pub use placeholders::is_placeholder;
 pub use provenance::{AlertView, Provenance};
 use restricted::RestrictedSelect;
-use selectors::{SERVER_JOBS, Selectors};
+use selectors::Selectors;
 use serde::{Deserialize, Serialize};
 pub use spelling::{label_name, stored_names};
 use std::sync::Arc;
@@ -145,15 +147,15 @@ impl Policy {
             && (self.shows_audit_log() || !other.shows_audit_log())
     }
 
-    /// Jobs of the server's log streams that a policy without selectors withholds. Annotations of alerts quote labels in
+    /// The server's own streams that a policy without selectors withholds. Annotations of alerts quote labels in
     /// sentences, where no mask finds them, so hidden fields withhold all of these streams.
-    fn withheld_jobs(&self, signal: Signal) -> &'static [&'static str] {
+    fn withheld_streams(&self, signal: Signal) -> &'static [OwnStream] {
         if signal != Signal::Line || !self.selectors().is_empty() {
             return &[];
         }
         match (self.hidden.is_empty(), self.hides_audit_log) {
-            (false, _) => &SERVER_JOBS,
-            (true, true) => const { &[OwnStream::Audit.job()] },
+            (false, _) => &OwnStream::ALL,
+            (true, true) => &[OwnStream::Audit],
             (true, false) => &[],
         }
     }
@@ -161,7 +163,7 @@ impl Policy {
     /// Whether a stream with `labels` is permitted. Alerts and scrape targets have labels as [`Signal::Sample`] does.
     pub fn permits(&self, signal: Signal, labels: LabelsRef<'_>) -> bool {
         let is_withheld =
-            self.withheld_jobs(signal).iter().any(|job| labels.get(OwnStream::LABEL) == Some(*job));
+            self.withheld_streams(signal).iter().any(|own| labels.get(OwnStream::LABEL) == Some(own.job()));
         self.selectors.permits(signal, labels) && !is_withheld
     }
 
@@ -170,16 +172,23 @@ impl Policy {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] if there would be too many conditions.
     pub fn conditions(&self, signal: Signal, matchers: &[Matcher]) -> Result<Vec<Vec<Matcher>>> {
-        let jobs = self.withheld_jobs(signal);
-        if !jobs.is_empty() {
-            let others = jobs.iter().map(|job| Matcher::new(OwnStream::LABEL, MatchOp::NotEqual, job));
+        let withheld = self.withheld_streams(signal);
+        if !withheld.is_empty() {
+            let others =
+                withheld.iter().map(|own| Matcher::new(OwnStream::LABEL, MatchOp::NotEqual, own.job()));
             return Ok(Vec::from_iter(conjunction::and(matchers, &others.collect::<Result<Vec<_>>>()?)));
         }
         Ok(self.selectors.parts(signal)?.iter().filter_map(|part| conjunction::and(matchers, part)).collect())
     }
 
-    /// Returns the view of `store` under this policy. Hidden values are masked on `pool`.
+    /// Returns the view of `store` under this policy, in which the server's own streams match only selectors that name them. Hidden
+    /// values are masked on `pool`.
     pub fn restrict(&self, store: Arc<dyn Select>, pool: Pool) -> Arc<dyn Select> {
+        self.restrict_with_own_streams(Arc::new(OwnStreamsByName(store)), pool)
+    }
+
+    /// The same view for readers that account for all stored data. The server's own streams match as others do, if they are permitted.
+    pub fn restrict_with_own_streams(&self, store: Arc<dyn Select>, pool: Pool) -> Arc<dyn Select> {
         let permitted = match self.is_unrestricted() && !self.hides_audit_log {
             true => store,
             false => Arc::new(RestrictedSelect { store, policy: self.clone() }),

@@ -19,15 +19,6 @@ const MATCHERS_MAX: usize = 16;
 /// Most bytes of all these selectors together.
 const TEXT_BYTES_MAX: usize = 32 << 10;
 
-/// Jobs of the log streams in which the server writes about all teams. No selector permits them.
-pub const SERVER_JOBS: [&str; 5] = [
-    OwnStream::Audit.job(),
-    "trefoil/alerts",
-    "trefoil/notifications",
-    "trefoil/failed-notifications",
-    "trefoil/held-notifications",
-];
-
 /// A set of selectors; `None` permits all streams.
 #[derive(Clone)]
 pub struct Selectors(Option<Arc<SelectorList>>);
@@ -188,7 +179,8 @@ fn split(signal: Signal, selectors: &[Conjunction]) -> Result<Vec<Conjunction>> 
     if signal != Signal::Line {
         return Ok(parts);
     }
-    let others = [Matcher::new("job", MatchOp::NotRegex, &SERVER_JOBS.join("|"))?];
+    // The server's own streams are about all teams, so no selector permits them.
+    let others = [OwnStream::matcher_of_others()?];
     Ok(parts.iter().filter_map(|part| conjunction::and(part, &others)).collect())
 }
 

@@ -12,8 +12,8 @@ use base::unit::DAY_NS;
 use base::{ByteBudget, Error, Result};
 use futures_util::StreamExt as _;
 use model::{
-    Batch, BatchBuilder, Direction, Labels, LabelsRef, MatchOp, Matcher, PartialResponse, Projection, RowRef,
-    Run, Select, Selection, Signal, Tenant, TimeRange,
+    Append, Direction, Labels, MatchOp, Matcher, OwnStream, PartialResponse, Projection, Run, Select,
+    Selection, Signal, Tenant, TimeRange,
 };
 use policy::Provenance;
 use quota::Charge;
@@ -23,12 +23,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Label that tells the streams of the log apart, and its values: for notifications that were sent, for those that failed, and for
-/// alerts that were held back.
-const STREAM_LABEL: &str = "job";
-const SENT_STREAM: &str = "trefoil/notifications";
-const FAILED_STREAM: &str = "trefoil/failed-notifications";
-const HELD_STREAM: &str = "trefoil/held-notifications";
+/// The streams of the log.
+const STREAMS: [OwnStream; 3] =
+    [OwnStream::SentNotifications, OwnStream::FailedNotifications, OwnStream::HeldNotifications];
 
 /// [`Notification::status`] of alerts that wait for their cause.
 pub const HELD: &str = "held";
@@ -234,23 +231,31 @@ pub fn held(group: &GroupId, alerts: &[Alert], reason: String, now_ns: i64) -> N
     }
 }
 
-/// Labels of the stream for `notification`.
-fn stream(notification: &Notification) -> Labels {
-    let name = match (notification.status.as_str(), notification.error.as_str()) {
-        (HELD, _) => HELD_STREAM,
-        (_, "") => SENT_STREAM,
-        _ => FAILED_STREAM,
-    };
-    Labels::from_pairs([(STREAM_LABEL, name), ("service_name", "trefoil")])
+/// A notification as a line of the log.
+pub struct LogLine {
+    stream: OwnStream,
+    /// Its time and text.
+    line: (i64, String),
 }
 
-/// The line for a notification in the logs of `tenant`, with its size in bytes.
-pub fn batch(tenant: &Tenant, sent_ns: i64, notification: &Notification) -> (Batch, usize) {
-    let text = serde_json::to_string(notification).unwrap_or_default();
-    let mut batch = BatchBuilder::new(tenant.clone(), Signal::Line, sent_ns);
-    let row = RowRef { ts_ns: sent_ns, body: text.as_bytes(), metadata: LabelsRef::EMPTY };
-    batch.add_rows(stream(notification).as_ref(), [row]);
-    (batch.build(), text.len())
+impl LogLine {
+    pub fn new(sent_ns: i64, notification: &Notification) -> Self {
+        let stream = match (notification.status.as_str(), notification.error.as_str()) {
+            (HELD, _) => OwnStream::HeldNotifications,
+            (_, "") => OwnStream::SentNotifications,
+            _ => OwnStream::FailedNotifications,
+        };
+        Self { stream, line: (sent_ns, serde_json::to_string(notification).unwrap_or_default()) }
+    }
+
+    pub fn size_bytes(&self) -> usize {
+        self.line.1.len()
+    }
+
+    /// Writes it to the logs of `tenant`. It counts once however often that is tried.
+    pub async fn write(&self, logs: &dyn Append, tenant: &Tenant) -> Result<()> {
+        self.stream.write(logs, tenant, std::slice::from_ref(&self.line), self.line.0).await
+    }
 }
 
 /// Reads the notifications of `tenant` up to `now_ns`, as far as `charge` can grow. Also returns the reasons why some may be missing.
@@ -264,8 +269,7 @@ pub async fn read(
     charge: Charge,
 ) -> Result<(NotificationLog, Vec<String>)> {
     let range = TimeRange::new(now_ns - RETENTION_NS, now_ns.saturating_add(1));
-    let (is_sent, partial) =
-        (Matcher::new(STREAM_LABEL, MatchOp::Equal, SENT_STREAM)?, PartialResponse::default());
+    let (is_sent, partial) = (OwnStream::SentNotifications.matcher()?, PartialResponse::default());
     let selection = selection(tenant, range, is_sent, Direction::Forward);
     let mut runs = select.select(Selection { completeness: partial.completeness(), ..selection });
     let mut log = NotificationLog::new(charge);
@@ -293,8 +297,7 @@ pub async fn newest<T: Send>(
     memory: &ByteBudget,
     keep: impl Fn(i64, Notification) -> Option<(T, u64)> + Sync,
 ) -> Result<Vec<T>> {
-    let any =
-        Matcher::new(STREAM_LABEL, MatchOp::Regex, &format!("{SENT_STREAM}|{FAILED_STREAM}|{HELD_STREAM}"))?;
+    let any = Matcher::new(OwnStream::LABEL, MatchOp::Regex, &STREAMS.map(OwnStream::job).join("|"))?;
     let selection = selection(tenant, range, any, Direction::Backward);
     let mut runs = select.select(Selection { limit_hint: Some(limit), ..selection });
     let (mut newest, mut serial, mut failure) = (BTreeMap::new(), 0_u64, None);
@@ -335,7 +338,7 @@ pub async fn visit(
     range: TimeRange,
     mut visit: impl FnMut(&Notification) + Send,
 ) -> Result<()> {
-    let is_sent = Matcher::new(STREAM_LABEL, MatchOp::Equal, SENT_STREAM)?;
+    let is_sent = OwnStream::SentNotifications.matcher()?;
     let mut runs = select.select(selection(tenant, range, is_sent, Direction::Forward));
     while let Some(run) = runs.next().await {
         parse(&run?, &mut |_, notification| visit(&notification)).await;
@@ -364,7 +367,7 @@ fn selection(tenant: &Tenant, range: TimeRange, matcher: Matcher, direction: Dir
 }
 
 /// Calls `visit` with the notifications in `run` and their times. They are parsed a few at a time, away from the threads that
-/// answer requests. Other lines may have been pushed to the streams.
+/// answer requests. Earlier releases let clients push other lines to the streams.
 async fn parse(run: &Run, visit: &mut (dyn FnMut(i64, Notification) + Send)) {
     let mut rows = run.rows.rows().peekable();
     while rows.peek().is_some() {

@@ -11,9 +11,9 @@ use base::unit::{HOUR_NS, MS_NS};
 use base::{ErrorKind, Lease};
 use dashboards::{Entry, Kind};
 use http::{StatusCode, header};
-use incident::{Document, Export, HISTORY_JOB, Manifest, Redactor, Rule};
+use incident::{Document, Export, Manifest, Redactor, Rule};
 use model::labels::GoQuoted;
-use model::{Matcher, PerSignal, TimeRange};
+use model::{Matcher, OwnStream, PerSignal, TimeRange};
 use query::shared::engine::{check_split_bytes, scanned_bytes};
 use serde_json::Value;
 use std::collections::{HashMap, HashSet};
@@ -39,7 +39,9 @@ pub async fn export(caller: InternalClient, request: QueryRequest) -> HttpResult
     let tenant = request.tenants.single()?.clone();
     let mut manifest = manifest(&request)?;
     let mut dashboard_memory = request.resources.memory.lease(0)?;
-    let more_lines = selectors(&request, "logs", |text| Ok(query::logql::parse_selector(text)?))?;
+    let more_lines = selectors(&request, "logs", |text| {
+        Ok(OwnStream::exclude_unless_named(query::logql::parse_selector(text)?)?)
+    })?;
     let (has_service_lines, has_history) = allowed_lines(&request, &mut manifest).await?;
     let limits = request.limits();
     let lookback_ns = limits.max_query_lookback.ns();
@@ -60,7 +62,7 @@ pub async fn export(caller: InternalClient, request: QueryRequest) -> HttpResult
         has_chosen_dashboards: !chosen_dashboards(&request)?.is_empty(),
         rules: rules(&caller, &mut manifest).await,
         manifest,
-        stores: PerSignal::new(|signal| request.store(signal)),
+        stores: PerSignal::new(|signal| request.store_with_own_streams(signal)),
         encoder,
         pool: request.resources.pool.clone(),
         memory: request.resources.memory.clone(),
@@ -147,7 +149,7 @@ async fn allowed_lines(request: &QueryRequest, manifest: &mut Manifest) -> HttpR
         break;
     }
     let history = match request.tenants.is_restricted() {
-        false => refusal(&format!("{{job={}}}", GoQuoted(HISTORY_JOB))).await?,
+        false => refusal(&format!("{{{}}}", OwnStream::AlertHistory.matcher()?)).await?,
         true => Some(
             "it has the alerts of all teams, and the access policy has selectors or hidden fields".to_owned(),
         ),

@@ -5,16 +5,12 @@ use crate::Principal;
 use base::unit::MINUTE_NS;
 use base::{Clock, Result};
 use hashbrown::HashMap;
-use model::OwnStream;
 use model::time::rfc3339;
-use model::{Append, BatchBuilder, BoxFuture, Labels, LabelsRef, RowRef, Signal, Tenant, TimeRange};
+use model::{Append, BoxFuture, OwnStream, Signal, Tenant, TimeRange};
 use parking_lot::Mutex;
 use serde::Serialize;
 use std::sync::Arc;
 use std::time::Duration;
-
-/// Labels of the stream.
-const STREAM: [(&str, &str); 2] = [(OwnStream::LABEL, OwnStream::Audit.job()), ("service_name", "trefoil")];
 
 /// Longest text in a field of an entry; the rest is cut off.
 const TEXT_CHARS_MAX: usize = 2_000;
@@ -142,16 +138,8 @@ impl AuditLog {
     }
 
     async fn append(&self, text: &str) -> Result<()> {
-        let ts_ns = self.clock.now_ns();
-        let mut batch = BatchBuilder::new(self.tenant.clone(), Signal::Line, ts_ns);
-        let row = RowRef { ts_ns, body: text.as_bytes(), metadata: LabelsRef::EMPTY };
-        batch.add_rows(Labels::from_pairs(STREAM).as_ref(), [row]);
-        // A backfill batch has no rate limit, so a flood of changes cannot keep an entry out of the log.
-        let ack = self.append.append(batch.build().into_backfill()).await?;
-        match ack.rejected.first() {
-            Some(_) => Err(base::Error::limit(format!("a limit of the tenant {} rejects it", self.tenant))),
-            None => Ok(()),
-        }
+        let now_ns = self.clock.now_ns();
+        OwnStream::Audit.write(&*self.append, &self.tenant, &[(now_ns, text.to_owned())], now_ns).await
     }
 
     /// Notes a wrong token from `client`. Each address gets one entry in a minute, with the number of its requests.

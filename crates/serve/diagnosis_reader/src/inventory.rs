@@ -7,7 +7,7 @@ use crate::version_labels::{EVENT, EVENT_LABEL, add_versions};
 use crate::versions::{PAUSE_NS, VersionChange, VersionHistory};
 use base::Result;
 use hashbrown::{HashMap, HashSet};
-use model::{LabelsRef, MatchOp, Matcher, PerSignal, Signal, StreamStats};
+use model::{LabelsRef, MatchOp, Matcher, OwnStream, PerSignal, Signal, StreamStats};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -135,10 +135,7 @@ impl Scope {
 
 /// Matchers that leave out Trefoil's own streams of lines, and reports of deployments.
 pub fn application_lines() -> Result<Vec<Matcher>> {
-    Ok(vec![
-        Matcher::new("job", MatchOp::NotRegex, "trefoil/.+")?,
-        Matcher::new(EVENT_LABEL, MatchOp::NotEqual, EVENT)?,
-    ])
+    Ok(vec![OwnStream::matcher_of_others()?, Matcher::new(EVENT_LABEL, MatchOp::NotEqual, EVENT)?])
 }
 
 /// The name of a metric without the suffixes that only some exporters add, and with `_` for `.`.

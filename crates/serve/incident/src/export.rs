@@ -4,7 +4,7 @@ mod alerts;
 mod blocks;
 mod dashboards;
 
-pub use alerts::{HISTORY_JOB, Rule};
+pub use alerts::Rule;
 pub use blocks::BlockEncoder;
 
 use crate::{Document, IncidentFile, Manifest};
@@ -16,8 +16,8 @@ use futures_util::TryStreamExt as _;
 use model::filter::KeySet;
 use model::span::{TraceId, trace_id_of};
 use model::{
-    BoxFuture, Labels, MatchOp, Matcher, PerSignal, Predicate, Projection, RowColumns, Run, RunStream,
-    ScanStats, Select, Selection, Signal, Tenant, TimeRange,
+    BoxFuture, Labels, MatchOp, Matcher, OwnStream, PerSignal, Predicate, Projection, RowColumns, Run,
+    RunStream, ScanStats, Select, Selection, Signal, Tenant, TimeRange,
 };
 use redact::Redactor;
 use std::collections::HashSet;
@@ -182,7 +182,7 @@ impl Collector {
     /// Returns the number of these lines.
     async fn copy_history(&mut self, range: TimeRange) -> Result<u64> {
         let (of_lines, of_series) = (self.selectors(Signal::Line)?, self.selectors(Signal::Sample)?);
-        let history = vec![Matcher::new("job", MatchOp::Equal, alerts::HISTORY_JOB)?];
+        let history = vec![OwnStream::AlertHistory.matcher()?];
         let mut runs = self.export.stores.logs.select(self.selection(Signal::Line, range, history));
         let mut count = 0;
         while let Some(Run { stream, rows, .. }) = self.next_run(&mut runs).await? {

@@ -6,7 +6,7 @@ mod export;
 mod file;
 mod manifest;
 
-pub use export::{BlockEncoder, Export, HISTORY_JOB, Rule, ScanCheck, export};
+pub use export::{BlockEncoder, Export, Rule, ScanCheck, export};
 pub use file::{Document, FILE_BYTES_MAX, IncidentFile};
 pub use manifest::{Alert, DIAGNOSIS_BYTES_MAX, Manifest};
 pub use redact::Redactor;

@@ -48,15 +48,6 @@ const AFFECTED_ROWS_MIN: u64 = 400;
 /// stored ones.
 const PREVIEW_KEY: &str = "the key of previews is no secret";
 
-/// Values of the label `job` in the logs that the server writes.
-const OWN_JOBS: [&str; 5] = [
-    model::OwnStream::Audit.job(),
-    "trefoil/alerts",
-    "trefoil/notifications",
-    "trefoil/failed-notifications",
-    "trefoil/held-notifications",
-];
-
 /// Request for a preview. It shows nothing that is not in `store`, `dashboards` and `groups`, so these are the caller's views.
 pub struct Preview {
     /// Rules of one signal. Disabled ones count as enabled.
@@ -223,7 +214,7 @@ impl Preview {
             self.groups.iter().flat_map(|group| &group.rules).map(|rule| rule.definition.record.as_str());
         let own: HashSet<&str> = recorded.chain(["ALERTS", "ALERTS_FOR_STATE"]).collect();
         move |labels| match self.signal {
-            Signal::Line => !labels.get("job").is_some_and(|job| OWN_JOBS.contains(&job)),
+            Signal::Line => model::OwnStream::of(Signal::Line, labels.as_ref()).is_none(),
             Signal::Sample => !labels.get(METRIC_NAME).is_some_and(|name| own.contains(name)),
             Signal::Span => true,
         }

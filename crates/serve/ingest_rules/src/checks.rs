@@ -80,8 +80,8 @@ fn log_labels(limits: &Limits, old: LabelsRef<'_>, new: LabelsRef<'_>) -> Result
     let is_removed = |name: &&String| old.get(name).is_some() && new.get(name).is_none();
     let problem = if new.is_empty() {
         "a stream has no labels".to_owned()
-    } else if new.get(OwnStream::LABEL) == Some(OwnStream::Audit.job()) {
-        format!("the label job=\"trefoil/audit\" is reserved for the audit log")
+    } else if let Some(own) = OwnStream::of(Signal::Line, new) {
+        format!("the label job={:?} is reserved for the logs that the server writes itself", own.job())
     } else if let Some(name) = new.iter().map(|(name, _)| name).find(is_invalid) {
         format!("\"{name:.100}\" is no valid label name")
     } else if let Some(name) = limits.enforced_labels.iter().find(is_removed) {

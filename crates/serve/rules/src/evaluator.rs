@@ -14,7 +14,6 @@ mod sending;
 mod stops;
 
 pub use freeze::GROUP_FROZEN;
-pub use history::ALERT_HISTORY;
 pub use sending::{AlertSink, AlertSource};
 
 use crate::alert::AlertTracker;

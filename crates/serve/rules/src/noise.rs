@@ -1,12 +1,11 @@
 //! How often the alerts of each rule have fired, from the history that evaluations write to the logs.
 
-use crate::evaluator::ALERT_HISTORY;
 use base::unit::MINUTE_NS;
 use base::{ByteBudget, Error, ErrorKind, Result};
 use futures_util::StreamExt as _;
 use model::stream::fingerprint;
 use model::{
-    BoxFuture, Direction, Labels, MatchOp, Matcher, Projection, Select, Selection, Signal, Tenant, TimeRange,
+    BoxFuture, Direction, Labels, OwnStream, Projection, Select, Selection, Signal, Tenant, TimeRange,
 };
 use policy::Policy;
 use serde::Deserialize;
@@ -61,12 +60,11 @@ pub fn noise<'a>(
     policy: &'a Policy,
 ) -> BoxFuture<'a, Result<Vec<RuleNoise>>> {
     Box::pin(async move {
-        let matchers = ALERT_HISTORY.iter().map(|(name, value)| Matcher::new(name, MatchOp::Equal, value));
         let mut runs = select.select(Selection {
             tenant: tenant.clone(),
             signal: Signal::Line,
             range,
-            matchers: matchers.collect::<Result<_>>()?,
+            matchers: vec![OwnStream::AlertHistory.matcher()?],
             predicates: Vec::new(),
             projection: Projection { body: true, metadata: false },
             reduction: None,

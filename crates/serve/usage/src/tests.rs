@@ -56,7 +56,7 @@ impl Fixture {
         let selectors: Vec<String> = selectors.iter().map(|text| (*text).to_owned()).collect();
         let policy = Policy::new(&selectors, HiddenFields::default()).unwrap();
         Source {
-            store: policy.restrict(self.store.clone(), Pool::inline()),
+            store: policy.restrict_with_own_streams(self.store.clone(), Pool::inline()),
             policy,
             tenant: Tenant::single(),
             signal: Signal::Line,

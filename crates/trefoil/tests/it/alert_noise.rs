@@ -1,6 +1,7 @@
 //! Rules that fire too often: how often they have fired, and what a longer `for` would have changed.
 
 use crate::harness::{Server, http_client, run_on};
+use model::{LabelsRef, OwnStream, RowColumns, RowRef, Signal, Stream, Tenant};
 use serde_json::json;
 
 const MINUTE_NS: i64 = 60_000_000_000;
@@ -19,13 +20,34 @@ fn row<'a>(table: &'a str, title: &str) -> Vec<&'a str> {
     rest.split_whitespace().collect()
 }
 
+/// Stores `changes` of the alert `Slow` before the start of `server`, as its ruler would have. No client can write the history.
+async fn store_history(server: &Server, changes: &[(i64, &str)]) {
+    let text =
+        |(_, state): &(i64, &str)| json!({"state": state, "labels": {"alertname": "Slow"}}).to_string();
+    let texts: Vec<String> = changes.iter().map(text).collect();
+    let rows = changes.iter().zip(&texts).map(|((ts_ns, _), text)| RowRef {
+        ts_ns: *ts_ns,
+        body: text.as_bytes(),
+        metadata: LabelsRef::EMPTY,
+    });
+    let streams = vec![(Stream::new(OwnStream::AlertHistory.labels()).into(), RowColumns::from_rows(rows))];
+    let (tenant, now_ns) = (Tenant::single(), crate::harness::now_ns());
+    let (_, block) = store::block::build(tenant.clone(), Signal::Line, streams, now_ns..=now_ns).unwrap();
+    let mut config = config::Config::for_tests();
+    config.common.path_prefix = server.data().display().to_string();
+    let bucket = bucket::Bucket::open(&config, &base::metrics::Registry::default()).unwrap();
+    store::import_blocks(&bucket, &tenant, &[block]).await.unwrap();
+}
+
 #[tokio::test]
 async fn a_longer_time_keeps_short_alerts_quiet() {
     let mut server = Server::new("");
     server.add_config("alertmanager: {webhook_url: 'http://127.0.0.1:9/'}\n");
-    server.start().await;
     let last_ns = crate::harness::now_ns() / MINUTE_NS * MINUTE_NS;
     let time_ns = |minute: i64| last_ns - (MINUTES - 1 - minute) * MINUTE_NS;
+    let changes = [(10, "firing"), (12, "resolved"), (20, "firing"), (50, "resolved"), (60, "firing")];
+    store_history(&server, &changes.map(|(minute, state)| (time_ns(minute), state))).await;
+    server.start().await;
     let points = (0..MINUTES).map(|minute| {
         json!({"timeUnixNano": time_ns(minute).to_string(), "asDouble": if is_slow(minute) { 9.5 } else { 0.1 }})
     });
@@ -49,16 +71,6 @@ async fn a_longer_time_keeps_short_alerts_quiet() {
     let higher = run_on(&server, &["rules", "replay", "Slow", "--threshold", "9.9", "--since", "3h"]);
     assert_eq!(row(&higher, "alerts "), ["7", "0"], "{higher}");
 
-    // The history of three alerts, as the ruler writes it.
-    let changes = [(10, "firing"), (12, "resolved"), (20, "firing"), (50, "resolved"), (60, "firing")];
-    let lines = changes.map(|(minute, state)| {
-        json!([
-            time_ns(minute).to_string(),
-            json!({"state": state, "labels": {"alertname": "Slow"}}).to_string()
-        ])
-    });
-    let stream = json!({"job": "trefoil/alerts", "service_name": "trefoil"});
-    server.push(&json!({"streams": [{"stream": stream, "values": lines}]})).await;
     let table = run_on(&server, &["rules", "noise"]);
     assert_eq!(row(&table, "Slow")[..3], ["3", "1", "0"], "{table}");
 }

@@ -56,6 +56,7 @@ mod losses;
 mod metrics;
 mod object_flood;
 mod object_stores;
+mod own_streams;
 mod parquet_export;
 mod passing_time;
 mod pins;

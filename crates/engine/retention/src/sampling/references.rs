@@ -5,8 +5,8 @@ use base::{ByteBudget, Result};
 use futures_util::StreamExt as _;
 use model::span::TraceId;
 use model::{
-    DETECTED_LEVEL, MatchOp, Matcher, PerSignal, Predicate, Reduction, RowRef, Select, Selection, Signal,
-    StreamQuery, Tenant, TimeRange,
+    DETECTED_LEVEL, MatchOp, Matcher, OwnStream, PerSignal, Predicate, Reduction, RowRef, Select, Selection,
+    Signal, StreamQuery, Tenant, TimeRange,
 };
 use query_shared::join::trace_id;
 use std::sync::Arc;
@@ -15,9 +15,6 @@ const METRIC_NAME: &str = "__name__";
 
 /// Levels of the lines whose traces are kept.
 const ERROR_LEVELS: &str = "error|fatal|critical";
-
-/// Job of the log stream with the alerts and their annotations.
-const ALERTS_JOB: &str = "trefoil/alerts";
 
 /// A search for the trace ids in the exemplars, error lines and alerts of a tenant.
 pub struct References<'a> {
@@ -35,7 +32,7 @@ impl References<'_> {
         let errors = Predicate::Metadata(Matcher::new(DETECTED_LEVEL, MatchOp::Regex, ERROR_LEVELS)?);
         let errors = Selection { predicates: vec![errors], ..self.selection(Signal::Line) };
         let of_line = |row: &RowRef<'_>| self.in_labels(row).chain(trace_id::find(row.body)).collect();
-        let alerts = vec![Matcher::new("job", MatchOp::Equal, ALERTS_JOB)?];
+        let alerts = vec![OwnStream::AlertHistory.matcher()?];
         let alerts = Selection { matchers: alerts, ..self.selection(Signal::Line) };
         Ok(self.add_exemplars(kept).await?
             && self.add(errors, kept, &of_line).await?

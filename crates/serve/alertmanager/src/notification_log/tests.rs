@@ -4,7 +4,7 @@ use model::memory_store::MemoryStore;
 use quota::{ObjectKind, Quotas};
 
 async fn write(store: &dyn model::Append, tenant: &Tenant, sent_ns: i64, entry: &Notification) -> Result<()> {
-    store.append(batch(tenant, sent_ns, entry).0).await.map(drop)
+    LogLine::new(sent_ns, entry).write(store, tenant).await
 }
 
 const S: i64 = 1_000_000_000;

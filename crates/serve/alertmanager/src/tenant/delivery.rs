@@ -12,7 +12,7 @@ use crate::alert::Alert;
 use crate::dispatch::{DueGroup, GroupId};
 use crate::memory::Memory;
 use crate::message::Message;
-use crate::notification_log::{self, KnownAlert, Notification, NotificationKey, Reason};
+use crate::notification_log::{self, KnownAlert, LogLine, Notification, NotificationKey, Reason};
 use crate::receiver::{Clients, Integration, Letter, wanted_pause};
 use crate::route::Route;
 use base::metrics::Metric;
@@ -279,16 +279,16 @@ impl AlertmanagerState {
     /// Writes a notification to the logs of the tenant. If the store is down or slow, that goes on in the background.
     pub(super) async fn log(&self, notification: &Notification) {
         let (append, now_ns) = (self.environment.append.clone(), self.environment.clock.now_ns());
-        let (batch, bytes) = notification_log::batch(&self.tenant, now_ns, notification);
-        if let Ok(Ok(_)) = tokio::time::timeout(LOG_WAIT_MAX, append.append(batch.clone())).await {
+        let line = LogLine::new(now_ns, notification);
+        if let Ok(Ok(())) = tokio::time::timeout(LOG_WAIT_MAX, line.write(&*append, &self.tenant)).await {
             return;
         }
-        let kib = u32::try_from((bytes + DELIVERY_BYTES) >> 10).unwrap_or(u32::MAX);
+        let kib = u32::try_from((line.size_bytes() + DELIVERY_BYTES) >> 10).unwrap_or(u32::MAX);
         let (room, tenant) = (self.unlogged.clone().try_acquire_many_owned(kib), self.tenant.clone());
         task::spawn_job("notification_log", async move {
             let (mut backoff, mut cause) = (Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX), None);
             let retries = async {
-                while let Err(error) = append.append(batch.clone()).await {
+                while let Err(error) = line.write(&*append, &tenant).await {
                     cause = Some(error.to_string());
                     tokio::time::sleep(backoff.pause()).await;
                 }

@@ -30,6 +30,11 @@ impl GuardedStore {
         policy.restrict(self.select.clone(), pool.clone())
     }
 
+    /// Returns the view of [`Policy::restrict_with_own_streams`].
+    pub(crate) fn select_with_own_streams(&self, policy: &Policy, pool: &Pool) -> Arc<dyn Select> {
+        policy.restrict_with_own_streams(self.select.clone(), pool.clone())
+    }
+
     /// Returns the view of [`Policy::restrict_with_placeholders`].
     pub(crate) fn select_with_placeholders(&self, policy: &Policy, pool: &Pool) -> Arc<dyn Select> {
         policy.restrict_with_placeholders(self.select.clone(), pool.clone())

@@ -157,6 +157,12 @@ impl QueryRequest {
         self.view(&|policy| self.context.stores()[signal].select(policy, &self.resources.pool))
     }
 
+    /// The same for requests about all stored data, in which the server's own streams match without being named.
+    pub fn store_with_own_streams(&self, signal: Signal) -> Arc<dyn Select> {
+        let store = &self.context.stores()[signal];
+        self.view(&|policy| store.select_with_own_streams(policy, &self.resources.pool))
+    }
+
     /// Joins the views that `under` makes for the policies of the tenants.
     pub(super) fn view(&self, under: &dyn Fn(&Policy) -> Arc<dyn Select>) -> Arc<dyn Select> {
         let of_tenant = |tenant: &Tenant| {

@@ -15,9 +15,6 @@ const ALERTS_MAX: usize = crate::bounded::ITEMS_MAX;
 /// Time without a sample after which an alert counts as resolved, as for PromQL.
 const PAUSE_NS: i64 = 5 * MINUTE_NS;
 
-/// Label `job` of the stream with a line for each alert that begins to fire or is resolved.
-pub const HISTORY_JOB: &str = "trefoil/alerts";
-
 type Texts = BTreeMap<String, String>;
 
 /// A line of the history.

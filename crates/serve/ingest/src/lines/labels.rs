@@ -69,9 +69,9 @@ impl<'p> StreamLabels<'p> {
     /// Reason and text of the first failed check. Texts are those of Loki.
     pub fn check(&self, limits: &Limits) -> Result<(), LineRejection> {
         self.check_pairs(limits)?;
-        if self.get(OwnStream::LABEL) == Some(OwnStream::Audit.job()) {
+        if self.get(OwnStream::LABEL).and_then(OwnStream::with_job).is_some() {
             let text = format!(
-                "stream '{}' is reserved for the audit log of the server; give the label job another value",
+                "stream '{}' is reserved for the logs that the server writes itself; give the label job another value",
                 self.text()
             );
             return Err((LineRejectReason::ReservedStream, text));

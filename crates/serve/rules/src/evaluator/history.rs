@@ -5,16 +5,13 @@ use crate::alert::{Alert, AlertState};
 use base::unit::SECOND_NS;
 use base::{Error, Result};
 use model::time::rfc3339;
-use model::{Append, BatchBuilder, Labels, LabelsRef, RowRef, Signal, Tenant};
+use model::{Append, OwnStream, Tenant};
 use serde_json::json;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Labels of the stream with the history.
-pub const ALERT_HISTORY: [(&str, &str); 2] = [("job", "trefoil/alerts"), ("service_name", "trefoil")];
-
-/// Size of the lines after which a batch is written.
-const BATCH_BYTES_MAX: usize = 1 << 20;
+/// Lines that are made at a time.
+const LINES_PER_WRITE: usize = 1024;
 
 /// Time after which a write is given up. The evaluation waits only for its beginning.
 const WRITE_TIME_MAX: Duration = Duration::from_secs(30);
@@ -39,18 +36,10 @@ impl GroupEvaluator {
 }
 
 async fn write(logs: &dyn Append, tenant: &Tenant, changes: &[Alert], ts_ns: i64, now_ns: i64) -> Result<()> {
-    let mut lines = changes.iter().map(line).peekable();
-    while lines.peek().is_some() {
-        let (mut texts, mut bytes) = (Vec::new(), 0);
-        while let Some(text) = lines.next_if(|_| bytes < BATCH_BYTES_MAX) {
-            bytes += text.len();
-            texts.push(text);
-        }
-        let mut batch = BatchBuilder::new(tenant.clone(), Signal::Line, now_ns);
-        let rows =
-            texts.iter().map(|text| RowRef { ts_ns, body: text.as_bytes(), metadata: LabelsRef::EMPTY });
-        batch.add_rows(Labels::from_pairs(ALERT_HISTORY).as_ref(), rows);
-        logs.append(batch.build()).await?;
+    // The lines of many alerts with long annotations are not all kept at once.
+    for part in changes.chunks(LINES_PER_WRITE) {
+        let lines: Vec<_> = part.iter().map(|alert| (ts_ns, line(alert))).collect();
+        OwnStream::AlertHistory.write(logs, tenant, &lines, now_ns).await?;
     }
     Ok(())
 }

@@ -1,6 +1,5 @@
 use super::*;
 use model::memory_store::MemoryStore;
-use model::{Append as _, BatchBuilder, LabelsRef, RowRef};
 
 /// The history of 30 days: one alert flaps each hour, one fires for an hour each day, and one has been firing all the time.
 async fn write_history(store: &MemoryStore, tenant: &Tenant) {
@@ -15,10 +14,7 @@ async fn write_history(store: &MemoryStore, tenant: &Tenant) {
     }
     for (minute, state, name, host) in changes {
         let text = format!(r#"{{"state":"{state}","labels":{{"alertname":"{name}","host":"{host}"}}}}"#);
-        let mut batch = BatchBuilder::new(tenant.clone(), Signal::Line, 0);
-        let row = RowRef { ts_ns: minute * MINUTE_NS, body: text.as_bytes(), metadata: LabelsRef::EMPTY };
-        batch.add_rows(Labels::from_pairs(ALERT_HISTORY).as_ref(), [row]);
-        store.append(batch.build()).await.unwrap();
+        OwnStream::AlertHistory.write(store, tenant, &[(minute * MINUTE_NS, text)], 0).await.unwrap();
     }
 }
 

@@ -8,9 +8,9 @@ use crate::call::{Call, ToolError, ToolResult};
 use crate::parameter::{END, SINCE, START, optional};
 use crate::schema::{list, number, number_or_null, object, text};
 use base::unit::{MINUTE_NS, MS_NS, SECOND_NS};
-use model::TimeRange;
 use model::labels::GoQuoted;
 use model::time::parse_rfc3339;
+use model::{OwnStream, TimeRange};
 use serde_json::{Value, json};
 
 const ALERTS_MAX: usize = 5;
@@ -146,7 +146,11 @@ async fn past_alerts(call: &Call<'_>, name: &str, range: TimeRange) -> ToolResul
 
 /// Adds to `alerts` what the newest line about each in the history of alerts says.
 async fn add_history(call: &Call<'_>, name: &str, range: TimeRange, alerts: &mut [Value]) -> ToolResult<()> {
-    let query = format!("{{job=\"trefoil/alerts\"}} |= {}", GoQuoted(&Value::from(name).to_string()));
+    let query = format!(
+        "{{job={}}} |= {}",
+        GoQuoted(OwnStream::AlertHistory.job()),
+        GoQuoted(&Value::from(name).to_string())
+    );
     let answer = call.get_in("/loki/api/v1/query_range", range, &[("query", query)]).await?;
     for line in answer::lines::newest_first(&answer["data"]["result"]).iter().rev() {
         let past = with_evidence(&serde_json::from_str(line.text).unwrap_or_default());

@@ -96,7 +96,7 @@ fn answer_bytes(report: &Report) -> u64 {
 fn source(request: &QueryRequest, signal: Signal) -> HttpResult<Source> {
     let tenant = request.tenants.single()?;
     Ok(Source {
-        store: request.store(signal),
+        store: request.store_with_own_streams(signal),
         policy: request.tenants.policy(tenant).clone(),
         tenant: tenant.clone(),
         signal,

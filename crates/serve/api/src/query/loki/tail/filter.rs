@@ -1,7 +1,7 @@
 //! Applies the query of a tail to new batches.
 
 use base::Result;
-use model::{Batch, Labels, LabelsRef, Matcher, ResultLine};
+use model::{Batch, Labels, LabelsRef, Matcher, OwnStream, ResultLine};
 use query::logql::parse::ast::Stage;
 use query::logql::run::pipeline::{Pipeline, PipelineOutput, Scratch};
 use wire::response::tail::TailLine;
@@ -20,6 +20,7 @@ impl TailFilter {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for stages that do not compile.
     pub fn new(matchers: Vec<Matcher>, stages: &[Stage], categorize: bool) -> Result<Self> {
+        let matchers = OwnStream::exclude_unless_named(matchers)?;
         Ok(Self { matchers, pipeline: Pipeline::compile(stages, PipelineOutput::Lines)?, categorize })
     }
 
