@@ -31,6 +31,9 @@ pub trait Deletion: Send + Sync {
     fn removes_streams(&self) -> bool;
 
     /// Rows of a matching stream that remain, or `None` if all do. Rows outside of the time range always remain.
+    ///
+    /// A deletion may instead keep all rows and replace their bodies. It returns `None` for rows that it has rewritten before. A store
+    /// tests predicates on the stored bodies, so whoever passes such a deletion to a selection must test them on the result.
     fn remaining(&self, labels: LabelsRef<'_>, rows: &RowColumns) -> Option<RowColumns>;
 
     /// Whether the labels of a stream match.

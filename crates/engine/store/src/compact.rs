@@ -58,6 +58,8 @@ pub struct MergeOutput {
     pub duplicates: u64,
     /// Number of rows that were left out.
     pub deleted: u64,
+    /// Number of rows whose bodies were replaced.
+    pub rewritten: u64,
 }
 
 impl Engine {
@@ -247,7 +249,7 @@ impl Engine {
                 );
                 return Err(Error::bug(what).into());
             }
-            Ok(MergeOutput { metas, duplicates, deleted })
+            Ok(MergeOutput { metas, duplicates, deleted, rewritten: merger.rewritten() })
         })
     }
 

@@ -128,7 +128,7 @@ impl Engine {
         self.separation_times.get().map_or(Ok(Vec::new()), |times| times(tenant))
     }
 
-    /// Removes the rows of `deletion` from all blocks, and returns their number. Rows in heads must have been flushed. The
+    /// Removes or rewrites the rows of `deletion` in all blocks, and returns their number. Rows in heads must have been flushed. The
     /// future can be dropped at any point.
     ///
     /// # Errors
@@ -218,14 +218,12 @@ impl Engine {
             return Ok(0);
         }
         clean.extend(names);
-        tracing::info!(
-            tenant = %meta.tenant, block = meta.name, rows = output.deleted,
-            "deleted data from a block"
-        );
-        Ok(output.deleted)
+        let rows = output.deleted + output.rewritten;
+        tracing::info!(tenant = %meta.tenant, block = meta.name, rows, "deleted data from a block");
+        Ok(rows)
     }
 
-    /// Whether `deletion` removes any of the rows that `cursor` reads.
+    /// Whether `deletion` removes or rewrites any of the rows that `cursor` reads.
     pub fn has_rows_of<'a>(
         &'a self,
         mut cursor: BlockCursor,

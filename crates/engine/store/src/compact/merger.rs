@@ -56,6 +56,8 @@ pub struct Merger {
     duplicates: u64,
     /// Number of rows that were left out.
     deleted: u64,
+    /// Number of rows whose bodies were replaced.
+    rewritten: u64,
     /// Memory of merged rows and builder.
     lease: Lease,
 }
@@ -119,6 +121,7 @@ impl Merger {
             label_bytes: 0,
             duplicates: 0,
             deleted: 0,
+            rewritten: 0,
             lease: budget.lease(0)?,
         })
     }
@@ -131,6 +134,11 @@ impl Merger {
     /// Number of rows that were left out so far.
     pub fn deleted(&self) -> u64 {
         self.deleted
+    }
+
+    /// Number of rows whose bodies were replaced so far.
+    pub fn rewritten(&self) -> u64 {
+        self.rewritten
     }
 
     /// Catalogue data of the input with this index.
@@ -174,6 +182,7 @@ impl Merger {
                     let labels = stream_merge.stream.labels.as_ref();
                     if let Some(remaining) = deletion.and_then(|deletion| deletion.apply(labels, &rows)) {
                         self.deleted += (rows.len() - remaining.len()) as u64;
+                        self.rewritten += rewritten_count(&rows, &remaining);
                         rows = remaining;
                     }
                     if rows.is_empty() {
@@ -294,4 +303,12 @@ impl Merger {
         self.update_lease()?;
         Ok(MergeStep::Block(Box::new(MergedBlock { meta, bytes, keys })))
     }
+}
+
+/// Number of rows whose bodies a deletion has replaced. One that removes rows replaces none.
+fn rewritten_count(before: &RowColumns, after: &RowColumns) -> u64 {
+    if before.len() != after.len() {
+        return 0;
+    }
+    before.rows().zip(after.rows()).filter(|(old, new)| old.body != new.body).count() as u64
 }
