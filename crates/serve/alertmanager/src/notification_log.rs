@@ -65,6 +65,9 @@ pub struct Notification {
     /// Receiver and group.
     #[serde(flatten)]
     pub key: NotificationKey,
+    /// Hash of the key of the group in hexadecimal, if a delete request has changed that key.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub group_hash: String,
     /// Receiver of the route, if its schedule or escalation led to another one.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub via: String,

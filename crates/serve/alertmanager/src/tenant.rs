@@ -6,6 +6,7 @@ mod causes;
 mod delivery;
 mod documents;
 mod editing;
+mod erased_alerts;
 mod escalation;
 mod fragments;
 mod history;
@@ -182,7 +183,7 @@ impl State {
     }
 
     fn has_alerts(&self) -> bool {
-        self.alerts.count() > 0 || self.dispatcher.next_ns().is_some()
+        self.alerts.count() > 0 || self.dispatcher.next_ns().is_some() || self.log.has_erased()
     }
 }
 

@@ -3,6 +3,8 @@
 //! A notification that was sent cannot be rejected, so the log makes room by forgetting: first groups without firing alerts, which
 //! changes no decision, and then the oldest others, whose receivers may be notified once more.
 
+mod erased;
+
 use super::{KnownAlert, Notification, NotificationKey, Reason};
 use crate::alert::Alert;
 use crate::dispatch::GroupId;
@@ -52,7 +54,7 @@ fn is_subset(texts: &BTreeSet<String>, known: &[u64]) -> bool {
 }
 
 /// The receiver of a route, and the one that was notified for it.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Delegation {
     via: String,
     receiver: String,
@@ -120,6 +122,8 @@ pub struct NotificationLog {
     order: BTreeSet<(bool, i64, Key)>,
     /// Keys of the entries with a [`Delegation`], by the hash of their group.
     delegated: BTreeSet<(u64, Key)>,
+    /// Entries that were restored with only erased alerts, and the times by which a sender must have reported one of them.
+    erased: BTreeMap<Key, i64>,
     bytes: u64,
     allowance_bytes: u64,
     /// Entries with firing alerts that were forgotten, or restored without their alerts, since the last look.
@@ -135,6 +139,7 @@ impl NotificationLog {
             entries,
             order,
             delegated: BTreeSet::new(),
+            erased: BTreeMap::new(),
             bytes: 0,
             allowance_bytes: ALLOWANCE_BYTES_MIN,
             losses: 0,
@@ -201,13 +206,19 @@ impl NotificationLog {
         now_ns: i64,
     ) -> Vec<(Option<Arc<GroupId>>, Alert)> {
         let mut alerts = Vec::new();
-        for entry in self.entries.values_mut().filter(|entry| entry.restored.is_some()) {
+        for (hashes, entry) in self.entries.iter_mut().filter(|(_, entry)| entry.restored.is_some()) {
+            if let Some(valid_ns) = entry.erased_valid_ns() {
+                self.erased.entry(*hashes).or_insert(now_ns.saturating_add(valid_ns));
+                continue;
+            }
             self.bytes -= entry.memory_bytes();
             if let Some(restored) = entry.restored.take().filter(|restored| is_in_use(&restored.0)) {
-                let (key, known) = *restored;
+                let (key, mut known) = *restored;
+                known.retain(|alert| !entry.is_erased(alert));
                 let receiver = entry.delegation.as_ref().map_or(&key.receiver, |delegation| &delegation.via);
                 let group = known
                     .first()
+                    .filter(|_| key_of(&key) == *hashes)
                     .and_then(|alert| GroupId::from_key(receiver, &key.group, &alert.labels))
                     .map(Arc::new);
                 alerts.extend(known.iter().map(|alert| (group.clone(), alert.renewed(now_ns))));
@@ -300,9 +311,9 @@ impl NotificationLog {
 
     /// The same for a notification from the stored log. Its alerts are kept if there is memory for them.
     pub(super) fn restore(&mut self, sent_ns: i64, mut notification: Notification) {
-        let (key, mut entry) = (key_of(&notification.key), Entry::of(sent_ns, &mut notification));
+        let (key, mut entry) = (erased::original_key(&notification), Entry::of(sent_ns, &mut notification));
         if !notification.is_follow_up {
-            self.set_ringing(ringing_key(&notification.key.group), entry.firing.clone(), sent_ns);
+            self.set_ringing([0, key[1], 0], entry.firing.clone(), sent_ns);
         }
         if !notification.alerts.is_empty() {
             entry.restored = Some(Box::new((notification.key, notification.alerts)));

@@ -126,6 +126,9 @@ impl AlertmanagerState {
         if now_ns >= in_flight.next_review_ns || is_clock_set_back {
             in_flight.next_review_ns = now_ns + REVIEW_INTERVAL_NS;
             state.alerts.review_overdue();
+            if state.log.has_overdue_erased(now_ns) {
+                self.resolve_erased_alerts(now_ns);
+            }
             state.log.remove_before(now_ns - notification_log::RETENTION_NS);
             if let entries @ 1.. = state.log.take_losses() {
                 tracing::warn!(
