@@ -5,8 +5,9 @@
 //! ```
 //!
 //! [`DeleteRequests`] keeps the requests, [`VisibleRows`] hides their rows from queries, and [`worker::run`] removes the rows
-//! from storage.
+//! from storage. Lines of the alert history and the notification log are rewritten instead of removed.
 
+mod alert_logs;
 pub mod condition;
 mod hidden;
 mod memory;

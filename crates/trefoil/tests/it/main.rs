@@ -25,6 +25,7 @@ mod command_line;
 mod crash;
 mod dashboard_limits;
 mod deletes;
+mod deletes_in_alert_logs;
 mod derived_limits;
 mod detail;
 mod diagnosis;

@@ -1,7 +1,10 @@
 //! Rows that a query chooses: lines by LogQL, samples by a selector of PromQL, spans by a filter of TraceQL.
 
-mod values;
+mod escapes;
+mod label_test;
+pub(super) mod values;
 
+use crate::deletes::alert_logs::is_alert_log;
 use base::{Error, Result};
 use logql::reserved_labels::ERROR_LABEL;
 use logql::run::pipeline::{Pipeline, PipelineOutput, Scratch};
@@ -9,8 +12,12 @@ use logql_syntax::ast::Expr;
 use model::OwnStream;
 use model::deletion::CLOCK_DIFFERENCE_MAX_NS;
 use model::{Deletion, LabelsRef, MatchOp, Matcher, RowColumns, RowRef, Signal, Tenant, TimeRange};
+use std::sync::Arc;
 use traceql::SpanFilter;
+use values::NamedValues;
 
+/// Query for logs with which a tenant is removed. It chooses all streams but the audit log: also those without `service_name`, the alert
+/// history and the notification log. Earlier releases read it as the selector before the comment.
 pub const WHOLE_TENANT: &str = r#"{service_name=~".+"} # the whole tenant"#;
 
 /// Rows of a tenant that match a query.
@@ -22,6 +29,9 @@ pub struct RowDeletion {
     is_in_backup: bool,
     matchers: Vec<Matcher>,
     condition: Condition,
+    /// Whether these are lines, and those of the alert history and the notification log stay.
+    spares_alert_logs: bool,
+    values: Arc<NamedValues>,
 }
 
 /// Condition on the rows of matching streams.
@@ -39,16 +49,16 @@ impl RowDeletion {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for anything but a query that chooses single rows; for lines with Loki's text.
     pub fn new(signal: Signal, tenant: &Tenant, query: &str, range: TimeRange) -> Result<Self> {
-        let (matchers, condition) = match signal {
+        let is_whole_tenant = signal == Signal::Line && query == WHOLE_TENANT;
+        let (matchers, condition, values) = match signal {
+            Signal::Line if is_whole_tenant => (vec![no_audit_log()?], Condition::None, NamedValues::none()),
             Signal::Line => lines(query)?,
-            Signal::Sample => (promql_syntax::parse_selector(query)?, Condition::None),
-            Signal::Span => {
-                let filter = SpanFilter::parse(query)?;
-                match filter.accepts_all() {
-                    true => (Vec::new(), Condition::None),
-                    false => (filter.matchers().to_vec(), Condition::Spans(Box::new(filter))),
-                }
+            Signal::Sample => {
+                let matchers = promql_syntax::parse_selector(query)?;
+                let values = NamedValues::of_series(&matchers);
+                (matchers, Condition::None, values)
             }
+            Signal::Span => spans(query)?,
         };
         Ok(Self {
             tenant: tenant.clone(),
@@ -57,7 +67,33 @@ impl RowDeletion {
             is_in_backup: false,
             matchers,
             condition,
+            spares_alert_logs: signal == Signal::Line && !is_whole_tenant,
+            values: Arc::new(values),
         })
+    }
+
+    /// Whether these are lines, and those of the alert history and the notification log stay.
+    pub(super) fn spares_alert_logs(&self) -> bool {
+        self.spares_alert_logs
+    }
+
+    /// The values that the query names.
+    pub(super) fn values(&self) -> &NamedValues {
+        &self.values
+    }
+
+    /// Whether the query chooses a line of the stream with `labels`, even if that stream is never deleted.
+    pub(super) fn chooses_line(&self, labels: LabelsRef<'_>, row: RowRef<'_>) -> bool {
+        let passes = || match &self.condition {
+            Condition::None => true,
+            Condition::Lines(pipeline) => values::passes(pipeline, &labels.to_owned(), row),
+            Condition::Spans(_) => false,
+        };
+        self.range.contains(row.ts_ns) && self.selects(labels) && passes()
+    }
+
+    fn selects(&self, labels: LabelsRef<'_>) -> bool {
+        self.matchers.iter().all(|matcher| matcher.matches_labels(labels))
     }
 
     /// Whether the query names the stream of the audit log, so that it chooses nothing.
@@ -93,7 +129,8 @@ impl RowDeletion {
             Condition::Lines(_) => return None,
             Condition::Spans(filter) => filter.whole_streams()?.to_vec(),
         };
-        Some(Self { tenant: self.tenant.clone(), matchers, condition: Condition::None, ..*self })
+        let (tenant, values) = (self.tenant.clone(), self.values.clone());
+        Some(Self { tenant, matchers, condition: Condition::None, values, ..*self })
     }
 
     /// Rows for which `is_chosen` is false, which gets their position, or that lie outside of the time range; `None` if these are
@@ -112,7 +149,11 @@ impl RowDeletion {
 }
 
 /// No request chooses the audit log, however wide its selector is.
-fn lines(query: &str) -> Result<(Vec<Matcher>, Condition)> {
+fn no_audit_log() -> Result<Matcher> {
+    Matcher::new(OwnStream::LABEL, MatchOp::NotEqual, OwnStream::Audit.job())
+}
+
+fn lines(query: &str) -> Result<(Vec<Matcher>, Condition, NamedValues)> {
     let Ok(Expr::Log(log)) = logql_syntax::parse(query) else {
         return Err(Error::invalid("invalid query expression"));
     };
@@ -120,9 +161,22 @@ fn lines(query: &str) -> Result<(Vec<Matcher>, Condition)> {
         [] => Condition::None,
         stages => Condition::Lines(Pipeline::compile(stages, PipelineOutput::Lines)?),
     };
+    let values = match &condition {
+        Condition::Lines(pipeline) => NamedValues::of_lines(&log.matchers, &log.stages, pipeline)?,
+        _ => NamedValues::of_streams(&log.matchers),
+    };
     let mut matchers = log.matchers;
-    matchers.push(Matcher::new(OwnStream::LABEL, MatchOp::NotEqual, OwnStream::Audit.job())?);
-    Ok((matchers, condition))
+    matchers.push(no_audit_log()?);
+    Ok((matchers, condition, values))
+}
+
+fn spans(query: &str) -> Result<(Vec<Matcher>, Condition, NamedValues)> {
+    let filter = SpanFilter::parse(query)?;
+    if filter.accepts_all() {
+        return Ok((Vec::new(), Condition::None, NamedValues::none()));
+    }
+    let values = NamedValues::of_spans(&traceql::parse::ParsedSpanFilter::parse(query)?.pipeline);
+    Ok((filter.matchers().to_vec(), Condition::Spans(Box::new(filter)), values))
 }
 
 impl Deletion for RowDeletion {
@@ -140,6 +194,10 @@ impl Deletion for RowDeletion {
 
     fn received_until_ns(&self) -> i64 {
         self.received_until_ns
+    }
+
+    fn matches(&self, labels: LabelsRef<'_>) -> bool {
+        self.selects(labels) && !(self.spares_alert_logs && is_alert_log(labels))
     }
 
     fn concerns(&self, first_ns: i64, last_ns: i64) -> bool {

@@ -1,11 +1,12 @@
 //! A store without the rows that a request deletes.
 
+use crate::deletes::alert_logs::{is_alert_log, selects_alert_logs};
 use crate::deletes::requests::DeleteRequests;
 use base::{Pool, Result};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use model::{
-    BoxFuture, Deletions, Estimate, Projection, Run, RunRows, RunStream, Select, Selection, StreamQuery,
-    StreamStats,
+    BoxFuture, Deletions, Estimate, OwnStream, Predicate, Projection, RowColumns, Run, RunRows, RunStream,
+    Select, Selection, Signal, StreamQuery, StreamStats,
 };
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -45,24 +46,81 @@ impl VisibleRows {
     }
 
     fn select_visible(&self, selection: Selection) -> RunStream {
-        let deletions = match self.requests.hidden(selection.signal, &selection.tenant, selection.range) {
-            Ok(deletions) if deletions.is_empty() => return self.store.select(selection),
-            Ok(deletions) => deletions.into(),
-            Err(error) => return Box::pin(futures_util::stream::iter([Err(error)])),
+        self.try_select_visible(selection)
+            .unwrap_or_else(|error| Box::pin(futures_util::stream::iter([Err(error)])))
+    }
+
+    fn try_select_visible(&self, selection: Selection) -> Result<RunStream> {
+        let mut deletions = self.requests.hidden(selection.signal, &selection.tenant, selection.range)?;
+        let rewrites = match selection.signal {
+            Signal::Line if selects_alert_logs(&selection.matchers) => {
+                self.requests.rewrites(&selection.tenant, selection.range)?
+            }
+            _ => Vec::new(),
         };
+        if deletions.is_empty() && rewrites.is_empty() {
+            return Ok(self.store.select(selection));
+        }
         // Filters need complete rows, and how many of them remain is not known.
         let (projection, pool) = (selection.projection, self.pool.clone());
-        let complete =
+        let mut complete =
             Selection { projection: Projection::ALL, reduction: None, row_limit: None, ..selection };
-        let runs = self.store.select_remaining(complete, deletions);
-        if projection == Projection::ALL {
-            return runs;
+        let late_filter = if rewrites.is_empty() { None } else { LateFilter::take_from(&mut complete) };
+        deletions.extend(rewrites);
+        let runs = self.store.select_remaining(complete, deletions.into());
+        if projection == Projection::ALL && late_filter.is_none() {
+            return Ok(runs);
         }
-        let projected = runs.and_then(move |run| {
-            let pool = pool.clone();
-            async move { pool.run(move || projected(run, projection)).await }
+        let finished = runs.try_filter_map(move |run| {
+            let (pool, filter) = (pool.clone(), late_filter.clone().filter(|filter| filter.concerns(&run)));
+            async move {
+                match filter {
+                    None if projection == Projection::ALL => Ok(Some(run)),
+                    None => pool.run(move || Some(projected(run, projection))).await,
+                    Some(filter) => pool.run(move || Some(projected(filter.apply(run)?, projection))).await,
+                }
+            }
         });
-        projected.boxed()
+        Ok(finished.boxed())
+    }
+}
+
+/// The predicates of a selection, for rows that were rewritten. A store tests them on the stored text, which has the deleted values and
+/// lacks their replacement.
+#[derive(Clone)]
+struct LateFilter {
+    predicates: Arc<[Predicate]>,
+    /// Whether the store has tested them, so that rows which no request rewrites have passed.
+    is_repeated: bool,
+}
+
+impl LateFilter {
+    /// The filter for `selection`, if that has predicates. The store keeps them unless the selection names the server's own streams:
+    /// without them, a wide selection would read every line of the tenant.
+    fn take_from(selection: &mut Selection) -> Option<Self> {
+        let predicates: Arc<[Predicate]> = selection.predicates.as_slice().into();
+        let is_repeated = !OwnStream::are_named_by(&selection.matchers);
+        if !is_repeated {
+            selection.predicates.clear();
+            selection.fields.clear();
+        }
+        (!predicates.is_empty()).then_some(Self { predicates, is_repeated })
+    }
+
+    fn concerns(&self, run: &Run) -> bool {
+        !self.is_repeated || is_alert_log(run.stream.labels.as_ref())
+    }
+
+    /// The rows of `run` that pass; `None` if none does.
+    fn apply(&self, mut run: Run) -> Option<Run> {
+        let rows = run.rows.into_plain();
+        let passed = rows.rows().filter(|row| self.predicates.iter().all(|predicate| predicate.matches(row)));
+        let passed = RowColumns::from_rows(passed);
+        if passed.is_empty() {
+            return None;
+        }
+        run.rows = RunRows::Plain(passed);
+        Some(run)
     }
 }
 

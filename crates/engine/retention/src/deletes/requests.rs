@@ -3,6 +3,7 @@
 mod derived;
 mod removal;
 
+use crate::deletes::alert_logs::AlertLogRewrite;
 use crate::deletes::condition::RowDeletion;
 use crate::deletes::memory::{self, compile_in_turn, query_memory_bytes};
 use base::unit::{DAY_NS, MINUTE_NS};
@@ -54,7 +55,7 @@ pub struct DeleteRequest {
     pub received_until_ns: Option<i64>,
     /// Time at which the rows were removed from all blocks.
     pub finished_ns: Option<i64>,
-    /// Number of rows that were removed.
+    /// Number of rows that were removed, with the lines that were rewritten if the query names the server's own streams.
     pub deleted_rows: u64,
 }
 
@@ -100,7 +101,8 @@ struct ParsedRequest {
     request: DeleteRequest,
     deletion: Arc<RowDeletion>,
     whole_streams: Option<Arc<dyn Deletion>>,
-    /// Memory of both. Clones share it.
+    alert_logs: Option<Arc<AlertLogRewrite>>,
+    /// Memory of all these. Clones share it.
     _charge: Arc<Charge>,
 }
 
@@ -470,6 +472,37 @@ impl DeleteRequests {
         self.hiding(signal, tenant, deletion)
     }
 
+    /// Changes of the alert history and the notification log in `range` that queries must apply, by requests for any signal.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`] before the requests were read.
+    pub(crate) fn rewrites(&self, tenant: &Tenant, range: TimeRange) -> Result<Vec<Arc<dyn Deletion>>> {
+        let rewrite = |parsed: &ParsedRequest| -> Option<Arc<dyn Deletion>> {
+            let rewrite = parsed.alert_logs.as_ref()?;
+            let TimeRange { start_ns, end_ns } = rewrite.range();
+            range.overlaps(start_ns, end_ns.saturating_sub(1)).then(|| rewrite.clone() as _)
+        };
+        let mut rewrites = Vec::new();
+        for signal in Signal::ALL {
+            rewrites.extend(self.hiding(signal, tenant, rewrite)?);
+        }
+        Ok(rewrites)
+    }
+
+    /// The changes of `request` in the alert history and the notification log; `None` if it makes none.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Missing`] if it was cancelled.
+    pub(super) fn rewrite_of(
+        &self,
+        tenant: &Tenant,
+        request: &DeleteRequest,
+    ) -> Result<Option<Arc<AlertLogRewrite>>> {
+        let requests = self.of_tenant(tenant)?.requests;
+        let parsed = requests.iter().find(|parsed| parsed.request == *request).ok_or_else(missing)?;
+        Ok(parsed.alert_logs.clone())
+    }
+
     /// Deletions of all requests for `signal` that are kept, finished ones included. `None` if the tenant has never had a request.
     ///
     /// # Errors
@@ -725,7 +758,8 @@ fn parse(quotas: &Quotas, tenant: &Tenant, request: DeleteRequest, origin: Origi
     let is_restored = request.received_until_ns.is_some();
     let deletion = Arc::new(if is_restored { deletion.in_backup() } else { deletion });
     let whole_streams = deletion.of_whole_streams().map(|part| -> Arc<dyn Deletion> { Arc::new(part) });
-    Ok(ParsedRequest { request, deletion, whole_streams, _charge: Arc::new(charge) })
+    let alert_logs = AlertLogRewrite::of(request.signal, &deletion)?.map(Arc::new);
+    Ok(ParsedRequest { request, deletion, whole_streams, alert_logs, _charge: Arc::new(charge) })
 }
 
 fn new_id() -> String {

@@ -1,7 +1,7 @@
 //! Removes the rows of requests from storage.
 
-use crate::deletes::requests::DeleteRequests;
-use base::ErrorKind;
+use crate::deletes::requests::{DeleteRequest, DeleteRequests};
+use base::{ErrorKind, Result};
 use model::{BoxFuture, Operate, PerSignal, Signal, Tenant};
 use std::sync::Arc;
 use std::time::Duration;
@@ -68,7 +68,12 @@ async fn delete_due(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operat
         }
         let (id, signal) = (&request.id, request.signal.name());
         let finished = async {
-            let rows = stores[request.signal].delete(deletion).await?;
+            // Neither waits for the other to succeed: a lost block must not keep the values in all others.
+            let rewritten = rewrite_alert_logs(requests, stores, &tenant, &request).await;
+            if rewritten.as_ref().is_err_and(|error| error.kind() == ErrorKind::Missing) {
+                return rewritten;
+            }
+            let rows = stores[request.signal].delete(deletion).await? + rewritten?;
             requests.erase_derived(&tenant, &request).await?;
             requests.finish(&tenant, &request, rows).await?;
             Ok::<_, base::Error>(rows)
@@ -84,4 +89,17 @@ async fn delete_due(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operat
             }
         }
     }
+}
+
+/// Erases the values of `request` from the stored alert history and notification log. Returns the number of lines that count as deleted.
+async fn rewrite_alert_logs(
+    requests: &DeleteRequests,
+    stores: &PerSignal<Arc<dyn Operate>>,
+    tenant: &Tenant,
+    request: &DeleteRequest,
+) -> Result<u64> {
+    let Some(rewrite) = requests.rewrite_of(tenant, request)? else { return Ok(0) };
+    let is_counted = rewrite.names_own_streams();
+    let lines = stores[Signal::Line].delete(rewrite).await?;
+    Ok(if is_counted { lines } else { 0 })
 }

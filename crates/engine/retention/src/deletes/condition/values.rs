@@ -1,45 +1,168 @@
-//! Recognizes the values of a deletion outside of its rows.
+//! Recognizes the values of a deletion outside of its rows: in the labels and texts of alerts, and in other derived state.
+//!
+//! Derived state does not say from which rows it comes, so only what a query spells out counts. Wildcards and negations name nothing.
 
-use super::{Condition, RowDeletion};
+use super::RowDeletion;
+use super::escapes::any_form;
+use super::label_test::{LabelTest, METRIC_NAME};
+use base::Result;
 use logql::reserved_labels::ERROR_LABEL;
-use logql::run::pipeline::{Pipeline, Scratch};
-use model::{Labels, LabelsRef, Matcher, RowRef};
+use logql::run::pipeline::{Pipeline, PipelineOutput, Scratch};
+use logql_syntax::ast::Stage;
+use model::{Labels, LabelsRef, Matcher, OwnStream, RowRef};
 use tenant_state::DeletedValues;
+use traceql::parse::ast as spans;
 
-const METRIC_NAME: &str = "__name__";
+/// Text that stands for a deleted value.
+pub const DELETED: &str = "[deleted]";
 
-impl DeletedValues for RowDeletion {
-    fn covers_labels(&self, labels: LabelsRef<'_>) -> bool {
-        match &self.condition {
-            Condition::None => {
-                // An alert has the labels of its series, but not the name.
-                let counts =
-                    |matcher: &&Matcher| matcher.name != METRIC_NAME || labels.get(METRIC_NAME).is_some();
-                let matchers: Vec<_> = self.matchers.iter().filter(counts).collect();
-                matchers.iter().any(|matcher| !matcher.matches_empty())
-                    && matchers.iter().all(|matcher| matcher.matches_labels(labels))
+/// A value that nobody means. A condition that accepts it is a wildcard.
+pub(super) const UNRELATED: &str = "qzxjqvzwkq";
+
+/// The values that a query names.
+#[derive(Clone, Debug)]
+pub struct NamedValues {
+    labels: LabelTest,
+    /// Passes the texts that the query names.
+    texts: Option<Pipeline>,
+    /// The selector of a request for samples. A whole series must match it, because no label was aggregated away.
+    series: Vec<Matcher>,
+}
+
+impl NamedValues {
+    pub(super) fn none() -> Self {
+        Self::of_labels(LabelTest::Other)
+    }
+
+    fn of_labels(labels: LabelTest) -> Self {
+        Self { labels, texts: None, series: Vec::new() }
+    }
+
+    /// The values of a selector without filters.
+    pub(super) fn of_streams(selector: &[Matcher]) -> Self {
+        Self::of_labels(LabelTest::All(selector.iter().map(LabelTest::of_matcher).collect()))
+    }
+
+    pub(super) fn of_series(selector: &[Matcher]) -> Self {
+        Self { series: selector.to_vec(), ..Self::of_streams(selector) }
+    }
+
+    pub(super) fn of_spans(filter: &spans::Pipeline) -> Self {
+        match filter.stages.as_slice() {
+            [spans::Stage::Spansets(spans::SpansetExpr::Filter(filter))] => {
+                Self::of_labels(LabelTest::of_span_filter(filter))
             }
-            Condition::Lines(pipeline) => {
-                chooses(pipeline, &labels.to_owned(), "")
-                    || labels.iter().any(|(_, value)| self.covers_text(value))
-            }
-            Condition::Spans(_) => false,
+            _ => Self::none(),
         }
     }
 
-    fn covers_text(&self, text: &str) -> bool {
-        matches!(&self.condition, Condition::Lines(pipeline) if chooses(pipeline, &Labels::default(), text))
+    /// The values of a query for lines. `pipeline` is made of its `stages`.
+    pub(super) fn of_lines(selector: &[Matcher], stages: &[Stage], pipeline: &Pipeline) -> Result<Self> {
+        let filter = |stage: &Stage| match stage {
+            Stage::LabelFilter(filter) => Some(LabelTest::of_label_filter(filter)),
+            Stage::LineFilter(_) | Stage::Join(_) => Some(LabelTest::Other),
+            _ => None,
+        };
+        let mut tests: Vec<_> = stages.iter().filter_map(filter).collect();
+        if tests.is_empty() {
+            return Ok(Self::of_streams(selector));
+        }
+        let line_filters: Vec<_> =
+            stages.iter().filter(|stage| matches!(stage, Stage::LineFilter(_))).cloned().collect();
+        // Beside `| user="7"`, a line filter only narrows the request. Otherwise it names a text, which need not be a whole line with fields.
+        let texts = if line_filters.len() == stages.len() || tests.iter().any(LabelTest::names_subject) {
+            pipeline.clone()
+        } else {
+            Pipeline::compile(&line_filters, PipelineOutput::Lines)?
+        };
+        let is_wildcard = passes_text(&texts, "") || passes_text(&texts, UNRELATED);
+        // The labels of the server's own streams are not those of the alerts in them.
+        if !OwnStream::are_named_by(selector) {
+            tests.extend(selector.iter().map(LabelTest::restriction));
+        }
+        Ok(Self { texts: (!is_wildcard).then_some(texts), ..Self::of_labels(LabelTest::All(tests)) })
+    }
+
+    /// Whether no label and no text can be named.
+    pub fn is_empty(&self) -> bool {
+        self.texts.is_none() && !self.labels.names_values()
+    }
+
+    /// The `labels` whose values are named.
+    pub fn named_labels<'a>(&self, labels: LabelsRef<'a>) -> Vec<(&'a str, &'a str)> {
+        let is_series = labels.get(METRIC_NAME).is_some();
+        if is_series && !self.series.iter().all(|matcher| matcher.matches_labels(labels)) {
+            return Vec::new();
+        }
+        let names = self.labels.named_labels(labels);
+        let is_named = |(name, value): &(&str, &str)| {
+            *value != DELETED
+                && (names.contains(name) || self.names_text(value) || self.names_field(name, value))
+        };
+        labels.iter().filter(is_named).collect()
+    }
+
+    /// Whether the filters choose `text` or one of its lines, as it is or without its escapes.
+    pub fn names_text(&self, text: &str) -> bool {
+        let Some(texts) = &self.texts else { return false };
+        any_form(text, |form| {
+            passes_text(texts, form)
+                || (form.contains('\n') && form.lines().any(|line| passes_text(texts, line)))
+        })
+    }
+
+    /// Whether line filters such as `|= "user=7"` choose the field from which a parser has made a label, and not for its name alone.
+    fn names_field(&self, name: &str, value: &str) -> bool {
+        // A label filter on a subject decides alone, because the other labels can contradict it.
+        let Some(texts) = self.texts.as_ref().filter(|_| !self.labels.names_subject()) else { return false };
+        let passes_field = |value: &str| {
+            passes_text(
+                texts,
+                &format!(r#"{name}={value} {name}="{value}" "{name}":"{value}" "{name}":{value},"#),
+            )
+        };
+        passes_field(value) && !passes_field(UNRELATED)
     }
 }
 
-/// Whether `pipeline` passes a line because of `labels` or `text`. A pipeline that only excludes lines names no value.
-fn chooses(pipeline: &Pipeline, labels: &Labels, text: &str) -> bool {
-    passes(pipeline, labels, text) && !passes(pipeline, &Labels::default(), "")
+impl DeletedValues for RowDeletion {
+    fn covers_labels(&self, labels: LabelsRef<'_>) -> bool {
+        !self.values.named_labels(labels).is_empty()
+    }
+
+    fn covers_text(&self, text: &str) -> bool {
+        self.values.names_text(text)
+    }
 }
 
-fn passes(pipeline: &Pipeline, labels: &Labels, text: &str) -> bool {
+/// Whether `text` has `word`, as it is or without its escapes.
+pub fn has_word(text: &str, word: &str) -> bool {
+    any_form(text, |form| word_starts(form, word).next().is_some())
+}
+
+/// Positions of `word` in `text` at which it is no part of a longer word or number.
+pub fn word_starts<'a>(text: &'a str, word: &'a str) -> impl Iterator<Item = usize> + 'a {
+    let is_whole = move |start: &usize| {
+        let (before, after) = (text.split_at(*start).0, text.split_at(start + word.len()).1);
+        !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
+    };
+    text.match_indices(word).map(|(start, _)| start).filter(is_whole)
+}
+
+fn passes_text(pipeline: &Pipeline, text: &str) -> bool {
+    passes(
+        pipeline,
+        &Labels::default(),
+        RowRef { ts_ns: 0, body: text.as_bytes(), metadata: LabelsRef::EMPTY },
+    )
+}
+
+/// Whether a row of the stream with `labels` passes `pipeline` without an error.
+pub(super) fn passes(pipeline: &Pipeline, labels: &Labels, row: RowRef<'_>) -> bool {
     let (pipeline, mut scratch) = (pipeline.for_stream(labels), Scratch::default());
-    let line =
-        pipeline.line(&mut scratch, RowRef { ts_ns: 0, body: text.as_bytes(), metadata: LabelsRef::EMPTY });
+    let line = pipeline.line(&mut scratch, row);
     line.is_some_and(|mut line| line.labels().get(ERROR_LABEL).is_none())
 }
+
+#[cfg(test)]
+mod tests;

@@ -115,3 +115,33 @@ async fn the_first_query_after_a_pause_or_a_restart_in_an_outage_knows_the_reque
     assert_eq!(lines(&paused).await, ["two"]);
     assert_eq!(lines(&start(Connection::Refuses).0).await, ["two"]);
 }
+
+#[tokio::test]
+async fn filters_see_the_alert_history_as_a_request_for_traces_has_rewritten_it() {
+    let (store, tenant) = (Arc::new(MemoryStore::new()), Tenant::single());
+    let line = r#"{"annotations":{"evidence":"ada"},"labels":{"user":"7"}}"#;
+    OwnStream::AlertHistory.write(&*store, &tenant, &[(1, line.to_owned())], 1).await.unwrap();
+    push(&store, 0, "a", &["ada"]).await;
+    let documents = Documents::in_memory(StateKind::DeleteRequests);
+    let requests = Arc::new(DeleteRequests::new(documents, Clock::manual(1_000_000)));
+    requests.refresh().await.unwrap();
+    let visible = VisibleRows::new(store, requests.clone(), Pool::new(1).unwrap());
+    let history = [model::Matcher::new("job", model::MatchOp::Equal, "trefoil/alerts").unwrap()];
+    let count = async |matchers: &[model::Matcher], text: &str| {
+        let predicates = vec![Predicate::Line(model::LineFilter {
+            negated: false,
+            any: vec![model::Needle::text(text.as_bytes())],
+        })];
+        let selection = Selection { matchers: matchers.to_vec(), predicates, row_limit: None, ..selection() };
+        let runs: Vec<Run> = visible.select(selection).try_collect().await.unwrap();
+        runs.iter().map(|run| run.rows.len()).sum::<usize>()
+    };
+    let counts =
+        async || [count(&history, "ada").await, count(&history, "[deleted]").await, count(&[], "ada").await];
+    assert_eq!(counts().await, [1, 0, 2]);
+    let id =
+        requests.add(&tenant, &[(Signal::Span, r#"{ span.user = "7" }"#)], TimeRange::ALL).await.unwrap();
+    assert_eq!(counts().await, [0, 1, 1]);
+    requests.cancel(&tenant, &id, i64::MAX).await.unwrap();
+    assert_eq!(counts().await, [1, 0, 2]);
+}

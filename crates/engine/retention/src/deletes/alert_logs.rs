@@ -1,0 +1,131 @@
+//! Changes that a delete request makes in the *alert logs*: the alert history and the streams of the notification log.
+//!
+//! A restarted server learns from their lines what its receivers know, so a request never removes a line. It replaces the quotes and the
+//! values in it.
+
+mod line;
+
+use crate::deletes::condition::RowDeletion;
+use base::Result;
+use base::unit::DAY_NS;
+use line::{LineRewrite, Values};
+use model::deletion::CLOCK_DIFFERENCE_MAX_NS;
+use model::row::RowColumnsBuilder;
+use model::{
+    Deletion, Labels, LabelsRef, MatchOp, Matcher, OwnStream, RowColumns, RowRef, Signal, Tenant, TimeRange,
+};
+use std::sync::{Arc, LazyLock};
+
+/// Time after the last deleted row in which alerts count as made from it. Few rules look back further.
+const RULE_WINDOW_MAX_NS: i64 = DAY_NS;
+
+/// Labels of each alert log.
+static STREAMS: LazyLock<Vec<Labels>> = LazyLock::new(|| streams().map(OwnStream::labels).collect());
+
+fn streams() -> impl Iterator<Item = OwnStream> {
+    OwnStream::ALL.into_iter().filter(|stream| *stream != OwnStream::Audit)
+}
+
+/// Whether the log stream with `labels` is an alert log. One that a client has pushed with such a job and other labels is not.
+pub(super) fn is_alert_log(labels: LabelsRef<'_>) -> bool {
+    STREAMS.iter().any(|stream| stream.bytes() == labels.bytes())
+}
+
+/// Whether a selector of log streams matches an alert log.
+pub(super) fn selects_alert_logs(matchers: &[Matcher]) -> bool {
+    STREAMS.iter().any(|stream| matchers.iter().all(|matcher| matcher.matches_labels(stream.as_ref())))
+}
+
+/// The changes that one request makes in the alert logs. As a [`Deletion`], it keeps all rows and replaces their bodies.
+pub(super) struct AlertLogRewrite {
+    request: Arc<RowDeletion>,
+    matchers: [Matcher; 1],
+    /// Times of the lines: from the first deleted row to the request. A line is written at its time, so the lines of the store need not
+    /// be separated from later ones as the deleted rows are.
+    range: TimeRange,
+    /// Whether the request is for logs or traces. A quote does not tell its source, so any such request may concern it.
+    removes_quotes: bool,
+    names_own_streams: bool,
+}
+
+impl AlertLogRewrite {
+    /// The changes by a `request` for rows of `signal`; `None` if it makes none, or removes the alert logs.
+    pub(super) fn of(signal: Signal, request: &Arc<RowDeletion>) -> Result<Option<Self>> {
+        let is_needed = match signal {
+            Signal::Line => request.spares_alert_logs(),
+            Signal::Sample => !request.values().is_empty(),
+            Signal::Span => true,
+        };
+        if !is_needed {
+            return Ok(None);
+        }
+        let jobs: Vec<_> = streams().map(OwnStream::job).collect();
+        let start_ns = request.range().start_ns.saturating_sub(CLOCK_DIFFERENCE_MAX_NS);
+        let end_ns = request.received_until_ns().saturating_add(CLOCK_DIFFERENCE_MAX_NS);
+        Ok(Some(Self {
+            request: request.clone(),
+            matchers: [Matcher::new(OwnStream::LABEL, MatchOp::Regex, &jobs.join("|"))?],
+            range: TimeRange::new(start_ns, end_ns.max(start_ns)),
+            removes_quotes: signal != Signal::Sample,
+            names_own_streams: signal == Signal::Line && OwnStream::are_named_by(request.matchers()),
+        }))
+    }
+
+    /// Whether the request asks for lines of the server's own streams, so that the rewritten lines are what it deletes.
+    pub(super) fn names_own_streams(&self) -> bool {
+        self.names_own_streams
+    }
+
+    /// The new body of a `row` of the alert log with `labels`; `None` if it stays.
+    fn rewritten(&self, labels: LabelsRef<'_>, row: RowRef<'_>) -> Option<String> {
+        if !self.range.contains(row.ts_ns) {
+            return None;
+        }
+        let may_be_derived = row.ts_ns < self.request.range().end_ns.saturating_add(RULE_WINDOW_MAX_NS);
+        let values = if may_be_derived { Values::Named(self.request.values()) } else { Values::None };
+        let text = LineRewrite { removes_quotes: self.removes_quotes, values }.apply(row.body);
+        let body = text.as_ref().map_or(row.body, String::as_bytes);
+        // Whoever asks for these very lines must not find them again, also if the query names no value in them.
+        if self.names_own_streams && self.request.chooses_line(labels, RowRef { body, ..row }) {
+            return LineRewrite { removes_quotes: true, values: Values::All }.apply(row.body);
+        }
+        text
+    }
+}
+
+impl Deletion for AlertLogRewrite {
+    fn tenant(&self) -> &Tenant {
+        self.request.tenant()
+    }
+
+    fn range(&self) -> TimeRange {
+        self.range
+    }
+
+    fn matchers(&self) -> &[Matcher] {
+        &self.matchers
+    }
+
+    fn matches(&self, labels: LabelsRef<'_>) -> bool {
+        is_alert_log(labels)
+    }
+
+    fn removes_streams(&self) -> bool {
+        false
+    }
+
+    fn remaining(&self, labels: LabelsRef<'_>, rows: &RowColumns) -> Option<RowColumns> {
+        let texts: Vec<_> = rows.rows().map(|row| self.rewritten(labels, row)).collect();
+        if texts.iter().all(Option::is_none) {
+            return None;
+        }
+        let mut rewritten = RowColumnsBuilder::default();
+        for (row, text) in rows.rows().zip(&texts) {
+            rewritten.push(RowRef { body: text.as_ref().map_or(row.body, String::as_bytes), ..row });
+        }
+        Some(rewritten.build())
+    }
+}
+
+#[cfg(test)]
+mod tests;

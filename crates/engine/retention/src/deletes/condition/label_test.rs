@@ -1,0 +1,240 @@
+//! The conditions of a query, as a test of labels that an aggregation has left.
+
+use super::values::{DELETED, UNRELATED};
+use logql_syntax::ast::{CompareOp, LabelFilter};
+use model::go_regex::GoRegex;
+use model::{LabelsRef, MatchOp, Matcher};
+use traceql::parse::ast::{Comparison, Field, FieldExpr, FieldOp, Intrinsic, Literal};
+
+/// Labels that say where rows come from or how severe they are, and not whom they are about.
+const SOURCE_LABELS: [&str; 20] = [
+    METRIC_NAME,
+    "app",
+    "cluster",
+    "container",
+    "deployment_environment",
+    "deployment_environment_name",
+    "detected_level",
+    "env",
+    "environment",
+    "instance",
+    "job",
+    "k8s_cluster_name",
+    "k8s_namespace_name",
+    "level",
+    "namespace",
+    "pod",
+    "service",
+    "service_name",
+    "service_namespace",
+    "severity",
+];
+
+/// Prefixes that TraceQL metrics, rules and the service graph put before the name of an attribute.
+const ATTRIBUTE_PREFIXES: [&str; 7] =
+    ["span_", "resource_", "event_", "link_", "instrumentation_", "client_", "server_"];
+
+/// Label with the name of a metric. Alerts lack it.
+pub(super) const METRIC_NAME: &str = "__name__";
+
+/// A condition of a query.
+#[derive(Clone, Debug)]
+pub(super) enum LabelTest {
+    All(Vec<LabelTest>),
+    Any(Vec<LabelTest>),
+    Label(Box<LabelCondition>),
+    /// A condition that labels can neither fulfil nor contradict, such as one on the text or the duration.
+    Other,
+}
+
+/// A condition on the value of one label or attribute.
+#[derive(Clone, Debug)]
+pub(super) struct LabelCondition {
+    /// Names of the label, as by [`plain_name`].
+    names: Vec<String>,
+    is_attribute: bool,
+    value: ValueTest,
+    /// Whether it asks for certain values, unlike `=~".+"` and `!="x"`.
+    is_specific: bool,
+    is_source: bool,
+}
+
+#[derive(Clone, Debug)]
+enum ValueTest {
+    Text(String),
+    Matcher(Matcher),
+    Regex(GoRegex),
+}
+
+impl ValueTest {
+    fn matches(&self, value: &str) -> bool {
+        match self {
+            Self::Text(text) => value == text,
+            Self::Matcher(matcher) => matcher.matches(value),
+            Self::Regex(regex) => regex.is_match(value.as_bytes()),
+        }
+    }
+}
+
+/// Which conditions name the values that fulfil them.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Naming {
+    /// The query has only conditions on sources. They name a source together, so none may be missing.
+    Sources,
+    /// Conditions on sources only say where to look.
+    Subjects,
+}
+
+impl LabelTest {
+    pub(super) fn of_matcher(matcher: &Matcher) -> Self {
+        Self::of_label(&matcher.name, ValueTest::Matcher(matcher.clone()))
+    }
+
+    /// A condition that labels can contradict, and that names no value.
+    pub(super) fn restriction(matcher: &Matcher) -> Self {
+        let mut test = Self::of_matcher(matcher);
+        if let Self::Label(condition) = &mut test {
+            condition.is_specific = false;
+        }
+        test
+    }
+
+    pub(super) fn of_label_filter(filter: &LabelFilter) -> Self {
+        let both = |left, right| vec![Self::of_label_filter(left), Self::of_label_filter(right)];
+        match filter {
+            LabelFilter::And(left, right) => Self::All(both(left, right)),
+            LabelFilter::Or(left, right) => Self::Any(both(left, right)),
+            LabelFilter::Text(matcher) => Self::of_matcher(matcher),
+            LabelFilter::Number { name, op: CompareOp::Equal, value } => {
+                Self::of_label(name, ValueTest::Text(value.to_string()))
+            }
+            LabelFilter::Ip { name, op: MatchOp::Equal, pattern } if !pattern.contains(['/', '-']) => {
+                Self::of_label(name, ValueTest::Text(pattern.clone()))
+            }
+            _ => Self::Other,
+        }
+    }
+
+    pub(super) fn of_span_filter(filter: &FieldExpr) -> Self {
+        let binary = match filter {
+            FieldExpr::Match(regex) if !regex.negated => {
+                return Self::of_field(&regex.value, ValueTest::Regex(regex.regex.clone()));
+            }
+            FieldExpr::Binary(binary) => binary,
+            _ => return Self::Other,
+        };
+        let both = || vec![Self::of_span_filter(&binary.left), Self::of_span_filter(&binary.right)];
+        match (binary.op, &binary.left, &binary.right) {
+            (FieldOp::And, ..) => Self::All(both()),
+            (FieldOp::Or, ..) => Self::Any(both()),
+            (FieldOp::Compare(Comparison::Equal), field, FieldExpr::Literal(literal))
+            | (FieldOp::Compare(Comparison::Equal), FieldExpr::Literal(literal), field) => match literal {
+                Literal::Text(text) => Self::of_field(field, ValueTest::Text(text.clone())),
+                Literal::Int(number) => Self::of_field(field, ValueTest::Text(number.to_string())),
+                _ => Self::Other,
+            },
+            _ => Self::Other,
+        }
+    }
+
+    fn of_label(name: &str, value: ValueTest) -> Self {
+        Self::of_names(vec![plain_name(name)], false, value)
+    }
+
+    fn of_field(field: &FieldExpr, value: ValueTest) -> Self {
+        let names: &[&str] = match field {
+            FieldExpr::Field(Field::Attribute(attribute)) if attribute.name == "service.name" => {
+                &["service_name", "service", "client", "server"]
+            }
+            FieldExpr::Field(Field::Attribute(attribute)) => &[attribute.name.as_str()],
+            FieldExpr::Field(Field::Intrinsic(Intrinsic::Name)) => &["name"],
+            FieldExpr::Field(Field::Intrinsic(Intrinsic::StatusMessage)) => {
+                &["statusMessage", "status_message"]
+            }
+            FieldExpr::Field(Field::Intrinsic(Intrinsic::TraceId)) => &["trace_id"],
+            _ => return Self::Other,
+        };
+        Self::of_names(names.iter().map(|name| plain_name(name)).collect(), true, value)
+    }
+
+    fn of_names(names: Vec<String>, is_attribute: bool, value: ValueTest) -> Self {
+        let is_specific = !value.matches("") && !value.matches(UNRELATED);
+        let is_source = SOURCE_LABELS.iter().any(|label| names.contains(&plain_name(label)));
+        Self::Label(Box::new(LabelCondition { names, is_attribute, value, is_specific, is_source }))
+    }
+
+    /// Whether it can name the value of any label.
+    pub(super) fn names_values(&self) -> bool {
+        let naming = self.naming();
+        self.has(&|condition| condition.is_some_and(|condition| condition.names_value(naming)))
+    }
+
+    /// Whether it asks for certain values of a label that names no source.
+    pub(super) fn names_subject(&self) -> bool {
+        self.has(&|condition| condition.is_some_and(|condition| condition.names_value(Naming::Subjects)))
+    }
+
+    /// Names of those of `labels` whose values it names. There are none if another label contradicts it.
+    pub(super) fn named_labels<'a>(&self, labels: LabelsRef<'a>) -> Vec<&'a str> {
+        self.evaluate(labels, self.naming()).unwrap_or_default()
+    }
+
+    fn naming(&self) -> Naming {
+        let is_narrower = self.has(&|condition| condition.is_none_or(|condition| !condition.is_source));
+        if is_narrower { Naming::Subjects } else { Naming::Sources }
+    }
+
+    /// Whether `is_wanted` holds for any single condition. It gets `None` for one that is not on a label.
+    fn has(&self, is_wanted: &dyn Fn(Option<&LabelCondition>) -> bool) -> bool {
+        match self {
+            Self::All(tests) | Self::Any(tests) => tests.iter().any(|test| test.has(is_wanted)),
+            Self::Label(condition) => is_wanted(Some(condition)),
+            Self::Other => is_wanted(None),
+        }
+    }
+
+    /// The named labels; `None` for a contradiction.
+    fn evaluate<'a>(&self, labels: LabelsRef<'a>, naming: Naming) -> Option<Vec<&'a str>> {
+        let evaluate = |test: &Self| test.evaluate(labels, naming);
+        match self {
+            Self::All(tests) => Some(tests.iter().map(evaluate).collect::<Option<Vec<_>>>()?.concat()),
+            Self::Any(tests) => tests.iter().filter_map(evaluate).reduce(|one, other| [one, other].concat()),
+            Self::Label(condition) => condition.evaluate(labels, naming),
+            Self::Other => Some(Vec::new()),
+        }
+    }
+}
+
+impl LabelCondition {
+    fn names_value(&self, naming: Naming) -> bool {
+        self.is_specific && (naming == Naming::Sources || !self.is_source)
+    }
+
+    fn is_about(&self, label: &str) -> bool {
+        let label = plain_name(label);
+        let prefixes: &[&str] = if self.is_attribute { &ATTRIBUTE_PREFIXES } else { &[] };
+        let bare = prefixes.iter().filter_map(|prefix| label.strip_prefix(prefix));
+        bare.chain([label.as_str()]).any(|bare| self.names.iter().any(|name| name == bare))
+    }
+
+    fn evaluate<'a>(&self, labels: LabelsRef<'a>, naming: Naming) -> Option<Vec<&'a str>> {
+        let is_present = |(name, value): &(&str, &str)| *value != DELETED && self.is_about(name);
+        let present: Vec<_> = labels.iter().filter(is_present).collect();
+        if present.is_empty() {
+            let is_required = naming == Naming::Sources && self.is_specific && !self.is_about(METRIC_NAME);
+            return (!is_required).then(Vec::new);
+        }
+        let fulfilling = present.into_iter().filter(|(_, value)| self.value.matches(value));
+        let fulfilling: Vec<_> = fulfilling.map(|(name, _)| name).collect();
+        if fulfilling.is_empty() {
+            return None;
+        }
+        Some(if self.names_value(naming) { fulfilling } else { Vec::new() })
+    }
+}
+
+/// `name` with `_` for all but letters and digits, and with none at its start. The spellings of one attribute are equal then.
+fn plain_name(name: &str) -> String {
+    let plain = name.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' });
+    plain.skip_while(|c| *c == '_').collect()
+}
