@@ -130,6 +130,9 @@ impl AlertDistributor {
         notifier: Option<Arc<Notifier>>,
     ) -> Result<Self> {
         let labels = AlertLabels::new(config)?;
+        if let (Some(copies), Some(notifier)) = (owners.copies(), &notifier) {
+            notifier.set_copies(Box::new(move |tenant| copies.forget_tenant(tenant)));
+        }
         Ok(Self { labels, service, owners, notifier, has_warned: AtomicBool::new(false) })
     }
 
@@ -223,6 +226,7 @@ fn to_message(alert: PostedAlert) -> Option<AlertMessage> {
         generator_url: alert.generator_url,
         failure: None,
         provenance: alert.provenance,
+        reading: alert.reading,
     })
 }
 
@@ -236,6 +240,7 @@ pub fn to_posted_alert(message: AlertMessage) -> PostedAlert {
         ends_ns: Some(message.ends_ns),
         generator_url: message.generator_url,
         provenance: message.provenance,
+        reading: message.reading,
         failure: message.failure.map(|failure| ServiceFailure {
             service: failure.service,
             because_of: failure.because_of,

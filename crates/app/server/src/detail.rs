@@ -40,8 +40,9 @@ impl<S: AlertSink> AlertSink for DetailOfAlerts<S> {
     fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>) {
         let now_ns = self.clock.now_ns();
         // Messages about an alert are repeated while it fires, and find the request of the first.
-        let is_new =
-            |alert: &&AlertMessage| alert.ends_ns > now_ns && now_ns - alert.starts_ns < RANGE_MS * MS_NS;
+        let is_new = |alert: &&AlertMessage| {
+            !alert.is_outdated() && alert.ends_ns > now_ns && now_ns - alert.starts_ns < RANGE_MS * MS_NS
+        };
         let wanted = messages.iter().filter(is_new).filter_map(|alert| {
             let annotation =
                 alert.texts.annotations.iter().find(|(name, _)| name.as_str() == ALERT_ANNOTATION);

@@ -168,6 +168,7 @@ impl DiskWarnings {
             // Readers who may see only some streams do not get the alert.
             provenance: Some(Provenance::opaque(Policy::unrestricted()).into()),
             failure: None,
+            reading: None,
         };
         self.sink.send(&self.tenant, vec![message]);
     }

@@ -22,7 +22,9 @@ pub fn start(context: &Context, deletes: &DeleteRequests) -> Result<Arc<Holders>
 }
 
 /// Adds the holders of alerts and notifications.
-fn add_alerts(_holders: &mut Holders, _context: &Context) {}
+fn add_alerts(holders: &mut Holders, context: &Context) {
+    crate::alert_holders::add(holders, context);
+}
 
 /// Adds the holders of what people have written.
 fn add_objects(_holders: &mut Holders, _context: &Context) {}

@@ -4,6 +4,7 @@
 //! of the cluster answer.
 
 mod access_labels;
+mod alert_holders;
 mod alertmanager;
 mod cluster;
 mod config_source;

@@ -54,5 +54,6 @@ fn message(limit: &ReachedLimit, url: &str, now_ns: i64) -> AlertMessage {
         generator_url: url.to_owned(),
         provenance: Some(Provenance::opaque(Policy::unrestricted()).into()),
         failure: None,
+        reading: None,
     }
 }

@@ -6,12 +6,14 @@
 //! Holders      the owners of state in this process, which learn of deletions and of removed tenants
 //! ```
 
+pub mod alert_texts;
 pub mod collection;
 pub mod documents;
 mod erasure;
 mod holders;
 mod in_memory;
 pub mod kind;
+mod known_erasures;
 mod removal;
 
 pub use bucket::StoredFormat;
@@ -21,3 +23,4 @@ pub use erasure::{DeletedValues, Erasure, ErasureStage};
 pub use holders::{Holder, Holders};
 pub use in_memory::InMemory;
 pub use kind::StateKind;
+pub use known_erasures::{Erasures, KnownErasures, Reading};

@@ -9,6 +9,7 @@ use model::Labels;
 use policy::{Policy, Provenance};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tenant_state::Reading;
 
 /// Memory of a stored alert besides its texts.
 const ALERT_BYTES: u64 = 360;
@@ -34,6 +35,10 @@ pub struct Alert {
     pub failure: Option<ServiceFailure>,
     /// Facts about its rule; `None` for an alert of another program.
     pub provenance: Option<Arc<Provenance>>,
+    /// Source of its texts, which tells the delete requests that apply to them.
+    pub reading: Option<Arc<Reading>>,
+    /// Fingerprint of the alert of which this is a copy without deleted values.
+    pub original_fingerprint: Option<u64>,
 }
 
 /// A service that fails, as an alert says.
@@ -61,7 +66,7 @@ impl Alert {
 
     /// Identity in the API: Prometheus' fingerprint of the labels.
     pub fn fingerprint(&self) -> u64 {
-        fingerprint(&self.labels)
+        self.original_fingerprint.unwrap_or_else(|| fingerprint(&self.labels))
     }
 
     /// Size of its texts, which `alertmanager_max_alerts_size_bytes` limits.
@@ -74,6 +79,7 @@ impl Alert {
         ALERT_BYTES
             + self.size_bytes()
             + self.provenance_bytes() as u64
+            + self.reading.as_deref().map_or(0, Reading::list_bytes) as u64
             + self.failure.as_ref().map_or(0, ServiceFailure::memory_bytes)
     }
 
@@ -103,6 +109,7 @@ impl Alert {
             labels: view.labels,
             failure: None,
             provenance: None,
+            reading: self.reading.clone(),
             ..**self
         }))
     }
@@ -110,7 +117,8 @@ impl Alert {
     /// The alert after this message, if `older` is what was known of it.
     pub(crate) fn following(self, older: &Self) -> Self {
         // The indexes have the labels of the first message, so another copy would stay in memory beside them.
-        let alert = Self { labels: older.labels.clone(), ..self };
+        let reading = self.reading.or_else(|| older.reading.clone());
+        let alert = Self { labels: older.labels.clone(), reading, ..self };
         // Two rulers send while a group moves, so the end of one occurrence may arrive after the beginning of the next.
         let is_overtaken = alert.is_resolved(alert.updated_ns) && alert.ends_ns <= older.starts_ns;
         if is_overtaken && alert.provenance.is_some() && alert.starts_ns < older.starts_ns {

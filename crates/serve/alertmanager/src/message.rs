@@ -30,6 +30,8 @@ pub struct Message {
     /// Name of the receiver.
     pub receiver: String,
     pub group_key: String,
+    /// Hash of that key before a deleted value was removed from it.
+    pub original_hash: Option<u128>,
     /// Labels by which the alerts are grouped.
     pub group_labels: Labels,
     /// Labels of the route, formatted for the group.
@@ -83,8 +85,11 @@ impl Message {
 
     /// Hash of the group key in hexadecimal digits, for services that limit the length of identities.
     pub fn group_hash(&self) -> String {
-        let hash = xxhash_rust::xxh3::xxh3_128(self.group_key.as_bytes());
-        format!("{hash:032x}")
+        format!("{:032x}", self.group_key_hash())
+    }
+
+    pub(crate) fn group_key_hash(&self) -> u128 {
+        self.original_hash.unwrap_or_else(|| xxhash_rust::xxh3::xxh3_128(self.group_key.as_bytes()))
     }
 }
 

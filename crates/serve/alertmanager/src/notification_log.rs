@@ -2,6 +2,7 @@
 //! survive restarts and can be queried.
 
 mod newest;
+mod stored;
 
 pub use newest::NotificationLog;
 
@@ -22,6 +23,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use tenant_state::Reading;
 
 /// The streams of the log.
 const STREAMS: [OwnStream; 3] =
@@ -114,9 +116,25 @@ pub struct KnownAlert {
     failure: Option<ServiceFailure>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     provenance: Option<Arc<Provenance>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    reading: Option<Arc<Reading>>,
 }
 
 impl KnownAlert {
+    /// An alert of which only the labels are known.
+    fn with_labels(labels: &Labels) -> Self {
+        Self {
+            labels: labels.clone(),
+            annotations: Labels::default(),
+            starts_ns: 0,
+            valid_ns: 0,
+            generator_url: String::new(),
+            failure: None,
+            provenance: None,
+            reading: None,
+        }
+    }
+
     /// Returns the `alerts` that fire at `now_ns`, as far as an entry has room.
     pub fn firing(alerts: &[Alert], now_ns: i64) -> Vec<Self> {
         let mut room = ALERTS_BYTES_MAX;
@@ -135,6 +153,7 @@ impl KnownAlert {
             generator_url: alert.generator_url.clone(),
             failure: alert.failure.clone(),
             provenance: alert.provenance.clone(),
+            reading: alert.reading.clone(),
         });
         known.collect()
     }
@@ -151,6 +170,8 @@ impl KnownAlert {
             generator_url: self.generator_url.clone(),
             failure: self.failure.clone(),
             provenance: self.provenance.clone(),
+            reading: self.reading.clone(),
+            original_fingerprint: None,
         }
     }
 }
@@ -200,15 +221,7 @@ pub fn ended(alerts: &[Alert], now_ns: i64) -> Vec<Labels> {
 
 /// Entry that tells the tenant of alerts that a limit has rejected. `example` is one of them.
 pub fn refused(example: &Labels, error: String) -> Notification {
-    let alert = KnownAlert {
-        labels: example.clone(),
-        annotations: Labels::default(),
-        starts_ns: 0,
-        valid_ns: 0,
-        generator_url: String::new(),
-        failure: None,
-        provenance: None,
-    };
+    let alert = KnownAlert::with_labels(example);
     Notification {
         status: "firing".to_owned(),
         firing: [format!("{:016x}", crate::alert::fingerprint(example))].into(),

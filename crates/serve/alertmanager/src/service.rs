@@ -6,6 +6,7 @@ use model::{BoxFuture, Tenant};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use tenant_state::{Erasure, KnownErasures};
 
 /// Alertmanagers from which on those without alerts are stopped at once, and not only by the next refresh.
 const TENANTS_BEFORE_SWEEP: usize = 256;
@@ -19,6 +20,7 @@ pub struct AlertmanagerService {
     /// Time of the start, Unix nanoseconds.
     pub started_ns: i64,
     environment: Arc<Environment>,
+    erasures: Arc<KnownErasures>,
     state: Mutex<State>,
 }
 
@@ -67,7 +69,12 @@ impl AlertmanagerService {
         let (tenants, unread) = (BTreeMap::new(), BTreeSet::new());
         let state = State { fallback: Arc::new(fallback), tenants, sweep_at: TENANTS_BEFORE_SWEEP, unread };
         let started_ns = environment.clock.now_ns();
-        Self { started_ns, environment: Arc::new(environment), state: Mutex::new(state) }
+        Self {
+            started_ns,
+            environment: Arc::new(environment),
+            erasures: Arc::default(),
+            state: Mutex::new(state),
+        }
     }
 
     /// The Alertmanager of `tenant`. Must be called inside a tokio runtime.
@@ -93,6 +100,7 @@ impl AlertmanagerService {
             self.environment.clone(),
             state.fallback.clone(),
             has_fragments,
+            self.erasures.clone(),
         );
         let alertmanager = Arc::new(alertmanager);
         state.tenants.insert(tenant.clone(), Running { alertmanager: alertmanager.clone(), was_used: true });
@@ -105,6 +113,23 @@ impl AlertmanagerService {
     /// Errors of [`Alertmanager::put`].
     pub fn put(&self, tenant: &Tenant, alerts: Vec<PostedAlert>) -> Result<()> {
         self.for_tenant(tenant).put(alerts)
+    }
+
+    /// Applies `erasure` to all alerts from before it, also to those that are still on their way here.
+    pub fn erase(&self, erasure: &Erasure) {
+        self.erasures.learn(erasure, self.environment.clock.now_ns());
+    }
+
+    /// Drops the alerts and notifications of `tenant` without a message.
+    pub fn forget_tenant(&self, tenant: &Tenant) {
+        let running = {
+            let mut state = self.state.lock();
+            state.unread.remove(tenant);
+            state.tenants.get(tenant).map(|running| running.alertmanager.clone())
+        };
+        if let Some(alertmanager) = running {
+            alertmanager.forget_tenant();
+        }
     }
 
     /// Number of Alertmanagers that run.

@@ -7,6 +7,7 @@ mod delivery;
 mod documents;
 mod editing;
 mod erased_alerts;
+pub(crate) mod erasure;
 mod escalation;
 mod fragments;
 mod history;
@@ -53,6 +54,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tenant_state::Documents;
 use tenant_state::documents::Freshness;
+use tenant_state::{KnownErasures, Reading};
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::task::JoinHandle;
 
@@ -101,6 +103,9 @@ pub struct PostedAlert {
     /// Facts about its rule. Clients cannot set them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub provenance: Option<Arc<Provenance>>,
+    /// Source of the texts of a rule's alert. Clients cannot set it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reading: Option<Arc<Reading>>,
 }
 
 /// Alertmanager of one tenant. Dropping it ends its notifications.
@@ -125,6 +130,10 @@ struct AlertmanagerState {
     readiness: watch::Sender<Readiness>,
     /// Room for the entries of the log that wait for the store, in KiB.
     unlogged: Arc<Semaphore>,
+    /// The delete requests of all tenants.
+    erasures: Arc<KnownErasures>,
+    /// Ends the notifications under way when the tenant is removed.
+    forgotten: watch::Sender<()>,
 }
 
 struct State {
@@ -197,7 +206,7 @@ impl Alertmanager {
     /// Starts the Alertmanager of `tenant`, which uses `fallback` unless the tenant has a configuration. Must be called inside a
     /// tokio runtime.
     pub fn start(tenant: Tenant, environment: Arc<Environment>, fallback: Arc<Setup>) -> Self {
-        Self::start_with(tenant, environment, fallback, false)
+        Self::start_with(tenant, environment, fallback, false, Arc::default())
     }
 
     /// The same. With `has_fragments`, notifications wait for the first call of [`Alertmanager::set_fragments`].
@@ -206,6 +215,7 @@ impl Alertmanager {
         environment: Arc<Environment>,
         fallback: Arc<Setup>,
         has_fragments: bool,
+        erasures: Arc<KnownErasures>,
     ) -> Self {
         let shared = Arc::new(AlertmanagerState {
             state: Mutex::new(State::new(&tenant, &environment.quotas, fallback)),
@@ -216,6 +226,8 @@ impl Alertmanager {
             has_changed: Notify::new(),
             readiness: watch::Sender::new(Readiness::Reading),
             unlogged: Arc::new(Semaphore::new(UNLOGGED_KIB_MAX)),
+            erasures,
+            forgotten: watch::Sender::new(()),
             tenant,
             environment,
         });
@@ -275,6 +287,8 @@ impl PostedAlert {
             generator_url: self.generator_url,
             failure: self.failure,
             provenance: self.provenance,
+            reading: self.reading,
+            original_fingerprint: None,
         }
     }
 }

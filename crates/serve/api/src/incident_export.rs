@@ -71,7 +71,9 @@ pub async fn export(caller: InternalClient, request: QueryRequest) -> HttpResult
         Ok(diagnosis) => export.manifest.diagnosis = diagnosis,
         Err(error) => export.manifest.warnings.push(format!("the file has no findings: {}", error.text())),
     }
+    let redactor = export.redactor.clone();
     let (mut file, memory) = incident::export(export).await?;
+    add_evidence(&request, &mut file.manifest, redactor.as_deref()).await;
     // The file is needed most while something is broken, so it is made, and says what it lacks to everybody who opens it.
     file.manifest.warnings.splice(..0, request.missing.tell());
     // Only the dashboards of the file are left, and no tree.
@@ -88,6 +90,29 @@ pub async fn export(caller: InternalClient, request: QueryRequest) -> HttpResult
         (header::CONTENT_ENCODING, "identity".to_owned()),
     ];
     Ok((headers, bytes).into_response())
+}
+
+/// Turns the references to evidence in the history of the alerts of `manifest` into text.
+async fn add_evidence(request: &QueryRequest, manifest: &mut Manifest, redactor: Option<&Redactor>) {
+    const TIME_MAX: std::time::Duration = std::time::Duration::from_secs(20);
+    let (started, mut missing, mut reason) = (tokio::time::Instant::now(), 0, String::new());
+    for alert in &mut manifest.alerts {
+        let Some(line) = alert.history_line.take() else { continue };
+        let resolved = match started.elapsed() < TIME_MAX {
+            true => crate::query::trefoil::evidence::past_annotations(request, &line).await,
+            false => Err(base::Error::limit(format!(
+                "reading it takes more than {TIME_MAX:?}; choose a shorter range"
+            ))),
+        };
+        match resolved {
+            Ok(annotations) => alert.set_annotations(annotations, redactor),
+            Err(error) => (missing, reason) = (missing + 1, error.to_string()),
+        }
+    }
+    if missing > 0 {
+        manifest.warnings.push(format!("{missing} alerts lack their evidence: {reason}"));
+    }
+    manifest.secrets_removed = redactor.map(Redactor::count);
 }
 
 /// Title, range and services that the request names.

@@ -70,4 +70,23 @@ pub struct Alert {
     /// Annotations with its evidence; empty if neither the history in the range nor the rule has them.
     #[serde(deserialize_with = "crate::bounded::map")]
     pub annotations: BTreeMap<String, String>,
+    /// Its line in the history, if that refers to evidence which the maker of the file has yet to read.
+    #[serde(skip)]
+    pub history_line: Option<String>,
+}
+
+impl Alert {
+    /// Replaces its annotations, without the secrets that `redactor` finds.
+    pub fn set_annotations(
+        &mut self,
+        annotations: BTreeMap<String, String>,
+        redactor: Option<&redact::Redactor>,
+    ) {
+        self.annotations = annotations;
+        if let Some(redactor) = redactor {
+            for (name, value) in &mut self.annotations {
+                *value = redactor.field(name, value).into_owned();
+            }
+        }
+    }
 }

@@ -4,6 +4,7 @@ use crate::pin::{Pin, Subjects};
 use crate::selections::SERVICE_LABELS;
 use base::unit::{DAY_NS, MS_NS};
 use policy::Policy;
+use query::logql::parse::ast::Expr;
 use query::shared::join::trace_id;
 use rules::alert::AlertMessage;
 use rules::evidence::{EVIDENCE, EVIDENCE_URL};
@@ -52,7 +53,7 @@ pub fn pin_of(alert: &AlertMessage, rule_link: &str, window_ms: i64) -> Pin {
     let link = annotation(alert, EVIDENCE_URL).filter(is_own).unwrap_or("");
     for link in [rule_link, link] {
         match page(link) {
-            "logs" => subjects.logs.extend(parameter(link, "q")),
+            "logs" => subjects.logs.extend(parameter(link, "q").map(without_filters)),
             "metrics" => subjects.metrics.extend(parameter(link, "q")),
             "traces" => subjects.traces.extend(parameter(link, "q")),
             "errors" => subjects.services.extend(parameter(link, "service")),
@@ -71,6 +72,12 @@ pub fn pin_of(alert: &AlertMessage, rule_link: &str, window_ms: i64) -> Pin {
         created_ms: fired_ms,
         ..Pin::new(start_ms, fired_ms + window_ms, subjects, policy)
     }
+}
+
+/// The selector of a query for lines. A pin keeps whole streams, and the filters of evidence quote a message.
+fn without_filters(query: String) -> String {
+    let Ok(Expr::Log(log)) = query::logql::parse(&query) else { return query };
+    format!("{{{}}}", Vec::from_iter(log.matchers.iter().map(ToString::to_string)).join(", "))
 }
 
 fn annotation<'a>(alert: &'a AlertMessage, name: &str) -> Option<&'a str> {

@@ -108,7 +108,7 @@ pub fn link_and_pin(
         let mut by_start = BTreeMap::new();
         for alert in of_rule {
             add_absolute_link(alert, &link, window_ms);
-            if now_ns.saturating_sub(alert.starts_ns) < RETRY_NS {
+            if now_ns.saturating_sub(alert.starts_ns) < RETRY_NS && !alert.is_outdated() {
                 let pin = pin_of(alert, &link, window_ms);
                 let empty = || Pin { subjects: Default::default(), ..pin.clone() };
                 let merged = by_start.entry((pin.created_ms, pin.alert.clone())).or_insert_with(empty);

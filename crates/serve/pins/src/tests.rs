@@ -92,6 +92,7 @@ fn alert(service: &str, starts_ns: i64, annotations: &[(&str, &str)]) -> AlertMe
         generator_url: rules::expand::result_url("http://host", "up == 0"),
         provenance: None,
         failure: None,
+        reading: None,
     }
 }
 

@@ -1,5 +1,10 @@
 //! Alerts of a rule and their states: pending while the expression holds for less than `for`, then firing, then resolved.
 
+mod erasure;
+
+pub(crate) use erasure::annotation_set;
+
+use crate::evidence::EvidenceReference;
 use crate::expand::{AlertTexts, annotation_bytes};
 use crate::failure::ServiceFailure;
 use base::unit::MINUTE_NS;
@@ -9,6 +14,7 @@ use policy::Provenance;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tenant_state::Reading;
 
 /// Time for which a resolved alert is remembered, so that receivers learn of it even if they could not be reached.
 const RESOLVED_RETENTION_NS: i64 = 15 * MINUTE_NS;
@@ -73,6 +79,15 @@ pub struct Alert {
     pub unconfirmed_until_ns: Option<i64>,
     /// Annotations about the rows behind the alert, which are added when it is sent.
     pub evidence: Vec<(String, String)>,
+    /// The form in which the history stores them.
+    #[serde(skip)]
+    pub(crate) reference: Option<Arc<EvidenceReference>>,
+    /// Source of its texts; `None` if they do not come from rows.
+    #[serde(skip)]
+    pub(crate) reading: Option<Arc<Reading>>,
+    /// Whether that reading has missed a delete request, and the evidence was dropped for it.
+    #[serde(skip)]
+    is_outdated: bool,
     /// Service that fails, if the alert says so.
     #[serde(default)]
     pub failure: Option<ServiceFailure>,
@@ -110,6 +125,8 @@ pub struct AlertMessage {
     pub provenance: Option<Arc<Provenance>>,
     /// Service that fails, if the alert says so.
     pub failure: Option<ServiceFailure>,
+    /// Source of its texts; `None` if they do not come from rows.
+    pub reading: Option<Arc<Reading>>,
 }
 
 /// Durations of a rule that decide on the states of its alerts.
@@ -177,6 +194,8 @@ pub struct AlertTracker {
     pending_before: BTreeMap<Labels, PendingBefore>,
     /// Alerts that are pending again, as they were before the start or the freeze.
     resumed: BTreeMap<Labels, PendingBefore>,
+    /// Source of the next results.
+    reading: Option<Arc<Reading>>,
 }
 
 impl AlertTracker {
@@ -189,10 +208,11 @@ impl AlertTracker {
         confirm_until_ns: i64,
     ) {
         let firing = firing.into_iter().map(|before| {
-            let alert = Alert::restored(before, confirm_until_ns);
+            let alert = Alert { reading: self.reading.clone(), ..Alert::restored(before, confirm_until_ns) };
             (alert.texts.labels.clone(), alert)
         });
-        *self = Self { alerts: firing.collect(), pending_before: pending, resumed: BTreeMap::new() };
+        self.alerts = firing.collect();
+        (self.pending_before, self.resumed) = (pending, BTreeMap::new());
     }
 
     /// Lets an alert go on as it was `before` the start, if it has been pending since the first evaluation here, at `first_ns`.
@@ -309,7 +329,7 @@ impl AlertTracker {
             let active_ns = before.map_or(ts_ns, |before| before.resumed_ns(ts_ns));
             self.resumed.extend(before.map(|before| (labels.clone(), before)));
             let mut alert = known.unwrap_or_else(|| Alert::pending(texts.clone(), active_ns));
-            (alert.texts, alert.value) = (texts, value);
+            alert.set_texts(texts, value, self.reading.clone());
             (alert.keep_firing_since_ns, alert.unconfirmed_until_ns) = (None, None);
             if alert.state == AlertState::Pending && ts_ns - alert.active_ns >= timing.hold_ns {
                 (alert.state, alert.fired_ns) = (AlertState::Firing, Some(ts_ns));
@@ -378,9 +398,11 @@ impl AlertTracker {
         changed.collect()
     }
 
-    /// Firing alerts that were not sent yet.
+    /// Firing alerts that were not sent yet, or not since they were confirmed after a delete request.
     pub fn new_firing(&self) -> impl Iterator<Item = &Alert> {
-        self.active().filter(|alert| alert.state == AlertState::Firing && alert.last_sent_ns.is_none())
+        self.active().filter(|alert| {
+            alert.state == AlertState::Firing && alert.last_sent_ns.is_none() && !alert.is_outdated
+        })
     }
 
     /// The alert with `labels`.
@@ -433,6 +455,7 @@ impl Alert {
             generator_url: generator_url.to_owned(),
             provenance: Some(provenance.clone()),
             failure: self.failure.clone(),
+            reading: self.reading.clone(),
         }
     }
 
@@ -445,7 +468,8 @@ impl Alert {
     pub fn bytes(&self) -> usize {
         let causes = self.failure.iter().flat_map(|failure| &failure.because_of).map(|name| name.len() + 32);
         let texts = annotation_bytes(&self.texts.annotations) + annotation_bytes(&self.evidence);
-        alert_bytes(&self.texts.labels) + ANNOTATION_COPIES * (texts + causes.sum::<usize>())
+        let reference = self.reference.as_deref().map_or(0, EvidenceReference::bytes);
+        alert_bytes(&self.texts.labels) + reference + ANNOTATION_COPIES * (texts + causes.sum::<usize>())
     }
 
     fn pending(texts: AlertTexts, active_ns: i64) -> Self {
@@ -459,6 +483,9 @@ impl Alert {
             keep_firing_since_ns: None,
             unconfirmed_until_ns: None,
             evidence: Vec::new(),
+            reference: None,
+            reading: None,
+            is_outdated: false,
             failure: None,
             last_sent_ns: None,
             logged: AlertState::Pending,

@@ -2,6 +2,7 @@
 //! receivers.
 
 mod blind;
+mod erasure;
 mod evidence;
 mod expansion;
 mod freeze;
@@ -16,7 +17,7 @@ mod stops;
 pub use freeze::GROUP_FROZEN;
 pub use sending::{AlertSink, AlertSource};
 
-use crate::alert::AlertTracker;
+use crate::alert::{Alert, AlertTracker};
 use crate::engines::{Engines, Scope};
 use crate::expand::{External, METRIC_NAME, ResultSample};
 use crate::group::{Group, GroupStatus, ParsedRule, RuleStatus};
@@ -43,6 +44,7 @@ use std::sync::Arc;
 use std::time::Instant;
 use stopped_sources::Stops;
 use stops::Silence;
+use tenant_state::Reading;
 
 /// Metric with the states of alerts: its value is always 1.
 pub const ALERTS: &str = "ALERTS";
@@ -126,6 +128,8 @@ pub struct GroupEvaluator {
     blind: BlindRules,
     /// [`AlertSink::destination`] after the newest evaluation.
     destination: Option<u64>,
+    /// The newest reading of rows; `None` before the first one.
+    reading: Option<Arc<Reading>>,
 }
 
 /// State of a rule between evaluations.
@@ -134,6 +138,8 @@ struct RuleState {
     alerts: AlertTracker,
     /// Series that the newest evaluation wrote.
     series: BTreeSet<Labels>,
+    /// Source of their labels.
+    series_reading: Arc<Reading>,
     /// Memory of the alerts or series.
     charge: Charge,
     /// The rule's part of the tenant's alerts.
@@ -175,6 +181,7 @@ impl GroupEvaluator {
             }
             None => unrestricted.clone(),
         };
+        group.follow_erasures(&environment.shares.erasures);
         let tenant = group.key.tenant.clone();
         let share = environment.shares.of(&tenant);
         let charge = environment.quotas.charge(&tenant, ObjectKind::RuleAlert);
@@ -197,6 +204,7 @@ impl GroupEvaluator {
             frozen_alert: AlertTracker::default(),
             blind: BlindRules::default(),
             destination: None,
+            reading: None,
         };
         evaluator.rules = evaluator.new_states();
         if let Some(previous) = previous {
@@ -209,6 +217,7 @@ impl GroupEvaluator {
         let new = |_| RuleState {
             alerts: AlertTracker::default(),
             series: BTreeSet::new(),
+            series_reading: Arc::default(),
             charge: self.new_charge(),
             count: CountPart::new(&self.share.alerts),
             freeze: None,
@@ -272,6 +281,7 @@ impl GroupEvaluator {
         (self.needs_restoration, self.arrival) = (previous.needs_restoration, previous.arrival);
         (self.write_outage, self.announced) = (previous.write_outage, previous.announced);
         (self.frozen_alert, self.destination) = (previous.frozen_alert, previous.destination);
+        self.reading = previous.reading;
         self.group.inherit_status(&previous.group);
         self.list_alerts();
         // It may have samples that the store has not accepted yet.
@@ -284,8 +294,13 @@ impl GroupEvaluator {
             self.missed = previous.missed;
         }
         let now_ns = self.environment.clock.now_ns();
-        for labels in removed.into_iter().flat_map(|state| state.series) {
-            self.recorder.end_series(labels, now_ns);
+        for state in &removed {
+            self.environment.end_series(
+                &mut self.recorder,
+                (&self.group.key.tenant, state),
+                |_| true,
+                now_ns,
+            );
         }
     }
 
@@ -295,7 +310,7 @@ impl GroupEvaluator {
             alerts: state.alerts.active().cloned().collect(),
             ..RuleStatus::default()
         };
-        if self.group.shared_status().evaluated_ns.is_none() {
+        if self.group.internal_status().evaluated_ns.is_none() {
             self.group.set_status(GroupStatus {
                 rules: self.rules.iter().map(status).collect(),
                 ..GroupStatus::default()
@@ -306,8 +321,13 @@ impl GroupEvaluator {
     /// Ends all series of the group, because it was removed.
     pub async fn end(mut self) {
         let now_ns = self.environment.clock.now_ns();
-        for labels in self.rules.iter_mut().flat_map(|state| std::mem::take(&mut state.series)) {
-            self.recorder.end_series(labels, now_ns);
+        for state in &self.rules {
+            self.environment.end_series(
+                &mut self.recorder,
+                (&self.group.key.tenant, state),
+                |_| true,
+                now_ns,
+            );
         }
         if let Err(error) = self.recorder.flush(now_ns).await {
             tracing::warn!(%error, group = %self.group.key, "cannot end the series of a removed rule group");
@@ -340,6 +360,7 @@ impl GroupEvaluator {
     pub fn evaluate(&mut self, ts_ns: i64) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let started = Instant::now();
+            self.begin_reading();
             let group = self.group.clone();
             let (mut statuses, mut stored) = (Vec::with_capacity(group.rules.len()), Ok(()));
             let frozen_elsewhere = self.frozen_elsewhere(ts_ns).await;
@@ -367,8 +388,7 @@ impl GroupEvaluator {
                 ..GroupStatus::default()
             });
             if self.add_evidence(ts_ns).await {
-                self.rules.iter_mut().zip(&group.rules).for_each(|(state, rule)| state.settle(rule));
-                group.set_alerts(self.rules.iter().map(|state| state.alerts.active().cloned().collect()));
+                self.publish_alerts();
             }
             self.send_alerts(ts_ns);
             self.log_changes(ts_ns).await;
@@ -470,6 +490,7 @@ impl GroupEvaluator {
             Some(_) => self.update_alerts(at, rule, samples, silence.as_ref(), ts_ns, &mut memory).await,
         };
         self.swap_charge(at, &mut charge);
+        let reading = self.reading_of(rule);
         let Some(state) = self.rules.get_mut(at) else { return Ok(None) };
         let (results, warning) = results.inspect_err(|error| {
             if matches!(error.kind(), ErrorKind::Limit | ErrorKind::Busy) {
@@ -477,14 +498,13 @@ impl GroupEvaluator {
             }
             state.settle(rule);
         })?;
-        let series: BTreeSet<Labels> = results.iter().map(|sample| sample.labels.clone()).collect();
-        for sample in results {
-            self.recorder.add(sample.labels, data_ns, &sample.value);
-        }
-        for ended in state.series.difference(&series) {
-            self.recorder.end_series(ended.clone(), data_ns);
-        }
-        state.series = series;
+        self.environment.record(
+            &mut self.recorder,
+            (&self.group.key.tenant, state),
+            results,
+            reading,
+            data_ns,
+        );
         state.settle(rule);
         if let Some(silence) = silence {
             return Err(silence.error());
@@ -576,8 +596,9 @@ impl GroupEvaluator {
             self.metrics.count_truncated(count);
             format!("the annotations of {count} alerts are truncated: {reason}")
         });
-        let confirm_until_ns = self.confirmation_end_ns(ts_ns);
+        let (confirm_until_ns, reading) = (self.confirmation_end_ns(ts_ns), self.reading_of(rule));
         let Some(state) = self.rules.get_mut(at) else { return Ok(Default::default()) };
+        state.alerts.set_reading(reading);
         let next_ns = ts_ns.saturating_add(self.interval_ns);
         let paused_ns = std::mem::replace(&mut state.paused_ns, is_partial.then_some(next_ns));
         if let Some(freeze) = state.freeze {
@@ -607,17 +628,19 @@ impl GroupEvaluator {
             }
             return Err(Error::limit(format!("exceeded limit of {limit} with {count} alerts")));
         }
-        let mut samples = Vec::with_capacity(2 * count);
-        for alert in state.alerts.active() {
-            let mut labels = LabelsBuilder::from(alert.texts.labels.as_ref());
-            labels.set(METRIC_NAME, ALERTS_FOR_STATE);
-            let active_s = (alert.active_ns / 1_000_000_000) as f64;
-            samples.push(ResultSample { labels: labels.build(), value: active_s.into() });
-            labels.set(METRIC_NAME, ALERTS).set(ALERT_STATE, alert.state.name());
-            samples.push(ResultSample { labels: labels.build(), value: 1.0.into() });
-        }
-        Ok((samples, warning))
+        let is_recorded = |alert: &&Alert| !self.environment.has_deleted_label(&self.group.key.tenant, alert);
+        Ok((state.alerts.active().filter(is_recorded).flat_map(state_samples).collect(), warning))
     }
+}
+
+/// The samples of [`ALERTS_FOR_STATE`] and [`ALERTS`] that describe `alert`.
+fn state_samples(alert: &Alert) -> [ResultSample; 2] {
+    let mut labels = LabelsBuilder::from(alert.texts.labels.as_ref());
+    labels.set(METRIC_NAME, ALERTS_FOR_STATE);
+    let active_s = (alert.active_ns / 1_000_000_000) as f64;
+    let since = ResultSample { labels: labels.build(), value: active_s.into() };
+    labels.set(METRIC_NAME, ALERTS).set(ALERT_STATE, alert.state.name());
+    [since, ResultSample { labels: labels.build(), value: 1.0.into() }]
 }
 
 fn series_bytes(labels: &Labels) -> usize {

@@ -1,5 +1,9 @@
 //! Evidence of alerts on logs and traces: the newest lines or the slowest traces behind an alert, and a link to exactly these.
 
+mod reference;
+
+pub use reference::{EvidenceReader, EvidenceReference, PastAlert};
+
 use crate::engines::{Engines, Scope};
 use crate::expand::ALERT_NAME;
 use crate::expression::{Expression, Syntax, plain_name};
@@ -46,13 +50,22 @@ impl Question {
     /// The evidence query for an alert of `rule` with `labels`. TraceQL metrics cover `interval_ns`. `None`
     /// for rules on metrics.
     pub fn new(rule: &ParsedRule, labels: &Labels, interval_ns: i64) -> Option<Self> {
+        Self::of_expression(&rule.expression, &Self::result_labels(rule, labels), interval_ns)
+    }
+
+    /// Those `labels` of an alert of `rule` that come from the result of its expression.
+    pub(crate) fn result_labels(rule: &ParsedRule, labels: &Labels) -> Labels {
         // The rule or its policy has set the others, so rows need not have them.
         let is_fixed = |name: &str| rule.provenance.policy.fixed_labels().any(|(fixed, _)| fixed == name);
         let is_result = |(name, _): &(&str, &str)| {
             *name != ALERT_NAME && !rule.definition.labels.contains_key(*name) && !is_fixed(name)
         };
-        let labels = Labels::from_pairs(labels.iter().filter(is_result));
-        let Expression { text, syntax } = &rule.expression;
+        Labels::from_pairs(labels.iter().filter(is_result))
+    }
+
+    /// The query for the rows behind the result of `expression` with `labels`.
+    fn of_expression(expression: &Expression, labels: &Labels, interval_ns: i64) -> Option<Self> {
+        let Expression { text, syntax } = expression;
         match syntax {
             Syntax::PromQl(_) => None,
             Syntax::LogQl => {
@@ -64,7 +77,7 @@ impl Question {
             }
             Syntax::TraceQl(expr) => {
                 let aggregate = first_aggregate(expr)?;
-                let conditions = conditions(aggregate, &labels);
+                let conditions = conditions(aggregate, labels);
                 let query = match conditions.is_empty() {
                     true => aggregate.spans.to_string(),
                     false => format!("{} | {{ {} }}", aggregate.spans, conditions.join(" && ")),
@@ -106,6 +119,17 @@ impl Question {
         let (from, to) = (start_ns / 1_000_000, end_ns / 1_000_000);
         format!("{external_url}/ui/{page}?q={}&from={from}&to={to}", url_encode(&self.query))
     }
+}
+
+/// The annotations with the sentences about a service and with the rows behind an alert. Each part comes with its link.
+pub(crate) fn annotations(about_service: (String, String), rows: (String, String)) -> Vec<(String, String)> {
+    let ((sentences, service_url), (rows, rows_url)) = (about_service, rows);
+    let url = if rows.is_empty() || rows_url.is_empty() { service_url } else { rows_url };
+    let texts: Vec<_> = [sentences, rows].into_iter().filter(|text| !text.is_empty()).collect();
+    if texts.is_empty() {
+        return Vec::new();
+    }
+    vec![(EVIDENCE.to_owned(), texts.join("\n")), (EVIDENCE_URL.to_owned(), url)]
 }
 
 /// The first window of lines in an expression.

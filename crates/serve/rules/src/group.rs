@@ -14,7 +14,9 @@ use quota::Charge;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
+use tenant_state::KnownErasures;
+use tokio::sync::Notify;
 use xxhash_rust::xxh3::Xxh3;
 
 /// Origin of a group. Clients of an API see and change only the groups of that API, so that synchronizing the rules of
@@ -96,6 +98,10 @@ pub struct Group {
     /// Rules in the order of evaluation.
     pub rules: Vec<ParsedRule>,
     status: Mutex<Arc<GroupStatus>>,
+    /// The delete requests that apply to the status, once a ruler has the group.
+    erasures: OnceLock<Arc<KnownErasures>>,
+    /// Wakes the task of the group after a delete request.
+    pub(crate) has_erasure: Notify,
     /// Memory of the group, for as long as an evaluation or a request uses it.
     charge: Option<Charge>,
 }
@@ -187,8 +193,19 @@ impl Group {
         let interval_ns = definition.interval.map_or(defaults.interval_ns, |interval| interval.ns());
         // Samples have a resolution of a millisecond.
         let interval_ns = interval_ns.max(1_000_000);
-        let status = Mutex::default();
-        Ok(Self { key, definition, interval_ns, source_tenants, ambiguous, rules, status, charge: None })
+        let (status, erasures, has_erasure) = (Mutex::default(), OnceLock::new(), Notify::new());
+        Ok(Self {
+            key,
+            definition,
+            interval_ns,
+            source_tenants,
+            ambiguous,
+            rules,
+            status,
+            erasures,
+            has_erasure,
+            charge: None,
+        })
     }
 
     /// Whether a caller with `policy` may read all that the group reads, and so may see and change the group.
@@ -236,9 +253,37 @@ impl Group {
         status
     }
 
-    /// Newest results of this process.
+    /// Newest results of this process, without what delete requests have removed since.
     pub fn shared_status(&self) -> Arc<GroupStatus> {
+        let results = self.internal_status();
+        let (Some(known), mut shown) = (self.erasures.get(), results.clone()) else { return results };
+        for (at, (rule, status)) in self.rules.iter().zip(&results.rules).enumerate() {
+            for (position, alert) in status.alerts.iter().enumerate() {
+                if let Some(erased) =
+                    alert.erased(known, &self.key.tenant, &rule.provenance.plain_annotations)
+                {
+                    Arc::make_mut(&mut shown).rules[at].alerts[position] = erased;
+                }
+            }
+        }
+        shown
+    }
+
+    /// Newest results as they were evaluated. The labels identify the alerts, and may have deleted values.
+    pub(crate) fn internal_status(&self) -> Arc<GroupStatus> {
         self.status.lock().clone()
+    }
+
+    /// Applies the requests in `known` to the status from now on.
+    pub(crate) fn follow_erasures(&self, known: &Arc<KnownErasures>) {
+        self.erasures.get_or_init(|| known.clone());
+    }
+
+    /// Removes the blind selectors from the newest results, because their summaries quote rows.
+    pub(crate) fn clear_blind(&self) {
+        if self.internal_status().rules.iter().any(|rule| !rule.blind.is_empty()) {
+            self.set_blind(std::iter::repeat(Vec::new()));
+        }
     }
 
     /// Replaces the alerts of all rules in the newest results.
@@ -263,7 +308,7 @@ impl Group {
 
     /// Shows the results of `previous`, an older version of the group, until the next evaluation.
     pub(crate) fn inherit_status(&self, previous: &Self) {
-        let status = self.align_status(previous.shared_status());
+        let status = self.align_status(previous.internal_status());
         *self.status.lock() = status;
     }
 

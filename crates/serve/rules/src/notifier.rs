@@ -18,8 +18,9 @@ use model::{Labels, LabelsBuilder, Tenant};
 use parking_lot::Mutex;
 use queue::QueuedAlert;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use target::{Target, TargetMetrics};
+use tenant_state::{Erasure, KnownErasures};
 
 static DISCOVERED: Metric = Metric::gauge(
     "cortex_prometheus_notifications_alertmanagers_discovered",
@@ -59,10 +60,15 @@ impl AlertLabels {
     }
 }
 
+/// Drops the copies of a tenant's alerts that are kept for the notifier.
+pub type ForgetCopies = Box<dyn Fn(&Tenant) + Send + Sync>;
+
 /// Sends alerts to groups of Alertmanagers.
 pub struct Notifier {
     labels: AlertLabels,
     groups: Vec<Arc<TargetGroup>>,
+    erasures: Arc<KnownErasures>,
+    copies: OnceLock<ForgetCopies>,
 }
 
 /// Alertmanagers with common settings.
@@ -73,6 +79,7 @@ struct TargetGroup {
     queue_capacity: usize,
     metrics: TargetMetrics,
     discovered: Gauge,
+    erasures: Arc<KnownErasures>,
     /// Alertmanagers that were found, by their URL.
     targets: Mutex<BTreeMap<TargetUrl, Target>>,
 }
@@ -90,8 +97,9 @@ impl Notifier {
             configs.push((group.clone(), Discovery::new(group)?));
         }
         let capacity = ruler.notification_queue_capacity.max(1);
+        let erasures = Arc::<KnownErasures>::default();
         let groups = configs.into_iter().map(|(config, discovery)| {
-            TargetGroup::new(&config, discovery, capacity, registry).map(Arc::new)
+            TargetGroup::new(&config, discovery, capacity, registry, erasures.clone()).map(Arc::new)
         });
         let groups = groups.collect::<Result<Vec<_>>>()?;
         if groups.is_empty() {
@@ -101,7 +109,32 @@ impl Notifier {
             let group = group.clone();
             task::spawn_restarting("alertmanager_discovery", move || group.clone().discover());
         }
-        Ok(Some(Arc::new(Self { labels: AlertLabels::new(config)?, groups })))
+        Ok(Some(Arc::new(Self {
+            labels: AlertLabels::new(config)?,
+            groups,
+            erasures,
+            copies: OnceLock::new(),
+        })))
+    }
+
+    /// Applies `erasure` to the alerts that wait, and to those that come later from before it.
+    pub fn erase(&self, erasure: &Erasure, now_ns: i64) {
+        self.erasures.learn(erasure, now_ns);
+    }
+
+    /// Lets [`Notifier::forget_tenant`] also call `forget`, for the copies from which a cluster repeats alerts. Only the first call counts.
+    pub fn set_copies(&self, forget: ForgetCopies) {
+        let _ = self.copies.set(forget);
+    }
+
+    /// Drops the waiting alerts of `tenant`.
+    pub fn forget_tenant(&self, tenant: &Tenant) {
+        if let Some(forget) = self.copies.get() {
+            forget(tenant);
+        }
+        for group in &self.groups {
+            group.targets.lock().values().for_each(|target| target.forget_tenant(tenant));
+        }
     }
 
     /// URLs of the Alertmanagers that get alerts.
@@ -142,6 +175,7 @@ impl TargetGroup {
         discovery: Discovery,
         queue_capacity: usize,
         registry: &Registry,
+        erasures: Arc<KnownErasures>,
     ) -> Result<Self> {
         if config.api_version != "v2" {
             let text =
@@ -158,6 +192,7 @@ impl TargetGroup {
             queue_capacity,
             metrics: TargetMetrics::new(registry),
             discovered: registry.gauge(&DISCOVERED, &[]),
+            erasures,
             targets: Mutex::default(),
         })
     }
@@ -194,7 +229,13 @@ impl TargetGroup {
                     Some((username, password)) => self.client.with_basic_auth(username, password),
                     None => self.client.clone(),
                 };
-                Target::start(url.clone(), client, self.queue_capacity, self.metrics.clone())
+                Target::start(
+                    url.clone(),
+                    client,
+                    self.queue_capacity,
+                    self.metrics.clone(),
+                    self.erasures.clone(),
+                )
             });
         }
         self.discovered.add(targets.len() as f64 - before as f64);

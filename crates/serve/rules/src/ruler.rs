@@ -13,8 +13,12 @@ use quota::ObjectKind;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use tenant_state::Erasure;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
+
+/// Time for which a group waits after a delete request, so that it confirms its alerts once for all selections.
+const ERASURE_PAUSE: Duration = Duration::from_millis(200);
 
 /// Whether this process evaluates a group. In a cluster, one ruler should.
 pub type Ownership = Arc<dyn Fn(&GroupKey) -> bool + Send + Sync>;
@@ -166,6 +170,7 @@ impl Ruler {
     }
 
     fn start(&self, group: Arc<Group>, mut previous: Option<GroupTask>) -> GroupTask {
+        group.follow_erasures(&self.environment.shares.erasures);
         let (stop, stopped) = watch::channel(false);
         let (environment, is_owned) = (self.environment.clone(), self.is_owned.clone());
         let evaluator = Arc::new(Mutex::new(None));
@@ -222,6 +227,37 @@ impl Ruler {
         slis
     }
 
+    /// Hides what `erasure` may have deleted in the alerts of all groups that read its tenant, and lets these confirm their alerts.
+    pub fn erase(&self, erasure: &Erasure) {
+        if !self.environment.shares.erasures.learn(erasure, self.environment.clock.now_ns()) {
+            return;
+        }
+        let tenant = erasure.tenant();
+        for GroupTask { group, .. } in self.groups.lock().values() {
+            if group.key.tenant == *tenant || group.source_tenants.contains(tenant) {
+                group.clear_blind();
+                group.has_erasure.notify_one();
+            }
+        }
+    }
+
+    /// Drops the alerts of `tenant` without a message. Groups that are still defined begin again without a state.
+    pub async fn forget_tenant(&self, tenant: &Tenant) {
+        let mut ended = Vec::new();
+        {
+            let mut groups = self.groups.lock();
+            for (_, running) in groups.iter_mut().filter(|(key, _)| key.tenant == *tenant) {
+                running.task.abort();
+                let group = running.group.clone();
+                ended.push(std::mem::replace(running, self.start(group, None)));
+            }
+        }
+        for GroupTask { group, task, .. } in ended {
+            let _ = task.await;
+            group.set_status(GroupStatus::default());
+        }
+    }
+
     /// Ends all evaluations, also those in progress: the next start makes up for them.
     pub fn shutdown(&self) {
         for task in std::mem::take(&mut *self.groups.lock()).into_values() {
@@ -249,9 +285,21 @@ async fn run(
     loop {
         // Not longer than an interval, in case that the clock is set back.
         let wait_ns = (next_ns - clock.now_ns()).clamp(0, schedule.interval_ns());
+        let erasure = async {
+            group.has_erasure.notified().await;
+            tokio::time::sleep(ERASURE_PAUSE).await;
+        };
+        let mut has_erasure = false;
         tokio::select! {
             () = tokio::time::sleep(Duration::from_nanos(wait_ns.unsigned_abs())) => {}
             _ = stopped.wait_for(|stopped| *stopped) => return evaluator,
+            () = erasure, if wait_ns > 0 => has_erasure = true,
+        }
+        if has_erasure {
+            if is_owned(&group.key) {
+                Box::pin(evaluator.confirm_alerts()).await;
+            }
+            continue;
         }
         let now_ns = clock.now_ns();
         if evaluator.update_interval() != schedule.interval_ns() {

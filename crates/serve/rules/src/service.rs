@@ -41,6 +41,9 @@ const KNOWN_NS: i64 = HOUR_NS;
 /// Longest time since the beginning of a failure that is looked at, and time before it for comparison.
 const WINDOW_NS: i64 = 15 * MINUTE_NS;
 
+/// Time before the expression of an alert began to hold in which the failure began: it covers a window.
+const LEAD_NS: i64 = 2 * MINUTE_NS;
+
 /// Factor by which an error must have become more frequent to be taken for a part of a failure.
 const GROWTH_MIN: f64 = 2.0;
 
@@ -106,6 +109,11 @@ pub struct FailureTimes {
 }
 
 impl FailureTimes {
+    /// The failure behind an alert whose expression has held from `active_ns` to `until_ns`.
+    pub(crate) fn of_alert(active_ns: i64, until_ns: i64) -> Self {
+        Self { since_ns: active_ns - LEAD_NS, until_ns }
+    }
+
     /// The newest part of the failure, in which rows are looked at.
     pub fn during(&self) -> TimeRange {
         let start_ns = self.since_ns.max(self.until_ns - WINDOW_NS);

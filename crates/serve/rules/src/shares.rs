@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use tenant_state::KnownErasures;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// Groups whose YAML is read at the same time. With aliases, each can take a hundred megabytes for a moment.
@@ -28,6 +29,8 @@ pub struct Shares {
     blind_checks: Arc<Semaphore>,
     decodings: Arc<Semaphore>,
     tenants: Arc<Mutex<HashMap<Tenant, Arc<TenantShare>>>>,
+    /// The delete requests that the ruler has learned of.
+    pub(crate) erasures: Arc<KnownErasures>,
 }
 
 /// Permits and counts of one tenant.
@@ -57,6 +60,7 @@ impl Shares {
             blind_checks: Arc::new(Semaphore::new(BLIND_CHECKS_MAX)),
             decodings: Arc::new(Semaphore::new(DECODINGS_MAX)),
             tenants: Arc::default(),
+            erasures: Arc::default(),
         }
     }
 

@@ -8,6 +8,7 @@ mod agent_group;
 mod agent_guards;
 mod agent_sources;
 mod agents;
+mod alert_deletions;
 mod alert_errors;
 mod alert_limits;
 mod alert_noise;

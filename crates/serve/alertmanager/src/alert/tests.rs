@@ -13,6 +13,8 @@ pub fn alert(name: &str, host: &str, starts: i64, ends: i64, updated: i64) -> Al
         generator_url: "http://trefoil/graph".to_owned(),
         failure: None,
         provenance: None,
+        reading: None,
+        original_fingerprint: None,
     }
 }
 

@@ -11,6 +11,7 @@ pub fn message() -> Message {
         reason: Reason::NewAlerts,
         alerts: vec![alert("Disk<1>", "a", 10, 500, 90), alert("Disk<1>", "b", 10, 50, 50)],
         omitted: None,
+        original_hash: None,
         external_url: "http://trefoil/alertmanager".to_owned(),
         now_ns: 100_000_000_000,
     }

@@ -97,7 +97,15 @@ impl Alertmanager {
             (shared.environment.clock.now_ns(), shared.environment.quotas.limits(&shared.tenant));
         let timeout_ns = self.setup().config.global.resolve_timeout.ns();
         let (mut problems, mut total) = (Problems::default(), 0);
-        let mut alerts = alerts.map(|alert| alert.complete(now_ns, timeout_ns)).peekable();
+        let arrival = Arc::new(shared.erasures.begin_reading(&shared.tenant, Vec::new(), now_ns));
+        let complete = |alert: PostedAlert| {
+            let alert = alert.complete(now_ns, timeout_ns);
+            // A sender confirms an alert by reporting it as firing. Its end repeats the old texts.
+            let reading =
+                alert.reading.clone().or_else(|| (!alert.is_resolved(now_ns)).then(|| arrival.clone()));
+            Alert { reading, ..alert }
+        };
+        let mut alerts = alerts.map(complete).peekable();
         while alerts.peek().is_some() {
             let batch: Vec<Alert> = alerts.by_ref().take(BATCH).collect();
             total += batch.len();
@@ -131,6 +139,7 @@ impl Alertmanager {
             generator_url: alert.generator_url.clone(),
             failure: alert.failure.clone(),
             provenance: alert.provenance.clone(),
+            reading: Some(alert.reading()),
         };
         let alerts: Vec<_> = self.shared.state.lock().alerts.after(None).filter(is_due).map(repeat).collect();
         if !alerts.is_empty() {

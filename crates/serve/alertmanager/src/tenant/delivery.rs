@@ -109,10 +109,15 @@ impl AlertmanagerState {
             reason: Reason::Unknown,
             alerts,
             omitted: None,
+            original_hash: None,
             external_url: self.environment.external_url.clone(),
             now_ns,
         };
-        Message { route_labels: setup.templates.route_labels(&route.labels, &message), ..message }
+        if route.labels.is_empty() {
+            return message;
+        }
+        let route_labels = setup.templates.route_labels(&route.labels, &self.erased_message(&message));
+        Message { route_labels, ..message }
     }
 
     /// Notifies `recipients` of `group`, which was due at `now_ns`, about those of its `alerts` that nothing silences.
@@ -276,8 +281,15 @@ impl AlertmanagerState {
         self.log(&Notification { error: error.to_string(), ..entry }).await;
     }
 
-    /// Writes a notification to the logs of the tenant. If the store is down or slow, that goes on in the background.
+    /// Writes a notification to the logs of the tenant, without quotes and deleted values.
     pub(super) async fn log(&self, notification: &Notification) {
+        let current = |labels: &Labels| self.state.lock().alerts.get(labels).cloned();
+        let stored = notification.stored_form(current, |alert| self.eraser(alert));
+        self.write_to_log(&stored).await;
+    }
+
+    /// If the store is down or slow, the write goes on in the background.
+    async fn write_to_log(&self, notification: &Notification) {
         let (append, now_ns) = (self.environment.append.clone(), self.environment.clock.now_ns());
         let line = LogLine::new(now_ns, notification);
         if let Ok(Ok(())) = tokio::time::timeout(LOG_WAIT_MAX, line.write(&*append, &self.tenant)).await {
@@ -354,8 +366,8 @@ impl AlertmanagerState {
     ) -> Result<String> {
         let Target { receiver, integration, reason } = *target;
         let clients = self.clients_for(integration)?;
-        let mut message =
-            Message { receiver: receiver.to_owned(), reason, ..message.excerpt(integration.sends_resolved) };
+        let excerpt = self.erased_message(message).excerpt(integration.sends_resolved);
+        let mut message = Message { receiver: receiver.to_owned(), reason, ..excerpt };
         if let Some(group) = group {
             self.add_acknowledge_url(setup, group, &mut message);
             message.extend_annotation_to_omitted(ACKNOWLEDGE_URL);
@@ -479,6 +491,8 @@ impl Alertmanager {
                 generator_url: self.shared.environment.external_url.clone(),
                 failure: None,
                 provenance: None,
+                reading: None,
+                original_fingerprint: None,
                 labels: labels.clone(),
             };
             let message = Message {
@@ -489,6 +503,7 @@ impl Alertmanager {
                 reason: Reason::Unknown,
                 alerts: vec![alert],
                 omitted: None,
+                original_hash: None,
                 external_url: self.shared.environment.external_url.clone(),
                 now_ns,
             };

@@ -75,7 +75,7 @@ impl AlertmanagerState {
         {
             return;
         }
-        let labels = group.labels.to_string();
+        let labels = message.group_labels.to_string();
         let mut parameters = vec![("receiver", group.receiver.as_str()), ("labels", labels.as_str())];
         if message.receiver != group.receiver {
             parameters.push(("by", &message.receiver));

@@ -81,6 +81,8 @@ struct Round {
     /// The overrides that are in force.
     overrides: Option<Vec<Override>>,
     has_more: bool,
+    /// Changes when the tenant is removed after the round has begun.
+    forgotten: tokio::sync::watch::Receiver<()>,
 }
 
 impl AlertmanagerState {
@@ -91,6 +93,7 @@ impl AlertmanagerState {
             now_ns,
             waiting: AllWaiting::new(now_ns),
             overrides: None,
+            forgotten: self.forgotten.subscribe(),
             has_more: self.tidy_up(now_ns),
         };
         while round.has_more && self.is_owner() {
@@ -218,10 +221,16 @@ impl AlertmanagerState {
         drop(state);
         self.log_later(entries);
         if !is_muted {
-            task::spawn_job(
-                "notification",
-                self.clone().notify(setup.clone(), group, alerts, recipients, flight, now_ns),
-            );
+            let notification =
+                Box::pin(self.clone().notify(setup.clone(), group, alerts, recipients, flight, now_ns));
+            let mut forgotten = round.forgotten.clone();
+            task::spawn_job("notification", async move {
+                tokio::select! {
+                    biased;
+                    _ = forgotten.changed() => {}
+                    () = notification => {}
+                }
+            });
         }
     }
 

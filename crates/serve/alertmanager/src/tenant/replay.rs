@@ -114,6 +114,7 @@ impl Setup {
             reason: Reason::Unknown,
             alerts: group.alerts.iter().map(|alert| Alert::clone(alert)).collect(),
             omitted: None,
+            original_hash: None,
             external_url: String::new(),
             now_ns,
         };
@@ -143,6 +144,8 @@ fn events(alerts: &[PastAlert]) -> Vec<(i64, Alert)> {
             generator_url: String::new(),
             failure: None,
             provenance: None,
+            reading: None,
+            original_fingerprint: None,
         };
         (time_ns, message)
     };

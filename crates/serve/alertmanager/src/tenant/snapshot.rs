@@ -2,6 +2,7 @@
 //! the lock briefly, and keeps nothing alive while a client reads slowly. Its iterator blocks.
 
 use super::causes::AllWaiting;
+use super::erasure::erased_group_labels;
 use super::{Acknowledgement, Alertmanager, AlertmanagerState, State};
 use crate::alert::{Alert, fingerprint};
 use crate::dispatch::GroupId;
@@ -167,7 +168,7 @@ impl Viewer {
         let is_wanted =
             |alert: &Arc<Alert>| !alert.is_resolved(now_ns) && self.filter.matchers.matches(&alert.labels);
         let visible: Vec<_> =
-            alerts.iter().map(|alert| alert.visible_part(&self.filter.policy).filter(is_wanted)).collect();
+            alerts.iter().map(|alert| shared.shown(alert, &self.filter.policy).filter(is_wanted)).collect();
         let wanted = alerts.iter().zip(&visible).filter(|(_, visible)| visible.is_some());
         let labels: Vec<&Labels> = wanted.map(|(alert, _)| &alert.labels).collect();
         let mut silences = shared.silences_of(&labels, now_ns).into_iter();
@@ -247,11 +248,12 @@ impl GroupList {
         batch(members, |member| &member.2)
     }
 
-    fn group(&self, id: &GroupId, route: &Route) -> GroupStatus {
+    /// The group `id`, of which the reader sees `first` first.
+    fn group(&self, id: &GroupId, route: &Route, first: &Alert) -> GroupStatus {
         let Viewer { shared, now_ns, filter, .. } = &self.viewer;
         let hidden = filter.policy.hidden();
         let masked = GroupId {
-            labels: hidden.mask_labels(id.labels.as_ref()),
+            labels: erased_group_labels(&hidden.mask_labels(id.labels.as_ref()), &std::iter::once(first)),
             receiver: filter.mask(&id.receiver),
             ..id.clone()
         };
@@ -284,7 +286,7 @@ impl Iterator for GroupList {
                 self.ready.find_map(|(member, status)| Some((member, status?)))
             {
                 let is_first = self.current.replace(id.clone()).is_none_or(|current| current != id);
-                return Some((is_first.then(|| self.group(&id, &route)), status));
+                return Some((is_first.then(|| self.group(&id, &route, &status.alert)), status));
             }
             let mut members = self.next_members();
             let (id, _, alert) = members.last()?;

@@ -63,6 +63,7 @@ impl AlertBody {
             generator_url: self.generator_url,
             failure: None,
             provenance: None,
+            reading: None,
         })
     }
 }

@@ -22,6 +22,7 @@ type Texts = BTreeMap<String, String>;
 struct Change {
     labels: Texts,
     annotations: Texts,
+    reference: Option<serde::de::IgnoredAny>,
 }
 
 /// An alerting rule as it is now.
@@ -36,8 +37,8 @@ pub struct Rule {
 /// For each alert the times of its evaluations, and whether it fired then.
 pub struct FiringTimes {
     alerts: BTreeMap<Labels, Vec<(i64, bool)>>,
-    /// Annotations in the history by series and time.
-    history: BTreeMap<(Labels, i64), Texts>,
+    /// Annotations in the history by series and time, with the whole line if it refers to evidence.
+    history: BTreeMap<(Labels, i64), (Texts, Option<String>)>,
     memory: Lease,
 }
 
@@ -58,14 +59,17 @@ impl FiringTimes {
 
     /// Takes note of a line of the history if the series of its alert `is_wanted`. Returns whether it is.
     pub fn add_history(&mut self, line: &RowRef<'_>, is_wanted: impl Fn(&Labels) -> bool) -> Result<bool> {
-        let Ok(Change { labels, annotations }) = serde_json::from_slice(line.body) else { return Ok(false) };
+        let Ok(Change { labels, annotations, reference }) = serde_json::from_slice(line.body) else {
+            return Ok(false);
+        };
         let own = labels.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let series = Labels::from_pairs(own.chain([("__name__", "ALERTS"), ("alertstate", "firing")]));
         if !is_wanted(&series) {
             return Ok(false);
         }
         self.memory.grow(4 * line.body.len() as u64)?;
-        self.history.insert((series, line.ts_ns), annotations);
+        let text = reference.map(|_| String::from_utf8_lossy(line.body).into_owned());
+        self.history.insert((series, line.ts_ns), (annotations, text));
         Ok(true)
     }
 
@@ -95,8 +99,11 @@ impl FiringTimes {
             let (start_ms, end_ms) = (start_ns / MS_NS, end_ns.map(|end_ns| end_ns / MS_NS));
             let mut alert = Alert { start_ms, end_ms, ..described(&labels, rules, end_ns.is_none()) };
             let period = (labels.clone(), start_ns)..=(labels, end_ns.unwrap_or(range.end_ns));
-            if let Some((_, annotations)) = self.history.range(period).next() {
-                alert.annotations = annotations.clone();
+            // An alert that still fires has its evidence as it was sent.
+            if let Some((_, (annotations, line))) = self.history.range(period).next()
+                && (line.is_none() || !alert.annotations.contains_key("evidence"))
+            {
+                (alert.annotations, alert.history_line) = (annotations.clone(), line.clone());
             }
             if let Some(redactor) = redactor {
                 alert.name = redactor.text(&alert.name).into_owned();

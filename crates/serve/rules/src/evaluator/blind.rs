@@ -7,8 +7,10 @@ use crate::blind::{BlindSelector, Check, QueryWatch};
 use crate::expand::{ALERT_NAME, AlertTexts};
 use crate::group::Group;
 use model::Labels;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
 use std::time::Duration;
+use tenant_state::Reading;
 use tokio::task::JoinHandle;
 
 /// Name of the alert about a blind rule.
@@ -61,6 +63,11 @@ impl BlindRules {
         }
     }
 
+    /// Whether it has a summary, or a check that may find one.
+    pub(super) fn may_quote_rows(&self) -> bool {
+        self.running.is_some() || self.watches.iter().any(|watch| !watch.query.blind().is_empty())
+    }
+
     /// Blind selectors of the rule at the position `at`.
     pub(super) fn of_rule(&self, at: usize) -> Vec<BlindSelector> {
         self.watches.get(at).map(|watch| watch.query.blind()).unwrap_or_default()
@@ -94,6 +101,12 @@ impl GroupEvaluator {
             self.group.set_blind(self.blind.watches.iter().map(|watch| watch.query.blind()));
         }
         let found = self.blind_alerts();
+        if let Some(reading) = self.reading.as_deref().filter(|_| !found.is_empty()) {
+            let labels =
+                found.iter().flat_map(|(texts, _)| texts.labels.iter()).map(|(name, _)| name.to_owned());
+            let plain_labels = BTreeSet::from_iter(labels).into_iter().collect();
+            self.blind.alerts.set_reading(Arc::new(Reading { plain_labels, ..reading.clone() }));
+        }
         // Only two alerts with the same labels are an error.
         let _ = self.blind.alerts.update(ts_ns, AlertTiming { hold_ns: 0, keep_firing_ns: 0 }, found);
         let environment = &self.environment;
@@ -106,7 +119,8 @@ impl GroupEvaluator {
             &self.group.provenance(),
         );
         if !messages.is_empty() {
-            environment.sink.send(&self.group.key.tenant, messages);
+            let tenant = &self.group.key.tenant;
+            environment.sink.send(tenant, environment.marked(tenant, messages));
         }
         // After a start, the checks of all groups queue up. The alerts of the previous ruler must not expire meanwhile.
         if self.blind.running.is_some() && !self.blind.has_results {
@@ -117,7 +131,7 @@ impl GroupEvaluator {
 
     fn start_check(&self, now_ns: i64) -> Option<JoinHandle<Vec<RuleWatch>>> {
         // A rule that fails says so already, and the data of a frozen one may be missing.
-        let statuses = self.group.shared_status();
+        let statuses = self.group.internal_status();
         let rules = self.group.rules.iter().zip(&statuses.rules).zip(&self.blind.watches);
         let due = rules.map(|((rule, status), watch)| {
             watch.query.is_due(now_ns) && status.error.is_none() && !rule.is_paused && self.is_enabled(rule)

@@ -1,15 +1,15 @@
 //! Adds evidence to alerts that begin to fire, and the services that make theirs fail.
 
 use super::{GroupEvaluator, new_errors};
-use crate::evidence::{EVIDENCE, EVIDENCE_URL, Question};
+use crate::evidence::{self, EvidenceReference, Question};
 use crate::failure::{ServiceFailure, Statement};
 use crate::service::cause::OngoingFindings;
 use crate::service::graph::ServiceGraph;
 use crate::service::{FailureTimes, Findings, Service};
-use base::unit::MINUTE_NS;
 use futures_util::future::join_all;
 use model::{Labels, TimeRange};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
@@ -21,9 +21,6 @@ const FAILURES_MAX: usize = 1000;
 
 /// Time for all evidence of an evaluation. Alerts are sent without it rather than late.
 const TIMEOUT: Duration = Duration::from_secs(3);
-
-/// Time before the expression began to hold in which the failure began: it covers a window.
-const LEAD_NS: i64 = 2 * MINUTE_NS;
 
 /// Alert that needs evidence.
 struct NewAlert {
@@ -65,12 +62,40 @@ impl GroupEvaluator {
             let failure = self.failure(&alert, &diagnosis, &graph);
             let annotations =
                 evidence.next().map(|evidence| self.annotations(&alert, evidence, &diagnosis, &graph));
+            let reference = annotations.as_ref().and_then(|texts| self.reference(&alert, texts, ts_ns));
             let found = self.rules.get_mut(alert.rule).and_then(|state| state.alerts.get_mut(&alert.labels));
             if let Some(state) = found {
                 (state.failure, state.evidence) = (failure, annotations.unwrap_or_default());
+                state.reference = reference.map(Arc::new);
             }
         }
         true
+    }
+
+    /// The form in which the history stores the evidence in `texts`; `None` without any.
+    fn reference(
+        &self,
+        alert: &NewAlert,
+        texts: &[(String, String)],
+        ts_ns: i64,
+    ) -> Option<EvidenceReference> {
+        let rule = self.group.rules.get(alert.rule).filter(|_| !texts.is_empty())?;
+        let (group, end_ns) = (&self.group, self.data_ns(ts_ns));
+        let is_federated = group.source_tenants.iter().any(|source| *source != group.key.tenant);
+        let (query, by) = match alert.question {
+            Some(_) => (rule.expression.text.clone(), Question::result_labels(rule, &alert.labels)),
+            None => (String::new(), Labels::default()),
+        };
+        Some(EvidenceReference {
+            query,
+            by: by.iter().map(|(name, _)| name.to_owned()).collect(),
+            start_ns: alert.active_ns - (ts_ns - end_ns),
+            end_ns,
+            interval_ns: self.interval_ns,
+            trace_ids: EvidenceReference::cited_traces(texts.iter()),
+            tenants: if is_federated { group.source_tenants.clone() } else { Vec::new() },
+            policy: group.definition.policy(),
+        })
     }
 
     fn new_alerts(&self) -> Vec<NewAlert> {
@@ -107,7 +132,8 @@ impl GroupEvaluator {
         let mut with_service = alerts.iter().filter(|alert| alert.service.is_some());
         match with_service.any(|alert| self.environment.evidence > 0 || may_have_cause(alert)) {
             true => {
-                self.share.diagnosis.findings(&self.environment.engines, &self.scope, data_ns, deadline).await
+                let (engines, known) = (&self.environment.engines, &self.environment.shares.erasures);
+                self.share.diagnosis.findings(engines, known, &self.scope, data_ns, deadline).await
             }
             false => OngoingFindings::default(),
         }
@@ -133,7 +159,7 @@ impl GroupEvaluator {
     async fn evidence(&self, alert: &NewAlert, ts_ns: i64, deadline: Instant) -> Evidence {
         let data_ns = self.data_ns(ts_ns);
         let active_ns = alert.active_ns - (ts_ns - data_ns);
-        let times = FailureTimes { since_ns: active_ns - LEAD_NS, until_ns: data_ns };
+        let times = FailureTimes::of_alert(active_ns, data_ns);
         let news =
             self.rules.get(alert.rule).and_then(|rule| rule.new_errors.as_ref()?.news_of(&alert.labels));
         let about_service = async {
@@ -163,14 +189,7 @@ impl GroupEvaluator {
             let found = about_service.with_causes(&service.name, diagnosis, graph);
             (found.text(service, url), found.url(service, times, url))
         });
-        let (sentences, service_url) = about_service.unwrap_or_default();
-        let (rows, rows_url) = rows.unwrap_or_default();
-        let texts: Vec<_> = [sentences, rows].into_iter().filter(|text| !text.is_empty()).collect();
-        if texts.is_empty() {
-            return Vec::new();
-        }
-        let url = if rows_url.is_empty() { service_url } else { rows_url };
-        vec![(EVIDENCE.to_owned(), texts.join("\n")), (EVIDENCE_URL.to_owned(), url)]
+        evidence::annotations(about_service.unwrap_or_default(), rows.unwrap_or_default())
     }
 
     /// The lines or traces that the expression of `alert` has counted, with a link to them.

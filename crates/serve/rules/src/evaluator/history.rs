@@ -1,13 +1,14 @@
 //! History of alerts: a log line for each alert that begins to fire, and for each that is resolved.
 
 use super::GroupEvaluator;
-use crate::alert::{Alert, AlertState};
+use crate::alert::{Alert, AlertState, annotation_set};
 use base::unit::SECOND_NS;
 use base::{Error, Result};
 use model::time::rfc3339;
 use model::{Append, OwnStream, Tenant};
 use serde_json::json;
 use std::time::Duration;
+use tenant_state::alert_texts::{NOT_STORED, without_quotes};
 use tokio::time::timeout;
 
 /// Lines that are made at a time.
@@ -19,8 +20,7 @@ const WRITE_TIME_MAX: Duration = Duration::from_secs(30);
 impl GroupEvaluator {
     /// Writes the changes of the evaluation at `ts_ns` to the tenant's logs.
     pub(super) async fn log_changes(&mut self, ts_ns: i64) {
-        let changes: Vec<Alert> =
-            self.rules.iter_mut().flat_map(|state| state.alerts.take_changes()).collect();
+        let changes = self.take_changes();
         let Some(logs) = self.environment.logs.clone().filter(|_| !changes.is_empty()) else { return };
         let (key, now_ns) = (self.group.key.clone(), self.environment.clock.now_ns());
         let job = task::spawn_job("alert_history", async move {
@@ -44,14 +44,18 @@ async fn write(logs: &dyn Append, tenant: &Tenant, changes: &[Alert], ts_ns: i64
     Ok(())
 }
 
+/// The line about `alert`. It refers to the evidence, and quotes no row.
 fn line(alert: &Alert) -> String {
     let state = if alert.state == AlertState::Firing { "firing" } else { "resolved" };
-    let annotations = alert.annotations().map(|(name, value)| (name.clone(), value.as_str().into()));
-    json!({
+    let annotations = without_quotes(&alert.texts.labels, &annotation_set(alert.annotations()), NOT_STORED);
+    let mut line = json!({
         "state": state,
         "labels": alert.texts.labels,
-        "annotations": annotations.collect::<serde_json::Map<_, _>>(),
+        "annotations": annotations,
         "active_since": rfc3339(alert.active_ns / SECOND_NS * SECOND_NS),
-    })
-    .to_string()
+    });
+    if let Some(reference) = &alert.reference {
+        line["reference"] = json!(reference);
+    }
+    line.to_string()
 }

@@ -1,5 +1,6 @@
 //! Restores the state of a group after a restart, from the metrics that earlier evaluations wrote.
 
+use super::erasure::has_deleted_value;
 use super::freeze::{WriteOutage, freezes};
 use super::{
     ALERT_STATE, ALERTS, ALERTS_FOR_STATE, GROUP_EVALUATION, GroupEvaluator, RULE_GROUP, Reservation,
@@ -18,6 +19,7 @@ use model::labels::GoQuoted;
 use query::shared::eval::window::Steps;
 use std::collections::{BTreeMap, BTreeSet};
 use stopped_sources::CATCH_UP_NS;
+use tenant_state::Reading;
 
 /// Time that is read if the whole tolerated outage cannot be. Its samples are mostly in memory, so they need no bucket.
 const RECENT_NS: i64 = 5 * MINUTE_NS;
@@ -156,6 +158,7 @@ impl GroupEvaluator {
         // A read under the policy would give masked labels another pseudonym, and so restore alerts that never fired.
         let policy = group.definition.policy();
         recorded.retain(|labels, _| policy.confine(labels.clone()).is_ok_and(|confined| confined == *labels));
+        self.begin_reading();
         let confirm_until_ns = self.confirmation_end_ns(outage.now_ns);
         let before =
             |alert: &RecordedAlert| PendingBefore { active_ns: alert.active_ns, missed_ns: outage.missed_ns };
@@ -166,8 +169,16 @@ impl GroupEvaluator {
             };
             let first_ns = self.rules.get(at).and_then(|state| state.first_ns);
             let firing = own.clone().filter(|(_, alert)| alert.is_firing && first_ns.is_none()).collect();
-            let firing = self.firing_before(rule, &firing, only_rule, outage).await;
+            let reading = self.reading_of(rule);
+            // The series of an alert that has ended by a delete request have no stale marker.
+            let earlier =
+                Reading { time_ns: 0, known_ns: until_ns - lookback_ns, ..Reading::clone(&reading) };
+            let missed = self.environment.shares.erasures.missed_by(&group.key.tenant, &earlier);
+            let may_go_on =
+                |labels: &Labels| only_rule(labels) && !has_deleted_value(&missed, labels, &reading);
+            let firing = self.firing_before(rule, &firing, may_go_on, outage).await;
             let Some(state) = self.rules.get_mut(at) else { continue };
+            state.alerts.set_reading(reading);
             if let Some(first_ns) = first_ns {
                 // The rule has newer knowledge. Alerts that have ended meanwhile must not come back.
                 for (labels, alert) in own.clone() {
@@ -188,12 +199,12 @@ impl GroupEvaluator {
     }
 
     /// The alerts `recorded` that `rule` had when it fired, with the texts of the newest evaluation in which it held. An alert
-    /// that may belong to another rule, too, belongs to the one whose expression gives it.
+    /// that the expression does not give is only taken if it `may_go_on` without that.
     async fn firing_before(
         &self,
         rule: &ParsedRule,
         recorded: &BTreeMap<&Labels, &RecordedAlert>,
-        only_rule: impl Fn(&Labels) -> bool,
+        may_go_on: impl Fn(&Labels) -> bool,
         outage: Outage,
     ) -> Vec<FiringBefore> {
         if recorded.is_empty() {
@@ -210,7 +221,7 @@ impl GroupEvaluator {
                 let texts = AlertTexts { labels: (*labels).clone(), annotations: [].into() };
                 let (value, keep_firing_since_ns) = (0.0, None);
                 let before = FiringBefore { texts, value, active_ns, fired_ns, keep_firing_since_ns };
-                return only_rule(labels).then_some(before);
+                return may_go_on(labels).then_some(before);
             };
             let ended_ns = held_ns.saturating_add(self.interval_ns).saturating_add(away_ns);
             let keep_firing_since_ns = (held_ns < outage.evaluated_ns).then_some(ended_ns);
@@ -221,7 +232,7 @@ impl GroupEvaluator {
 
     /// Alerts of `rule` by their labels, each with the newest evaluation up to `evaluated_ns` in which the expression held, and its
     /// value. Earlier evaluations count as far back as `keep_firing_for`.
-    async fn last_held(
+    pub(super) async fn last_held(
         &self,
         rule: &ParsedRule,
         evaluated_ns: i64,

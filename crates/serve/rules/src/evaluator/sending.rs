@@ -65,7 +65,7 @@ impl Repeater {
             tokio::time::sleep(pause).await;
             let resending = Resending::new(environment.resend_ns, interval_ns, environment.clock.now_ns());
             let mut messages = Vec::new();
-            for (rule, status) in group.rules.iter().zip(&group.shared_status().rules) {
+            for (rule, status) in group.rules.iter().zip(&group.internal_status().rules) {
                 let url = result_url(&environment.external.url, &rule.definition.expr);
                 let firing = status.alerts.iter().filter(|alert| alert.state == AlertState::Firing);
                 messages.extend(
@@ -80,7 +80,7 @@ impl Repeater {
 impl Environment {
     fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>, unknown: Vec<AlertSource>) {
         if !messages.is_empty() {
-            self.sink.send(tenant, messages);
+            self.sink.send(tenant, self.marked(tenant, messages));
         }
         if !unknown.is_empty() {
             self.sink.prolong(tenant, unknown);
@@ -123,7 +123,8 @@ impl GroupEvaluator {
             resolutions.extend(state.alerts.resolutions(&url, &rule.provenance));
         }
         if !resolutions.is_empty() {
-            self.environment.sink.hand_over(&self.group.key.tenant, resolutions);
+            let (environment, tenant) = (&self.environment, &self.group.key.tenant);
+            environment.sink.hand_over(tenant, environment.marked(tenant, resolutions));
         }
     }
 

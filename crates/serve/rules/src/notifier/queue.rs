@@ -92,6 +92,11 @@ impl AlertQueue {
         Some(alert)
     }
 
+    /// Drops the alerts of `tenant`.
+    pub fn remove_tenant(&mut self, tenant: &Tenant) {
+        while self.pop(tenant).is_some() {}
+    }
+
     /// Takes up to `count` of the oldest alerts, all of one tenant.
     pub fn take(&mut self, count: usize) -> Vec<Arc<QueuedAlert>> {
         let oldest = self.tenants.iter().min_by_key(|(_, queue)| queue.alerts.keys().next());

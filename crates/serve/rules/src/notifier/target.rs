@@ -2,6 +2,7 @@
 
 use super::discovery::TargetUrl;
 use super::queue::{AlertQueue, QueuedAlert};
+use crate::alert::AlertMessage;
 use base::Backoff;
 use base::metrics::{Counter, Gauge, Metric, Registry};
 use connect::HttpClient;
@@ -12,6 +13,7 @@ use parking_lot::Mutex;
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
 use std::time::Duration;
+use tenant_state::KnownErasures;
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 
@@ -76,6 +78,9 @@ struct TargetState {
     queue_capacity: usize,
     has_alerts: Notify,
     metrics: TargetMetrics,
+    erasures: Arc<KnownErasures>,
+    /// Tenant of the request under way, unless it was removed meanwhile.
+    sending: Mutex<Option<Tenant>>,
 }
 
 impl Drop for Target {
@@ -88,11 +93,25 @@ impl Drop for Target {
 
 impl Target {
     /// Starts the delivery to `url`.
-    pub fn start(url: TargetUrl, client: HttpClient, queue_capacity: usize, metrics: TargetMetrics) -> Self {
+    pub fn start(
+        url: TargetUrl,
+        client: HttpClient,
+        queue_capacity: usize,
+        metrics: TargetMetrics,
+        erasures: Arc<KnownErasures>,
+    ) -> Self {
         let queue = Mutex::new(AlertQueue::new(queue_capacity));
         metrics.queue_capacity.add(queue_capacity as f64);
-        let shared =
-            Arc::new(TargetState { url, client, queue, queue_capacity, has_alerts: Notify::new(), metrics });
+        let shared = Arc::new(TargetState {
+            url,
+            client,
+            queue,
+            queue_capacity,
+            has_alerts: Notify::new(),
+            metrics,
+            erasures,
+            sending: Mutex::default(),
+        });
         let state = shared.clone();
         Self { task: task::spawn_restarting("alert_delivery", move || deliver(state.clone())), shared }
     }
@@ -101,6 +120,14 @@ impl Target {
     pub fn send(&self, alert: Arc<QueuedAlert>) {
         self.shared.metrics.dropped.add(self.shared.with_queue(|queue| queue.push(alert)) as f64);
         self.shared.has_alerts.notify_one();
+    }
+
+    /// Drops the alerts of `tenant`. A request that is under way is not repeated.
+    pub fn forget_tenant(&self, tenant: &Tenant) {
+        self.shared.with_queue(|queue| {
+            queue.remove_tenant(tenant);
+            self.shared.sending.lock().take_if(|sending| sending == tenant);
+        });
     }
 }
 
@@ -116,10 +143,16 @@ impl TargetState {
 
     /// Sends the oldest alerts of one tenant, if there are any. They return to the queue if the Alertmanager may take them later.
     async fn send_batch(&self) -> Attempt<()> {
-        let alerts = self.with_queue(|queue| queue.take(BATCH_MAX));
-        let Some(first) = alerts.first() else { return Attempt::Last(()) };
-        let count = alerts.len();
-        let (reason, next) = match self.post(&first.tenant, &alerts).await {
+        let alerts = self.with_queue(|queue| {
+            let alerts = queue.take(BATCH_MAX);
+            *self.sending.lock() = alerts.first().map(|first| first.tenant.clone());
+            alerts
+        });
+        let erased = alerts.iter().filter_map(|alert| alert.message.erased(&self.erasures, &alert.tenant));
+        let messages: Vec<_> = erased.collect();
+        let Some(first) = alerts.first().filter(|_| !messages.is_empty()) else { return Attempt::Last(()) };
+        let count = messages.len();
+        let (reason, next) = match self.post(&first.tenant, &messages).await {
             Ok(answer) => match answer.verdict() {
                 Verdict::Accepted => {
                     self.metrics.sent.add(count as f64);
@@ -136,13 +169,16 @@ impl TargetState {
         self.metrics.errors.add(count as f64);
         tracing::warn!(alertmanager = self.url.public_text(), alerts = count, %reason, "cannot send alerts");
         if next != Attempt::Last(()) {
-            self.metrics.dropped.add(self.with_queue(|queue| queue.put_back(alerts)) as f64);
+            let put_back = |queue: &mut AlertQueue| {
+                if self.sending.lock().is_some() { queue.put_back(alerts) } else { 0 }
+            };
+            self.metrics.dropped.add(self.with_queue(put_back) as f64);
         }
         next
     }
 
-    async fn post(&self, tenant: &Tenant, alerts: &[Arc<QueuedAlert>]) -> base::Result<Answer> {
-        let body = Value::Array(alerts.iter().map(|alert| alert_json(alert)).collect());
+    async fn post(&self, tenant: &Tenant, messages: &[AlertMessage]) -> base::Result<Answer> {
+        let body = Value::Array(messages.iter().map(alert_json).collect());
         let request = self.client.push(&self.url.to_string())?;
         let request = request.header("content-type", "application/json");
         // A Mimir keeps the alerts of tenants apart by this header; others ignore it.
@@ -167,8 +203,7 @@ async fn deliver(shared: Arc<TargetState>) {
     }
 }
 
-fn alert_json(alert: &QueuedAlert) -> Value {
-    let message = &alert.message;
+fn alert_json(message: &AlertMessage) -> Value {
     let labels: Map<String, Value> =
         message.texts.labels.iter().map(|(name, value)| (name.to_owned(), value.into())).collect();
     let annotations = message.texts.annotations.iter();

@@ -51,6 +51,7 @@ fn message(name: &str) -> AlertMessage {
         generator_url: "http://x/graph".to_owned(),
         failure: None,
         provenance: None,
+        reading: None,
     }
 }
 

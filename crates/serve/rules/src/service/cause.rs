@@ -7,6 +7,7 @@ use diagnosis::report::{Confidence, Finding, Kind, Section, State};
 use model::{Tenant, TimeRange};
 use policy::Policy;
 use std::sync::Arc;
+use tenant_state::{KnownErasures, Reading};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout_at};
 
@@ -32,6 +33,7 @@ struct CachedDiagnosis {
     tenants: Vec<Tenant>,
     policy: Policy,
     time_ns: i64,
+    reading: Reading,
     findings: OngoingFindings,
 }
 
@@ -40,20 +42,25 @@ impl DiagnosisCache {
     pub async fn findings(
         &self,
         engines: &Engines,
+        erasures: &KnownErasures,
         scope: &Scope,
         time_ns: i64,
         deadline: Instant,
     ) -> OngoingFindings {
-        let Ok(mut cached) = timeout_at(deadline, self.0.lock()).await else {
+        let (Ok(mut cached), Some((tenant, others))) =
+            (timeout_at(deadline, self.0.lock()).await, scope.tenants.split_first())
+        else {
             return OngoingFindings::default();
         };
         if let Some(known) = &*cached
             && known.tenants == scope.tenants
             && known.policy == *engines.policy()
             && (known.time_ns - time_ns).abs() <= SHARED_NS
+            && erasures.learned_since(tenant, &known.reading).is_empty()
         {
             return known.findings.clone();
         }
+        let reading = erasures.begin_reading(tenant, others.to_vec(), time_ns);
         let range = TimeRange::new(time_ns - RANGE_NS, time_ns);
         let findings = match timeout_at(deadline, engines.diagnose(scope, range)).await {
             Ok(Ok(report)) => report.findings,
@@ -71,6 +78,7 @@ impl DiagnosisCache {
             tenants: scope.tenants.clone(),
             policy: engines.policy().clone(),
             time_ns,
+            reading,
             findings: findings.clone(),
         });
         findings

@@ -18,6 +18,9 @@ const ERRORS_MAX: usize = 5;
 const TRACES_MAX: usize = 3;
 const EVIDENCE_CHARS_MAX: usize = 1200;
 
+/// Field in which a past alert has its line of the history until the evidence is read.
+const HISTORY_LINE: &str = "historyLine";
+
 /// Time before an alert in which its failure probably began: rules look at the last minutes.
 const EARLIER_NS: i64 = 2 * MINUTE_NS;
 
@@ -78,6 +81,9 @@ async fn run(call: &Call<'_>) -> ToolResult {
         return Err(ToolError::new(404, &text));
     }
     call.keep(&mut alerts, ALERTS_MAX, "alerts");
+    for alert in &mut alerts {
+        call.part("the evidence of an alert", resolve_evidence(call, alert).await)?;
+    }
     let first = alerts.iter().find(|alert| service_of(alert).is_some()).or(alerts.first());
     let Some(service) = Some(chosen).filter(|name| !name.is_empty()).or_else(|| service_of(first?)) else {
         call.note("the alert names no service; give one to see its errors");
@@ -153,14 +159,32 @@ async fn add_history(call: &Call<'_>, name: &str, range: TimeRange, alerts: &mut
     );
     let answer = call.get_in("/loki/api/v1/query_range", range, &[("query", query)]).await?;
     for line in answer::lines::newest_first(&answer["data"]["result"]).iter().rev() {
-        let past = with_evidence(&serde_json::from_str(line.text).unwrap_or_default());
+        let stored: Value = serde_json::from_str(line.text).unwrap_or_default();
+        let past = with_evidence(&stored);
         for alert in
             alerts.iter_mut().filter(|own| own["name"] == past["name"] && own["labels"] == past["labels"])
         {
             for (field, text) in fields(&past).filter(|(field, _)| matches!(*field, "summary" | "evidence")) {
                 alert[field] = text.clone();
             }
+            if stored["reference"].is_object() {
+                alert[HISTORY_LINE] = line.text.into();
+            }
         }
+    }
+    Ok(())
+}
+
+/// Replaces the [`HISTORY_LINE`] of `alert` by the evidence that it refers to.
+async fn resolve_evidence(call: &Call<'_>, alert: &mut Value) -> ToolResult<()> {
+    let Some(line) = alert.as_object_mut().and_then(|alert| alert.remove(HISTORY_LINE)) else {
+        return Ok(());
+    };
+    let found = call.get("/trefoil/api/v1/evidence", &[("alert", text_of(&line).to_owned())]).await?;
+    for (field, text) in
+        fields(&with_evidence(&found)).filter(|(field, _)| matches!(*field, "summary" | "evidence"))
+    {
+        alert[field] = text.clone();
     }
     Ok(())
 }

@@ -62,6 +62,13 @@ impl AlertCopies {
             .add(COPIES, Arc::new(CopiesService { store: self.store.clone(), clock: self.clock.clone() }));
     }
 
+    /// Drops the copies of `tenant` in this process.
+    pub fn forget_tenant(&self, tenant: &Tenant) {
+        let mut store = self.store.lock();
+        let bytes = store.by_tenant.remove(tenant).as_ref().map_or(0, entries_bytes);
+        store.bytes = store.bytes.saturating_sub(bytes);
+    }
+
     /// Keeps copies of the firing `alerts`, and removes those of the resolved ones. Rules repeat both, so there is only one attempt.
     pub async fn update(self, tenant: Tenant, mut alerts: Vec<PostedAlert>) {
         // Resolved alerts come first, because an outdated copy is worse than a missing one.

@@ -7,16 +7,27 @@ use crate::query::{QueryRequest, json_text};
 use base::unit::{HOUR_NS, MS_NS};
 use model::{PerSignal, TimeRange};
 use rules::engines::{Engines, Scope};
+use rules::evidence::{EvidenceReader, PastAlert};
 use rules::service::message::Message;
 use rules::service::versions::VersionChange;
 use rules::service::{FailureTimes, Service, deployments, message};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tokio::time::Instant;
 
 /// Most groups of exceptions in an answer.
 const EXCEPTIONS_MAX: usize = 3;
 
-/// Returns what is known about `service`, which fails in the range.
+/// Time for the facts about the service of a past alert.
+const PAST_ALERT_TIME: Duration = Duration::from_secs(10);
+
+/// Returns what is known about `service`, which fails in the range, or the annotations of `alert`, a line of the alert history.
 pub async fn evidence(request: QueryRequest) -> HttpResult {
+    if !request.params.get("alert").is_empty() {
+        let annotations = past_annotations(&request, request.params.get("alert")).await?;
+        return request.json_with_warnings(json_text(&json!({"annotations": annotations}))?);
+    }
     let range = request.params.forward_range(request.now_ns)?;
     let service = match request.params.get("service") {
         "" => return Err(HttpError::bad_request("service is missing; name one, as in service=cart")),
@@ -45,6 +56,20 @@ pub async fn evidence(request: QueryRequest) -> HttpResult {
         "notes": notes,
     });
     request.json_with_warnings(json_text(&body)?)
+}
+
+/// The annotations of a `line` of the alert history, with the evidence that the caller of `request` may read now.
+pub(crate) async fn past_annotations(
+    request: &QueryRequest,
+    line: &str,
+) -> base::Result<BTreeMap<String, String>> {
+    let reader = EvidenceReader {
+        engines: &engines(request),
+        tenants: request.tenants.all(),
+        count: request.context.config().ruler.alert_evidence.max(1),
+        deadline: Instant::now() + PAST_ALERT_TIME,
+    };
+    PastAlert::parse(line)?.resolve(reader).await
 }
 
 /// The highest finding that concerns the service in `range`.

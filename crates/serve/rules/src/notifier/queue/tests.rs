@@ -10,6 +10,7 @@ fn alert(tenant: &str, name: &str, ends_ns: i64) -> Arc<QueuedAlert> {
         generator_url: String::new(),
         failure: None,
         provenance: None,
+        reading: None,
     };
     Arc::new(QueuedAlert { tenant: Tenant::new(tenant).unwrap(), message })
 }

@@ -1,0 +1,135 @@
+//! The texts of an alert without quotes of rows, and without deleted values. The ruler and the Alertmanager share these rules.
+
+use crate::{Erasures, Reading};
+use model::Labels;
+
+/// Stands in place of a deleted value.
+pub const DELETED: &str = "[deleted]";
+
+/// Stands in place of a quote in a stored text.
+pub const NOT_STORED: &str = "[not stored]";
+
+/// Annotation with the title of a new error. Other annotations may repeat it.
+pub const ERROR_TITLE: &str = "error_title";
+
+const ALERT_NAME: &str = "alertname";
+
+/// Whether the annotation `name` of the alert with `labels` quotes rows. The link to evidence does so in its query.
+pub fn is_quote(labels: &Labels, name: &str) -> bool {
+    matches!(name, "evidence" | "evidence_url" | ERROR_TITLE)
+        || (name == "description" && labels.get(ALERT_NAME) == Some("RuleBlind"))
+}
+
+/// The `annotations` that quote no rows, with `placeholder` for the title of an error.
+pub fn without_quotes(labels: &Labels, annotations: &Labels, placeholder: &str) -> Labels {
+    let title = annotations.get(ERROR_TITLE).filter(|title| !title.is_empty());
+    let kept = annotations.iter().filter(|(name, _)| !is_quote(labels, name));
+    map_values(kept, |_, text| {
+        title.map_or_else(|| text.to_owned(), |title| text.replace(title, placeholder))
+    })
+}
+
+fn map_values<'a>(
+    pairs: impl Iterator<Item = (&'a str, &'a str)>,
+    change: impl Fn(&str, &str) -> String,
+) -> Labels {
+    let pairs: Vec<_> = pairs.map(|(name, value)| (name, change(name, value))).collect();
+    Labels::from_pairs(pairs.iter().map(|(name, value)| (*name, value.as_str())))
+}
+
+/// Removes deleted values from the texts of one alert.
+pub struct AlertEraser {
+    erasures: Erasures,
+    labels: Labels,
+    /// The labels with deleted values.
+    deleted: Labels,
+}
+
+impl AlertEraser {
+    /// The eraser for the alert with `labels`, whose `reading` has missed `erasures`; `None` if it has missed none.
+    pub fn new(erasures: Erasures, labels: &Labels, reading: &Reading) -> Option<Self> {
+        if erasures.is_empty() {
+            return None;
+        }
+        let names = erasures.deleted_labels(labels);
+        let is_plain =
+            |name: &str| name == ALERT_NAME || reading.plain_labels.iter().any(|plain| plain == name);
+        let is_deleted =
+            |(name, value): &(&str, &str)| names.contains(name) && !is_plain(name) && !value.is_empty();
+        let deleted = Labels::from_pairs(labels.iter().filter(is_deleted));
+        Some(Self { erasures, labels: labels.clone(), deleted })
+    }
+
+    /// The labels with deleted values, as they were.
+    pub fn deleted_labels(&self) -> &Labels {
+        &self.deleted
+    }
+
+    /// All labels, with [`DELETED`] for deleted values.
+    pub fn labels(&self) -> Labels {
+        let shown = |(name, value)| (name, if self.deleted.get(name).is_some() { DELETED } else { value });
+        Labels::from_pairs(self.labels.iter().map(shown))
+    }
+
+    /// The `annotations` without deleted values. Quotes go after any request, because they lack the labels of their rows, and may be
+    /// a part of a line. The annotations with the `plain` names come from the rule, and stay.
+    pub fn annotations(&self, annotations: &Labels, plain: &[String]) -> Labels {
+        map_values(without_quotes(&self.labels, annotations, DELETED).iter(), |name, text| {
+            if plain.iter().any(|one| one == name) { text.to_owned() } else { self.text(text) }
+        })
+    }
+
+    /// `text` with [`DELETED`] for the deleted values of labels, or in place of all of it if it has deleted data in another form.
+    pub fn text(&self, text: &str) -> String {
+        let replaced = self.replace_values(text);
+        let has_value = |part: &str| {
+            let forms = [part.to_lowercase(), url_decoded(part).to_lowercase()];
+            self.deleted
+                .iter()
+                .any(|(_, value)| forms.iter().any(|form| form.contains(&value.to_lowercase())))
+        };
+        let is_covered = replaced.split(DELETED).any(has_value)
+            || self.erasures.covers_text(&replaced)
+            || self.erasures.covers_text(&url_decoded(&replaced));
+        if is_covered && !text.is_empty() { DELETED.to_owned() } else { replaced }
+    }
+
+    /// `url`, without its query if that has deleted data. Receivers reject a link that is no URL.
+    pub fn url(&self, url: &str) -> String {
+        let page = url.split_once('?').map_or(url, |(page, _)| page);
+        [url, page].into_iter().find(|link| self.text(link) == *link).unwrap_or_default().to_owned()
+    }
+
+    fn replace_values(&self, text: &str) -> String {
+        let (mut replaced, mut rest) = (String::with_capacity(text.len()), text);
+        while let Some(next) = rest.chars().next() {
+            let after_values = self.deleted.iter().filter_map(|(_, value)| rest.strip_prefix(value));
+            if let Some(after) = after_values.min_by_key(|after| after.len()) {
+                replaced.push_str(DELETED);
+                rest = after;
+            } else {
+                replaced.push(next);
+                rest = &rest[next.len_utf8()..];
+            }
+        }
+        replaced
+    }
+}
+
+/// `text` without the escapes of a URL's query. A percent sign that begins no escape stays.
+fn url_decoded(text: &str) -> String {
+    let text = text.replace('+', " ");
+    let mut parts = text.split('%');
+    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
+    for part in parts {
+        let escape =
+            part.split_at_checked(2).and_then(|(hex, rest)| Some((u8::from_str_radix(hex, 16).ok()?, rest)));
+        let (byte, rest) = escape.unwrap_or((b'%', part));
+        bytes.push(byte);
+        bytes.extend(rest.as_bytes());
+    }
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,166 @@
+//! The delete requests that a node knows, for state that travels through queues, retries and other nodes.
+//!
+//! A [`crate::Holder`] cannot reach every copy of such state. So each copy carries the [`Reading`] that it comes from, and whoever
+//! shows, sends or stores it first applies the requests that this reading has missed.
+
+use crate::{Erasure, ErasureStage};
+use base::unit::DAY_NS;
+use model::{Labels, Tenant};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use std::collections::HashMap;
+use std::fmt;
+use std::sync::Arc;
+
+/// Time for which a request is remembered. It is longer than the notification log keeps an alert.
+const REMEMBERED_NS: i64 = 30 * DAY_NS;
+
+/// The reading of rows from which the texts of an alert come.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Reading {
+    /// Its beginning, in Unix nanoseconds; 0 once it is known to have missed a request.
+    pub time_ns: i64,
+    /// Arrival of the newest request that the reading node knew. It spares the texts on a node that learns of that request later.
+    pub known_ns: i64,
+    /// The tenants that were read, apart from the owner of the alert.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub other_tenants: Vec<Tenant>,
+    /// Names of the labels whose values come from the rule, and not from rows.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub plain_labels: Vec<String>,
+}
+
+impl Reading {
+    /// A reading that has missed all requests which arrived after `time_ns`.
+    pub fn before_requests_after(time_ns: i64) -> Self {
+        Self { known_ns: time_ns, ..Self::default() }
+    }
+
+    /// Whether the node that made it has found that it missed a request.
+    pub fn is_outdated(&self) -> bool {
+        self.time_ns == 0
+    }
+
+    /// Approximate memory of its lists.
+    pub fn list_bytes(&self) -> usize {
+        let names =
+            self.other_tenants.iter().map(Tenant::as_str).chain(self.plain_labels.iter().map(String::as_str));
+        names.map(|name| name.len() + size_of::<String>()).sum()
+    }
+}
+
+/// The requests that a component has learned of.
+#[derive(Default)]
+pub struct KnownErasures(Mutex<State>);
+
+#[derive(Default)]
+struct State {
+    /// Requests with the times at which they were learned, the oldest first.
+    by_tenant: HashMap<Tenant, Vec<(i64, Erasure)>>,
+    last_ns: i64,
+}
+
+impl State {
+    /// A time after all earlier ones, so that readings and requests are in order whatever the clock does.
+    fn next_ns(&mut self, now_ns: i64) -> i64 {
+        self.last_ns = now_ns.max(self.last_ns.saturating_add(1));
+        self.last_ns
+    }
+
+    fn of<'a>(
+        &'a self,
+        owner: &'a Tenant,
+        others: &'a [Tenant],
+    ) -> impl Iterator<Item = &'a [(i64, Erasure)]> {
+        others.iter().chain([owner]).filter_map(|tenant| self.by_tenant.get(tenant)).map(Vec::as_slice)
+    }
+}
+
+impl fmt::Debug for KnownErasures {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("KnownErasures").finish_non_exhaustive()
+    }
+}
+
+impl KnownErasures {
+    /// Notes that queries on this node no longer return the rows of `erasure`. Returns whether that is news.
+    pub fn learn(&self, erasure: &Erasure, now_ns: i64) -> bool {
+        let mut state = self.0.lock();
+        let is_same = |(_, known): &(i64, Erasure)| Arc::ptr_eq(&known.values, &erasure.values);
+        let is_known = state.by_tenant.get(erasure.tenant()).is_some_and(|known| known.iter().any(is_same));
+        if is_known || erasure.stage != ErasureStage::Hidden {
+            return false;
+        }
+        let learned_ns = state.next_ns(now_ns);
+        let known = state.by_tenant.entry(erasure.tenant().clone()).or_default();
+        known.retain(|(earlier_ns, _)| learned_ns - earlier_ns < REMEMBERED_NS);
+        known.push((learned_ns, erasure.clone()));
+        true
+    }
+
+    /// A reading for `owner` that begins now.
+    pub fn begin_reading(&self, owner: &Tenant, other_tenants: Vec<Tenant>, now_ns: i64) -> Reading {
+        let mut state = self.0.lock();
+        let known_ns = state.of(owner, &other_tenants).flatten().map(|(_, erasure)| erasure.created_ns).max();
+        let time_ns = state.next_ns(now_ns);
+        Reading { time_ns, known_ns: known_ns.unwrap_or(0), other_tenants, plain_labels: Vec::new() }
+    }
+
+    /// The requests that were learned since `reading` began here. They may have come in any order.
+    pub fn learned_since(&self, owner: &Tenant, reading: &Reading) -> Erasures {
+        let (state, mut found) = (self.0.lock(), Vec::new());
+        for known in state.of(owner, &reading.other_tenants) {
+            let later = known.iter().rev().take_while(|(learned_ns, _)| *learned_ns >= reading.time_ns);
+            found.extend(later.map(|(_, erasure)| erasure.clone()));
+        }
+        Erasures(found)
+    }
+
+    /// The requests that `reading` has missed, wherever it was made.
+    pub fn missed_by(&self, owner: &Tenant, reading: &Reading) -> Erasures {
+        let mut erasures = self.learned_since(owner, reading);
+        erasures.0.retain(|erasure| erasure.created_ns > reading.known_ns);
+        erasures
+    }
+}
+
+/// The requests that a reading has missed.
+#[derive(Clone, Default)]
+pub struct Erasures(Vec<Erasure>);
+
+impl Erasures {
+    /// Whether the reading is still valid.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Whether one of them names an alert or a series with `labels`.
+    pub fn covers_labels(&self, labels: &Labels) -> bool {
+        self.0.iter().any(|erasure| erasure.values.covers_labels(labels.as_ref()))
+    }
+
+    pub(crate) fn covers_text(&self, text: &str) -> bool {
+        self.0.iter().any(|erasure| erasure.values.covers_text(text))
+    }
+
+    /// Names of those of `labels` that a request names: alone, or as a necessary part of its conditions.
+    pub(crate) fn deleted_labels<'a>(&self, labels: &'a Labels) -> Vec<&'a str> {
+        let mut names = Vec::new();
+        for Erasure { values, .. } in self.0.iter().filter(|one| one.values.covers_labels(labels.as_ref())) {
+            let is_deleted = |&(name, value): &(&str, &str)| {
+                let others = labels.as_ref().filtered(|other, _| other != name.as_bytes());
+                values.covers_labels(Labels::from_pairs([(name, value)]).as_ref())
+                    || !values.covers_labels(others.as_ref())
+            };
+            names.extend(labels.iter().filter(is_deleted).map(|(name, _)| name));
+        }
+        names
+    }
+
+    /// `reading` in a form that makes all nodes apply these requests, also one that learned of them before it began.
+    pub fn outdate(&self, reading: &Reading) -> Reading {
+        let before_ns = self.0.iter().map(|erasure| erasure.created_ns.saturating_sub(1));
+        Reading { time_ns: 0, known_ns: before_ns.fold(reading.known_ns, i64::min), ..reading.clone() }
+    }
+}

@@ -1,0 +1,99 @@
+//! The form in which a notification is stored: without quotes of rows, and without deleted values. See `docs/format/alert-logs.md`.
+
+use super::{KnownAlert, Notification};
+use crate::alert::Alert;
+use crate::tenant::erasure::erased_group_key;
+use model::Labels;
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+use tenant_state::alert_texts::{AlertEraser, NOT_STORED, without_quotes};
+use xxhash_rust::xxh3::xxh3_64;
+
+/// Length from which a part of an answer that is also in a quote counts as its echo.
+const ECHO_BYTES_MIN: usize = 8;
+
+impl Notification {
+    /// The entry as it is written. `current` finds an alert by its labels, and `eraser` tells which requests one has missed.
+    pub fn stored_form(
+        &self,
+        current: impl Fn(&Labels) -> Option<Arc<Alert>>,
+        eraser: impl Fn(&Alert) -> Option<AlertEraser>,
+    ) -> Self {
+        let (mut stored, mut echoes) = (self.clone(), Echoes::new([&self.answer, &self.error]));
+        let (mut erasers, mut confirmed) = (Vec::new(), Vec::new());
+        let mut erase = |alert: Alert| {
+            alert.quotes().for_each(|quote| echoes.find(quote));
+            let Some(eraser) = eraser(&alert) else {
+                confirmed.push(alert.labels.clone());
+                return alert;
+            };
+            let erased = alert.erased(&eraser);
+            erasers.push(eraser);
+            erased
+        };
+        for known in &mut stored.alerts {
+            let mut alert = known.renewed(i64::MAX);
+            alert.reading = alert.reading.or_else(|| current(&known.labels).map(|current| current.reading()));
+            let Alert { labels, annotations, generator_url, failure, .. } = erase(alert);
+            known.annotations = without_quotes(&labels, &annotations, NOT_STORED);
+            (known.labels, known.generator_url, known.failure) = (labels, generator_url, failure);
+        }
+        for labels in &mut stored.ended {
+            let unknown = || KnownAlert::with_labels(labels).renewed(0);
+            *labels = erase(current(labels).map_or_else(unknown, Arc::unwrap_or_clone)).labels;
+        }
+        (stored.answer, stored.error) = (echoes.cut(&self.answer), echoes.cut(&self.error));
+        // Most alerts of a large group have the same deleted labels, or none.
+        let erasers: BTreeMap<_, _> =
+            erasers.iter().map(|eraser| (eraser.deleted_labels(), eraser)).collect();
+        for (deleted, eraser) in erasers {
+            let is_gone = |(name, value): &(&str, &str)| {
+                confirmed.iter().all(|labels| labels.get(name) != Some(*value))
+            };
+            stored.key.group =
+                erased_group_key(&stored.key.group, &Labels::from_pairs(deleted.iter().filter(is_gone)));
+            (stored.answer, stored.error) = (eraser.text(&stored.answer), eraser.text(&stored.error));
+            if stored.status == super::HELD {
+                stored.reason = eraser.text(&stored.reason);
+            }
+        }
+        if stored.key.group != self.key.group {
+            stored.group_hash = format!("{:016x}", xxh3_64(self.key.group.as_bytes()));
+        }
+        stored
+    }
+}
+
+/// Finds the parts of quotes that a service has repeated in its answer.
+struct Echoes<'a> {
+    in_answers: HashSet<&'a [u8]>,
+    found: HashSet<&'a [u8]>,
+}
+
+impl<'a> Echoes<'a> {
+    fn new(answers: [&'a str; 2]) -> Self {
+        let parts = answers.into_iter().flat_map(|text| body(text).as_bytes().windows(ECHO_BYTES_MIN));
+        Self { in_answers: parts.collect(), found: HashSet::new() }
+    }
+
+    fn find(&mut self, quote: &str) {
+        if !self.in_answers.is_empty() {
+            let parts = quote.as_bytes().windows(ECHO_BYTES_MIN);
+            self.found.extend(parts.filter_map(|part| self.in_answers.get(part).copied()));
+        }
+    }
+
+    /// `text` without the body of the response if that has an echo. Escapes would hide other parts of the echo.
+    fn cut(&self, text: &str) -> String {
+        let body = body(text);
+        match body.as_bytes().windows(ECHO_BYTES_MIN).any(|part| self.found.contains(part)) {
+            true => format!("{}{NOT_STORED}", text.strip_suffix(body).unwrap_or_default()),
+            false => text.to_owned(),
+        }
+    }
+}
+
+/// The end of an answer or error that follows `status 400: `. Other errors come from the server itself.
+fn body(text: &str) -> &str {
+    text.split_once("status ").and_then(|(_, rest)| rest.split_once(": ")).map_or("", |(_, body)| body)
+}

@@ -1,0 +1,164 @@
+//! The effect of delete requests on a group: its caches are cleared, its alerts need a confirmation, and its samples omit deleted values.
+
+use super::blind::BlindRules;
+use super::{ALERTS, ALERTS_FOR_STATE, Environment, GroupEvaluator, RuleState, alert_labels};
+use crate::alert::{Alert, AlertMessage};
+use crate::expand::{METRIC_NAME, ResultSample};
+use crate::group::ParsedRule;
+use crate::recorder::Recorder;
+use model::{Labels, Tenant};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use tenant_state::alert_texts::AlertEraser;
+use tenant_state::{Erasures, Reading};
+
+/// Whether one of `missed` names a value of a series that a rule writes. Requests name an alert without the name of its metric.
+pub(super) fn has_deleted_value(missed: &Erasures, series: &Labels, reading: &Reading) -> bool {
+    if missed.is_empty() {
+        return false;
+    }
+    let is_of_alert = matches!(series.get(METRIC_NAME), Some(ALERTS | ALERTS_FOR_STATE));
+    let labels = if is_of_alert { alert_labels(series) } else { series.clone() };
+    missed.covers_labels(&labels)
+        && AlertEraser::new(missed.clone(), &labels, reading)
+            .is_some_and(|eraser| !eraser.deleted_labels().is_empty())
+}
+
+impl Environment {
+    /// `messages` as they may leave the ruler.
+    pub(super) fn marked(&self, tenant: &Tenant, mut messages: Vec<AlertMessage>) -> Vec<AlertMessage> {
+        messages.iter_mut().for_each(|message| message.mark_if_outdated(&self.shares.erasures, tenant));
+        messages
+    }
+
+    /// Writes the `results` of `reading` in place of the series of `state`. A request may have come while they were read.
+    pub(super) fn record(
+        &self,
+        recorder: &mut Recorder,
+        (tenant, state): (&Tenant, &mut RuleState),
+        mut results: Vec<ResultSample>,
+        reading: Arc<Reading>,
+        ts_ns: i64,
+    ) {
+        let series: BTreeSet<Labels> = results.iter().map(|sample| sample.labels.clone()).collect();
+        let missed = self.shares.erasures.learned_since(tenant, &reading);
+        results.retain(|sample| !has_deleted_value(&missed, &sample.labels, &reading));
+        for sample in results {
+            recorder.add(sample.labels, ts_ns, &sample.value);
+        }
+        self.end_series(recorder, (tenant, state), |labels| !series.contains(labels), ts_ns);
+        (state.series, state.series_reading) = (series, reading);
+    }
+
+    /// Ends those of the series of `state` that `has_ended` chooses. One with a deleted value gets no stale marker, because that would
+    /// store its labels again.
+    pub(super) fn end_series(
+        &self,
+        recorder: &mut Recorder,
+        (tenant, state): (&Tenant, &RuleState),
+        has_ended: impl Fn(&Labels) -> bool,
+        ts_ns: i64,
+    ) {
+        let missed = self.shares.erasures.learned_since(tenant, &state.series_reading);
+        for labels in state.series.iter().filter(|labels| has_ended(labels)) {
+            if !has_deleted_value(&missed, labels, &state.series_reading) {
+                recorder.end_series(labels.clone(), ts_ns);
+            }
+        }
+    }
+
+    /// Whether a request has deleted the value of a label of `alert`, and no evaluation has confirmed the alert since.
+    pub(super) fn has_deleted_label(&self, tenant: &Tenant, alert: &Alert) -> bool {
+        let missed = alert.missed(&self.shares.erasures, tenant);
+        alert.reading.as_ref().is_some_and(|reading| has_deleted_value(&missed, &alert.texts.labels, reading))
+    }
+}
+
+impl GroupEvaluator {
+    /// Begins a reading of rows, and drops what earlier ones have taken from rows that may be deleted. Returns whether there was a request.
+    pub(super) fn begin_reading(&mut self) -> bool {
+        let (known, tenant) = (self.environment.shares.erasures.clone(), &self.group.key.tenant);
+        let others = self.group.source_tenants.iter().filter(|source| *source != tenant).cloned().collect();
+        // The new reading begins first, so a request that comes meanwhile counts for both.
+        let next = known.begin_reading(tenant, others, self.environment.clock.now_ns());
+        let previous = self.reading.replace(Arc::new(next));
+        let has_request = previous.is_some_and(|previous| !known.learned_since(tenant, &previous).is_empty());
+        if has_request {
+            for state in &mut self.rules {
+                state.alerts.mark_outdated(&known, tenant);
+                state.new_errors = None;
+            }
+            if self.blind.may_quote_rows() {
+                self.blind = BlindRules::default();
+                self.group.clear_blind();
+            }
+        }
+        has_request
+    }
+
+    /// The current reading, for the results of `rule`.
+    pub(super) fn reading_of(&self, rule: &ParsedRule) -> Arc<Reading> {
+        let plain = rule.definition.labels.iter().filter(|(_, text)| !text.contains("{{"));
+        let plain_labels = plain.map(|(name, _)| name.clone()).collect();
+        Arc::new(Reading { plain_labels, ..self.reading.as_deref().cloned().unwrap_or_default() })
+    }
+
+    /// Repeats the queries of the newest evaluation after a delete request, so that the alerts which do not depend on the deleted rows
+    /// get their texts and evidence back before the next one. It writes no sample and changes no state.
+    pub(crate) async fn confirm_alerts(&mut self) {
+        let Some(ts_ns) = self.group.internal_status().evaluated_ns.filter(|_| self.arrival.is_some()) else {
+            return;
+        };
+        if !self.begin_reading() {
+            return;
+        }
+        let repeater = self.repeater(ts_ns);
+        tokio::select! {
+            () = self.confirm_at(ts_ns) => {}
+            never = repeater.run() => match never {},
+        }
+    }
+
+    async fn confirm_at(&mut self, ts_ns: i64) {
+        let (group, environment, share) = (self.group.clone(), self.environment.clone(), self.share.clone());
+        for (at, rule) in group.rules.iter().enumerate() {
+            // A rule that fails or is frozen confirms nothing.
+            let has_error = group.internal_status().rules.get(at).is_none_or(|status| status.error.is_some());
+            if has_error || !self.rules.get(at).is_some_and(|state| state.alerts.has_outdated()) {
+                continue;
+            }
+            let _permit = environment.shares.evaluation(&share).await;
+            let (found, reading) = (self.last_held(rule, ts_ns).await, self.reading_of(rule));
+            match (found, self.rules.get_mut(at)) {
+                (Ok(found), Some(state)) => {
+                    state.alerts.set_reading(reading);
+                    state.alerts.confirm(found);
+                }
+                (Err(error), _) => {
+                    tracing::debug!(%error, group = %group.key, "alerts wait for the next evaluation after a delete request");
+                }
+                (Ok(_), None) => {}
+            }
+        }
+        self.add_evidence(ts_ns).await;
+        self.publish_alerts();
+        self.send_alerts(ts_ns);
+    }
+
+    /// Puts the alerts of all rules into the status of the group, and charges them.
+    pub(super) fn publish_alerts(&mut self) {
+        self.rules.iter_mut().zip(&self.group.rules).for_each(|(state, rule)| state.settle(rule));
+        self.group.set_alerts(self.rules.iter().map(|state| state.alerts.active().cloned().collect()));
+    }
+
+    /// The alerts that began to fire or were resolved since the last call, without deleted values.
+    pub(super) fn take_changes(&mut self) -> Vec<Alert> {
+        let (known, tenant) = (&self.environment.shares.erasures, &self.group.key.tenant);
+        let changes = self.rules.iter_mut().zip(&self.group.rules).flat_map(|(state, rule)| {
+            let plain = &rule.provenance.plain_annotations;
+            let changes = state.alerts.take_changes().into_iter();
+            changes.map(move |alert| alert.erased(known, tenant, plain).unwrap_or(alert))
+        });
+        changes.collect()
+    }
+}

@@ -1,0 +1,166 @@
+//! Evidence as the alert history stores it: a query and a range. Readers turn it into text under their own policy, so it follows
+//! deletions, masks and retention. See `docs/format/alert-logs.md`.
+
+use super::{Question, annotations};
+use crate::engines::{Engines, Scope};
+use crate::expression::{Ambiguous, Expression};
+use crate::service::cause::OngoingFindings;
+use crate::service::graph::ServiceGraph;
+use crate::service::{FailureTimes, Findings, Service};
+use base::{Error, Result};
+use exceptions::Exception;
+use model::{BoxFuture, Labels, Tenant, TimeRange};
+use policy::Policy;
+use query::shared::join::trace_id;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use tenant_state::alert_texts::{ERROR_TITLE, NOT_STORED};
+use tokio::time::Instant;
+
+/// Most traces that a reference names.
+const TRACES_MAX: usize = 100;
+
+/// Largest time or duration in a reference. Windows are added to them without a check.
+const TIME_NS_MAX: i64 = i64::MAX / 2;
+
+/// The place of the evidence of an alert. It has no text and no label value of a row.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct EvidenceReference {
+    /// Expression of a rule on logs or traces; empty for one on metrics.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub query: String,
+    /// Names of the labels of the alert that narrow the query.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub by: Vec<String>,
+    /// The time in which the expression held, up to the collection of the evidence. Its windows begin earlier.
+    pub start_ns: i64,
+    pub end_ns: i64,
+    /// Window of TraceQL metrics.
+    pub interval_ns: i64,
+    /// Traces that the evidence cited. Sampling keeps them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub trace_ids: Vec<String>,
+    /// Tenants that a federated rule reads.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tenants: Vec<Tenant>,
+    /// Policy of the rule.
+    #[serde(default = "Policy::unrestricted", skip_serializing_if = "Policy::is_unrestricted")]
+    #[serde(deserialize_with = "policy::stored::deserialize")]
+    pub policy: Policy,
+}
+
+impl EvidenceReference {
+    /// The trace ids in `annotations`.
+    pub(crate) fn cited_traces<'a>(annotations: impl Iterator<Item = &'a (String, String)>) -> Vec<String> {
+        let words = annotations.flat_map(|(_, text)| text.split(|c: char| !c.is_ascii_alphanumeric()));
+        let ids = words.filter(|word| word.len() == 32 && trace_id::is_id(word));
+        ids.take(TRACES_MAX).map(str::to_owned).collect()
+    }
+
+    /// Approximate memory.
+    pub(crate) fn bytes(&self) -> usize {
+        let texts = self.by.iter().chain(&self.trace_ids).chain([&self.query]);
+        size_of::<Self>() + texts.map(|text| text.len() + size_of::<String>()).sum::<usize>()
+    }
+
+    fn question(&self, labels: &Labels) -> Result<Option<Question>> {
+        if self.query.is_empty() {
+            return Ok(None);
+        }
+        let expression = Expression::parse(&self.query, Ambiguous::LogQl)?;
+        let by = Labels::from_pairs(labels.iter().filter(|(name, _)| self.by.iter().any(|one| one == name)));
+        Ok(Question::of_expression(&expression, &by, self.interval_ns))
+    }
+}
+
+/// A line of the alert history.
+#[derive(Debug, Deserialize)]
+pub struct PastAlert {
+    labels: Labels,
+    #[serde(default)]
+    annotations: BTreeMap<String, String>,
+    reference: Option<EvidenceReference>,
+}
+
+/// The reader for whom a reference is resolved.
+#[derive(Clone, Copy)]
+pub struct EvidenceReader<'a> {
+    /// Engines with the reader's policy.
+    pub engines: &'a Engines,
+    /// Tenants that the reader asks for.
+    pub tenants: &'a [Tenant],
+    /// Number of lines or traces.
+    pub count: usize,
+    /// Time at which the search for facts about the service ends.
+    pub deadline: Instant,
+}
+
+impl PastAlert {
+    /// Reads a line of the history.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for any other text.
+    pub fn parse(line: &str) -> Result<Self> {
+        let alert: Self = serde_json::from_str(line)
+            .map_err(|error| Error::invalid(format!("the text is no line of the alert history: {error}")))?;
+        let times = alert.reference.iter().flat_map(|one| [one.start_ns, one.end_ns, one.interval_ns]);
+        match times.into_iter().find(|time_ns| !(0..=TIME_NS_MAX).contains(time_ns)) {
+            Some(time_ns) => Err(Error::invalid(format!(
+                "the reference has the time {time_ns}, must be 0 to {TIME_NS_MAX}"
+            ))),
+            None => Ok(alert),
+        }
+    }
+
+    /// Its annotations, with the evidence that `reader` finds now. Links are relative to the server.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] if the rule read other tenants than the reader; errors of the stores.
+    pub fn resolve(self, reader: EvidenceReader<'_>) -> BoxFuture<'_, Result<BTreeMap<String, String>>> {
+        Box::pin(async move {
+            let Self { labels, annotations: mut texts, reference } = self;
+            let Some(reference) = reference else { return Ok(texts) };
+            if let Some(tenant) = reference.tenants.iter().find(|tenant| !reader.tenants.contains(tenant)) {
+                return Err(Error::invalid(format!(
+                    "the evidence is in the tenant {tenant}; ask for that one"
+                )));
+            }
+            let tenants = if reference.tenants.is_empty() { reader.tenants } else { &reference.tenants[..] };
+            let scope = &Scope { tenants: tenants.to_vec(), window_ns: reference.interval_ns.max(1) };
+            let engines = &reader.engines.restricted(reference.policy.clone());
+            let times = FailureTimes::of_alert(reference.start_ns, reference.end_ns);
+            let mut rows = (String::new(), String::new());
+            if let Some(question) = reference.question(&labels)? {
+                let start_ns = reference.start_ns.saturating_sub(question.window_ns);
+                let range = TimeRange::new(start_ns, reference.end_ns + 1);
+                let text = question.answer(engines, scope, range, reader.count).await?;
+                rows = (text, question.url("", range.start_ns, range.end_ns));
+            }
+            let mut about_service = (String::new(), String::new());
+            if let Some(service) = Service::find(engines, scope, &labels, reference.end_ns).await? {
+                let found = if let Some(id) = labels.get("error_id") {
+                    let errors = engines.errors(scope, &service.name, times.during()).await?.errors;
+                    let group = errors.into_iter().find(|group| group.id == id);
+                    if let Some(title) = group.map(title_of) {
+                        texts.values_mut().for_each(|text| *text = text.replace(NOT_STORED, &title));
+                        rows = (format!("\"{title}\""), texts.get("error_url").cloned().unwrap_or_default());
+                        texts.insert(ERROR_TITLE.to_owned(), title);
+                    }
+                    Findings::find_deployment(engines, scope, &service, times, reader.deadline).await
+                } else {
+                    Findings::find(engines, scope, &service, times, reader.deadline).await
+                };
+                let graph = ServiceGraph::read(engines, scope, reference.end_ns).await?;
+                let found = found.with_causes(&service.name, &OngoingFindings::default(), &graph);
+                about_service = (found.text(&service, ""), found.url(&service, times, ""));
+            }
+            texts.extend(annotations(about_service, rows));
+            Ok(texts)
+        })
+    }
+}
+
+fn title_of(group: error_groups::Group) -> String {
+    Exception::from_parts(&group.kind, &group.message, "")
+        .map_or(group.message, |exception| exception.title())
+}
