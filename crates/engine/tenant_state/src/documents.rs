@@ -13,6 +13,8 @@ mod follow;
 mod freshness;
 mod listing;
 mod peers;
+mod marks;
+mod metadata;
 mod repair;
 mod sources;
 
@@ -21,6 +23,7 @@ pub use change::{Edit, Turn};
 pub use follow::Refresh;
 pub use freshness::Freshness;
 pub use peers::{Peers, answer_peer, set_peers};
+pub use metadata::ListedVersion;
 pub(crate) use sources::{Places, Sources};
 
 use crate::StateKind;
@@ -135,22 +138,6 @@ impl Documents {
         Box::pin(
             async move { Ok(newest_versions(self.list(prefix, self.bucket.list_watched(prefix)).await?)) },
         )
-    }
-
-    /// The object of the newest version of the document `prefix`, and of each document below it.
-    ///
-    /// # Errors
-    /// [`ErrorKind::Unavailable`].
-    pub fn newest_objects<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<Vec<Object>>> {
-        Box::pin(async move {
-            let newest = |(name, mut listing): (String, Listing)| {
-                listing
-                    .sizes
-                    .pop_last()
-                    .map(|(version, bytes)| Object { name: object_name(&name, version), bytes })
-            };
-            Ok(self.list(prefix, self.bucket.list(prefix)).await?.into_iter().filter_map(newest).collect())
-        })
     }
 
     /// The documents below `prefix`: those in `listing`, and those that only the local copy has.

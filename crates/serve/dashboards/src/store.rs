@@ -17,7 +17,6 @@ use crate::entry::{Entry, name_of};
 use crate::provisioned::{ProvidedDashboards, ProvisionedDashboards};
 use base::unit::{HOUR_NS, MINUTE_NS};
 use base::{ByteBudget, Error, ErrorKind, Result};
-use bucket::Bucket;
 use bytes::Bytes;
 use files::Files;
 use index::Index;
@@ -28,7 +27,7 @@ use quota::{ObjectKind, Quotas};
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tenant_state::{Document, Documents};
+use tenant_state::{Document, Documents, Erasure, Holder};
 
 /// Longest name.
 const NAME_CHARS_MAX: usize = 100;
@@ -118,7 +117,6 @@ impl From<Error> for WriteError {
 /// The documents of all tenants. Clones share everything.
 #[derive(Clone)]
 pub struct DashboardStore {
-    bucket: Bucket,
     documents: Documents,
     files: Arc<Files>,
     provisioned: ProvisionedDashboards,
@@ -149,8 +147,7 @@ impl DashboardStore {
     /// A store in `documents`. Every tenant also sees the dashboards in `directory`, unless that is empty.
     pub fn new(documents: Documents, directory: &str, quotas: Quotas) -> Self {
         let (provisioned, tenants) = Default::default();
-        let bucket = documents.bucket().clone();
-        Self { bucket, documents, files: Arc::new(Files::new(directory)), provisioned, quotas, tenants }
+        Self { documents, files: Arc::new(Files::new(directory)), provisioned, quotas, tenants }
     }
 
     /// Takes dashboards that another part of the process provides.
@@ -175,17 +172,24 @@ impl DashboardStore {
         });
         TenantDashboards {
             store: self.clone(),
-            objects: Objects {
-                bucket: self.bucket.clone(),
-                documents: self.documents.clone(),
-                tenant: tenant.clone(),
-                memory,
-            },
+            objects: Objects { documents: self.documents.clone(), tenant: tenant.clone(), memory },
             shared: shared.clone(),
             provided: self.provisioned.of(tenant.as_str()),
             now_ns,
             guard: None,
         }
+    }
+}
+
+impl Holder for DashboardStore {
+    fn erase<'a>(&'a self, _: &'a Erasure) -> BoxFuture<'a, Result<()>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    /// Drops the index, which would count the removed documents towards the limits for another minute.
+    fn forget_tenant<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, ()> {
+        self.tenants.lock().shared.remove(tenant);
+        Box::pin(std::future::ready(()))
     }
 }
 

@@ -11,6 +11,10 @@ const fn documents(folder: &'static str, usage: DocumentUsage) -> Place {
     Place::Documents { folder, usage }
 }
 
+fn empty_alertmanager_document(name: &str) -> &'static str {
+    if name.ends_with("/config") { "" } else { "[]" }
+}
+
 macro_rules! state_kinds {
     ($($kind:ident => $declaration:expr,)*) => {
         /// A kind of state that a server keeps beside its rows.
@@ -53,19 +57,28 @@ state_kinds! {
         backup: Backup::Copied,
     },
     AlertmanagerObjects => Declaration {
-        name: "silences, on-call overrides, acknowledgements and Alertmanager configurations",
+        name: "silences, on-call overrides and Alertmanager configurations",
         place: documents("alerts", Urgent),
         readers: Readers::ByPolicy,
         on_deletion: OnDeletion::Kept(WRITTEN_BY_PEOPLE),
-        on_removal: OnRemoval::Emptied(|name| if name.ends_with("/config") { "" } else { "[]" }),
+        on_removal: OnRemoval::Emptied(empty_alertmanager_document),
         expiry: Expiry::After("their end; a configuration stays"),
         quota: Quota::Objects(&[
             ObjectKind::Silence,
             ObjectKind::OnCallOverride,
             ObjectKind::Calendar,
-            ObjectKind::Acknowledgement,
             ObjectKind::AlertmanagerConfig,
         ]),
+        backup: Backup::Copied,
+    },
+    Acknowledgements => Declaration {
+        name: "acknowledgements of alerts",
+        place: documents("alerts", Urgent),
+        readers: Readers::ByPolicy,
+        on_deletion: OnDeletion::Erased,
+        on_removal: OnRemoval::Emptied(empty_alertmanager_document),
+        expiry: Expiry::After("30 days, when a further one is made"),
+        quota: Quota::Objects(&[ObjectKind::Acknowledgement]),
         backup: Backup::Copied,
     },
     Dashboards => Declaration {
@@ -73,7 +86,8 @@ state_kinds! {
         place: documents("web", Bulky),
         readers: Readers::ByPolicy,
         on_deletion: OnDeletion::Kept(WRITTEN_BY_PEOPLE),
-        on_removal: OnRemoval::Emptied(|_| ""),
+        // An empty document is a deleted one. The history of a dashboard is a list.
+        on_removal: OnRemoval::Emptied(|name| if name.split('/').nth(1) == Some("board-history") { "[]" } else { "" }),
         expiry: Expiry::Never,
         quota: Quota::Objects(&[ObjectKind::Dashboard]),
         backup: Backup::Copied,
@@ -92,7 +106,8 @@ state_kinds! {
         name: "pins",
         place: documents("pins", Followed),
         readers: Readers::ByPolicy,
-        on_deletion: OnDeletion::Kept(WRITTEN_BY_PEOPLE),
+        // Only the pins of alerts are derived from rows. Those of people stay as they were written.
+        on_deletion: OnDeletion::Erased,
         on_removal: OnRemoval::Emptied(|_| "[]"),
         expiry: Expiry::After("the time in the pin"),
         quota: Quota::Objects(&[ObjectKind::Pin]),
@@ -183,7 +198,7 @@ state_kinds! {
         place: documents("access", Followed),
         readers: Readers::Administrators,
         on_deletion: OnDeletion::HasNoData,
-        on_removal: OnRemoval::Kept("they belong to people, whose roles decide on their tenants"),
+        on_removal: OnRemoval::Kept("they belong to people; only the personal tokens that name the tenant lose it"),
         expiry: Expiry::After("their lifetime"),
         quota: Quota::Fixed("by a number for each person"),
         backup: Backup::WithAllTenants,

@@ -1,7 +1,7 @@
 //! Earlier versions of a dashboard. They are one document, so that a change costs one more write whatever their number.
 
 use super::objects::Objects;
-use base::{ByteBudget, Error, Result};
+use base::{Error, Result};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -14,9 +14,6 @@ const VERSIONS_MAX: usize = 50;
 
 /// Most bytes of all versions. Large dashboards keep fewer.
 pub const BYTES_MAX: u64 = 8 << 20;
-
-/// Attempts to add a version while other writers do the same.
-const ATTEMPTS: usize = 5;
 
 /// Version of a dashboard.
 #[derive(Clone, Debug, Default)]
@@ -98,20 +95,17 @@ fn parse(content: &[u8]) -> Result<Vec<StoredVersion<'_>>> {
 /// reserved the memory.
 ///
 /// # Errors
-/// Errors of the bucket, and [`base::ErrorKind::Unavailable`] if other writers are faster each time.
+/// Errors of [`tenant_state::Documents::change`].
 pub async fn add(objects: &Objects, name: &str, versions: Vec<Version>, bytes_max: u64) -> Result<u64> {
-    let path = path(name);
-    let objects = Objects { memory: ByteBudget::unbounded("history"), ..objects.clone() };
-    for _ in 0..ATTEMPTS {
-        let document = objects.read(&path, Some(0)).await?;
+    let (documents, name, versions) = (&objects.documents, &objects.full(&path(name)), &versions);
+    let added = documents.change(name, |turn| async move {
+        let document = documents.read(name).await?;
         let (present, added) = (document.as_ref().map_or(0, |document| document.version), versions.clone());
         let merge = move || merge(document.as_ref().map_or(b"[]", |one| &one.content[..]), &added, bytes_max);
         let content = task::run_blocking(merge).await?;
-        if objects.replace(&path, present, &content).await? {
-            return Ok(content.len() as u64);
-        }
-    }
-    Err(Error::unavailable("other requests keep changing the dashboard"))
+        Ok(turn.replace(present, &content).await?.then_some(content.len() as u64))
+    });
+    added.await
 }
 
 fn merge(stored: &[u8], added: &[Version], bytes_max: u64) -> Result<Vec<u8>> {

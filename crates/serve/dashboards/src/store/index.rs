@@ -1,11 +1,11 @@
 //! The summaries and sizes of one tenant's documents, so that saving one reads no other. Nothing here waits or does I/O.
 
 use super::Kind;
-use super::objects::ListedVersion;
 use crate::entry::Entry;
 use quota::Charge;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
+use tenant_state::documents::ListedVersion;
 
 /// Memory of a document in the maps of an index, without its texts and its entry.
 const SLOT_BYTES: u64 = 300;
@@ -160,9 +160,7 @@ impl Index {
         let gone: Vec<String> = slots.keys().filter(|name| !listing.contains_key(*name)).cloned().collect();
         listing.retain(|name, listed| {
             let same = slots.get_mut(name).filter(|slot| slot.state.version() == listed.version);
-            same.is_none_or(|slot| {
-                *slot.object_bytes.get_or_insert(listed.object.bytes) != listed.object.bytes
-            })
+            same.is_none_or(|slot| *slot.object_bytes.get_or_insert(listed.bytes) != listed.bytes)
         });
         for name in gone {
             self.note_read(kind, &name, None, step);
@@ -214,7 +212,7 @@ impl Index {
 
     /// Replaces the sizes of all histories.
     pub fn note_histories(&mut self, listing: BTreeMap<String, ListedVersion>, now_ns: i64) {
-        self.histories = listing.into_iter().map(|(name, listed)| (name, listed.object.bytes)).collect();
+        self.histories = listing.into_iter().map(|(name, listed)| (name, listed.bytes)).collect();
         (self.all_history_bytes, self.histories_listed_ns) = (self.histories.values().sum(), Some(now_ns));
     }
 }

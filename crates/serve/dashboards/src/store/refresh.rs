@@ -9,13 +9,13 @@
 //! Only the documents that have changed are read.
 
 use super::index::{Refresh, State};
-use super::objects::ListedVersion;
 use super::{Kind, TenantDashboards, history};
 use crate::entry::Entry;
 use base::unit::MINUTE_NS;
 use base::{ErrorKind, Result};
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use std::sync::Arc;
+use tenant_state::documents::ListedVersion;
 
 /// Time for which a listing counts. It also bounds the delay for changes that no mark announces, such as those of `trefoil restore`.
 pub const AGE_NS_MAX: i64 = MINUTE_NS;
@@ -97,7 +97,7 @@ impl TenantDashboards {
             listing
         })
         .await;
-        let at_once = reads_at_once(changed.values().map(|listed| listed.object.bytes));
+        let at_once = reads_at_once(changed.values().map(|listed| listed.bytes));
         let loads = stream::iter(changed).map(|(name, listed)| self.load(kind, name, listed, step));
         loads.buffer_unordered(at_once).try_collect::<()>().await?;
         self.index().of(kind).refresh = Some(Refresh { step, began_ns: self.now_ns, marks });
@@ -105,19 +105,12 @@ impl TenantDashboards {
     }
 
     /// Reads one document into the index.
-    async fn load(
-        &self,
-        kind: Kind,
-        name: String,
-        ListedVersion { object, .. }: ListedVersion,
-        step: u64,
-    ) -> Result<()> {
-        let state = match self.objects.read(&kind.path(&name), Some(object.bytes)).await {
+    async fn load(&self, kind: Kind, name: String, listed: ListedVersion, step: u64) -> Result<()> {
+        let state = match self.objects.read(&kind.path(&name), Some(listed.bytes)).await {
             Ok(None) => None,
             Ok(Some(document)) if document.content.is_empty() => {
-                let bucket = &self.objects.bucket;
-                let since_ns =
-                    bucket.unless_away(bucket.modified_ns(&object.name)).await.unwrap_or(self.now_ns);
+                let modified_ns = self.objects.modified_ns(&kind.path(&name), document.version).await;
+                let since_ns = modified_ns.unwrap_or(self.now_ns);
                 Some(State::Deleted { version: document.version, since_ns })
             }
             Ok(Some(document)) => {
@@ -135,7 +128,7 @@ impl TenantDashboards {
             }
             Err(error) => return Err(error),
         };
-        self.index().note_read(kind, &name, state.map(|state| (state, object.bytes)), step);
+        self.index().note_read(kind, &name, state.map(|state| (state, listed.bytes)), step);
         Ok(())
     }
 }

@@ -2,11 +2,12 @@ use super::*;
 use base::Clock;
 use base::metrics::Registry;
 use base::unit::ByteSize;
+use bucket::Bucket;
 use model::Limits;
 use tenant_state::{Documents, StateKind};
 
 fn node(bucket: &Bucket, limits: Limits) -> DashboardStore {
-    DashboardStore::new(Documents::open(&bucket, StateKind::Dashboards), "", Quotas::fixed(limits))
+    DashboardStore::new(Documents::open(bucket, StateKind::Dashboards), "", Quotas::fixed(limits))
 }
 
 fn at(store: &DashboardStore, now_ns: i64) -> TenantDashboards {
@@ -154,4 +155,29 @@ async fn contents_count_on_the_memory_of_requests() {
     assert!(documents.read(Kind::Dashboard, "a").await.is_err());
     drop(held);
     assert_eq!(memory.used_bytes(), 0);
+}
+
+#[tokio::test]
+async fn twenty_saves_of_one_dashboard_on_two_nodes_all_succeed() {
+    let bucket = Bucket::memory();
+    let nodes = [(); 2].map(|()| at(&node(&bucket.reconnect(), Limits::default()), 0));
+    let saves =
+        futures_util::future::join_all((0..20).map(|client| put(&nodes[client % 2], "a", "{}"))).await;
+    assert!(saves.iter().all(Result::is_ok), "{saves:?}");
+    assert!(nodes[0].versions("a").await.unwrap().len() >= 20);
+}
+
+#[tokio::test]
+async fn a_removed_tenant_has_no_dashboards_and_starts_anew() {
+    let (bucket, tenant) = (Bucket::memory(), Tenant::single());
+    let store = node(&bucket, Limits { max_dashboards_count: 1, ..Limits::default() });
+    put(&at(&store, 0), "a", r#"{"title":"Old"}"#).await.unwrap();
+    tenant_state::empty_documents(&bucket, &tenant).await.unwrap();
+    store.forget_tenant(&tenant).await;
+    assert_eq!(store.quotas.charged_bytes(&tenant, ObjectKind::Dashboard), 0);
+    let documents = at(&store, 0);
+    assert!(documents.versions("a").await.unwrap().is_empty());
+    put(&documents, "a", r#"{"title":"New"}"#).await.unwrap();
+    assert_eq!(titles(&documents).await, ["New"]);
+    assert_eq!(documents.versions("a").await.unwrap().len(), 1);
 }

@@ -8,11 +8,8 @@ use bytes::Bytes;
 use model::BoxFuture;
 use quota::{Charge, ObjectKind, limit};
 use std::sync::Arc;
-use tenant_state::Document;
+use tenant_state::{Document, Turn};
 use tokio::sync::SemaphorePermit;
-
-/// Times that a write without an expected version is repeated after another writer was faster.
-const RETRIES: usize = 8;
 
 /// Deleted documents of each kind that stay in the bucket with their histories.
 pub(super) const DELETED_MAX: usize = 1000;
@@ -25,6 +22,13 @@ const HISTORIES_FACTOR: u64 = 8;
 
 /// Memory for the copies of the writes of one tenant at a time. A write that needs more runs alone.
 pub(super) const COPIES_MIB_MAX: u64 = 32;
+
+/// The state of a document before a write.
+struct PriorState {
+    version: u64,
+    /// `None` if it was deleted, or never written.
+    present: Option<Document>,
+}
 
 /// Room within the limits for a write that is under way, so that writes at the same time cannot exceed them together.
 struct Reservation<'a> {
@@ -71,34 +75,20 @@ impl TenantDashboards {
                 );
                 return Err(Error::new(ErrorKind::Conflict, text).into());
             }
-            let path = kind.path(valid_name(name)?);
+            let full_name = self.objects.full(&kind.path(valid_name(name)?));
             self.refresh_usage().await?;
             let _copies = self.reserve_copies(kind, name, content).await?;
-            let mut retries = 0..RETRIES;
-            let (version, present) = loop {
-                let present = self.objects.read(&path, None).await?;
-                let version = present.as_ref().map_or(0, |document| document.version);
-                let present = present.filter(|document| !document.content.is_empty());
-                self.check_write(kind, name, present.as_ref(), content).await?;
-                let outdated = || {
-                    let text = format!("somebody else changed the {} {name:?}; read it again", kind.name());
-                    WriteError::Outdated(Error::new(ErrorKind::Conflict, text))
-                };
-                if expected
-                    .is_some_and(|expected| expected != version && (expected != 0 || present.is_some()))
-                {
-                    return Err(outdated());
-                }
-                if content.is_empty() && present.is_none() {
-                    return Ok(version);
-                }
-                if self.replace(kind, name, version, present.as_ref(), content).await? {
-                    break (version, present);
-                }
-                if expected.is_some() || retries.next().is_none() {
-                    return Err(outdated());
+            let attempt = |turn| async move {
+                match self.try_write(turn, kind, name, expected, content).await {
+                    Err(WriteError::Other(error)) => Err(error),
+                    decided => Ok(decided.transpose()),
                 }
             };
+            let PriorState { version, present } =
+                self.objects.documents.change(&full_name, attempt).await??;
+            if content.is_empty() && present.is_none() {
+                return Ok(version);
+            }
             if kind == Kind::Dashboard {
                 self.add_version(name, present, version + 1, content, author).await;
             }
@@ -109,6 +99,28 @@ impl TenantDashboards {
             }
             Ok(version + 1)
         })
+    }
+
+    /// One attempt of [`TenantDashboards::write`]; `None` if another node was faster.
+    async fn try_write(
+        &self,
+        turn: Turn<'_>,
+        kind: Kind,
+        name: &str,
+        expected: Option<u64>,
+        content: &Bytes,
+    ) -> Result<Option<PriorState>, WriteError> {
+        let present = self.objects.read(&kind.path(name), None).await?;
+        let version = present.as_ref().map_or(0, |document| document.version);
+        let present = present.filter(|document| !document.content.is_empty());
+        self.check_write(kind, name, present.as_ref(), content).await?;
+        if expected.is_some_and(|expected| expected != version && (expected != 0 || present.is_some())) {
+            let text = format!("somebody else changed the {} {name:?}; read it again", kind.name());
+            return Err(WriteError::Outdated(Error::new(ErrorKind::Conflict, text)));
+        }
+        let is_done = content.is_empty() && present.is_none()
+            || self.replace(turn, kind, name, version, present.as_ref(), content).await?;
+        Ok(is_done.then_some(PriorState { version, present }))
     }
 
     /// Waits for the memory of a write. The history is read, copied with the new content, and copied again when it is encoded.
@@ -130,6 +142,7 @@ impl TenantDashboards {
     /// Writes the version after `version` to the bucket and to the index. Returns `false` if another writer was faster.
     async fn replace(
         &self,
+        turn: Turn<'_>,
         kind: Kind,
         name: &str,
         version: u64,
@@ -152,7 +165,7 @@ impl TenantDashboards {
         };
         let mut reservation =
             self.reserve(kind, name, &state, present.map(|one| one.content.len() as u64))?;
-        let is_written = self.objects.replace(&kind.path(name), version, content).await?;
+        let is_written = turn.replace(version, content).await?;
         if is_written {
             self.index().note_written(kind, name, state);
         }

@@ -141,12 +141,8 @@ async fn versions_of_dashboards_are_kept() {
     assert_eq!(get("shop/1").await, (200, r#"{"title":"One"}"#.into()));
     assert_eq!((get("shop/3").await.0, get("shop/9").await.0, get("Shop").await.0), (404, 404, 400));
     // Dashboards that were written before there was a history keep their last version.
-    assert!(
-        Documents::open(&bucket, StateKind::Dashboards)
-            .replace("fake/board/old", 0, br#"{"title":"Old"}"#)
-            .await
-            .unwrap()
-    );
+    let old = |_| Ok(tenant_state::Edit::Replace(br#"{"title":"Old"}"#.to_vec(), ()));
+    Documents::open(&bucket, StateKind::Dashboards).update("fake/board/old", old).await.unwrap();
     call(&context, "PUT", "board/old", "\"1\"", r#"{"title":"New"}"#).await;
     assert_eq!(get("old/1").await, (200, r#"{"title":"Old"}"#.into()));
     for number in 0..60 {

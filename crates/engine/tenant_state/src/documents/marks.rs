@@ -1,0 +1,41 @@
+//! Marks: empty objects by which the owner of a bulky kind tells other nodes of a change at once. A mark is no document, so neither
+//! backups nor the local copy have it.
+
+use super::Documents;
+use base::Result;
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+
+impl Documents {
+    /// The names of the marks in `folder`. There are none during an outage.
+    ///
+    /// # Errors
+    /// Errors of the bucket.
+    pub fn marks<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<String>>> {
+        Box::pin(async move {
+            match self.bucket.unless_away(self.bucket.list(folder)).await {
+                Err(_) if self.check_current().is_err() => Ok(Vec::new()),
+                marks => Ok(marks?.into_iter().map(|mark| mark.name).collect()),
+            }
+        })
+    }
+
+    /// Adds a mark with the random `id` to `folder`, and then deletes those that were there before. Returns these and the new one.
+    ///
+    /// # Errors
+    /// Errors of the bucket.
+    pub fn replace_marks<'a>(
+        &'a self,
+        folder: &'a str,
+        id: u128,
+    ) -> BoxFuture<'a, Result<(Vec<String>, String)>> {
+        Box::pin(async move {
+            let (before, mark) = (self.marks(folder).await?, format!("{folder}/mark-{id:032x}"));
+            self.bucket.put(&mark, Bytes::new()).await?;
+            for old in &before {
+                self.bucket.delete(old).await?;
+            }
+            Ok((before, mark))
+        })
+    }
+}
