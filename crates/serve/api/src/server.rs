@@ -236,10 +236,12 @@ fn for_main_port(router: &Router) -> Router {
     }))
 }
 
-/// Reads the shared tokens, begins to read the identity provider's configuration, and warns of an open server.
+/// Reads the shared tokens, follows the sessions, begins to read the identity provider's configuration, and warns of an open server.
 async fn start_access(context: &Context) {
     context.access().tokens.start().await;
     if let Some(sign_in) = context.access().sign_in.clone() {
+        let followed = sign_in.clone();
+        task::spawn_restarting("sessions", move || followed.clone().follow());
         task::spawn_job("provider_discovery", async move { sign_in.discover().await });
     }
     if is_open_to_network(context.config()) {

@@ -176,6 +176,14 @@ impl Token {
         Self { tenants, permissions, restriction, expires_ns, ..self.clone() }
     }
 
+    /// The token without its access to `tenant`; `None` if it would permit nothing.
+    fn without_tenant(&self, tenant: &Tenant) -> Option<Self> {
+        let tenants: Vec<Tenant> = self.tenants.iter().filter(|other| *other != tenant).cloned().collect();
+        let is_useful = |permission: &Permission| permission.is_of_server() || !tenants.is_empty();
+        let permissions: Permissions = self.permissions.given().filter(is_useful).collect();
+        (!permissions.is_empty()).then(|| Self { tenants, permissions, ..self.clone() })
+    }
+
     /// The first version of stored tokens that can say what this one permits.
     fn format_version(&self) -> u32 {
         if !self.restriction.is_empty() || self.permissions.given().any(|given| given == Permission::Metrics)

@@ -118,6 +118,11 @@ impl SignIn {
         }))
     }
 
+    /// Follows the sign-outs and other changes at other nodes. Never returns.
+    pub fn follow(self: Arc<Self>) -> BoxFuture<'static, ()> {
+        Box::pin(async move { self.store.follow().await })
+    }
+
     /// The permissions of the sender of `proof`, after querying the bucket and the provider if their last
     /// answers are old.
     ///

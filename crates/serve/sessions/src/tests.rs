@@ -46,12 +46,9 @@ struct Cluster {
 
 impl Cluster {
     fn new(sign_in: Value) -> Self {
-        Self {
-            config: config(sign_in),
-            bucket: Bucket::faulty_memory(&Default::default(), 0),
-            clock: Clock::manual(START_NS),
-            registry: Registry::default(),
-        }
+        let (bucket, clock) = (Bucket::faulty_memory(&Default::default(), 0), Clock::manual(START_NS));
+        bucket.set_clock(clock.clone());
+        Self { config: config(sign_in), bucket, clock, registry: Registry::default() }
     }
 
     /// Starts a node with the present configuration.
@@ -74,6 +71,13 @@ impl Cluster {
 
     fn advance(&self, seconds: i64) {
         self.clock.advance(seconds * SECOND_NS);
+    }
+
+    /// Replaces `from` by `to` in the document.
+    async fn edit_stored(&self, from: &str, to: &str) {
+        let content = self.stored().await.1.replace(from, to);
+        let replace = |_| Ok(tenant_state::Edit::Replace(content.clone().into_bytes(), ()));
+        Documents::open(&self.bucket, StateKind::Sessions).update("sessions", replace).await.unwrap();
     }
 
     /// Version and content of the document.

@@ -1,13 +1,15 @@
 //! The tokens that may call a server, and the audit log of their changes.
 
-use auth::Roles;
 use auth::audit::AuditLog;
 use auth::token::{SharedTokens, TokenRegistry};
+use auth::{Principal, Roles};
 use base::metrics::Registry;
 use base::{Clock, Result};
 use config::Config;
+use model::Tenant;
 use quota::Quotas;
 use sessions::{SignIn, SignInParts};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tenant_state::Documents;
 
@@ -56,5 +58,22 @@ impl Access {
             SignInParts { documents, roles: self.roles.clone(), audit: self.audit.clone(), clock, registry };
         let sign_in = config.trefoil.sign_in.is_enabled().then(|| SignIn::open(config, parts)).transpose()?;
         Ok(Self { sign_in, ..self })
+    }
+
+    /// Ends the access of tokens and personal tokens to `tenant`. The audit log names `by` and its address `client`. Returns the names
+    /// of the tokens in files that keep the tenant; see [`TokenRegistry::revoke_tenant`].
+    ///
+    /// # Errors
+    /// A bucket that does not answer. A repeated call goes on.
+    pub async fn revoke_tenant(
+        &self,
+        tenant: &Tenant,
+        by: Option<&Principal>,
+        client: &str,
+    ) -> Result<BTreeSet<String>> {
+        if let Some(sign_in) = &self.sign_in {
+            sign_in.revoke_tenant(tenant, by, client).await?;
+        }
+        self.tokens.revoke_tenant(tenant).await
     }
 }

@@ -2,7 +2,7 @@
 
 use super::known::{KnownTokens, ListedToken};
 use super::passwords::PasswordUsers;
-use super::shared::{Edit, SharedEntries, SharedToken};
+use super::shared::{Edit, NAME, SharedEntries, SharedToken};
 use super::{Permission, Rejection, SECRET_PREFIX, SharedTokens, Token, TokenFile, TokenRequest, hash};
 use crate::audit::{AuditEntry, AuditLog};
 use base::{Clock, Error, Reload, Result};
@@ -13,32 +13,31 @@ use model::time::rfc3339;
 use model::{BoxFuture, Tenant};
 use parking_lot::{Mutex, RwLock};
 use quota::{Charge, ObjectKind, Quotas};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tenant_state::Collection;
 use tenant_state::collection::{Record, UpdateContent};
+use tenant_state::{Collection, Turn};
 use tokio::time::Instant;
 
 /// Time between two looks at the file. A token that was revoked there may be used this long.
 const FILE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Time between two looks at the tokens in the bucket. With the bucket's answer and [`WATCH_INTERVAL`], a token that was revoked at
-/// another node ends within ten seconds.
-const SHARED_INTERVAL: Duration = Duration::from_secs(8);
+/// Time after which tokens of the file that could not be shared are tried again.
+const SHARE_RETRY_PAUSE: Duration = Duration::from_secs(8);
 
 /// Time between two checks of the token of a request that is still running.
 const WATCH_INTERVAL: Duration = Duration::from_millis(500);
-
-/// Attempts to change the shared tokens while others do.
-const CHANGE_ATTEMPTS: usize = 10;
 
 /// Shortest time between two looks at the tokens in the bucket for requests with an unknown token.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Time that the bucket has for an answer.
 const BUCKET_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Derives edits from the known tokens. It runs again after a change of another node, and may then find its own edits stored.
+type Decide<'a> = &'a (dyn Fn(&KnownTokens) -> Result<Vec<Edit>> + Sync);
 
 /// Tokens that a running server accepts. The default accepts none.
 #[derive(Debug)]
@@ -128,7 +127,7 @@ impl TokenRegistry {
     pub fn start(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let Some(file) = &self.file else { return };
-            if let Err(error) = self.look().await {
+            if let Err(error) = in_time(self.look()).await {
                 tracing::warn!(%error, "cannot read the shared tokens yet");
             } else if self.users.is_none() && self.list().is_empty() {
                 tracing::warn!(file = %file.path().display(), "there are no tokens yet, so no program can send or read data; \
@@ -151,8 +150,8 @@ impl TokenRegistry {
         headers: &'a HeaderMap,
     ) -> BoxFuture<'a, Result<Arc<Token>, Rejection>> {
         Box::pin(async move {
-            if let Some(shared) = self.shared.as_ref().filter(|shared| shared.freshness.is_old(&self.clock)) {
-                shared.freshness.ensure(&self.clock, Box::pin(self.look())).await;
+            if let Some(shared) = &self.shared {
+                shared.documents.refresh_if_old(|| self.look()).await;
             }
             let refused = match self.token(headers) {
                 Err(error) if error.status() == StatusCode::UNAUTHORIZED => error,
@@ -238,65 +237,69 @@ impl TokenRegistry {
         })
     }
 
-    /// Reads the file whenever it has changed, and the shared tokens now and then. What cannot be read stays in force. Never returns.
+    /// Reads the file and the shared tokens whenever they have changed. What cannot be read stays in force. Never returns.
     pub fn reload_on_change(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let Some(file) = &self.file else { return std::future::pending().await };
-            let mut tokens = Reload::new("the tokens");
-            let mut looked = Instant::now();
-            let mut last_error = None;
-            loop {
-                let mut change = None;
-                tokens.update(file.text(), |text| {
-                    change = self.set_file(file.parse(text)?)?;
-                    Ok::<_, Error>(())
-                });
-                let has_changed = change.is_some();
-                self.note_file(change).await;
-                if has_changed || looked.elapsed() >= SHARED_INTERVAL {
-                    looked = Instant::now();
-                    let error = self.look().await.err().map(|error| error.to_string());
-                    if let Some(error) = error.as_ref().filter(|error| last_error.as_ref() != Some(*error)) {
-                        tracing::warn!(
-                            error,
-                            "cannot read the shared tokens; the known tokens stay in effect"
-                        );
-                    }
-                    last_error = error;
+            let follow_shared = async {
+                if let Some(shared) = &self.shared {
+                    shared.documents.follow(&|| self.look()).await;
                 }
-                tokio::time::sleep(FILE_INTERVAL).await;
-            }
+            };
+            tokio::join!(self.follow_file(file), follow_shared);
         })
     }
 
-    /// Reads the shared tokens if they have changed, and shares those of this node's file.
-    async fn look(&self) -> Result<()> {
-        let Some(shared) = &self.shared else { return Ok(()) };
-        let began_ns = self.clock.now_ns();
-        let look = async {
-            self.read_shared(&mut *shared.collection.lock().await).await?;
-            let Some(disk) = shared.disk() else { return Ok(()) };
-            let share = |known: &KnownTokens| {
-                let mut edits = known.shared().share_file(known.file(), disk);
-                edits.retain(
-                    |edit| !matches!(edit, Edit::Set(entry) if shared.check_format(&entry.token).is_err()),
-                );
-                Ok(edits)
-            };
-            if self.check_current().is_ok() && !share(&self.known.read())?.is_empty() {
-                self.change(&share).await?;
+    async fn follow_file(&self, file: &TokenFile) {
+        let (mut tokens, mut shared_at, mut has_failed) = (Reload::new("the tokens"), Instant::now(), false);
+        loop {
+            let mut change = None;
+            tokens.update(file.text(), |text| {
+                change = self.set_file(file.parse(text)?)?;
+                Ok::<_, Error>(())
+            });
+            let has_changed = change.is_some();
+            self.note_file(change).await;
+            // Tokens wait for the end of an outage, and restricted ones for the format version.
+            if has_changed || shared_at.elapsed() >= SHARE_RETRY_PAUSE {
+                shared_at = Instant::now();
+                let error = in_time(self.share_file()).await.err();
+                if let Some(error) = error.as_ref().filter(|_| !has_failed) {
+                    tracing::warn!(%error, "cannot share the tokens of the file with other nodes; will try again");
+                }
+                has_failed = error.is_some();
             }
-            Ok(())
-        };
-        let timed_out = |_| Error::unavailable(format!("no answer within {} s", BUCKET_TIMEOUT.as_secs()));
-        let looked = tokio::time::timeout(BUCKET_TIMEOUT, look).await;
-        // A failure counts too. Otherwise requests would repeat the look, and wait for a bucket that is too slow for it.
-        shared.freshness.note(began_ns);
-        looked.map_err(timed_out)?
+            tokio::time::sleep(FILE_INTERVAL).await;
+        }
     }
 
-    /// Takes over what others have written. It lists the bucket each time: the change mark may tell of a change minutes late, and a
-    /// revoked token would be accepted that long.
+    /// Reads the shared tokens, and shares those of this node's file.
+    fn look(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let Some(shared) = &self.shared else { return Ok(()) };
+            self.read_shared(&mut *shared.collection.lock().await).await?;
+            self.share_file().await
+        })
+    }
+
+    /// Makes the document agree with this node's file. It sends no request if they do.
+    async fn share_file(&self) -> Result<()> {
+        let Some(shared) = &self.shared else { return Ok(()) };
+        let Some(disk) = shared.disk() else { return Ok(()) };
+        let share = |known: &KnownTokens| {
+            let mut edits = known.shared().share_file(known.file(), disk);
+            edits.retain(
+                |edit| !matches!(edit, Edit::Set(entry) if shared.check_format(&entry.token).is_err()),
+            );
+            Ok(edits)
+        };
+        if self.check_current().is_ok() && !share(&self.known.read())?.is_empty() {
+            self.change(&share).await?;
+        }
+        Ok(())
+    }
+
+    /// Takes over what others have written.
     async fn read_shared(&self, collection: &mut Collection) -> Result<()> {
         let update = collection.read().await?;
         match &update.content {
@@ -315,28 +318,31 @@ impl TokenRegistry {
         Ok(())
     }
 
-    /// Stores the edits that `decide` makes, and decides again after a change of somebody else. Returns whether there were any.
-    async fn change(&self, decide: &(dyn Fn(&KnownTokens) -> Result<Vec<Edit>> + Sync)) -> Result<bool> {
+    /// Stores the edits that `decide` makes of the newest tokens.
+    async fn change(&self, decide: Decide<'_>) -> Result<()> {
+        self.shared()?.documents.change(NAME, |turn| self.try_change(turn, decide)).await
+    }
+
+    async fn try_change(&self, turn: Turn<'_>, decide: Decide<'_>) -> Result<Option<()>> {
         let mut collection = self.shared()?.collection.lock().await;
-        for attempt in 0..CHANGE_ATTEMPTS {
-            let decided = decide(&self.known.read());
-            match decided {
-                Ok(edits) if !edits.is_empty() => {
-                    let records: Vec<Record> = edits.iter().map(Edit::to_record).collect();
-                    let all = || Ok(self.known.read().shared().iter().map(SharedToken::to_record).collect());
-                    if collection.write(&records, &all).await? {
-                        self.known.write().edit_shared(edits);
-                        self.charge_shared();
-                        return Ok(true);
-                    }
-                }
-                // Only a write shows by itself that the known tokens are outdated.
-                _ if attempt == 0 => {}
-                other => return self.check_current().and(other).map(|_| false),
-            }
+        if turn.is_repeated() {
             self.read_shared(&mut collection).await?;
         }
-        Err(Error::unavailable("other requests keep changing the tokens; try again"))
+        let decided = decide(&self.known.read());
+        let edits = match decided {
+            Ok(edits) if !edits.is_empty() => edits,
+            // Only a write shows by itself that the known tokens are outdated.
+            _ if !turn.is_repeated() => return Ok(None),
+            other => return self.check_current().and(other).map(|_| Some(())),
+        };
+        let records: Vec<Record> = edits.iter().map(Edit::to_record).collect();
+        let all = || Ok(self.known.read().shared().iter().map(SharedToken::to_record).collect());
+        if !turn.write(&mut collection, &records, &all).await? {
+            return Ok(None);
+        }
+        self.known.write().edit_shared(edits);
+        self.charge_shared();
+        Ok(Some(()))
     }
 
     /// Fails while the local copy answers instead of the bucket: it may lack a token that another node has created.
@@ -366,7 +372,7 @@ impl TokenRegistry {
             let change = file.read().and_then(|tokens| self.set_file(tokens));
             self.note_file(change.unwrap_or_default()).await;
         }
-        self.look().await
+        in_time(self.look()).await
     }
 
     /// Reads the tokens that other nodes have created until now.
@@ -424,6 +430,27 @@ impl TokenRegistry {
         })
     }
 
+    /// Ends the access of all tokens to `tenant`. A token keeps its other tenants and its permissions for the server, and is revoked if
+    /// it has neither. Returns the names of the tokens that keep `tenant`, because they have more and stand in a file.
+    ///
+    /// # Errors
+    /// A bucket that does not answer.
+    pub fn revoke_tenant<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<BTreeSet<String>>> {
+        Box::pin(async move {
+            if self.shared.is_none() {
+                return Ok(BTreeSet::new());
+            }
+            let unchanged = Mutex::default();
+            let revoke = |known: &KnownTokens| {
+                let (edits, names) = known.shared().revoke_tenant(tenant, known.file());
+                *unchanged.lock() = names;
+                Ok(edits)
+            };
+            self.change(&revoke).await?;
+            Ok(unchanged.into_inner())
+        })
+    }
+
     fn shared(&self) -> Result<&SharedTokens> {
         self.shared.as_ref().ok_or_else(|| {
             Error::invalid(
@@ -456,6 +483,12 @@ impl TokenRegistry {
         known.set_file(tokens);
         Ok(Some(change))
     }
+}
+
+/// Waits for `work` as long as the bucket has for an answer.
+async fn in_time(work: impl Future<Output = Result<()>>) -> Result<()> {
+    let timed_out = |_| Error::unavailable(format!("no answer within {} s", BUCKET_TIMEOUT.as_secs()));
+    tokio::time::timeout(BUCKET_TIMEOUT, work).await.map_err(timed_out)?
 }
 
 /// Names of the tokens that were added to the file and removed from it.

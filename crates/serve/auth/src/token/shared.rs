@@ -5,15 +5,15 @@
 
 use super::{Permissions, Restriction, Token, hash};
 use base::{Error, Result};
+use model::Tenant;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tenant_state::collection::{Frame, Record};
-use tenant_state::documents::Freshness;
-use tenant_state::{Collection, Documents};
+use tenant_state::{Collection, Documents, StoredFormat};
 
 /// Name of the document.
-const NAME: &str = "tokens";
+pub(super) const NAME: &str = "tokens";
 
 /// Version of the content. A program rejects a later one, as with the file.
 const VERSION: u32 = 1;
@@ -46,7 +46,6 @@ pub struct SharedTokens {
     /// Held during a whole read or change.
     pub(super) collection: tokio::sync::Mutex<Collection>,
     pub(super) documents: Documents,
-    pub(super) freshness: Freshness,
     /// Id of this node's disk, if its file is shared.
     disk: Option<Arc<str>>,
 }
@@ -55,7 +54,7 @@ impl SharedTokens {
     /// The document in `documents`. With `disk`, the id of this node's disk, the file in its data directory is shared as well.
     pub fn new(documents: Documents, disk: Option<Arc<str>>) -> Self {
         let collection = Collection::new(documents.clone(), NAME, FRAME).into();
-        Self { collection, documents, freshness: Freshness::default(), disk }
+        Self { collection, documents, disk }
     }
 
     /// Checks that the format version allows `token`. An older node rejects the whole document for one token of version 3, and would
@@ -63,7 +62,7 @@ impl SharedTokens {
     pub(super) fn check_format(&self, token: &Token) -> Result<()> {
         match token.format_version() {
             ..3 => Ok(()),
-            _ => self.documents.bucket().check_format(bucket::StoredFormat::RestrictedTokens),
+            _ => self.documents.check_format(StoredFormat::RestrictedTokens),
         }
     }
 
@@ -203,26 +202,51 @@ impl SharedEntries {
 
     /// The edits that revoke all tokens called `name`, also those of `file`.
     pub(super) fn revoke(&self, name: &str, file: &BTreeMap<String, Token>) -> Vec<Edit> {
-        let revoke = |entry: &SharedToken| {
-            // A file brings its token back unless the document says that it is revoked.
-            match !entry.files.is_empty() || file.contains_key(&entry.token.sha256) {
-                true => (!entry.revoked).then(|| Edit::Set(SharedToken { revoked: true, ..entry.clone() })),
-                false => Some(Edit::Remove(entry.key())),
-            }
-        };
-        let is_unshared =
-            |token: &&Token| token.name == name && self.with_hash(&token.sha256).next().is_none();
-        let refuse = |token: &Token| {
-            // A revoked token permits nothing, and older nodes can read it in this form.
-            let token = Token {
-                restriction: Restriction::default(),
-                permissions: Permissions::default(),
-                ..token.clone()
-            };
-            Edit::Set(SharedToken { token, files: Vec::new(), revoked: true })
-        };
-        self.named(name).filter_map(revoke).chain(file.values().filter(is_unshared).map(refuse)).collect()
+        let of_files = self.unshared(file).filter(|token| token.name == name).map(refusal);
+        self.named(name).filter_map(|entry| entry.revocation(file)).chain(of_files).collect()
     }
+
+    /// The edits that take `tenant` from all tokens, with the names of those that keep it: a file says what its tokens permit, so
+    /// they can only be revoked as a whole.
+    pub(super) fn revoke_tenant(
+        &self,
+        tenant: &Tenant,
+        file: &BTreeMap<String, Token>,
+    ) -> (Vec<Edit>, BTreeSet<String>) {
+        let (mut edits, mut unchanged) = (Vec::new(), BTreeSet::new());
+        for entry in self.iter().filter(|entry| !entry.revoked && entry.token.tenants.contains(tenant)) {
+            match entry.token.without_tenant(tenant) {
+                None => edits.extend(entry.revocation(file)),
+                Some(token) if entry.is_in_any_file(file) => unchanged.extend([token.name]),
+                Some(token) => {
+                    edits.extend([
+                        Edit::Remove(entry.key()),
+                        Edit::Set(SharedToken { token, ..entry.clone() }),
+                    ]);
+                }
+            }
+        }
+        for token in self.unshared(file).filter(|token| token.tenants.contains(tenant)) {
+            match token.without_tenant(tenant) {
+                None => edits.push(refusal(token)),
+                Some(token) => unchanged.extend([token.name]),
+            }
+        }
+        (edits, unchanged)
+    }
+
+    /// The tokens of `file` that the document lacks.
+    fn unshared<'a>(&'a self, file: &'a BTreeMap<String, Token>) -> impl Iterator<Item = &'a Token> {
+        file.values().filter(|token| self.with_hash(&token.sha256).next().is_none())
+    }
+}
+
+/// The edit that revokes a token which only a file has.
+fn refusal(token: &Token) -> Edit {
+    // A revoked token permits nothing, and older nodes can read it in this form.
+    let token =
+        Token { restriction: Restriction::default(), permissions: Permissions::default(), ..token.clone() };
+    Edit::Set(SharedToken { token, files: Vec::new(), revoked: true })
 }
 
 fn invalid(error: serde_json::Error) -> Error {
@@ -250,6 +274,20 @@ impl SharedToken {
     pub(super) fn memory_bytes(&self) -> u64 {
         let tenants: usize = self.token.tenants.iter().map(|tenant| tenant.as_str().len() + 32).sum();
         (1500 + 4 * self.token.name.len() + 3 * (tenants + self.token.restriction.memory_bytes())) as u64
+    }
+
+    /// Whether the file of another node has the token, or this node's `file`.
+    fn is_in_any_file(&self, file: &BTreeMap<String, Token>) -> bool {
+        !self.files.is_empty() || file.contains_key(&self.token.sha256)
+    }
+
+    /// The edit that revokes it, unless that has happened.
+    fn revocation(&self, file: &BTreeMap<String, Token>) -> Option<Edit> {
+        // A file brings its token back unless the document says that it is revoked.
+        match self.is_in_any_file(file) {
+            true => (!self.revoked).then(|| Edit::Set(Self { revoked: true, ..self.clone() })),
+            false => Some(Edit::Remove(self.key())),
+        }
     }
 
     /// Whether `token` in a file is this one. Files change neither what the API has created nor what it has revoked.

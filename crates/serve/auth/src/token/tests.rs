@@ -167,7 +167,7 @@ fn tokens_without_a_use_are_refused() {
 
 /// A node of a cluster with its data in `dir`.
 async fn node(dir: &std::path::Path, bucket: &Bucket, disk: &str) -> Arc<TokenRegistry> {
-    let shared = SharedTokens::new(Documents::open(&bucket, StateKind::Tokens), Some(disk.into()));
+    let shared = SharedTokens::new(Documents::open(bucket, StateKind::Tokens), Some(disk.into()));
     let registry = TokenRegistry::open(&config(dir), Some(shared), Clock::manual(SECOND_NS)).unwrap();
     registry.start().await;
     Arc::new(registry)
@@ -188,7 +188,7 @@ async fn all_nodes_know_a_token_at_once() {
     assert!(b.create(request("agents", &["shop"], &[Permission::Push])).await.is_err(), "names are unique");
     assert_eq!(status_at(&b, "trefoil_0").await, 401);
     // Agents drop what gets the status 401, so a node that cannot look says so.
-    let damaged = "tokens/00000000000000000009";
+    let damaged = "access/tokens/00000000000000000009";
     bucket.put(damaged, "no document".into()).await.unwrap();
     assert_eq!(status_at(&b, "trefoil_0").await, 503);
     assert_eq!(status_at(&b, &secret).await, 200);
@@ -201,19 +201,19 @@ async fn all_nodes_know_a_token_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_revocation_counts_within_seconds_without_an_announcement() {
+async fn a_revocation_counts_within_seconds() {
     for others in [OtherServers::None, OtherServers::Announcing] {
         let (dirs, bucket) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Bucket::memory());
         bucket.set_other_servers(move || others);
         let server = node(dirs[0].path(), &bucket, "a").await;
         let shared = SharedTokens::new(Documents::open(&bucket, StateKind::Tokens), None);
-        let silent = TokenRegistry::open(&config(dirs[1].path()), Some(shared), Clock::manual(0)).unwrap();
+        let other = TokenRegistry::open(&config(dirs[1].path()), Some(shared), Clock::manual(0)).unwrap();
         let reloading = server.clone();
         tokio::spawn(async move { reloading.reload_on_change().await });
-        let (secret, _) = silent.create(request("agents", &["shop"], &[Permission::Push])).await.unwrap();
+        let (secret, _) = other.create(request("agents", &["shop"], &[Permission::Push])).await.unwrap();
         tokio::time::sleep(Duration::from_secs(12)).await;
         assert_eq!(status_at(&server, &secret).await, 200);
-        assert!(silent.revoke("agents").await.unwrap());
+        assert!(other.revoke("agents").await.unwrap());
         tokio::time::sleep(Duration::from_secs(10)).await;
         assert_eq!(status_at(&server, &secret).await, 401, "{others:?}");
     }
@@ -226,6 +226,7 @@ async fn tokens_are_current_after_a_pause_and_work_after_a_restart_in_an_outage(
     let start = async |connection| {
         let bucket = bucket.reconnect();
         bucket.set_local_copy(copy.clone());
+        bucket.set_clock(clock.clone());
         bucket.set_connection(connection);
         let shared = SharedTokens::new(Documents::open(&bucket, StateKind::Tokens), None);
         let registry = TokenRegistry::open(&config(dirs[0].path()), Some(shared), clock.clone()).unwrap();
@@ -248,14 +249,18 @@ async fn tokens_are_current_after_a_pause_and_work_after_a_restart_in_an_outage(
 }
 
 #[tokio::test(start_paused = true)]
-async fn requests_do_not_wait_while_the_regular_looks_time_out() {
+async fn requests_do_not_wait_while_the_bucket_hangs() {
     let (dir, bucket, clock) = (tempfile::tempdir().unwrap(), Bucket::memory(), Clock::manual(0));
-    let shared = SharedTokens::new(Documents::open(&bucket, StateKind::Tokens), None);
-    let registry = TokenRegistry::open(&config(dir.path()), Some(shared), clock.clone()).unwrap();
+    bucket.set_local_copy(Bucket::memory());
+    bucket.set_clock(clock.clone());
+    let registry = node(dir.path(), &bucket, "a").await;
     let (secret, _) = registry.create(request("agents", &["shop"], &[Permission::Push])).await.unwrap();
+    let reloading = registry.clone();
+    tokio::spawn(async move { reloading.reload_on_change().await });
+    tokio::time::sleep(Duration::from_secs(1)).await;
     bucket.set_connection(Connection::Hangs);
-    for _ in 0..4 {
-        registry.start().await;
+    for _ in 0..8 {
+        tokio::time::sleep(Duration::from_secs(9)).await;
         clock.advance(9 * SECOND_NS);
         let began = tokio::time::Instant::now();
         assert_eq!(status_at(&registry, &secret).await, 200);
@@ -346,7 +351,9 @@ fn permissions_are_stored_under_the_names_that_users_know() {
 async fn a_running_request_learns_within_ten_seconds_that_another_node_has_revoked_its_token() {
     for revoked_after_ms in (0..10_000).step_by(900) {
         let (dirs, bucket) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Bucket::memory());
-        let (a, b) = (node(dirs[0].path(), &bucket, "a").await, node(dirs[1].path(), &bucket, "b").await);
+        let [of_a, of_b] = [(); 2].map(|()| bucket.reconnect());
+        [&of_a, &of_b].iter().for_each(|bucket| bucket.set_other_servers(|| OtherServers::Announcing));
+        let (a, b) = (node(dirs[0].path(), &of_a, "a").await, node(dirs[1].path(), &of_b, "b").await);
         let (secret, token) = a.create(request("leaver", &["shop"], &[Permission::Read])).await.unwrap();
         assert_eq!(status_at(&b, &secret).await, 200);
         let reloading = b.clone();
@@ -370,7 +377,7 @@ async fn nodes_share_many_tokens_through_a_journal() {
         secrets.push(nodes[index / 7 % 2].create(request).await.unwrap().0);
     }
     assert!(nodes[0].revoke("token-199").await.unwrap() && nodes[1].revoke("token-000").await.unwrap());
-    assert!(bucket.list("tokens").await.unwrap().len() > 3, "the document is a journal");
+    assert!(bucket.list("access/tokens").await.unwrap().len() > 3, "the document is a journal");
     let late = node(dirs[2].path(), &bucket, "c").await;
     let names: Vec<String> = late.list().into_iter().map(|listed| listed.token.name).collect();
     assert_eq!(names, (1..199).map(|index| format!("token-{index:03}")).collect::<Vec<_>>());
@@ -435,4 +442,43 @@ async fn restricted_tokens_stay_out_of_the_bucket_during_an_upgrade() {
     assert!(other.check_again(&token).is_ok());
     let before = Token { restriction: Restriction::default(), ..token };
     assert!(other.check_again(&before).is_err(), "a request ends when its token becomes restricted");
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_token_keeps_a_removed_tenant_unless_it_is_named() {
+    for disk in [Some("a".into()), None] {
+        let (dir, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+        let (file, mut secrets) = (TokenFile::new(config(dir.path()).token_file()), Vec::new());
+        for (name, tenants) in [("file-one", &["shop"][..]), ("file-two", &["shop", "till"])] {
+            let (secret, token) = Token::create(request(name, tenants, &[Permission::Read]), 0).unwrap();
+            file.add(token).unwrap();
+            secrets.push(secret);
+        }
+        let shared = SharedTokens::new(Documents::open(&bucket, StateKind::Tokens), disk);
+        let registry = TokenRegistry::open(&config(dir.path()), Some(shared), Clock::manual(0)).unwrap();
+        registry.start().await;
+        for request in [
+            request("one", &["shop"], &[Permission::Read]),
+            request("two", &["shop", "till"], &[Permission::Read]),
+            request("admin", &["shop"], &[Permission::Read, Permission::Admin]),
+            request("other", &["till"], &[Permission::Read]),
+        ] {
+            secrets.push(registry.create(request).await.unwrap().0);
+        }
+        let unchanged = registry.revoke_tenant(&Tenant::new("shop").unwrap()).await.unwrap();
+        assert_eq!(Vec::from_iter(unchanged), ["file-two"]);
+        registry.start().await;
+        let access = |secret: &String| {
+            let headers =
+                HeaderMap::from_iter([(header::AUTHORIZATION, format!("Bearer {secret}").parse().unwrap())]);
+            let Ok(token) = registry.token(&headers) else { return "revoked".to_owned() };
+            format!(
+                "{}: {}",
+                Vec::from_iter(token.tenants.iter().map(Tenant::as_str)).join("+"),
+                token.permissions
+            )
+        };
+        let expected = ["revoked", "shop+till: read", "revoked", "till: read", ": admin", "till: read"];
+        assert_eq!(Vec::from_iter(secrets.iter().map(access)), expected);
+    }
 }

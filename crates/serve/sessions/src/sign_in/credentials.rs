@@ -6,6 +6,7 @@ use crate::secrets::{random_secret, sha256};
 use auth::{Person, Principal};
 use base::unit::MINUTE_NS;
 use base::{Error, Result};
+use model::Tenant;
 use model::time::rfc3339;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -268,6 +269,36 @@ impl SignIn {
             self.audit_by(kind, by.unwrap_or(&owner), client, details).await;
         }
         Ok(ended.len())
+    }
+
+    /// Takes `tenant` from the personal tokens that name it, and ends those that name no other, on behalf of `by`.
+    ///
+    /// # Errors
+    /// The bucket does not answer.
+    pub async fn revoke_tenant(&self, tenant: &Tenant, by: Option<&Principal>, client: &str) -> Result<()> {
+        let narrow = |entries: &Entries, edits: &mut Edits| {
+            for credential in entries.credentials() {
+                let Some(token) = credential.token.as_ref().filter(|token| token.tenants.contains(tenant))
+                else {
+                    continue;
+                };
+                let tenants = Vec::from_iter(token.tenants.iter().filter(|other| *other != tenant).cloned());
+                // A token without tenants would have all of its owner's.
+                if !tenants.is_empty() {
+                    let token = Some(PersonalToken { tenants, ..token.clone() });
+                    edits.set(Entry::Credential(Arc::new(Credential {
+                        token,
+                        ..Credential::clone(credential)
+                    })));
+                }
+            }
+            Ok(())
+        };
+        self.store.change(&narrow).await?;
+        let names_tenant = |credential: &Credential, _: &Person| {
+            credential.token.as_ref().is_some_and(|token| token.tenants.contains(tenant))
+        };
+        self.end(&names_tenant, by, client).await.map(drop)
     }
 }
 

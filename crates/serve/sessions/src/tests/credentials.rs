@@ -5,7 +5,6 @@ use auth::token::Permission;
 use futures_util::future::join_all;
 use http::HeaderMap;
 use std::time::Duration;
-use tenant_state::{Documents, StateKind};
 
 const USER: &str = "shop-editor";
 
@@ -16,14 +15,48 @@ async fn signed_in() -> (Cluster, Arc<SignIn>, Proof) {
     (cluster, node, session)
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_sign_out_reaches_other_nodes_and_leaves_nothing_stored() {
     let (cluster, node, session) = signed_in().await;
     assert_eq!(role(&node, &session).await, EDITOR);
+    cluster.bucket.set_other_servers(|| bucket::OtherServers::Announcing);
+    tokio::spawn(node.clone().follow());
+    tokio::time::sleep(Duration::from_secs(1)).await;
     cluster.node().sign_out(&session, CLIENT).await.unwrap();
-    cluster.advance(8);
+    tokio::time::sleep(Duration::from_secs(8)).await;
     assert_rejected(&node, &session, "has ended").await;
     assert_eq!(cluster.stored().await.1, r#"{"version":1,"entries":[]}"#);
+}
+
+#[tokio::test]
+async fn the_first_request_after_a_pause_knows_of_a_sign_out() {
+    let (cluster, node, session) = signed_in().await;
+    assert_eq!(role(&node, &session).await, EDITOR);
+    cluster.node().sign_out(&session, CLIENT).await.unwrap();
+    cluster.advance(21);
+    assert_rejected(&node, &session, "has ended").await;
+}
+
+#[tokio::test]
+async fn personal_tokens_lose_a_removed_tenant() {
+    let mut cluster = Cluster::new(json!({"users": {USER: {"password_hash": HASH, "groups": ["shop"]}}}));
+    cluster.config.trefoil.role_bindings[0].tenants = vec!["shop".to_owned(), "till".to_owned()];
+    cluster.config.auth_enabled = true;
+    let node = cluster.node();
+    let session = with_password(&node, USER, "secret").await.unwrap().unwrap();
+    let (shop, till) = (Tenant::new("shop").unwrap(), Tenant::new("till").unwrap());
+    for (name, tenants) in
+        [("all", vec![]), ("one", vec![shop.clone()]), ("two", vec![shop.clone(), till.clone()])]
+    {
+        let token = PersonalToken { name: name.to_owned(), tenants, ..PersonalToken::default() };
+        node.create_token(&session, token, None, CLIENT).await.unwrap();
+    }
+    node.revoke_tenant(&shop, None, CLIENT).await.unwrap();
+    let tokens =
+        node.list().await.unwrap().into_iter().filter_map(|(credential, _)| credential.token.clone());
+    let mut tokens = Vec::from_iter(tokens.map(|token| (token.name, token.tenants)));
+    tokens.sort();
+    assert_eq!(tokens, [("all".to_owned(), vec![]), ("two".to_owned(), vec![till])]);
 }
 
 #[tokio::test]
@@ -174,11 +207,6 @@ async fn the_golden_document_stays_readable_and_a_newer_one_admits_nobody() {
     let grant =
         |purpose| cipher.unseal::<identity::oidc::Grant>(purpose, &entries.account("a1").unwrap().grant);
     assert!(grant("a1").unwrap().refresh_token == "refresh" && grant("a2").is_none());
-    let (version, content) = cluster.stored().await;
-    let newer = content.replace(r#""token":null"#, r#""token":null,"networks":[]"#);
-    Documents::open(&cluster.bucket, StateKind::Sessions)
-        .replace("sessions", version, newer.as_bytes())
-        .await
-        .unwrap();
+    cluster.edit_stored(r#""token":null"#, r#""token":null,"networks":[]"#).await;
     assert_fails(role(&node, &session).await, "a newer program");
 }

@@ -3,7 +3,6 @@ use super::*;
 use bucket::Connection;
 use futures_util::future::join_all;
 use std::time::Duration;
-use tenant_state::{Documents, StateKind};
 
 async fn signed_in() -> (Provider, Cluster, Arc<SignIn>, Proof) {
     let (provider, cluster) = Provider::start().await;
@@ -107,15 +106,8 @@ async fn no_refresh_token_is_used_without_the_bucket() {
 #[tokio::test]
 async fn the_lease_of_a_dead_node_is_taken_over_whatever_its_clock_showed() {
     let (provider, cluster, node, session) = signed_in().await;
-    let (version, content) = cluster.stored().await;
     let lease = format!(r#""lease":{{"id":"dead","taken_ns":{}}}"#, START_NS - 120 * SECOND_NS);
-    let content = content.replace(r#""lease":null"#, &lease);
-    assert!(
-        Documents::open(&cluster.bucket, StateKind::Sessions)
-            .replace("sessions", version, content.as_bytes())
-            .await
-            .unwrap()
-    );
+    cluster.edit_stored(r#""lease":null"#, &lease).await;
     cluster.advance(50);
     assert!(tokio::time::timeout(Duration::from_secs(1), role(&node, &session)).await.is_err());
     assert_eq!(provider.0.lock().refreshes, 0);
