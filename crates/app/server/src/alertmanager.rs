@@ -28,6 +28,9 @@ use tenant_state::{Documents, StateKind};
 /// Time between two checks whether the configuration file has changed.
 const FILE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
+/// Time between two searches for idle Alertmanagers.
+const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(15);
+
 /// Creates the Alertmanager, whose log of notifications is in `logs`.
 ///
 /// # Errors
@@ -66,8 +69,9 @@ pub fn start(
         // Its receivers may know of alerts that no rule reports after this start.
         service.for_tenant(&Tenant::single());
     }
-    let (refreshed, interval) = (service.clone(), settings.poll_interval.duration());
-    task::spawn_restarting("alertmanager_refresh", move || refresh(refreshed.clone(), interval));
+    let (followed, swept) = (service.clone(), service.clone());
+    task::spawn_restarting("alertmanager_refresh", move || followed.clone().follow());
+    task::spawn_restarting("alertmanager_idle", move || stop_idle(swept.clone()));
     if !settings.fallback_config_file.is_empty() {
         task::spawn("alertmanager_file", watch_file(service.clone(), settings.clone(), files));
     }
@@ -84,13 +88,11 @@ fn config_files(settings: &AlertmanagerConfig) -> Result<ConfigFiles> {
     })
 }
 
-/// Reads now and then what other servers have changed.
-async fn refresh(service: Arc<AlertmanagerService>, interval: Duration) {
+/// Releases the memory of Alertmanagers that nobody needs.
+async fn stop_idle(service: Arc<AlertmanagerService>) {
     loop {
-        tokio::time::sleep(interval.max(Duration::from_secs(1))).await;
-        if let Err(error) = service.refresh().await {
-            tracing::warn!(%error, "cannot look for changed silences");
-        }
+        tokio::time::sleep(IDLE_CHECK_INTERVAL).await;
+        service.stop_idle();
     }
 }
 

@@ -33,9 +33,6 @@ use tokio::sync::watch;
 /// Time between two checks whether rule files have changed.
 const FILE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Pause after a failed attempt to read the rules in the bucket.
-const RETRY_PAUSE: Duration = Duration::from_secs(5);
-
 /// Parts of the process that rules use.
 pub struct RulerParts<'a> {
     /// Configuration.
@@ -113,10 +110,7 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
             task::spawn("kubernetes_rules", objects.follow_rules(ruler.clone()));
         }
         if let Some(store) = store {
-            let interval = config.ruler.poll_interval.duration();
-            task::spawn_restarting("rule_store", move || {
-                watch_store(store.clone(), stores.clone(), interval)
-            });
+            task::spawn_restarting("rule_store", move || follow_store(store.clone(), stores.clone()));
         }
         let mut is_first = true;
         task::spawn_restarting("rule_files", move || {
@@ -185,19 +179,10 @@ async fn wait_until_ready(stores: &Stores) {
     while progress.phase() != Phase::Ready && progress.changed().await {}
 }
 
-/// Reads the rules in the bucket now and then, for changes by other servers.
-async fn watch_store(store: Arc<rules::store::RuleStore>, stores: Stores, interval: Duration) {
-    loop {
-        // `trefoil restore` writes rules after their rows, which must be visible before the first evaluation.
-        let pause = match store.refresh_after(Box::pin(stores.read_new_blocks())).await {
-            Ok(()) => interval.max(Duration::from_secs(1)),
-            Err(error) => {
-                tracing::warn!(%error, "cannot read the rules in the bucket");
-                RETRY_PAUSE
-            }
-        };
-        tokio::time::sleep(pause).await;
-    }
+/// Reads the rules in the bucket whenever other servers change them.
+async fn follow_store(store: Arc<rules::store::RuleStore>, stores: Stores) {
+    // `trefoil restore` writes rules after their rows, which must be visible before the first evaluation.
+    store.follow(&|| Box::pin(stores.read_new_blocks())).await;
 }
 
 /// Gives the rules in files to the ruler whenever they change. While a file is invalid, the last valid rules stay.

@@ -179,14 +179,17 @@ impl SharedWithRuler {
             core.clock.clone(),
             core.quotas.clone(),
         );
+        let marks = MarkStore::new(
+            Documents::open(bucket, StateKind::Marks),
+            core.quotas.clone(),
+            core.clock.clone(),
+        );
+        let followed = marks.clone();
+        task::spawn_restarting("marks", move || followed.clone().follow());
         Ok(Self {
             detail: Arc::new(detail),
             pins: crate::pinning::start(core, pins, node.maintenance()),
-            marks: MarkStore::new(
-                Documents::open(&bucket, StateKind::Marks),
-                core.quotas.clone(),
-                core.clock.clone(),
-            ),
+            marks,
             usage: crate::usage_records::start(core, stores, bucket, node.maintenance())?,
         })
     }

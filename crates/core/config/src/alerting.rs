@@ -31,7 +31,7 @@ settings! {
         /// URL under which users reach the Alertmanager, for links in notifications. Empty: `ruler.external_url` with
         /// `/alertmanager`.
         external_url: String = String::new(),
-        /// Interval for polling the bucket for silences and configurations that other servers have changed.
+        /// Accepted for compatibility and without effect: servers learn of each other's silences and configurations within seconds.
         poll_interval: Period = Period::seconds(15),
     }
 }

@@ -16,8 +16,8 @@ settings! {
         /// In rule files, treat an expression that is valid in both LogQL and PromQL as PromQL, such as
         /// `count_over_time({job="shop"}[5m])`. This is on with a configuration file of Prometheus or Mimir.
         prefer_promql: bool = false,
-        /// Interval for polling the bucket for rules that other servers have changed. Rule files are reloaded within 10 seconds after a
-        /// change.
+        /// Accepted for compatibility and without effect: servers learn of each other's rules within seconds. Rule files are reloaded
+        /// within 10 seconds after a change.
         poll_interval: Period = Period(MINUTE_NS),
         /// URL under which users reach this server, for links in alerts. Empty: `http://` with the address of the HTTP port.
         external_url: String = String::new(),

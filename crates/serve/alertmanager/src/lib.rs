@@ -36,4 +36,4 @@ pub mod tenant;
 mod testing;
 
 pub use author::{Author, SecretAccess};
-pub use service::AlertmanagerService;
+pub use service::{AlertmanagerService, StoredObjects};

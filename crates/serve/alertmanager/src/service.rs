@@ -1,6 +1,10 @@
 //! Alertmanagers of all tenants.
 
-use crate::tenant::{Alertmanager, Environment, PostedAlert, Setup};
+mod stored;
+
+pub use stored::StoredObjects;
+
+use crate::tenant::{Alertmanager, Environment, PostedAlert, Setup, Siblings, refresh_all};
 use base::Result;
 use model::{BoxFuture, Tenant};
 use parking_lot::Mutex;
@@ -8,10 +12,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tenant_state::{Erasure, KnownErasures};
 
-/// Alertmanagers from which on those without alerts are stopped at once, and not only by the next refresh.
+/// Alertmanagers from which on those without alerts are stopped at once, and not only by [`AlertmanagerService::stop_idle`].
 const TENANTS_BEFORE_SWEEP: usize = 256;
 
-/// Tenants that wait at most for their Alertmanager to read its state once more, and those that one refresh starts.
+/// Tenants that wait at most for their Alertmanager to read its state once more, and those that are started at a time.
 const UNREAD_MAX: usize = 16_384;
 const RESUMED_MAX: usize = 64;
 
@@ -21,7 +25,7 @@ pub struct AlertmanagerService {
     pub started_ns: i64,
     environment: Arc<Environment>,
     erasures: Arc<KnownErasures>,
-    state: Mutex<State>,
+    state: Arc<Mutex<State>>,
 }
 
 struct State {
@@ -35,7 +39,7 @@ struct State {
 
 struct Running {
     alertmanager: Arc<Alertmanager>,
-    /// Whether it was used since the last refresh. Starting it again means reading all its silences.
+    /// Whether it was used since the last search for idle ones. Starting it again means reading all its silences.
     was_used: bool,
 }
 
@@ -46,8 +50,12 @@ impl Running {
 }
 
 impl State {
+    fn running(&self) -> Vec<Arc<Alertmanager>> {
+        self.tenants.values().map(|running| running.alertmanager.clone()).collect()
+    }
+
     /// Stops the Alertmanagers without alerts if there are many, so that requests under ever new tenant names leave nothing behind.
-    /// One that still reads its state may find alerts there, so it only gives up its memory until a later refresh.
+    /// One that still reads its state may find alerts there, so it only gives up its memory for a while.
     fn sweep(&mut self) {
         if self.tenants.len() >= self.sweep_at {
             self.tenants.retain(|tenant, running| {
@@ -73,7 +81,7 @@ impl AlertmanagerService {
             started_ns,
             environment: Arc::new(environment),
             erasures: Arc::default(),
-            state: Mutex::new(state),
+            state: Arc::new(Mutex::new(state)),
         }
     }
 
@@ -101,6 +109,7 @@ impl AlertmanagerService {
             state.fallback.clone(),
             has_fragments,
             self.erasures.clone(),
+            self.siblings(),
         );
         let alertmanager = Arc::new(alertmanager);
         state.tenants.insert(tenant.clone(), Running { alertmanager: alertmanager.clone(), was_used: true });
@@ -156,32 +165,26 @@ impl AlertmanagerService {
         resumed.iter().for_each(|tenant| drop(self.for_tenant(tenant)));
     }
 
-    /// Reads configurations and silences that other servers have changed, and stops Alertmanagers without alerts.
-    ///
-    /// # Errors
-    /// Errors of the bucket.
-    pub fn refresh(&self) -> BoxFuture<'_, Result<()>> {
-        Box::pin(async move {
-            let tenants: Vec<_> = {
-                let mut state = self.state.lock();
-                state.tenants.retain(|_, running| {
-                    std::mem::take(&mut running.was_used)
-                        || running.is_in_use()
-                        || !running.alertmanager.is_idle()
-                });
-                state.tenants.values().map(|running| running.alertmanager.clone()).collect()
-            };
-            self.resume_unread();
-            if tenants.is_empty() {
-                return Ok(());
-            }
-            let versions = self.environment.documents.watched_versions("").await?;
-            for alertmanager in tenants {
-                if let Err(error) = alertmanager.refresh(&versions).await {
-                    tracing::error!(%error, "cannot read a changed configuration or silence of the Alertmanager");
-                }
-            }
-            Ok(())
-        })
+    /// Stops the Alertmanagers that have no alerts, and were not used since the last call.
+    pub fn stop_idle(&self) {
+        self.state.lock().tenants.retain(|_, running| {
+            std::mem::take(&mut running.was_used) || running.is_in_use() || !running.alertmanager.is_idle()
+        });
+        self.resume_unread();
+    }
+
+    /// Reads configurations and silences whenever other servers change them. Never returns.
+    pub fn follow(self: Arc<Self>) -> BoxFuture<'static, ()> {
+        Box::pin(async move { self.environment.documents.follow(&|| self.refresh()).await })
+    }
+
+    fn refresh(&self) -> BoxFuture<'_, Result<()>> {
+        let running = self.state.lock().running();
+        Box::pin(refresh_all(&self.environment.documents, running))
+    }
+
+    fn siblings(&self) -> Siblings {
+        let state = Arc::downgrade(&self.state);
+        Box::new(move || state.upgrade().map(|state| state.lock().running()).unwrap_or_default())
     }
 }

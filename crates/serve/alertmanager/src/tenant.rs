@@ -28,6 +28,8 @@ mod undelivered;
 
 pub use crate::receiver::{Attachment, Letter};
 pub use acknowledgements::Acknowledgement;
+pub(crate) use acknowledgements::erase_acknowledged_labels;
+pub(crate) use documents::{Siblings, refresh_all};
 pub use editing::EditableConfig;
 pub use history::{HISTORY_LIMIT_MAX, HistoryEntry, HistoryFilter};
 pub use on_call::{OnCall, OnCallList};
@@ -53,7 +55,6 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tenant_state::Documents;
-use tenant_state::documents::Freshness;
 use tenant_state::{KnownErasures, Reading};
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::task::JoinHandle;
@@ -120,7 +121,7 @@ struct AlertmanagerState {
     state: Mutex<State>,
     /// The documents of the lists in `state`.
     stored: lists::StoredLists,
-    freshness: Freshness,
+    siblings: Siblings,
     in_flight: Mutex<notifier::InFlight>,
     /// State of the notifications that leave.
     delivery: delivery::DeliveryState,
@@ -206,7 +207,7 @@ impl Alertmanager {
     /// Starts the Alertmanager of `tenant`, which uses `fallback` unless the tenant has a configuration. Must be called inside a
     /// tokio runtime.
     pub fn start(tenant: Tenant, environment: Arc<Environment>, fallback: Arc<Setup>) -> Self {
-        Self::start_with(tenant, environment, fallback, false, Arc::default())
+        Self::start_with(tenant, environment, fallback, false, Arc::default(), Box::new(Vec::new))
     }
 
     /// The same. With `has_fragments`, notifications wait for the first call of [`Alertmanager::set_fragments`].
@@ -216,11 +217,12 @@ impl Alertmanager {
         fallback: Arc<Setup>,
         has_fragments: bool,
         erasures: Arc<KnownErasures>,
+        siblings: Siblings,
     ) -> Self {
         let shared = Arc::new(AlertmanagerState {
             state: Mutex::new(State::new(&tenant, &environment.quotas, fallback)),
             stored: lists::StoredLists::new(&tenant, &environment),
-            freshness: Freshness::default(),
+            siblings,
             in_flight: Mutex::default(),
             delivery: delivery::DeliveryState::default(),
             has_changed: Notify::new(),
@@ -232,7 +234,6 @@ impl Alertmanager {
             environment,
         });
         shared.state.lock().fragments.is_pending = has_fragments;
-        shared.freshness.note(shared.environment.clock.now_ns());
         let state = shared.clone();
         Self { task: task::spawn_restarting("alertmanager", move || state.clone().run()), shared }
     }
@@ -332,6 +333,8 @@ impl AlertmanagerState {
     }
 }
 
+#[cfg(test)]
+mod document_tests;
 #[cfg(test)]
 mod limit_tests;
 #[cfg(test)]

@@ -8,7 +8,7 @@ use quota::{Charge, ObjectKind, Quotas};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
-use tenant_state::Documents;
+use tenant_state::{Documents, Erasure, Holder, Turn, Versions};
 
 const ID_BYTES_MAX: usize = 256;
 const COMMENT_BYTES_MAX: usize = 1000;
@@ -16,8 +16,6 @@ const COMMENT_BYTES_MAX: usize = 1000;
 const MARK_BYTES: usize = 128;
 /// Most documents of a tenant. A client can choose its selectors by a header, and each set of selectors has two documents.
 pub(crate) const DOCUMENTS_MAX: usize = 1000;
-/// Attempts to write while other writers come first.
-const WRITE_ATTEMPTS: usize = 20;
 
 /// The kind of things that are marked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -63,14 +61,23 @@ pub struct MarkStore {
     clock: Clock,
     /// The version of each document that was read or written last.
     cache: Arc<Mutex<HashMap<String, CacheEntry>>>,
+    /// The versions that the follower has listed last; `None` before it has.
+    followed: Arc<Mutex<Option<Versions>>>,
     /// End of the names of the documents.
     suffix: String,
 }
 
 impl MarkStore {
-    /// `bucket` is the part `marks` of the storage.
+    /// A store in `documents`.
     pub fn new(documents: Documents, quotas: Quotas, clock: Clock) -> Self {
-        Self { documents, quotas, clock, cache: Arc::default(), suffix: String::new() }
+        Self {
+            documents,
+            quotas,
+            clock,
+            cache: Arc::default(),
+            followed: Arc::default(),
+            suffix: String::new(),
+        }
     }
 
     /// The marks of the readers whose selectors have the id `team`; with `None`, of those who read all streams. Teams have marks of
@@ -89,14 +96,53 @@ impl MarkStore {
             let name = document_name(tenant, subject) + &self.suffix;
             let listed =
                 self.documents.watched_versions(tenant.as_str()).await?.get(&name).copied().unwrap_or(0);
-            // A restore can lower the version, so only an equal one is current.
-            match self.cache.lock().get(&name) {
-                Some(cached) if cached.version == listed => return Ok(cached.marks.clone()),
-                None if listed == 0 => return Ok(Marks::new()),
-                _ => {}
-            }
-            Ok(self.read(tenant, &name).await?.1)
+            self.at_version(tenant, &name, listed).await
         })
+    }
+
+    /// The same for those who ask on a schedule. It needs no request, and has the changes of other nodes after some seconds.
+    ///
+    /// # Errors
+    /// Errors of [`MarkStore::list`].
+    pub fn list_followed<'a>(&'a self, tenant: &'a Tenant, subject: Subject) -> BoxFuture<'a, Result<Marks>> {
+        Box::pin(async move {
+            self.documents.refresh_if_old(|| self.refresh()).await;
+            let name = document_name(tenant, subject) + &self.suffix;
+            let listed =
+                self.followed.lock().as_ref().map(|versions| versions.get(&name).copied().unwrap_or(0));
+            match listed {
+                Some(listed) => self.at_version(tenant, &name, listed).await,
+                None => self.list(tenant, subject).await,
+            }
+        })
+    }
+
+    /// Follows the changes of other nodes. Never returns.
+    pub fn follow(self) -> BoxFuture<'static, ()> {
+        Box::pin(async move { self.documents.follow(&|| self.refresh()).await })
+    }
+
+    /// Notes the newest versions, and releases the memory of the marks that they replace.
+    fn refresh(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let versions = self.documents.watched_versions("").await?;
+            self.cache
+                .lock()
+                .retain(|name, cached| versions.get(name).is_none_or(|listed| *listed <= cached.version));
+            *self.followed.lock() = Some(versions);
+            Ok(())
+        })
+    }
+
+    /// The marks in the document `name`, which a listing shows with the version `listed`.
+    async fn at_version(&self, tenant: &Tenant, name: &str, listed: u64) -> Result<Marks> {
+        // A restore can lower the version, so only an equal one is current.
+        match self.cache.lock().get(name) {
+            Some(cached) if cached.version == listed => return Ok(cached.marks.clone()),
+            None if listed == 0 => return Ok(Marks::new()),
+            _ => {}
+        }
+        Ok(self.read(tenant, name).await?.1)
     }
 
     /// Sets the state of `id` as of now.
@@ -148,30 +194,36 @@ impl MarkStore {
             )));
         }
         let name = document_name(tenant, subject) + &self.suffix;
-        for _ in 0..WRITE_ATTEMPTS {
-            let (version, mut marks) = self.read(tenant, &name).await?;
-            let (count, bytes) = (marks.len(), held_bytes(&marks));
-            match mark {
-                Some(mark) => drop(marks.insert(id.to_owned(), mark.clone())),
-                None if marks.remove(id).is_none() => return Ok(()),
-                None => {}
-            }
-            if version == 0 && !self.suffix.is_empty() {
-                self.check_document_count(tenant).await?;
-            }
-            if marks.len() > count {
-                self.quotas.check_count(tenant, ObjectKind::Mark, marks.len())?;
-            }
-            let mut growth = self.quotas.charge(tenant, ObjectKind::Mark);
-            growth.resize(held_bytes(&marks).saturating_sub(bytes))?;
-            let content = serde_json::to_vec(&marks).map_err(|error| Error::bug(error.to_string()))?;
-            if self.documents.replace(&name, version, &content).await? {
-                drop(growth);
-                self.keep(tenant, &name, version + 1, marks);
-                return Ok(());
-            }
+        self.documents.change(&name, |turn| self.try_change(turn, tenant, &name, id, mark)).await
+    }
+
+    async fn try_change(
+        &self,
+        turn: Turn<'_>,
+        tenant: &Tenant,
+        name: &str,
+        id: &str,
+        mark: Option<&Mark>,
+    ) -> Result<Option<()>> {
+        let (version, mut marks) = self.read(tenant, name).await?;
+        let (count, bytes) = (marks.len(), held_bytes(&marks));
+        match mark {
+            Some(mark) => drop(marks.insert(id.to_owned(), mark.clone())),
+            None if marks.remove(id).is_none() => return Ok(Some(())),
+            None => {}
         }
-        Err(Error::busy("others are changing the states of errors and findings at the same time; try again"))
+        if version == 0 && !self.suffix.is_empty() {
+            self.check_document_count(tenant).await?;
+        }
+        if marks.len() > count {
+            self.quotas.check_count(tenant, ObjectKind::Mark, marks.len())?;
+        }
+        let mut growth = self.quotas.charge(tenant, ObjectKind::Mark);
+        growth.resize(held_bytes(&marks).saturating_sub(bytes))?;
+        let content = serde_json::to_vec(&marks).map_err(|error| Error::bug(error.to_string()))?;
+        let is_written = turn.replace(version, &content).await?;
+        drop(growth);
+        Ok(is_written.then(|| self.keep(tenant, name, version + 1, marks)))
     }
 
     async fn check_document_count(&self, tenant: &Tenant) -> Result<()> {
@@ -206,6 +258,17 @@ impl MarkStore {
         let cached = cache.entry(name.to_owned()).or_insert_with(empty);
         cached.charge.set(held_bytes(&marks));
         (cached.version, cached.marks) = (version, marks);
+    }
+}
+
+impl Holder for MarkStore {
+    fn erase<'a>(&'a self, _: &'a Erasure) -> BoxFuture<'a, Result<()>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    fn forget_tenant<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, ()> {
+        self.cache.lock().retain(|name, _| name.split('/').next() != Some(tenant.as_str()));
+        Box::pin(std::future::ready(()))
     }
 }
 

@@ -298,7 +298,7 @@ async fn marks_follow_a_bucket_that_goes_back_to_an_older_version() {
     for id in ["a", "b"] {
         store.set(&tenant, Subject::Finding, id, MarkState::Expected, "").await.unwrap();
     }
-    for object in bucket.list(tenant.as_str()).await.unwrap() {
+    for object in bucket.list("marks").await.unwrap() {
         bucket.delete(&object.name).await.unwrap();
     }
     open().set(&tenant, Subject::Finding, "c", MarkState::Expected, "").await.unwrap();
@@ -416,7 +416,8 @@ async fn the_teams_with_marks_are_limited() {
     let (bucket, tenant) = (bucket::Bucket::memory(), Tenant::single());
     let documents = Documents::open(&bucket, StateKind::Marks);
     for team in 1..crate::marks::DOCUMENTS_MAX {
-        assert!(documents.replace(&format!("{tenant}/findings-{team}"), 0, b"{}").await.unwrap());
+        let empty = |_| Ok(tenant_state::Edit::Replace(b"{}".to_vec(), ()));
+        documents.update(&format!("{tenant}/findings-{team}"), empty).await.unwrap();
     }
     let store = MarkStore::new(
         Documents::open(&bucket, StateKind::Marks),
@@ -429,4 +430,29 @@ async fn the_teams_with_marks_are_limited() {
         let result = store.set(&tenant, Subject::Finding, "slow", MarkState::Expected, "").await;
         assert_eq!(result.is_ok(), is_accepted, "{team:?}: {result:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn followed_marks_have_those_of_twenty_writers_until_the_tenant_is_removed() {
+    let (bucket, tenant, quotas) = (bucket::Bucket::memory(), Tenant::single(), quota::Quotas::default());
+    let nodes = [(); 3].map(|()| {
+        MarkStore::new(
+            Documents::open(&bucket.reconnect(), StateKind::Marks),
+            quotas.clone(),
+            Clock::manual(NOW_NS),
+        )
+    });
+    nodes.iter().for_each(|node| drop(tokio::spawn(node.clone().follow())));
+    let followed_count = async || {
+        tokio::time::sleep(std::time::Duration::from_secs(11)).await;
+        nodes[2].list_followed(&tenant, Subject::Finding).await.unwrap().len()
+    };
+    assert_eq!(followed_count().await, 0);
+    let ids = Vec::from_iter((0..20).map(|client| (client % 2, client.to_string())));
+    let sets =
+        ids.iter().map(|(node, id)| nodes[*node].set(&tenant, Subject::Finding, id, MarkState::Expected, ""));
+    futures_util::future::try_join_all(sets).await.unwrap();
+    assert_eq!(followed_count().await, 20);
+    tenant_state::empty_documents(&bucket, &tenant).await.unwrap();
+    assert_eq!((followed_count().await, quotas.charged_bytes(&tenant, quota::ObjectKind::Mark)), (0, 0));
 }

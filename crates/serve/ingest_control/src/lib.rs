@@ -7,4 +7,4 @@ mod store;
 pub mod text;
 
 pub use preview::{Preview, READ_BYTES_MAX, Report, parse_untrusted_query};
-pub use store::{Edit, FOLDER, IngestRuleStore, Peers, RuleList};
+pub use store::{Edit, IngestRuleStore, RuleList};

@@ -1,16 +1,14 @@
 //! The stored ingest rules: one document for each tenant (`docs/format/document.md`), which every node keeps in memory.
 //!
 //! A rule may mask secrets, so a node that does not know the rules of a tenant rejects its pushes. It learns them from the bucket, and
-//! during an outage from its local copy and from other nodes.
+//! during an outage from its local copy.
 
 mod edit;
 mod peers;
 
 pub use edit::{Edit, TEXT_BYTES};
-pub use peers::Peers;
 
 use base::{Clock, Error, ErrorKind, Result};
-use bucket::{Bucket, OtherServers};
 use futures_util::stream::{self, StreamExt as _};
 use ingest_rules::{HashKey, IngestRule, RuleSet, StoredRules};
 use model::{BoxFuture, Tenant};
@@ -20,19 +18,9 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use tenant_state::Documents;
-use tenant_state::documents::Freshness;
+use tenant_state::{Documents, Erasure, Holder};
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, timeout};
-
-/// Part of the bucket with the documents.
-pub const FOLDER: &str = "ingest-rules";
-
-/// Time between two decisions whether to refresh. They need no request.
-const TICK: Duration = Duration::from_secs(1);
-
-/// Age of a usable change mark in a cluster. Reads of the mark by other tasks count too.
-const MARK_AGE: Duration = Duration::from_secs(5);
+use tokio::time::timeout;
 
 /// Time for which a push waits for the first listing.
 const FIRST_LISTING_TIMEOUT: Duration = Duration::from_secs(5);
@@ -97,7 +85,6 @@ impl RuleList {
 
 /// The stored rules of all tenants.
 pub struct IngestRuleStore {
-    bucket: Bucket,
     documents: Documents,
     quotas: Quotas,
     clock: Clock,
@@ -106,73 +93,38 @@ pub struct IngestRuleStore {
     /// Versions only rise here, so neither a slow read nor a lost object takes a rule back.
     lists: RwLock<BTreeMap<Tenant, Arc<RuleList>>>,
     empty: Arc<RuleList>,
-    freshness: Freshness,
-    peers: OnceLock<Box<dyn Peers>>,
 }
 
 impl IngestRuleStore {
     /// A store in `documents`.
     pub fn new(documents: Documents, quotas: Quotas, clock: Clock) -> Self {
-        let (bucket, listed) = (documents.bucket().clone(), watch::Sender::new(None));
-        let (lists, empty, freshness, peers) = Default::default();
-        Self { bucket, documents, quotas, clock, listed, lists, empty, freshness, peers }
+        let (lists, empty) = Default::default();
+        Self { documents, quotas, clock, listed: watch::Sender::new(None), lists, empty }
     }
 
     /// Follows the changes of other processes. Never returns.
     pub fn run(self: Arc<Self>) -> BoxFuture<'static, ()> {
-        Box::pin(async move {
-            let (mut last_mark, mut due, mut has_failed) = (None, Instant::now(), false);
-            loop {
-                let began_ns = self.clock.now_ns();
-                let uses_mark =
-                    self.bucket.other_servers() == OtherServers::Announcing && self.bucket.outage().is_none();
-                let mark = if uses_mark { self.bucket.change_mark(MARK_AGE).await } else { None };
-                if mark != last_mark || Instant::now() >= due {
-                    let error = self.refresh().await.err();
-                    if let Some(error) = error.as_ref().filter(|_| !has_failed) {
-                        tracing::warn!(%error, "cannot read the stored ingest rules; will try again");
-                    }
-                    has_failed = error.is_some();
-                    let is_local = self.bucket.local_directory().is_some() || self.bucket.outage().is_some();
-                    let pause_s = match mark {
-                        _ if has_failed || is_local => 2,
-                        Some(_) => 60,
-                        None => 10,
-                    };
-                    (last_mark, due) = (mark, Instant::now() + Duration::from_secs(pause_s));
-                }
-                self.freshness.note(began_ns);
-                sleep(TICK).await;
-            }
-        })
+        Box::pin(async move { self.documents.follow(&|| self.refresh()).await })
     }
 
     /// Lists all tenants at once, and reads the documents that have changed.
     fn refresh(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
-            let listing = self.documents.watched_versions("").await;
-            // The local copy lacks the changes from the time in which this node was down.
-            if listing.is_err() || self.documents.check_current().is_err() {
-                self.ask_peers().await;
-            }
+            let listing = self.documents.watched_versions("").await?;
             let with_tenant = |(name, version): (String, u64)| Some((Tenant::new(&name).ok()?, version));
-            let versions: Versions = listing?.into_iter().filter_map(with_tenant).collect();
+            let versions: Versions = listing.into_iter().filter_map(with_tenant).collect();
             let mut changed = versions.clone();
             changed.retain(|tenant, version| {
                 let known = self.known(tenant);
                 // The damage may have been in the local copy alone.
                 known.version < *version || known.damage.is_some()
             });
-            self.note_listing(versions);
+            self.listed.send_modify(|listed| listed.get_or_insert_default().extend(versions));
             let load = |tenant: Tenant| async move { self.load(&tenant).await.map(drop) };
             let results: Vec<_> =
                 stream::iter(changed.into_keys()).map(load).buffer_unordered(READS_AT_ONCE).collect().await;
             results.into_iter().collect()
         })
-    }
-
-    fn note_listing(&self, versions: Versions) {
-        self.listed.send_modify(|listed| listed.get_or_insert_default().extend(versions));
     }
 
     fn known(&self, tenant: &Tenant) -> Arc<RuleList> {
@@ -205,7 +157,7 @@ impl IngestRuleStore {
         let list = match serde_json::from_str(text) {
             Ok(Content { rules, updated_ns, updated_by }) => {
                 let mut charge = self.quotas.charge(tenant, ObjectKind::IngestRule);
-                charge.set(text.len() as u64 * PARSED_FACTOR);
+                charge.set(if rules.is_empty() { 0 } else { text.len() as u64 * PARSED_FACTOR });
                 let (rules, text, _charge) = (rules.into(), text.to_owned(), Some(charge));
                 RuleList { version, rules, updated_ns, updated_by, text, _charge, ..RuleList::default() }
             }
@@ -244,21 +196,31 @@ impl IngestRuleStore {
 impl StoredRules for IngestRuleStore {
     fn rules<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<Arc<[IngestRule]>>> {
         Box::pin(async move {
-            if self.freshness.is_old(&self.clock) {
-                self.freshness.ensure(&self.clock, self.refresh()).await;
-            }
+            self.documents.refresh_if_old(|| self.refresh()).await;
             let is_listed = self.is_listed(tenant).await?;
             let mut list = self.known(tenant);
             if is_listed && list.version == 0 {
                 list = self.load(tenant).await?;
                 if list.version == 0 {
-                    // Another node has listed a document that the local copy lacks.
+                    // The local copy lacks a document that an earlier listing had.
                     self.documents.check_current()?;
                 }
             }
             list.check_intact()?;
             Ok(list.rules.clone())
         })
+    }
+}
+
+impl Holder for IngestRuleStore {
+    fn erase<'a>(&'a self, _: &'a Erasure) -> BoxFuture<'a, Result<()>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    /// Reads the emptied rules now, so that they do not apply to the first pushes of a new tenant with this name.
+    fn forget_tenant<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, ()> {
+        // After a failure, the follower reads them and reports the cause.
+        Box::pin(async move { drop(self.load(tenant).await) })
     }
 }
 

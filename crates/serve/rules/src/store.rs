@@ -21,11 +21,8 @@ use policy::Policy;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use tenant_state::Documents;
 use tenant_state::collection::{Collection, Record, UpdateContent};
-
-/// Attempts to change the rules of a tenant while others change them, too.
-const CHANGE_ATTEMPTS: usize = 10;
+use tenant_state::{Documents, Erasure, Holder, Turn};
 
 /// Groups of all tenants.
 pub struct RuleStore {
@@ -42,11 +39,20 @@ pub struct RuleStore {
 struct TenantRules {
     tenant: Tenant,
     origin: Origin,
-    /// Locked for a whole change. Requests that read do not wait for it.
+    /// Locked for a read and for an attempt to write. Requests that read do not wait for it.
     collection: tokio::sync::Mutex<Collection>,
     /// Version of the collection, for a look without its lock.
     version: AtomicU64,
     index: Mutex<GroupIndex>,
+}
+
+/// A request to add or replace a group.
+struct GroupWrite<'a> {
+    namespace: &'a str,
+    text: String,
+    caller: &'a Caller<'a>,
+    /// The group that an earlier attempt has parsed.
+    parsed: Mutex<Option<Arc<StoredGroup>>>,
 }
 
 impl RuleStore {
@@ -61,7 +67,7 @@ impl RuleStore {
         }
     }
 
-    /// Reads the groups that other processes have changed. Must be called once before all other functions.
+    /// Reads the groups that other processes have changed. The other functions fail until it has succeeded once.
     ///
     /// # Errors
     /// Errors of the bucket. Damaged documents are logged, and the others are read.
@@ -69,11 +75,12 @@ impl RuleStore {
         self.refresh_after(Box::pin(async {}))
     }
 
-    /// Like [`RuleStore::refresh`]. If groups have changed, `prepare` runs before the ruler gets them.
-    ///
-    /// # Errors
-    /// Errors of [`RuleStore::refresh`].
-    pub fn refresh_after<'a>(&'a self, prepare: BoxFuture<'a, ()>) -> BoxFuture<'a, Result<()>> {
+    /// Follows the changes of other processes. If groups have changed, `prepare` runs before the ruler gets them. Never returns.
+    pub fn follow<'a>(&'a self, prepare: &'a (dyn Fn() -> BoxFuture<'a, ()> + Sync)) -> BoxFuture<'a, ()> {
+        Box::pin(async move { self.documents.follow(&|| self.refresh_after(prepare())).await })
+    }
+
+    fn refresh_after<'a>(&'a self, prepare: BoxFuture<'a, ()>) -> BoxFuture<'a, Result<()>> {
         let mut prepare = Some(prepare);
         Box::pin(async move {
             let mut unavailable = Ok(());
@@ -143,7 +150,9 @@ impl RuleStore {
         Box::pin(async move {
             self.find(tenant, origin)?;
             let rules = self.open(tenant, origin);
-            let result = self.write_group(&rules, namespace, text, caller).await;
+            let (name, request) =
+                (rules.name(), GroupWrite { namespace, text, caller, parsed: Mutex::default() });
+            let result = self.documents.change(&name, |turn| self.try_write(turn, &rules, &request)).await;
             // Requests that fail leave no trace of their tenant. The map and this function have the only pointers then.
             let mut tenants = self.tenants.lock();
             if rules.version.load(Ordering::Relaxed) == 0 && Arc::strong_count(&rules) == 2 {
@@ -153,40 +162,53 @@ impl RuleStore {
         })
     }
 
-    async fn write_group(
+    async fn try_write(
+        &self,
+        turn: Turn<'_>,
+        rules: &TenantRules,
+        request: &GroupWrite<'_>,
+    ) -> Result<Option<Arc<StoredGroup>>> {
+        let mut collection = rules.collection.lock().await;
+        if turn.is_repeated() {
+            self.read(rules, &mut collection).await?;
+        }
+        let stored = self.parse(rules, &mut collection, request).await?;
+        if !write(turn, rules, &mut collection, std::slice::from_ref(&stored.record)).await? {
+            *request.parsed.lock() = Some(stored);
+            return Ok(None);
+        }
+        self.apply(rules, Change::Set(stored.clone()));
+        Ok(Some(stored))
+    }
+
+    /// The group of `request` with its owner, if the caller and the limits allow it. This happens in the turn of the request, so that
+    /// those that wait hold only their bodies.
+    async fn parse(
         &self,
         rules: &TenantRules,
-        namespace: &str,
-        text: String,
-        caller: &Caller<'_>,
+        collection: &mut Collection,
+        request: &GroupWrite<'_>,
     ) -> Result<Arc<StoredGroup>> {
-        // The lock comes first, so that waiting requests hold only their bodies.
-        let mut collection = rules.collection.lock().await;
-        let draft = self.ruler.environment().shares.decode(&rules.tenant, text).await?;
-        let name = draft.name().to_owned();
-        let owner =
-            || ownership::owner_after_save(rules.index.lock().get(namespace, &name).as_deref(), caller);
-        if !matches!(owner(), Ok(None)) {
-            // Another node may have created or deleted the group a moment ago.
-            self.read(rules, &mut collection).await?;
-        }
-        let stored = Arc::new(self.admit(rules, namespace, draft, owner()?).await?);
-        ownership::check(&stored.group, caller)?;
-        for _ in 0..CHANGE_ATTEMPTS {
-            if write(rules, &mut collection, std::slice::from_ref(&stored.record)).await? {
-                self.apply(rules, Change::Set(stored.clone()));
-                return Ok(stored);
-            }
-            self.read(rules, &mut collection).await?;
-            if owner()? != stored.group.definition.owner {
-                return Err(Error::new(
-                    ErrorKind::Conflict,
-                    "somebody else has just created or deleted the group; try again",
-                ));
-            }
+        let GroupWrite { namespace, text, caller, parsed } = request;
+        let owner = |name: &str| {
+            ownership::owner_after_save(rules.index.lock().get(namespace, name).as_deref(), caller)
+        };
+        let earlier = parsed.lock().take();
+        if let Some(stored) = earlier
+            && owner(&stored.group.key.name)? == stored.group.definition.owner
+        {
             self.admission(rules, namespace, &stored.group.key.name).check_counts(stored.size)?;
+            return Ok(stored);
         }
-        Err(conflict())
+        let draft = self.ruler.environment().shares.decode(&rules.tenant, text.clone()).await?;
+        if !matches!(owner(draft.name()), Ok(None)) {
+            // Another node may have created or deleted the group a moment ago.
+            self.read(rules, collection).await?;
+        }
+        let owner = owner(draft.name())?;
+        let stored = self.admit(rules, namespace, draft, owner).await?;
+        ownership::check(&stored.group, caller)?;
+        Ok(Arc::new(stored))
     }
 
     /// Parses a group if the limits allow it. Each step is checked before the next, more expensive one.
@@ -265,9 +287,13 @@ impl RuleStore {
         policy: &Policy,
     ) -> Result<()> {
         let text = if name.is_some() { "group does not exist" } else { "group namespace does not exist" };
-        let rules = self.find(tenant, origin)?.ok_or_else(|| Error::new(ErrorKind::Missing, text))?;
-        let mut collection = rules.collection.lock().await;
-        for attempt in 0..CHANGE_ATTEMPTS {
+        let rules = &*self.find(tenant, origin)?.ok_or_else(|| Error::new(ErrorKind::Missing, text))?;
+        let document = rules.name();
+        let deleted = self.documents.change(&document, |turn| async move {
+            let mut collection = rules.collection.lock().await;
+            if turn.is_repeated() {
+                self.read(rules, &mut collection).await?;
+            }
             let mut groups = match name {
                 Some(name) => Vec::from_iter(rules.index.lock().get(namespace, name)),
                 None => rules.index.lock().list(Some(namespace)),
@@ -275,16 +301,20 @@ impl RuleStore {
             groups.retain(|stored| stored.group.is_within(policy));
             if groups.is_empty() {
                 // An earlier attempt may have been stored although it seemed to fail.
-                return if attempt == 0 { Err(Error::new(ErrorKind::Missing, text)) } else { Ok(()) };
+                return if turn.is_repeated() {
+                    Ok(Some(()))
+                } else {
+                    Err(Error::new(ErrorKind::Missing, text))
+                };
             }
             let deletions: Vec<_> = groups.iter().map(|stored| stored.deletion()).collect();
-            if write(&rules, &mut collection, &deletions).await? {
-                groups.iter().for_each(|stored| self.remove(&rules, namespace, &stored.group.key.name));
-                return Ok(());
+            if !write(turn, rules, &mut collection, &deletions).await? {
+                return Ok(None);
             }
-            self.read(&rules, &mut collection).await?;
-        }
-        Err(conflict())
+            groups.iter().for_each(|stored| self.remove(rules, namespace, &stored.group.key.name));
+            Ok(Some(()))
+        });
+        deleted.await
     }
 
     fn find(&self, tenant: &Tenant, origin: Origin) -> Result<Option<Arc<TenantRules>>> {
@@ -364,16 +394,41 @@ impl RuleStore {
     }
 }
 
-/// Writes `changes`. Returns `false` if another process was first.
-async fn write(rules: &TenantRules, collection: &mut Collection, changes: &[Record]) -> Result<bool> {
-    let all = || Ok(rules.index.lock().list(None).iter().map(|stored| stored.record.clone()).collect());
-    let is_written = collection.write(changes, &all).await?;
-    rules.version.store(collection.version(), Ordering::Relaxed);
-    Ok(is_written)
+impl Holder for RuleStore {
+    fn erase<'a>(&'a self, _: &'a Erasure) -> BoxFuture<'a, Result<()>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    /// Reads the emptied groups now, so that none writes further rows for the tenant.
+    fn forget_tenant<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            for (origin, _) in DOCUMENTS {
+                let Ok(Some(rules)) = self.find(tenant, origin) else { continue };
+                // After a failure, the follower reads them and reports the cause.
+                let _ = self.read(&rules, &mut *rules.collection.lock().await).await;
+            }
+        })
+    }
 }
 
-fn conflict() -> Error {
-    Error::new(ErrorKind::Conflict, "other requests keep changing the rules; try again")
+impl TenantRules {
+    /// Name of its document.
+    fn name(&self) -> String {
+        document_name(&(self.tenant.clone(), self.origin))
+    }
+}
+
+/// Writes `changes`. Returns `false` if another process was first.
+async fn write(
+    turn: Turn<'_>,
+    rules: &TenantRules,
+    collection: &mut Collection,
+    changes: &[Record],
+) -> Result<bool> {
+    let all = || Ok(rules.index.lock().list(None).iter().map(|stored| stored.record.clone()).collect());
+    let is_written = turn.write(collection, changes, &all).await?;
+    rules.version.store(collection.version(), Ordering::Relaxed);
+    Ok(is_written)
 }
 
 /// Names of the documents behind the tenant.

@@ -274,7 +274,7 @@ pub const OTHER_KEYS: &Table<'_> = &[
     ),
     (
         "limits_config.ruler_sync_rules_on_changes_enabled",
-        not_needed("the node that changes a rule loads it at once, and others within ruler.poll_interval"),
+        not_needed("the node that changes a rule loads it at once, and others within seconds"),
     ),
     (
         "limits_config.ruler_max_independent_rule_evaluation_concurrency_per_tenant",

@@ -11,6 +11,7 @@ use quota::ObjectKind;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use tenant_state::{Documents, Erasure};
 
 /// Memory of an acknowledgement besides its texts, with its record in the collection.
 const ACKNOWLEDGEMENT_BYTES: u64 = 750;
@@ -49,6 +50,31 @@ impl Acknowledgement {
         let label_bytes = self.labels.as_ref().map_or(0, |labels| labels.bytes().len());
         ACKNOWLEDGEMENT_BYTES + 2 * (self.rule.len() + label_bytes + self.by.len()) as u64
     }
+}
+
+/// Removes the labels that `erasure` covers from the stored acknowledgements, which stay in force by their fingerprints.
+pub(crate) async fn erase_acknowledged_labels(documents: &Documents, erasure: &Erasure) -> Result<()> {
+    let name = &Document::Acknowledgements.name(erasure.tenant());
+    let erased = documents.change(name, |turn| async move {
+        let Some(document) = documents.read(name).await? else { return Ok(Some(())) };
+        let (version, values) = (document.version, erasure.values.clone());
+        let erase = move || -> Result<Option<Vec<u8>>> {
+            let (mut all, mut has_changed) = (from_json::<Vec<Acknowledgement>>(&document.content)?, false);
+            for one in &mut all {
+                has_changed |=
+                    one.labels.take_if(|labels| values.covers_labels(Labels::as_ref(labels))).is_some();
+            }
+            let content = has_changed.then(|| serde_json::to_vec(&all)).transpose();
+            content.map_err(|error| Error::bug("cannot write JSON").with_source(error))
+        };
+        match task::run_blocking(erase).await? {
+            Some(content) => Ok(turn.replace(version, &content).await?.then_some(())),
+            None => Ok(Some(())),
+        }
+    });
+    erased.await?;
+    // Earlier versions may also have acknowledgements that were taken back.
+    documents.erase_history(name).await
 }
 
 /// The acknowledgements of a tenant, also those of alerts that have ended.

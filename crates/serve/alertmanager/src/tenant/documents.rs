@@ -4,13 +4,15 @@ use super::acknowledgements::ACKNOWLEDGEMENTS;
 use super::on_call::OVERRIDES;
 use super::silences::SILENCES;
 use super::startup::Readiness;
-use super::{Alertmanager, AlertmanagerState, Environment};
+use super::{Alertmanager, AlertmanagerState};
 use base::{Error, ErrorKind, Result};
 use model::BoxFuture;
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use tenant_state::Documents;
 
-/// Attempts to change a document while another server changes it, too.
-pub const CHANGE_ATTEMPTS: usize = 10;
+/// Gives the Alertmanagers that run in this process. They share their [`Documents`], and so the time of the last look at them.
+pub(crate) type Siblings = Box<dyn Fn() -> Vec<Arc<Alertmanager>> + Send + Sync>;
 
 /// Content of a document.
 #[derive(Clone, Debug, Default)]
@@ -31,8 +33,21 @@ impl Alertmanager {
     }
 }
 
-pub fn changes_too_often(subject: &str) -> Error {
-    Error::new(ErrorKind::Conflict, format!("{subject} of the Alertmanager keeps changing; try again"))
+/// Reads what other servers have changed for `alertmanagers`. Returns an error that may pass, and logs the others.
+pub(crate) async fn refresh_all(documents: &Documents, alertmanagers: Vec<Arc<Alertmanager>>) -> Result<()> {
+    let (versions, mut result) = (documents.watched_versions("").await?, Ok(()));
+    for alertmanager in alertmanagers {
+        match alertmanager.refresh(&versions).await {
+            Ok(()) => {}
+            Err(error) if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Busy) => {
+                result = Err(error)
+            }
+            Err(error) => {
+                tracing::error!(%error, "cannot read a changed configuration or silence of the Alertmanager")
+            }
+        }
+    }
+    result
 }
 
 /// Random identity of a silence, in the form of a UUID.
@@ -44,7 +59,6 @@ pub fn new_id() -> String {
 
 impl AlertmanagerState {
     async fn refresh(&self, versions: &BTreeMap<String, u64>) -> Result<()> {
-        let began_ns = self.environment.clock.now_ns();
         self.refresh_list(&OVERRIDES, versions).await?;
         self.refresh_list(&ACKNOWLEDGEMENTS, versions).await?;
         // New routes send the alerts that have waited at once, so the silences come first. Damaged ones must not hold the routes back.
@@ -56,17 +70,19 @@ impl AlertmanagerState {
         if versions.get(&self.config_name()).is_some_and(|version| *version > known) {
             self.read_config().await?;
         }
-        silences?;
-        self.freshness.note(began_ns);
-        Ok(())
+        silences
     }
 
     /// Reads the changes of other servers if the last look is long ago, as after a pause of the process.
     pub(super) async fn refresh_if_old(&self) {
-        let Environment { clock, documents, .. } = &*self.environment;
-        if self.check_ready().is_ok() && self.freshness.is_old(clock) {
-            let refresh = async { self.refresh(&documents.watched_versions("").await?).await };
-            self.freshness.ensure(clock, Box::pin(refresh)).await;
+        let documents = &self.environment.documents;
+        let refresh = async {
+            // This tenant comes first, because the time may not suffice for all.
+            let own = self.refresh(&documents.watched_versions("").await?).await;
+            refresh_all(documents, (self.siblings)()).await.and(own)
+        };
+        if self.check_ready().is_ok() {
+            documents.refresh_if_old(|| Box::pin(refresh)).await;
         }
     }
 

@@ -1,6 +1,5 @@
 //! Configuration as people read and change it: without its secrets, which stay when it is changed.
 
-use super::documents::DocumentState;
 use super::{Alertmanager, ConfigFiles, Setup};
 use crate::author::{Author, SecretAccess};
 use crate::config::EditableText;
@@ -85,12 +84,10 @@ impl Alertmanager {
             let value = Some(Arc::new(
                 self.shared.prepare(files, Author::Tenant, ObjectKind::AlertmanagerConfig).await?,
             ));
-            match self.shared.replace_config(DocumentState { version, value }).await? {
-                true => Ok(()),
-                false => {
-                    self.shared.read_config().await?;
-                    Err(changed_meanwhile())
-                }
+            if self.shared.store_config(value, Some(version)).await? {
+                Ok(())
+            } else {
+                Err(changed_meanwhile())
             }
         })
     }

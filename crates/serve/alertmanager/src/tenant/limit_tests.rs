@@ -185,7 +185,8 @@ async fn compiled_expressions_are_charged_and_stored_silences_load_beyond_the_li
     let refused = alertmanager.set_silence(large.clone()).await.unwrap_err();
     assert!(refused.message().contains("trefoil.object_memory"), "{refused}");
     let content = serde_json::to_vec(&[Silence { id: "old".to_owned(), ..large }]).unwrap();
-    assert!(alertmanager.shared.environment.documents.replace("fake/silences", 0, &content).await.unwrap());
+    let replace = |_| Ok(tenant_state::Edit::Replace(content.clone(), ()));
+    alertmanager.shared.environment.documents.update("fake/silences", replace).await.unwrap();
     let other = restarted(&alertmanager).await;
     assert!(charged(&other, ObjectKind::Silence) > 100_000);
     other.expire_silence("old", &UNRESTRICTED).await.unwrap();

@@ -1,13 +1,13 @@
 //! Lists of a tenant that are collections of JSON in the bucket: silences, overrides and acknowledgements. A change writes only
 //! its own records, and the memory of each list is charged to the tenant.
 
-use super::documents::{CHANGE_ATTEMPTS, changes_too_often};
 use super::{AlertmanagerState, Environment, State};
 use base::{Error, Result};
 use model::Tenant;
 use quota::{Charge, ObjectKind};
 use serde_json::value::RawValue;
 use std::collections::{BTreeMap, HashSet};
+use tenant_state::Turn;
 use tenant_state::collection::{Collection, Frame, Record, UpdateContent};
 use tokio::sync::Mutex;
 
@@ -28,6 +28,13 @@ pub(super) enum Document {
     RestrictedSilences,
     Overrides,
     Acknowledgements,
+}
+
+impl Document {
+    /// Name of the document of `tenant`.
+    pub(super) fn name(self, tenant: &Tenant) -> String {
+        format!("{tenant}/{}", DOCUMENTS[self as usize].0)
+    }
 }
 
 /// The parsed items of a list.
@@ -82,7 +89,7 @@ struct StoredList {
     charge: Charge,
 }
 
-/// The documents of all lists. Each lock is held for a whole change.
+/// The documents of all lists. Each lock is held for a read, and for an attempt to write.
 pub(super) struct StoredLists([Mutex<StoredList>; DOCUMENTS.len()]);
 
 impl StoredLists {
@@ -139,30 +146,40 @@ impl AlertmanagerState {
     /// Changes a list in storage and in memory. If another server changes it first, `plan` decides again on its version.
     pub(super) async fn change_list<L: Items>(&self, list: &List<L>, plan: Plan<'_, L::Item>) -> Result<()> {
         self.check_ready()?;
-        let (name, kind) = DOCUMENTS[list.document as usize];
+        let name = list.document.name(&self.tenant);
+        self.environment.documents.change(&name, |turn| self.try_change_list(turn, list, plan)).await
+    }
+
+    async fn try_change_list<L: Items>(
+        &self,
+        turn: Turn<'_>,
+        list: &List<L>,
+        plan: Plan<'_, L::Item>,
+    ) -> Result<Option<()>> {
+        let (_, kind) = DOCUMENTS[list.document as usize];
         let mut stored = self.stored.0[list.document as usize].lock().await;
-        for attempt in 0..CHANGE_ATTEMPTS {
-            let edit = plan(&self.state.lock(), attempt > 0)?;
-            if edit.put.is_empty() && edit.removed.is_empty() {
-                return Ok(());
-            }
-            let mut growth = self.environment.quotas.charge(&self.tenant, kind);
-            growth.resize(edit.growth_bytes)?;
-            let mut changes = records::<L>(edit.put.clone()).await?;
-            changes.extend(edit.removed.iter().map(|key| Record::deletion(key).under(L::heading(key))));
-            let needs_all = stored.collection.needs_all_records();
-            let all = if needs_all { (list.in_state)(&mut self.state.lock()).all() } else { Vec::new() };
-            let all = records::<L>(all).await?;
-            if stored.collection.write(&changes, &|| Ok(all.clone())).await? {
-                let mut state = self.state.lock();
-                let items = (list.in_state)(&mut state);
-                items.apply(edit);
-                stored.charge.set(items.memory_bytes());
-                return Ok(());
-            }
+        if turn.is_repeated() {
             self.read_into(list, &mut stored).await?;
         }
-        Err(changes_too_often(&format!("the list of {name}")))
+        let edit = plan(&self.state.lock(), turn.is_repeated())?;
+        if edit.put.is_empty() && edit.removed.is_empty() {
+            return Ok(Some(()));
+        }
+        let mut growth = self.environment.quotas.charge(&self.tenant, kind);
+        growth.resize(edit.growth_bytes)?;
+        let mut changes = records::<L>(edit.put.clone()).await?;
+        changes.extend(edit.removed.iter().map(|key| Record::deletion(key).under(L::heading(key))));
+        let needs_all = stored.collection.needs_all_records();
+        let all = if needs_all { (list.in_state)(&mut self.state.lock()).all() } else { Vec::new() };
+        let all = records::<L>(all).await?;
+        if !turn.write(&mut stored.collection, &changes, &|| Ok(all.clone())).await? {
+            return Ok(None);
+        }
+        let mut state = self.state.lock();
+        let items = (list.in_state)(&mut state);
+        items.apply(edit);
+        stored.charge.set(items.memory_bytes());
+        Ok(Some(()))
     }
 }
 

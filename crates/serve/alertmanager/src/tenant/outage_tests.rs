@@ -202,7 +202,7 @@ async fn an_alertmanager_that_a_sweep_interrupts_reads_its_log_later() {
     service.for_tenant(&Tenant::single());
     (0..256).for_each(|number| drop(service.for_tenant(&Tenant::new(&format!("t{number}")).unwrap())));
     assert_eq!(service.running_count(), 1);
-    service.refresh().await.unwrap();
+    service.stop_idle();
     wait_until(|| quotas.charged_bytes(&Tenant::single(), ObjectKind::Alert) > 0).await;
 }
 

@@ -1,6 +1,6 @@
 //! The configuration that a tenant sets, kept as a document in the bucket.
 
-use super::documents::{CHANGE_ATTEMPTS, DocumentState, changes_too_often};
+use super::documents::DocumentState;
 use super::setup::Allowance;
 use super::{Alertmanager, AlertmanagerState, ConfigFiles, Setup};
 use crate::author::Author;
@@ -36,14 +36,7 @@ impl Alertmanager {
                 ));
             }
             self.shared.check_ready()?;
-            for _ in 0..CHANGE_ATTEMPTS {
-                let version = self.shared.state.lock().own.version;
-                if self.shared.replace_config(DocumentState { version, value: own.clone() }).await? {
-                    return Ok(());
-                }
-                self.shared.read_config().await?;
-            }
-            Err(changes_too_often("the configuration"))
+            self.shared.store_config(own, None).await.map(drop)
         })
     }
 }
@@ -89,17 +82,29 @@ impl AlertmanagerState {
         Ok(())
     }
 
-    /// Replaces the version of the configuration that `config` names by its value. Returns `false` if another server has replaced it
-    /// already.
-    pub(super) async fn replace_config(&self, config: DocumentState<Option<Arc<Setup>>>) -> Result<bool> {
-        let DocumentState { version, value } = config;
+    /// Stores `value` as the tenant's configuration. Returns `false` if a version is `expected`, and the newest is another one.
+    pub(super) async fn store_config(
+        &self,
+        value: Option<Arc<Setup>>,
+        expected: Option<u64>,
+    ) -> Result<bool> {
         let content = value.as_ref().map_or(Ok(String::new()), |own| own.files.to_yaml())?;
-        let is_replaced =
-            self.environment.documents.replace(&self.config_name(), version, content.as_bytes()).await?;
-        if is_replaced {
-            self.apply_config(DocumentState { version: version + 1, value });
-        }
-        Ok(is_replaced)
+        let (name, value, content) = (self.config_name(), &value, content.as_bytes());
+        let stored = self.environment.documents.change(&name, |turn| async move {
+            if turn.is_repeated() {
+                self.read_config().await?;
+            }
+            let version = self.state.lock().own.version;
+            if expected.is_some_and(|expected| expected != version) {
+                return Ok(Some(false));
+            }
+            if !turn.replace(version, content).await? {
+                return Ok(None);
+            }
+            self.apply_config(DocumentState { version: version + 1, value: value.clone() });
+            Ok(Some(true))
+        });
+        stored.await
     }
 
     /// Uses `config`, unless a newer one is in force already.

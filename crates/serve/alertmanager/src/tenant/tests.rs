@@ -21,7 +21,7 @@ pub(super) fn environment(bucket: &Bucket, store: &Arc<MemoryStore>) -> Arc<Envi
     Arc::new(Environment {
         append: store.clone(),
         select: store.clone(),
-        documents: Documents::open(&bucket, StateKind::AlertmanagerObjects),
+        documents: Documents::open(bucket, StateKind::AlertmanagerObjects),
         clock: Clock::manual(START),
         external_url: "http://trefoil/alertmanager".to_owned(),
         registry: Registry::default(),
@@ -465,16 +465,4 @@ async fn a_calendar_replaces_the_earlier_one_and_leaves_other_overrides() {
     assert_eq!(people(), ["carla", "ben", "anna"]);
     import("anna@example.org").await.unwrap();
     assert_eq!(people(), ["carla", "anna", "anna"]);
-}
-
-#[tokio::test]
-async fn the_first_request_after_a_pause_knows_the_silences_of_other_servers() {
-    let environment = environment(&Bucket::memory(), &Arc::new(MemoryStore::new()));
-    let [paused, other] = [(); 2].map(|()| start(&environment, &config("http://127.0.0.1:9")));
-    paused.ready().await;
-    other.ready().await;
-    let id = other.set_silence(silence("A")).await.unwrap();
-    environment.clock.advance(120 * S);
-    paused.ready().await;
-    assert_eq!(paused.silence(&id, &UNRESTRICTED).unwrap().id, id);
 }

@@ -12,9 +12,6 @@ use std::sync::Arc;
 /// Size of all rules of a tenant as JSON.
 pub const TEXT_BYTES: Limit = Limit::fixed(256 << 10);
 
-/// Attempts of a change that other writers overtake.
-const ATTEMPTS: usize = 16;
-
 /// A change of the rules of a tenant.
 #[derive(Clone, Debug)]
 pub enum Edit {
@@ -36,6 +33,17 @@ impl Edit {
             Self::Add(rule) => format!("added the ingest rule {}", json!(rule)),
             Self::Set(name, rule) => format!("set the ingest rule {name:?} to {}", json!(rule)),
             Self::Remove(name) => format!("deleted the ingest rule {name:?}"),
+        }
+    }
+
+    /// Whether `rules` have its effect already.
+    fn is_applied(&self, rules: &[IngestRule]) -> bool {
+        let has_name = |name: &str| rules.iter().any(|rule| rule.name == name);
+        match self {
+            Self::ReplaceAll(all) => all == rules,
+            Self::Add(rule) => rules.contains(rule),
+            Self::Set(name, rule) => rules.contains(rule) && (*name == rule.name || !has_name(name)),
+            Self::Remove(name) => !has_name(name),
         }
     }
 
@@ -78,34 +86,34 @@ impl IngestRuleStore {
         author: &'a str,
         key: &'a HashKey,
     ) -> BoxFuture<'a, Result<Option<Arc<RuleList>>>> {
-        Box::pin(async move {
-            for _ in 0..ATTEMPTS {
-                let before = self.load(tenant).await?;
-                if expected.is_some_and(|version| version != before.version) {
-                    return Ok(None);
-                }
-                let rules = edit.apply(&before)?;
-                if before.damage.is_none() && *rules == *before.rules {
-                    self.documents.check_current()?;
-                    return Ok(Some(before));
-                }
-                let content =
-                    Content { rules, updated_ns: self.clock.now_ns(), updated_by: author.to_owned() };
-                let text = json!(content).to_string();
-                // A removal must work also while other rules are invalid, as after the loss of the hash key.
-                if !matches!(edit, Edit::Remove(_)) {
-                    self.check_growth(tenant, &before, content.rules.len(), text.len() as u64)?;
-                    let all = self.after_file_rules(tenant, &before, content.rules)?;
-                    let key = key.clone();
-                    task::run_blocking(move || RuleSet::compile(&all, &key).map(drop)).await?;
-                }
-                if self.documents.replace(tenant.as_str(), before.version, text.as_bytes()).await? {
-                    self.install(tenant, before.version + 1, &text);
-                    return Ok(Some(self.known(tenant)));
-                }
+        Box::pin(self.documents.change(tenant.as_str(), move |turn| async move {
+            let before = self.load(tenant).await?;
+            if expected.is_some_and(|version| version != before.version) {
+                return Ok(Some(None));
             }
-            Err(Error::unavailable("other requests keep changing the ingest rules; try again"))
-        })
+            // An earlier attempt may have been stored although it seemed to fail.
+            if turn.is_repeated() && before.damage.is_none() && edit.is_applied(&before.rules) {
+                return Ok(Some(Some(before)));
+            }
+            let rules = edit.apply(&before)?;
+            if before.damage.is_none() && *rules == *before.rules {
+                self.documents.check_current()?;
+                return Ok(Some(Some(before)));
+            }
+            let content = Content { rules, updated_ns: self.clock.now_ns(), updated_by: author.to_owned() };
+            let text = json!(content).to_string();
+            // A removal must work also while other rules are invalid, as after the loss of the hash key.
+            if !matches!(edit, Edit::Remove(_)) {
+                self.check_growth(tenant, &before, content.rules.len(), text.len() as u64)?;
+                let (all, key) = (self.after_file_rules(tenant, &before, content.rules)?, key.clone());
+                task::run_blocking(move || RuleSet::compile(&all, &key).map(drop)).await?;
+            }
+            if !turn.replace(before.version, text.as_bytes()).await? {
+                return Ok(None);
+            }
+            self.install(tenant, before.version + 1, &text);
+            Ok(Some(Some(self.known(tenant))))
+        }))
     }
 
     fn check_growth(&self, tenant: &Tenant, before: &RuleList, count: usize, bytes: u64) -> Result<()> {

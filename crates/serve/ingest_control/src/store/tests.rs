@@ -1,22 +1,18 @@
 use super::*;
-use bucket::Connection;
+use bucket::{Bucket, Connection, OtherServers};
 use model::Limits;
 use tenant_state::{Documents, StateKind};
+use tokio::time::sleep;
 
 struct Node {
     store: Arc<IngestRuleStore>,
+    bucket: Bucket,
     tasks: [tokio::task::JoinHandle<()>; 2],
 }
 
 impl Drop for Node {
     fn drop(&mut self) {
         self.tasks.iter().for_each(|task| task.abort());
-    }
-}
-
-impl Peers for Arc<IngestRuleStore> {
-    fn ask(&self, request: Vec<u8>) -> BoxFuture<'_, Vec<Vec<u8>>> {
-        Box::pin(async move { vec![self.answer_peer(&request).unwrap()] })
     }
 }
 
@@ -32,7 +28,11 @@ impl Node {
             quotas,
             Clock::manual(7),
         ));
-        Self { tasks: [store.clone().run(), tenant_state::keep_documents(&bucket)].map(tokio::spawn), store }
+        Self {
+            tasks: [store.clone().run(), tenant_state::keep_documents(&bucket)].map(tokio::spawn),
+            store,
+            bucket,
+        }
     }
 
     fn fresh(objects: &Bucket) -> Self {
@@ -80,13 +80,27 @@ async fn changes_are_checked_and_reach_other_nodes() {
         assert_eq!(one.edit(edit.clone(), expected).await, result, "{:.200}", edit.describe());
     }
     assert_eq!(one.names("fake").await.unwrap(), "ec");
-    sleep(MARK_AGE + 2 * TICK).await;
+    sleep(Duration::from_secs(7)).await;
     assert_eq!(other.names("fake").await.unwrap(), "ec");
     assert_eq!(Node::fresh(&objects).names("fake").await.unwrap(), "ec");
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_node_that_starts_in_an_outage_applies_the_rules_or_rejects_pushes() {
+    start_in_an_outage(false, Ok("a"), Err(ErrorKind::Unavailable)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_starts_in_an_outage_gets_the_newest_rules_from_a_peer() {
+    start_in_an_outage(true, Ok("ab"), Ok("ab")).await;
+}
+
+/// Checks the names of the rules at a node whose disk has an old version, and at one whose disk is new.
+async fn start_in_an_outage(
+    has_peer: bool,
+    with_old_disk: Result<&str, ErrorKind>,
+    with_new_disk: Result<&str, ErrorKind>,
+) {
     for outage in [Connection::Refuses, Connection::Hangs] {
         let (objects, disk) = (Bucket::memory(), Bucket::memory());
         let (running, stopped) = (Node::fresh(&objects), Node::start(&objects, &disk, Connection::Works));
@@ -94,21 +108,13 @@ async fn a_node_that_starts_in_an_outage_applies_the_rules_or_rejects_pushes() {
         sleep(Duration::from_secs(30)).await;
         drop(stopped);
         running.edit(Edit::Add(rule("b")), None).await.unwrap();
-        running.store.bucket.set_connection(outage);
+        running.bucket.set_connection(outage);
         sleep(Duration::from_secs(120)).await;
         assert_eq!(running.names("fake").await.unwrap(), "ab");
         assert_eq!(running.edit(Edit::Remove("a".into()), None).await, Err(ErrorKind::Unavailable));
-        for (disk, has_peer, names) in [
-            (disk.clone(), false, Ok("a")),
-            (disk.clone(), true, Ok("ab")),
-            (Bucket::memory(), true, Ok("ab")),
-            (Bucket::memory(), false, Err(ErrorKind::Unavailable)),
-        ] {
+        for (disk, names) in [(disk.clone(), with_old_disk), (Bucket::memory(), with_new_disk)] {
             let node = Node::start(&objects, &disk, outage);
-            if has_peer {
-                node.store.set_peers(Box::new(running.store.clone()));
-            }
-            assert_eq!(node.names("fake").await, names.map(str::to_owned));
+            assert_eq!(node.names("fake").await, names.map(str::to_owned), "with a peer: {has_peer}");
             assert_eq!(node.names("other").await, names.map(|_| String::new()));
         }
     }
@@ -119,9 +125,13 @@ async fn the_first_format_stays_readable_and_an_unknown_one_stops_pushes_until_i
     let golden = r#"{"rules":[{"action":"mask","name":"a","selector":"{}","signal":"logs","values":["email"]}],"updated_by":"anna","updated_ns":7}"#;
     let objects = Bucket::memory();
     let documents = Documents::open(&objects, StateKind::IngestRules);
-    documents.replace("old", 0, golden.as_bytes()).await.unwrap();
-    documents.replace("fake", 0, golden.replace("values", "later").as_bytes()).await.unwrap();
-    objects.put(&format!("{FOLDER}/torn/{:020}", 1), "torn".into()).await.unwrap();
+    for (tenant, content) in [("old", golden.to_owned()), ("fake", golden.replace("values", "later"))] {
+        documents
+            .update(tenant, |_| Ok(tenant_state::Edit::Replace(content.clone().into(), ())))
+            .await
+            .unwrap();
+    }
+    objects.put(&format!("ingest-rules/torn/{:020}", 1), "torn".into()).await.unwrap();
     let node = Node::fresh(&objects);
     assert_eq!(node.names("old").await.unwrap(), "a");
     for tenant in ["fake", "torn"] {
@@ -131,4 +141,38 @@ async fn the_first_format_stays_readable_and_an_unknown_one_stops_pushes_until_i
         assert_eq!(node.names(tenant).await.unwrap(), "a");
         assert_eq!(documents.read(tenant).await.unwrap().unwrap().content, golden);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_of_an_earlier_release_gets_the_rules_that_it_lacks() {
+    let node = Node::fresh(&Bucket::memory());
+    node.edit(Edit::Add(rule("a")), None).await.unwrap();
+    sleep(Duration::from_secs(7)).await;
+    let answer = |request: &str| -> serde_json::Value {
+        serde_json::from_slice(&node.store.answer_peer(request.as_bytes()).unwrap()).unwrap()
+    };
+    assert_eq!(answer(r#"{"fake":1}"#), serde_json::json!({"listed": {"fake": 1}, "newer": []}));
+    assert_eq!(
+        answer("{}")["newer"],
+        serde_json::json!([["fake", 1, node.store.known(&Tenant::single()).text]])
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn twenty_writers_succeed_and_a_removed_tenant_starts_anew() {
+    let (objects, tenant) = (Bucket::memory(), Tenant::single());
+    let nodes = [(); 2].map(|()| Node::fresh(&objects));
+    let set = |client: usize| {
+        let rule = IngestRule { description: client.to_string(), ..rule("a") };
+        nodes[client % 2].edit(Edit::Set("a".into(), rule), None)
+    };
+    let results = futures_util::future::join_all((0..20).map(set)).await;
+    assert!(results.iter().all(Result::is_ok), "{results:?}");
+    tenant_state::empty_documents(&objects, &tenant).await.unwrap();
+    sleep(Duration::from_secs(7)).await;
+    for node in &nodes {
+        assert_eq!(node.names("fake").await.unwrap(), "");
+        assert_eq!(node.store.quotas.charged_bytes(&tenant, ObjectKind::IngestRule), 0);
+    }
+    nodes[0].edit(Edit::Add(rule("a")), None).await.unwrap();
 }

@@ -50,7 +50,7 @@ impl Engines {
     /// The marks that apply to `scope`. There are none if it has several tenants, or if they cannot be read at once.
     async fn marks_in_time(&self, scope: &Scope, subject: Subject) -> Marks {
         let (Some(store), [tenant]) = (&self.marks, scope.tenants.as_slice()) else { return Marks::new() };
-        let marks = tokio::time::timeout(MARKS_TIMEOUT, store.list(tenant, subject)).await;
+        let marks = tokio::time::timeout(MARKS_TIMEOUT, store.list_followed(tenant, subject)).await;
         marks.ok().and_then(Result::ok).unwrap_or_default()
     }
 

@@ -39,7 +39,7 @@ fn with_memory(bucket: &Bucket, limits: Limits, object_bytes: u64) -> (Arc<Ruler
         stops: Default::default(),
     };
     let ruler = Arc::new(Ruler::new(environment, GroupDefaults::every(base::unit::HOUR_NS)));
-    let documents = Documents::open(&bucket, StateKind::RuleGroups);
+    let documents = Documents::open(bucket, StateKind::RuleGroups);
     let store = RuleStore::new(documents, ruler.clone(), false);
     (ruler, store)
 }
@@ -213,7 +213,7 @@ async fn two_stores_and_the_parser_of_whole_documents_agree_with_a_simple_list()
     let (documents, name) =
         (Documents::open(&bucket, StateKind::RuleGroups), document_name(&(tenant.clone(), API)));
     let yaml = to_yaml(&expected).unwrap();
-    assert!(documents.replace(&name, 0, yaml.as_bytes()).await.unwrap());
+    documents.update(&name, |_| Ok(tenant_state::Edit::Replace(yaml.clone().into(), ()))).await.unwrap();
     let stores = [(); 2].map(|()| rule_store(&bucket, Limits::default()));
     stores[0].1.refresh().await.unwrap();
     let groups = stores[0].1.groups(&tenant, API, None).unwrap();
@@ -267,10 +267,30 @@ async fn a_server_that_has_not_seen_an_owner_yet_does_not_drop_it() {
     let admin = Caller::unrestricted();
     let team = Caller { name: "'a\": #\n- name: b\u{85}\u{2028}\u{7f}", policy, ..Caller::unrestricted() };
     a.set_group(&tenant, origin, "ns", group("g"), &team).await.unwrap();
-    let late = b.set_group(&tenant, origin, "ns", group("g"), &admin).await;
-    assert_eq!(late.unwrap_err().kind(), ErrorKind::Conflict);
     b.set_group(&tenant, origin, "ns", group("g"), &admin).await.unwrap();
     c.refresh().await.unwrap();
     let stored = c.group(&tenant, origin, "ns", "g").unwrap().unwrap();
     assert_eq!(stored.group.definition.owner, team.owner());
+}
+
+#[tokio::test]
+async fn twenty_writers_succeed_and_a_removed_tenant_starts_anew() {
+    let (bucket, tenant) = (Bucket::memory(), Tenant::single());
+    let nodes = [(); 2].map(|()| rule_store(&bucket.reconnect(), Limits::default()));
+    for (_, store) in &nodes {
+        store.refresh().await.unwrap();
+    }
+    let texts = Vec::from_iter((0..20).map(|client| (client % 2, group(&format!("g{client}")))));
+    let writes = texts.iter().map(|(node, text)| refusal(&nodes[*node].1, "ns", text));
+    assert_eq!(futures_util::future::join_all(writes).await.concat(), "");
+    let (ruler, store) = &nodes[0];
+    store.refresh().await.unwrap();
+    assert_eq!(ruler.groups(&tenant).len(), 20);
+    tenant_state::empty_documents(&bucket, &tenant).await.unwrap();
+    store.forget_tenant(&tenant).await;
+    assert!(ruler.groups(&tenant).is_empty());
+    // This node has not learned of the removal, and must not bring the groups back.
+    assert_eq!(refusal(&nodes[1].1, "ns", &group("new")).await, "");
+    store.refresh().await.unwrap();
+    assert_eq!(Vec::from_iter(namespaces(store)["ns"].iter().map(|group| group.name.as_str())), ["new"]);
 }

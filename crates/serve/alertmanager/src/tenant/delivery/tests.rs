@@ -52,9 +52,8 @@ async fn a_stored_configuration_with_files_reads_none_and_still_notifies() {
         file.path().display()
     );
     let name = format!("{}/config", Tenant::single());
-    assert!(
-        environment.documents.replace(&name, 0, files(&text).to_yaml().unwrap().as_bytes()).await.unwrap()
-    );
+    let replace = |_| Ok(tenant_state::Edit::Replace(files(&text).to_yaml()?.into(), ()));
+    environment.documents.update(&name, replace).await.unwrap();
     limits.lock().alertmanager_max_config_size_bytes = ByteSize(10);
     let alertmanager = started(&environment, NOBODY).await;
     let answers = tested(&alertmanager).await;
