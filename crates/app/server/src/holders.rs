@@ -4,7 +4,7 @@ use anyhow::Result;
 use api::context::Context;
 use retention::deletes::DeleteRequests;
 use std::sync::Arc;
-use tenant_state::Holders;
+use tenant_state::{Holders, StateKind};
 
 /// Collects the holders, and passes the delete requests to them for as long as the result lives.
 ///
@@ -27,7 +27,28 @@ fn add_alerts(holders: &mut Holders, context: &Context) {
 }
 
 /// Adds the holders of what people have written.
-fn add_objects(_holders: &mut Holders, _context: &Context) {}
+fn add_objects(holders: &mut Holders, context: &Context) {
+    let services = context.services();
+    if let Some(store) = services.rules.as_ref().and_then(|rules| rules.store.clone()) {
+        holders.add(StateKind::RuleGroups, store);
+    }
+    if let Some(store) = services.ingest_rule_store.clone() {
+        holders.add(StateKind::IngestRules, store);
+    }
+    // It stands for all documents of the Alertmanager, of which only these have the labels of alerts.
+    if let Some(service) = services.alertmanager.clone() {
+        holders.add(StateKind::Acknowledgements, Arc::new(alertmanager::StoredObjects(service)));
+    }
+    if let Some(store) = services.dashboards.clone() {
+        holders.add(StateKind::Dashboards, Arc::new(store));
+    }
+    if let Some(store) = services.marks.clone() {
+        holders.add(StateKind::Marks, Arc::new(store));
+    }
+    if let Some(service) = services.pins.clone() {
+        holders.add(StateKind::Pins, service);
+    }
+}
 
 /// Adds the holders of documents that the server writes by itself.
 fn add_records(_holders: &mut Holders, _context: &Context) {}

@@ -12,6 +12,7 @@ const INTERVAL_MAX: Duration = Duration::from_secs(600);
 
 /// Creates the service, and starts to measure pins and to delete expired ones.
 pub fn start(core: &Core, store: Arc<PinStore>, maintains: Maintains) -> Arc<PinService> {
+    store.set_quotas(core.quotas.clone());
     let service = Arc::new(PinService {
         store,
         stores: core.stores.as_ref().map(|store| store.select.clone()),

@@ -13,7 +13,7 @@ use rules::expression::Ambiguous;
 use template::strings::url_decode;
 
 /// Longest time before an alert that its link adds to the pin.
-const LINK_LEAD_MS_MAX: i64 = DAY_NS / MS_NS;
+pub const LINK_LEAD_MS_MAX: i64 = DAY_NS / MS_NS;
 
 /// Most traces that are taken from the evidence of an alert.
 const CITED_TRACES_MAX: usize = 10;

@@ -129,8 +129,11 @@ fn merge(pin: &mut Pin, other: Pin) {
 /// nothing, so another ruler can take over at any time.
 pub async fn add_for_alert(service: &PinService, tenant: &Tenant, mut pin: Pin) -> Result<()> {
     let (pins, limits) = (service.list(tenant).await?, service.quotas.limits(tenant));
-    let of_rule =
-        Vec::from_iter(pins.iter().filter(|other| other.alert == pin.alert && other.policy == pin.policy));
+    let of_rule = Vec::from_iter(
+        pins.iter()
+            .map(|other| &**other)
+            .filter(|other| other.alert == pin.alert && other.policy == pin.policy),
+    );
     let is_within = |other: &Pin, ns: i64| (pin.created_ms - other.created_ms).abs() < ns / MS_NS;
     let previous = of_rule.iter().copied().rfind(|other| is_within(other, limits.alert_pin_window.ns()));
     if let Some(previous) = previous {

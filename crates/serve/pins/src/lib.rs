@@ -2,6 +2,7 @@
 
 mod alert_links;
 mod alerts;
+mod erasure;
 mod pin;
 mod selections;
 mod service;
@@ -9,10 +10,11 @@ mod size;
 mod store;
 
 pub use alerts::PinningSink;
+pub use erasure::without_deleted_values;
 pub use pin::{Pin, Subjects};
 pub use service::PinService;
 pub use size::Stores;
-pub use store::{FOLDER, PinStore};
+pub use store::PinStore;
 
 #[cfg(test)]
 mod tests;

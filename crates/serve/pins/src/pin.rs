@@ -30,7 +30,7 @@ pub struct Subjects {
 }
 
 impl Subjects {
-    fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.services.len() + self.logs.len() + self.metrics.len() + self.traces.len() + self.trace_ids.len()
     }
 
@@ -82,7 +82,7 @@ pub struct Pin {
     pub measured_ms: i64,
     /// Estimated memory of the compiled selectors.
     pub memory_bytes: u64,
-    /// Whether a limit has excluded some of the data of an alert.
+    /// Whether a limit or a delete request has excluded some of the data of an alert.
     pub truncated: bool,
 }
 
@@ -115,7 +115,8 @@ impl Pin {
         (size_of::<Self>() + texts.map(|text| size_of::<String>() + text.len()).sum::<usize>()) as u64
     }
 
-    pub(crate) fn is_of_alert(&self) -> bool {
+    /// Whether an alert has created it.
+    pub fn is_of_alert(&self) -> bool {
         !self.alert.is_empty()
     }
 

@@ -130,6 +130,17 @@ fn trace_predicates(pin: &Pin) -> Result<Vec<(Signal, Predicate)>> {
     Ok(predicates)
 }
 
+/// The selectors of the log streams that the LogQL `query` reads, each as a query. None if it is invalid.
+pub fn stream_selectors(query: &str) -> Vec<String> {
+    let mut selectors = Vec::new();
+    let _ = add_query(Signal::Line, query, &mut selectors);
+    let of_logs = selectors.into_iter().filter(|(signal, _)| *signal == Signal::Line);
+    let text = |matchers: Vec<Matcher>| Vec::from_iter(matchers.iter().map(Matcher::to_string)).join(", ");
+    let texts = of_logs.map(|(_, matchers)| format!("{{{}}}", text(matchers)));
+    // A query that does not compile would suspend the retention of the tenant.
+    texts.filter(|text| add_query(Signal::Line, text, &mut Vec::new()).is_ok()).collect()
+}
+
 /// Adds the selectors of the streams that `query` and the queries in it read.
 fn add_query(signal: Signal, query: &str, selectors: &mut Vec<Selector>) -> Result<()> {
     let languages = PerSignal { logs: Language::LogQl, metrics: Language::PromQl, traces: Language::TraceQl };

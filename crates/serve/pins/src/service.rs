@@ -2,7 +2,7 @@
 
 use crate::pin::Pin;
 use crate::size::{self, MEMORY_BYTES_MAX, Stores};
-use crate::store::PinStore;
+use crate::store::{PinEdit, PinStore, memory_bytes};
 use base::metrics::{Metric, Registry};
 use base::unit::MS_NS;
 use base::{ByteBudget, Clock, Error, ErrorKind, Result};
@@ -37,7 +37,7 @@ impl PinService {
     }
 
     /// The time by which expired pins are removed, after which retention deletes their data.
-    fn confirmed_ms(&self) -> i64 {
+    pub(crate) fn confirmed_ms(&self) -> i64 {
         self.clock.confirmed_ns() / MS_NS
     }
 
@@ -45,10 +45,10 @@ impl PinService {
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`], [`ErrorKind::Corrupt`].
-    pub fn list<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<Vec<Pin>>> {
+    pub fn list<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<Vec<Arc<Pin>>>> {
         Box::pin(async move {
-            let (_, pins) = self.store.read(tenant).await?;
-            Ok(pins.into_iter().rev().filter(|pin| pin.expires_ms > self.now_ms()).collect())
+            let (pins, now_ms) = (self.store.read(tenant).await?, self.now_ms());
+            Ok(pins.into_iter().rev().filter(|pin| pin.expires_ms > now_ms).collect())
         })
     }
 
@@ -85,7 +85,7 @@ impl PinService {
         tenant: &'a Tenant,
         id: &'a str,
         policy: &'a Policy,
-    ) -> BoxFuture<'a, Result<Pin>> {
+    ) -> BoxFuture<'a, Result<Arc<Pin>>> {
         Box::pin(async move {
             let found = self
                 .list(tenant)
@@ -94,9 +94,12 @@ impl PinService {
                 .find(|pin| pin.id == id && policy.may_access(&pin.policy));
             let found =
                 found.ok_or_else(|| Error::new(ErrorKind::Missing, "there is no pin with this id"))?;
-            let remove = |pins: &mut Vec<Pin>| {
-                pins.retain(|pin| pin.id != id);
-                Ok(())
+            let remove = |pins: &[Arc<Pin>]| {
+                Ok(pins
+                    .iter()
+                    .filter(|pin| pin.id == id)
+                    .map(|pin| PinEdit::Remove(pin.id.clone()))
+                    .collect())
             };
             self.store.change(tenant, self.confirmed_ms(), &remove).await?;
             Ok(found)
@@ -110,38 +113,39 @@ impl PinService {
 
     /// Stores `pin` as a new one, or in place of `previous`.
     pub(crate) async fn put(&self, tenant: &Tenant, previous: Option<&Pin>, pin: &Pin) -> Result<()> {
-        let put = |pins: &mut Vec<Pin>| {
+        let put = |pins: &[Arc<Pin>]| {
+            let stored = pins.iter().find(|stored| stored.id == pin.id).map(|stored| &**stored);
             // A write that seemed to fail may have been stored.
-            if pins.contains(pin) {
-                return Ok(());
+            if stored == Some(pin) {
+                return Ok(Vec::new());
             }
-            if pins.iter().find(|stored| stored.id == pin.id) != previous {
+            if stored != previous {
                 return Err(Error::new(ErrorKind::Conflict, "the pin was changed at the same time"));
             }
             if previous.is_none_or(|previous| pin.bytes > previous.bytes || pin.subjects != previous.subjects)
             {
                 self.check_room(tenant, pins, pin, false)?;
+                let growth_bytes = memory_bytes(pin).saturating_sub(previous.map_or(0, memory_bytes));
+                self.quotas.charge(tenant, ObjectKind::Pin).resize(growth_bytes)?;
             }
-            match pins.iter_mut().find(|stored| stored.id == pin.id) {
-                Some(stored) => *stored = pin.clone(),
-                None => pins.push(pin.clone()),
-            }
-            Ok(())
+            Ok(vec![PinEdit::Set(Arc::new(pin.clone()))])
         };
-        self.store.change(tenant, self.confirmed_ms(), &put).await.map(drop)
+        self.store.change(tenant, self.confirmed_ms(), &put).await
     }
 
     /// Checks that `pin` fits beside `pins`. Alerts get half of each limit, so that they cannot keep people from pinning.
     pub(crate) fn check_room(
         &self,
         tenant: &Tenant,
-        pins: &[Pin],
+        pins: &[Arc<Pin>],
         pin: &Pin,
         is_dry_run: bool,
     ) -> Result<()> {
         let limits = self.quotas.limits(tenant);
+        let all =
+            Vec::from_iter(pins.iter().map(|other| &**other).filter(|other| other.id != pin.id).chain([pin]));
         let check = |limit: Limit, unit: &str, amount: fn(&Pin) -> u64| {
-            let others = || pins.iter().filter(|other| other.id != pin.id).chain([pin]);
+            let others = || all.iter().copied();
             let of_alerts: u64 = others().filter(|other| other.is_of_alert()).map(amount).sum();
             let (share, room) = if !limit.allows(others().map(amount).sum()) {
                 ("all pins", limit.value)
@@ -176,25 +180,35 @@ impl PinService {
             if !is_active {
                 return reported.drain(..).for_each(|tenant| self.report(&tenant, &[]));
             }
-            match self.store.tenants().await {
-                Ok(tenants) => *reported = tenants,
+            let versions = match self.store.versions().await {
+                Ok(versions) => versions,
                 Err(error) => return tracing::warn!(%error, "cannot list the pins; will try again"),
-            }
-            for tenant in reported.iter() {
-                if let Err(error) = self.maintain_tenant(tenant).await {
+            };
+            *reported = versions.keys().cloned().collect();
+            for (tenant, version) in &versions {
+                if let Err(error) = self.maintain_tenant(tenant, *version).await {
                     tracing::warn!(%tenant, %error, "cannot update the pins; will try again");
                 }
             }
         })
     }
 
-    async fn maintain_tenant(&self, tenant: &Tenant) -> Result<()> {
-        let now_ms = self.now_ms();
-        let mut pins = self.store.change(tenant, self.confirmed_ms(), &|_| Ok(())).await?;
+    /// Sends no request unless a pin has changed, has expired or must be measured.
+    async fn maintain_tenant(&self, tenant: &Tenant, version: u64) -> Result<()> {
+        let (now_ms, confirmed_ms) = (self.now_ms(), self.confirmed_ms());
+        let (_, mut pins) = self.store.read_listed(tenant, version).await?;
+        if pins.iter().any(|pin| pin.expires_ms <= confirmed_ms) {
+            self.store.change(tenant, confirmed_ms, &|_| Ok(Vec::new())).await?;
+            pins.retain(|pin| pin.expires_ms > confirmed_ms);
+        }
         let mut result = Ok(());
         for pin in &mut pins {
             if pin.measured_ms < pin.end_ms && pin.end_ms < now_ms - ARRIVAL_MS {
-                result = self.measure_again(tenant, pin).await.map(|measured| *pin = measured).and(result);
+                result = self
+                    .measure_again(tenant, pin)
+                    .await
+                    .map(|measured| *pin = Arc::new(measured))
+                    .and(result);
             }
         }
         self.report(tenant, &pins);
@@ -215,7 +229,7 @@ impl PinService {
         }
     }
 
-    fn report(&self, tenant: &Tenant, pins: &[Pin]) {
+    fn report(&self, tenant: &Tenant, pins: &[Arc<Pin>]) {
         for (source, is_of_alert) in [("alert", true), ("user", false)] {
             let bytes: u64 =
                 pins.iter().filter(|pin| pin.is_of_alert() == is_of_alert).map(|pin| pin.bytes).sum();

@@ -1,4 +1,4 @@
-//! The pins of each tenant, in the document `pins/<tenant>`.
+//! The pins of each tenant, in a collection that has its name. They stay parsed in memory, so a change costs as much as one pin.
 
 use crate::pin::Pin;
 use crate::selections::compile;
@@ -6,20 +6,50 @@ use base::unit::MS_NS;
 use base::{Error, Result};
 use model::{BoxFuture, PerSignal, PinnedRows, ReadPins, Signal, Tenant};
 use parking_lot::Mutex;
-use std::sync::Arc;
-use tenant_state::Documents;
+use quota::{Charge, ObjectKind, Quotas};
+use std::collections::{BTreeMap, HashMap};
+use std::sync::{Arc, OnceLock};
+use tenant_state::collection::{Frame, Record, UpdateContent};
+use tenant_state::{Collection, Documents, Turn};
 
-/// Part of the bucket with the pins.
-pub const FOLDER: &str = "pins";
-
-/// Attempts to write a document that others change at the same time.
-const WRITE_ATTEMPTS: usize = 32;
+/// Memory of a parsed pin with its record in the collection, as a multiple of [`Pin::held_bytes`].
+const MEMORY_FACTOR: u64 = 3;
 
 /// Reads and changes stored pins.
 pub struct PinStore {
     documents: Documents,
+    /// Not set in commands.
+    quotas: OnceLock<Quotas>,
+    /// The tenants that have a document. Each lock is held for a read, and for an attempt to write.
+    tenants: Mutex<HashMap<Tenant, Arc<tokio::sync::Mutex<TenantPins>>>>,
     /// The pins that each store has read last. Retention works on one tenant at a time, so memory does not grow with their number.
     compiled: Mutex<PerSignal<Option<Arc<CompiledPins>>>>,
+}
+
+struct TenantPins {
+    collection: Collection,
+    /// Oldest first, including expired ones.
+    pins: Vec<Arc<Pin>>,
+    charge: Option<Charge>,
+}
+
+/// The pins of a tenant while somebody uses them. Requests under ever new tenant names leave nothing behind.
+struct OpenPins<'a> {
+    store: &'a PinStore,
+    tenant: &'a Tenant,
+    known: Arc<tokio::sync::Mutex<TenantPins>>,
+}
+
+impl Drop for OpenPins<'_> {
+    fn drop(&mut self) {
+        let mut tenants = self.store.tenants.lock();
+        // The map has the other pointer.
+        if Arc::strong_count(&self.known) == 2
+            && self.known.try_lock().is_ok_and(|known| known.collection.version() == 0)
+        {
+            tenants.remove(self.tenant);
+        }
+    }
 }
 
 struct CompiledPins {
@@ -29,55 +59,186 @@ struct CompiledPins {
     rows: Vec<(i64, PinnedRows)>,
 }
 
-/// A change of the pins of a tenant, which may be repeated.
-type Change<'a> = &'a (dyn Fn(&mut Vec<Pin>) -> Result<()> + Sync);
+/// A change of one pin.
+pub(crate) enum PinEdit {
+    /// Adds the pin, or replaces the one with its id.
+    Set(Arc<Pin>),
+    /// Removes the pin with this id.
+    Remove(String),
+}
+
+/// Derives edits from the pins that have not expired. It runs again after a change of another node, and may then find its own stored.
+type Decide<'a> = &'a (dyn Fn(&[Arc<Pin>]) -> Result<Vec<PinEdit>> + Sync);
+
+impl PinEdit {
+    fn to_record(&self) -> Result<Record> {
+        match self {
+            Self::Set(pin) => to_record(pin),
+            Self::Remove(id) => Ok(Record::deletion(id)),
+        }
+    }
+
+    fn from_record(record: &Record) -> serde_json::Result<Self> {
+        match record.is_deletion() {
+            true => Ok(Self::Remove(String::from_utf8_lossy(&record.key).into_owned())),
+            false => serde_json::from_slice(&record.content).map(|pin| Self::Set(Arc::new(pin))),
+        }
+    }
+}
+
+fn to_record(pin: &Pin) -> Result<Record> {
+    let json =
+        serde_json::to_vec(pin).map_err(|error| Error::bug("a pin cannot be written").with_source(error))?;
+    Ok(Record::new(&pin.id, json))
+}
+
+/// Memory that `pin` takes in a [`PinStore`].
+pub(crate) fn memory_bytes(pin: &Pin) -> u64 {
+    MEMORY_FACTOR * pin.held_bytes()
+}
+
+impl TenantPins {
+    fn apply(&mut self, edit: PinEdit) {
+        let (added, removed) = match edit {
+            PinEdit::Set(pin) => match self.pins.iter_mut().find(|known| known.id == pin.id) {
+                Some(known) => (memory_bytes(&pin), Some(std::mem::replace(known, pin))),
+                None => {
+                    self.pins.push(pin.clone());
+                    (memory_bytes(&pin), None)
+                }
+            },
+            PinEdit::Remove(id) => {
+                (0, self.pins.iter().position(|pin| pin.id == id).map(|at| self.pins.remove(at)))
+            }
+        };
+        if let Some(charge) = &mut self.charge {
+            charge.set(charge.bytes() + added - removed.map_or(0, |pin| memory_bytes(&pin)));
+        }
+    }
+}
 
 impl PinStore {
     /// Opens the pins in `documents`.
     pub fn new(documents: Documents) -> Self {
-        Self { documents, compiled: Mutex::default() }
+        Self { documents, quotas: OnceLock::new(), tenants: Mutex::default(), compiled: Mutex::default() }
     }
 
-    pub(crate) async fn tenants(&self) -> Result<Vec<Tenant>> {
-        Ok(self
-            .documents
-            .watched_versions("")
-            .await?
-            .keys()
-            .filter_map(|name| Tenant::new(name).ok())
-            .collect())
+    /// Charges the pins to the memory of `quotas` from their next read on. Only the first call counts.
+    pub fn set_quotas(&self, quotas: Quotas) {
+        let _ = self.quotas.set(quotas);
     }
 
-    /// The version of the document and its pins, including expired ones, oldest first.
-    pub(crate) async fn read(&self, tenant: &Tenant) -> Result<(u64, Vec<Pin>)> {
-        let Some(document) = self.documents.read(tenant.as_str()).await? else { return Ok((0, Vec::new())) };
-        let pins = task::run_blocking(move || serde_json::from_slice(&document.content)).await;
+    /// The tenants with a document, and its version.
+    pub(crate) async fn versions(&self) -> Result<BTreeMap<Tenant, u64>> {
+        let versions = self.documents.watched_versions("").await?.into_iter();
+        Ok(versions.filter_map(|(name, version)| Some((Tenant::new(&name).ok()?, version))).collect())
+    }
+
+    /// The newest pins, including expired ones, oldest first.
+    pub(crate) async fn read(&self, tenant: &Tenant) -> Result<Vec<Arc<Pin>>> {
+        let open = self.open(tenant);
+        let mut known = open.known.lock().await;
+        self.read_into(tenant, &mut known).await?;
+        Ok(known.pins.clone())
+    }
+
+    /// The same with their version, for a document that a listing shows with the version `listed`. Needs no request if that is known.
+    pub(crate) async fn read_listed(&self, tenant: &Tenant, listed: u64) -> Result<(u64, Vec<Arc<Pin>>)> {
+        let open = self.open(tenant);
+        let mut known = open.known.lock().await;
+        if known.collection.version() > listed {
+            // A restore can lower the version.
+            *known = self.unread(tenant);
+        }
+        if known.collection.version() != listed {
+            self.read_into(tenant, &mut known).await?;
+        }
+        Ok((known.collection.version(), known.pins.clone()))
+    }
+
+    /// Drops the pins that have expired at `now_ms`, and stores the edits of `decide`.
+    pub(crate) async fn change(&self, tenant: &Tenant, now_ms: i64, decide: Decide<'_>) -> Result<()> {
+        let open = self.open(tenant);
+        self.documents.change(tenant.as_str(), |turn| self.try_change(turn, &open, now_ms, decide)).await
+    }
+
+    async fn try_change(
+        &self,
+        turn: Turn<'_>,
+        open: &OpenPins<'_>,
+        now_ms: i64,
+        decide: Decide<'_>,
+    ) -> Result<Option<()>> {
+        let known = &mut *open.known.lock().await;
+        self.read_into(open.tenant, known).await?;
+        let (current, expired): (Vec<_>, Vec<_>) =
+            known.pins.iter().cloned().partition(|pin| pin.expires_ms > now_ms);
+        let mut edits = Vec::from_iter(expired.iter().map(|pin| PinEdit::Remove(pin.id.clone())));
+        edits.extend(decide(&current)?);
+        if edits.is_empty() {
+            return Ok(Some(()));
+        }
+        let records = edits.iter().map(PinEdit::to_record).collect::<Result<Vec<_>>>()?;
+        let pins = &known.pins;
+        let all = || pins.iter().map(|pin| to_record(pin)).collect::<Result<Vec<_>>>();
+        if !turn.write(&mut known.collection, &records, &all).await? {
+            return Ok(None);
+        }
+        edits.into_iter().for_each(|edit| known.apply(edit));
+        Ok(Some(()))
+    }
+
+    /// Deletes what only earlier versions of the pins of `tenant` have.
+    pub(crate) async fn erase_history(&self, tenant: &Tenant) -> Result<()> {
+        self.documents.erase_history(tenant.as_str()).await
+    }
+
+    /// Releases the memory of the pins of `tenant`.
+    pub(crate) fn forget(&self, tenant: &Tenant) {
+        self.tenants.lock().remove(tenant);
+        for signal in Signal::ALL {
+            self.compiled.lock()[signal].take_if(|compiled| compiled.tenant == *tenant);
+        }
+    }
+
+    fn unread(&self, tenant: &Tenant) -> TenantPins {
+        let collection = Collection::new(self.documents.clone(), tenant.as_str(), Frame::JSON_LIST);
+        TenantPins { collection, pins: Vec::new(), charge: None }
+    }
+
+    fn open<'a>(&'a self, tenant: &'a Tenant) -> OpenPins<'a> {
+        let unread = || Arc::new(self.unread(tenant).into());
+        let known = self.tenants.lock().entry(tenant.clone()).or_insert_with(unread).clone();
+        OpenPins { store: self, tenant, known }
+    }
+
+    /// Takes over what others have written.
+    async fn read_into(&self, tenant: &Tenant, known: &mut TenantPins) -> Result<()> {
         // The message of the parser may quote the pin of another team.
         let unreadable = |error: serde_json::Error| {
             let at = error.column();
             Error::corrupt(format!(
-                "the document {FOLDER}/{tenant} is damaged at byte {at}, or a newer release wrote it"
+                "the document pins/{tenant} is damaged at byte {at}, or a newer release wrote it"
             ))
         };
-        Ok((document.version, pins.map_err(unreadable)?))
-    }
-
-    /// Drops the pins that have expired at `now_ms`, applies `change`, and returns the result.
-    pub(crate) async fn change(&self, tenant: &Tenant, now_ms: i64, change: Change<'_>) -> Result<Vec<Pin>> {
-        for _ in 0..WRITE_ATTEMPTS {
-            let (version, before) = self.read(tenant).await?;
-            let mut pins: Vec<Pin> = before.iter().filter(|pin| pin.expires_ms > now_ms).cloned().collect();
-            change(&mut pins)?;
-            if pins == before {
-                return Ok(pins);
+        let update = known.collection.read().await?;
+        match update.content.clone() {
+            UpdateContent::Whole(content) => {
+                let pins = task::run_blocking(move || serde_json::from_slice::<Vec<Pin>>(&content)).await;
+                (known.pins, known.charge) =
+                    (pins.map_err(unreadable)?.into_iter().map(Arc::new).collect(), None);
             }
-            let json =
-                serde_json::to_vec(&pins).map_err(|e| Error::bug("pins cannot be written").with_source(e))?;
-            if self.documents.replace(tenant.as_str(), version, &json).await? {
-                return Ok(pins);
+            UpdateContent::Changes(records) => {
+                let edits: serde_json::Result<Vec<_>> = records.iter().map(PinEdit::from_record).collect();
+                edits.map_err(unreadable)?.into_iter().for_each(|edit| known.apply(edit));
             }
         }
-        Err(Error::busy("too many pins are being changed at the same time; try again"))
+        known.collection.advance(update);
+        if let (None, Some(quotas)) = (&known.charge, self.quotas.get()) {
+            let bytes = known.pins.iter().map(|pin| memory_bytes(pin)).sum();
+            known.charge.insert(quotas.charge(tenant, ObjectKind::Pin)).set(bytes);
+        }
+        Ok(())
     }
 
     async fn compiled(&self, tenant: &Tenant, signal: Signal, version: u64) -> Result<Arc<CompiledPins>> {
@@ -85,13 +246,11 @@ impl PinStore {
         if let Some(last) = last.filter(|last| last.tenant == *tenant && last.version == version) {
             return Ok(last);
         }
-        let (read_version, pins) = self.read(tenant).await?;
+        let (read_version, pins) = self.read_listed(tenant, version).await?;
         if read_version < version {
-            return Err(Error::unavailable(format!(
-                "version {version} of {FOLDER}/{tenant} cannot be read yet"
-            )));
+            return Err(Error::unavailable(format!("version {version} of pins/{tenant} cannot be read yet")));
         }
-        let of_pin = move |pin: &Pin| Ok((pin.expires_ms, std::mem::take(&mut compile(pin)?[signal])));
+        let of_pin = move |pin: &Arc<Pin>| Ok((pin.expires_ms, std::mem::take(&mut compile(pin)?[signal])));
         let rows = task::run_blocking(move || pins.iter().map(of_pin).collect::<Result<_>>()).await?;
         let compiled = Arc::new(CompiledPins { tenant: tenant.clone(), version: read_version, rows });
         self.compiled.lock()[signal] = Some(compiled.clone());

@@ -1,6 +1,8 @@
+mod storage;
+
 use crate::alerts::{add_for_alert, link_and_pin};
 use crate::selections::compile;
-use crate::{FOLDER, Pin, PinService, PinStore};
+use crate::{Pin, PinService, PinStore};
 use base::metrics::Registry;
 use base::unit::{ByteSize, DAY_NS, MINUTE_NS, MS_NS};
 use base::{ByteBudget, Clock, ErrorKind, Result};
@@ -17,7 +19,7 @@ use rules::expand::AlertTexts;
 use rules::expression::Ambiguous;
 use serde_json::{Value, json};
 use std::sync::Arc;
-use tenant_state::{Documents, StateKind};
+use tenant_state::{Documents, Edit, StateKind};
 
 const NOW_MS: i64 = 1_760_002_000_000;
 const WINDOW_MS: i64 = 15 * 60_000;
@@ -42,6 +44,7 @@ impl Setup {
             clock,
             registry,
         };
+        service.store.set_quotas(service.quotas.clone());
         Self { service, data, bucket }
     }
 
@@ -61,7 +64,7 @@ impl Setup {
     }
 
     async fn list(&self) -> Vec<Pin> {
-        self.service.list(&Tenant::single()).await.unwrap()
+        self.service.list(&Tenant::single()).await.unwrap().into_iter().map(Arc::unwrap_or_clone).collect()
     }
 
     async fn fire(&self, service: &str, starts_ns: i64) -> Result<()> {
@@ -145,7 +148,7 @@ async fn stored_pins_hold_until_they_expire_even_if_new_ones_are_disabled() {
     let (setup, tenant, golden) = (Setup::new(0), Tenant::single(), include_str!("golden/pins.json"));
     assert!(setup.add(shop()).await.unwrap_err().message().contains("max_pinned_size_bytes"));
     let documents = Documents::open(&setup.bucket, StateKind::Pins);
-    assert!(documents.replace(tenant.as_str(), 0, golden.as_bytes()).await.unwrap());
+    documents.update(tenant.as_str(), |_| Ok(Edit::Replace(golden.into(), ()))).await.unwrap();
     let pins = setup.list().await;
     assert_eq!(serde_json::to_string(&pins).unwrap(), golden);
     let of_team = |team| keeps(&pins[0], Signal::Line, &[("app", "till"), ("namespace", team)], "");
@@ -154,7 +157,7 @@ async fn stored_pins_hold_until_they_expire_even_if_new_ones_are_disabled() {
     assert!(!rows(pins[0].expires_ms - 1).await.unwrap().is_empty());
     assert!(rows(pins[0].expires_ms).await.unwrap().is_empty());
     let newer = golden.replace("traceIds", "profiles");
-    assert!(documents.replace(tenant.as_str(), 1, newer.as_bytes()).await.unwrap());
+    documents.update(tenant.as_str(), |_| Ok(Edit::Replace(newer.clone().into(), ()))).await.unwrap();
     assert_eq!(rows(NOW_MS).await.unwrap_err().kind(), ErrorKind::Corrupt);
 }
 
@@ -189,7 +192,7 @@ async fn concurrent_pins_stay_within_the_budget_until_they_expire() {
     assert!(has(r#"source="user""#, " 300") && has("max_pinned_size_bytes", " 5"), "{metrics}");
     setup.service.clock.advance(365 * DAY_NS);
     setup.service.maintain(true, &mut Vec::new()).await;
-    assert_eq!(setup.service.store.read(&Tenant::single()).await.unwrap().1, []);
+    assert_eq!(setup.service.store.read(&Tenant::single()).await.unwrap(), []);
 }
 
 #[tokio::test]

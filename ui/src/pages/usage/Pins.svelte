@@ -68,7 +68,7 @@
             {#if pin.alert}· pinned by the alert {pin.alert}{:else if pin.author}· pinned by {pin.author}{/if}
           </p>
           {#if pin.truncated}<p class="level-warn">
-              Only part of the alert’s data is pinned, because a limit was reached.
+              Only part of the alert’s data is pinned, because of a limit or a delete request.
             </p>{/if}
         </div>
         {#if session.can('boards')}<button

@@ -70,6 +70,20 @@ impl DeleteRequests {
         new
     }
 
+    /// The requests of `tenant`, for those who hide stored values while a request can still be cancelled.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] before the requests were read.
+    pub async fn erasures(&self, tenant: &Tenant) -> Result<Vec<Erasure>> {
+        self.refresh_if_old().await;
+        Ok(self
+            .of_tenant(tenant)?
+            .requests
+            .iter()
+            .map(|parsed| parsed.erasure(ErasureStage::Hidden))
+            .collect())
+    }
+
     /// Removes the values of a due `request` from the documents of all holders.
     pub(crate) async fn erase_derived(&self, tenant: &Tenant, request: &DeleteRequest) -> Result<()> {
         let Some(holders) = self.holders() else { return Ok(()) };

@@ -40,13 +40,19 @@ pub async fn list(State(context): State<Context>, tenants: Tenants) -> HttpResul
         None => (Vec::new(), 0),
     };
     pins.retain(|pin| tenants.may_see(tenant, &pin.policy));
+    if let Some(deletes) = &context.services().deletes
+        && pins.iter().any(|pin| pin.is_of_alert())
+    {
+        let erasures = deletes.erasures(tenant).await?;
+        pins = task::run_blocking(move || pins::without_deleted_values(pins, &erasures)).await;
+    }
     let open = format!(
         r#"{{"enabled":{},"maxBytes":{max_bytes},"usedBytes":{},"maxAgeMs":{},"pins":["#,
         max_bytes > 0,
         pins.iter().map(|pin| pin.bytes).sum::<u64>(),
         limits.max_pin_age.ns() / MS_NS
     );
-    let reply = ListReply::new(&context, tenant, pins.iter().map(Pin::held_bytes).sum())?;
+    let reply = ListReply::new(&context, tenant, pins.iter().map(|pin| pin.held_bytes()).sum())?;
     reply.json(open, pins.into_iter().map(|pin| to_json(&pin)), "]}").await
 }
 

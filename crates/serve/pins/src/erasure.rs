@@ -1,0 +1,122 @@
+//! Delete requests and the pins of alerts, whose services, queries and trace ids come from rows. The pins of people stay as written.
+
+use crate::alert_links::LINK_LEAD_MS_MAX;
+use crate::pin::{Pin, Subjects};
+use crate::selections::{SERVICE_LABELS, stream_selectors};
+use crate::service::PinService;
+use crate::store::PinEdit;
+use base::Result;
+use base::unit::MS_NS;
+use model::{BoxFuture, Labels, Tenant};
+use query::shared::join::trace_id;
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use tenant_state::{DeletedValues, Erasure, ErasureStage, Holder};
+
+impl Holder for PinService {
+    /// Until a request is due it can be cancelled, so the stored pins stay, and readers use [`without_deleted_values`].
+    fn erase<'a>(&'a self, erasure: &'a Erasure) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            if erasure.stage == ErasureStage::Hidden {
+                return Ok(());
+            }
+            let edit = |pin: &Arc<Pin>| match erased(pin, erasure)? {
+                rest if rest.subjects.count() == 0 => Some(PinEdit::Remove(rest.id)),
+                rest => Some(PinEdit::Set(Arc::new(rest))),
+            };
+            let erase = |pins: &[Arc<Pin>]| Ok(pins.iter().filter_map(edit).collect());
+            self.store.change(erasure.tenant(), self.confirmed_ms(), &erase).await?;
+            // Earlier versions may also have pins that have expired or were removed.
+            self.store.erase_history(erasure.tenant()).await
+        })
+    }
+
+    fn forget_tenant<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, ()> {
+        self.store.forget(tenant);
+        Box::pin(std::future::ready(()))
+    }
+}
+
+/// The `pins` without the values that `erasures` cover. It evaluates their filters, so it belongs on a blocking thread.
+pub fn without_deleted_values(mut pins: Vec<Arc<Pin>>, erasures: &[Erasure]) -> Vec<Arc<Pin>> {
+    for pin in &mut pins {
+        for erasure in erasures {
+            if let Some(rest) = erased(pin, erasure) {
+                *pin = Arc::new(rest);
+            }
+        }
+    }
+    pins
+}
+
+/// The rest of `pin`, if `erasure` covers some of its subjects.
+fn erased(pin: &Pin, erasure: &Erasure) -> Option<Pin> {
+    // A request for another time must not end the protection of an incident. A rule may have read the day before its alert.
+    let range = erasure.rows.range();
+    let may_stem_from_rows = pin.is_of_alert()
+        && pin.created_ms <= erasure.created_ns / MS_NS
+        && range.start_ns / MS_NS <= pin.end_ms
+        && range.end_ns / MS_NS >= pin.start_ms.saturating_sub(LINK_LEAD_MS_MAX);
+    let subjects = may_stem_from_rows.then(|| remaining(&pin.subjects, &*erasure.values))?;
+    (subjects != pin.subjects).then(|| Pin { subjects, truncated: true, ..pin.clone() })
+}
+
+fn remaining(subjects: &Subjects, values: &dyn DeletedValues) -> Subjects {
+    let covers_value = |labels: &[&str], value: &str| {
+        let covers_label =
+            |label: &&str| values.covers_labels(Labels::from_pairs([(*label, value)]).as_ref());
+        values.covers_text(value) || labels.iter().any(covers_label)
+    };
+    let without = |texts: &BTreeSet<String>, is_covered: &dyn Fn(&str) -> bool| -> BTreeSet<String> {
+        texts.iter().filter(|text| !is_covered(text)).cloned().collect()
+    };
+    // A pin keeps whole streams, so it loses nothing with the filters of a query.
+    let without_filters = |query: &String| {
+        if covers_query(values, query) { stream_selectors(query) } else { vec![query.clone()] }
+    };
+    let logs = subjects.logs.iter().flat_map(without_filters).collect();
+    Subjects {
+        services: without(&subjects.services, &|name| covers_value(&SERVICE_LABELS, name)),
+        logs: without(&logs, &|query| covers_query(values, query)),
+        metrics: without(&subjects.metrics, &|query| covers_query(values, query)),
+        traces: without(&subjects.traces, &|query| covers_query(values, query)),
+        trace_ids: without(&subjects.trace_ids, &|id| covers_value(&trace_id::LABELS, id)),
+    }
+}
+
+/// Whether `values` cover a string in `query`, or the labels that it compares with strings.
+fn covers_query(values: &dyn DeletedValues, query: &str) -> bool {
+    let strings = strings_of(query);
+    // In a regular expression, a value has backslashes before its punctuation.
+    let plain = Vec::from_iter(strings.iter().map(|(label, text)| (*label, text.replace('\\', ""))));
+    let labels =
+        plain.iter().filter(|(label, _)| !label.is_empty()).map(|(label, text)| (*label, text.as_str()));
+    let covers_label = |pair| values.covers_labels(Labels::from_pairs([pair]).as_ref());
+    strings.iter().any(|(_, text)| values.covers_text(text))
+        || plain.iter().any(|(_, text)| values.covers_text(text))
+        || labels.clone().any(covers_label)
+        || values.covers_labels(Labels::from_pairs(labels).as_ref())
+}
+
+/// The strings in a query of any language, each after the label that `=` or `=~` compares it with. The label is empty for others.
+fn strings_of(query: &str) -> Vec<(&str, Cow<'_, str>)> {
+    let (mut strings, mut rest) = (Vec::new(), query);
+    while let Some(start) = rest.find(['"', '\'', '`']) {
+        let (before, quote, body) = (&rest[..start], char::from(rest.as_bytes()[start]), &rest[start + 1..]);
+        let mut is_escaped = false;
+        let ends = |c: char| {
+            let is_end = c == quote && !is_escaped;
+            is_escaped = c == '\\' && quote != '`' && !is_escaped;
+            is_end
+        };
+        let Some((body, after)) = body.split_once(ends) else { break };
+        let compared =
+            before.trim_end().trim_end_matches('~').strip_suffix('=').unwrap_or_default().trim_end();
+        let label = compared.rsplit(|c: char| !c.is_alphanumeric() && c != '_' && c != '.').next();
+        let text = template::go::unescape(body, quote).filter(|_| quote != '`');
+        strings.push((label.unwrap_or_default(), text.map_or(Cow::Borrowed(body), Cow::Owned)));
+        rest = after;
+    }
+    strings
+}
