@@ -33,6 +33,10 @@ impl<S: AlertSink> AlertSink for DetailOfAlerts<S> {
         self.next.prolong(tenant, rules);
     }
 
+    fn hand_over(&self, tenant: &Tenant, resolutions: Vec<AlertMessage>) {
+        self.next.hand_over(tenant, resolutions);
+    }
+
     fn destination(&self, tenant: &Tenant) -> u64 {
         self.next.destination(tenant)
     }

@@ -77,6 +77,10 @@ impl AlertSink for PinningSink {
         self.next.prolong(tenant, rules);
     }
 
+    fn hand_over(&self, tenant: &Tenant, resolutions: Vec<AlertMessage>) {
+        self.next.hand_over(tenant, resolutions);
+    }
+
     fn destination(&self, tenant: &Tenant) -> u64 {
         self.next.destination(tenant)
     }
