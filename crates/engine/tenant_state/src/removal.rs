@@ -6,6 +6,7 @@ use base::{ErrorKind, Result};
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use model::Tenant;
+use std::collections::BTreeSet;
 
 /// Documents that are emptied at a time.
 const DOCUMENTS_AT_ONCE: usize = 16;
@@ -17,8 +18,12 @@ impl Documents {
     /// Errors of the bucket. A repeated call goes on.
     pub fn empty_all_kinds<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
+            let mut folders = BTreeSet::new();
             for kind in StateKind::ALL {
                 let OnRemoval::Emptied(empty_content) = kind.declaration().on_removal else { continue };
+                if !folders.insert(kind.folder()) {
+                    continue;
+                }
                 let documents = &self.of_kind(*kind);
                 let versions = documents.versions(tenant.as_str()).await?;
                 documents.check_current()?;
@@ -66,7 +71,8 @@ mod tests {
     async fn no_object_keeps_the_content_of_a_removed_tenant() {
         let bucket = Bucket::memory();
         let is_emptied = |kind: &&StateKind| matches!(kind.declaration().on_removal, OnRemoval::Emptied(_));
-        let kinds: Vec<_> = StateKind::ALL.iter().filter(is_emptied).collect();
+        let mut kinds: Vec<_> = StateKind::ALL.iter().filter(is_emptied).collect();
+        kinds.dedup_by_key(|kind| kind.folder());
         for kind in &kinds {
             for name in ["shop", "shop/a", "shop/a", "shop-2"] {
                 let content = format!("of {name}.");

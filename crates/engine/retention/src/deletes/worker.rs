@@ -44,18 +44,17 @@ async fn work(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operate>>, c
     loop {
         requests.refresh_if_old().await;
         // The local copy may have a request that was cancelled since, so it only hides rows.
-        if !requests.due(0).is_empty()
-            && requests.are_current()
-            && requests.refresh().await.is_ok()
-            && requests.are_current()
-        {
+        if requests.are_current() {
             if let Err(error) = requests.separate().await {
                 tracing::debug!(%error, "the data to delete is not stored separately from newer data yet");
             }
             if let Err(error) = requests.end_streams().await {
                 tracing::debug!(%error, "deleted streams count as active for now");
             }
-            delete_due(requests, stores, config).await;
+            let is_any_due = !requests.due(config.cancel_period_ns).is_empty();
+            if is_any_due && requests.refresh().await.is_ok() && requests.are_current() {
+                delete_due(requests, stores, config).await;
+            }
         }
         tokio::time::sleep(INTERVAL).await;
     }

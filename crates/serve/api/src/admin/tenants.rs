@@ -5,6 +5,7 @@ use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::query::json_response;
 use crate::tenant::{Administrator, Tenants};
+use auth::Principal;
 use auth::audit::Change;
 use axum::Extension;
 use axum::extract::{Path, State};
@@ -13,10 +14,12 @@ use base::Error;
 use http::StatusCode;
 use model::Tenant;
 use serde_json::json;
+use std::sync::Arc;
 
 /// `DELETE /trefoil/api/v1/tenants/{tenant}`. The path names the tenant, so that a missing header cannot choose the default one.
 pub async fn remove(
     _: Administrator,
+    by: Option<Extension<Arc<Principal>>>,
     State(context): State<Context>,
     Path(name): Path<String>,
 ) -> HttpResult {
@@ -25,7 +28,7 @@ pub async fn remove(
     // It goes on if the client does not wait.
     let removal = task::spawn_job("tenant_removal", async move {
         // The tokens go first: their senders would bring the tenant back.
-        let remaining_tokens: Vec<String> = Vec::new();
+        let remaining_tokens = context.access().revoke_tenant(&tenant, by.as_deref().map(Arc::as_ref), "").await?;
         let id = requests(&context)?.remove_tenant(&tenant).await?;
         Ok::<_, HttpError>((id, remaining_tokens))
     });

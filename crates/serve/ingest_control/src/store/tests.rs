@@ -1,6 +1,8 @@
 use super::*;
 use bucket::{Bucket, Connection, OtherServers};
+use bytes::Bytes;
 use model::Limits;
+use tenant_state::documents::{Peers, answer_peer, set_peers};
 use tenant_state::{Documents, StateKind};
 use tokio::time::sleep;
 
@@ -48,6 +50,14 @@ impl Node {
     async fn names(&self, tenant: &str) -> Result<String, ErrorKind> {
         let rules = self.store.rules(&Tenant::new(tenant).unwrap()).await.map_err(|error| error.kind())?;
         Ok(rules.iter().map(|rule| rule.name.as_str()).collect())
+    }
+}
+
+struct Peer(Bucket);
+
+impl Peers for Peer {
+    fn ask(&self, request: Bytes) -> BoxFuture<'_, Vec<Bytes>> {
+        Box::pin(async move { vec![answer_peer(&self.0, &request).await.unwrap()] })
     }
 }
 
@@ -114,6 +124,9 @@ async fn start_in_an_outage(
         assert_eq!(running.edit(Edit::Remove("a".into()), None).await, Err(ErrorKind::Unavailable));
         for (disk, names) in [(disk.clone(), with_old_disk), (Bucket::memory(), with_new_disk)] {
             let node = Node::start(&objects, &disk, outage);
+            if has_peer {
+                set_peers(&node.bucket, Box::new(Peer(running.bucket.clone())));
+            }
             assert_eq!(node.names("fake").await, names.map(str::to_owned), "with a peer: {has_peer}");
             assert_eq!(node.names("other").await, names.map(|_| String::new()));
         }

@@ -12,9 +12,7 @@ use logql_syntax::ast::Stage;
 use model::{Labels, LabelsRef, Matcher, OwnStream, RowRef};
 use tenant_state::DeletedValues;
 use traceql::parse::ast as spans;
-
-/// Text that stands for a deleted value.
-pub const DELETED: &str = "[deleted]";
+pub use tenant_state::alert_texts::DELETED;
 
 /// A value that nobody means. A condition that accepts it is a wildcard.
 pub(super) const UNRELATED: &str = "qzxjqvzwkq";

@@ -18,8 +18,8 @@ pub(super) struct DerivedState {
     holders: OnceLock<(Weak<Holders>, i64)>,
     /// The requests that all holders have got.
     applied: Mutex<BTreeSet<SelectionKey>>,
-    /// Held while requests are passed on.
-    turn: tokio::sync::Mutex<()>,
+    /// Whether a holder has failed in the last round. The lock is held during one.
+    has_failed: tokio::sync::Mutex<bool>,
 }
 
 impl DeleteRequests {
@@ -35,7 +35,7 @@ impl DeleteRequests {
     /// Tells the holders of the requests that they do not know yet. After a failure, the next call tries again.
     pub(crate) async fn hide_derived(&self) {
         let Some(holders) = self.holders() else { return };
-        let _turn = self.derived.turn.lock().await;
+        let (mut had_failed, mut failure) = (self.derived.has_failed.lock().await, None);
         let started_ns = self.derived.holders.get().map_or(0, |(_, started_ns)| *started_ns);
         for (key, parsed) in self.new_requests() {
             // After an earlier removal, the holders have only what a new tenant with that name has brought.
@@ -46,11 +46,13 @@ impl DeleteRequests {
             }
             match holders.erase(&parsed.erasure(ErasureStage::Hidden)).await {
                 Ok(()) => drop(self.derived.applied.lock().insert(key)),
-                Err(error) => {
-                    tracing::debug!(%error, "copies of deleted data are still visible; will try again")
-                }
+                Err(error) => failure = Some(error),
             }
         }
+        if let Some(error) = failure.as_ref().filter(|_| !*had_failed) {
+            tracing::warn!(%error, "copies of deleted data may still be visible; will try again");
+        }
+        *had_failed = failure.is_some();
     }
 
     /// The requests that the holders lack. Processed ones count too: this node may have been cut off for the whole cancel period.

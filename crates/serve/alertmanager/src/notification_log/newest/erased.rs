@@ -7,9 +7,7 @@ use super::{Entry, Key, NotificationLog, key_of};
 use crate::alert::fingerprint;
 use crate::notification_log::{KnownAlert, Notification};
 use std::collections::HashSet;
-
-/// Text that stands for a deleted value.
-const DELETED: &str = "[deleted]";
+use tenant_state::alert_texts::DELETED;
 
 /// The key that a stored notification had when it was sent.
 pub(super) fn original_key(notification: &Notification) -> Key {
