@@ -55,6 +55,7 @@ mod load;
 mod log_patterns;
 mod log_protocols;
 mod losses;
+mod marker;
 mod metrics;
 mod object_flood;
 mod object_stores;
