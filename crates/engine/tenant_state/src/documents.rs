@@ -15,6 +15,7 @@ mod listing;
 mod peers;
 mod marks;
 mod metadata;
+mod owned;
 mod repair;
 mod sources;
 

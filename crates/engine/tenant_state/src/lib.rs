@@ -7,7 +7,9 @@
 //! ```
 
 pub mod alert_texts;
+mod cache;
 pub mod collection;
+mod coverage;
 pub mod documents;
 mod erasure;
 mod holders;
@@ -18,6 +20,7 @@ mod removal;
 
 pub use bucket::StoredFormat;
 pub use collection::Collection;
+pub use coverage::CurrentErasures;
 pub use documents::{Document, Documents, Edit, Turn, Versions, keep_documents, repair_urgent_documents};
 pub use erasure::{DeletedValues, Erasure, ErasureStage};
 pub use holders::{Holder, Holders};

@@ -28,6 +28,20 @@ impl DeleteRequests {
         let _ = self.derived.holders.set((Arc::downgrade(holders), self.clock.now_ns()));
     }
 
+    /// A view of the requests that hold at each moment, for owners of state that apply them to what they read. Processed ones
+    /// have the stage [`ErasureStage::Due`].
+    pub fn current_erasures(self: &Arc<Self>) -> tenant_state::CurrentErasures {
+        let requests = self.clone();
+        tenant_state::CurrentErasures::new(move |tenant| {
+            let all = requests.of_tenant(tenant)?.requests;
+            let erasure = |parsed: &ParsedRequest| match parsed.request.finished_ns {
+                Some(_) => parsed.erasure(ErasureStage::Due),
+                None => parsed.erasure(ErasureStage::Hidden),
+            };
+            Ok(all.iter().map(erasure).collect())
+        })
+    }
+
     fn holders(&self) -> Option<Arc<Holders>> {
         self.derived.holders.get()?.0.upgrade()
     }

@@ -1,0 +1,41 @@
+//! A holder for state in memory that is no plain map of tenants, and that loses a tenant as a whole.
+
+use crate::kind::OnDeletion;
+use crate::{Erasure, Holder, Holders, StateKind};
+use base::{Error, Result};
+use futures_util::future::BoxFuture;
+use model::Tenant;
+use std::future::ready;
+use std::sync::Arc;
+
+struct Cache<F> {
+    kind: StateKind,
+    clear: F,
+}
+
+impl Holders {
+    /// Adds state of `kind` from which `clear` drops a tenant. It is called whenever the declaration of the kind requires that.
+    pub fn add_cache(&mut self, kind: StateKind, clear: impl Fn(&Tenant) + Send + Sync + 'static) {
+        self.add(kind, Arc::new(Cache { kind, clear }));
+    }
+}
+
+impl<F: Fn(&Tenant) + Send + Sync> Holder for Cache<F> {
+    fn erase<'a>(&'a self, erasure: &'a Erasure) -> BoxFuture<'a, Result<()>> {
+        Box::pin(ready(match self.kind.declaration().on_deletion {
+            OnDeletion::HasNoData | OnDeletion::Kept(_) => Ok(()),
+            OnDeletion::Cleared => {
+                (self.clear)(erasure.tenant());
+                Ok(())
+            }
+            OnDeletion::Erased | OnDeletion::Rewritten => {
+                Err(Error::bug("the kind needs a holder of its own"))
+            }
+        }))
+    }
+
+    fn forget_tenant<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, ()> {
+        (self.clear)(tenant);
+        Box::pin(ready(()))
+    }
+}
