@@ -2,17 +2,18 @@
 
 use base::metrics::Registry;
 use base::{Clock, Pool};
-use bucket::Bucket;
 use ingest::AdmissionState;
 use ingest_rules::TenantRules;
 use model::{Append, Select, Tenant, TenantLimits};
 use quota::Quotas;
 use std::sync::Arc;
+use tenant_state::{CurrentErasures, Documents};
 
 /// The parts of a server that the groups need.
 pub struct Environment {
-    /// The whole bucket.
-    pub bucket: Bucket,
+    /// The groups, in one document for each tenant.
+    pub documents: Documents,
+    pub erasures: CurrentErasures,
     /// The store of metrics.
     pub append: Arc<dyn Append>,
     pub select: Arc<dyn Select>,

@@ -8,6 +8,7 @@ use model::{Labels, Tenant};
 use quota::{Charge, Limit, ObjectKind, Quotas};
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
+use tenant_state::Erasure;
 use tenant_state::collection::{Record, UpdateContent};
 use wire::series::MetricType;
 
@@ -29,6 +30,8 @@ pub enum Change {
     Expire(i64),
     /// Applies the rules that were added after a push.
     ApplyRules(Arc<ActiveRules>),
+    /// Removes the series that these delete requests cover.
+    Erase(Vec<Erasure>),
 }
 
 /// A group with its record.
@@ -65,6 +68,8 @@ pub struct Groups {
     undo: BTreeMap<String, Option<Entry>>,
     /// Series that have ended and have no stale marker yet.
     pub ended: HashSet<Labels>,
+    /// The delete requests of the tenant. A series that one covers gets no stale marker, which would store its labels again.
+    pub erasures: Vec<Erasure>,
 }
 
 /// Reads the content of a tenant's document.
@@ -91,6 +96,7 @@ impl Groups {
             kinds: HashMap::new(),
             undo: BTreeMap::new(),
             ended: HashSet::new(),
+            erasures: Vec::new(),
         }
     }
 
@@ -129,6 +135,12 @@ impl Groups {
             Change::DeleteById(id) => self.delete_if(&|group| group.id == *id),
             Change::DeleteAll => self.delete_if(&|_| true),
             Change::Expire(until_ms) => self.delete_if(&|group| group.changed_ms() <= *until_ms),
+            Change::Erase(erasures) => {
+                for rest in self.all().filter_map(|group| group.without(erasures)).collect::<Vec<_>>() {
+                    let key = rest.key.clone();
+                    self.set(&key, (!rest.parts.is_empty()).then(|| Entry::new(rest)).transpose()?);
+                }
+            }
             Change::ApplyRules(rules) => {
                 let limits = self.quotas.limits(&self.tenant);
                 for old in self.all().cloned().collect::<Vec<_>>() {
@@ -169,7 +181,8 @@ impl Groups {
         let mut new = Vec::new();
         for (key, old) in std::mem::take(&mut self.undo) {
             let old = old.map(|entry| entry.group).unwrap_or_default();
-            self.ended.extend(old.series().map(|(labels, _)| labels.clone()));
+            let is_erased = old.erased_by(&self.erasures);
+            self.ended.extend(old.series().map(|(labels, _)| labels).filter(|one| !is_erased(one)).cloned());
             let kept: HashSet<_> = old.families().map(Arc::as_ptr).collect();
             let families = self.get(&key).into_iter().flat_map(Group::families);
             new.extend(families.filter(|family| !kept.contains(&Arc::as_ptr(family))).cloned());

@@ -10,11 +10,13 @@
 //! | take over a tenant while the bucket is down | `local_copy` |
 //! | write samples and stale markers | `samples`, `worker` |
 //! | run a worker for each tenant of this node | `service` |
+//! | remove deleted series and removed tenants | `erasure` |
 //! | tell rules which tenants are sampled | `sampling` |
 
 mod admission;
 mod decode;
 mod environment;
+mod erasure;
 mod group;
 mod groups;
 mod key;
@@ -28,13 +30,11 @@ mod worker;
 pub use admission::PushRequest;
 pub use decode::{PushedFamily, PushedMetrics, Reserve, decode};
 pub use environment::Environment;
+pub use erasure::GroupHolder;
 pub use group::{Group, GroupSummary};
 pub use groups::parse_document;
 pub use key::GroupingKey;
 pub use service::{Pushgateway, work_name};
-
-/// Part of the bucket with one document for each tenant.
-pub const FOLDER: &str = "pushgateway";
 
 #[cfg(test)]
 mod tests;

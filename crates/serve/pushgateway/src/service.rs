@@ -8,14 +8,13 @@ use crate::key::GroupingKey;
 use crate::sampling::Sampling;
 use crate::worker::Worker;
 use base::{Error, Result};
-use bucket::ChangeMark;
 use model::{BoxFuture, Tenant};
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use stopped_sources::Report;
-use tenant_state::{Documents, StateKind};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
@@ -28,13 +27,6 @@ const QUEUE_LENGTH: usize = 1024;
 /// Shortest time between the starts of two writes of a tenant to an object store. It bounds the cost of requests.
 const WRITE_PAUSE: Duration = Duration::from_millis(250);
 
-/// Age of a usable change mark. Other tasks read it more often, so it costs no request.
-const MARK_AGE: Duration = Duration::from_secs(75);
-
-/// Shortest and longest time between two listings of the tenants.
-const LISTING_PAUSE: Duration = Duration::from_secs(10);
-const LISTING_AGE: Duration = Duration::from_secs(6 * 3600);
-
 /// Takes further bytes from a memory budget, and holds them until it is dropped.
 type Memory = Box<dyn FnMut(u64) -> Result<()> + Send>;
 
@@ -42,12 +34,13 @@ enum Request {
     /// The memory stays with the change, because the client may go away while it waits.
     Change(Change, Option<Memory>, oneshot::Sender<Result<()>>),
     List(oneshot::Sender<Result<Vec<Arc<Group>>>>),
+    /// Drops the groups from memory.
+    Forget(oneshot::Sender<()>),
 }
 
 /// The groups of all tenants.
 pub struct Pushgateway {
     environment: Arc<Environment>,
-    documents: Documents,
     /// The tenants that may have a document, with its version at the last listing.
     versions: Mutex<HashMap<Tenant, u64>>,
     workers: Mutex<HashMap<Tenant, mpsc::Sender<Request>>>,
@@ -61,17 +54,13 @@ pub fn work_name(tenant: &Tenant) -> String {
 
 impl Pushgateway {
     /// Makes the service. Stored groups are sampled while [`Pushgateway::run`] runs.
-    ///
-    /// # Errors
-    /// The errors of [`Bucket::with_prefix`].
-    pub fn new(environment: Environment) -> Result<Arc<Self>> {
-        Ok(Arc::new(Self {
-            documents: Documents::open(&environment.bucket, StateKind::PushGroups),
+    pub fn new(environment: Environment) -> Arc<Self> {
+        Arc::new(Self {
             environment: Arc::new(environment),
             versions: Mutex::default(),
             workers: Mutex::default(),
             sampling: Mutex::default(),
-        }))
+        })
     }
 
     /// Changes a group. When it returns, the group is in the bucket and its first samples are in the store.
@@ -136,42 +125,48 @@ impl Pushgateway {
     /// Starts the workers of the tenants that belong to this node. Never returns.
     pub fn run(self: Arc<Self>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            let (mut listed, mut is_failing) = (None, false);
-            loop {
-                let found = self.find_tenants(&mut listed).await;
-                self.sampling.lock().lacks_tenants = listed.is_none();
-                if let (false, Err(error)) = (std::mem::replace(&mut is_failing, found.is_err()), found) {
-                    tracing::warn!(%error, "cannot list the tenants with Pushgateway groups; will try again");
-                }
-                let tenants: Vec<Tenant> = self.versions.lock().keys().cloned().collect();
-                for tenant in tenants.iter().filter(|tenant| (self.environment.owns)(tenant)) {
-                    self.send(tenant, None);
-                }
-                sleep(if is_failing { LISTING_PAUSE } else { TICK }).await;
-            }
+            let has_listed = AtomicBool::new(false);
+            let find_tenants = || self.find_tenants(&has_listed);
+            tokio::join!(self.environment.documents.follow(&find_tenants), self.start_workers());
         })
     }
 
-    /// Lists the documents, unless the change mark is the same as when they were `listed`.
-    async fn find_tenants(&self, listed: &mut Option<(Instant, Option<ChangeMark>)>) -> Result<()> {
-        if listed.as_ref().is_some_and(|(at, _)| at.elapsed() < LISTING_PAUSE) {
-            return Ok(());
+    async fn start_workers(self: &Arc<Self>) {
+        loop {
+            sleep(TICK).await;
+            self.start_own_workers();
         }
-        let bucket = &self.environment.bucket;
-        let has_mark = bucket.local_directory().is_none() && bucket.outage().is_none();
-        let mark = if has_mark { bucket.change_mark(MARK_AGE).await } else { None };
-        if listed
-            .as_ref()
-            .is_some_and(|(at, known)| mark.is_some() && mark == *known && at.elapsed() < LISTING_AGE)
-        {
-            return Ok(());
+    }
+
+    fn start_own_workers(self: &Arc<Self>) {
+        let tenants: Vec<Tenant> = self.versions.lock().keys().cloned().collect();
+        for tenant in tenants.iter().filter(|tenant| (self.environment.owns)(tenant)) {
+            self.send(tenant, None);
         }
-        let versions = self.documents.versions("").await?.into_iter();
-        self.versions
-            .lock()
-            .extend(versions.filter_map(|(name, version)| Some((Tenant::new(&name).ok()?, version))));
-        *listed = Some((Instant::now(), mark.filter(|_| bucket.outage().is_none())));
-        Ok(())
+    }
+
+    fn find_tenants<'a>(self: &'a Arc<Self>, has_listed: &'a AtomicBool) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let listed = self.environment.documents.watched_versions("").await;
+            has_listed.fetch_or(listed.is_ok(), Ordering::Relaxed);
+            self.sampling.lock().lacks_tenants = !has_listed.load(Ordering::Relaxed);
+            let versions = listed?.into_iter();
+            self.versions
+                .lock()
+                .extend(versions.filter_map(|(name, version)| Some((Tenant::new(&name).ok()?, version))));
+            self.start_own_workers();
+            Ok(())
+        })
+    }
+
+    /// Makes the worker of `tenant` drop its groups, if there is one.
+    pub(crate) async fn forget(&self, tenant: &Tenant) {
+        let Some(worker) = self.workers.lock().get(tenant).cloned() else { return };
+        let (sender, receiver) = oneshot::channel();
+        // A worker that has ended has no groups.
+        if worker.send(Request::Forget(sender)).await.is_ok() {
+            let _ = receiver.await;
+        }
     }
 
     fn change(
@@ -200,9 +195,8 @@ impl Pushgateway {
     }
 
     async fn work(self: Arc<Self>, tenant: Tenant, mut queue: mpsc::Receiver<Request>) {
-        let mut worker = Worker::new(self.environment.clone(), self.documents.clone(), tenant.clone());
-        let pause =
-            if self.environment.bucket.local_directory().is_some() { Duration::ZERO } else { WRITE_PAUSE };
+        let mut worker = Worker::new(self.environment.clone(), tenant.clone());
+        let pause = if self.environment.documents.are_in_directory() { Duration::ZERO } else { WRITE_PAUSE };
         let mut next_write = Instant::now();
         loop {
             let wait = Duration::from_nanos(worker.wait_ns().max(0).unsigned_abs()).min(TICK);
@@ -230,7 +224,7 @@ impl Pushgateway {
         drop(worker);
         if has_written {
             // The new owner may have read the document before the last write.
-            self.environment.bucket.announce_change().await;
+            self.environment.documents.announce().await;
         }
     }
 
@@ -247,6 +241,10 @@ async fn answer(worker: &mut Worker, requests: Vec<Request>) {
     for request in requests {
         match request {
             Request::List(client) => drop(client.send(worker.list().await)),
+            Request::Forget(client) => {
+                worker.stored.forget();
+                let _ = client.send(());
+            }
             Request::Change(change, memory, client) => {
                 changes.push(change);
                 clients.push((client, memory));

@@ -14,7 +14,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
-use tenant_state::{Documents, StateKind};
+use tenant_state::{CurrentErasures, Documents, Edit, Erasure, StateKind};
+
+mod erasure;
 
 static RECEIVED: Metric = Metric::counter("received_total", "Samples.", &[]);
 
@@ -26,6 +28,7 @@ struct World {
     samples: Mutex<BTreeMap<String, Vec<f64>>>,
     store_fails: AtomicBool,
     owner: AtomicUsize,
+    erasures: Mutex<Vec<Erasure>>,
 }
 
 impl Append for World {
@@ -58,15 +61,17 @@ impl World {
             samples: Mutex::default(),
             store_fails: AtomicBool::new(false),
             owner: AtomicUsize::new(0),
+            erasures: Mutex::default(),
         })
     }
 
     fn node(self: &Arc<Self>, number: usize) -> Node {
-        let (for_limits, for_owner) = (self.clone(), self.clone());
+        let (for_limits, for_owner, for_erasures) = (self.clone(), self.clone(), self.clone());
         let limits: TenantLimits = Arc::new(move |_| for_limits.limits.lock().clone());
         let quotas = Quotas::new(limits.clone(), 1 << 20, self.clock.clone(), Default::default());
         let environment = Environment {
-            bucket: self.bucket.clone(),
+            documents: self.documents(),
+            erasures: CurrentErasures::new(move |_| Ok(for_erasures.erasures.lock().clone())),
             append: self.clone(),
             select: Arc::new(model::memory_store::MemoryStore::new()),
             admission: Arc::default(),
@@ -78,7 +83,7 @@ impl World {
             registry: Default::default(),
             owns: Box::new(move |_| [number, usize::MAX].contains(&for_owner.owner.load(Relaxed))),
         };
-        let service = Pushgateway::new(environment).unwrap();
+        let service = Pushgateway::new(environment);
         task::spawn("pushgateway", service.clone().run());
         Node(service, quotas)
     }
@@ -115,7 +120,7 @@ impl World {
     /// Whether any version of the document has `text`.
     async fn has_stored(&self, text: &str) -> bool {
         let mut stored = String::new();
-        for object in self.bucket.list(FOLDER).await.unwrap() {
+        for object in self.bucket.list(StateKind::PushGroups.folder().unwrap()).await.unwrap() {
             stored += &String::from_utf8_lossy(&self.bucket.get(&object.name).await.unwrap());
         }
         stored.contains(text)
@@ -400,7 +405,11 @@ async fn the_golden_document_is_sampled_and_its_keys_and_rules_are_recognized() 
     let world = World::new(Limits::default());
     world.set_rules(json!([rule("renamed", "hash", "user")]));
     let golden = include_bytes!("golden/groups.json");
-    assert!(world.documents().replace(Tenant::single().as_str(), 0, golden).await.unwrap());
+    world
+        .documents()
+        .update(Tenant::single().as_str(), |_| Ok(Edit::Replace(golden.to_vec(), ())))
+        .await
+        .unwrap();
     let node = world.node(0);
     world.next_round().await;
     assert_eq!(world.current(), ["size_bytes backup 235e88a6952c704f 1.5"]);

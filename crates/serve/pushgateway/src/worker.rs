@@ -7,17 +7,14 @@ use crate::samples::{RejectedSeries, SampleWriter};
 use crate::sampling::{REPORTED_LABELS, Round};
 use crate::stored::{Commit, StoredGroups};
 use base::metrics::Metric;
-use base::unit::{MINUTE_NS, MS_NS, SECOND_NS};
+use base::unit::{MS_NS, SECOND_NS};
 use base::{Error, ErrorKind, Result};
 use model::{Signal, Tenant};
 use std::sync::Arc;
 use stopped_sources::LabelValues;
-use tenant_state::Documents;
+use tenant_state::Erasure;
 
 const INTERVAL_NS_MIN: i64 = 100 * MS_NS;
-
-/// Time after which the document is read again, in case a change by another process was not announced.
-const REFRESH_NS: i64 = 5 * MINUTE_NS;
 
 /// Delay of a round from which on the process may have been paused, while another node owned the tenant.
 const PAUSE_NS: i64 = 3 * SECOND_NS;
@@ -43,12 +40,14 @@ pub struct Worker {
     /// Ids of the ingest rules that have been applied to every stored version of the groups. A new worker knows of none, because its
     /// predecessor may have ended between applying a rule and erasing the versions from before it.
     erased_for_rules: Vec<u64>,
+    /// The delete requests that have been applied to the groups.
+    applied_erasures: Vec<Erasure>,
 }
 
 impl Worker {
-    pub fn new(environment: Arc<Environment>, documents: Documents, tenant: Tenant) -> Self {
+    pub fn new(environment: Arc<Environment>, tenant: Tenant) -> Self {
         Self {
-            stored: StoredGroups::new(environment.clone(), documents, &tenant),
+            stored: StoredGroups::new(environment.clone(), &tenant),
             samples: SampleWriter::new(environment.clone(), tenant.clone()),
             environment,
             tenant,
@@ -56,14 +55,16 @@ impl Worker {
             is_failing: false,
             has_sampled: false,
             erased_for_rules: Vec::new(),
+            applied_erasures: Vec::new(),
         }
     }
 
     /// The groups, the last pushed first.
     pub async fn list(&mut self) -> Result<Vec<Arc<Group>>> {
-        if self.stored.current_ns.is_none() {
+        if !self.stored.is_loaded {
             self.stored.refresh().await?;
         }
+        self.apply_erasures().await?;
         let mut groups: Vec<_> = self.stored.groups.lock().all().cloned().collect();
         groups.sort_by_key(|group| std::cmp::Reverse(group.push_time_ms));
         Ok(groups)
@@ -73,6 +74,8 @@ impl Worker {
     pub async fn change(&mut self, changes: Arc<[Change]>) -> Result<Vec<Result<()>>> {
         // Stale markers must not pile up while the store fails.
         self.write(Vec::new()).await?;
+        // After a push, the older series of its group would count as pushed after the requests.
+        self.apply_erasures().await?;
         let Commit { mut results, new_families } = self.stored.commit(changes.clone()).await?;
         let rejected = self.write(new_families).await.map_err(|error| {
             Error::unavailable(format!("the group is changed, but queries do not show it yet: {error}"))
@@ -109,16 +112,15 @@ impl Worker {
     pub async fn run_round(&mut self, listed_version: u64) -> Round {
         let (now_ns, is_late) = (self.environment.clock.now_ns(), self.wait_ns() < -PAUSE_NS);
         (self.sampled_ns, self.has_sampled) = (now_ns, false);
-        let is_old = |at_ns: i64| now_ns - at_ns > REFRESH_NS && self.stored.groups.lock().all().len() > 0;
-        let is_outdated = self.stored.current_ns.is_none_or(is_old) || listed_version > self.stored.version();
+        let is_outdated = !self.stored.is_loaded || listed_version > self.stored.version();
         let refreshed = match is_late || is_outdated || self.stored.is_in_doubt {
             true => self.stored.refresh().await,
             false => Ok(()),
         };
         // During an outage of the bucket nobody can change the groups, so the known ones are still right.
-        let result = match self.stored.current_ns {
-            Some(_) => self.sample().await.and(refreshed),
-            None => refreshed,
+        let result = match self.stored.is_loaded {
+            true => self.sample().await.and(refreshed),
+            false => refreshed,
         };
         let (registry, labels) = (&self.environment.registry, [self.tenant.as_str()]);
         registry.gauge(&GROUPS, &labels).set(self.stored.groups.lock().all().len() as f64);
@@ -130,7 +132,7 @@ impl Worker {
     }
 
     async fn series(&self) -> LabelValues {
-        if self.stored.current_ns.is_none() {
+        if !self.stored.is_loaded {
             return LabelValues::default();
         }
         let groups = self.stored.groups.clone();
@@ -182,6 +184,19 @@ impl Worker {
             self.stored.erase_history().await?;
         }
         self.erased_for_rules = rule_ids;
+        Ok(())
+    }
+
+    /// Removes the series that new delete requests cover.
+    async fn apply_erasures(&mut self) -> Result<()> {
+        let current = self.stored.erasures();
+        let is_new =
+            |one: &&Erasure| !self.applied_erasures.iter().any(|old| Arc::ptr_eq(&old.rows, &one.rows));
+        let new: Vec<Erasure> = current.iter().filter(is_new).cloned().collect();
+        if !new.is_empty() {
+            self.maintain(Change::Erase(new)).await?;
+        }
+        self.applied_erasures = current;
         Ok(())
     }
 

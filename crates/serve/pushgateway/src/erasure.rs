@@ -1,0 +1,98 @@
+//! Removes deleted series from groups, so that sampling does not bring them back.
+//!
+//! The worker of a tenant applies the current requests itself before it shows, samples or changes a group. So it does not matter which
+//! node has taken a request, or which one owned the tenant then. When a request is due, any node erases the document.
+
+use crate::group::Group;
+use crate::groups::parse_document;
+use crate::service::Pushgateway;
+use base::Result;
+use base::unit::MS_NS;
+use model::{BoxFuture, Labels, Signal, Tenant};
+use std::sync::Arc;
+use tenant_state::{Documents, Erasure, ErasureStage, Holder, Turn};
+
+/// The holder of the groups. Every node needs one, because the node that processes a delete request may be no distributor.
+pub struct GroupHolder {
+    pub documents: Documents,
+    /// `None` unless this process is a distributor.
+    pub service: Option<Arc<Pushgateway>>,
+}
+
+impl Holder for GroupHolder {
+    fn erase<'a>(&'a self, erasure: &'a Erasure) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            if (erasure.signal, erasure.stage) != (Signal::Sample, ErasureStage::Due) {
+                return Ok(());
+            }
+            let name = erasure.tenant().as_str();
+            if self.documents.change(name, |turn| self.erase_document(turn, erasure)).await? {
+                self.documents.erase_history(name).await?;
+                self.documents.announce().await;
+            }
+            Ok(())
+        })
+    }
+
+    fn forget_tenant<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            if let Some(service) = &self.service {
+                service.forget(tenant).await;
+            }
+        })
+    }
+}
+
+impl GroupHolder {
+    /// One attempt of a change. Its result says whether the tenant has a document.
+    async fn erase_document(&self, turn: Turn<'_>, erasure: &Erasure) -> Result<Option<bool>> {
+        let Some(present) = self.documents.read(erasure.tenant().as_str()).await? else {
+            return Ok(Some(false));
+        };
+        let (erasure, version) = (erasure.clone(), present.version);
+        match task::run_blocking(move || document_without(&present.content, &[erasure])).await? {
+            Some(content) => Ok(turn.replace(version, &content).await?.then_some(true)),
+            None => Ok(Some(true)),
+        }
+    }
+}
+
+/// The `document` without the series that `erasures` cover; `None` if it has none.
+fn document_without(document: &[u8], erasures: &[Erasure]) -> Result<Option<Vec<u8>>> {
+    let (mut records, mut is_changed) = (Vec::new(), false);
+    for group in parse_document(document)? {
+        let rest = group.without(erasures);
+        is_changed |= rest.is_some();
+        match rest {
+            Some(rest) if rest.parts.is_empty() => {}
+            rest => records.push(rest.unwrap_or(group).encode()?),
+        }
+    }
+    Ok(is_changed.then(|| [b"[".as_slice(), &records.join(b",".as_slice()), b"]"].concat()))
+}
+
+impl Group {
+    /// Returns the test whether one of `erasures` covers a series of this group. All series count as pushed with its last push.
+    pub(crate) fn erased_by<'a>(&self, erasures: &'a [Erasure]) -> impl Fn(&Labels) -> bool + use<'a> {
+        let pushed_ms = if self.push_time_ms > 0 { self.push_time_ms } else { self.failure_time_ms };
+        let pushed_ns = pushed_ms.saturating_mul(MS_NS);
+        let later: Vec<_> =
+            erasures.iter().filter(|one| one.covers_sample_times(pushed_ns, pushed_ns)).collect();
+        move |labels| later.iter().any(|erasure| erasure.rows.matches(labels.as_ref()))
+    }
+
+    /// The group without the series that `erasures` cover; `None` if it has none. The result may have no parts.
+    pub(crate) fn without(&self, erasures: &[Erasure]) -> Option<Self> {
+        let is_erased = self.erased_by(erasures);
+        self.series().find(|(labels, _)| is_erased(labels))?;
+        let mut rest = self.clone();
+        for part in &mut rest.parts {
+            for family in &mut part.families {
+                Arc::make_mut(family).series.retain(|(labels, _)| !is_erased(labels));
+            }
+            part.families.retain(|family| !family.series.is_empty());
+        }
+        rest.parts.retain(|part| !part.families.is_empty());
+        Some(rest)
+    }
+}
