@@ -22,17 +22,40 @@ impl JsonDocuments {
         }
     }
 
-    /// Returns `false` if another writer has replaced `version`.
-    pub async fn replace(
+    /// Writes what `edit` makes of the content, unless that is `None`. `edit` runs again if another node was first.
+    pub async fn update<T, F>(&self, name: &str, edit: impl Fn(T) -> F) -> Result<()>
+    where
+        T: DeserializeOwned + Serialize + Default + Send + 'static,
+        F: Future<Output = Result<Option<T>>>,
+    {
+        let edit = &edit;
+        self.documents
+            .change(name, |turn| async move {
+                let (version, present) = self.read(name).await?;
+                let Some(content) = edit(present).await? else { return Ok(Some(())) };
+                let bytes = self.pool.run(move || serde_json::to_vec(&content)).await?;
+                let bytes = bytes
+                    .map_err(|error| Error::bug("usage cannot be written as JSON").with_source(error))?;
+                Ok(turn.replace(version, &bytes).await?.then_some(()))
+            })
+            .await
+    }
+
+    /// Changes the document `name` with `erase`, which returns whether it has removed anything, and deletes its earlier versions.
+    pub async fn erase<T>(
         &self,
         name: &str,
-        version: u64,
-        content: impl Serialize + Send + 'static,
-    ) -> Result<bool> {
-        let bytes = self.pool.run(move || serde_json::to_vec(&content)).await?;
-        let bytes =
-            bytes.map_err(|error| Error::bug("usage cannot be written as JSON").with_source(error))?;
-        self.documents.replace(name, version, &bytes).await
+        erase: impl Fn(&mut T) -> bool + Clone + Send + 'static,
+    ) -> Result<()>
+    where
+        T: DeserializeOwned + Serialize + Default + Send + 'static,
+    {
+        let edit = |mut content: T| {
+            let erase = erase.clone();
+            self.pool.run(move || erase(&mut content).then_some(content))
+        };
+        self.update(name, edit).await?;
+        self.documents.erase_history(name).await
     }
 }
 

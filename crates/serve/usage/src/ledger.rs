@@ -7,12 +7,14 @@ pub use csv::csv;
 pub(crate) use totals::MonthTotals;
 
 use crate::document::JsonDocuments;
+use crate::erasure::names_values;
 use crate::source::Source;
-use base::unit::{DAY_NS, SECOND_NS};
+use base::unit::{DAY_NS, MINUTE_NS, SECOND_NS};
 use base::{Error, Result};
-use model::{Signal, Tenant, TimeRange};
+use model::{Signal, StreamQuery, Tenant, TimeRange};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
+use tenant_state::{CurrentErasures, Erasure, ErasureStage};
 
 /// A calendar month in UTC.
 pub struct Month {
@@ -46,6 +48,13 @@ impl Month {
         Self::parse(model::time::rfc3339(time_ns).get(..7).unwrap_or_default())
     }
 
+    /// Whether the time range of `erasure` has all of the month before the request. Otherwise the names stay with the other rows.
+    fn is_deleted_by(&self, erasure: &Erasure) -> bool {
+        // The default end of a request is a moment before its arrival.
+        let last_ns = self.range.end_ns.min(erasure.created_ns.saturating_sub(MINUTE_NS)) - 1;
+        self.range.start_ns <= erasure.created_ns && erasure.rows.range().covers(self.range.start_ns, last_ns)
+    }
+
     fn document(&self, source: &Source) -> String {
         format!("{}/{}-{}", source.tenant, source.signal.name(), self.name)
     }
@@ -54,13 +63,14 @@ impl Month {
 /// The monthly documents of all tenants.
 pub struct Ledger {
     documents: JsonDocuments,
+    erasures: CurrentErasures,
     /// Times until which the documents are known to count, so that an update without work makes no request.
     saved_until_ns: Mutex<BTreeMap<(Tenant, Signal), i64>>,
 }
 
 impl Ledger {
-    pub(crate) fn new(documents: JsonDocuments) -> Self {
-        Self { documents, saved_until_ns: Mutex::default() }
+    pub(crate) fn new(documents: JsonDocuments, erasures: CurrentErasures) -> Self {
+        Self { documents, erasures, saved_until_ns: Mutex::default() }
     }
 
     /// Counts the days that ended a day ago, which leaves time for late rows. Rows that live less than three days are counted in
@@ -71,35 +81,69 @@ impl Ledger {
         let key = (source.tenant.clone(), source.signal);
         let saved_until_ns = self.saved_until_ns.lock().get(&key).copied().unwrap_or(0);
         let last = Month::of(due_ns - 1)?;
-        let mut outcome = Ok(true);
+        let uncounted = TimeRange::new(saved_until_ns, due_ns);
+        if saved_until_ns >= due_ns || can_wait(source, &last, uncounted).await {
+            return Ok(());
+        }
+        let mut outcome = Ok(());
         for month in [Month::of(last.range.start_ns - 1)?, last] {
             let end_ns = due_ns.min(month.range.end_ns);
             if saved_until_ns < end_ns {
                 // A block of the earlier month that cannot be read must not hold up the later one.
-                let is_saved = self.update_month(source, &month, end_ns).await;
-                outcome = outcome.and_then(|are_saved| is_saved.map(|is_saved| are_saved && is_saved));
+                outcome = outcome.and(self.update_month(source, &month, end_ns).await);
             }
         }
-        if outcome? {
-            self.saved_until_ns.lock().insert(key, due_ns);
-        }
+        outcome?;
+        self.saved_until_ns.lock().insert(key, due_ns);
         Ok(())
     }
 
-    async fn update_month(&self, source: &Source, month: &Month, end_ns: i64) -> Result<bool> {
-        let name = month.document(source);
-        let (version, totals) = self.documents.read::<MonthTotals>(&name).await?;
-        if totals.until_ns >= end_ns {
-            return Ok(true);
+    async fn update_month(&self, source: &Source, month: &Month, end_ns: i64) -> Result<()> {
+        let extend = |totals: MonthTotals| async move {
+            match totals.until_ns < end_ns {
+                true => totals.extend(source, TimeRange::new(month.range.start_ns, end_ns)).await.map(Some),
+                false => Ok(None),
+            }
+        };
+        self.documents.update(&month.document(source), extend).await
+    }
+
+    /// Removes the names that `erasure` covers from the document `name`, if that is a month which it concerns.
+    pub(crate) async fn erase(&self, name: &str, erasure: &Erasure) -> Result<()> {
+        let prefix = format!("{}/{}-", erasure.tenant(), erasure.signal.name());
+        let month = name.strip_prefix(&prefix).and_then(|month| Month::parse(month).ok());
+        if !month.is_some_and(|month| month.is_deleted_by(erasure)) {
+            return Ok(());
         }
-        let totals = totals.extend(source, TimeRange::new(month.range.start_ns, end_ns)).await?;
-        self.documents.replace(&name, version, totals).await
+        let erasure = erasure.clone();
+        self.documents.erase(name, move |totals: &mut MonthTotals| totals.erase(&erasure)).await
     }
 
     /// Returns the saved totals that the reader may see.
     async fn saved(&self, source: &Source, month: &Month) -> Result<MonthTotals> {
-        let (_, totals) = self.documents.read::<MonthTotals>(&month.document(source)).await?;
+        let (_, mut totals) = self.documents.read::<MonthTotals>(&month.document(source)).await?;
         let (policy, signal) = (source.policy.clone(), source.signal);
-        source.pool.run(move || totals.restrict(&policy, signal)).await?
+        let mut erasures = self.erasures.of(&source.tenant, signal)?;
+        // A processed request has left only the names of newer rows.
+        erasures.retain(|erasure| {
+            erasure.stage == ErasureStage::Hidden && names_values(erasure) && month.is_deleted_by(erasure)
+        });
+        let restrict = move || {
+            for erasure in &erasures {
+                totals.erase(erasure);
+            }
+            totals.restrict(&policy, signal)
+        };
+        source.pool.run(restrict).await?
     }
+}
+
+/// Whether `uncounted` has no rows, and can be counted later. It cannot at the end of `month`, or when it grows so old that the totals
+/// could not tell it from a time whose rows have expired.
+async fn can_wait(source: &Source, month: &Month, uncounted: TimeRange) -> bool {
+    let is_inside = month.range.start_ns <= uncounted.start_ns && uncounted.end_ns < month.range.end_ns;
+    let query = StreamQuery::new(source.tenant.clone(), source.signal, uncounted, source.memory.clone());
+    is_inside
+        && uncounted.length_ns() < source.lifetime_ns() / 4
+        && source.store.label_names(query).await.is_ok_and(|names| names.is_empty())
 }

@@ -5,11 +5,13 @@
 
 mod attribution;
 mod document;
+mod erasure;
 pub mod exposition;
 pub mod ledger;
 mod reads;
 mod recorder;
 pub mod report;
+mod saved_rules;
 mod service;
 mod source;
 

@@ -11,6 +11,7 @@ use base::{Error, Result};
 use model::{MatchOp, Matcher, Signal};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use tenant_state::Erasure;
 
 /// The origin of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +71,13 @@ impl Selector {
     /// Approximate memory of the selector with its entry in a log.
     fn held_bytes(&self) -> usize {
         160 + self.matchers.iter().flatten().chain(&self.policy).map(|text| 32 + text.len()).sum::<usize>()
+    }
+
+    fn is_covered_by(&self, erasure: &Erasure) -> bool {
+        let matchers: Vec<_> = self.matchers.iter().map(|one| one.each_ref().map(String::as_str)).collect();
+        self.signal == erasure.signal
+            && (erasure.covers_selector(&matchers)
+                || self.policy.iter().any(|one| erasure.values.covers_text(one)))
     }
 
     /// Keeps only the matchers of the metric, or else of service and namespace. Returns whether any was removed.
@@ -148,6 +156,26 @@ impl ReadLog {
                 _ => _ = self.remove(selector),
             }
         }
+    }
+
+    /// Removes the selectors that `erasure` covers, and returns whether there were any. As in [`ReadLog::trim`], each is widened, or
+    /// else forgotten together with the time before it.
+    pub(crate) fn erase(&mut self, erasure: &Erasure) -> bool {
+        let covered: Vec<_> =
+            self.selectors.keys().filter(|one| one.is_covered_by(erasure)).cloned().collect();
+        let has_covered = !covered.is_empty();
+        for mut selector in covered {
+            let Some(reads) = self.remove(&selector) else { continue };
+            selector.widen();
+            selector.policy.clear();
+            if selector.is_covered_by(erasure) {
+                self.since_ms = self.since_ms.max(reads.last_ms().unwrap_or(0).saturating_add(1));
+            } else {
+                self.widened_until_ms = self.widened_until_ms.max(reads.last_ms());
+                self.add(selector, reads);
+            }
+        }
+        has_covered
     }
 
     fn remove(&mut self, selector: &Selector) -> Option<Reads> {

@@ -44,9 +44,18 @@ impl UnsavedReads {
         self.held_bytes -= log.held_bytes;
         change(log);
         self.held_bytes += log.held_bytes;
-        if log.selectors.is_empty() {
+        if log.selectors.is_empty() && log.since_ms == 0 {
             self.logs.remove(tenant);
         }
+    }
+
+    /// Whether all reads should be saved, to make room.
+    pub fn is_half_full(&self) -> bool {
+        self.bytes() > UNSAVED_BYTES_MAX / 2
+    }
+
+    fn bytes(&self) -> usize {
+        self.held_bytes + self.logs.len() * TENANT_BYTES
     }
 }
 
@@ -67,11 +76,10 @@ impl Recorder {
 
     pub(crate) fn record(&self, tenant: &Tenant, selector: Selector, reader: Reader) {
         let (now_ms, mut unsaved) = (self.clock.now_ns() / MS_NS, self.unsaved.lock());
-        let held_bytes = unsaved.held_bytes + unsaved.logs.len() * TENANT_BYTES;
-        if held_bytes > UNSAVED_BYTES_MAX / 2 {
+        if unsaved.is_half_full() {
             self.half_full.notify_waiters();
         }
-        if held_bytes > UNSAVED_BYTES_MAX {
+        if unsaved.bytes() > UNSAVED_BYTES_MAX {
             unsaved.lost_until_ms = now_ms + 1;
             return;
         }

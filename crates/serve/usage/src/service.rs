@@ -1,26 +1,25 @@
 //! Keeps reads and monthly volumes in the bucket, where all nodes find them.
 
 use crate::document::JsonDocuments;
+use crate::erasure::names_values;
 use crate::ledger::Ledger;
 use crate::reads::ReadLog;
 use crate::recorder::Recorder;
+use crate::saved_rules::SavedRuleReads;
 use crate::source::Source;
 use base::budget::Refusal;
 use base::unit::MS_NS;
-use base::{ByteBudget, Clock, Error, ErrorKind, Pool, Result};
+use base::{ByteBudget, Clock, ErrorKind, Pool, Result};
 use futures_util::StreamExt as _;
 use model::{BoxFuture, PerSignal, Select, Signal, StreamQuery, Tenant, TenantLimits, TimeRange};
 use policy::Policy;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-use tenant_state::Documents;
+use tenant_state::{CurrentErasures, Documents, Erasure, ErasureStage, Holder, InMemory, StateKind};
 
 /// Document with the Unix millisecond since which reads are recorded, or `null`. No tenant can have this name.
 const SINCE_DOCUMENT: &str = "@recording";
-
-/// Attempts to replace a document that other nodes write too.
-const ATTEMPTS: usize = 5;
 
 const TENANTS_AT_ONCE: usize = 4;
 
@@ -39,6 +38,7 @@ const TOO_MANY_STREAMS: Refusal = Refusal {
 pub struct UsageParts {
     pub stores: PerSignal<Arc<dyn Select>>,
     pub documents: Documents,
+    pub erasures: CurrentErasures,
     pub limits: TenantLimits,
     /// Memory for all queries of the process.
     pub memory: ByteBudget,
@@ -54,6 +54,7 @@ pub struct UsageService {
     parts: UsageParts,
     documents: JsonDocuments,
     recorder: Arc<Recorder>,
+    saved_rule_reads: InMemory<SavedRuleReads>,
     ledger: Ledger,
     started_ms: i64,
     /// Held during a save. It has the `lost_until_ms` with which [`SINCE_DOCUMENT`] was last updated.
@@ -65,7 +66,8 @@ impl UsageService {
         let documents = JsonDocuments { documents: parts.documents.clone(), pool: parts.pool.clone() };
         Self {
             recorder: Arc::new(Recorder::new(parts.clock.clone())),
-            ledger: Ledger::new(documents.clone()),
+            saved_rule_reads: InMemory::new(StateKind::UsageRecords),
+            ledger: Ledger::new(documents.clone(), parts.erasures.clone()),
             started_ms: parts.clock.now_ns() / MS_NS,
             saving: tokio::sync::Mutex::default(),
             documents,
@@ -92,7 +94,9 @@ impl UsageService {
                 return Ok(None);
             }
             // In this order a concurrent save cannot hide a read.
-            let (_, mut log) = self.with_saved(tenant, self.unsaved(tenant)).await?;
+            let unsaved = self.unsaved(tenant);
+            let (_, saved) = self.documents.read(&reads_document(tenant)).await?;
+            let mut log = self.parts.pool.run(move || merged(unsaved, saved)).await?;
             let (_, since_ms) = self.documents.read::<Option<i64>>(SINCE_DOCUMENT).await?;
             let lost_until_ms = self.recorder.unsaved.lock().lost_until_ms;
             log.since_ms = log.since_ms.max(since_ms.unwrap_or(self.started_ms)).max(lost_until_ms);
@@ -102,17 +106,6 @@ impl UsageService {
 
     fn unsaved(&self, tenant: &Tenant) -> ReadLog {
         self.recorder.unsaved.lock().logs.get(tenant).cloned().unwrap_or_default()
-    }
-
-    /// Adds the saved reads to `log`. Returns also the version of their document.
-    async fn with_saved(&self, tenant: &Tenant, mut log: ReadLog) -> Result<(u64, ReadLog)> {
-        let (version, saved) = self.documents.read(&format!("{tenant}/reads")).await?;
-        let merge = move || {
-            log.merge(saved);
-            log.trim(ReadLog::BYTES_MAX);
-            (version, log)
-        };
-        self.parts.pool.run(merge).await
     }
 
     /// Saves the reads after each `interval`, and earlier when they fill the memory. Never returns.
@@ -125,7 +118,7 @@ impl UsageService {
                     self.recorder.half_full.notified(),
                 )
                 .await;
-                self.save_reads().await;
+                self.save_reads(false).await;
             }
         })
     }
@@ -134,7 +127,7 @@ impl UsageService {
     pub fn shutdown(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let is_needed = !self.parts.records_reads || !self.recorder.unsaved.lock().logs.is_empty();
-            if is_needed && tokio::time::timeout(SHUTDOWN_TIMEOUT, self.save_reads()).await.is_err() {
+            if is_needed && tokio::time::timeout(SHUTDOWN_TIMEOUT, self.save_reads(true)).await.is_err() {
                 tracing::warn!(
                     "the bucket is too slow to save the last reads; usage reports will not show them"
                 );
@@ -142,16 +135,17 @@ impl UsageService {
         })
     }
 
-    pub(crate) async fn save_reads(&self) {
+    /// Saves the reads, and the repeated ones of rules only if `is_last`, if they are a day old, or if the memory is needed.
+    pub(crate) async fn save_reads(&self, is_last: bool) {
         let mut saving = self.saving.lock().await;
         let lost_until_ms = self.recorder.unsaved.lock().lost_until_ms;
         if *saving != Some(lost_until_ms) {
             match self.save_since(lost_until_ms).await {
-                Ok(is_saved) => *saving = is_saved.then_some(lost_until_ms),
+                Ok(()) => *saving = Some(lost_until_ms),
                 Err(error) => tracing::warn!(%error, "cannot save since when reads are recorded"),
             }
         }
-        let tenants: Vec<Tenant> = self.recorder.unsaved.lock().logs.keys().cloned().collect();
+        let tenants = self.tenants_to_save(is_last);
         let with_blocks = &(self.parts.tenants)();
         let save = |tenant: Tenant| async move {
             if let Err(error) = self.save_tenant(&tenant, with_blocks.contains(&tenant)).await {
@@ -161,33 +155,75 @@ impl UsageService {
         futures_util::stream::iter(tenants).for_each_concurrent(TENANTS_AT_ONCE, save).await;
     }
 
+    fn tenants_to_save(&self, is_last: bool) -> Vec<Tenant> {
+        let (all, needs_room) = {
+            let unsaved = self.recorder.unsaved.lock();
+            (Vec::from_iter(unsaved.logs.keys().cloned()), unsaved.is_half_full())
+        };
+        let now_ms = self.parts.clock.now_ns() / MS_NS;
+        // Queries wait for the lock of the recorder, so it is held for one tenant at a time.
+        let can_wait = |tenant: &Tenant| {
+            let (saved, unsaved) = (self.saved_rule_reads.lock(), self.recorder.unsaved.lock());
+            saved
+                .get(tenant)
+                .zip(unsaved.logs.get(tenant))
+                .is_some_and(|(saved, log)| saved.has_all(log, now_ms))
+        };
+        all.into_iter().filter(|tenant| is_last || needs_room || !can_wait(tenant)).collect()
+    }
+
     /// A server that does not record clears the time, so that the period starts again when recording is turned on.
-    async fn save_since(&self, lost_until_ms: i64) -> Result<bool> {
-        let (version, saved) = self.documents.read::<Option<i64>>(SINCE_DOCUMENT).await?;
-        let since_ms = self.parts.records_reads.then(|| saved.unwrap_or(self.started_ms).max(lost_until_ms));
-        Ok(since_ms == saved || self.documents.replace(SINCE_DOCUMENT, version, since_ms).await?)
+    async fn save_since(&self, lost_until_ms: i64) -> Result<()> {
+        let edit = |saved: Option<i64>| {
+            let since_ms =
+                self.parts.records_reads.then(|| saved.unwrap_or(self.started_ms).max(lost_until_ms));
+            std::future::ready(Ok((since_ms != saved).then_some(since_ms)))
+        };
+        self.documents.update(SINCE_DOCUMENT, edit).await
     }
 
     async fn save_tenant(&self, tenant: &Tenant, has_blocks: bool) -> Result<()> {
         let unsaved = self.unsaved(tenant);
         // A query can name any tenant, and must not leave a document for one that does not exist.
         if has_blocks || self.may_have_rows(tenant).await {
-            self.add_to_document(tenant, &unsaved).await?;
+            let add = |saved: ReadLog| {
+                let unsaved = unsaved.clone();
+                self.parts.pool.run(move || Some(merged(unsaved, saved)))
+            };
+            self.documents.update(&reads_document(tenant), add).await?;
+            let now_ms = self.parts.clock.now_ns() / MS_NS;
+            self.saved_rule_reads.lock().entry(tenant.clone()).or_default().add(&unsaved, now_ms);
         }
-        self.recorder.unsaved.lock().change(tenant, |log| log.subtract(&unsaved));
+        self.recorder.unsaved.lock().change(tenant, |log| {
+            log.subtract(&unsaved);
+            if log.since_ms == unsaved.since_ms {
+                log.since_ms = 0;
+            }
+        });
         Ok(())
     }
 
-    async fn add_to_document(&self, tenant: &Tenant, unsaved: &ReadLog) -> Result<()> {
-        for _ in 0..ATTEMPTS {
-            let (version, log) = self.with_saved(tenant, unsaved.clone()).await?;
-            if self.documents.replace(&format!("{tenant}/reads"), version, log).await? {
-                return Ok(());
-            }
+    /// Removes what a due request covers from all versions of the tenant's documents.
+    async fn erase_documents(&self, erasure: &Erasure) -> Result<()> {
+        let (tenant, documents) = (erasure.tenant(), &self.documents.documents);
+        let names = documents.versions(tenant.as_str()).await?;
+        if names.is_empty() {
+            return Ok(());
         }
-        Err(Error::unavailable(format!(
-            "other nodes changed the document during each of {ATTEMPTS} attempts"
-        )))
+        let (reads, request) = (reads_document(tenant), erasure.clone());
+        if names.contains_key(&reads) {
+            let erase = move |log: &mut ReadLog| {
+                *log = merged(ReadLog::default(), std::mem::take(log));
+                log.erase(&request)
+            };
+            self.documents.erase(&reads, erase).await?;
+        }
+        for name in names.keys() {
+            self.ledger.erase(name, erasure).await?;
+        }
+        // Other nodes have the earlier versions in their local copies.
+        documents.announce().await;
+        Ok(())
     }
 
     async fn may_have_rows(&self, tenant: &Tenant) -> bool {
@@ -229,4 +265,41 @@ impl UsageService {
             }
         })
     }
+}
+
+impl Holder for UsageService {
+    /// No endpoint shows a selector, and months are erased when they are read. So the documents can wait until the request is due.
+    fn erase<'a>(&'a self, erasure: &'a Erasure) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            if !names_values(erasure) {
+                return Ok(());
+            }
+            self.recorder.unsaved.lock().change(erasure.tenant(), |log| _ = log.erase(erasure));
+            if erasure.stage == ErasureStage::Due {
+                // A save that is under way may have the selectors.
+                let _saving = self.saving.lock().await;
+                self.erase_documents(erasure).await?;
+            }
+            self.saved_rule_reads.lock().remove(erasure.tenant());
+            Ok(())
+        })
+    }
+
+    fn forget_tenant<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            self.recorder.unsaved.lock().change(tenant, |log| *log = ReadLog::default());
+            let _saving = self.saving.lock().await;
+            self.saved_rule_reads.lock().remove(tenant);
+        })
+    }
+}
+
+fn reads_document(tenant: &Tenant) -> String {
+    format!("{tenant}/reads")
+}
+
+fn merged(mut log: ReadLog, saved: ReadLog) -> ReadLog {
+    log.merge(saved);
+    log.trim(ReadLog::BYTES_MAX);
+    log
 }

@@ -12,7 +12,9 @@ use model::{
 };
 use policy::{HiddenFields, Policy};
 use std::sync::Arc;
-use tenant_state::{Documents, StateKind};
+use tenant_state::{CurrentErasures, Documents, Erasure, StateKind};
+
+mod records;
 
 /// 2025-03-01T00:00:00Z.
 const MARCH_NS: i64 = 1_740_787_200 * SECOND_NS;
@@ -31,16 +33,19 @@ struct Fixture {
     bucket: Bucket,
     clock: Clock,
     limits: Limits,
+    erasures: Vec<Erasure>,
 }
 
 impl Fixture {
     fn new() -> Self {
         let (store, clock) = (Arc::new(MemoryStore::new()), Clock::manual(MARCH_NS));
-        Self { store, bucket: Bucket::memory(), clock, limits: Limits::default() }
+        Self { store, bucket: Bucket::memory(), clock, limits: Limits::default(), erasures: Vec::new() }
     }
 
     fn node(&self, records_reads: bool) -> UsageService {
+        let erasures = self.erasures.clone();
         UsageService::new(UsageParts {
+            erasures: CurrentErasures::new(move |_| Ok(erasures.clone())),
             stores: PerSignal::new(|_| -> Arc<dyn Select> { self.store.clone() }),
             documents: Documents::open(&self.bucket, StateKind::UsageRecords),
             limits: self.limits.clone().fixed(),
@@ -315,8 +320,8 @@ async fn reads_of_nodes_add_up_and_a_pause_restarts_the_period() {
         fixture.read(&node, "fake", r#"{app="a"}"#);
         fixture.read(&node, "fake", r#"{app=~"[a-z].*", job!="a"}"#);
         fixture.read(&node, "nobody", r#"{app="a"}"#);
-        node.save_reads().await;
-        node.save_reads().await;
+        node.save_reads(false).await;
+        node.save_reads(false).await;
     }
     assert!(fixture.bucket.list("nobody").await.unwrap().is_empty());
     fixture.clock.advance(DAY_NS);

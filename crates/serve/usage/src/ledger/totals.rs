@@ -6,16 +6,20 @@ use crate::source::{Source, Volume};
 use base::unit::DAY_NS;
 use base::{Lease, Result};
 use model::labels::GoQuoted;
-use model::{Labels, Signal, StreamStats, TimeRange};
+use model::{Labels, LabelsBuilder, Signal, StreamStats, TimeRange};
 use policy::{HiddenFields, Policy};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
+use tenant_state::Erasure;
 
 /// Most memory of the groups of a month, which is enough for about 50,000.
 const BYTES_MAX: u64 = 16 << 20;
 
 /// Name of the group that stands for the smallest ones when there are too many.
 const OTHER: &str = "(other)";
+
+/// Stands for a name that a delete request has removed.
+const DELETED: &str = "(deleted)";
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Group {
@@ -26,6 +30,30 @@ pub struct Group {
 }
 
 impl Group {
+    fn is_covered_by(&self, erasure: &Erasure) -> bool {
+        let mut labels = LabelsBuilder::from(self.labels.as_ref());
+        if !self.names[2].is_empty() {
+            labels.set(METRIC_LABEL, &self.names[2]);
+        }
+        erasure.values.covers_labels(labels.build().as_ref())
+            || self.names.iter().any(|name| name != DELETED && erasure.values.covers_text(name))
+    }
+
+    /// Removes the metric, then the service, and then the team, until `erasure` does not cover the rest.
+    fn erase(&mut self, erasure: &Erasure) {
+        for position in (0..3).rev() {
+            if !self.is_covered_by(erasure) {
+                return;
+            }
+            if position < 2 || !self.names[position].is_empty() {
+                DELETED.clone_into(&mut self.names[position]);
+            }
+            if position < 2 {
+                self.labels = self.labels.as_ref().filtered(|_, value| value == self.names[0].as_bytes());
+            }
+        }
+    }
+
     fn held_bytes(&self) -> u64 {
         (200 + self.labels.bytes().len() + self.names.iter().map(String::len).sum::<usize>()) as u64
     }
@@ -110,6 +138,18 @@ impl MonthTotals {
         }
     }
 
+    /// Removes the names that `erasure` covers, and keeps their volumes. Returns whether there were any.
+    pub fn erase(&mut self, erasure: &Erasure) -> bool {
+        let mut is_changed = false;
+        for (group, volume) in std::mem::take(&mut self.groups) {
+            let mut rest = group.clone();
+            rest.erase(erasure);
+            is_changed |= rest != group;
+            self.groups.entry(rest).or_default().add(volume);
+        }
+        is_changed
+    }
+
     /// Returns the groups that `policy` permits. If their labels cannot decide that, or if exact sizes could tell of hidden values,
     /// nothing counts as saved, and the reader's view of the store has to answer.
     pub fn restrict(mut self, policy: &Policy, signal: Signal) -> Result<Self> {
@@ -119,7 +159,9 @@ impl MonthTotals {
         if !is_decidable || !policy.hidden().is_empty() {
             return Ok(Self::default());
         }
-        self.groups.retain(|group, _| policy.permits(signal, group.labels.as_ref()));
+        // A group without its service has also lost the labels that policies look at.
+        let may_see = |group: &Group| group.names[1] != DELETED || policy.selectors().is_empty();
+        self.groups.retain(|group, _| may_see(group) && policy.permits(signal, group.labels.as_ref()));
         Ok(self)
     }
 }

@@ -107,6 +107,7 @@ pub async fn context(outage: &Arc<Outage>) -> Context {
         let detail = fleet::detail::DetailRequests::new(documents(), clock.clone(), quotas.clone());
         services.detail = Some(Arc::new(detail));
         services.usage = Some(Arc::new(usage::UsageService::new(usage::UsageParts {
+            erasures: tenant_state::CurrentErasures::default(),
             stores: PerSignal::new(|_| -> Arc<dyn Select> { outage.clone() }),
             documents: documents(),
             limits: model::Limits::default().fixed(),
