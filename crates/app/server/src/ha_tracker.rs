@@ -1,13 +1,14 @@
 //! Saves which of several Prometheus servers with the same targets was chosen, and shares it with other nodes.
 
-use base::{Error, Result};
+use base::unit::MS_NS;
+use base::{Clock, Error, Result};
 use bucket::Bucket;
 use config::Config;
 use ingest::AdmissionState;
 use ingest::samples::{Election, HaTracker};
 use std::sync::Arc;
 use std::time::Duration;
-use tenant_state::{Documents, StateKind};
+use tenant_state::{Document, Documents, Edit, StateKind};
 
 /// Name of the document with all choices.
 const DOCUMENT: &str = "elections";
@@ -24,7 +25,7 @@ pub async fn start(config: &Config, bucket: &Bucket) -> Result<Arc<AdmissionStat
     let tracker = HaTracker::new(config.ha_tracker_failover_timeout.ns());
     let admission = Arc::new(AdmissionState::new(tracker));
     if config.enable_ha_tracker {
-        let documents = Documents::open(&bucket, StateKind::HaElections);
+        let documents = Documents::open(bucket, StateKind::HaElections);
         let interval = config.ha_tracker_update_timeout.duration().max(Duration::from_secs(1));
         let first = exchange(&admission, &documents, interval);
         match tokio::time::timeout(START_TIMEOUT, first).await {
@@ -32,20 +33,29 @@ pub async fn start(config: &Config, bucket: &Bucket) -> Result<Arc<AdmissionStat
             Ok(Err(error)) => tracing::warn!(%error, "cannot read the elected HA replicas"),
             Err(_) => tracing::warn!("reading the elected HA replicas from the bucket timed out"),
         }
-        let shared = admission.clone();
+        let (shared, clock) = (admission.clone(), bucket.clock().clone());
+        let silence = config.ha_tracker_failover_timeout.duration() + 2 * interval;
         task::spawn_restarting("ha_tracker", move || {
-            synchronize(shared.clone(), documents.clone(), interval)
+            synchronize(shared.clone(), documents.clone(), clock.clone(), interval, silence)
         });
     }
     Ok(admission)
 }
 
-/// Exchanges choices again and again, once there are any.
-async fn synchronize(admission: Arc<AdmissionState>, documents: Documents, interval: Duration) {
+/// Exchanges choices again and again, while a chosen server has sent to any node within `silence`. After that time, the next request
+/// decides anew.
+async fn synchronize(
+    admission: Arc<AdmissionState>,
+    documents: Documents,
+    clock: Clock,
+    interval: Duration,
+    silence: Duration,
+) {
     let mut last_error = None;
     loop {
         tokio::time::sleep(interval).await;
-        if admission.ha_tracker.elections().is_empty() {
+        let oldest_ms = clock.now_ns() / MS_NS - silence.as_millis() as i64;
+        if admission.ha_tracker.elections().iter().all(|election| election.received_ms < oldest_ms) {
             continue;
         }
         match exchange(&admission, &documents, interval).await {
@@ -63,11 +73,11 @@ async fn synchronize(admission: Arc<AdmissionState>, documents: Documents, inter
 
 /// Takes over the saved choices, and saves those that they lack.
 async fn exchange(admission: &AdmissionState, documents: &Documents, interval: Duration) -> Result<()> {
-    let document = documents.read(DOCUMENT).await?;
-    let (version, saved) = match &document {
-        Some(document) => (document.version, parse(&document.content)?),
-        None => (0, Vec::new()),
-    };
+    documents.update(DOCUMENT, |present| merge(admission, present, interval)).await
+}
+
+fn merge(admission: &AdmissionState, present: Option<Document>, interval: Duration) -> Result<Edit<()>> {
+    let saved = present.map_or(Ok(Vec::new()), |document| parse(&document.content))?;
     admission.ha_tracker.merge(&saved);
     let elections = admission.ha_tracker.elections();
     // Other nodes only need to know that a server is not silent, so half an interval more or less is no news.
@@ -80,12 +90,11 @@ async fn exchange(admission: &AdmissionState, documents: &Documents, interval: D
         })
     };
     if elections.iter().all(is_known) {
-        return Ok(());
+        return Ok(Edit::Keep(()));
     }
     let content = serde_json::to_vec(&elections)
         .map_err(|error| Error::bug("cannot write the choices").with_source(error))?;
-    // Another node was faster: its choices are read next time.
-    documents.replace(DOCUMENT, version, &content).await.map(drop)
+    Ok(Edit::Replace(content, ()))
 }
 
 fn parse(content: &[u8]) -> Result<Vec<Election>> {

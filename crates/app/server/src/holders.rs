@@ -2,19 +2,21 @@
 
 use anyhow::Result;
 use api::context::Context;
+use bucket::Bucket;
+use pushgateway::GroupHolder;
 use retention::deletes::DeleteRequests;
 use std::sync::Arc;
-use tenant_state::{Holders, StateKind};
+use tenant_state::{Documents, Holders, StateKind};
 
 /// Collects the holders, and passes the delete requests to them for as long as the result lives.
 ///
 /// # Errors
 /// Only for a faulty program.
-pub fn start(context: &Context, deletes: &DeleteRequests) -> Result<Arc<Holders>> {
+pub fn start(context: &Context, bucket: &Bucket, deletes: &DeleteRequests) -> Result<Arc<Holders>> {
     let mut holders = Holders::default();
     add_alerts(&mut holders, context);
     add_objects(&mut holders, context);
-    add_records(&mut holders, context);
+    add_records(&mut holders, context, bucket);
     add_caches(&mut holders, context);
     let holders = Arc::new(holders);
     deletes.set_holders(&holders);
@@ -51,7 +53,29 @@ fn add_objects(holders: &mut Holders, context: &Context) {
 }
 
 /// Adds the holders of documents that the server writes by itself.
-fn add_records(_holders: &mut Holders, _context: &Context) {}
+fn add_records(holders: &mut Holders, context: &Context, bucket: &Bucket) {
+    let services = context.services();
+    let documents = Documents::open(bucket, StateKind::PushGroups);
+    holders.add(
+        StateKind::PushGroups,
+        Arc::new(GroupHolder { documents, service: services.pushgateway.clone() }),
+    );
+    if let Some(usage) = services.usage.clone() {
+        holders.add(StateKind::UsageRecords, usage);
+    }
+    if let Some(detail) = services.detail.clone() {
+        holders.add(StateKind::DetailRequests, detail);
+    }
+}
 
 /// Adds the holders of state that is only in memory.
-fn add_caches(_holders: &mut Holders, _context: &Context) {}
+fn add_caches(holders: &mut Holders, context: &Context) {
+    context.add_holders(holders);
+    context.admission().add_holders(holders);
+    if let Some(span_metrics) = context.services().span_metrics.clone() {
+        holders.add(StateKind::SpanMetrics, span_metrics);
+    }
+    if let Some(cache) = context.services().error_cache.clone() {
+        holders.add_cache(StateKind::ErrorSummaries, move |tenant| cache.forget_tenant(tenant));
+    }
+}

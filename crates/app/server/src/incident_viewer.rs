@@ -20,7 +20,7 @@ use std::path::Path;
 use std::sync::Arc;
 use store::{Phase, SharedResources};
 use tempfile::TempDir;
-use tenant_state::{Documents, StateKind};
+use tenant_state::{Documents, Edit, StateKind};
 
 /// Encodes the blocks of files.
 pub const ENCODER: incident::BlockEncoder =
@@ -121,9 +121,10 @@ async fn load(path: &Path, bucket: &Bucket) -> Result<Manifest> {
     let rows = |signal| blocks.iter().filter(|block| block.signal == signal).map(|block| block.rows).sum();
     (manifest.lines, manifest.samples, manifest.spans) =
         (rows(Signal::Line), rows(Signal::Sample), rows(Signal::Span));
-    let store = Documents::open(&bucket, StateKind::Dashboards);
+    let store = Documents::open(bucket, StateKind::Dashboards);
     for document in documents {
-        store.replace(&format!("{tenant}/{}", document.name), 0, &document.content).await?;
+        let name = format!("{tenant}/{}", document.name);
+        store.update(&name, |_| Ok(Edit::Replace(document.content.to_vec(), ()))).await?;
     }
     Ok(manifest)
 }

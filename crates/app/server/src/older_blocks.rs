@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 use store::BlockCopy;
-use tenant_state::{Documents, StateKind};
+use tenant_state::{Documents, Edit, StateKind};
 use tokio::time::Instant;
 
 /// Part of the local storage that tells where its blocks went.
@@ -76,7 +76,7 @@ pub async fn start(
         return Ok(None);
     }
     let operate = stores.by_signal().map(|store| store.operate);
-    let missing = Arc::new(MissingRows::new(bucket, node, operate.into_values().into())?);
+    let missing = Arc::new(MissingRows::new(bucket, node, operate.into_values().into()));
     missing.warn_in(by_signal);
     if let Some(older) = OlderBlocks::find(&config.block_directory(), bucket, node).await? {
         missing.set_own(Ranges::everything());
@@ -202,14 +202,13 @@ impl OlderBlocks {
 }
 
 async fn write_marker(local: &Bucket, marker: &Marker) -> Result<()> {
-    let documents = Documents::open(&local, StateKind::MoveMarker);
-    let version = documents.read(MARKER).await?.map_or(0, |document| document.version);
-    documents.replace(MARKER, version, &serde_json::to_vec(marker)?).await?;
+    let (documents, content) = (Documents::open(local, StateKind::MoveMarker), serde_json::to_vec(marker)?);
+    documents.update(MARKER, |_| Ok(Edit::Replace(content.clone(), ()))).await?;
     Ok(())
 }
 
 async fn read_marker(local: &Bucket) -> Result<Option<Marker>> {
-    let Some(document) = Documents::open(&local, StateKind::MoveMarker).read(MARKER).await? else {
+    let Some(document) = Documents::open(local, StateKind::MoveMarker).read(MARKER).await? else {
         return Ok(None);
     };
     Ok(Some(serde_json::from_slice(&document.content)?))

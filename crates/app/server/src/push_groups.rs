@@ -1,35 +1,31 @@
 //! The groups of the Pushgateway's API in this process.
 
-use crate::cluster::ClusterNode;
-use crate::stores::Stores;
-use anyhow::Result;
+use crate::services::Foundation;
 use api::cluster::Cluster;
 use api::context::Core;
-use bucket::Bucket;
 use config::Role;
 use ingest_rules::TenantRules;
 use model::Tenant;
 use pushgateway::{Environment, Pushgateway, work_name};
+use retention::deletes::DeleteRequests;
 use std::sync::Arc;
 use store::Phase;
+use tenant_state::{Documents, StateKind};
 
 /// Starts the service if this process is a distributor. It samples stored groups when the stores are ready.
-///
-/// # Errors
-/// Errors of [`Pushgateway::new`].
 pub fn start(
+    Foundation { bucket, stores, node, .. }: &Foundation,
     core: &Core,
-    bucket: &Bucket,
-    stores: &Stores,
-    node: &ClusterNode,
+    deletes: &Arc<DeleteRequests>,
     rules: Arc<TenantRules>,
     cluster: Arc<dyn Cluster>,
-) -> Result<Option<Arc<Pushgateway>>> {
+) -> Option<Arc<Pushgateway>> {
     if !cluster.has_role(Role::Distributor) {
-        return Ok(None);
+        return None;
     }
     let service = Pushgateway::new(Environment {
-        bucket: bucket.clone(),
+        documents: Documents::open(bucket, StateKind::PushGroups),
+        erasures: deletes.current_erasures(),
         append: core.stores.metrics.append.clone(),
         select: core.stores.metrics.select.clone(),
         admission: core.admission.clone(),
@@ -42,7 +38,7 @@ pub fn start(
         owns: Box::new(move |tenant: &Tenant| {
             cluster.is_alone() || cluster.owns(Role::Distributor, &work_name(tenant))
         }),
-    })?;
+    });
     let reporting = Arc::downgrade(&service);
     node.sources().add(move || reporting.upgrade().map(|service| service.reports()).unwrap_or_default());
     let (stores, running) = (stores.clone(), service.clone());
@@ -57,5 +53,5 @@ pub fn start(
             running.run().await;
         }
     });
-    Ok(Some(service))
+    Some(service)
 }

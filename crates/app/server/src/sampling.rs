@@ -26,7 +26,7 @@ pub fn start(
         stores: by_signal.as_ref().map(|store| store.select.clone()),
         operate: by_signal.traces.operate.clone(),
         pins,
-        documents: Documents::open(&bucket, StateKind::SamplingProgress),
+        documents: Documents::open(bucket, StateKind::SamplingProgress),
         limits: limits.clone(),
         clock: bucket.clock().clone(),
         tenants: Box::new(move || store.tenants_with_blocks()),

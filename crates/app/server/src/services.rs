@@ -27,6 +27,7 @@ use fleet::detail::DetailRequests;
 use ingest::samples::StoredMetricMetadata;
 use model::{Tenant, TenantLimits};
 use quota::Quotas;
+use retention::deletes::DeleteRequests;
 use rules::source::RuleFiles;
 use spanmetrics::SpanMetrics;
 use std::sync::Arc;
@@ -116,7 +117,7 @@ pub async fn start(
         quotas,
         admission: ha_tracker::start(config, bucket).await?,
     };
-    let shared = SharedWithRuler::start(foundation, &core, pins)?;
+    let shared = SharedWithRuler::start(foundation, &core, pins, &deletes)?;
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));
     let objects = kubernetes::ClusterObjects::new(&config.trefoil.kubernetes, registry)?;
     let span_metrics = span_metrics(node, &core);
@@ -143,7 +144,7 @@ pub async fn start(
         rules: Some(rules.clone()),
         alertmanager: Some(alertmanager),
         scraper: Some(scraper),
-        pushgateway: push_groups::start(&core, bucket, stores, node, tenant_rules.clone(), cluster.clone())?,
+        pushgateway: push_groups::start(foundation, &core, &deletes, tenant_rules.clone(), cluster.clone()),
         rejected_objects: objects.map(|objects| objects.rejected).unwrap_or_default(),
         ingest_rule_store: Some(ingest_rule_store),
         tenant_rules: Some(tenant_rules),
@@ -157,7 +158,7 @@ pub async fn start(
     let context = Context::new(ContextParts { core, access, services, cluster, process: Arc::new(process) });
     let consumers = Consumers::start(&context, stores, node.sources())?;
     keep_documents(bucket);
-    let _holders = crate::holders::start(&context, &deletes)?;
+    let _holders = crate::holders::start(&context, bucket, &deletes)?;
     let running =
         RunningServices { rules, span_metrics, metric_metadata, usage, reloaded, consumers, _holders };
     Ok((context, running, handoff))
@@ -172,13 +173,18 @@ struct SharedWithRuler {
 }
 
 impl SharedWithRuler {
-    fn start(foundation: &Foundation, core: &Core, pins: Arc<pins::PinStore>) -> Result<Self> {
+    fn start(
+        foundation: &Foundation,
+        core: &Core,
+        pins: Arc<pins::PinStore>,
+        deletes: &Arc<DeleteRequests>,
+    ) -> Result<Self> {
         let Foundation { bucket, node, stores, .. } = foundation;
-        let detail = DetailRequests::new(
+        let detail = Arc::new(DetailRequests::new(
             Documents::open(bucket, StateKind::DetailRequests),
             core.clock.clone(),
             core.quotas.clone(),
-        );
+        ));
         let marks = MarkStore::new(
             Documents::open(bucket, StateKind::Marks),
             core.quotas.clone(),
@@ -186,11 +192,13 @@ impl SharedWithRuler {
         );
         let followed = marks.clone();
         task::spawn_restarting("marks", move || followed.clone().follow());
+        let followed = detail.clone();
+        task::spawn_restarting("detail_requests", move || followed.clone().follow());
         Ok(Self {
-            detail: Arc::new(detail),
+            detail,
             pins: crate::pinning::start(core, pins, node.maintenance()),
             marks,
-            usage: crate::usage_records::start(core, stores, bucket, node.maintenance())?,
+            usage: crate::usage_records::start(core, stores, bucket, deletes, node.maintenance())?,
         })
     }
 }

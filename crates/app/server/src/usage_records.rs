@@ -6,6 +6,7 @@ use api::context::Core;
 use base::unit::SECOND_NS;
 use bucket::Bucket;
 use model::Signal;
+use retention::deletes::DeleteRequests;
 use std::sync::Arc;
 use store::Maintains;
 use tenant_state::{Documents, StateKind};
@@ -19,13 +20,15 @@ pub fn start(
     core: &Core,
     stores: &Stores,
     bucket: &Bucket,
+    deletes: &Arc<DeleteRequests>,
     maintains: Maintains,
 ) -> Result<Arc<UsageService>> {
     let (interval, stores) = (core.config.trefoil.usage_save_interval, stores.shared());
     ensure!(interval.ns() >= SECOND_NS, "trefoil.usage_save_interval is {interval}; set it to at least 1s");
     let service = Arc::new(UsageService::new(UsageParts {
         stores: core.stores.as_ref().map(|store| store.select.clone()),
-        documents: Documents::open(&bucket, StateKind::UsageRecords),
+        documents: Documents::open(bucket, StateKind::UsageRecords),
+        erasures: deletes.current_erasures(),
         limits: core.limits.clone(),
         memory: core.query_memory.clone(),
         pool: core.pool.clone(),

@@ -2,6 +2,7 @@
 
 mod access;
 mod guarded_store;
+mod holders;
 mod process;
 mod services;
 mod testing;

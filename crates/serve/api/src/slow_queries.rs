@@ -96,6 +96,14 @@ impl SlowQueries {
         }
     }
 
+    /// Drops the queries that have read `tenant`, also together with others.
+    pub fn forget_tenant(&self, tenant: &Tenant) {
+        self.0.lock().retain(|_, queries| {
+            queries.retain(|one| !one.tenants.contains(tenant));
+            !queries.is_empty()
+        });
+    }
+
     /// Whether a further query of one of `tenants` would displace one.
     pub fn is_full(&self, tenants: &[Tenant]) -> bool {
         let all = self.0.lock();
@@ -188,6 +196,16 @@ mod tests {
             queries.add(&other, None, "logql", &format!("query {number}"), Duration::from_secs(9), 6);
         }
         assert_eq!(queries.list(&tenants, None, 6), found, "the queries of another tenant displace none");
+    }
+
+    #[test]
+    fn a_forgotten_tenant_also_loses_its_queries_of_several_tenants() {
+        let (queries, tenants) = (SlowQueries::default(), ["a", "b"].map(|name| Tenant::new(name).unwrap()));
+        for (read, text) in [(&tenants[..1], "a"), (&tenants[1..], "b"), (&tenants[..], "both")] {
+            queries.add(read, None, "logql", text, Duration::from_secs(1), 0);
+        }
+        queries.forget_tenant(&tenants[1]);
+        assert_eq!(Vec::from_iter(queries.list(&tenants, None, 0).into_iter().map(|one| one.query)), ["a"]);
     }
 
     #[test]

@@ -107,6 +107,13 @@ impl SummaryCache {
         Self { dependencies, memory, entries: Mutex::default() }
     }
 
+    /// Drops the summaries with errors of `tenant`.
+    pub fn forget_tenant(&self, tenant: &Tenant) {
+        let Entries { by_key, by_use, .. } = &mut *self.entries.lock();
+        by_key.retain(|key, _| !key.tenants.contains(tenant));
+        by_use.retain(|_, key| !key.tenants.contains(tenant));
+    }
+
     /// The dependencies of all `queries`.
     pub(crate) async fn dependencies(&self, queries: Vec<StreamQuery>) -> Result<Dependencies> {
         let mut all = Vec::new();

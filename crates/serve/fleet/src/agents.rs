@@ -152,6 +152,11 @@ impl AgentRegistry {
         Self { quotas, state: Mutex::default() }
     }
 
+    /// Drops the agents of `tenant`.
+    pub fn forget_tenant(&self, tenant: &Tenant) {
+        self.state.lock().tenants.remove(tenant);
+    }
+
     /// Notes a report that came at `now_ms`, in Unix milliseconds. At a limit, silent agents of `tenant` make room for it.
     ///
     /// # Errors

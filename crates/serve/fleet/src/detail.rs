@@ -4,6 +4,7 @@
 //! exists only for tenants whose agents keep detail. What agents have sent is in the memory of the node that takes their reports.
 
 mod deleted;
+mod erasure;
 mod progress;
 mod triggers;
 
@@ -12,7 +13,7 @@ pub use triggers::{ALERT_ANNOTATION, canonical, for_alert, for_query};
 
 use base::unit::{DAY_NS, HOUR_NS, MS_NS};
 use base::{Clock, Error, ErrorKind, Result};
-use model::Tenant;
+use model::{BoxFuture, Tenant};
 use parking_lot::Mutex;
 use progress::Progress;
 use quota::{ObjectKind, Quotas, limit};
@@ -20,7 +21,8 @@ use retention::deletes::compile_in_turn;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::sync::Arc;
-use tenant_state::Documents;
+use tenant_state::{Document, Documents, Edit, Versions};
+use tokio::sync::Notify;
 use wire::agents::{DetailOrigin, DetailReport, DetailRequest};
 
 /// Longest time range of a request.
@@ -30,17 +32,16 @@ const AHEAD_MS: i64 = 120_000;
 /// Time for which agents are notified of a request.
 const OPEN_MS: i64 = HOUR_NS / MS_NS;
 const SELECTOR_BYTES_MAX: usize = 1024;
-/// Age from which the document is read again.
-const CACHE_MS: i64 = 5000;
 /// A tenant has agents with detail for this time after a report of one.
 const AGENTS_SILENCE_MS: i64 = DAY_NS / MS_NS;
-const WRITE_ATTEMPTS: usize = 8;
+/// Age from which the time of a report is stored again. A tenant whose agents only report causes no other request.
+const REPORT_RENEWAL_MS: i64 = AGENTS_SILENCE_MS / 2;
 
 /// The document of a tenant.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct TenantDocument {
-    /// Time of a report of an agent with detail, to the hour, Unix milliseconds.
+    /// Time of a report of an agent with detail, to [`REPORT_RENEWAL_MS`], Unix milliseconds.
     reported_ms: Option<i64>,
     requests: Vec<DetailRequest>,
 }
@@ -64,7 +65,7 @@ pub struct ListedRequest {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RequestList {
-    /// Whether an agent that keeps detail has reported within a day.
+    /// Whether an agent that keeps detail has reported recently. That ends between 12 and 24 hours after its last report.
     pub is_kept: bool,
     /// The oldest first.
     pub requests: Vec<ListedRequest>,
@@ -80,6 +81,10 @@ pub struct DetailRequests {
     clock: Clock,
     quotas: Quotas,
     tenants: Mutex<HashMap<Tenant, (i64, Arc<TenantState>)>>,
+    /// The versions at the last listing.
+    listed: Mutex<Versions>,
+    /// Signals the first use. Most servers have no agents with detail, and need not follow the documents.
+    used: Notify,
 }
 
 #[derive(Debug)]
@@ -91,12 +96,33 @@ struct TenantState {
 
 #[derive(Clone, Debug)]
 struct CachedDocument {
-    read_ms: i64,
+    /// The listed version before it was read. A listing can be older than the document, or begin again after a loss.
+    listed_version: u64,
     version: u64,
     stored: TenantDocument,
 }
 
 impl TenantDocument {
+    /// Returns the version and the content; 0 and the default if there is no document.
+    fn parse(tenant: &Tenant, document: Option<Document>) -> Result<(u64, Self)> {
+        let Some(Document { version, content }) = document else { return Ok((0, Self::default())) };
+        let stored = serde_json::from_slice(&content)
+            .map_err(|error| Error::corrupt(format!("requests for detail of {tenant}")).with_source(error))?;
+        Ok((version, stored))
+    }
+
+    fn encode(&self) -> Result<Vec<u8>> {
+        serde_json::to_vec(self).map_err(|error| Error::bug("requests for detail").with_source(error))
+    }
+
+    /// Drops the expired requests, and applies `change`. Returns also whether that has changed anything.
+    fn apply<T>(&mut self, now_ms: i64, change: &impl Fn(&mut Self) -> Result<T>) -> Result<(T, bool)> {
+        self.requests.retain(|open| now_ms - open.created_ms < OPEN_MS);
+        let before = self.clone();
+        let result = change(self)?;
+        Ok((result, *self != before))
+    }
+
     fn is_kept(&self, now_ms: i64) -> bool {
         self.reported_ms.is_some_and(|reported_ms| now_ms - reported_ms < AGENTS_SILENCE_MS)
     }
@@ -138,7 +164,30 @@ impl TenantDocument {
 impl DetailRequests {
     /// Requests that are stored in `documents`.
     pub fn new(documents: Documents, clock: Clock, quotas: Quotas) -> Self {
-        Self { documents, clock, quotas, tenants: Mutex::default() }
+        Self {
+            documents,
+            clock,
+            quotas,
+            tenants: Mutex::default(),
+            listed: Mutex::default(),
+            used: Notify::new(),
+        }
+    }
+
+    /// Learns of the requests that other nodes take. Never returns.
+    pub fn follow(self: Arc<Self>) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            self.used.notified().await;
+            self.documents.follow(&|| self.refresh()).await;
+        })
+    }
+
+    fn refresh(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let versions = self.documents.watched_versions("").await?;
+            *self.listed.lock() = versions;
+            Ok(())
+        })
     }
 
     fn now_ms(&self) -> i64 {
@@ -164,44 +213,32 @@ impl DetailRequests {
         tenant: &Tenant,
         change: impl Fn(&mut TenantDocument) -> Result<T>,
     ) -> Result<T> {
+        self.used.notify_one();
+        self.documents.refresh_if_old(|| self.refresh()).await;
         let state = self.state(tenant);
         let mut cached = state.cached.lock().await;
-        for _ in 0..WRITE_ATTEMPTS {
-            let now_ms = self.now_ms();
-            let known = match cached.take().filter(|known| (0..CACHE_MS).contains(&(now_ms - known.read_ms)))
-            {
-                Some(known) => known,
-                None => self.read(tenant).await?,
-            };
-            let known = cached.insert(known);
-            known.stored.requests.retain(|open| now_ms - open.created_ms < OPEN_MS);
-            let mut stored = known.stored.clone();
-            let result = change(&mut stored)?;
-            if stored == known.stored {
-                return Ok(result);
-            }
-            let version = known.version;
-            // A version that is known from the cache may be so old that the next one was written and removed again.
-            *cached = None;
-            let newest = self.read(tenant).await?;
-            let content = serde_json::to_vec(&stored)
-                .map_err(|error| Error::bug("requests for detail").with_source(error))?;
-            if newest.version == version && self.documents.replace(tenant.as_str(), version, &content).await?
-            {
-                *cached = Some(CachedDocument { read_ms: now_ms, version: version + 1, stored });
-                return Ok(result);
-            }
+        let listed_version = self.listed.lock().get(tenant.as_str()).copied().unwrap_or(0);
+        let is_current =
+            |known: &CachedDocument| [known.listed_version, known.version].contains(&listed_version);
+        let (version, stored) = match cached.take().filter(is_current) {
+            Some(known) => (known.version, known.stored),
+            None => TenantDocument::parse(tenant, self.documents.read(tenant.as_str()).await?)?,
+        };
+        let mut trial = stored.clone();
+        *cached = Some(CachedDocument { listed_version, version, stored });
+        if let (result, false) = trial.apply(self.now_ms(), &change)? {
+            return Ok(result);
         }
-        Err(Error::unavailable("other nodes keep changing the requests for detail; try again"))
-    }
-
-    async fn read(&self, tenant: &Tenant) -> Result<CachedDocument> {
-        let document = self.documents.read(tenant.as_str()).await?;
-        let stored = document.as_ref().map(|document| serde_json::from_slice(&document.content)).transpose();
-        let stored = stored
-            .map_err(|error| Error::corrupt(format!("requests for detail of {tenant}")).with_source(error))?;
-        let version = document.map_or(0, |document| document.version);
-        Ok(CachedDocument { read_ms: self.now_ms(), version, stored: stored.unwrap_or_default() })
+        let edit = |present: Option<Document>| {
+            let (version, mut stored) = TenantDocument::parse(tenant, present)?;
+            Ok(match stored.apply(self.now_ms(), &change)? {
+                (result, true) => Edit::Replace(stored.encode()?, (result, version + 1, stored)),
+                (result, false) => Edit::Keep((result, version, stored)),
+            })
+        };
+        let (result, version, stored) = self.documents.update(tenant.as_str(), edit).await?;
+        *cached = Some(CachedDocument { listed_version, version, stored });
+        Ok(result)
     }
 
     /// Asks the agents of `tenant` for the detail of the streams of `selector` in a range of Unix milliseconds.
@@ -254,7 +291,7 @@ impl DetailRequests {
     ) -> Result<Vec<DetailRequest>> {
         let now_ms = self.now_ms();
         let note = |stored: &mut TenantDocument| {
-            let recent = stored.reported_ms.filter(|reported_ms| now_ms - reported_ms < OPEN_MS);
+            let recent = stored.reported_ms.filter(|reported_ms| now_ms - reported_ms < REPORT_RENEWAL_MS);
             stored.reported_ms = recent.or(Some(now_ms));
             Ok(stored.requests.clone())
         };

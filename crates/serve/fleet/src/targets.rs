@@ -105,6 +105,11 @@ impl TargetRegistry {
         Ok(())
     }
 
+    /// Drops the targets of `tenant`.
+    pub fn forget_tenant(&self, tenant: &Tenant) {
+        self.state.lock().tenants.remove(tenant);
+    }
+
     /// The current lists of the agents of `tenant`, and one with warnings about missing agents.
     pub fn lists(&self, tenant: &Tenant, now_ms: i64) -> Vec<Arc<TargetList>> {
         let mut state = self.state.lock();

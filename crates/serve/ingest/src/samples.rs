@@ -456,7 +456,8 @@ impl SeriesVisitor for SampleAdmission<'_> {
         if let Some(sums) = self.delta_sums.filter(|_| series.is_delta) {
             // A delta from the future would make all following ones late.
             floats.to_mut().retain(|(ts_ms, _)| self.check_time(&labels, *ts_ms).is_some());
-            let outcome = sums.add_up(self.tenant, hash, series.starts_ms.first().copied(), floats.to_mut());
+            let key = (LabelsRef::from_canonical(&bytes), hash);
+            let outcome = sums.add_up(self.tenant, key, series.starts_ms.first().copied(), floats.to_mut());
             self.reject_late_deltas(&labels, outcome.too_late);
             begins = outcome.begins;
         }

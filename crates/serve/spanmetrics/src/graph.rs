@@ -271,6 +271,20 @@ impl ServiceGraph {
         moving
     }
 
+    /// Drops the waiting spans with a service or an attribute that `is_deleted`, which would begin series with it.
+    pub fn erase(&mut self, is_deleted: impl Fn(&str) -> bool) {
+        let has_deleted = |span: &WaitingSpan| {
+            let Side { service, dimensions, access, .. } = &span.side;
+            is_deleted(service)
+                || dimensions.iter().chain(&span.peer).any(|value| is_deleted(value))
+                || access.iter().any(|(_, value)| is_deleted(value))
+        };
+        let erased = self.unpaired.extract_if(|_, waiting| waiting.spans().iter().any(has_deleted));
+        for (_, waiting) in erased.collect::<Vec<_>>() {
+            self.end_wait(waiting.spans());
+        }
+    }
+
     /// Counts the request of `span` and its counterpart, or lets the span wait.
     pub fn pair(
         &mut self,

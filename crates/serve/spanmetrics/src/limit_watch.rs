@@ -57,6 +57,10 @@ impl LimitWatch {
         self.0.insert(tenant.clone(), limit);
     }
 
+    pub fn forget_tenant(&mut self, tenant: &Tenant) {
+        self.0.remove(tenant);
+    }
+
     /// The limits that count as reached at `now_ns`. The others are forgotten.
     pub fn reached(&mut self, now_ns: i64) -> Vec<(Tenant, ReachedLimit)> {
         self.0.retain(|_, limit| limit.until_ns > now_ns);

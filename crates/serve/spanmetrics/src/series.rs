@@ -11,6 +11,7 @@ use model::stream::fingerprint;
 use model::{BatchBuilder, Labels, LabelsBuilder, LabelsRef, RowRef};
 use std::borrow::Cow;
 use std::sync::Arc;
+use tenant_state::Erasure;
 
 /// Label with the name of the metric.
 const METRIC_NAME: &str = "__name__";
@@ -50,6 +51,8 @@ pub struct Family<'a> {
 pub struct Group {
     counters: Vec<Series>,
     histograms: Vec<Histogram>,
+    /// Time of the first change, Unix nanoseconds.
+    began_ns: i64,
     /// Time of the last change, Unix nanoseconds.
     updated_ns: i64,
     /// Time of the last samples, Unix nanoseconds.
@@ -149,7 +152,16 @@ impl Family<'_> {
         });
         let histograms = histograms.collect();
         let is_counter = !self.is_gauge;
-        Group { counters, histograms, updated_ns: 0, written_ns: i64::MIN, is_counter, holder, room }
+        Group {
+            counters,
+            histograms,
+            began_ns: i64::MAX,
+            updated_ns: 0,
+            written_ns: i64::MIN,
+            is_counter,
+            holder,
+            room,
+        }
     }
 }
 
@@ -193,6 +205,13 @@ impl Group {
         if histogram.slowest.is_none_or(|slowest| value > slowest.value) {
             histogram.slowest = Some(Exemplar { value, trace, ts_ns: now_ns, bucket });
         }
+    }
+
+    fn is_covered_by(&self, erasure: &Erasure) -> bool {
+        let of_histograms =
+            self.histograms.iter().flat_map(|one| one.buckets.iter().chain([&one.sum, &one.count]));
+        erasure.covers_sample_times(self.began_ns, i64::MAX)
+            && self.counters.iter().chain(of_histograms).any(|one| erasure.rows.matches(one.labels.as_ref()))
     }
 
     fn series_count(&self) -> u32 {
@@ -256,7 +275,7 @@ impl SeriesTable {
             }
             family.group(&mut labels, service.name, room)
         });
-        group.updated_ns = now_ns;
+        (group.began_ns, group.updated_ns) = (group.began_ns.min(now_ns), now_ns);
         group
     }
 
@@ -298,11 +317,23 @@ impl SeriesTable {
     /// `last_ns`, left out a series that changed since, its old value is added for that time; for a new series that is 0. So
     /// an increase is found where it was. Groups that got nothing for long end.
     pub fn collect(&mut self, batch: &mut BatchBuilder, now_ns: i64, last_ns: i64, trace_id_label: &str) {
-        let Self { series, reserves, fixed_series, services, .. } = self;
-        self.groups.retain(|_, group| {
+        self.remove_groups(|group| {
             let is_stale = now_ns.saturating_sub(group.updated_ns) > STALE_NS;
             group.collect(batch, now_ns, last_ns, is_stale, trace_id_label);
-            if is_stale {
+            is_stale
+        });
+    }
+
+    /// Drops the groups with a series that `erasure` covers. They get no stale markers, which would store their labels again.
+    pub fn erase(&mut self, erasure: &Erasure) {
+        self.remove_groups(|group| group.is_covered_by(erasure));
+    }
+
+    fn remove_groups(&mut self, mut should_end: impl FnMut(&mut Group) -> bool) {
+        let Self { series, reserves, fixed_series, services, .. } = self;
+        self.groups.retain(|_, group| {
+            let ends = should_end(group);
+            if ends {
                 let (holder, count) = (group.holder, group.series_count());
                 match group.room {
                     Room::Limit => series.remove(holder, count),
@@ -315,7 +346,7 @@ impl SeriesTable {
                         .and_replace_entry_with(|_, groups| (groups > 1).then(|| groups - 1));
                 }
             }
-            !is_stale
+            !ends
         });
     }
 }

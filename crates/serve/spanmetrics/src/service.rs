@@ -11,8 +11,10 @@ use hashbrown::HashMap;
 use model::{Append, Batch, BoxFuture, Tenant, TenantLimits};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
+use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
+use tenant_state::{Erasure, Holder};
 
 /// Time between two searches for tenants whose samples are due.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -233,6 +235,23 @@ impl SpanMetrics {
         for (reason, count) in discarded.into_iter().filter(|(_, count)| *count > 0) {
             self.registry.counter(&DISCARDED, &[reason, tenant.as_str()]).add(count as f64);
         }
+    }
+}
+
+impl Holder for SpanMetrics {
+    fn erase<'a>(&'a self, erasure: &'a Erasure) -> BoxFuture<'a, base::Result<()>> {
+        let metrics = self.tenants.lock().get(erasure.tenant()).cloned();
+        if let Some(metrics) = metrics {
+            metrics.lock().erase(erasure, self.clock.now_ns());
+        }
+        Box::pin(ready(Ok(())))
+    }
+
+    fn forget_tenant<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, ()> {
+        self.tenants.lock().remove(tenant);
+        self.limit_watch.lock().forget_tenant(tenant);
+        self.registry.remove(&SERIES, &[tenant.as_str()]);
+        Box::pin(ready(()))
     }
 }
 

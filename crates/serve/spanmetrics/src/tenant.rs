@@ -10,6 +10,7 @@ use crate::spans::{ResourceLabels, observe, observe_target};
 use model::span::{SpanHead, TraceId};
 use model::{Batch, BatchBuilder, Signal, Tenant};
 use std::sync::Arc;
+use tenant_state::Erasure;
 
 #[derive(Debug)]
 pub struct TenantMetrics {
@@ -136,6 +137,18 @@ impl TenantMetrics {
         for MovingSpan { key, span, .. } in spans.iter().filter(|_| settings.graph) {
             let span = WaitingSpan { has_moved: true, ..span.clone() };
             graph.pair(settings, table, *key, span, now_ns);
+        }
+    }
+
+    /// Drops what would write the series that `erasure` covers again.
+    pub fn erase(&mut self, erasure: &Erasure, now_ns: i64) {
+        self.table.erase(erasure);
+        // The labels of a request are known only when its wait ends, so any value that the selector asks for counts.
+        if erasure.covers_sample_times(now_ns.saturating_sub(self.settings.wait_ns), now_ns) {
+            let matchers = erasure.rows.matchers().iter();
+            let required: Vec<_> =
+                matchers.filter(|one| one.name != "__name__" && !one.matches_empty()).collect();
+            self.graph.erase(|value| required.iter().any(|matcher| matcher.matches(value)));
         }
     }
 

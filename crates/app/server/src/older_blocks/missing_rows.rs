@@ -12,18 +12,8 @@ use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
-use tenant_state::{Documents, StateKind};
-use tokio::time::Instant;
+use tenant_state::{Documents, Edit, StateKind};
 
-/// Part of the bucket with one document for each node that had a local storage.
-const FOLDER: &str = "older-blocks";
-
-/// Time between two looks at the documents: soon after the start of this process, and while rows are missing; and else.
-const BUSY_INTERVAL: Duration = Duration::from_secs(10);
-const IDLE_INTERVAL: Duration = Duration::from_secs(60);
-/// Time after the start in which other nodes may begin a copy, because all have got the new configuration.
-const START_PERIOD: Duration = Duration::from_secs(300);
 /// Stands for the version of the document that this node writes.
 const OWN_VERSION: u64 = u64::MAX;
 
@@ -59,16 +49,10 @@ impl Ranges {
 /// # Errors
 /// Errors of the bucket.
 pub async fn publish(bucket: &Bucket, node: &str, ranges: &Ranges) -> Result<()> {
-    let (documents, name) = (Documents::open(&bucket, StateKind::OlderBlocks), document_name(node));
+    let (documents, name) = (Documents::open(bucket, StateKind::OlderBlocks), document_name(node));
     let content = serde_json::to_vec(ranges)
         .map_err(|error| Error::bug("cannot write the time ranges of missing data").with_source(error))?;
-    loop {
-        let version = documents.read(&name).await?.map_or(0, |document| document.version);
-        // `trefoil restore` may write it at the same time.
-        if documents.replace(&name, version, &content).await? {
-            return Ok(());
-        }
-    }
+    documents.update(&name, |_| Ok(Edit::Replace(content.clone(), ()))).await
 }
 
 /// Without a cluster, a node may have a name that cannot be the name of an object.
@@ -89,13 +73,10 @@ pub struct MissingRows {
 
 impl MissingRows {
     /// Blocks that `bucket` lacks, as far as it is known: none at first. This node is called `node`, and has `stores`.
-    ///
-    /// # Errors
-    /// Errors of [`Bucket::with_prefix`].
-    pub fn new(bucket: &Bucket, node: &str, stores: Vec<Arc<dyn Operate>>) -> Result<Self> {
-        let documents = Documents::open(&bucket, StateKind::OlderBlocks);
+    pub fn new(bucket: &Bucket, node: &str, stores: Vec<Arc<dyn Operate>>) -> Self {
+        let documents = Documents::open(bucket, StateKind::OlderBlocks);
         let (bucket, own_name) = (bucket.clone(), document_name(node));
-        Ok(Self { bucket, documents, own_name, stores, nodes: RwLock::default() })
+        Self { bucket, documents, own_name, stores, nodes: RwLock::default() }
     }
 
     /// Lets `stores` warn about missing rows from now on.
@@ -137,7 +118,8 @@ impl MissingRows {
             }
             let Some(document) = self.documents.read(&name).await? else { continue };
             let ranges = serde_json::from_slice(&document.content).map_err(|error| {
-                Error::corrupt(format!("the document {FOLDER}/{name} is damaged")).with_source(error)
+                Error::corrupt(format!("the document of the older blocks of {name} is damaged"))
+                    .with_source(error)
             })?;
             let entry = (document.version, ranges);
             if self.nodes.read().get(&name) != Some(&entry) {
@@ -159,17 +141,9 @@ impl MissingRows {
         Ok(())
     }
 
-    /// Reads again and again what other nodes publish. Never returns.
+    /// Reads what other nodes publish from now on. Never returns.
     pub async fn watch(self: Arc<Self>) {
-        let started = Instant::now();
-        loop {
-            let is_busy = started.elapsed() < START_PERIOD
-                || self.nodes.read().values().any(|(_, ranges)| *ranges != Ranges::default());
-            tokio::time::sleep(if is_busy { BUSY_INTERVAL } else { IDLE_INTERVAL }).await;
-            if let Err(error) = self.refresh().await {
-                tracing::debug!(%error, "cannot read which older blocks are missing in the bucket");
-            }
-        }
+        self.documents.follow(&|| Box::pin(self.refresh())).await;
     }
 
     /// Reports each node that may have rows of `signal` in `range` which the bucket lacks.

@@ -3,7 +3,7 @@ use base::Clock;
 use model::{Labels, LabelsRef, PartialResponse, RowColumns, RowRef, Stream, Tenant, TimeRange};
 use store::block;
 use store::catalogue::{Catalogue, Change};
-use tenant_state::{Documents, StateKind};
+use tenant_state::{Documents, Edit, StateKind};
 
 const DAY_NS: i64 = base::unit::DAY_NS;
 
@@ -36,8 +36,8 @@ fn warnings(missing: &MissingRows, signal: Signal, days: std::ops::Range<i64>) -
 }
 
 async fn write_rules(bucket: &Bucket, content: &str) {
-    let rules = Documents::open(&bucket, StateKind::RuleGroups);
-    assert!(rules.replace("fake/loki", 0, content.as_bytes()).await.unwrap());
+    let rules = Documents::open(bucket, StateKind::RuleGroups);
+    rules.update("fake/loki", |_| Ok(Edit::Replace(content.into(), ()))).await.unwrap();
 }
 
 #[tokio::test]
@@ -50,7 +50,7 @@ async fn a_disk_moves_into_an_object_store_once() {
     add(&local, Signal::Sample, DAY_NS).await;
     write_rules(&local, "old").await;
     let older = OlderBlocks::find(folder.path(), &bucket, "a").await.unwrap().unwrap();
-    let missing = Arc::new(MissingRows::new(&bucket, "a", Vec::new()).unwrap());
+    let missing = Arc::new(MissingRows::new(&bucket, "a", Vec::new()));
     missing.set_own(Ranges::everything());
     assert_eq!(warnings(&missing, Signal::Line, 4..6), 1);
 
@@ -75,7 +75,7 @@ async fn a_disk_moves_into_an_object_store_once() {
 #[tokio::test]
 async fn other_nodes_warn_about_the_times_of_missing_blocks() {
     let bucket = Bucket::memory();
-    let other = MissingRows::new(&bucket, "b", Vec::new()).unwrap();
+    let other = MissingRows::new(&bucket, "b", Vec::new());
     let range = TimeRange::new(3 * DAY_NS, 5 * DAY_NS + 1);
     publish(&bucket, "a", &Ranges::new([(Signal::Line, range)])).await.unwrap();
     other.refresh().await.unwrap();
@@ -92,7 +92,7 @@ async fn other_nodes_warn_about_the_times_of_missing_blocks() {
 #[tokio::test]
 async fn a_copy_ends_for_other_nodes_after_the_bucket_has_lost_its_document() {
     let bucket = Bucket::memory();
-    let other = MissingRows::new(&bucket, "b", Vec::new()).unwrap();
+    let other = MissingRows::new(&bucket, "b", Vec::new());
     publish(&bucket, "a", &Ranges::everything()).await.unwrap();
     other.refresh().await.unwrap();
     for object in bucket.list("").await.unwrap() {
@@ -115,7 +115,7 @@ async fn an_interrupted_copy_can_be_finished_by_hand() {
     publish(&bucket, "a", &Ranges::everything()).await.unwrap();
     assert!(OlderBlocks::find(folder.path(), &bucket, "a").await.unwrap().is_some());
 
-    let other = MissingRows::new(&bucket, "b", Vec::new()).unwrap();
+    let other = MissingRows::new(&bucket, "b", Vec::new());
     other.refresh().await.unwrap();
     assert_eq!(warnings(&other, Signal::Line, 0..9), 1, "the node is gone, and its blocks are still missing");
     finish_copy(&local, &bucket).await.unwrap();
@@ -146,7 +146,7 @@ async fn rows_that_were_loaded_again_after_a_deletion_stay_visible() {
     let shared = store::SharedResources::new(Arc::new(config), bucket.clone(), limits, clock, registry, pool);
     let stores = Stores::open(&shared).await.unwrap();
     let mut by_signal = stores.by_signal();
-    Arc::new(MissingRows::new(&bucket, "a", Vec::new()).unwrap()).warn_in(&mut by_signal);
+    Arc::new(MissingRows::new(&bucket, "a", Vec::new())).warn_in(&mut by_signal);
     let mut progress = stores.startup_progress();
     while progress.phase() != store::Phase::Ready && progress.changed().await {}
 

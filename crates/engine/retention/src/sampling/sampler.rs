@@ -3,7 +3,7 @@
 use crate::sampling::references::References;
 use crate::sampling::survey::{KeptTraces, Survey};
 use base::unit::{HOUR_NS, MINUTE_NS};
-use base::{ByteBudget, Clock, Error, ErrorKind, Result};
+use base::{ByteBudget, Clock, Error, Result};
 use futures_util::StreamExt as _;
 use model::BoxFuture;
 use model::row::RowColumnsBuilder;
@@ -16,7 +16,7 @@ use model::{
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
-use tenant_state::Documents;
+use tenant_state::{Document, Documents, Edit, InMemory, StateKind};
 
 /// Time between two searches for windows that are old enough.
 const INTERVAL: Duration = Duration::from_secs(600);
@@ -56,7 +56,11 @@ pub struct SamplerParts {
 }
 
 /// Samples traces in the background.
-pub struct Sampler(SamplerParts);
+pub struct Sampler {
+    parts: SamplerParts,
+    /// The stored progress of each tenant, or the end of the windows without spans that follow it. Those need no request.
+    passed_until_ns: InMemory<i64>,
+}
 
 /// State of a tenant, as stored.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -75,10 +79,17 @@ struct TraceDeletion {
     weights: SpanWeights,
 }
 
+fn parse_progress(tenant: &Tenant, document: Option<Document>) -> Result<Option<i64>> {
+    let Some(document) = document.filter(|document| !document.content.is_empty()) else { return Ok(None) };
+    let progress: Progress = serde_json::from_slice(&document.content)
+        .map_err(|e| Error::corrupt(format!("the progress of sampling {tenant}")).with_source(e))?;
+    Ok(Some(progress.sampled_until_ns))
+}
+
 impl Sampler {
     /// A sampler that does nothing yet.
     pub fn new(parts: SamplerParts) -> Self {
-        Self(parts)
+        Self { parts, passed_until_ns: InMemory::new(StateKind::SamplingProgress) }
     }
 
     /// Samples windows when they are old enough, forever.
@@ -86,7 +97,7 @@ impl Sampler {
         Box::pin(async move {
             loop {
                 tokio::time::sleep(INTERVAL).await;
-                if (self.0.is_active)() {
+                if (self.parts.is_active)() {
                     self.sample_all().await;
                 }
             }
@@ -94,8 +105,8 @@ impl Sampler {
     }
 
     async fn sample_all(&self) {
-        for tenant in (self.0.tenants)() {
-            let limits = (self.0.limits)(&tenant);
+        for tenant in (self.parts.tenants)() {
+            let limits = (self.parts.limits)(&tenant);
             if limits.trace_sampling_after.is_zero() {
                 continue;
             }
@@ -107,35 +118,55 @@ impl Sampler {
 
     /// Samples all windows of `tenant` that are old enough. Those before the first call stay as they are.
     async fn sample_tenant(&self, tenant: &Tenant, limits: &Limits) -> Result<()> {
-        let document = self.0.documents.read(tenant.as_str()).await?;
-        let (mut version, content) = document.map_or_else(Default::default, |one| (one.version, one.content));
-        if version == 0 && self.0.clock.unconfirmed_ns() > base::clock::TOLERANCE_NS {
-            // A first position that is too early would sample traces from before the setting.
-            return Ok(());
-        }
         let after_ns = limits.trace_sampling_after.ns().max(AGE_MIN_NS);
-        let sampled_ns =
-            self.0.clock.confirmed_ns().saturating_sub(after_ns).div_euclid(WINDOW_NS) * WINDOW_NS;
-        let mut progress = match content.as_ref() {
-            [] => Progress { sampled_until_ns: sampled_ns },
-            json => serde_json::from_slice(json)
-                .map_err(|e| Error::corrupt(format!("the progress of sampling {tenant}")).with_source(e))?,
+        let due_ns =
+            self.parts.clock.confirmed_ns().saturating_sub(after_ns).div_euclid(WINDOW_NS) * WINDOW_NS;
+        let passed_ns = self.passed_until_ns.lock().get(tenant).copied();
+        let known_ns = if passed_ns.is_some() { passed_ns } else { self.stored_until_ns(tenant).await? };
+        let mut start_ns = match known_ns {
+            Some(known_ns) => known_ns,
+            // A first position that is too early would sample traces from before the setting.
+            None if self.parts.clock.unconfirmed_ns() > base::clock::TOLERANCE_NS => return Ok(()),
+            None => self.advance(tenant, due_ns).await?,
         };
-        while version == 0 || progress.sampled_until_ns < sampled_ns {
-            if version > 0 {
-                let start_ns = progress.sampled_until_ns;
-                let range = TimeRange::new(start_ns, start_ns + WINDOW_NS);
-                self.sample(tenant, range, limits).await?;
-                progress.sampled_until_ns = range.end_ns;
+        loop {
+            self.passed_until_ns.lock().insert(tenant.clone(), start_ns);
+            if start_ns >= due_ns {
+                return Ok(());
             }
-            let json = serde_json::to_vec(&progress)
-                .map_err(|e| Error::bug("progress cannot be written").with_source(e))?;
-            if !self.0.documents.replace(tenant.as_str(), version, &json).await? {
-                return Err(Error::new(ErrorKind::Conflict, "another process samples the same traces"));
-            }
-            version += 1;
+            start_ns =
+                self.pass_window(tenant, TimeRange::new(start_ns, start_ns + WINDOW_NS), limits).await?;
         }
-        Ok(())
+    }
+
+    /// Samples `window` unless it is empty or another process has done that. Returns the start of the next one.
+    async fn pass_window(&self, tenant: &Tenant, window: TimeRange, limits: &Limits) -> Result<i64> {
+        let is_empty = self.visit(tenant, window, |_, _| false).await?;
+        if is_empty {
+            return Ok(window.end_ns);
+        }
+        match self.stored_until_ns(tenant).await? {
+            Some(until_ns) if until_ns >= window.end_ns => Ok(until_ns),
+            _ => {
+                self.sample(tenant, window, limits).await?;
+                self.advance(tenant, window.end_ns).await
+            }
+        }
+    }
+
+    async fn stored_until_ns(&self, tenant: &Tenant) -> Result<Option<i64>> {
+        parse_progress(tenant, self.parts.documents.read(tenant.as_str()).await?)
+    }
+
+    /// Stores that traces are sampled until `until_ns`, unless another process is further. Returns the stored time.
+    async fn advance(&self, tenant: &Tenant, until_ns: i64) -> Result<i64> {
+        let edit = |present: Option<Document>| match parse_progress(tenant, present)? {
+            Some(stored_ns) if stored_ns >= until_ns => Ok(Edit::Keep(stored_ns)),
+            _ => serde_json::to_vec(&Progress { sampled_until_ns: until_ns })
+                .map(|json| Edit::Replace(json, until_ns))
+                .map_err(|e| Error::bug("progress cannot be written").with_source(e)),
+        };
+        self.parts.documents.update(tenant.as_str(), edit).await
     }
 
     /// Removes the ordinary traces in `range`, except for the tenant's share of them.
@@ -150,7 +181,7 @@ impl Sampler {
         let before = TimeRange::new(range.start_ns.saturating_sub(MARGIN_NS), range.start_ns);
         let after = TimeRange::new(range.end_ns, range.end_ns.saturating_add(MARGIN_NS));
         let references = References {
-            stores: &self.0.stores,
+            stores: &self.parts.stores,
             tenant,
             // An alert may fire long after the traces that it cites.
             range: TimeRange::new(before.start_ns, range.end_ns.saturating_add(AGE_MIN_NS)),
@@ -173,18 +204,19 @@ impl Sampler {
         }
         let (share, weights) = (limits.trace_sampling_share.clamp(0.0, 1.0), SpanWeights::new(limits));
         let deletion = TraceDeletion { tenant: tenant.clone(), range, kept, share, weights };
-        let spans = self.0.operate.delete(Arc::new(deletion)).await?;
+        let spans = self.parts.operate.delete(Arc::new(deletion)).await?;
         tracing::info!(%tenant, spans, until = %model::time::rfc3339(range.end_ns), "sampled traces");
         Ok(())
     }
 
     /// Adds the traces that have a pinned span in `range` to `kept`. Returns false when there are too many.
     async fn add_pinned(&self, tenant: &Tenant, range: TimeRange, kept: &mut KeptTraces) -> Result<bool> {
-        let pinned = self.0.pins.pinned_rows(tenant, Signal::Span, self.0.clock.confirmed_ns()).await?;
+        let pinned =
+            self.parts.pins.pinned_rows(tenant, Signal::Span, self.parts.clock.confirmed_ns()).await?;
         for pin in pinned.overlapping(range.start_ns, range.end_ns - 1).0 {
             let range =
                 TimeRange::new(range.start_ns.max(pin.range.start_ns), range.end_ns.min(pin.range.end_ns));
-            let mut runs = self.0.stores.traces.select(Selection {
+            let mut runs = self.parts.stores.traces.select(Selection {
                 matchers: pin.matchers.clone(),
                 predicates: Vec::from_iter(pin.predicate.clone()),
                 projection: Projection { body: true, metadata: false },
@@ -212,7 +244,7 @@ impl Sampler {
         range: TimeRange,
         mut visit: impl FnMut(&str, &SpanHead<'_>) -> bool + Send,
     ) -> Result<bool> {
-        let mut runs = self.0.stores.traces.select(Selection {
+        let mut runs = self.parts.stores.traces.select(Selection {
             projection: Projection { body: true, metadata: false },
             ..Selection::new(tenant.clone(), Signal::Span, range, ByteBudget::new("sampling", BUDGET_BYTES))
         });

@@ -1,8 +1,7 @@
 use super::*;
 use base::unit::SECOND_NS;
-use bucket::Bucket;
 use model::{Labels, Limits, TimeRange};
-use tenant_state::{Documents, StateKind};
+use tenant_state::{Documents, Erasure, ErasureStage, Holder as _, StateKind};
 use wire::agents::DetailProgress;
 
 const NOW_MS: i64 = 1_000_000_000;
@@ -31,7 +30,8 @@ async fn a_request_reaches_the_agents_of_its_tenant_at_another_node_for_an_hour(
     for (node, app) in [(&first, "a"), (&first, "b"), (&first, "c"), (&second, "d")] {
         asked.push(node.ask(&tenant, &format!("{{app=`{app}`}}"), range, DetailOrigin::User).await.unwrap());
     }
-    clock.advance(5 * SECOND_NS);
+    asked.push(first.ask(&tenant, "{app=`e`}", range, DetailOrigin::User).await.unwrap());
+    second.refresh().await.unwrap();
     let sent = vec![DetailProgress { id: asked[0].id.clone(), lines: 7, spans: 2, is_done: false }];
     for name in ["web-1", "web-2", "web-2", "one-too-many"] {
         assert_eq!(
@@ -61,6 +61,37 @@ async fn a_query_that_is_repeated_fetches_each_minute_once() {
     let requests = node.list(&tenant).await.unwrap().requests;
     assert_eq!(requests.len(), 5);
     assert!(requests.windows(2).all(|pair| pair[0].request.end_ms == pair[1].request.start_ms));
+}
+
+#[tokio::test]
+async fn reports_are_stored_twice_a_day() {
+    let (clock, [_, node], tenant) = nodes().await;
+    for _ in 0..24 {
+        clock.advance(HOUR_NS);
+        node.take_report(&tenant, "web-1", DetailReport::default()).await.unwrap();
+        assert!(node.list(&tenant).await.unwrap().is_kept);
+    }
+    assert_eq!(node.documents.versions("").await.unwrap()["a"], 3);
+}
+
+#[tokio::test]
+async fn a_delete_request_removes_the_requests_that_quote_it() {
+    for (stage, age_ns) in [(ErasureStage::Hidden, 0), (ErasureStage::Due, DAY_NS)] {
+        let (clock, [first, second], tenant) = nodes().await;
+        for selector in [SHOP, r#"{app="shop", user="secret"}"#] {
+            second.ask(&tenant, selector, (NOW_MS - 1, NOW_MS), DetailOrigin::User).await.unwrap();
+        }
+        let matchers = vec![model::Matcher::new("user", model::MatchOp::Equal, "secret").unwrap()];
+        let erasure = Erasure::of_streams(tenant.clone(), model::Signal::Line, matchers, clock.now_ns());
+        clock.advance(age_ns);
+        for node in [&first, &second] {
+            node.erase(&Erasure { stage, ..erasure.clone() }).await.unwrap();
+            assert_eq!(node.list(&tenant).await.unwrap().requests.len(), usize::from(age_ns == 0));
+        }
+        let stored = first.documents.read("a").await.unwrap().unwrap().content;
+        let stored = String::from_utf8_lossy(&stored);
+        assert!(stored.contains("shop") && !stored.contains("secret"), "{stored}");
+    }
 }
 
 #[tokio::test]

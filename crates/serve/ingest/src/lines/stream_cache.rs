@@ -112,6 +112,11 @@ impl StreamCache {
         StreamLookup { text, stream: self.0.get(&KeyRef { tenant, limits, text }) }
     }
 
+    /// Drops the streams of `tenant`.
+    pub fn forget_tenant(&self, tenant: &Tenant) {
+        self.0.retain(|key, _| key.tenant != *tenant);
+    }
+
     /// Adds a stream whose labels passed `limits`.
     pub fn insert(&self, tenant: &Tenant, limits: &Arc<Limits>, text: &[u8], stream: Arc<CachedStream>) {
         self.0.insert(Key { tenant: tenant.clone(), limits: limits.clone(), text: text.into() }, stream);

@@ -1,12 +1,14 @@
 //! Sums of counters with delta temporality: each sample of OTLP counts what happened since the one before, those of Prometheus
 //! since the start. After a restart the sums begin at 0 again, which queries take for the restart of the counter.
 
-use base::unit::HOUR_NS;
+use base::unit::{HOUR_NS, MS_NS};
 use hashbrown::HashMap;
-use model::Tenant;
 use model::sample::is_stale;
+use model::{LabelsRef, Signal, Tenant};
 use parking_lot::Mutex;
 use std::hash::BuildHasher as _;
+use std::sync::Arc;
+use tenant_state::Erasure;
 
 /// Most counters of all tenants. If there are more, those without recent samples are forgotten, or all.
 const COUNTERS_MAX: usize = 1 << 20;
@@ -14,6 +16,8 @@ const COUNTERS_MAX: usize = 1 << 20;
 const IDLE_MS: i64 = HOUR_NS / 1_000_000;
 /// Number of the last deltas of a counter that are always remembered.
 pub const RECENT_MIN: usize = 8;
+/// Most delete requests that a counter waits to be checked against. With more, it begins again.
+const UNCHECKED_MAX: usize = 64;
 
 type SumsBySeries = HashMap<(Tenant, u64), Box<DeltaSum>, foldhash::fast::RandomState>;
 
@@ -36,6 +40,26 @@ struct DeltaSum {
     older_half_ms: i64,
     /// Deltas up to this time may be in the sum although they are not in `recent`.
     forgotten_ms: i64,
+    unchecked: Option<Arc<PendingErasures>>,
+}
+
+/// The delete requests since the last delta of a counter, the newest first. Sums do not keep their labels, so only the next delta tells
+/// whether a request covers one.
+struct PendingErasures {
+    erasure: Erasure,
+    earlier: Option<Arc<PendingErasures>>,
+}
+
+impl PendingErasures {
+    fn all(&self) -> impl Iterator<Item = &Erasure> {
+        std::iter::successors(Some(self), |link| link.earlier.as_deref()).map(|link| &link.erasure)
+    }
+}
+
+impl std::fmt::Debug for PendingErasures {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_list().entries(self.all().map(|erasure| erasure.created_ns)).finish()
+    }
 }
 
 /// Result of [`DeltaSums::add_up`].
@@ -55,6 +79,7 @@ impl DeltaSum {
         recent: [0; 2 * RECENT_MIN],
         older_half_ms: i64::MIN,
         forgotten_ms: i64::MIN,
+        unchecked: None,
     };
 
     /// Adds a delta unless the sum has it. Returns false if that is unknown.
@@ -80,12 +105,42 @@ impl DeltaSum {
 }
 
 impl DeltaSums {
+    /// Makes the sums of the series that `erasure` covers begin again, because they include the deleted values.
+    pub fn erase(&self, erasure: &Erasure) {
+        if erasure.signal != Signal::Sample {
+            return;
+        }
+        // Counters that have waited for the same requests go on sharing one list.
+        let mut lists = HashMap::<Option<*const PendingErasures>, Arc<PendingErasures>>::new();
+        self.counters.lock().retain(|(tenant, _), counter| {
+            let waiting = || counter.unchecked.iter().flat_map(|list| list.all());
+            if tenant != erasure.tenant()
+                || !erasure.covers_sample_times(i64::MIN, counter.last_ms.saturating_mul(MS_NS))
+                || waiting().any(|known| Arc::ptr_eq(&known.rows, &erasure.rows))
+            {
+                return true;
+            }
+            let has_room = waiting().count() < UNCHECKED_MAX;
+            let earlier = counter.unchecked.take();
+            let list = lists.entry(earlier.as_ref().map(Arc::as_ptr));
+            let list =
+                list.or_insert_with(|| Arc::new(PendingErasures { erasure: erasure.clone(), earlier }));
+            counter.unchecked = Some(list.clone());
+            has_room
+        });
+    }
+
+    /// Drops the sums of `tenant`.
+    pub fn forget_tenant(&self, tenant: &Tenant) {
+        self.counters.lock().retain(|(owner, _), _| owner != tenant);
+    }
+
     /// Replaces each of the `floats` of a series, which are Unix milliseconds and value, by the newest sample of the sum with it.
     /// `start_ms` is the start of their interval. Removes the deltas that come too late.
     pub fn add_up(
         &self,
         tenant: &Tenant,
-        fingerprint: u64,
+        (labels, fingerprint): (LabelsRef<'_>, u64),
         start_ms: Option<i64>,
         floats: &mut Vec<(i64, f64)>,
     ) -> DeltaOutcome {
@@ -100,6 +155,10 @@ impl DeltaSums {
         }
         let counter =
             counters.entry((tenant.clone(), fingerprint)).or_insert_with(|| Box::new(DeltaSum::EMPTY));
+        if counter.unchecked.take().is_some_and(|list| list.all().any(|erasure| erasure.rows.matches(labels)))
+        {
+            **counter = DeltaSum::EMPTY;
+        }
         let (received, mut begins) = (floats.len(), false);
         floats.retain_mut(|(ts_ms, value)| {
             if is_stale(*value) {
@@ -125,13 +184,38 @@ mod tests {
         let sums = DeltaSums::default();
         let add_up = |floats: &[(i64, f64)]| {
             let mut floats = floats.to_vec();
-            (sums.add_up(&Tenant::single(), 1, None, &mut floats).begins, floats)
+            (sums.add_up(&Tenant::single(), (LabelsRef::EMPTY, 1), None, &mut floats).begins, floats)
         };
         assert_eq!(add_up(&[(20, 5.0), (10, 1.0)]), (true, vec![(10, 1.0), (20, 6.0)]));
         assert_eq!(add_up(&[(20, 5.0)]), (false, vec![(20, 6.0)]), "sent again");
         assert_eq!(add_up(&[(15, 3.0)]), (false, vec![(21, 9.0)]), "late");
         assert_eq!(add_up(&[(15, 3.0)]), (false, vec![(21, 9.0)]), "late, and sent again");
         assert_eq!(add_up(&[(30, 2.0)]), (false, vec![(30, 11.0)]));
+    }
+
+    #[test]
+    fn only_the_sums_that_a_request_covers_begin_again() {
+        let (sums, tenant) = (DeltaSums::default(), Tenant::single());
+        let add_ones = |ts_ms: i64| {
+            [("a", 1), ("b", 2), ("c", 3)].map(|(user, fingerprint)| {
+                let (labels, mut floats) = (model::Labels::from_pairs([("user", user)]), vec![(ts_ms, 1.0)]);
+                sums.add_up(&tenant, (labels.as_ref(), fingerprint), None, &mut floats);
+                floats[0].1
+            })
+        };
+        let request = |user: &str| {
+            let matchers = vec![model::Matcher::new("user", model::MatchOp::Equal, user).unwrap()];
+            Erasure::of_streams(tenant.clone(), Signal::Sample, matchers, HOUR_NS)
+        };
+        add_ones(1);
+        let (first, second) = (request("a"), request("b"));
+        sums.erase(&first);
+        (0..2 * UNCHECKED_MAX).for_each(|_| sums.erase(&second));
+        assert_eq!([add_ones(2), add_ones(3)], [[1.0, 1.0, 2.0], [2.0, 2.0, 3.0]]);
+        (0..=UNCHECKED_MAX).for_each(|_| sums.erase(&request("d")));
+        assert_eq!(add_ones(4), [1.0; 3]);
+        sums.forget_tenant(&tenant);
+        assert_eq!(add_ones(5), [1.0; 3]);
     }
 
     proptest! {
@@ -141,7 +225,7 @@ mod tests {
             for (step, delay) in (100..).zip(delays) {
                 let number: i64 = step - delay;
                 let mut floats = vec![(number * 1000, number as f64)];
-                if sums.add_up(&Tenant::single(), 1, None, &mut floats).too_late > 0 {
+                if sums.add_up(&Tenant::single(), (LabelsRef::EMPTY, 1), None, &mut floats).too_late > 0 {
                     prop_assert!(floats.is_empty() && delay >= RECENT_MIN as i64);
                     continue;
                 }

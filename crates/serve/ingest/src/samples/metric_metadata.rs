@@ -99,6 +99,13 @@ impl MetricMetadataCache {
         }
     }
 
+    /// Drops the metadata of `tenant`.
+    pub fn forget_tenant(&self, tenant: &Tenant) {
+        let mut state = self.state.lock();
+        let freed_bytes = state.tenants.remove(tenant).map_or(0, |own| own.bytes);
+        state.bytes -= freed_bytes;
+    }
+
     fn add(&self, tenant: &Tenant, metrics: MetadataByMetric, replaces: bool) {
         if metrics.is_empty() {
             return;

@@ -48,6 +48,14 @@ impl StandbyRequests {
         }
     }
 
+    /// Drops the requests of `tenant`.
+    pub fn forget_tenant(&self, tenant: &Tenant) {
+        let State { clusters, bytes } = &mut *self.0.lock();
+        for (_, requests) in clusters.extract_if(|(owner, _), _| owner == tenant) {
+            *bytes -= requests.iter().map(|request| request.body.len()).sum::<usize>();
+        }
+    }
+
     /// Takes the requests that `replica`, which is chosen now, has sent after `after_ns`. Those of others are forgotten.
     pub fn take(&self, tenant: &Tenant, replica: &RequestReplica, after_ns: i64) -> Vec<Bytes> {
         let mut state = self.0.lock();

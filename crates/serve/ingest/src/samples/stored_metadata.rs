@@ -9,15 +9,13 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tenant_state::{Document, Documents};
+use tenant_state::{Document, Documents, Edit};
 use wire::series::MetricType;
 
 /// Time between two attempts to load or store metadata.
 const INTERVAL: Duration = Duration::from_secs(60);
 /// Most time for storing metadata when the process ends.
 const SAVE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Attempts to replace a document while other nodes replace it.
-const ATTEMPTS: usize = 5;
 
 /// Metadata of a metric in a document.
 #[derive(Debug, Serialize, Deserialize)]
@@ -86,12 +84,14 @@ impl StoredMetricMetadata {
         Ok(())
     }
 
-    /// Adds the stored metadata of `tenant` to the cache. Returns the version of the document, 0 if there is none.
-    async fn load_tenant(&self, tenant: &Tenant) -> Result<u64> {
-        let Some(Document { version, content }) = self.documents.read(&document_name(tenant)).await? else {
-            return Ok(0);
-        };
-        let entries: BTreeMap<String, StoredEntry> = serde_json::from_slice(&content).map_err(|e| {
+    async fn load_tenant(&self, tenant: &Tenant) -> Result<()> {
+        self.add_stored(tenant, self.documents.read(tenant.as_str()).await?.as_ref())
+    }
+
+    /// Adds the metadata in the `document` of `tenant` to the cache.
+    fn add_stored(&self, tenant: &Tenant, document: Option<&Document>) -> Result<()> {
+        let Some(Document { content, .. }) = document else { return Ok(()) };
+        let entries: BTreeMap<String, StoredEntry> = serde_json::from_slice(content).map_err(|e| {
             Error::corrupt(format!("the metadata of tenant {tenant} cannot be read")).with_source(e)
         })?;
         let cached = |entry: StoredEntry| CachedMetadata {
@@ -102,7 +102,7 @@ impl StoredMetricMetadata {
         let metrics: MetadataByMetric =
             entries.into_iter().map(|(name, entry)| (name, cached(entry))).collect();
         self.state.metric_metadata.put_stored(tenant, metrics);
-        Ok(version)
+        Ok(())
     }
 
     async fn save_changed(&self) {
@@ -115,25 +115,20 @@ impl StoredMetricMetadata {
     }
 
     async fn save_tenant(&self, tenant: &Tenant) -> Result<()> {
-        for _ in 0..ATTEMPTS {
-            // Other nodes may have stored metadata of further metrics.
-            let version = self.load_tenant(tenant).await?;
+        let edit = |present: Option<Document>| {
+            // Other nodes may have stored metadata of further metrics, or the same.
+            self.add_stored(tenant, present.as_ref())?;
             let entries = self.state.metric_metadata.all(tenant).into_iter().map(|(name, metadata)| {
                 let CachedMetadata { kind, help, unit } = metadata;
                 (name, StoredEntry { kind: kind.name().to_owned(), help, unit })
             });
             let content = serde_json::to_vec(&entries.collect::<BTreeMap<_, _>>())
                 .map_err(|e| Error::bug("metadata cannot be encoded").with_source(e))?;
-            if self.documents.replace(&document_name(tenant), version, &content).await? {
-                return Ok(());
-            }
-        }
-        Err(Error::unavailable("other nodes keep changing the metadata"))
+            let is_stored = present.is_some_and(|present| present.content == content);
+            Ok(if is_stored { Edit::Keep(()) } else { Edit::Replace(content, ()) })
+        };
+        self.documents.update(tenant.as_str(), edit).await
     }
-}
-
-fn document_name(tenant: &Tenant) -> String {
-    tenant.to_string()
 }
 
 #[cfg(test)]

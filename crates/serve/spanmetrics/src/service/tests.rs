@@ -58,3 +58,31 @@ async fn late_spans_are_left_out_and_reported() {
         assert_eq!(metrics.registry.render().contains(&counter), !is_counted);
     }
 }
+
+#[tokio::test]
+async fn deleted_series_and_removed_tenants_are_not_written_again() {
+    let (store, clock, tenant) = (MemoryStore::new(), Clock::manual(SECOND_NS), Tenant::new("a").unwrap());
+    let processors = vec!["span-metrics-count".to_owned()];
+    let limits = Limits { metrics_generator_processors: processors, ..Limits::default() }.fixed();
+    let metrics = SpanMetrics::new(Arc::new(store.clone()), limits, clock.clone(), Registry::default(), None);
+    let is_written = async || {
+        let before = store.row_count();
+        clock.advance(SECOND_NS);
+        metrics.flush().await;
+        store.row_count() > before
+    };
+    for (kind, age_ns, is_kept) in
+        [("OTHER", 0, true), ("SERVER", 100 * SECOND_NS, true), ("SERVER", 0, false)]
+    {
+        metrics.observe(&one_span("a"));
+        let matcher = model::Matcher::new("span_kind", model::MatchOp::Equal, &format!("SPAN_KIND_{kind}"));
+        let created_ns = clock.now_ns() - age_ns;
+        let erasure = Erasure::of_streams(tenant.clone(), Signal::Sample, vec![matcher.unwrap()], created_ns);
+        metrics.erase(&erasure).await.unwrap();
+        assert_eq!(is_written().await, is_kept, "{kind} {age_ns}");
+    }
+    assert!(metrics.tenants.lock().is_empty(), "the room of the series is free");
+    metrics.observe(&one_span("a"));
+    metrics.forget_tenant(&tenant).await;
+    assert!(!is_written().await);
+}

@@ -120,6 +120,15 @@ async fn ordinary_traces_are_removed_from_old_windows() {
     clock.advance(MINUTE_NS);
     sampler.sample_all().await;
     sampler.sample_all().await;
+    let stored = sampler.parts.documents.versions("").await.unwrap();
+    clock.advance(WINDOW_NS);
+    sampler.sample_all().await;
+    assert_ne!(sampler.parts.documents.versions("").await.unwrap(), stored, "trace 9 is in this window");
+    deletions.0.lock().truncate(1);
+    let stored = sampler.parts.documents.versions("").await.unwrap();
+    clock.advance(10 * WINDOW_NS);
+    sampler.sample_all().await;
+    assert_eq!(sampler.parts.documents.versions("").await.unwrap(), stored, "empty windows need no write");
     let done = deletions.0.lock();
     let [deletion] = done.as_slice() else { panic!("{} deletions", done.len()) };
     assert_eq!(deletion.range(), TimeRange::new(START_NS, START_NS + WINDOW_NS));

@@ -1,5 +1,4 @@
 use super::*;
-use bucket::Bucket;
 use tenant_state::{Documents, StateKind};
 
 fn metadata(help: &str) -> CachedMetadata {
@@ -26,4 +25,10 @@ async fn metadata_survive_a_restart_and_are_shared_by_nodes() {
     let expected = [("hits_total", "All hits."), ("misses_total", "Misses.")];
     assert_eq!(all, expected.map(|(name, help)| (name.to_owned(), metadata(help))));
     assert!(a.state.metric_metadata.take_changed().is_empty(), "nothing is stored again without a change");
+    let (versions, other) = (documents.versions("").await.unwrap(), node());
+    put(&other, "hits_total", "Hits.");
+    other.save().await;
+    assert_eq!(documents.versions("").await.unwrap(), versions, "another node has stored the same");
+    other.state.metric_metadata.forget_tenant(&Tenant::single());
+    assert_eq!(other.state.metric_metadata.all(&Tenant::single()), []);
 }
