@@ -11,6 +11,7 @@ mod manual;
 mod names;
 mod pages;
 mod sizes;
+mod tenant_state;
 mod terms;
 mod test_switches;
 mod wording;
@@ -35,6 +36,7 @@ fn findings() -> Vec<String> {
     findings.extend(clocks::check(&sources));
     findings.extend(cycles::check(&sources));
     findings.extend(dependencies::check(&source::root(), &sources));
+    findings.extend(tenant_state::check(&sources));
     findings.extend(test_switches::check(&source::root(), &sources));
     findings.extend(names::check(&sources));
     findings.extend(pages::check(&source::root(), &sources));
