@@ -30,6 +30,7 @@ pub struct AlertmanagerService {
 
 struct State {
     fallback: Arc<Setup>,
+    /// Its kind is [`tenant_state::StateKind::Alerts`].
     tenants: BTreeMap<Tenant, Running>,
     /// Number of tenants at which the next sweep happens.
     sweep_at: usize,

@@ -130,6 +130,7 @@ pub(crate) struct Reports {
     /// Held while Chromium runs: it takes much memory, and has one folder.
     pub(crate) drawing: tokio::sync::Mutex<()>,
     /// Turns for requests to send a report now. Only tenants with reports have an entry.
+    /// Its kind is [`tenant_state::StateKind::Counters`].
     pub(crate) requests: parking_lot::Mutex<HashMap<Tenant, Arc<tokio::sync::Semaphore>>>,
 }
 

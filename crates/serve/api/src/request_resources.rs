@@ -63,6 +63,7 @@ impl RequestResources {
 }
 
 /// The resources of all tenants.
+/// Its kind is [`tenant_state::StateKind::Counters`].
 #[derive(Default)]
 pub struct RequestResourcesByTenant(Mutex<HashMap<Tenant, Arc<RequestResources>>>);
 

@@ -40,6 +40,7 @@ pub struct SlowQuery {
 }
 
 /// Slow queries by the first of their tenants.
+/// Its kind is [`tenant_state::StateKind::SlowQueries`].
 #[derive(Debug, Default)]
 pub struct SlowQueries(Mutex<HashMap<Tenant, Vec<SlowQuery>>>);
 

@@ -126,6 +126,7 @@ pub struct DashboardStore {
 
 #[derive(Default)]
 struct Tenants {
+    /// Its kind is [`tenant_state::StateKind::Dashboards`].
     shared: HashMap<Tenant, Arc<TenantState>>,
     /// Time of the last search for indexes to drop.
     swept_ns: i64,

@@ -74,6 +74,7 @@ struct Entry {
 
 #[derive(Default)]
 struct Entries {
+    /// Its kind is [`tenant_state::StateKind::ErrorSummaries`].
     by_key: HashMap<Arc<Key>, Entry>,
     /// Least recently used first.
     by_use: BTreeMap<u64, Arc<Key>>,

@@ -30,6 +30,7 @@ pub struct AgentRegistry {
 
 #[derive(Debug, Default)]
 struct State {
+    /// Its kind is [`tenant_state::StateKind::Agents`].
     tenants: HashMap<Tenant, TenantAgents>,
     swept_ms: i64,
 }

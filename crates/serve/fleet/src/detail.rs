@@ -80,6 +80,7 @@ pub struct DetailRequests {
     documents: Documents,
     clock: Clock,
     quotas: Quotas,
+    /// Its kind is [`tenant_state::StateKind::DetailRequests`].
     tenants: Mutex<HashMap<Tenant, (i64, Arc<TenantState>)>>,
     /// The versions at the last listing.
     listed: Mutex<Versions>,

@@ -34,6 +34,7 @@ pub struct TargetRegistry {
 
 #[derive(Debug, Default)]
 struct State {
+    /// Its kind is [`tenant_state::StateKind::Agents`].
     tenants: HashMap<Tenant, TenantTargets>,
     swept_ms: i64,
 }
@@ -137,6 +138,7 @@ impl TargetRegistry {
 }
 
 /// Objects of Kubernetes that this server cannot use. Cheap to clone.
+/// Its kind is [`tenant_state::StateKind::ConfiguredState`].
 #[derive(Clone, Debug, Default)]
 pub struct RejectedObjects(Arc<Mutex<HashMap<Tenant, Vec<RejectedObject>>>>);
 

@@ -31,6 +31,7 @@ impl RateLimit {
 /// Token buckets of all tenants.
 #[derive(Debug, Default)]
 pub struct RateLimiter {
+    /// Its kind is [`tenant_state::StateKind::Counters`].
     buckets: Mutex<HashMap<Tenant, TokenBucket>>,
 }
 

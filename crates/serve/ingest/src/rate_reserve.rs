@@ -21,6 +21,7 @@ const ENTRIES_MAX: usize = 4096;
 /// Reserves of all tenants that have reached their rate limit.
 #[derive(Debug, Default)]
 pub struct RateReserve {
+    /// Its kind is [`tenant_state::StateKind::Counters`].
     tenants: Mutex<HashMap<Tenant, Reserve>>,
 }
 

@@ -11,6 +11,7 @@ const TENANTS_MAX: usize = 100_000;
 /// Samples per second of each tenant.
 #[derive(Debug, Default)]
 pub struct SampleUsage {
+    /// Its kind is [`tenant_state::StateKind::Counters`].
     tenants: Mutex<HashMap<Tenant, Minutes>>,
 }
 

@@ -31,6 +31,7 @@ const READS_AT_ONCE: usize = 8;
 const PARSED_FACTOR: u64 = 16;
 
 /// Newest version by tenant.
+/// Its kind is [`tenant_state::StateKind::IngestRules`].
 type Versions = BTreeMap<Tenant, u64>;
 
 /// Content of a document.
@@ -91,6 +92,7 @@ pub struct IngestRuleStore {
     /// `None` until a listing has reported which tenants have rules.
     listed: watch::Sender<Option<Versions>>,
     /// Versions only rise here, so neither a slow read nor a lost object takes a rule back.
+    /// Its kind is [`tenant_state::StateKind::IngestRules`].
     lists: RwLock<BTreeMap<Tenant, Arc<RuleList>>>,
     empty: Arc<RuleList>,
 }

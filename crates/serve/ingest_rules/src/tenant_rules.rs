@@ -55,6 +55,7 @@ pub struct TenantRules {
     key: HashKey,
     stored: Option<Arc<dyn StoredRules>>,
     registry: Registry,
+    /// Its kind is `StateKind::ConfiguredState`.
     tenants: Cache<Tenant, Arc<Compilation>>,
     /// Allocated for the first tenant with rules.
     plans: OnceLock<Arc<PlanCache>>,

@@ -18,6 +18,7 @@ pub struct Round {
 #[derive(Default)]
 pub struct Sampling {
     /// The tenants that belong to this node.
+    /// Its kind is [`tenant_state::StateKind::PushGroups`].
     pub rounds: BTreeMap<Tenant, Round>,
     /// No attempt to list the tenants has succeeded, and one has failed.
     pub lacks_tenants: bool,

@@ -42,7 +42,9 @@ enum Request {
 pub struct Pushgateway {
     environment: Arc<Environment>,
     /// The tenants that may have a document, with its version at the last listing.
+    /// Its kind is [`tenant_state::StateKind::PushGroups`].
     versions: Mutex<HashMap<Tenant, u64>>,
+    /// Its kind is [`tenant_state::StateKind::PushGroups`].
     workers: Mutex<HashMap<Tenant, mpsc::Sender<Request>>>,
     sampling: Mutex<Sampling>,
 }

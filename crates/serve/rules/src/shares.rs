@@ -28,6 +28,7 @@ pub struct Shares {
     evaluations_per_tenant: usize,
     blind_checks: Arc<Semaphore>,
     decodings: Arc<Semaphore>,
+    /// Its kind is [`tenant_state::StateKind::RuleAlerts`].
     tenants: Arc<Mutex<HashMap<Tenant, Arc<TenantShare>>>>,
     /// The delete requests that the ruler has learned of.
     pub(crate) erasures: Arc<KnownErasures>,

@@ -32,6 +32,7 @@ pub struct RuleStore {
     allows_source_tenants: bool,
     /// Whether all documents were read once.
     is_read: AtomicBool,
+    /// Its kind is [`tenant_state::StateKind::RuleGroups`].
     tenants: Mutex<BTreeMap<(Tenant, Origin), Arc<TenantRules>>>,
 }
 

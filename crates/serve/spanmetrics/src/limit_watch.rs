@@ -35,6 +35,7 @@ impl ReachedLimit {
     }
 }
 
+/// Its kind is [`tenant_state::StateKind::SpanMetrics`].
 #[derive(Debug, Default)]
 pub(crate) struct LimitWatch(BTreeMap<Tenant, ReachedLimit>);
 

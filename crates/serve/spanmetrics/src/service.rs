@@ -56,9 +56,12 @@ type SharedMetrics = Arc<Mutex<TenantMetrics>>;
 
 /// Counts spans, and writes the metrics of each tenant to its other metrics.
 pub struct SpanMetrics {
+    /// Its kind is [`tenant_state::StateKind::SpanMetrics`].
     tenants: Mutex<HashMap<Tenant, SharedMetrics>>,
+    /// Its kind is [`tenant_state::StateKind::ConfiguredState`].
     slos: Mutex<HashMap<Tenant, Arc<Thresholds>>>,
     /// The entry without a tenant holds for the tenants that have none.
+    /// Its kind is [`tenant_state::StateKind::ConfiguredState`].
     access: Mutex<HashMap<Option<Tenant>, Arc<AccessLabels>>>,
     limit_watch: Mutex<LimitWatch>,
     limits: TenantLimits,

@@ -65,6 +65,7 @@ pub struct Ledger {
     documents: JsonDocuments,
     erasures: CurrentErasures,
     /// Times until which the documents are known to count, so that an update without work makes no request.
+    /// Its kind is [`tenant_state::StateKind::Counters`].
     saved_until_ns: Mutex<BTreeMap<(Tenant, Signal), i64>>,
 }
 

@@ -32,6 +32,7 @@ pub struct Recorder {
 
 #[derive(Default)]
 pub struct UnsavedReads {
+    /// Its kind is [`tenant_state::StateKind::UsageRecords`].
     pub logs: BTreeMap<Tenant, ReadLog>,
     /// Time after the last read for which there was no memory.
     pub lost_until_ms: i64,

@@ -15,6 +15,7 @@ pub struct WatchedAppend {
     store: Arc<dyn Append>,
     clock: Clock,
     /// The tenants whose last write has failed, with its monotonic time.
+    /// Its kind is [`tenant_state::StateKind::Counters`].
     failed_ns: Mutex<BTreeMap<Tenant, i64>>,
 }
 

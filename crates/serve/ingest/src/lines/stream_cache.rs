@@ -19,6 +19,7 @@ const EXPECTED_STREAMS: usize = 10_000;
 const ENTRY_BYTES: usize = 256;
 
 /// Streams by the text of their labels as pushed. The least recently pushed are evicted. Clones share the cache.
+/// Its kind is [`tenant_state::StateKind::AdmissionCaches`].
 #[derive(Clone, Debug)]
 pub struct StreamCache(Arc<Cache<Key, Arc<CachedStream>, Weighter>>);
 

@@ -19,6 +19,7 @@ pub const RECENT_MIN: usize = 8;
 /// Most delete requests that a counter waits to be checked against. With more, it begins again.
 const UNCHECKED_MAX: usize = 64;
 
+/// Its kind is [`tenant_state::StateKind::DeltaSums`].
 type SumsBySeries = HashMap<(Tenant, u64), Box<DeltaSum>, foldhash::fast::RandomState>;
 
 /// Sums of all counters with delta temporality.

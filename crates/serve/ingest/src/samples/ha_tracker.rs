@@ -19,6 +19,7 @@ const CLUSTERS_MAX: usize = 10_000;
 /// The accepted replica of each cluster.
 #[derive(Debug)]
 pub struct HaTracker {
+    /// Its kind is [`tenant_state::StateKind::HaElections`].
     clusters: Mutex<HashMap<(Tenant, Vec<u8>), AcceptedReplica>>,
     failover_ns: i64,
 }

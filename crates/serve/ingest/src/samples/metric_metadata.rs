@@ -37,6 +37,7 @@ pub struct MetricMetadataCache {
 
 #[derive(Debug, Default)]
 struct State {
+    /// Its kind is [`tenant_state::StateKind::MetricMetadata`].
     tenants: HashMap<Tenant, TenantMetadata>,
     bytes: usize,
 }

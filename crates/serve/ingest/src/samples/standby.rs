@@ -21,6 +21,7 @@ pub struct StandbyRequests(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
+    /// Its kind is [`tenant_state::StateKind::AdmissionCaches`].
     clusters: HashMap<(Tenant, Vec<u8>), Vec<StandbyRequest>>,
     bytes: usize,
 }

@@ -39,6 +39,7 @@ pub struct AlertQueue {
     len: usize,
     bytes: usize,
     /// Tenants with at least one alert.
+    /// Its kind is [`tenant_state::StateKind::RuleAlerts`].
     tenants: BTreeMap<Tenant, TenantQueue>,
 }
 

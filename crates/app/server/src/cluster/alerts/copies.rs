@@ -130,6 +130,7 @@ fn apply(store: &Mutex<CopyStore>, message: &CopiesMessage, clock: &Clock) -> Ve
 /// Copies that this process holds.
 #[derive(Default)]
 struct CopyStore {
+    /// Its kind is [`tenant_state::StateKind::Alerts`].
     by_tenant: BTreeMap<Tenant, BTreeMap<Labels, Entry>>,
     /// Size of all entries.
     bytes: usize,
