@@ -4,6 +4,7 @@ mod azure;
 mod checksums;
 mod directory;
 mod gcs;
+mod listing;
 mod proxy;
 mod s3;
 
@@ -15,6 +16,8 @@ use checksums::ChecksumUploads;
 use config::Config;
 use config::storage::HttpClientConfig;
 use futures_util::future::BoxFuture;
+use listing::Pages;
+use object_store::list::PaginatedListStore;
 use object_store::memory::InMemory;
 use object_store::path::Path;
 use object_store::{Certificate, ClientOptions, ObjectStore, PutMode, RetryConfig};
@@ -25,8 +28,10 @@ use std::time::Duration;
 /// Storage of objects.
 #[derive(Clone, Debug)]
 pub struct Backend {
-    /// Client of the `object_store` crate.
+    /// Client of the `object_store` crate. Its listings can be incomplete, so use [`Backend::list`] and [`Backend::folders`].
     pub store: Arc<dyn ObjectStore>,
+    /// The same client, for storage that lists as S3 does.
+    pub pages: Option<Pages>,
     /// Name of the backend in errors. Keys of the disk cache are derived from it.
     pub address: String,
     /// Local directory of the objects. `None` for remote objects, whose ranges are joined and cached.
@@ -79,11 +84,17 @@ impl Backend {
     fn remote(store: impl ObjectStore, address: String) -> Self {
         Self {
             store: Arc::new(store),
+            pages: None,
             address,
             directory: None,
             conflicts: Conflicts::Exists,
             checksums: None,
         }
+    }
+
+    /// The same for a store that lists as S3 does.
+    fn paginated(store: impl ObjectStore + PaginatedListStore + Clone, address: String) -> Self {
+        Self { pages: Some(Pages(Arc::new(store.clone()))), ..Self::remote(store, address) }
     }
 
     /// Makes one attempt to upload an object.

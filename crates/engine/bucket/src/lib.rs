@@ -519,10 +519,7 @@ impl Bucket {
                 false => self.path(prefix)?,
             };
             let list = || async {
-                let (store, directory) =
-                    (&self.inner.backend.store, Some(&directory).filter(|path| !path.is_root()));
-                let mut listing = after
-                    .map_or_else(|| store.list(directory), |after| store.list_with_offset(directory, after));
+                let mut listing = self.inner.backend.list(&directory, after);
                 let mut objects = Vec::new();
                 while let Some(object) = next_object(&mut listing).await? {
                     let name = object.location.as_ref().strip_prefix(&*self.prefix);
@@ -544,11 +541,9 @@ impl Bucket {
     pub fn folders(&self) -> BoxFuture<'_, Result<Vec<String>>> {
         Box::pin(async move {
             let directory = Path::from(self.prefix.trim_end_matches('/'));
-            let list = || {
-                self.inner.backend.store.list_with_delimiter(Some(&directory).filter(|path| !path.is_root()))
-            };
+            let list = || self.inner.backend.folders(&directory);
             let request = Request::new(Operation::Iter, directory.as_ref(), 0);
-            let folders = self.inner.requests.execute(request, list).await?.common_prefixes;
+            let folders = self.inner.requests.execute(request, list).await?;
             Ok(folders.iter().filter_map(Path::filename).map(str::to_owned).collect())
         })
     }

@@ -183,12 +183,7 @@ fn start_listing<'a>(
         };
         let offset = if after.is_empty() { None } else { bucket.path(after).ok() };
         let list = || async {
-            let store = &bucket.inner.backend.store;
-            let below = if directory.is_root() { None } else { Some(&directory) };
-            let mut listing: Listing = match &offset {
-                Some(offset) => store.list_with_offset(below, offset),
-                None => store.list(below),
-            };
+            let mut listing = bucket.inner.backend.list(&directory, offset.as_ref());
             let first = next_object(&mut listing).await?;
             Ok::<_, object_store::Error>((first, listing))
         };

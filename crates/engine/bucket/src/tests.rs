@@ -6,6 +6,7 @@ use std::path::Path as FilePath;
 
 mod faults;
 mod s3_faults;
+mod s3_listings;
 mod s3_server;
 mod suite;
 

@@ -22,6 +22,7 @@ pub fn open_existing(path: &Path) -> Result<Backend> {
     Ok(Backend {
         // The write-ahead log is truncated after a put, so the object must survive a power failure.
         store: Arc::new(store.with_fsync(true)),
+        pages: None,
         address: format!("directory {}", path.display()),
         directory: Some(path.to_owned()),
         conflicts: Conflicts::Exists,

@@ -1,5 +1,6 @@
 //! Google Cloud Storage.
 
+use super::listing::TruncationConnector;
 use super::proxy::ProxyConnector;
 use super::{Backend, client_options};
 use async_trait::async_trait;
@@ -30,7 +31,7 @@ pub fn open(config: &Config) -> Result<Option<Backend>> {
     let mut builder = from_environment(config)
         .with_client_options(options)
         .with_retry(retry)
-        .with_http_connector(ProxyConnector);
+        .with_http_connector(TruncationConnector(ProxyConnector));
     builder = builder.with_bucket_name(&config.bucket_name);
     let credentials = credentials(config)?;
     if let Some(account) = ExternalAccount::parse(&credentials, SCOPE)? {
@@ -40,7 +41,7 @@ pub fn open(config: &Config) -> Result<Option<Backend>> {
     }
     let store =
         builder.build().map_err(|e| Error::invalid("wrong settings in common.storage.gcs").with_source(e))?;
-    Ok(Some(Backend::remote(store, format!("gcs bucket {}", config.bucket_name))))
+    Ok(Some(Backend::paginated(store, format!("gcs bucket {}", config.bucket_name))))
 }
 
 /// Credentials as JSON, from the configuration or from the file in the environment. Empty when neither names any.

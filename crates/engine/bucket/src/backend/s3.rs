@@ -1,6 +1,7 @@
 //! Amazon S3 and compatible services.
 
 use super::checksums::ChecksumUploads;
+use super::listing::TruncationConnector;
 use super::proxy::ProxyConnector;
 use super::{Backend, Conflicts, check_url, client_options, first_non_empty};
 use base::{Error, Result};
@@ -37,7 +38,7 @@ pub fn open(config: &Config) -> Result<Option<Backend>> {
     let mut builder = with_token_service(builder, &region)
         .with_client_options(options)
         .with_retry(retry)
-        .with_http_connector(ProxyConnector)
+        .with_http_connector(TruncationConnector(ProxyConnector))
         .with_region(region)
         .with_bucket_name(&config.bucketnames)
         .with_virtual_hosted_style_request(endpoint.is_virtual_hosted)
@@ -55,7 +56,7 @@ pub fn open(config: &Config) -> Result<Option<Backend>> {
     let store =
         builder.build().map_err(|e| Error::invalid("wrong settings in common.storage.s3").with_source(e))?;
     let at = endpoint.url.map_or_else(String::new, |url| format!(" at {url}"));
-    let backend = Backend::remote(store, format!("s3 bucket {}{at}", config.bucketnames));
+    let backend = Backend::paginated(store, format!("s3 bucket {}{at}", config.bucketnames));
     // An object that exists is status 412 here.
     Ok(Some(Backend { conflicts: Conflicts::Repeat, checksums, ..backend }))
 }

@@ -24,7 +24,25 @@ struct State {
     creation: Duration,
     /// With Object Lock, uploads need a checksum. Without it, this store rejects one.
     has_object_lock: bool,
+    paging: Option<Paging>,
 }
+
+/// The way in which a listing goes on after a page of [`PAGE_ENTRIES`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Paging {
+    Tokens,
+    /// A page says that it is truncated, and has no token.
+    NoToken,
+    EmptyToken,
+    /// There is no token, and `start-after` has no effect.
+    FirstPageOnly,
+    /// The first page comes again and again, with one token.
+    SameToken,
+    /// There is no token, and the keys descend.
+    Unsorted,
+}
+
+const PAGE_ENTRIES: usize = 3;
 
 /// An answer to requests that begin with some text, such as `PUT`.
 struct Refusal {
@@ -61,6 +79,10 @@ impl S3Server {
 
     pub fn enable_object_lock(&self) {
         self.state.lock().has_object_lock = true;
+    }
+
+    pub fn list_in_pages(&self, paging: Paging) {
+        self.state.lock().paging = Some(paging);
     }
 
     /// Methods and paths of the requests since the last call.
@@ -136,22 +158,64 @@ impl State {
                 (204, Vec::new())
             }
             ("POST", _) => (501, error("NotImplemented")),
-            ("GET", None) if name.contains("list-type=2") => (200, self.listing()),
+            ("GET", None) if name.contains("list-type=2") => (200, self.listing(name)),
             _ => (404, error("NoSuchKey")),
         }
     }
 
-    /// All objects of the bucket, whose name is the first part of their paths.
-    fn listing(&self) -> Vec<u8> {
-        let rows = self.objects.iter().map(|(path, content)| {
-            let name = path.trim_start_matches('/').split_once('/').unwrap().1;
-            format!(
-                "<Contents><Key>{name}</Key><Size>{}</Size><ETag>\"x\"</ETag>\
+    /// The page that `target` asks for. The name of the bucket is the first part of the paths of objects.
+    fn listing(&self, target: &str) -> Vec<u8> {
+        let url = reqwest::Url::parse(&format!("http://host{target}")).unwrap();
+        let query: BTreeMap<_, _> = url.query_pairs().collect();
+        let parameter = |name: &str| query.get(name).map_or("", |value| &**value);
+        let after = match self.paging {
+            Some(Paging::FirstPageOnly | Paging::SameToken) => "",
+            _ => parameter("start-after"),
+        };
+        let mut entries =
+            Vec::from_iter(self.entries(parameter("prefix"), after, query.contains_key("delimiter")));
+        match self.paging {
+            Some(Paging::Tokens) => entries.retain(|(key, _)| key.as_str() > parameter("continuation-token")),
+            Some(Paging::Unsorted) => entries.reverse(),
+            _ => {}
+        }
+        let is_truncated = self.paging.is_some() && entries.len() > PAGE_ENTRIES;
+        let mut token = None;
+        if is_truncated {
+            entries.truncate(PAGE_ENTRIES);
+            token = match self.paging {
+                Some(Paging::Tokens | Paging::SameToken) => entries.last().map(|(key, _)| key.clone()),
+                Some(Paging::EmptyToken) => Some(String::new()),
+                _ => None,
+            };
+        }
+        let token = token.map(|token| format!("<NextContinuationToken>{token}</NextContinuationToken>"));
+        // Objects come before folders.
+        entries.sort_by_key(|(key, _)| key.ends_with('/'));
+        let rows: String = entries.into_iter().map(|(_, row)| row).chain(token).collect();
+        format!("<ListBucketResult><IsTruncated>{is_truncated}</IsTruncated>{rows}</ListBucketResult>")
+            .into_bytes()
+    }
+
+    /// The XML of objects and folders, by their keys.
+    fn entries(&self, prefix: &str, after: &str, has_folders: bool) -> BTreeMap<String, String> {
+        let entry = |(path, content): (&String, &Vec<u8>)| {
+            let key = path.trim_start_matches('/').split_once('/').unwrap().1;
+            let rest = key.strip_prefix(prefix).filter(|_| key > after)?;
+            if let Some((folder, _)) = rest.split_once('/').filter(|_| has_folders) {
+                let key = format!("{prefix}{folder}/");
+                return Some((
+                    key.clone(),
+                    format!("<CommonPrefixes><Prefix>{key}</Prefix></CommonPrefixes>"),
+                ));
+            }
+            let row = format!(
+                "<Contents><Key>{key}</Key><Size>{}</Size><ETag>\"x\"</ETag>\
                  <LastModified>2025-01-01T00:00:00.000Z</LastModified></Contents>",
                 content.len()
-            )
-        });
-        let rows: String = rows.collect();
-        format!("<ListBucketResult><IsTruncated>false</IsTruncated>{rows}</ListBucketResult>").into_bytes()
+            );
+            Some((key.to_owned(), row))
+        };
+        self.objects.iter().filter_map(entry).collect()
     }
 }

@@ -1,0 +1,181 @@
+//! Listings that are complete or fail.
+//!
+//! Some S3-compatible stores say that a page is truncated, but give no token for the next one. `object_store` reads only the token,
+//! and would take such a page for the end. So the flag is read from the response here, and the listing goes on after its last key.
+//! Azure's answers have no such flag.
+
+use super::Backend;
+use async_trait::async_trait;
+use futures_util::TryStreamExt as _;
+use futures_util::stream::{self, BoxStream};
+use object_store::client::{HttpClient, HttpConnector, HttpError, HttpRequest, HttpResponse, HttpService};
+use object_store::list::{PaginatedListOptions, PaginatedListResult, PaginatedListStore};
+use object_store::path::Path;
+use object_store::{ClientOptions, ListResult, ObjectMeta, Result};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+impl Backend {
+    /// Lists the objects below `directory`. Some backends ignore `after`.
+    pub fn list(&self, directory: &Path, after: Option<&Path>) -> BoxStream<'static, Result<ObjectMeta>> {
+        let Some(pages) = &self.pages else {
+            let below = Some(directory).filter(|path| !path.is_root());
+            return after
+                .map_or_else(|| self.store.list(below), |after| self.store.list_with_offset(below, after));
+        };
+        let options = PaginatedListOptions { offset: after.map(Path::to_string), ..Default::default() };
+        let objects = |page: ListResult| stream::iter(page.objects.into_iter().map(Ok));
+        Box::pin(pages.list(directory, options).map_ok(objects).try_flatten())
+    }
+
+    /// Lists the folders directly below `directory`.
+    pub async fn folders(&self, directory: &Path) -> Result<BTreeSet<Path>> {
+        let Some(pages) = &self.pages else {
+            let below = Some(directory).filter(|path| !path.is_root());
+            return Ok(self.store.list_with_delimiter(below).await?.common_prefixes.into_iter().collect());
+        };
+        let options = PaginatedListOptions { delimiter: Some("/".into()), ..Default::default() };
+        let (mut listing, mut folders) = (pages.list(directory, options), BTreeSet::new());
+        while let Some(page) = listing.try_next().await? {
+            folders.extend(page.common_prefixes);
+        }
+        Ok(folders)
+    }
+}
+
+/// A store that lists as S3 does, and whose client is from a [`TruncationConnector`].
+#[derive(Clone)]
+pub struct Pages(pub Arc<dyn PaginatedListStore>);
+
+impl std::fmt::Debug for Pages {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Pages")
+    }
+}
+
+impl Pages {
+    fn list(
+        &self,
+        directory: &Path,
+        options: PaginatedListOptions,
+    ) -> BoxStream<'static, Result<ListResult>> {
+        let prefix = (!directory.is_root()).then(|| format!("{directory}/"));
+        let listing = Listing {
+            pages: self.clone(),
+            prefix,
+            next: Some(options),
+            last: String::new(),
+            resumed_after: String::new(),
+            is_sorted: true,
+        };
+        Box::pin(stream::try_unfold(listing, |mut listing| async move {
+            let page = listing.next_page().await;
+            page.map(|page| page.map(|page| (page, listing)))
+        }))
+    }
+}
+
+/// A listing in progress.
+struct Listing {
+    pages: Pages,
+    prefix: Option<String>,
+    /// The request for the next page; `None` at the end.
+    next: Option<PaginatedListOptions>,
+    /// All keys up to this one were listed.
+    last: String,
+    /// The value of `last` at the latest page that was cut short.
+    resumed_after: String,
+    /// Whether the keys have ascended so far. Otherwise no key separates the listed ones from the others.
+    is_sorted: bool,
+}
+
+impl Listing {
+    async fn next_page(&mut self) -> Result<Option<ListResult>> {
+        let Some(asked) = self.next.take() else { return Ok(None) };
+        let PaginatedListResult { result: mut page, page_token } =
+            self.pages.0.list_paginated(self.prefix.as_deref(), asked.clone()).await?;
+        // A store that ignores the offset begins again.
+        page.objects.retain(|object| object.location.as_ref() > self.resumed_after.as_str());
+        self.note_keys(&page);
+        self.next = match page_token.filter(|token| !token.is_empty()) {
+            Some(token) if asked.page_token.as_ref() == Some(&token) => {
+                return Err(cut_short("repeats its continuation token"));
+            }
+            Some(token) => Some(PaginatedListOptions { page_token: Some(token), ..asked }),
+            None if page.extensions.get::<Truncated>().is_none() => None,
+            None if !self.is_sorted => {
+                return Err(cut_short("gives no continuation token, and does not sort its keys"));
+            }
+            None if self.last == self.resumed_after => {
+                return Err(cut_short("neither gives a continuation token nor goes on after start-after"));
+            }
+            None => {
+                self.resumed_after.clone_from(&self.last);
+                Some(PaginatedListOptions { offset: Some(self.last.clone()), page_token: None, ..asked })
+            }
+        };
+        Ok(Some(page))
+    }
+
+    fn note_keys(&mut self, page: &ListResult) {
+        for object in &page.objects {
+            let key = object.location.as_ref();
+            self.is_sorted &= key > self.last.as_str();
+            key.clone_into(&mut self.last);
+        }
+        self.is_sorted &= page.common_prefixes.is_sorted_by_key(|folder| format!("{folder}/"));
+        // `0` is the character after `/`, so this is behind all keys of the folder, and before the next folder.
+        if let Some(end) = page.common_prefixes.iter().map(|folder| format!("{folder}0")).max()
+            && end > self.last
+        {
+            self.last = end;
+        }
+    }
+}
+
+fn cut_short(reason: &str) -> object_store::Error {
+    let text =
+        format!("the store cuts the listing short, and {reason}; it must implement ListObjectsV2 completely");
+    object_store::Error::Generic { store: "list", source: text.into() }
+}
+
+/// Extension of a response that is not the last page of its listing.
+#[derive(Clone, Copy)]
+struct Truncated;
+
+/// Creates clients that note whether a page of a listing says that it is truncated.
+#[derive(Debug)]
+pub struct TruncationConnector<C>(pub C);
+
+#[derive(Debug)]
+struct TruncationReader(HttpClient);
+
+impl<C: HttpConnector> HttpConnector for TruncationConnector<C> {
+    fn connect(&self, options: &ClientOptions) -> Result<HttpClient> {
+        Ok(HttpClient::new(TruncationReader(self.0.connect(options)?)))
+    }
+}
+
+#[async_trait]
+impl HttpService for TruncationReader {
+    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        let is_listing =
+            request.uri().query().is_some_and(|query| query.split('&').any(|pair| pair == "list-type=2"));
+        let response = self.0.execute(request).await?;
+        if !is_listing || !response.status().is_success() {
+            return Ok(response);
+        }
+        let (mut parts, body) = response.into_parts();
+        let body = body.bytes().await?;
+        if is_truncated(&String::from_utf8_lossy(&body)) {
+            parts.extensions.insert(Truncated);
+        }
+        Ok(HttpResponse::from_parts(parts, body.into()))
+    }
+}
+
+/// Reads the flag from the XML of a page. No key can look like it, because `<` is escaped in keys.
+fn is_truncated(xml: &str) -> bool {
+    let value = || xml.split_once("<IsTruncated")?.1.split_once('>')?.1.split('<').next();
+    value().map(str::trim).is_some_and(|value| value.eq_ignore_ascii_case("true") || value == "1")
+}
