@@ -6,7 +6,7 @@ use anyhow::Result;
 use api::cluster::Cluster;
 use api::context::Core;
 use bucket::Bucket;
-use export::daily::{DailyExport, Node, Settings};
+use export::daily::{DailyExport, ExportedDays, Node, Settings};
 use model::{Operate as _, PerSignal, Select, Signal, Tenant};
 use std::sync::Arc;
 use store::{Maintains, Store};
@@ -62,6 +62,7 @@ pub fn start(
         pool: core.pool.sibling(),
         clock: core.clock.clone(),
         registry: core.registry.clone(),
+        exported: ExportedDays::default(),
     });
     task::spawn_restarting("daily_export", move || export.clone().run());
     Ok(())

@@ -13,7 +13,10 @@ use base::{ByteBudget, Clock, Error, ErrorKind, Pool, Result};
 use bucket::Bucket;
 use day::{Day, DayFolder, STATE_FOLDER};
 use model::{BoxFuture, Limits, Select, Signal, StreamQuery, Tenant, TenantLimits, TimeRange};
+use std::collections::HashMap;
+use std::ops::Range;
 use std::sync::Arc;
+use tokio::sync::Mutex;
 
 static FAILURES: Metric = Metric::counter(
     "trefoil_daily_export_failures_total",
@@ -59,7 +62,13 @@ pub struct DailyExport {
     pub pool: Pool,
     pub clock: Clock,
     pub registry: Registry,
+    pub exported: ExportedDays,
 }
+
+/// The days that were due when a tenant had none left to export, by signal. The destination is not listed for it again until
+/// other days are due.
+#[derive(Default)]
+pub struct ExportedDays(Mutex<HashMap<Signal, HashMap<Tenant, Range<i64>>>>);
 
 impl DailyExport {
     /// Exports the days that are due, again and again.
@@ -98,8 +107,14 @@ impl DailyExport {
         } else {
             self.settings.tenants.clone()
         };
+        let mut by_signal = self.exported.0.lock().await;
+        let exported = by_signal.entry(signal).or_default();
+        exported.retain(|_, days| *days == due);
         let mut pending = 0;
         for tenant in tenants {
+            if exported.contains_key(&tenant) {
+                continue;
+            }
             let finished = day::finished_days(&self.destination, &tenant, signal).await?;
             // Retention takes the oldest day first.
             let days: Vec<Day> = due.clone().map(Day).filter(|day| !finished.contains(day)).collect();
@@ -125,6 +140,9 @@ impl DailyExport {
                 }
             }
             pending += failures;
+            if failures == 0 {
+                exported.insert(tenant, due.clone());
+            }
         }
         Ok(pending)
     }

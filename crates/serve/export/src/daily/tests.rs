@@ -49,6 +49,7 @@ fn node(store: impl Select + 'static, destination: &Bucket, hours: i64) -> Daily
         pool: Pool::inline(),
         clock: Clock::manual(hours * HOUR_NS),
         registry: Registry::default(),
+        exported: ExportedDays::default(),
     }
 }
 
@@ -95,6 +96,25 @@ async fn days_wait_for_the_delay_and_are_caught_up_once() {
         }
         node(store.clone(), &bucket, 100).check().await;
         assert_eq!(lines(&bucket, 3).await.len(), count);
+    }
+}
+
+#[tokio::test]
+async fn finished_days_are_listed_again_only_when_another_day_is_due() {
+    let (store, bucket) = (MemoryStore::new(), Bucket::memory());
+    add_lines(&store, 0, 10).await;
+    let node = node(store, &bucket, 30);
+    node.check().await;
+    // Only a listing shows that the day is to be exported again.
+    for prefix in [folder(0).as_str(), "_trefoil/logs"] {
+        for object in bucket.list(prefix).await.unwrap() {
+            bucket.delete(&object.name).await.unwrap();
+        }
+    }
+    for (hours, count) in [(1, 0), (23, 10)] {
+        node.clock.advance(hours * HOUR_NS);
+        node.check().await;
+        assert_eq!(lines(&bucket, 0).await.len(), count);
     }
 }
 
