@@ -227,6 +227,7 @@ impl ClusterNode {
             .with_keys(security.key_names())
             .with_home(Path::new(&config.common.path_prefix));
         let gossip = Gossip::new(members.clone(), client.clone(), bucket.clone(), identity, join, registry);
+        gossip.count_changes();
         let services = Services::default();
         services.add(gossip::OPERATION, gossip.clone());
         for (operation, service) in share_block_caches(bucket, client.clone(), members.watch()) {

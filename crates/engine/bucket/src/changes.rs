@@ -6,16 +6,24 @@
 //! ```
 //!
 //! Older programs and a writer that dies between its two steps leave the mark alone. So a listing also expires.
+//!
+//! The nodes of a cluster use [`ChangeCounters`] among themselves. While these show all changes, a node only owes the deletion of the
+//! mark. It makes up for it as soon as a server may depend on it.
+
+mod counters;
+
+pub use counters::{ChangeCounters, ChangeCounts, Coverage};
 
 use crate::metrics::Operation;
-use crate::request::Request;
-use crate::{Bucket, Object};
+use crate::request::{ATTEMPT_TIMEOUT, Request};
+use crate::{Access, Bucket, Object};
 use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
-use futures_util::future::{BoxFuture, select_ok};
+use counters::Pauses;
+use futures_util::future::{BoxFuture, join, select_ok};
 use object_store::PutMode;
 use parking_lot::Mutex;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::OnceLock;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -34,20 +42,38 @@ const CREATION_PAUSE: Duration = Duration::from_secs(10);
 /// so that a short outage does not hide the announcement of a repair for minutes.
 const PAUSE_MIN: Duration = Duration::from_secs(2);
 const PAUSE_MAX: Duration = Duration::from_secs(600);
-/// Time for which the only server of a bucket relies on a mark that it has read, and on a listing.
-const ALONE_MARK_AGE: Duration = Duration::from_secs(65);
+/// Time for which a server relies on a mark that it has read, if only commands change it. Catalogues read it a little earlier.
+const QUIET_MARK_AGE: Duration = Duration::from_secs(65);
+/// The same for a follower beside servers that announce through the mark.
+const SHARED_MARK_AGE: Duration = Duration::from_millis(1500);
+/// Longest times for which a listing is used: by the only server, by a node whose counters show all changes, and by another node.
 const ALONE_LISTING_AGE: Duration = Duration::from_secs(3600);
-/// The same for a node of a cluster, which reads the mark each time.
+const COUNTED_LISTING_AGE: Duration = Duration::from_secs(2 * 3600);
 const CLUSTER_LISTING_AGE: Duration = Duration::from_secs(300);
-/// Time for which a node that follows documents relies on a mark.
-const CLUSTER_MARK_AGE: Duration = Duration::from_secs(5);
-/// Times between two listings without a mark: in an object store, and in a directory or the local copy.
-const LISTING_PAUSE: Duration = Duration::from_secs(10);
+/// Times between two listings if changes may be unannounced: in an object store, and in a directory or the local copy. A revoked token
+/// must be rejected within eight seconds.
+const LISTING_PAUSE: Duration = Duration::from_secs(7);
 const FREE_LISTING_PAUSE: Duration = Duration::from_secs(2);
 
 /// The state of the bucket at which a follower has last listed it; see [`Bucket::may_have_changed`].
 #[derive(Debug, Default)]
-pub struct ChangeCursor(Option<(Option<ChangeMark>, Instant)>);
+pub struct ChangeCursor(Option<WatchedState>);
+
+/// All that a process knows of the changes of a folder without listing it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct WatchedState {
+    mark: Option<Bytes>,
+    counts: Option<ChangeCounts>,
+    period: Period,
+}
+
+/// A span of time at whose end listings expire. Followers and repeated listings share it, so that a follower whose time is up never
+/// gets the old listing again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Period {
+    length: Duration,
+    number: u128,
+}
 
 /// Servers that use the bucket besides this one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,9 +86,13 @@ pub enum OtherServers {
     Unknown,
 }
 
-/// Content of the mark. No two marks have the same.
+/// The announced changes of a folder up to some moment. It differs after each further one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ChangeMark(Bytes);
+pub struct ChangeMark {
+    /// Content of the object. No two marks have the same.
+    content: Bytes,
+    counts: Option<ChangeCounts>,
+}
 
 /// Knowledge of a process about changes of its bucket.
 #[derive(Default)]
@@ -70,6 +100,10 @@ pub(crate) struct Changes {
     /// Prefix of the bucket that has the mark.
     root: String,
     others: OnceLock<Box<dyn Fn() -> OtherServers + Send + Sync>>,
+    counters: OnceLock<Box<dyn ChangeCounters>>,
+    pauses: Mutex<Pauses>,
+    /// Start of the first [`Period`].
+    started: OnceLock<Instant>,
     known: Mutex<MarkState>,
     /// Held while the mark is read, so that callers at the same time share the request.
     reading: tokio::sync::Mutex<()>,
@@ -77,10 +111,12 @@ pub(crate) struct Changes {
 
 #[derive(Default)]
 struct MarkState {
-    /// The mark, with the time before its request.
-    mark: Option<(ChangeMark, Instant)>,
-    /// Listings by their prefix, each with the mark and the time before it.
-    listings: HashMap<String, (ChangeMark, Instant, Vec<Object>)>,
+    /// Content of the mark, with the time before its request.
+    mark: Option<(Bytes, Instant)>,
+    /// Listings by their prefix, each with the state before it.
+    listings: HashMap<String, (WatchedState, Vec<Object>)>,
+    /// Folders with a change that the next look has to count.
+    uncounted: BTreeSet<String>,
     /// Grows when marks and listings become outdated, so that a request that is under way leaves none behind.
     generation: u64,
     /// Changes of this process, and how many of them are announced.
@@ -137,15 +173,28 @@ impl Bucket {
                 return;
             }
             self.inner.changes.known.lock().made += 1;
-            self.forget_listings();
-            self.announce_owed().await;
+            self.count_change("");
+            if !self.counts_all_changes() {
+                self.forget_listings();
+            }
+            if let Some(counters) = self.counters() {
+                join(self.announce_owed(), counters.publish()).await;
+                if self.has_failed(Access::Write) {
+                    // The write may still arrive, at the latest when the bucket is back.
+                    self.inner.changes.known.lock().uncounted.insert(self.top_folder(""));
+                }
+            } else {
+                self.announce_owed().await;
+            }
         })
     }
 
     /// Leaves the announcement of a change to the next look. It concerns only the local copies of other servers.
     pub fn announce_later(&self) {
         if self.local_directory().is_none() && self.local_copy().is_some() && !self.is_alone() {
-            self.inner.changes.known.lock().made += 1;
+            let mut known = self.inner.changes.known.lock();
+            known.made += 1;
+            known.uncounted.insert(self.top_folder(""));
         }
     }
 
@@ -165,6 +214,14 @@ impl Bucket {
     }
 
     async fn announce_owed(&self) {
+        if self.outage().is_none() {
+            let (root, folders) =
+                (self.root(), std::mem::take(&mut self.inner.changes.known.lock().uncounted));
+            folders.iter().for_each(|folder| root.count_change(folder));
+        }
+        if self.counts_all_changes() {
+            return;
+        }
         let is_announced = matches!(timeout(TIMEOUT, self.finish_announcements()).await, Ok(Ok(())));
         let has_warned = std::mem::replace(&mut self.inner.changes.known.lock().has_warned, !is_announced);
         if !is_announced {
@@ -195,20 +252,35 @@ impl Bucket {
     /// to be asked every second or more often, and needs few requests.
     pub fn may_have_changed<'a>(&'a self, cursor: &'a mut ChangeCursor) -> BoxFuture<'a, bool> {
         Box::pin(async move {
-            let is_free = self.local_directory().is_some() || self.outage().is_some();
-            let (mark, pause) = match self.other_servers() {
-                _ if is_free => (None, FREE_LISTING_PAUSE),
-                OtherServers::None => (self.change_mark(ALONE_MARK_AGE).await, ALONE_LISTING_AGE),
-                OtherServers::Announcing => (self.change_mark(CLUSTER_MARK_AGE).await, CLUSTER_LISTING_AGE),
-                OtherServers::Unknown => (None, LISTING_PAUSE),
+            let state = match self.local_directory().is_some() || self.outage().is_some() {
+                true => self.state_with(None, "", FREE_LISTING_PAUSE),
+                false => self.watched_state("", SHARED_MARK_AGE).await,
             };
-            let pause = if mark.is_none() { pause.min(LISTING_PAUSE) } else { pause };
-            let is_same = cursor.0.as_ref().is_some_and(|(known, at)| *known == mark && at.elapsed() < pause);
-            if !is_same {
-                cursor.0 = Some((mark, Instant::now()));
-            }
-            !is_same
+            cursor.0.replace(state.clone()) != Some(state)
         })
+    }
+
+    /// The state of the objects below `prefix`. A mark that other servers change is at most `shared_mark_age` old.
+    async fn watched_state(&self, prefix: &str, shared_mark_age: Duration) -> WatchedState {
+        let (mark, listing_age) = match self.other_servers() {
+            OtherServers::Unknown => (None, LISTING_PAUSE),
+            OtherServers::None => (self.read_mark(QUIET_MARK_AGE).await, ALONE_LISTING_AGE),
+            OtherServers::Announcing => match self.coverage() {
+                Some(Coverage::Complete) => (self.read_mark(QUIET_MARK_AGE).await, COUNTED_LISTING_AGE),
+                Some(Coverage::OlderMember) => (self.read_mark(shared_mark_age).await, LISTING_PAUSE),
+                Some(Coverage::SilentMember) | None => {
+                    (self.read_mark(shared_mark_age).await, CLUSTER_LISTING_AGE)
+                }
+            },
+        };
+        let listing_age = if mark.is_none() { LISTING_PAUSE } else { listing_age };
+        self.state_with(mark, prefix, listing_age)
+    }
+
+    fn state_with(&self, mark: Option<Bytes>, prefix: &str, length: Duration) -> WatchedState {
+        let elapsed = self.inner.changes.started.get_or_init(Instant::now).elapsed();
+        let period = Period { length, number: elapsed.as_millis() / length.as_millis() };
+        WatchedState { mark, counts: self.counts(prefix), period }
     }
 
     /// Repeats an announcement that has failed, with the time and the retries of any request. A command calls this before it ends,
@@ -252,7 +324,7 @@ impl Bucket {
     }
 
     /// Like [`Bucket::list`], for objects whose writers call [`Bucket::announce_change`]. Repeats an earlier listing if nobody has.
-    /// The only server of a bucket sees changes by commands up to a minute late.
+    /// Changes by commands show up to a minute late.
     ///
     /// # Errors
     /// Errors of [`Bucket::list`].
@@ -260,34 +332,45 @@ impl Bucket {
         Box::pin(async move {
             let changes = &self.inner.changes;
             self.announce_owed().await;
-            let (generation, began) = (changes.known.lock().generation, Instant::now());
-            let (mark, listing_age) = match self.other_servers() {
-                OtherServers::None => (self.change_mark(ALONE_MARK_AGE).await, ALONE_LISTING_AGE),
-                OtherServers::Announcing => (self.change_mark(Duration::ZERO).await, CLUSTER_LISTING_AGE),
-                OtherServers::Unknown => (None, Duration::ZERO),
-            };
-            let Some(mark) = mark else {
+            let generation = changes.known.lock().generation;
+            let state = self.watched_state(prefix, Duration::ZERO).await;
+            if state.mark.is_none() {
                 self.forget_listings();
+            }
+            if state.period.length == LISTING_PAUSE {
+                // Some changes may be unannounced.
                 return self.list(prefix).await;
-            };
+            }
             let key = format!("{} {prefix}", self.prefix);
-            if let Some((known, listed_at, objects)) = changes.known.lock().listings.get(&key)
-                && *known == mark
-                && listed_at.elapsed() < listing_age
+            if let Some((known, objects)) = changes.known.lock().listings.get(&key)
+                && *known == state
             {
                 return Ok(objects.clone());
             }
             let objects = self.list(prefix).await?;
             let mut known = changes.known.lock();
             if known.generation == generation {
-                known.listings.insert(key, (mark, began, objects.clone()));
+                known.listings.insert(key, (state, objects.clone()));
             }
             Ok(objects)
         })
     }
 
-    /// The change mark as it was at most `age` ago; `None` if it cannot be read.
+    /// The change mark of this part; `None` if it cannot be read. It shows the changes that servers have announced up to `age` ago. Those of
+    /// commands may be a minute late in a cluster.
     pub fn change_mark(&self, age: Duration) -> BoxFuture<'_, Option<ChangeMark>> {
+        self.change_mark_of("", if self.counts_all_changes() { age.max(QUIET_MARK_AGE) } else { age })
+    }
+
+    /// The change mark of the objects below `prefix`. It shows all changes that were announced up to `age` ago.
+    pub fn change_mark_of<'a>(&'a self, prefix: &'a str, age: Duration) -> BoxFuture<'a, Option<ChangeMark>> {
+        Box::pin(async move {
+            Some(ChangeMark { content: self.read_mark(age).await?, counts: self.counts(prefix) })
+        })
+    }
+
+    /// The content of the mark as it was at most `age` ago.
+    fn read_mark(&self, age: Duration) -> BoxFuture<'_, Option<Bytes>> {
         Box::pin(async move {
             let (changes, called) = (&self.inner.changes, Instant::now());
             let _turn = changes.reading.lock().await;
@@ -301,7 +384,11 @@ impl Bucket {
                 }
                 (known.generation, Instant::now())
             };
-            let read = timeout(TIMEOUT, self.root().read_or_create_mark()).await;
+            // Giving up means that all folders are listed, which a slow store does not need. No other server's change waits meanwhile.
+            let has_mark = changes.known.lock().mark.is_some();
+            let is_patient = has_mark && (self.is_alone() || self.counts_all_changes());
+            let limit = if is_patient { ATTEMPT_TIMEOUT } else { TIMEOUT };
+            let read = timeout(limit, self.root().read_or_create_mark()).await;
             let mut known = changes.known.lock();
             match read.unwrap_or_else(|_| Err(Error::unavailable("the bucket does not answer"))) {
                 Ok(mark) => {
@@ -320,10 +407,10 @@ impl Bucket {
     }
 
     /// Returns `None` if another process creates the mark at the same time, and during the [`CREATION_PAUSE`].
-    async fn read_or_create_mark(&self) -> Result<Option<ChangeMark>> {
+    async fn read_or_create_mark(&self) -> Result<Option<Bytes>> {
         match self.get(NAME).await {
             Err(error) if error.kind() == ErrorKind::Missing => {}
-            content => return content.map(|content| Some(ChangeMark(content))),
+            content => return content.map(Some),
         }
         let known = &self.inner.changes.known;
         let is_recent = known.lock().written_at.is_some_and(|at| at.elapsed() < CREATION_PAUSE);
@@ -334,7 +421,7 @@ impl Bucket {
         let content = new_mark();
         match self.put_new(NAME, content.clone()).await {
             Err(error) if error.kind() == ErrorKind::Conflict => Ok(None),
-            created => created.map(|()| Some(ChangeMark(content))),
+            created => created.map(|()| Some(content)),
         }
     }
 

@@ -39,7 +39,7 @@ mod temporary_files;
 mod write_failures;
 
 pub use access::Access;
-pub use changes::{ChangeCursor, ChangeMark, OtherServers};
+pub use changes::{ChangeCounters, ChangeCounts, ChangeCursor, ChangeMark, Coverage, OtherServers};
 pub use disk_cache::page;
 pub use fault_injection::Connection;
 pub use formats::StoredFormat;

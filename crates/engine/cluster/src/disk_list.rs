@@ -13,7 +13,7 @@ use crate::disks::{CopySet, Disk};
 use crate::members::Members;
 use crate::reach::Reach;
 use base::{Clock, Error, ErrorKind, Result};
-use bucket::{Bucket, OtherServers, RepairKind};
+use bucket::{Bucket, ChangeMark, OtherServers, RepairKind};
 use local_list::LocalList;
 use model::BoxFuture;
 use objects::{Objects, PREFIX, mark_name, object_name};
@@ -27,12 +27,17 @@ use tokio::time::{Instant, timeout};
 /// First words of an object.
 const MAGIC: &str = "trefoil disk";
 
+/// Folder in the root of the bucket that has the list. A change that is counted for it makes all nodes read the list.
+pub(crate) const FOLDER: &str = "cluster";
+
 /// Lost disks of a server without a cluster that stay in the list until somebody confirms the loss.
 const LOST_MAX: usize = 10;
 /// Time for which a node tells others of a release that the bucket has: longer than the record of a silent member is passed on.
 const RELEASE_TOLD_NS: i64 = 2 * crate::membership::FORGET_NS;
 /// Time for reading the list from a bucket that answers.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time for reading the change mark.
+const MARK_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time for deleting outdated objects.
 const DELETE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Least time between two attempts to delete those that others have left.
@@ -64,6 +69,8 @@ struct State {
     lost: BTreeSet<Arc<str>>,
     /// Number of outdated objects in the last listing.
     outdated: usize,
+    /// Whether this process has written an object of its disk.
+    has_written: bool,
     /// Last search for such objects that their writers have left.
     cleaned_at: Option<Instant>,
 }
@@ -125,8 +132,19 @@ impl DiskList {
             if self.bucket.other_servers() == OtherServers::None {
                 self.bucket.forget_listings();
             }
+            // Nodes that have not met this one read the list after the change mark has changed.
+            if created.is_ok() && !std::mem::replace(&mut self.state.lock().has_written, true) {
+                self.bucket.ask_others_later();
+            }
             created.map(drop)
         })
+    }
+
+    /// A mark that stays the same while the list has nothing that the records of the members lack. `None` if there is no such mark.
+    pub async fn change_mark(&self) -> Option<ChangeMark> {
+        let is_usable = self.bucket.counts_all_changes() && self.bucket.outage().is_none();
+        let folder = self.bucket.with_prefix(FOLDER).ok().filter(|_| is_usable)?;
+        timeout(MARK_TIMEOUT, folder.change_mark(Duration::ZERO)).await.ok().flatten()
     }
 
     /// Says that the object of `disk` had vanished, and is there again.

@@ -3,6 +3,7 @@
 //! Each message says which cluster its sender belongs to. Nodes of another cluster are rejected with the reason.
 
 mod bucket_probes;
+mod change_counters;
 mod metrics;
 mod notices;
 mod second_cluster;

@@ -94,6 +94,9 @@ pub struct Member {
     /// Its sources of data, and those that have stopped. The server defines the form and bounds the size.
     #[serde(default, skip_serializing_if = "Value::is_null")]
     pub sources: Value,
+    /// Numbers of the changes that this process has made in the bucket, by folder. Nodes of an older release do not count them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub changes: Option<BTreeMap<String, u64>>,
     /// Fields that only newer programs know. Others get them from this node as they are.
     #[serde(flatten)]
     pub unknown: BTreeMap<String, Value>,
@@ -136,6 +139,7 @@ impl Member {
             is_ready: false,
             unfitness: None,
             sources: Value::Null,
+            changes: None,
             unknown: BTreeMap::new(),
         }
     }

@@ -137,6 +137,10 @@ async fn run_catalogue_loop(engine: &Engine) {
                 tracing::warn!(%error, "cannot read new catalogue entries; will try again");
             } else if let Err(error) = engine.catalogue.maintain().await {
                 tracing::warn!(%error, "cannot check the parts of the catalogue; will try again");
+            } else if (engine.maintains)(engine.signal)
+                && let Err(error) = engine.catalogue.check_base().await
+            {
+                tracing::warn!(%error, "cannot check whether the catalogue is whole; will try again");
             }
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;

@@ -290,7 +290,7 @@ impl Catalogue {
             let header = Header::new(ObjectKind::Entry, self.signal, sequence, &self.writer(), nonce);
             let (name, bytes) =
                 (object_name(self.signal, sequence, ObjectKind::Entry), encode(&header, change)?);
-            if self.state().sequence >= sequence || !self.bucket.create(&name, bytes.clone()).await? {
+            if self.state().sequence >= sequence || !self.put_entry(&name, bytes.clone()).await? {
                 return Ok(false);
             }
             if self.clock.now_ns() - began_ns > STALE_NS {

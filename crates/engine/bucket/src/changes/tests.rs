@@ -69,7 +69,7 @@ async fn the_only_server_sees_its_own_changes_at_once_and_those_of_commands_afte
     assert_eq!(server.version().await, 1);
     command.replace(1).await;
     assert_eq!(server.version().await, 1, "the mark is not read");
-    tokio::time::advance(ALONE_MARK_AGE).await;
+    tokio::time::advance(QUIET_MARK_AGE).await;
     assert_eq!(server.version().await, 2);
     command.replace_silently(2).await;
     tokio::time::advance(ALONE_LISTING_AGE).await;
@@ -153,4 +153,18 @@ async fn a_store_with_a_rate_limit_gets_no_new_mark_during_a_series_of_changes()
     }
     tokio::time::advance(CREATION_PAUSE).await;
     assert_eq!((server.version().await, server.bucket.size(NAME).await.unwrap()), (5, 32));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_store_gets_no_further_listings() {
+    let backend = backend::memory();
+    let store = Arc::new(ThrottledStore::new(backend.store.clone(), ThrottleConfig::default()));
+    let server = process(&backend::Backend { store: store.clone(), ..backend }, OtherServers::None);
+    let mut cursor = ChangeCursor::default();
+    assert!(server.rules.may_have_changed(&mut cursor).await);
+    store.config_mut(|config| config.wait_get_per_call = 2 * TIMEOUT);
+    for _ in 0..600 {
+        sleep(Duration::from_secs(1)).await;
+        assert!(!server.rules.may_have_changed(&mut cursor).await);
+    }
 }

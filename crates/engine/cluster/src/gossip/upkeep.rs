@@ -105,6 +105,8 @@ impl Gossip {
             false
         });
         if was_removed {
+            // The list of disks may have vanished with it.
+            self.bucket.count_change(crate::disk_list::FOLDER);
             // A starting node may have removed it, and waits to be found.
             self.search_once().await;
         }

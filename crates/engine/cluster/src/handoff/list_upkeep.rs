@@ -4,6 +4,7 @@ use super::{Handoff, INTERVAL};
 use crate::disk_list::Listing;
 use crate::disks::Disk;
 use crate::report::Survey;
+use bucket::ChangeMark;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,6 +12,8 @@ use tokio::time::{Instant, sleep};
 
 /// Time between two readings of the list while nothing is about to get better. Each is a request to the bucket.
 const QUIET_LIST_INTERVAL: Duration = Duration::from_secs(60);
+/// The same while the change mark of the list stays the same.
+const UNCHANGED_LIST_INTERVAL: Duration = Duration::from_secs(1800);
 /// Least time between two writes of reaches while all disks are there. They follow readings of the list.
 const REACH_INTERVAL: Duration = Duration::from_secs(50);
 
@@ -19,6 +22,8 @@ const REACH_INTERVAL: Duration = Duration::from_secs(50);
 pub struct ListUpkeep {
     /// `None` if the next look has to read the list.
     pub read_at: Option<Instant>,
+    /// The change mark before the last listing, and the time of that listing.
+    listed: Option<(ChangeMark, Instant)>,
     /// Whether the list had the own disk then.
     pub is_listed: bool,
     /// Releases that members had reported then.
@@ -41,6 +46,18 @@ impl Handoff {
         if upkeep.read_at.is_some_and(|at| at.elapsed() < interval) {
             return;
         }
+        let mark = if is_quiet { self.list.change_mark().await } else { None };
+        // A node whose announcement is not in the bucket repeats it after each listing.
+        let own = self.members.own();
+        let is_announced = own.copies_number == 0 || own.is_listed && upkeep.is_listed;
+        let is_unchanged = |(known, at): &(ChangeMark, Instant)| {
+            mark.as_ref() == Some(known) && at.elapsed() < UNCHANGED_LIST_INTERVAL
+        };
+        if upkeep.read_at.is_some() && is_announced && upkeep.listed.as_ref().is_some_and(is_unchanged) {
+            upkeep.read_at = Some(Instant::now());
+            return;
+        }
+        upkeep.listed = None;
         match self.list.find_missing(&self.members).await {
             Ok(Listing { has_own, has_lost_own, removed }) => {
                 upkeep.is_listed = has_own;
@@ -51,6 +68,7 @@ impl Handoff {
                 if removed.is_empty() || self.refresh().await {
                     removed.iter().for_each(|(node, disk)| self.members.release(node, disk));
                     (upkeep.read_at, upkeep.releases) = (Some(Instant::now()), releases);
+                    upkeep.listed = mark.zip(upkeep.read_at);
                 }
             }
             Err(error) => self.report.note_failure("read which ingesters may have unflushed data", &error),

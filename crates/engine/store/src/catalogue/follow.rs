@@ -2,16 +2,17 @@
 
 use super::listing::Listing;
 use super::load::{FETCHES_IN_FLIGHT, LogObject, unless_missing};
-use super::{Catalogue, LogStatus, ObjectKind, forget_restored, object_name};
+use super::{Catalogue, LogStatus, ObjectKind, forget_restored, key_prefix, object_name};
 use base::unit::{HOUR_NS, MINUTE_NS};
 use base::{Error, ErrorKind, Result};
 use bucket::OtherServers;
+use bytes::Bytes;
 use futures_util::StreamExt as _;
 use model::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Time after which the only server of a bucket looks for entries that nobody has announced. It keeps the state from becoming stale.
+/// Time after which a server that relies on the change mark looks for entries that nobody has announced. It keeps the state from becoming stale.
 const UNANNOUNCED_NS: i64 = 8 * MINUTE_NS;
 /// Time for which the catalogues of all signals share one reading of the change mark.
 const MARK_AGE: Duration = Duration::from_secs(5);
@@ -41,8 +42,8 @@ impl Catalogue {
         })
     }
 
-    /// Like [`Catalogue::verify`] with fewer requests, for periodic calls. The only server of a bucket looks only after a command has
-    /// announced a change, and now and then.
+    /// Like [`Catalogue::verify`] with fewer requests, for periodic calls. A server that hears of all changes looks only after
+    /// one, and now and then.
     ///
     /// # Errors
     /// Errors of [`Catalogue::refresh`].
@@ -50,7 +51,10 @@ impl Catalogue {
         Box::pin(async move {
             let others = self.bucket.other_servers();
             let is_alone = others == OtherServers::None;
-            let mark = if is_alone { self.bucket.change_mark(MARK_AGE).await } else { None };
+            let mark = match is_alone || self.bucket.counts_all_changes() {
+                true => self.bucket.change_mark_of(&key_prefix(self.signal), MARK_AGE).await,
+                false => None,
+            };
             let mut log = self.log.lock().await;
             if mark.is_some() && mark == log.mark && self.is_recent(log.read_ns, UNANNOUNCED_NS) {
                 return Ok(());
@@ -59,9 +63,7 @@ impl Catalogue {
             if self.is_watching(&log) {
                 log.watched_ns = Some(now_ns);
             }
-            let (sequence, kind) = log.base.unwrap_or((1, ObjectKind::Entry));
-            let has_base =
-                unless_missing(self.bucket.size(&object_name(self.signal, sequence, kind)).await)?.is_some();
+            let has_base = self.has_base(&log).await?;
             let needs_audit = others == OtherServers::Unknown
                 || !self.is_recent(log.listed_ns, AUDIT_NS)
                 || known > 0 && !has_base;
@@ -81,6 +83,35 @@ impl Catalogue {
             }
             Ok(())
         })
+    }
+
+    /// Repairs the log if it has lost its oldest object, which a lifecycle rule deletes first. One node of a cluster calls this
+    /// periodically, because none polls the log while the counters show all changes.
+    ///
+    /// # Errors
+    /// Errors of [`Catalogue::refresh`].
+    pub fn check_base(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            if !self.bucket.counts_all_changes() || self.state().sequence == 0 {
+                return Ok(());
+            }
+            let has_base = self.has_base(&*self.log.lock().await).await?;
+            if has_base { Ok(()) } else { self.verify().await }
+        })
+    }
+
+    /// Whether the bucket has the oldest object that a new process needs.
+    async fn has_base(&self, log: &LogStatus) -> Result<bool> {
+        let (sequence, kind) = log.base.unwrap_or((1, ObjectKind::Entry));
+        Ok(unless_missing(self.bucket.size(&object_name(self.signal, sequence, kind)).await)?.is_some())
+    }
+
+    /// Creates the entry called `name` unless it exists, and makes the other nodes look for it.
+    pub(super) async fn put_entry(&self, name: &str, bytes: Bytes) -> Result<bool> {
+        let created = self.bucket.create(name, bytes).await;
+        // After an error it may exist.
+        self.bucket.count_change(name);
+        created
     }
 
     /// Lists the log, and repairs it unless a new process could read all of it.

@@ -212,7 +212,7 @@ impl Catalogue {
             let deleted = deleted.iter().filter(|name| !state.has_tombstone(name)).cloned().collect();
             let bytes = self.encode_state(header, &state, deleted, &mut days).await?;
             let name = object_name(self.signal, sequence, ObjectKind::Entry);
-            if self.bucket.create(&name, bytes).await? {
+            if self.put_entry(&name, bytes).await? {
                 self.bucket.note_repair(RepairKind::Catalogue, &name);
                 return Ok(true);
             }

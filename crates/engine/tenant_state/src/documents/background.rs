@@ -28,10 +28,9 @@ const SHORT_PAUSE: Duration = Duration::from_secs(10);
 const LONG_PAUSE: Duration = Duration::from_secs(60);
 const PAGE_OBJECTS: usize = 1000;
 
-/// Age of a usable change mark, and the longest time between two listings. The only server of a bucket copies what it writes, and a
-/// loss matters to no other.
+/// Age of a usable change mark, and the longest time between two listings: if other servers may write without a sign, and otherwise.
 const CLUSTER_AGES: (Duration, Duration) = (Duration::from_secs(11), Duration::from_secs(1800));
-const ALONE_AGES: (Duration, Duration) = (Duration::from_secs(75), Duration::from_secs(6 * 3600));
+const QUIET_AGES: (Duration, Duration) = (Duration::from_secs(75), Duration::from_secs(6 * 3600));
 
 /// Documents that are copied at a time. Each is in memory as a whole.
 const DOCUMENTS_AT_ONCE: usize = 4;
@@ -82,6 +81,9 @@ struct Round {
     mark: Option<ChangeMark>,
     ended: Instant,
     pages: u32,
+    has_objects: bool,
+    /// Whether the round before had another mark. Writers delete old versions after their announcement, so this one may have been early.
+    follows_change: bool,
     error: Option<String>,
 }
 
@@ -141,7 +143,7 @@ impl Documents {
         let mut last: Option<Round> = None;
         loop {
             if self.bucket.outage().is_none() {
-                let (mark_age, age_max) = if self.bucket.is_alone() { ALONE_AGES } else { CLUSTER_AGES };
+                let (mark_age, age_max) = self.ages(last.as_ref());
                 let mark = match self.bucket.local_directory() {
                     Some(_) => None,
                     None => self.bucket.change_mark(mark_age).await,
@@ -158,6 +160,13 @@ impl Documents {
         }
     }
 
+    fn ages(&self, last: Option<&Round>) -> (Duration, Duration) {
+        let may_change_silently =
+            self.usage == DocumentUsage::Unannounced && last.is_none_or(|last| last.has_objects);
+        let is_quiet = self.bucket.is_alone() || self.bucket.counts_all_changes() && !may_change_silently;
+        if is_quiet { QUIET_AGES } else { CLUSTER_AGES }
+    }
+
     async fn is_due(&self, copy: &DocumentCopy<'_>, last: &Round, mark: &Option<ChangeMark>) -> bool {
         let (elapsed, is_free) = (last.ended.elapsed(), self.bucket.local_directory().is_some());
         let has_changed = mark.is_none() || *mark != last.mark;
@@ -165,6 +174,7 @@ impl Documents {
             self.usage != DocumentUsage::Unannounced && mark.is_some() && !self.bucket.is_alone();
         if elapsed >= LONG_PAUSE * last.pages {
             return has_changed
+                || last.follows_change && self.bucket.counts_all_changes()
                 || last.error.is_some()
                 || self.part.has_losses.load(Ordering::Relaxed)
                 || !copy.is_complete().await;
@@ -182,6 +192,7 @@ impl Documents {
         mark: Option<ChangeMark>,
         last: Option<Round>,
     ) -> Option<Round> {
+        let follows_change = last.as_ref().is_some_and(|last| last.mark != mark);
         let mut objects = 0;
         let error = self.synchronize_all(copy, &mut objects).await.err().map(|error| error.to_string());
         if error.is_some() && self.bucket.outage().is_some() {
@@ -196,7 +207,7 @@ impl Documents {
             );
         }
         let pages = u32::try_from(objects / PAGE_OBJECTS + 1).unwrap_or(u32::MAX);
-        Some(Round { mark, ended: Instant::now(), pages, error })
+        Some(Round { mark, ended: Instant::now(), pages, has_objects: objects > 0, follows_change, error })
     }
 
     /// Makes the copy and the bucket equal, and counts the `objects` of the listing.

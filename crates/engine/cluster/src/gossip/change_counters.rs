@@ -1,0 +1,84 @@
+//! The [`ChangeCounters`] of a cluster. Each member has its own in its record, so gossip carries them.
+
+use super::{Gossip, Message};
+use crate::member::State;
+use crate::members::Members;
+use crate::membership::MemberStatus;
+use bucket::{ChangeCounters, ChangeCounts, Coverage};
+use futures_util::future::{BoxFuture, join_all};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+/// Time for which a write waits until all members know of it. Slower ones learn of it with the next rounds.
+const PUBLISH_TIMEOUT: Duration = Duration::from_millis(500);
+
+struct GossipedCounters {
+    members: Members,
+    /// It owns the bucket, which owns these counters.
+    gossip: Weak<Gossip>,
+}
+
+impl Gossip {
+    /// Makes the bucket count its changes in the record of this node, and watch the counts of the others. Call it before
+    /// [`Gossip::join`].
+    pub fn count_changes(self: &Arc<Self>) {
+        self.members.update_own(|own| own.changes = Some([].into()));
+        let counters = GossipedCounters { members: self.members.clone(), gossip: Arc::downgrade(self) };
+        self.bucket.set_change_counters(Box::new(counters));
+    }
+
+    /// Sends the record of this node to all members with counters, so that a client can read its write on any of them.
+    async fn publish_counts(&self) {
+        let own = self.members.own();
+        // A starting node chooses the moment at which the others learn of it.
+        if own.state == State::Joining {
+            return;
+        }
+        let news = self
+            .members
+            .read(|membership, now_ns| membership.news_of(std::slice::from_ref(&own.name), now_ns));
+        let mut others = self.others();
+        others.retain(|other| other.is_healthy && other.member.changes.is_some());
+        let telling =
+            others.iter().map(|other| self.call(&other.member.address, Message::News(news.clone())));
+        let _ = tokio::time::timeout(PUBLISH_TIMEOUT, join_all(telling)).await;
+    }
+}
+
+impl ChangeCounters for GossipedCounters {
+    fn read(&self, folder: &str) -> ChangeCounts {
+        let (view, mut digest, mut coverage) =
+            (self.members.view(), DefaultHasher::new(), Coverage::Complete);
+        let concerns = |changed: &str| changed == folder || changed.is_empty() || folder.is_empty();
+        for MemberStatus { member, is_healthy, .. } in view.members() {
+            let counts = member.changes.iter().flatten().filter(|(changed, _)| concerns(changed));
+            // A process may end before it has told of its last change, so its successor counts as a change.
+            (&member.name, member.incarnation).hash(&mut digest);
+            counts.for_each(|count| count.hash(&mut digest));
+            coverage = coverage.max(match member.changes {
+                None => Coverage::OlderMember,
+                Some(_) if *is_healthy => Coverage::Complete,
+                Some(_) => Coverage::SilentMember,
+            });
+        }
+        ChangeCounts { digest: digest.finish(), coverage }
+    }
+
+    fn increment(&self, folder: &str) {
+        self.members.update_own(|own| {
+            *own.changes.get_or_insert_default().entry(folder.to_owned()).or_default() += 1
+        });
+    }
+
+    fn publish(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if let Some(gossip) = self.gossip.upgrade() {
+                gossip.publish_counts().await;
+            }
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;
