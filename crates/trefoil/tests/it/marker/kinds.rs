@@ -83,6 +83,7 @@ pub fn use_of(kind: StateKind, markers: &Markers, webhook_url: &str) -> Use {
         StateKind::DeleteRequests => written([objects::delete_request(text)], &["route */v1/deletes"]),
         // See `use_all`.
         StateKind::Sessions => written([], &["route */sessions"]),
+        StateKind::Acknowledgements => copied([], &["file bucket/alerts/*/acknowledgements/*"]),
         StateKind::SlowQueries => copied([], &["route */slow-queries"]),
         StateKind::AuditLog => written(audited_request(text), &["stream trefoil/audit"]),
         StateKind::RuleAlerts => copied(alerting_rules(""), &["route /api/v1/alerts", "route /api/v1/rules"]),
@@ -100,6 +101,10 @@ pub fn use_of(kind: StateKind, markers: &Markers, webhook_url: &str) -> Use {
         StateKind::HaElections => copied([sample_of_ha_replica(&markers.customer.id)], &[]),
         // The member of the tenant sends all these requests with a token, and each is counted.
         StateKind::Tokens | StateKind::Counters => Use::default(),
+        // The pushes of the customers fill them, and no route shows them.
+        StateKind::DeltaSums | StateKind::AdmissionCaches => Use::default(),
+        // Only the operator's settings make them.
+        StateKind::RemoteWriteQueues | StateKind::ConfiguredState => Use::default(),
         // They consist of times and the names of nodes, and no request of a tenant writes them.
         StateKind::SamplingProgress
         | StateKind::RestoredDeleteTimes

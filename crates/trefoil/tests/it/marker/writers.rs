@@ -49,9 +49,9 @@ fn ways_to_write(kind: StateKind) -> Vec<Way> {
         StateKind::AlertmanagerObjects => vec![
             (|write| objects::silence(&write.name), Name("/api/v2/silences")),
             (|write| objects::on_call_override("shop", write.number + 1), Id("/trefoil/api/v1/on-call")),
-            (|write| objects::acknowledgement(&write.alert), Status),
             (|write| objects::alertmanager_config(WEBHOOK_URL, &write.name), Status),
         ],
+        StateKind::Acknowledgements => vec![(|write| objects::acknowledgement(&write.alert), Status)],
         StateKind::Dashboards => vec![
             (|write| objects::dashboard(&write.name, &write.name), Name("/api/search?type=dash-db")),
             (|write| objects::dashboard("shared", &write.name), Status),
@@ -91,6 +91,10 @@ fn ways_to_write(kind: StateKind) -> Vec<Way> {
         | StateKind::SlowQueries
         | StateKind::Agents
         | StateKind::SpanMetrics
+        | StateKind::DeltaSums
+        | StateKind::AdmissionCaches
+        | StateKind::RemoteWriteQueues
+        | StateKind::ConfiguredState
         | StateKind::ErrorSummaries
         | StateKind::Counters => {
             assert!(!matches!(kind.declaration().place, Place::Documents { .. }), "{kind:?} has documents");
