@@ -36,6 +36,7 @@ mod fitness;
 mod format_version;
 mod grafana;
 mod harness;
+mod idle_cost;
 mod import_loki;
 mod import_loki_golden;
 mod import_tempo;
