@@ -102,7 +102,7 @@ impl Listing {
                 return Err(cut_short("repeats its continuation token"));
             }
             Some(token) => Some(PaginatedListOptions { page_token: Some(token), ..asked }),
-            None if page.extensions.get::<Truncated>().is_none() => None,
+            None if page.extensions.get::<TruncationFlag>().is_none() => None,
             None if !self.is_sorted => {
                 return Err(cut_short("gives no continuation token, and does not sort its keys"));
             }
@@ -141,7 +141,7 @@ fn cut_short(reason: &str) -> object_store::Error {
 
 /// Extension of a response that is not the last page of its listing.
 #[derive(Clone, Copy)]
-struct Truncated;
+struct TruncationFlag;
 
 /// Creates clients that note whether a page of a listing says that it is truncated.
 #[derive(Debug)]
@@ -168,7 +168,7 @@ impl HttpService for TruncationReader {
         let (mut parts, body) = response.into_parts();
         let body = body.bytes().await?;
         if is_truncated(&String::from_utf8_lossy(&body)) {
-            parts.extensions.insert(Truncated);
+            parts.extensions.insert(TruncationFlag);
         }
         Ok(HttpResponse::from_parts(parts, body.into()))
     }
