@@ -28,7 +28,7 @@ pub fn check(sources: &[Source]) -> Vec<String> {
         if is_in(&FEATURE_LAYERS) {
             findings.extend(maps_without_kind(text, &kinds).into_iter().map(|number| {
                 format!(
-                    "{path}:{number}: this is state of tenants; use `tenant_state::InMemory`, or name its \
+                    "{path}:{number}: this is state of tenants; name its \
                      `StateKind::…` of {REGISTRY} in the doc comment"
                 )
             }));
@@ -143,10 +143,7 @@ mod tests {
             ("/// See `StateKind::Pin`.\nstruct A(HashMap<Tenant, u8>);", 1),
             ("struct A {\n    /// `StateKind::Pins`\n    a: u8,\n    b: HashMap<Tenant, u8>,\n}", 1),
             ("/// See `StateKind::Pins`.\n#[derive(Debug)]\nstruct A(HashMap<Tenant, u8>);", 0),
-            (
-                "struct A {\n    a: InMemory<u8>,\n    b: HashMap<u8, Tenant>,\n    c: HashMap<TenantId, u8>,\n}",
-                0,
-            ),
+            ("struct A {\n    a: Vec<u8>,\n    b: HashMap<u8, Tenant>,\n    c: HashMap<TenantId, u8>,\n}", 0),
             ("fn a(\n    b: HashMap<Tenant, u8>,\n) {\n    let c: HashMap<Tenant, u8> = b;\n}", 0),
         ] {
             assert_eq!(findings("serve/a/src/lib.rs", text), count, "{text}");

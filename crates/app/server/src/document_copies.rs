@@ -7,7 +7,7 @@ use retention::deletes::DeleteRequests;
 use retention::deletes::requests::with_forgotten;
 use std::collections::BTreeSet;
 use tenant_state::kind::Backup;
-use tenant_state::{Documents, StateKind};
+use tenant_state::{Document, Documents, Edit, StateKind};
 
 /// Result of a copy.
 #[derive(Default)]
@@ -62,6 +62,14 @@ fn kinds(tenant: Option<&Tenant>) -> impl Iterator<Item = StateKind> {
     StateKind::ALL.iter().copied().filter(is_included).filter(move |kind| folders.insert(kind.folder()))
 }
 
+/// The result for one document.
+enum Outcome {
+    Equal,
+    Copied,
+    /// The target keeps another version.
+    Kept,
+}
+
 async fn copy(
     from: &Bucket,
     to: &Bucket,
@@ -73,25 +81,22 @@ async fn copy(
     let (from, to, part) =
         (Documents::open(from, kind), Documents::open(to, kind), kind.folder().unwrap_or_default());
     for name in from.versions("").await?.into_keys().filter(|name| belongs_to(name, tenant)) {
-        let Some(mut document) = from.read(&name).await? else { continue };
-        let present = to.read(&name).await?;
-        if let Some(present) = present.as_ref().filter(|_| replaces && kind == StateKind::DeleteRequests) {
-            document.content = with_forgotten(&present.content, &document.content)?.into();
-        }
-        let version = match present {
-            Some(present) if present.content == document.content => continue,
-            Some(present) if replaces => present.version,
-            None => 0,
-            Some(_) => {
-                stats.kept.push(format!("{part}/{name}"));
-                continue;
-            }
+        let Some(document) = from.read(&name).await? else { continue };
+        let decide = |present: Option<Document>| {
+            let content = match present.as_ref().filter(|_| replaces && kind == StateKind::DeleteRequests) {
+                Some(present) => with_forgotten(&present.content, &document.content)?,
+                None => document.content.to_vec(),
+            };
+            Ok(match present {
+                Some(present) if present.content == content => Edit::Keep(Outcome::Equal),
+                Some(_) if !replaces => Edit::Keep(Outcome::Kept),
+                _ => Edit::Replace(content, Outcome::Copied),
+            })
         };
-        if to.replace(&name, version, &document.content).await? {
-            stats.copied += 1;
-        } else {
-            // A server has just written it.
-            stats.kept.push(format!("{part}/{name}"));
+        match to.update(&name, decide).await? {
+            Outcome::Equal => {}
+            Outcome::Copied => stats.copied += 1,
+            Outcome::Kept => stats.kept.push(format!("{part}/{name}")),
         }
     }
     Ok(())
@@ -114,7 +119,12 @@ mod tests {
 
     async fn write(bucket: &Bucket, part: &str, name: &str, version: u64, content: &str) {
         let documents = documents(bucket, part);
-        assert!(documents.replace(name, version, content.as_bytes()).await.unwrap());
+        assert!(
+            documents
+                .change(name, |turn| async move { turn.replace(version, content.as_bytes()).await.map(Some) })
+                .await
+                .unwrap()
+        );
     }
 
     async fn read(bucket: &Bucket, part: &str, name: &str) -> Option<String> {

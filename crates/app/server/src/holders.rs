@@ -1,6 +1,6 @@
 //! The holders of state in this process: each kind that must learn of deletions or of removed tenants has one.
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use api::context::Context;
 use bucket::Bucket;
 use pushgateway::GroupHolder;
@@ -11,21 +11,21 @@ use tenant_state::{Documents, Holders, StateKind};
 /// Collects the holders, and passes the delete requests to them for as long as the result lives.
 ///
 /// # Errors
-/// Only for a faulty program.
-pub fn start(context: &Context, bucket: &Bucket, deletes: &DeleteRequests) -> Result<Arc<Holders>> {
+/// For a kind that lacks its holder, so that no test of a server passes without it.
+pub async fn start(context: &Context, bucket: &Bucket, deletes: &DeleteRequests) -> Result<Arc<Holders>> {
     let mut holders = Holders::default();
-    add_alerts(&mut holders, context);
+    crate::alert_holders::add(&mut holders, context);
     add_objects(&mut holders, context);
     add_records(&mut holders, context, bucket);
     add_caches(&mut holders, context);
+    let missing = holders.missing();
+    ensure!(
+        missing.is_empty(),
+        "deletions would miss these kinds of state, which have no holder: {missing:?}"
+    );
     let holders = Arc::new(holders);
-    deletes.set_holders(&holders);
+    deletes.set_holders(&holders).await;
     Ok(holders)
-}
-
-/// Adds the holders of alerts and notifications.
-fn add_alerts(holders: &mut Holders, context: &Context) {
-    crate::alert_holders::add(holders, context);
 }
 
 /// Adds the holders of what people have written.

@@ -58,16 +58,24 @@ pub struct Foundation {
     pub time: crate::cluster::ClusterTime,
 }
 
+impl Foundation {
+    fn quotas(&self) -> Quotas {
+        let Self { config, limits, clock, registry, .. } = self;
+        Quotas::new(limits.clone(), config.memory_plan().object_bytes, clock.clone(), registry.clone())
+    }
+}
+
 /// Running services.
 pub struct RunningServices {
     rules: RuleServices,
     span_metrics: Arc<SpanMetrics>,
-    metric_metadata: Arc<StoredMetricMetadata>,
+    metadata: Arc<StoredMetricMetadata>,
     usage: Arc<UsageService>,
     reloaded: ReloadedParts,
     consumers: Consumers,
     /// The delete requests only borrow them, because some of them hold the stores.
-    _holders: Arc<Holders>,
+    #[expect(dead_code, reason = "it keeps them alive")]
+    holders: Arc<Holders>,
 }
 
 impl RunningServices {
@@ -81,7 +89,7 @@ impl RunningServices {
         self.consumers.shutdown().await;
         self.span_metrics.flush().await;
         self.rules.ruler.shutdown();
-        self.metric_metadata.save().await;
+        self.metadata.save().await;
         self.usage.shutdown().await;
         self.reloaded.shutdown().await;
     }
@@ -102,8 +110,7 @@ pub async fn start(
     let (mut by_signal, handoff) = node.connect(stores, pool, registry);
     let older_blocks = older_blocks::start(config, bucket, stores, &mut by_signal, &node.name()).await?;
     let forwarder = remote_write::start(config, &mut by_signal.metrics, registry, clock)?;
-    let quotas =
-        Quotas::new(limits.clone(), config.memory_plan().object_bytes, clock.clone(), registry.clone());
+    let quotas = foundation.quotas();
     let deletes = deletes::start(config, &mut by_signal, bucket, &quotas, pool, node.maintenance())?;
     sampling::start(stores, &by_signal, bucket, limits, pins.clone(), node.maintenance())?;
     let core = Core {
@@ -129,7 +136,7 @@ pub async fn start(
     let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks, time.clone(), disks));
     let access = open_access(foundation, &core)?;
     crate::daily_export::start(&core, bucket, stores, node, cluster.clone())?;
-    let metric_metadata = keep_metric_metadata(&core, bucket, &stores.shared().metrics)?;
+    let metadata = keep_metric_metadata(&core, bucket, &stores.shared().metrics)?;
     crate::access_labels::protect(config.clone(), access.clone(), &stores.shared().metrics);
     crate::access_labels::start(config.clone(), access.clone(), span_metrics.clone());
     let (ingest_rule_store, tenant_rules) = crate::stored_ingest_rules::start(&core, bucket, node)?;
@@ -158,9 +165,8 @@ pub async fn start(
     let context = Context::new(ContextParts { core, access, services, cluster, process: Arc::new(process) });
     let consumers = Consumers::start(&context, stores, node.sources())?;
     keep_documents(bucket);
-    let _holders = crate::holders::start(&context, bucket, &deletes)?;
-    let running =
-        RunningServices { rules, span_metrics, metric_metadata, usage, reloaded, consumers, _holders };
+    let holders = crate::holders::start(&context, bucket, &deletes).await?;
+    let running = RunningServices { rules, span_metrics, metadata, usage, reloaded, consumers, holders };
     Ok((context, running, handoff))
 }
 

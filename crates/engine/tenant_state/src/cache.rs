@@ -1,4 +1,4 @@
-//! A holder for state in memory that is no plain map of tenants, and that loses a tenant as a whole.
+//! A holder for state in memory that loses a tenant as a whole.
 
 use crate::kind::OnDeletion;
 use crate::{Erasure, Holder, Holders, StateKind};

@@ -18,7 +18,7 @@ mod records;
 pub use journal::JournalEntry;
 pub use records::{Frame, Record};
 
-use crate::documents::{self, Document, Documents, Format, Places, REQUESTS_AT_ONCE, Sources};
+use crate::documents::{self, Document, Documents, Format, Places, REQUESTS_AT_ONCE, Sources, Turn};
 use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -100,15 +100,30 @@ impl Documents {
     }
 }
 
+impl Turn<'_> {
+    /// Writes `changes` as the next version of `collection`, which must be this document. `all` gives the records before the change,
+    /// and is called only if [`Collection::needs_all_records`]. Returns `false` if another writer was first.
+    ///
+    /// Under a rush of other writers a change can be stored although the result is `false`. So draw random ids once, before the first
+    /// attempt, and let a change that is there already succeed.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Limit`] for a document that would grow too large, [`base::ErrorKind::Unavailable`], and the errors of `all`.
+    pub fn write<'b>(
+        self,
+        collection: &'b mut Collection,
+        changes: &'b [Record],
+        all: &'b (dyn Fn() -> Result<Vec<Record>> + Sync),
+    ) -> BoxFuture<'b, Result<bool>> {
+        debug_assert_eq!(collection.name, self.name);
+        collection.write(changes, all)
+    }
+}
+
 impl Collection {
     /// The collection in the document `name`, before it is read.
     pub fn new(documents: Documents, name: &str, frame: Frame) -> Self {
         Self { documents, name: name.to_owned(), frame, version: 0, records: None, journal: None }
-    }
-
-    /// Name of its document.
-    pub fn name(&self) -> &str {
-        &self.name
     }
 
     /// The known version; 0 for none.
@@ -293,15 +308,8 @@ impl Collection {
         self.records.is_none()
     }
 
-    /// Writes `changes` as the next version. `all` gives the records before the change, and is called only after an ordinary document
-    /// was read. Returns `false` if another writer was first: read, and decide on the change again.
-    ///
-    /// Under a rush of other writers a change can be stored although the result is `false`. So draw random ids once, before the first
-    /// attempt, and let a change that is there already succeed.
-    ///
-    /// # Errors
-    /// [`ErrorKind::Limit`] for a document that would grow too large, [`ErrorKind::Unavailable`], and the errors of `all`.
-    pub fn write<'a>(
+    /// See [`Turn::write`].
+    pub(crate) fn write<'a>(
         &'a mut self,
         changes: &'a [Record],
         all: &'a (dyn Fn() -> Result<Vec<Record>> + Sync),
@@ -336,37 +344,6 @@ impl Collection {
             match self.journal.filter(|journal| is_journal && has_room(journal) && is_intact(journal)) {
                 Some(journal) => self.append(journal, changes).await,
                 None => self.replace(is_journal, changes).await,
-            }
-        })
-    }
-
-    /// Deletes the earlier versions from the bucket and the local copy, so that only the present records stay stored. `all` and the
-    /// result are as in [`Collection::write`].
-    ///
-    /// # Errors
-    /// Errors of [`Collection::write`]; [`ErrorKind::Unavailable`] also if a version stays.
-    pub fn erase_history<'a>(
-        &'a mut self,
-        all: &'a (dyn Fn() -> Result<Vec<Record>> + Sync),
-    ) -> BoxFuture<'a, Result<bool>> {
-        Box::pin(async move {
-            // A write of all records deletes the versions before it, except the last one.
-            for _ in 0..2 {
-                let journal = self.journal.take();
-                let written = self.write(&[], all).await;
-                if !matches!(written, Ok(true)) {
-                    self.journal = journal;
-                    return written;
-                }
-            }
-            let Self { documents, name, version, .. } = &*self;
-            let stored = documents.while_writable(name, Box::pin(documents.stored_versions(name))).await?;
-            match stored.first().filter(|oldest| **oldest + 1 < *version) {
-                Some(oldest) => Err(Error::unavailable(format!(
-                    "version {oldest} of {}{name} cannot be deleted; check that the server may delete objects",
-                    documents.bucket().prefix()
-                ))),
-                None => Ok(true),
             }
         })
     }

@@ -12,19 +12,18 @@ mod copy;
 mod follow;
 mod freshness;
 mod listing;
-mod peers;
 mod marks;
 mod metadata;
 mod owned;
+mod peers;
 mod repair;
 mod sources;
 
 pub use background::{keep_documents, repair_urgent_documents};
 pub use change::{Edit, Turn};
 pub use follow::Refresh;
-pub use freshness::Freshness;
-pub use peers::{Peers, answer_peer, set_peers};
 pub use metadata::ListedVersion;
+pub use peers::{Peers, answer_peer, set_peers};
 pub(crate) use sources::{Places, Sources};
 
 use crate::StateKind;
@@ -34,6 +33,7 @@ use base::{Error, ErrorKind, Result};
 use bucket::{Bucket, Object, StoredFormat};
 use bytes::Bytes;
 use copy::DocumentCopy;
+use freshness::Freshness;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use listing::{Listing, by_document, object_name};
@@ -185,7 +185,7 @@ impl Documents {
     ///
     /// # Errors
     /// [`ErrorKind::Limit`] for content that is too large, [`ErrorKind::Unavailable`].
-    pub fn replace<'a>(
+    pub(crate) fn replace<'a>(
         &'a self,
         name: &'a str,
         version: u64,
@@ -313,7 +313,7 @@ impl Documents {
     }
 
     /// The part of the bucket that has the documents.
-    pub fn bucket(&self) -> &Bucket {
+    pub(crate) fn bucket(&self) -> &Bucket {
         &self.bucket
     }
 }

@@ -46,7 +46,7 @@ pub enum DocumentUsage {
     Unannounced,
 }
 
-/// Those who see a kind of state, if they have the permission of its endpoint.
+/// The readers of a kind of state, among those with the permission of its endpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Readers {
     /// Every reader of the tenant.

@@ -13,17 +13,15 @@ mod coverage;
 pub mod documents;
 mod erasure;
 mod holders;
-mod in_memory;
 pub mod kind;
 mod known_erasures;
 mod removal;
 
-pub use bucket::StoredFormat;
+pub use bucket::{StoredFormat, formats};
 pub use collection::Collection;
 pub use coverage::CurrentErasures;
 pub use documents::{Document, Documents, Edit, Turn, Versions, keep_documents, repair_urgent_documents};
 pub use erasure::{DeletedValues, Erasure, ErasureStage};
 pub use holders::{Holder, Holders};
-pub use in_memory::InMemory;
 pub use kind::StateKind;
 pub use known_erasures::{Erasures, KnownErasures, Reading};

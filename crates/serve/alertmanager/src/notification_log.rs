@@ -5,6 +5,7 @@ mod newest;
 mod stored;
 
 pub use newest::NotificationLog;
+pub(crate) use stored::erased_group_key;
 
 use crate::alert::{Alert, ServiceFailure};
 use crate::dispatch::GroupId;

@@ -55,7 +55,7 @@ pub trait Cluster: Send + Sync {
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] with the way to raise the version.
-    fn check_format(&self, format: bucket::StoredFormat) -> base::Result<()> {
+    fn check_format(&self, format: tenant_state::StoredFormat) -> base::Result<()> {
         let _ = format;
         Ok(())
     }
@@ -70,7 +70,7 @@ pub trait Cluster: Send + Sync {
     /// # Errors
     /// [`base::ErrorKind::Conflict`] while an older node runs; [`base::ErrorKind::Unavailable`] when the bucket does not answer.
     fn raise_format(&self) -> BoxFuture<'_, base::Result<u32>> {
-        Box::pin(std::future::ready(Ok(bucket::formats::NEWEST_VERSION)))
+        Box::pin(std::future::ready(Ok(tenant_state::formats::NEWEST_VERSION)))
     }
 
     /// Whether `work` belongs to this process, among all with `role`.

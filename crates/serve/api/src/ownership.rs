@@ -41,7 +41,7 @@ pub fn policy_in_namespace(tenants: &Tenants, namespace: &str) -> HttpResult<Pol
 /// 503 while the format version does not allow an object with a policy.
 pub fn storable_policy(context: &Context, policy: &Policy) -> HttpResult<Policy> {
     if *policy != Policy::unrestricted() {
-        context.cluster().check_format(bucket::StoredFormat::Owners)?;
+        context.cluster().check_format(tenant_state::StoredFormat::Owners)?;
     }
     Ok(policy.clone())
 }

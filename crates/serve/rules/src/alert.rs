@@ -4,7 +4,7 @@ mod erasure;
 
 pub(crate) use erasure::annotation_set;
 
-use crate::evidence::EvidenceReference;
+use crate::evidence_reference::EvidenceReference;
 use crate::expand::{AlertTexts, annotation_bytes};
 use crate::failure::ServiceFailure;
 use base::unit::MINUTE_NS;

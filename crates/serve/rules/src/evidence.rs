@@ -1,8 +1,9 @@
 //! Evidence of alerts on logs and traces: the newest lines or the slowest traces behind an alert, and a link to exactly these.
 
-mod reference;
+mod past_alert;
 
-pub use reference::{EvidenceReader, EvidenceReference, PastAlert};
+pub use crate::evidence_reference::EvidenceReference;
+pub use past_alert::{EvidenceReader, PastAlert};
 
 use crate::engines::{Engines, Scope};
 use crate::expand::ALERT_NAME;
@@ -53,7 +54,7 @@ impl Question {
         Self::of_expression(&rule.expression, &Self::result_labels(rule, labels), interval_ns)
     }
 
-    /// Those `labels` of an alert of `rule` that come from the result of its expression.
+    /// The `labels` of an alert of `rule` that come from the result of its expression.
     pub(crate) fn result_labels(rule: &ParsedRule, labels: &Labels) -> Labels {
         // The rule or its policy has set the others, so rows need not have them.
         let is_fixed = |name: &str| rule.provenance.policy.fixed_labels().any(|(fixed, _)| fixed == name);

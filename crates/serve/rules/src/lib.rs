@@ -9,6 +9,7 @@ pub mod blind;
 pub mod engines;
 pub mod evaluator;
 pub mod evidence;
+mod evidence_reference;
 pub mod expand;
 pub mod expression;
 pub mod failure;

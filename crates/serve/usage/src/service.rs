@@ -16,7 +16,7 @@ use policy::Policy;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-use tenant_state::{CurrentErasures, Documents, Erasure, ErasureStage, Holder, InMemory, StateKind};
+use tenant_state::{CurrentErasures, Documents, Erasure, ErasureStage, Holder};
 
 /// Document with the Unix millisecond since which reads are recorded, or `null`. No tenant can have this name.
 const SINCE_DOCUMENT: &str = "@recording";
@@ -54,7 +54,8 @@ pub struct UsageService {
     parts: UsageParts,
     documents: JsonDocuments,
     recorder: Arc<Recorder>,
-    saved_rule_reads: InMemory<SavedRuleReads>,
+    /// Part of [`tenant_state::StateKind::UsageRecords`].
+    saved_rule_reads: parking_lot::Mutex<std::collections::HashMap<Tenant, SavedRuleReads>>,
     ledger: Ledger,
     started_ms: i64,
     /// Held during a save. It has the `lost_until_ms` with which [`SINCE_DOCUMENT`] was last updated.
@@ -66,7 +67,7 @@ impl UsageService {
         let documents = JsonDocuments { documents: parts.documents.clone(), pool: parts.pool.clone() };
         Self {
             recorder: Arc::new(Recorder::new(parts.clock.clone())),
-            saved_rule_reads: InMemory::new(StateKind::UsageRecords),
+            saved_rule_reads: parking_lot::Mutex::default(),
             ledger: Ledger::new(documents.clone(), parts.erasures.clone()),
             started_ms: parts.clock.now_ns() / MS_NS,
             saving: tokio::sync::Mutex::default(),

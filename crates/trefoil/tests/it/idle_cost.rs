@@ -13,8 +13,6 @@ const CLUSTER_DOLLARS_MAX: f64 = 0.5;
 const RARE_WORK_DOLLARS: f64 = 0.14;
 /// Listings of the first search for orphans and key indexes, ten minutes after the start. They belong to the rare work.
 const FIRST_MAINTENANCE: [(&str, u32); 3] = [("data/", 3), ("data/keys", 3), ("data/catalogue", 6)];
-/// Folders whose requests are left out, because their owners poll them.
-const POLLED_FOLDERS: &[&str] = &["data/access", "data/usage", "data/pushgateway", "data/pins"];
 
 /// Shorter than a pause that nodes notice, and a third of their shortest interval.
 const CLUSTER_STEP: Duration = Duration::from_millis(3334);
@@ -127,9 +125,7 @@ async fn idle_requests(
     clock.advance_in_steps(settling, step).await;
     store.take_requests();
     clock.advance_in_steps(duration, step).await;
-    let mut requests = store.take_requests();
-    requests.retain(|(_, folder), _| !POLLED_FOLDERS.contains(&folder.as_str()));
-    requests
+    store.take_requests()
 }
 
 /// At Amazon's prices: $5 for a million puts or listings, and $0.40 for a million other requests.

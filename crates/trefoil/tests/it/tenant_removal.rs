@@ -23,7 +23,10 @@ async fn fill(node: &Server, tenant: &str, webhook_url: &str) {
     });
     for (path, body) in [
         ("/api/v1/alerts", json!({"alertmanager_config": routes.to_string()})),
-        ("/prometheus/config/v1/rules/n", json!({"name": "g", "interval": "1s", "rules": [{"alert": "A", "expr": "vector(1)"}]})),
+        (
+            "/prometheus/config/v1/rules/n",
+            json!({"name": "g", "interval": "1s", "rules": [{"alert": "A", "expr": "vector(1)"}]}),
+        ),
         ("/alertmanager/api/v2/alerts", json!([{"labels": {"alertname": "Posted"}}])),
     ] {
         let (status, text) = send(node, Method::POST, tenant, path, body).await;
@@ -68,7 +71,8 @@ async fn a_removed_tenant_leaves_all_nodes_and_can_start_anew() {
     let (status, text) = send(&c, Method::DELETE, "stays", "/trefoil/api/v1/tenants/leaves", json!({})).await;
     assert_eq!(status, 202, "{text}");
     for node in [&a, &b, &c] {
-        wait_for("an empty tenant", async || counts(node, "leaves").await.filter(|counts| *counts == [0; 5])).await;
+        wait_for("an empty tenant", async || counts(node, "leaves").await.filter(|counts| *counts == [0; 5]))
+            .await;
         wait_until_filled(node, "stays").await;
     }
     let requests = a.get_as("leaves", "/trefoil/api/v1/deletes").await.unwrap();

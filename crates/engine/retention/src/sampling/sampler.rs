@@ -13,10 +13,12 @@ use model::{
     Deletion, LabelsRef, Limits, Matcher, Operate, PerSignal, Projection, ReadPins, RowColumns, RowRef,
     Select, Selection, Signal, SpanWeights, Tenant, TenantLimits, TimeRange,
 };
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tenant_state::{Document, Documents, Edit, InMemory, StateKind};
+use tenant_state::{Document, Documents, Edit};
 
 /// Time between two searches for windows that are old enough.
 const INTERVAL: Duration = Duration::from_secs(600);
@@ -59,7 +61,7 @@ pub struct SamplerParts {
 pub struct Sampler {
     parts: SamplerParts,
     /// The stored progress of each tenant, or the end of the windows without spans that follow it. Those need no request.
-    passed_until_ns: InMemory<i64>,
+    passed_until_ns: Mutex<HashMap<Tenant, i64>>,
 }
 
 /// State of a tenant, as stored.
@@ -89,7 +91,7 @@ fn parse_progress(tenant: &Tenant, document: Option<Document>) -> Result<Option<
 impl Sampler {
     /// A sampler that does nothing yet.
     pub fn new(parts: SamplerParts) -> Self {
-        Self { parts, passed_until_ns: InMemory::new(StateKind::SamplingProgress) }
+        Self { parts, passed_until_ns: Mutex::default() }
     }
 
     /// Samples windows when they are old enough, forever.

@@ -4,7 +4,6 @@
 //! it first waits for a random time.
 
 use super::{Document, Documents};
-use crate::collection::{Collection, Record};
 use base::{Backoff, Error, Result};
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
@@ -33,7 +32,7 @@ pub enum Edit<T> {
 #[derive(Clone, Copy, Debug)]
 pub struct Turn<'a> {
     documents: &'a Documents,
-    name: &'a str,
+    pub(crate) name: &'a str,
     is_repeated: bool,
 }
 
@@ -139,7 +138,7 @@ impl Documents {
     }
 
     /// Checks that the bucket has no version of `name` before `version`.
-    pub(crate) async fn check_deleted_before(&self, name: &str, version: u64) -> Result<()> {
+    async fn check_deleted_before(&self, name: &str, version: u64) -> Result<()> {
         let stored = self.while_writable(name, Box::pin(self.stored_versions(name))).await?;
         match stored.first().filter(|oldest| **oldest < version) {
             Some(oldest) => Err(Error::unavailable(format!(
@@ -151,7 +150,7 @@ impl Documents {
     }
 }
 
-impl<'a> Turn<'a> {
+impl Turn<'_> {
     /// Whether an earlier attempt of this change has found no result. The owner must read the newest version first then.
     pub fn is_repeated(self) -> bool {
         self.is_repeated
@@ -163,24 +162,6 @@ impl<'a> Turn<'a> {
     /// [`base::ErrorKind::Limit`] for content that is too large, [`base::ErrorKind::Unavailable`].
     pub async fn replace(self, version: u64, content: &[u8]) -> Result<bool> {
         self.documents.replace(self.name, version, content).await
-    }
-
-    /// Writes `changes` as the next version of `collection`, which must be this document. `all` gives the records before the change,
-    /// and is called only if [`Collection::needs_all_records`]. Returns `false` if another writer was first.
-    ///
-    /// Under a rush of other writers a change can be stored although the result is `false`. So draw random ids once, before the first
-    /// attempt, and let a change that is there already succeed.
-    ///
-    /// # Errors
-    /// [`base::ErrorKind::Limit`] for a document that would grow too large, [`base::ErrorKind::Unavailable`], and the errors of `all`.
-    pub fn write<'b>(
-        self,
-        collection: &'b mut Collection,
-        changes: &'b [Record],
-        all: &'b (dyn Fn() -> Result<Vec<Record>> + Sync),
-    ) -> BoxFuture<'b, Result<bool>> {
-        debug_assert_eq!(collection.name(), self.name);
-        collection.write(changes, all)
     }
 }
 

@@ -2,15 +2,22 @@
 
 use super::{KnownAlert, Notification};
 use crate::alert::Alert;
-use crate::tenant::erasure::erased_group_key;
 use model::Labels;
+use model::labels::GoQuoted;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
-use tenant_state::alert_texts::{AlertEraser, NOT_STORED, without_quotes};
+use tenant_state::alert_texts::{AlertEraser, DELETED, NOT_STORED, without_quotes};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Length from which a part of an answer that is also in a quote counts as its echo.
 const ECHO_BYTES_MIN: usize = 8;
+
+/// The key of a group without the `deleted` labels.
+pub(crate) fn erased_group_key(key: &str, deleted: &Labels) -> String {
+    deleted.iter().fold(key.to_owned(), |key, (name, value)| {
+        key.replace(&format!("{name}={}", GoQuoted(value)), &format!("{name}={}", GoQuoted(DELETED)))
+    })
+}
 
 impl Notification {
     /// The entry as it is written. `current` finds an alert by its labels, and `eraser` tells which requests one has missed.

@@ -4,8 +4,8 @@
 use super::{Alertmanager, AlertmanagerState};
 use crate::alert::Alert;
 use crate::message::Message;
+use crate::notification_log::erased_group_key;
 use model::Labels;
-use model::labels::GoQuoted;
 use policy::Policy;
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -35,13 +35,6 @@ impl Alert {
     pub(crate) fn quotes(&self) -> impl Iterator<Item = &str> {
         self.annotations.iter().filter(|(name, _)| is_quote(&self.labels, name)).map(|(_, text)| text)
     }
-}
-
-/// The key of a group without the `deleted` labels.
-pub(crate) fn erased_group_key(key: &str, deleted: &Labels) -> String {
-    deleted.iter().fold(key.to_owned(), |key, (name, value)| {
-        key.replace(&format!("{name}={}", GoQuoted(value)), &format!("{name}={}", GoQuoted(DELETED)))
-    })
 }
 
 /// The labels of a group as its `alerts` show them. A value stays while one of them has it.

@@ -3,13 +3,12 @@
 use super::delete::{REQUEST_ID, check_tenant, requests};
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
-use crate::query::json_response;
 use crate::tenant::{Administrator, Tenants};
 use auth::Principal;
 use auth::audit::Change;
-use axum::Extension;
 use axum::extract::{Path, State};
 use axum::response::IntoResponse as _;
+use axum::{Extension, Json};
 use base::Error;
 use http::StatusCode;
 use model::Tenant;
@@ -28,7 +27,8 @@ pub async fn remove(
     // It goes on if the client does not wait.
     let removal = task::spawn_job("tenant_removal", async move {
         // The tokens go first: their senders would bring the tenant back.
-        let remaining_tokens = context.access().revoke_tenant(&tenant, by.as_deref().map(Arc::as_ref), "").await?;
+        let remaining_tokens =
+            context.access().revoke_tenant(&tenant, by.as_deref().map(Arc::as_ref), "").await?;
         let id = requests(&context)?.remove_tenant(&tenant).await?;
         Ok::<_, HttpError>((id, remaining_tokens))
     });
@@ -36,7 +36,6 @@ pub async fn remove(
         .await
         .map_err(|error| Error::bug("the removal of a tenant has failed").with_source(error))??;
     let change = Change(format!("removed the tenant {name}; delete request {id}"));
-    let body = json!({"request_id": id, "remaining_tokens": remaining_tokens});
-    let body = json_response(body.to_string().into_bytes());
+    let body = Json(json!({"request_id": id, "remaining_tokens": remaining_tokens}));
     Ok((StatusCode::ACCEPTED, [(REQUEST_ID, id)], Extension(change), body).into_response())
 }

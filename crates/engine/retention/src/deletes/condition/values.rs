@@ -11,8 +11,8 @@ use logql::run::pipeline::{Pipeline, PipelineOutput, Scratch};
 use logql_syntax::ast::Stage;
 use model::{Labels, LabelsRef, Matcher, OwnStream, RowRef};
 use tenant_state::DeletedValues;
-use traceql::parse::ast as spans;
 pub use tenant_state::alert_texts::DELETED;
+use traceql::parse::ast as spans;
 
 /// A value that nobody means. A condition that accepts it is a wildcard.
 pub(super) const UNRELATED: &str = "qzxjqvzwkq";

@@ -24,8 +24,9 @@ pub(super) struct DerivedState {
 
 impl DeleteRequests {
     /// Passes all requests to `holders` from now on, for as long as the caller keeps them. Only the first call counts.
-    pub fn set_holders(&self, holders: &Arc<Holders>) {
+    pub async fn set_holders(&self, holders: &Arc<Holders>) {
         let _ = self.derived.holders.set((Arc::downgrade(holders), self.clock.now_ns()));
+        self.hide_derived().await;
     }
 
     /// A view of the requests that hold at each moment, for owners of state that apply them to what they read. Processed ones
@@ -42,7 +43,7 @@ impl DeleteRequests {
         })
     }
 
-    fn holders(&self) -> Option<Arc<Holders>> {
+    pub(super) fn holders(&self) -> Option<Arc<Holders>> {
         self.derived.holders.get()?.0.upgrade()
     }
 

@@ -33,6 +33,10 @@ impl DeleteRequests {
     }
 
     async fn remove_once(&self, tenant: &Tenant, id: String) -> Result<String> {
+        // First, so that this node saves nothing into the emptied documents. The request makes all nodes forget.
+        if let Some(holders) = self.holders() {
+            holders.forget_tenant(tenant).await;
+        }
         self.documents.empty_all_kinds(tenant).await?;
         let range = TimeRange::new(i64::MIN, self.clock.now_ns().saturating_add(FUTURE_NS));
         self.put(tenant, id, &ALL_ROWS, range).await

@@ -12,7 +12,7 @@ use axum::extract::{Path, State};
 use base::ErrorKind;
 use bytes::Bytes;
 use dashboards::{
-    Entry, FOLDER_ANNOTATION, Json, Kind, Summary, TenantDashboards, Version, name_of, number_of, WriteError,
+    Entry, FOLDER_ANNOTATION, Json, Kind, Summary, TenantDashboards, Version, WriteError, name_of, number_of,
 };
 use http::StatusCode;
 use model::time::rfc3339;
@@ -137,14 +137,15 @@ pub async fn save(State(context): State<Context>, tenants: Tenants, body: Bytes)
         present.map_or_else(|| (name_of(&uid), 0), |present| (present.name, present.version));
     let (author, own_uid, own_folder) = (author_of(&tenants, &request.message), uid.clone(), folder.clone());
     let content = rewrite(&documents, body, move |body| stored(body, &own_uid, &own_folder)).await?;
-    let version = match documents.write(Kind::Dashboard, &name, Some(expected), &content, author.clone()).await {
-        // Somebody else has just saved it. The name is looked up again, because it may belong to another uid.
-        Err(outdated @ WriteError::Outdated(_)) if request.overwrite => {
-            let present = catalogue::find(&documents, Kind::Dashboard, &uid).await?.ok_or(outdated)?;
-            documents.write(Kind::Dashboard, &present.name, None, &content, author).await?
-        }
-        written => written?,
-    };
+    let version =
+        match documents.write(Kind::Dashboard, &name, Some(expected), &content, author.clone()).await {
+            // Somebody else has just saved it. The name is looked up again, because it may belong to another uid.
+            Err(outdated @ WriteError::Outdated(_)) if request.overwrite => {
+                let present = catalogue::find(&documents, Kind::Dashboard, &uid).await?.ok_or(outdated)?;
+                documents.write(Kind::Dashboard, &present.name, None, &content, author).await?
+            }
+            written => written?,
+        };
     json(&json!({
         "id": number_of(&uid),
         "uid": uid,

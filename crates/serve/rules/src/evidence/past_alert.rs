@@ -1,8 +1,9 @@
-//! Evidence as the alert history stores it: a query and a range. Readers turn it into text under their own policy, so it follows
-//! deletions, masks and retention. See `docs/format/alert-logs.md`.
+//! Turns the reference in a line of the alert history into text. It is read under the policy of the reader, so it follows deletions,
+//! masks and retention.
 
 use super::{Question, annotations};
 use crate::engines::{Engines, Scope};
+use crate::evidence_reference::EvidenceReference;
 use crate::expression::{Ambiguous, Expression};
 use crate::service::cause::OngoingFindings;
 use crate::service::graph::ServiceGraph;
@@ -10,59 +11,15 @@ use crate::service::{FailureTimes, Findings, Service};
 use base::{Error, Result};
 use exceptions::Exception;
 use model::{BoxFuture, Labels, Tenant, TimeRange};
-use policy::Policy;
-use query::shared::join::trace_id;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use std::collections::BTreeMap;
 use tenant_state::alert_texts::{ERROR_TITLE, NOT_STORED};
 use tokio::time::Instant;
 
-/// Most traces that a reference names.
-const TRACES_MAX: usize = 100;
-
 /// Largest time or duration in a reference. Windows are added to them without a check.
 const TIME_NS_MAX: i64 = i64::MAX / 2;
 
-/// The place of the evidence of an alert. It has no text and no label value of a row.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct EvidenceReference {
-    /// Expression of a rule on logs or traces; empty for one on metrics.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub query: String,
-    /// Names of the labels of the alert that narrow the query.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub by: Vec<String>,
-    /// The time in which the expression held, up to the collection of the evidence. Its windows begin earlier.
-    pub start_ns: i64,
-    pub end_ns: i64,
-    /// Window of TraceQL metrics.
-    pub interval_ns: i64,
-    /// Traces that the evidence cited. Sampling keeps them.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub trace_ids: Vec<String>,
-    /// Tenants that a federated rule reads.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub tenants: Vec<Tenant>,
-    /// Policy of the rule.
-    #[serde(default = "Policy::unrestricted", skip_serializing_if = "Policy::is_unrestricted")]
-    #[serde(deserialize_with = "policy::stored::deserialize")]
-    pub policy: Policy,
-}
-
 impl EvidenceReference {
-    /// The trace ids in `annotations`.
-    pub(crate) fn cited_traces<'a>(annotations: impl Iterator<Item = &'a (String, String)>) -> Vec<String> {
-        let words = annotations.flat_map(|(_, text)| text.split(|c: char| !c.is_ascii_alphanumeric()));
-        let ids = words.filter(|word| word.len() == 32 && trace_id::is_id(word));
-        ids.take(TRACES_MAX).map(str::to_owned).collect()
-    }
-
-    /// Approximate memory.
-    pub(crate) fn bytes(&self) -> usize {
-        let texts = self.by.iter().chain(&self.trace_ids).chain([&self.query]);
-        size_of::<Self>() + texts.map(|text| text.len() + size_of::<String>()).sum::<usize>()
-    }
-
     fn question(&self, labels: &Labels) -> Result<Option<Question>> {
         if self.query.is_empty() {
             return Ok(None);
