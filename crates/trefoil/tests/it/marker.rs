@@ -269,3 +269,14 @@ async fn a_removed_tenant_leaves_nothing() {
     run.expect_removed(&contents, &removed.markers);
     run.report.assert_clean();
 }
+
+#[test]
+fn the_guide_names_each_kind_that_a_deletion_keeps() {
+    let guide = include_str!("../../../../docs/guide/delete.md").to_lowercase();
+    let (_, exceptions) = guide.split_once("## what a request does not erase").unwrap();
+    let (exceptions, _) = exceptions.split_once("\n## ").unwrap();
+    for kind in tenant_state::StateKind::ALL.iter().map(|kind| kind.declaration()) {
+        let is_kept = matches!(kind.on_deletion, tenant_state::kind::OnDeletion::Kept(_));
+        assert!(!is_kept || exceptions.contains(&kind.name.to_lowercase()), "the guide lacks {}", kind.name);
+    }
+}
