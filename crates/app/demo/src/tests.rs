@@ -9,7 +9,6 @@ use api::Context;
 use base::metrics::Registry;
 use base::unit::{HOUR_NS, MINUTE_NS, SECOND_NS};
 use base::{Clock, Pool};
-use bucket::Bucket;
 use model::memory_store::MemoryStore;
 use model::{PerSignal, Select, Tenant};
 use rules::alert::AlertMessage;

@@ -11,7 +11,7 @@ use tenant_state::{Documents, Holders, StateKind};
 /// Collects the holders, and passes the delete requests to them for as long as the result lives.
 ///
 /// # Errors
-/// For a kind that lacks its holder, so that no test of a server passes without it.
+/// If a kind lacks its holder. Every test that starts a server fails then.
 pub async fn start(context: &Context, bucket: &Bucket, deletes: &DeleteRequests) -> Result<Arc<Holders>> {
     let mut holders = Holders::default();
     crate::alert_holders::add(&mut holders, context);

@@ -315,6 +315,11 @@ impl Bucket {
         self.inner.requests.execute(Request::new(Operation::Upload, path.as_ref(), 0), put).await
     }
 
+    /// Makes the next look read the mark, because a command may have written.
+    pub fn expire_mark(&self) {
+        self.inner.changes.known.lock().mark = None;
+    }
+
     /// Makes the next [`Bucket::list_watched`] of each prefix ask the bucket, for the mark too.
     pub fn forget_listings(&self) {
         let known = &mut *self.inner.changes.known.lock();
@@ -384,9 +389,9 @@ impl Bucket {
                 }
                 (known.generation, Instant::now())
             };
-            // Giving up means that all folders are listed, which a slow store does not need. No other server's change waits meanwhile.
-            let has_mark = changes.known.lock().mark.is_some();
-            let is_patient = has_mark && (self.is_alone() || self.counts_all_changes());
+            // Giving up means that all folders are listed, which a slow store does not need. In a cluster, the changes of other nodes
+            // would wait meanwhile.
+            let is_patient = changes.known.lock().mark.is_some() && self.is_alone();
             let limit = if is_patient { ATTEMPT_TIMEOUT } else { TIMEOUT };
             let read = timeout(limit, self.root().read_or_create_mark()).await;
             let mut known = changes.known.lock();

@@ -84,13 +84,13 @@ impl AlertEraser {
         let replaced = self.replace_values(text);
         let has_value = |part: &str| {
             let forms = [part.to_lowercase(), url_decoded(part).to_lowercase()];
-            self.deleted
-                .iter()
-                .any(|(_, value)| forms.iter().any(|form| form.contains(&value.to_lowercase())))
+            self.deleted.iter().any(|(_, value)| {
+                forms.iter().any(|form| word_starts(form, &value.to_lowercase()).next().is_some())
+            })
         };
         let is_covered = replaced.split(DELETED).any(has_value)
-            || self.erasures.covers_text(&replaced)
-            || self.erasures.covers_text(&url_decoded(&replaced));
+            || self.erasures.covers_text(&self.labels, &replaced)
+            || self.erasures.covers_text(&self.labels, &url_decoded(&replaced));
         if is_covered && !text.is_empty() { DELETED.to_owned() } else { replaced }
     }
 
@@ -101,19 +101,43 @@ impl AlertEraser {
     }
 
     fn replace_values(&self, text: &str) -> String {
-        let (mut replaced, mut rest) = (String::with_capacity(text.len()), text);
-        while let Some(next) = rest.chars().next() {
-            let after_values = self.deleted.iter().filter_map(|(_, value)| rest.strip_prefix(value));
-            if let Some(after) = after_values.min_by_key(|after| after.len()) {
-                replaced.push_str(DELETED);
-                rest = after;
-            } else {
-                replaced.push(next);
-                rest = &rest[next.len_utf8()..];
-            }
+        let mut values: Vec<&str> = self.deleted.iter().map(|(_, value)| value).collect();
+        // A short value may be a word of a longer one.
+        values.sort_by_key(|value| std::cmp::Reverse(value.len()));
+        let mut parts = vec![text];
+        for value in values {
+            parts = parts.into_iter().flat_map(|part| split_at_word(part, value)).collect();
         }
-        replaced
+        parts.join(DELETED)
     }
+}
+
+/// The parts of `text` between the occurrences of `word`.
+fn split_at_word<'a>(text: &'a str, word: &str) -> Vec<&'a str> {
+    let (mut parts, mut part_start) = (Vec::new(), 0);
+    for start in word_starts(text, word) {
+        parts.push(text.get(part_start..start).unwrap_or_default());
+        part_start = start + word.len();
+    }
+    parts.push(text.get(part_start..).unwrap_or_default());
+    parts
+}
+
+/// Positions of `word` in `text` at which it is no part of a longer word, or of a number or an address such as `10.0.0.7`.
+pub fn word_starts<'a>(text: &'a str, word: &'a str) -> impl Iterator<Item = usize> + 'a {
+    let is_digit = |character: char| character.is_ascii_digit();
+    let is_whole = move |start: &usize| {
+        let (before, after) = (text.split_at(*start).0, text.split_at(start + word.len()).1);
+        let goes_back = word.starts_with(is_digit)
+            && before.strip_suffix('.').is_some_and(|rest| rest.ends_with(is_digit));
+        let goes_on = word.ends_with(is_digit)
+            && after.strip_prefix('.').is_some_and(|rest| rest.starts_with(is_digit));
+        !(before.ends_with(char::is_alphanumeric)
+            || after.starts_with(char::is_alphanumeric)
+            || goes_back
+            || goes_on)
+    };
+    text.match_indices(word).map(|(start, _)| start).filter(is_whole)
 }
 
 /// `text` without the escapes of a URL's query. A percent sign that begins no escape stays.

@@ -101,6 +101,10 @@ impl DeletedValues for WholeStreams {
     fn covers_text(&self, _: &str) -> bool {
         false
     }
+
+    fn filters_apply_to(&self, _: LabelsRef<'_>) -> bool {
+        false
+    }
 }
 
 #[cfg(test)]

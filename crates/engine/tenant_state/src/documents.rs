@@ -231,6 +231,14 @@ impl Documents {
 
     /// Creates the object of `version`, unless it exists.
     pub(crate) async fn create(&self, name: &str, version: u64, object: Bytes) -> Result<bool> {
+        // A caller that stops waiting must not leave a version behind of which no other node learns.
+        let (documents, name) = (self.clone(), name.to_owned());
+        let write = async move { documents.create_and_announce(&name, version, object).await };
+        let written = task::spawn_job("document_write", write).await;
+        written.map_err(|error| Error::bug("the write of a document has failed").with_source(error))?
+    }
+
+    async fn create_and_announce(&self, name: &str, version: u64, object: Bytes) -> Result<bool> {
         let key = object_name(name, version);
         let created = self.while_writable(name, self.bucket.create_unless_taken(&key, object)).await;
         // After an error it may exist, and after a lost race this process has an outdated listing.

@@ -3,7 +3,7 @@
 //! A [`crate::Holder`] cannot reach every copy of such state. So each copy carries the [`Reading`] that it comes from, and whoever
 //! shows, sends or stores it first applies the requests that this reading has missed.
 
-use crate::{Erasure, ErasureStage};
+use crate::{DeletedValues, Erasure, ErasureStage};
 use base::unit::DAY_NS;
 use model::{Labels, Tenant};
 use parking_lot::Mutex;
@@ -15,13 +15,16 @@ use std::sync::Arc;
 /// Time for which a request is remembered. It is longer than the notification log keeps an alert.
 const REMEMBERED_NS: i64 = 30 * DAY_NS;
 
+/// Time after the last deleted row in which alerts count as made from it. Few rules look back further.
+pub const RULE_WINDOW_MAX_NS: i64 = DAY_NS;
+
 /// The reading of rows from which the texts of an alert come.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Reading {
     /// Its beginning, in Unix nanoseconds; 0 once it is known to have missed a request.
     pub time_ns: i64,
-    /// Arrival of the newest request that the reading node knew. It spares the texts on a node that learns of that request later.
+    /// Arrival of the newest request that the reading node knew. A node that learns of it later need not apply it to these texts.
     pub known_ns: i64,
     /// The tenants that were read, apart from the owner of the alert.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -137,17 +140,25 @@ impl Erasures {
 
     /// Whether one of them names an alert or a series with `labels`.
     pub fn covers_labels(&self, labels: &Labels) -> bool {
-        self.0.iter().any(|erasure| erasure.values.covers_labels(labels.as_ref()))
+        self.named_values().any(|values| values.covers_labels(labels.as_ref()))
     }
 
-    pub(crate) fn covers_text(&self, text: &str) -> bool {
-        self.0.iter().any(|erasure| erasure.values.covers_text(text))
+    /// Whether one of them names `text` in an alert with `labels`.
+    pub(crate) fn covers_text(&self, labels: &Labels, text: &str) -> bool {
+        self.named_values().any(|values| values.filters_apply_to(labels.as_ref()) && values.covers_text(text))
+    }
+
+    /// The values of the requests for recent rows. The labels of a present alert come from no older ones.
+    fn named_values(&self) -> impl Iterator<Item = &dyn DeletedValues> {
+        let is_recent =
+            |one: &&Erasure| one.rows.range().end_ns.saturating_add(RULE_WINDOW_MAX_NS) > one.created_ns;
+        self.0.iter().filter(is_recent).map(|erasure| &*erasure.values)
     }
 
     /// Names of those of `labels` that a request names: alone, or as a necessary part of its conditions.
     pub(crate) fn deleted_labels<'a>(&self, labels: &'a Labels) -> Vec<&'a str> {
         let mut names = Vec::new();
-        for Erasure { values, .. } in self.0.iter().filter(|one| one.values.covers_labels(labels.as_ref())) {
+        for values in self.named_values().filter(|values| values.covers_labels(labels.as_ref())) {
             let is_deleted = |&(name, value): &(&str, &str)| {
                 let others = labels.as_ref().filtered(|other, _| other != name.as_bytes());
                 values.covers_labels(Labels::from_pairs([(name, value)]).as_ref())

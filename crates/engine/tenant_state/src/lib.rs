@@ -24,4 +24,4 @@ pub use documents::{Document, Documents, Edit, Turn, Versions, keep_documents, r
 pub use erasure::{DeletedValues, Erasure, ErasureStage};
 pub use holders::{Holder, Holders};
 pub use kind::StateKind;
-pub use known_erasures::{Erasures, KnownErasures, Reading};
+pub use known_erasures::{Erasures, KnownErasures, RULE_WINDOW_MAX_NS, Reading};

@@ -12,13 +12,14 @@ use std::collections::BTreeSet;
 const DOCUMENTS_AT_ONCE: usize = 16;
 
 impl Documents {
-    /// Empties the documents of `tenant`, those of all kinds in this bucket, and deletes their earlier versions.
+    /// Empties the documents of `tenant`, those of all kinds in this bucket, and deletes their earlier versions. Returns the number of
+    /// documents that had content.
     ///
     /// # Errors
     /// Errors of the bucket. A repeated call goes on.
-    pub fn empty_all_kinds<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<()>> {
+    pub fn empty_all_kinds<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<u64>> {
         Box::pin(async move {
-            let mut folders = BTreeSet::new();
+            let (mut folders, mut count) = (BTreeSet::new(), 0);
             for kind in StateKind::ALL {
                 let OnRemoval::Emptied(empty_content) = kind.declaration().on_removal else { continue };
                 if !folders.insert(kind.folder()) {
@@ -30,35 +31,37 @@ impl Documents {
                 let empty = |(name, version): (String, u64)| async move {
                     documents.empty(&name, version, empty_content(&name)).await
                 };
-                stream::iter(versions)
+                let had_content: Vec<bool> = stream::iter(versions)
                     .map(empty)
                     .buffer_unordered(DOCUMENTS_AT_ONCE)
-                    .try_collect::<()>()
+                    .try_collect()
                     .await?;
+                count += had_content.into_iter().map(u64::from).sum::<u64>();
             }
-            Ok(())
+            Ok(count)
         })
     }
 
-    /// Gives the document `name`, which was listed with `version`, the `content` in all its versions.
-    async fn empty(&self, name: &str, version: u64, content: &str) -> Result<()> {
+    /// Gives the document `name`, which was listed with `version`, the `content` in all its versions. Returns whether it had other content.
+    async fn empty(&self, name: &str, version: u64, content: &str) -> Result<bool> {
         let replace =
             |present: Option<Document>| match present.is_some_and(|present| present.content != content) {
-                true => Ok(Edit::Replace(content.into(), ())),
-                false => Ok(Edit::Keep(())),
+                true => Ok(Edit::Replace(content.into(), true)),
+                false => Ok(Edit::Keep(false)),
             };
-        match self.update(name, replace).await {
+        let had_content = match self.update(name, replace).await {
             // A damaged document has data too.
             Err(error) if error.kind() == ErrorKind::Corrupt => {
                 self.change(
                     name,
                     |turn| async move { turn.replace(version, content.as_bytes()).await.map(Some) },
                 )
-                .await?;
+                .await?
             }
             result => result?,
-        }
-        self.erase_history(name).await
+        };
+        self.erase_history(name).await?;
+        Ok(had_content)
     }
 }
 
@@ -66,6 +69,21 @@ impl Documents {
 mod tests {
     use super::*;
     use bucket::Bucket;
+
+    #[test]
+    fn kinds_that_share_a_folder_are_emptied_and_copied_alike() {
+        let treatment = |kind: &StateKind| {
+            let empty = match kind.declaration().on_removal {
+                OnRemoval::Emptied(content) => Some(["a", "a/config", "a/silences"].map(content)),
+                _ => None,
+            };
+            (empty, kind.declaration().backup)
+        };
+        for kind in StateKind::ALL.iter().filter(|kind| kind.folder().is_some()) {
+            let first = StateKind::ALL.iter().find(|other| other.folder() == kind.folder()).unwrap();
+            assert_eq!(treatment(kind), treatment(first), "{kind:?} and {first:?}");
+        }
+    }
 
     #[tokio::test]
     async fn no_object_keeps_the_content_of_a_removed_tenant() {

@@ -25,6 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tenant_state::Reading;
+use tenant_state::alert_texts::NOT_STORED;
 
 /// The streams of the log.
 const STREAMS: [OwnStream; 3] =
@@ -161,9 +162,13 @@ impl KnownAlert {
 
     /// The alert as if the last message about it had come at `now_ns`.
     fn renewed(&self, now_ns: i64) -> Alert {
+        // The summary of a new error ends with its title, which the rule's next evaluation brings back.
+        let without_title = self.annotations.iter().map(|(name, text)| {
+            (name, text.strip_suffix(NOT_STORED).map_or(text, |start| start.trim_end_matches([':', ' '])))
+        });
         Alert {
             labels: self.labels.clone(),
-            annotations: self.annotations.clone(),
+            annotations: Labels::from_pairs(without_title),
             starts_ns: self.starts_ns.min(now_ns),
             ends_ns: now_ns.saturating_add(self.valid_ns.max(0)),
             updated_ns: now_ns,

@@ -453,6 +453,9 @@ async fn followed_marks_have_those_of_twenty_writers_until_the_tenant_is_removed
         ids.iter().map(|(node, id)| nodes[*node].set(&tenant, Subject::Finding, id, MarkState::Expected, ""));
     futures_util::future::try_join_all(sets).await.unwrap();
     assert_eq!(followed_count().await, 20);
-    tenant_state::empty_documents(&bucket, &tenant).await.unwrap();
+    tenant_state::Documents::open(&bucket, tenant_state::StateKind::Pins)
+        .empty_all_kinds(&tenant)
+        .await
+        .unwrap();
     assert_eq!((followed_count().await, quotas.charged_bytes(&tenant, quota::ObjectKind::Mark)), (0, 0));
 }

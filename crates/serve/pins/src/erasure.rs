@@ -66,7 +66,7 @@ fn remaining(subjects: &Subjects, values: &dyn DeletedValues) -> Subjects {
     let covers_value = |labels: &[&str], value: &str| {
         let covers_label =
             |label: &&str| values.covers_labels(Labels::from_pairs([(*label, value)]).as_ref());
-        values.covers_text(value) || labels.iter().any(covers_label)
+        labels.iter().any(covers_label)
     };
     let without = |texts: &BTreeSet<String>, is_covered: &dyn Fn(&str) -> bool| -> BTreeSet<String> {
         texts.iter().filter(|text| !is_covered(text)).cloned().collect()
@@ -93,10 +93,14 @@ fn covers_query(values: &dyn DeletedValues, query: &str) -> bool {
     let labels =
         plain.iter().filter(|(label, _)| !label.is_empty()).map(|(label, text)| (*label, text.as_str()));
     let covers_label = |pair| values.covers_labels(Labels::from_pairs([pair]).as_ref());
-    strings.iter().any(|(_, text)| values.covers_text(text))
-        || plain.iter().any(|(_, text)| values.covers_text(text))
+    let all = Labels::from_pairs(labels.clone());
+    let covers_string = || {
+        strings.iter().any(|(label, text)| label.is_empty() && values.covers_text(text))
+            || plain.iter().any(|(label, text)| label.is_empty() && values.covers_text(text))
+    };
+    (values.filters_apply_to(all.as_ref()) && covers_string())
         || labels.clone().any(covers_label)
-        || values.covers_labels(Labels::from_pairs(labels).as_ref())
+        || values.covers_labels(all.as_ref())
 }
 
 /// The strings in a query of any language, each after the label that `=` or `=~` compares it with. The label is empty for others.

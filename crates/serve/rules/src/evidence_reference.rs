@@ -4,6 +4,7 @@ use model::Tenant;
 use policy::Policy;
 use query::shared::join::trace_id;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// Most traces that a reference names.
 const TRACES_MAX: usize = 100;
@@ -39,7 +40,8 @@ impl EvidenceReference {
     pub(crate) fn cited_traces<'a>(annotations: impl Iterator<Item = &'a (String, String)>) -> Vec<String> {
         let words = annotations.flat_map(|(_, text)| text.split(|c: char| !c.is_ascii_alphanumeric()));
         let ids = words.filter(|word| word.len() == 32 && trace_id::is_id(word));
-        ids.take(TRACES_MAX).map(str::to_owned).collect()
+        let mut seen = BTreeSet::new();
+        ids.filter(|id| seen.insert(*id)).take(TRACES_MAX).map(str::to_owned).collect()
     }
 
     /// Approximate memory.

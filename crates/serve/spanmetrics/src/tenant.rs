@@ -144,8 +144,13 @@ impl TenantMetrics {
     pub fn erase(&mut self, erasure: &Erasure, now_ns: i64) {
         self.table.erase(erasure);
         // The labels of a request are known only when its wait ends, so any value that the selector asks for counts.
-        if erasure.covers_sample_times(now_ns.saturating_sub(self.settings.wait_ns), now_ns) {
-            let matchers = erasure.rows.matchers().iter();
+        let matchers = erasure.rows.matchers().iter();
+        let is_other_metric = matchers.clone().any(|one| {
+            one.name == "__name__" && one.op == model::MatchOp::Equal && !one.value.contains("service_graph")
+        });
+        if !is_other_metric
+            && erasure.covers_sample_times(now_ns.saturating_sub(self.settings.wait_ns), now_ns)
+        {
             let required: Vec<_> =
                 matchers.filter(|one| one.name != "__name__" && !one.matches_empty()).collect();
             self.graph.erase(|value| required.iter().any(|matcher| matcher.matches(value)));

@@ -10,7 +10,13 @@ const ALERTS: [(&str, &str); 2] =
 
 async fn send(node: &Server, method: Method, tenant: &str, path: &str, body: Value) -> (u16, String) {
     let request = http_client().request(method, format!("{}{path}", node.url()));
-    let response = request.header("x-scope-orgid", tenant).json(&body).send().await.unwrap();
+    let response = request
+        .header("x-scope-orgid", tenant)
+        .header("content-type", "application/json")
+        .body(body.to_string())
+        .send()
+        .await
+        .unwrap();
     (response.status().as_u16(), response.text().await.unwrap())
 }
 

@@ -28,7 +28,7 @@ impl Gossip {
         self.bucket.set_change_counters(Box::new(counters));
     }
 
-    /// Sends the record of this node to all members with counters, so that a client can read its write on any of them.
+    /// Sends the record of this node to all members with counters, so that they need not wait for the next rounds of gossip.
     async fn publish_counts(&self) {
         let own = self.members.own();
         // A starting node chooses the moment at which the others learn of it.

@@ -7,7 +7,6 @@ mod line;
 
 use crate::deletes::condition::RowDeletion;
 use base::Result;
-use base::unit::DAY_NS;
 use line::{LineRewrite, Values};
 use model::deletion::CLOCK_DIFFERENCE_MAX_NS;
 use model::row::RowColumnsBuilder;
@@ -15,9 +14,7 @@ use model::{
     Deletion, Labels, LabelsRef, MatchOp, Matcher, OwnStream, RowColumns, RowRef, Signal, Tenant, TimeRange,
 };
 use std::sync::{Arc, LazyLock};
-
-/// Time after the last deleted row in which alerts count as made from it. Few rules look back further.
-const RULE_WINDOW_MAX_NS: i64 = DAY_NS;
+use tenant_state::RULE_WINDOW_MAX_NS;
 
 /// Labels of each alert log.
 static STREAMS: LazyLock<Vec<Labels>> = LazyLock::new(|| streams().map(OwnStream::labels).collect());

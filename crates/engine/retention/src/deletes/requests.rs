@@ -340,7 +340,9 @@ impl DeleteRequests {
             self.change(tenant, |requests| {
                 // A write that counts as lost may also have stored them.
                 requests.retain(|known| known.request.id != id);
-                self.check_room(tenant, requests, queries)?;
+                if queries != removal::ALL_ROWS {
+                    self.check_room(tenant, requests, queries)?;
+                }
                 requests.extend(parsed.iter().cloned());
                 Ok(())
             })

@@ -165,7 +165,7 @@ impl Catalogue {
             let mut entries = numbers.map(|next| self.read_entry(next)).buffered(FETCHES_IN_FLIGHT);
             while let Some(read) = entries.next().await {
                 match read {
-                    Ok(entry) if !entry.change.reset => self.accept(&entry).await,
+                    Ok(entry) if !entry.change.reset => self.accept_from_other(&entry).await,
                     Err(e) if !matches!(e.kind(), ErrorKind::Missing | ErrorKind::Corrupt) => return Err(e),
                     _ => break,
                 }
@@ -180,7 +180,7 @@ impl Catalogue {
         Box::pin(async move {
             while self.state().sequence < last {
                 match self.read_entry(self.state().sequence + 1).await {
-                    Ok(entry) if !entry.change.reset => self.accept(&entry).await,
+                    Ok(entry) if !entry.change.reset => self.accept_from_other(&entry).await,
                     Err(e) if e.kind() == ErrorKind::Missing => break,
                     Err(e) if e.kind() != ErrorKind::Corrupt => return Err(e),
                     _ => return Ok(false),
@@ -227,6 +227,12 @@ impl Catalogue {
         let mut log = self.log.lock().await;
         log.told = log.told.max(sequence);
         self.reload(&mut log).await
+    }
+
+    async fn accept_from_other(&self, entry: &LogObject) {
+        // A restore has written the requests to delete its rows before its blocks, and they must not count a minute later.
+        self.bucket.expire_mark();
+        self.accept(entry).await;
     }
 
     /// Applies `entry`, unless another task has done so. The local copy gets it first, so that no log is truncated on the strength

@@ -29,6 +29,10 @@ impl Deletion for Word {
 }
 
 impl DeletedValues for Word {
+    fn filters_apply_to(&self, _: LabelsRef<'_>) -> bool {
+        true
+    }
+
     fn covers_labels(&self, labels: LabelsRef<'_>) -> bool {
         labels.iter().any(|(_, value)| self.covers_text(value))
     }

@@ -201,7 +201,7 @@ impl AlertmanagerState {
 impl State {
     /// Stores a message about an alert and puts the alert into its groups. `is_known` says that receivers know it already.
     pub(super) fn admit(&mut self, alert: Alert, limits: &Limits, now_ns: i64, is_known: bool) -> Result<()> {
-        if self.ignores(&alert, now_ns) {
+        if self.ignores(&alert, now_ns) || (!is_known && self.is_repeated_end(&alert, now_ns)) {
             return Ok(());
         }
         let older = self.alerts.get(&alert.labels).cloned();

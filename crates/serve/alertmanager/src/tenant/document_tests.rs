@@ -74,7 +74,10 @@ async fn nodes_follow_twenty_writers_and_the_removal_of_the_tenant() {
     try_join_all((0..20).map(configure)).await.unwrap();
     tokio::time::sleep(Duration::from_secs(7)).await;
     assert_eq!((nodes[0].silence_count(&tenant).await, nodes[1].silence_count(&tenant).await), (20, 20));
-    tenant_state::empty_documents(&objects, &tenant).await.unwrap();
+    tenant_state::Documents::open(&objects, tenant_state::StateKind::Pins)
+        .empty_all_kinds(&tenant)
+        .await
+        .unwrap();
     tokio::time::sleep(Duration::from_secs(7)).await;
     for (node, alertmanager) in nodes.iter().zip(&alertmanagers) {
         assert!(node.silence_count(&tenant).await == 0 && alertmanager.config_files().unwrap().is_none());
@@ -110,6 +113,10 @@ impl Deletion for OfAnna {
 }
 
 impl DeletedValues for OfAnna {
+    fn filters_apply_to(&self, _: LabelsRef<'_>) -> bool {
+        true
+    }
+
     fn covers_labels(&self, labels: LabelsRef<'_>) -> bool {
         labels.get("user") == Some("anna")
     }

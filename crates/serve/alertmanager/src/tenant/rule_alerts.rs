@@ -16,7 +16,7 @@ const WARNING_INTERVAL_NS: i64 = HOUR_NS;
 /// State of the protection, beside the provenance of each alert.
 #[derive(Debug, Default)]
 pub(super) struct RuleAlerts {
-    /// Fingerprints of those that the log of notifications shows as firing, until its alerts are taken over.
+    /// Fingerprints of the alerts of rules that fire according to the notification log. It is cleared once they are restored.
     expected: BTreeSet<u64>,
     /// Messages that were ignored since the last warning.
     ignored: u64,
@@ -51,6 +51,16 @@ impl State {
             );
         }
         true
+    }
+
+    /// Whether `message` is a rule's end of an alert that has ended already, or that another sender has begun since. A rule repeats
+    /// its end for a quarter of an hour, and must not mute that sender for so long.
+    pub(super) fn is_repeated_end(&self, message: &Alert, now_ns: i64) -> bool {
+        let is_settled =
+            |stored: &std::sync::Arc<Alert>| stored.provenance.is_none() || stored.ends_ns == message.ends_ns;
+        message.provenance.is_some()
+            && message.is_resolved(now_ns)
+            && self.alerts.get(&message.labels).is_some_and(is_settled)
     }
 
     fn is_about_rule_alert(&self, message: &Alert, now_ns: i64) -> bool {

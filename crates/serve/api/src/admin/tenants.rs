@@ -29,13 +29,14 @@ pub async fn remove(
         // The tokens go first: their senders would bring the tenant back.
         let remaining_tokens =
             context.access().revoke_tenant(&tenant, by.as_deref().map(Arc::as_ref), "").await?;
-        let id = requests(&context)?.remove_tenant(&tenant).await?;
-        Ok::<_, HttpError>((id, remaining_tokens))
+        let (id, documents) = requests(&context)?.remove_tenant(&tenant).await?;
+        Ok::<_, HttpError>((id, documents, remaining_tokens))
     });
-    let (id, remaining_tokens) = removal
+    let (id, documents, remaining_tokens) = removal
         .await
         .map_err(|error| Error::bug("the removal of a tenant has failed").with_source(error))??;
     let change = Change(format!("removed the tenant {name}; delete request {id}"));
-    let body = Json(json!({"request_id": id, "remaining_tokens": remaining_tokens}));
+    let body =
+        Json(json!({"request_id": id, "emptied_documents": documents, "remaining_tokens": remaining_tokens}));
     Ok((StatusCode::ACCEPTED, [(REQUEST_ID, id)], Extension(change), body).into_response())
 }

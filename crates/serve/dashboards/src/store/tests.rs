@@ -172,7 +172,10 @@ async fn a_removed_tenant_has_no_dashboards_and_starts_anew() {
     let (bucket, tenant) = (Bucket::memory(), Tenant::single());
     let store = node(&bucket, Limits { max_dashboards_count: 1, ..Limits::default() });
     put(&at(&store, 0), "a", r#"{"title":"Old"}"#).await.unwrap();
-    tenant_state::empty_documents(&bucket, &tenant).await.unwrap();
+    tenant_state::Documents::open(&bucket, tenant_state::StateKind::Pins)
+        .empty_all_kinds(&tenant)
+        .await
+        .unwrap();
     store.forget_tenant(&tenant).await;
     assert_eq!(store.quotas.charged_bytes(&tenant, ObjectKind::Dashboard), 0);
     let documents = at(&store, 0);

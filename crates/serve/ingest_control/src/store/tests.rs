@@ -181,7 +181,10 @@ async fn twenty_writers_succeed_and_a_removed_tenant_starts_anew() {
     };
     let results = futures_util::future::join_all((0..20).map(set)).await;
     assert!(results.iter().all(Result::is_ok), "{results:?}");
-    tenant_state::empty_documents(&objects, &tenant).await.unwrap();
+    tenant_state::Documents::open(&objects, tenant_state::StateKind::Pins)
+        .empty_all_kinds(&tenant)
+        .await
+        .unwrap();
     sleep(Duration::from_secs(7)).await;
     for node in &nodes {
         assert_eq!(node.names("fake").await.unwrap(), "");

@@ -35,7 +35,10 @@ async fn many_pins_are_a_journal_that_reads_as_one_list_until_the_tenant_is_remo
     assert_eq!(serde_json::from_slice::<Vec<Pin>>(&whole.content).unwrap(), expected);
     let charged_bytes = || setup.service.quotas.charged_bytes(&tenant, ObjectKind::Pin);
     assert_eq!(charged_bytes(), expected.iter().map(crate::store::memory_bytes).sum::<u64>());
-    tenant_state::empty_documents(&setup.bucket, &tenant).await.unwrap();
+    tenant_state::Documents::open(&setup.bucket, tenant_state::StateKind::Pins)
+        .empty_all_kinds(&tenant)
+        .await
+        .unwrap();
     setup.service.forget_tenant(&tenant).await;
     assert_eq!((charged_bytes(), setup.list().await.len()), (0, 0));
     setup.add(shop()).await.unwrap();

@@ -58,7 +58,10 @@ async fn a_node_without_groups_erases_all_versions_when_a_request_is_due() {
 #[tokio::test(start_paused = true)]
 async fn a_removed_tenant_gets_no_further_sample() {
     let (world, node) = world_with_secret(true).await;
-    tenant_state::empty_documents(&world.bucket, &Tenant::single()).await.unwrap();
+    tenant_state::Documents::open(&world.bucket, tenant_state::StateKind::Pins)
+        .empty_all_kinds(&Tenant::single())
+        .await
+        .unwrap();
     let holder = GroupHolder { documents: world.documents(), service: Some(node.0.clone()) };
     holder.forget_tenant(&Tenant::single()).await;
     world.samples.lock().clear();

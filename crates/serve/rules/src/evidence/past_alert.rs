@@ -13,6 +13,7 @@ use exceptions::Exception;
 use model::{BoxFuture, Labels, Tenant, TimeRange};
 use serde::Deserialize;
 use std::collections::BTreeMap;
+use template::strings::url_encode;
 use tenant_state::alert_texts::{ERROR_TITLE, NOT_STORED};
 use tokio::time::Instant;
 
@@ -100,7 +101,12 @@ impl PastAlert {
                     let group = errors.into_iter().find(|group| group.id == id);
                     if let Some(title) = group.map(title_of) {
                         texts.values_mut().for_each(|text| *text = text.replace(NOT_STORED, &title));
-                        rows = (format!("\"{title}\""), texts.get("error_url").cloned().unwrap_or_default());
+                        let trace = reference
+                            .trace_ids
+                            .first()
+                            .map(|id| format!("\na trace with it: /ui/traces?id={}", url_encode(id)));
+                        let text = format!("\"{title}\"{}", trace.unwrap_or_default());
+                        rows = (text, texts.get("error_url").cloned().unwrap_or_default());
                         texts.insert(ERROR_TITLE.to_owned(), title);
                     }
                     Findings::find_deployment(engines, scope, &service, times, reader.deadline).await

@@ -286,7 +286,10 @@ async fn twenty_writers_succeed_and_a_removed_tenant_starts_anew() {
     let (ruler, store) = &nodes[0];
     store.refresh().await.unwrap();
     assert_eq!(ruler.groups(&tenant).len(), 20);
-    tenant_state::empty_documents(&bucket, &tenant).await.unwrap();
+    tenant_state::Documents::open(&bucket, tenant_state::StateKind::Pins)
+        .empty_all_kinds(&tenant)
+        .await
+        .unwrap();
     store.forget_tenant(&tenant).await;
     assert!(ruler.groups(&tenant).is_empty());
     // This node has not learned of the removal, and must not bring the groups back.

@@ -168,7 +168,16 @@ async fn add_history(call: &Call<'_>, name: &str, range: TimeRange, alerts: &mut
                 alert[field] = text.clone();
             }
             if stored["reference"].is_object() {
-                alert[HISTORY_LINE] = line.text.into();
+                // It becomes part of a URL, for which other annotations may be too long.
+                let annotations = ["summary", "error_url"].into_iter().filter_map(|name| {
+                    Some((
+                        name.to_owned(),
+                        cut(stored["annotations"][name].as_str()?, EVIDENCE_CHARS_MAX).into(),
+                    ))
+                });
+                let annotations = Value::Object(annotations.collect());
+                let short = json!({"labels": stored["labels"], "annotations": annotations, "reference": stored["reference"]});
+                alert[HISTORY_LINE] = short.to_string().into();
             }
         }
     }

@@ -35,8 +35,10 @@ impl Group {
         if !self.names[2].is_empty() {
             labels.set(METRIC_LABEL, &self.names[2]);
         }
-        erasure.values.covers_labels(labels.build().as_ref())
-            || self.names.iter().any(|name| name != DELETED && erasure.values.covers_text(name))
+        let (labels, values) = (labels.build(), &erasure.values);
+        values.covers_labels(labels.as_ref())
+            || (values.filters_apply_to(labels.as_ref())
+                && self.names.iter().any(|name| name != DELETED && values.covers_text(name)))
     }
 
     /// Removes the metric, then the service, and then the team, until `erasure` does not cover the rest.

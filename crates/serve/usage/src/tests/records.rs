@@ -142,7 +142,10 @@ async fn a_removed_tenant_has_empty_documents_and_gets_nothing_back() {
     record(&node, Reader::Query, &[["app", "secret"]]);
     node.save_reads(false).await;
     record(&node, Reader::Query, &[["app", "secret"]]);
-    tenant_state::empty_documents(&fixture.bucket, &tenant).await.unwrap();
+    tenant_state::Documents::open(&fixture.bucket, tenant_state::StateKind::Pins)
+        .empty_all_kinds(&tenant)
+        .await
+        .unwrap();
     node.forget_tenant(&tenant).await;
     node.shutdown().await;
     fixture.store = Arc::new(MemoryStore::new());

@@ -5,8 +5,8 @@
 //! erased without being listed here.
 
 use crate::deletes::condition::values::{DELETED, NamedValues, has_word, word_starts};
-use model::Labels;
 use model::stream::fingerprint;
+use model::{Labels, LabelsRef};
 use query_shared::go::unquote;
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
@@ -61,10 +61,12 @@ pub(super) struct LineRewrite<'a> {
 impl LineRewrite<'_> {
     /// The new text of a line; `None` if it stays.
     pub(super) fn apply(self, line: &[u8]) -> Option<String> {
-        let mut eraser = Eraser { rewrite: self, labels: BTreeSet::new(), is_changed: false };
+        let mut eraser =
+            Eraser { rewrite: self, labels: BTreeSet::new(), filters_apply: false, is_changed: false };
         let Ok(mut fields) = serde_json::from_slice::<Map<String, Value>>(line) else {
             // Earlier releases let clients push to these streams.
             let mut text = String::from_utf8_lossy(line).into_owned();
+            eraser.find_labels(&Map::new());
             eraser.erase_text(&mut text);
             return eraser.is_changed.then_some(text);
         };
@@ -79,6 +81,8 @@ struct Eraser<'a> {
     rewrite: LineRewrite<'a>,
     /// Names and values of the labels that are replaced. Their values also leave the texts, into which templates have copied them.
     labels: BTreeSet<(String, String)>,
+    /// Whether the line filters of the request concern any alert in the line.
+    filters_apply: bool,
     is_changed: bool,
 }
 
@@ -94,6 +98,8 @@ impl Eraser<'_> {
             let pairs = key_pairs(key);
             sets.push(Labels::from_pairs(pairs.iter().map(|pair| (pair.name, pair.value.as_str()))));
         }
+        self.filters_apply = values.filters_apply_to(LabelsRef::EMPTY)
+            || sets.iter().any(|labels| values.filters_apply_to(labels.as_ref()));
         let named = sets.iter().flat_map(|labels| values.named_labels(labels.as_ref()));
         let named = named.filter(|(name, _)| *name != ALERT_NAME);
         self.labels = named.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
@@ -167,12 +173,9 @@ impl Eraser<'_> {
         }
     }
 
-    /// Replaces values in a key such as `{}/{severity="page"}:{user="7"}`, which keeps its form.
+    /// Replaces the values of labels in a key such as `{}/{severity="page"}:{user="7"}`, which keeps its form.
     fn erase_group_key(&mut self, key: &mut String) {
-        let is_erased = |pair: &KeyPair<'_>| {
-            self.erases_label(pair.name, &pair.value)
-                || (pair.name != ALERT_NAME && self.erases_text(&pair.value))
-        };
+        let is_erased = |pair: &KeyPair<'_>| self.erases_label(pair.name, &pair.value);
         let places: Vec<_> = key_pairs(key).into_iter().filter(is_erased).map(|pair| pair.place).collect();
         for place in places.into_iter().rev() {
             key.replace_range(place, DELETED);
@@ -213,7 +216,7 @@ impl Eraser<'_> {
     fn erases_text(&self, text: &str) -> bool {
         let is_named = || match self.rewrite.values {
             Values::None => false,
-            Values::Named(values) => values.names_text(text),
+            Values::Named(values) => self.filters_apply && values.names_text(text),
             Values::All => true,
         };
         !text.is_empty() && text != DELETED && is_named()

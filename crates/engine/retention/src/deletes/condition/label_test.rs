@@ -159,7 +159,7 @@ impl LabelTest {
 
     fn of_names(names: Vec<String>, is_attribute: bool, value: ValueTest) -> Self {
         let is_specific = !value.matches("") && !value.matches(UNRELATED);
-        let is_source = SOURCE_LABELS.iter().any(|label| names.contains(&plain_name(label)));
+        let is_source = names.iter().any(|name| is_source_label(name));
         Self::Label(Box::new(LabelCondition { names, is_attribute, value, is_specific, is_source }))
     }
 
@@ -177,6 +177,16 @@ impl LabelTest {
     /// Names of those of `labels` whose values it names. There are none if another label contradicts it.
     pub(super) fn named_labels<'a>(&self, labels: LabelsRef<'a>) -> Vec<&'a str> {
         self.evaluate(labels, self.naming()).unwrap_or_default()
+    }
+
+    /// The same without the labels of sources.
+    pub(super) fn named_subjects<'a>(&self, labels: LabelsRef<'a>) -> Vec<&'a str> {
+        self.evaluate(labels, Naming::Subjects).unwrap_or_default()
+    }
+
+    /// Whether `labels` have all values that it asks for, and contradict none of its other conditions.
+    pub(super) fn is_confirmed_by(&self, labels: LabelsRef<'_>) -> bool {
+        self.evaluate(labels, Naming::Sources).is_some()
     }
 
     fn naming(&self) -> Naming {
@@ -231,6 +241,12 @@ impl LabelCondition {
         }
         Some(if self.names_value(naming) { fulfilling } else { Vec::new() })
     }
+}
+
+/// Whether the label `name` is one of the [`SOURCE_LABELS`], in any spelling.
+pub(super) fn is_source_label(name: &str) -> bool {
+    let name = plain_name(name);
+    SOURCE_LABELS.iter().any(|label| label.trim_start_matches('_') == name)
 }
 
 /// `name` with `_` for all but letters and digits, and with none at its start. The spellings of one attribute are equal then.

@@ -4,14 +4,14 @@
 
 use super::RowDeletion;
 use super::escapes::any_form;
-use super::label_test::{LabelTest, METRIC_NAME};
+use super::label_test::{LabelTest, METRIC_NAME, is_source_label};
 use base::Result;
 use logql::reserved_labels::ERROR_LABEL;
 use logql::run::pipeline::{Pipeline, PipelineOutput, Scratch};
 use logql_syntax::ast::Stage;
 use model::{Labels, LabelsRef, Matcher, OwnStream, RowRef};
 use tenant_state::DeletedValues;
-pub use tenant_state::alert_texts::DELETED;
+pub use tenant_state::alert_texts::{DELETED, word_starts};
 use traceql::parse::ast as spans;
 
 /// A value that nobody means. A condition that accepts it is a wildcard.
@@ -23,6 +23,8 @@ pub struct NamedValues {
     labels: LabelTest,
     /// Passes the texts that the query names.
     texts: Option<Pipeline>,
+    /// The selector before the filters. They name texts only beside labels that confirm it: a word such as "error" is everywhere.
+    text_scope: LabelTest,
     /// The selector of a request for samples. A whole series must match it, because no label was aggregated away.
     series: Vec<Matcher>,
 }
@@ -33,7 +35,7 @@ impl NamedValues {
     }
 
     fn of_labels(labels: LabelTest) -> Self {
-        Self { labels, texts: None, series: Vec::new() }
+        Self { labels, texts: None, text_scope: LabelTest::Other, series: Vec::new() }
     }
 
     /// The values of a selector without filters.
@@ -75,10 +77,14 @@ impl NamedValues {
         };
         let is_wildcard = passes_text(&texts, "") || passes_text(&texts, UNRELATED);
         // The labels of the server's own streams are not those of the alerts in them.
-        if !OwnStream::are_named_by(selector) {
-            tests.extend(selector.iter().map(LabelTest::restriction));
-        }
-        Ok(Self { texts: (!is_wildcard).then_some(texts), ..Self::of_labels(LabelTest::All(tests)) })
+        let selector = if OwnStream::are_named_by(selector) { &[] } else { selector };
+        tests.extend(selector.iter().map(LabelTest::restriction));
+        let text_scope = LabelTest::All(selector.iter().map(LabelTest::of_matcher).collect());
+        Ok(Self {
+            texts: (!is_wildcard).then_some(texts),
+            text_scope,
+            ..Self::of_labels(LabelTest::All(tests))
+        })
     }
 
     /// Whether no label and no text can be named.
@@ -92,12 +98,27 @@ impl NamedValues {
         if is_series && !self.series.iter().all(|matcher| matcher.matches_labels(labels)) {
             return Vec::new();
         }
-        let names = self.labels.named_labels(labels);
+        // The name of a metric narrows a request as a filter does. Labels without that name may come from any other data of the source.
+        let names_metric = self.series.iter().any(|one| one.name == METRIC_NAME && !one.matches(UNRELATED));
+        let names = match names_metric && !is_series {
+            true => self.labels.named_subjects(labels),
+            false => self.labels.named_labels(labels),
+        };
+        let filters_apply = self.filters_apply_to(labels);
+        let is_filtered = |name: &str, value: &str| {
+            filters_apply
+                && !is_source_label(name)
+                && (self.names_text(value) || self.names_field(name, value))
+        };
         let is_named = |(name, value): &(&str, &str)| {
-            *value != DELETED
-                && (names.contains(name) || self.names_text(value) || self.names_field(name, value))
+            *value != DELETED && (names.contains(name) || is_filtered(name, value))
         };
         labels.iter().filter(is_named).collect()
+    }
+
+    /// See [`DeletedValues::filters_apply_to`].
+    pub fn filters_apply_to(&self, labels: LabelsRef<'_>) -> bool {
+        self.texts.is_some() && self.text_scope.is_confirmed_by(labels)
     }
 
     /// Whether the filters choose `text` or one of its lines, as it is or without its escapes.
@@ -109,7 +130,7 @@ impl NamedValues {
         })
     }
 
-    /// Whether line filters such as `|= "user=7"` choose the field from which a parser has made a label, and not for its name alone.
+    /// Whether a line filter such as `|= "user=7"` matches this label written as a field, and would not with another value.
     fn names_field(&self, name: &str, value: &str) -> bool {
         // A label filter on a subject decides alone, because the other labels can contradict it.
         let Some(texts) = self.texts.as_ref().filter(|_| !self.labels.names_subject()) else { return false };
@@ -131,20 +152,15 @@ impl DeletedValues for RowDeletion {
     fn covers_text(&self, text: &str) -> bool {
         self.values.names_text(text)
     }
+
+    fn filters_apply_to(&self, labels: LabelsRef<'_>) -> bool {
+        self.values.filters_apply_to(labels)
+    }
 }
 
 /// Whether `text` has `word`, as it is or without its escapes.
 pub fn has_word(text: &str, word: &str) -> bool {
     any_form(text, |form| word_starts(form, word).next().is_some())
-}
-
-/// Positions of `word` in `text` at which it is no part of a longer word or number.
-pub fn word_starts<'a>(text: &'a str, word: &'a str) -> impl Iterator<Item = usize> + 'a {
-    let is_whole = move |start: &usize| {
-        let (before, after) = (text.split_at(*start).0, text.split_at(start + word.len()).1);
-        !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
-    };
-    text.match_indices(word).map(|(start, _)| start).filter(is_whole)
 }
 
 fn passes_text(pipeline: &Pipeline, text: &str) -> bool {

@@ -7,39 +7,40 @@ use base::{Error, Result};
 use model::{BoxFuture, Signal, Tenant, TimeRange};
 use std::time::Duration;
 
-/// The selections of all rows.
-const ALL_ROWS: [(Signal, &str); 3] =
+/// The selections of all rows. No limit on requests rejects them, because the tenant has lost its tokens and objects by then.
+pub(super) const ALL_ROWS: [(Signal, &str); 3] =
     [(Signal::Line, WHOLE_TENANT), (Signal::Sample, "{}"), (Signal::Span, "{}")];
 
-/// Time in which all nodes notice a change of documents, and stop the work that these had asked for.
+/// Time for all nodes to notice the emptied documents, and to stop evaluating the tenant's rules.
 const SETTLING_TIME: Duration = Duration::from_secs(5);
 
 /// Time by which the timestamps of stored rows may be ahead of the clock.
 const FUTURE_NS: i64 = DAY_NS;
 
 impl DeleteRequests {
-    /// Empties the documents of `tenant`, has all nodes forget it, and deletes its rows. Returns the identity of the request for these.
+    /// Empties the documents of `tenant`, has all nodes forget it, and deletes its rows. Returns the identity of the request for these,
+    /// and the number of documents that had content.
     ///
     /// # Errors
     /// Errors of [`DeleteRequests::add`]. The tenant may be removed in part then, and a repeated call goes on.
-    pub fn remove_tenant<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<String>> {
+    pub fn remove_tenant<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<(String, u64)>> {
         Box::pin(async move {
-            self.ensure_room(tenant, &ALL_ROWS).await?;
-            let id = self.remove_once(tenant, new_id()).await?;
+            self.refresh().await?;
+            let (id, documents) = self.remove_once(tenant, new_id()).await?;
             // Until they notice, nodes evaluate rules, write span metrics and save what they have in memory.
             tokio::time::sleep(SETTLING_TIME).await;
-            self.remove_once(tenant, id).await
+            Ok((self.remove_once(tenant, id).await?.0, documents))
         })
     }
 
-    async fn remove_once(&self, tenant: &Tenant, id: String) -> Result<String> {
+    async fn remove_once(&self, tenant: &Tenant, id: String) -> Result<(String, u64)> {
         // First, so that this node saves nothing into the emptied documents. The request makes all nodes forget.
         if let Some(holders) = self.holders() {
             holders.forget_tenant(tenant).await;
         }
-        self.documents.empty_all_kinds(tenant).await?;
+        let documents = self.documents.empty_all_kinds(tenant).await?;
         let range = TimeRange::new(i64::MIN, self.clock.now_ns().saturating_add(FUTURE_NS));
-        self.put(tenant, id, &ALL_ROWS, range).await
+        Ok((self.put(tenant, id, &ALL_ROWS, range).await?, documents))
     }
 }
 

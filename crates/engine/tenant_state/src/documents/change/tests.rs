@@ -48,3 +48,19 @@ async fn an_erased_history_leaves_only_the_present_content() {
         assert_eq!(documents.get("shop", version).await.unwrap().1, "public");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_write_whose_caller_stops_waiting_is_announced() {
+    let objects = Bucket::memory();
+    let slow = FaultInjectionConfig { hang_percent: 100, hang: Period(1000 * MS_NS), ..Default::default() };
+    let [reader, writer] = [objects.reconnect(), objects.reconnect_with(&slow)].map(|bucket| {
+        bucket.set_other_servers(|| bucket::OtherServers::Announcing);
+        Documents::open(&bucket, StateKind::Tokens)
+    });
+    assert_eq!(reader.watched_versions("").await.unwrap().len(), 0);
+    let write = writer.change("tokens", |turn| async move { turn.replace(0, b"revoked").await.map(Some) });
+    // The object is stored after a second, and the announcement would take another.
+    tokio::time::timeout(Duration::from_millis(1500), write).await.unwrap_err();
+    sleep(Duration::from_secs(5)).await;
+    assert_eq!(reader.watched_versions("").await.unwrap().len(), 1);
+}

@@ -106,3 +106,15 @@ async fn the_alert_of_a_rule_is_protected_before_and_after_the_log_is_read() {
         assert_eq!(notifications(&alertmanager, &mut requests).await, [""; 0]);
     }
 }
+
+#[tokio::test]
+async fn the_repeated_end_of_a_rule_does_not_mute_another_sender() {
+    let (_, _, alertmanager, mut requests) = started().await;
+    for (message, expected) in [(of_rule(-10, 600), "firing rule"), (of_rule(-10, 0), "resolved rule")] {
+        alertmanager.put(vec![message]).unwrap();
+        pass_interval(&alertmanager);
+        assert_eq!(notifications(&alertmanager, &mut requests).await, [expected]);
+    }
+    alertmanager.put(vec![of_rule(-10, 0), of_sender(30, 9000), of_rule(-10, 0)]).unwrap();
+    assert_eq!(stored(&alertmanager), ("sender".to_owned(), 30, 9000));
+}

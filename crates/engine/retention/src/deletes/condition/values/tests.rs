@@ -35,6 +35,9 @@ fn a_selector_names_its_values_also_if_other_labels_were_aggregated_away() {
             (r#"logins{app="shop", user="7"}"#, "__name__=logins user=7", ""),
             (r#"logins{user="7"}"#, "__name__=orders user=7", ""),
             (r#"logins{user="7"}"#, "__name__=logins user=7", "user"),
+            (r#"junk{job="api"}"#, "job=api", ""),
+            (r#"junk{job="api"}"#, "__name__=junk job=api", "__name__ job"),
+            (r#"{__name__=~".+", job="api"}"#, "job=api", "job"),
         ],
     );
 }
@@ -67,7 +70,11 @@ fn filters_of_lines_name_labels() {
             (r#"{app="shop"} | user="7" or owner="7""#, "owner=7 user=8", "owner"),
             (r#"{app="shop"} | json | peer=ip("10.1.2.3")"#, "peer=10.1.2.3", "peer"),
             (r#"{app="shop"} |= "ada@example.org""#, "app=shop to=ada@example.org", "to"),
-            (r#"{app="shop"} |= "error""#, "error_id=5", ""),
+            (r#"{app="shop"} |= "error""#, "app=shop error_id=5", ""),
+            (r#"{app="shop"} |= "error""#, "app=shop severity=error", ""),
+            (r#"{app="shop"} |= "error""#, "app=billing status=error", ""),
+            (r#"{app="shop"} |= "error""#, "service_name=billing status=error", ""),
+            (r#"{service_name=~".+"} |= "ada@example.org""#, "to=ada@example.org", "to"),
             (r#"{job="trefoil/alerts"} | user="7""#, "job=node user=7", "user"),
             (guide, "count=7 user=7", "user"),
             (guide, "user=77", ""),
