@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-825b72caa17c";
+pub const VERSION: &str = "v-b0f147062c4e";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
