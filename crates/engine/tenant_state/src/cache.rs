@@ -1,7 +1,7 @@
 //! A holder for state in memory that loses a tenant as a whole.
 
 use crate::kind::OnDeletion;
-use crate::{Erasure, Holder, Holders, StateKind};
+use crate::{Erasure, ErasureStage, Holder, Holders, StateKind};
 use base::{Error, Result};
 use futures_util::future::BoxFuture;
 use model::Tenant;
@@ -25,7 +25,10 @@ impl<F: Fn(&Tenant) + Send + Sync> Holder for Cache<F> {
         Box::pin(ready(match self.kind.declaration().on_deletion {
             OnDeletion::HasNoData | OnDeletion::Kept(_) => Ok(()),
             OnDeletion::Cleared => {
-                (self.clear)(erasure.tenant());
+                // What a cache has learned since then comes from the remaining rows.
+                if erasure.stage == ErasureStage::Hidden {
+                    (self.clear)(erasure.tenant());
+                }
                 Ok(())
             }
             OnDeletion::Erased | OnDeletion::Rewritten => {

@@ -110,7 +110,8 @@ impl Worker {
 
     /// Samples all groups. `listed_version` is the newest version of the document that this node has heard of.
     pub async fn run_round(&mut self, listed_version: u64) -> Round {
-        let (now_ns, is_late) = (self.environment.clock.now_ns(), self.wait_ns() < -PAUSE_NS);
+        let now_ns = self.environment.clock.now_ns();
+        let is_late = self.wait_ns() < -PAUSE_NS && !self.environment.documents.is_alone();
         (self.sampled_ns, self.has_sampled) = (now_ns, false);
         let is_outdated = !self.stored.is_loaded || listed_version > self.stored.version();
         let refreshed = match is_late || is_outdated || self.stored.is_in_doubt {

@@ -146,6 +146,8 @@ async fn cluster_bill(duration: Duration) -> f64 {
         node.change_config(|config| {
             config["trefoil"]["require_token"] = true.into();
             config["trefoil"]["token_file"] = json!(token_file);
+            // The first rounds save what the tenant has done, and must end before the count. Later ones must cost nothing.
+            config["trefoil"]["usage_save_interval"] = "1m".into();
         });
     }
     let create =

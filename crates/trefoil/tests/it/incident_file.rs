@@ -46,7 +46,8 @@ async fn has_only_the_service(opened: &Viewer) {
     assert_eq!(values("logs", "service_name").await, json!(["cart", "trefoil"]));
     assert_eq!(values("metrics", "job").await, json!(["cart"]));
     assert_eq!(values("traces", "resource.service.name").await, json!(["cart", "web"]), "the trace is whole");
-    assert_eq!(opened.tool("search", json!({})).await["lines"], 33, "errors, login, deployment and alert");
+    assert_eq!(opened.tool("search", json!({})).await["lines"], 32, "errors, login and deployment");
+    assert_eq!(opened.tool("search", json!({"service": "trefoil"})).await["lines"], 1, "the alert");
     let boards = opened.get("documents/board").await;
     assert_eq!(
         boards["documents"].as_array().unwrap().iter().map(|one| &one["title"]).collect::<Vec<_>>(),

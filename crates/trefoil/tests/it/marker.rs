@@ -121,7 +121,7 @@ impl Run {
     /// index stays. Alerts would expire during longer steps.
     async fn let_deletion_finish(&self) {
         self.clock.advance_in_steps(6 * MINUTE, MINUTE).await;
-        self.clock.advance_in_steps(36 * MINUTE, 3 * MINUTE).await;
+        self.clock.advance_in_steps(42 * MINUTE, 3 * MINUTE).await;
     }
 
     /// Restarts the server, and lets it restore its alerts and repeat its notifications.

@@ -193,10 +193,14 @@ async fn take_over_pushgateway(is_copy_current: bool) {
     }
     fs::rename(&bucket, host.path().join("away")).unwrap();
     fs::create_dir(&bucket).unwrap();
-    heir.signal(rustix::process::Signal::CONT);
+    if is_copy_current {
+        heir.signal(rustix::process::Signal::CONT);
+    }
     wait_for_value("the rules", RUNNING.to_owned(), async || states(&ruler).await).await;
     wait_for_evaluations(&ruler).await;
     owner.kill();
+    // Any earlier, it would get the second push from the copy of the owner.
+    heir.signal(rustix::process::Signal::CONT);
     if is_copy_current {
         let query = format!("timestamp(backup_ok) > {}", now_ns() / 1_000_000_000 + 1);
         let result = async || ruler.get("/api/v1/query", &[("query", &query)]).await["result"].take();

@@ -21,14 +21,9 @@ async fn send(node: &Server, method: Method, tenant: &str, path: &str, body: Val
 }
 
 /// Gives `tenant` a line, a rule that fires, and an alert that was posted.
-async fn fill(node: &Server, tenant: &str, webhook_url: &str) {
+async fn fill(node: &Server, tenant: &str) {
     node.push_as(tenant, "a line").await;
-    let routes = json!({
-        "route": {"receiver": "r", "group_wait": "0s", "group_interval": "1s"},
-        "receivers": [{"name": "r", "webhook_configs": [{"url": webhook_url}]}],
-    });
     for (path, body) in [
-        ("/api/v1/alerts", json!({"alertmanager_config": routes.to_string()})),
         (
             "/prometheus/config/v1/rules/n",
             json!({"name": "g", "interval": "1s", "rules": [{"alert": "A", "expr": "vector(1)"}]}),
@@ -64,14 +59,25 @@ async fn wait_until_filled(node: &Server, tenant: &str) {
 async fn a_removed_tenant_leaves_all_nodes_and_can_start_anew() {
     let (bucket, ports) = (tempfile::tempdir().unwrap(), free_ports::<3>());
     let (webhook_url, _notifications) = webhook().await;
+    let routes = json!({
+        "route": {"receiver": "r", "group_wait": "0s", "group_interval": "1s"},
+        "receivers": [{"name": "r", "webhook_configs": [{"url": webhook_url}]}],
+    });
+    let files = tempfile::tempdir().unwrap();
+    let routes_file = files.path().join("routes.yaml");
+    std::fs::write(&routes_file, routes.to_string()).unwrap();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
-    let node = |name, port| Server::node(name, "all", bucket.path(), port, &join);
+    let node = |name, port| {
+        let node = Server::node(name, "all", bucket.path(), port, &join);
+        node.change_config(|config| config["alertmanager"] = json!({"fallback_config_file": routes_file}));
+        node
+    };
     let [mut a, mut b, mut c] = [node("a", ports[0]), node("b", ports[1]), node("c", ports[2])];
     tokio::join!(a.start(), b.start(), c.start());
     for node in [&a, &b, &c] {
         node.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
     }
-    tokio::join!(fill(&a, "leaves", &webhook_url), fill(&a, "stays", &webhook_url));
+    tokio::join!(fill(&a, "leaves"), fill(&a, "stays"));
     tokio::join!(wait_until_filled(&b, "leaves"), wait_until_filled(&b, "stays"));
 
     let (status, text) = send(&c, Method::DELETE, "stays", "/trefoil/api/v1/tenants/leaves", json!({})).await;
@@ -89,6 +95,6 @@ async fn a_removed_tenant_leaves_all_nodes_and_can_start_anew() {
     let (status, text) = send(&a, Method::POST, "stays", &imitation, json!({})).await;
     assert!(status == 400 && text.contains("reserved for the removal of a tenant"), "{text}");
 
-    fill(&b, "leaves", &webhook_url).await;
+    fill(&b, "leaves").await;
     wait_until_filled(&c, "leaves").await;
 }

@@ -16,6 +16,11 @@ impl Documents {
         self.bucket.other_servers() != OtherServers::None
     }
 
+    /// Whether no other server uses the bucket.
+    pub fn is_alone(&self) -> bool {
+        self.bucket.is_alone()
+    }
+
     /// Whether they are in a directory, whose requests cost nothing.
     pub fn are_in_directory(&self) -> bool {
         self.bucket.local_directory().is_some()

@@ -125,7 +125,8 @@ fn configured_server() -> Server {
         },
         "common": {"path_prefix": server.data(), "storage": {"filesystem": {"chunks_directory": server.dir().join("bucket")}}},
         "alertmanager": {"enable_api": true},
-        "compactor": {"delete_request_cancel_period": "3m", "retention_delete_delay": "1m", "compaction_interval": "2m"},
+        // The planted request must not empty the write-ahead log before the first search.
+        "compactor": {"delete_request_cancel_period": "9m", "retention_delete_delay": "1m", "compaction_interval": "2m"},
         "limits_config": {
             "accept_ha_samples": true,
             "max_pinned_size_bytes": "1GB",
