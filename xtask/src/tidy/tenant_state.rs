@@ -22,7 +22,9 @@ pub fn check(sources: &[Source]) -> Vec<String> {
     let lines = registry.into_iter().flat_map(|registry| registry.text.lines());
     let kinds: Vec<&str> = lines.filter_map(|line| line.trim().strip_suffix(" => Declaration {")).collect();
     let mut findings = Vec::new();
-    for source in sources.iter().filter(|source| !source.is_test()) {
+    let is_product =
+        |source: &&Source| !source.is_test() && !source.path.to_string_lossy().ends_with("_tests.rs");
+    for source in sources.iter().filter(is_product) {
         let (path, text) = (source.path.to_string_lossy(), source.product_text());
         let is_in = |starts: &[&str]| starts.iter().any(|start| path.starts_with(start));
         if is_in(&FEATURE_LAYERS) {

@@ -49,7 +49,7 @@ pub fn start(
     let environment = Environment {
         append: logs.append.clone(),
         select: logs.select.clone(),
-        documents: Documents::open(&bucket, StateKind::AlertmanagerObjects),
+        documents: Documents::open(bucket, StateKind::AlertmanagerObjects),
         clock: bucket.clock().clone(),
         external_url: match settings.external_url.trim_end_matches('/') {
             "" => format!("{}/alertmanager", external_url(config)),

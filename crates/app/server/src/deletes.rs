@@ -30,7 +30,7 @@ pub fn start(
 ) -> Result<Arc<DeleteRequests>> {
     let operate = stores.as_ref().map(|store| store.operate.clone());
     let requests =
-        DeleteRequests::new(Documents::open(&bucket, StateKind::DeleteRequests), bucket.clock().clone())
+        DeleteRequests::new(Documents::open(bucket, StateKind::DeleteRequests), bucket.clock().clone())
             .with_quotas(quotas.clone());
     let requests = Arc::new(requests.with_stores(operate.clone()));
     for signal in Signal::ALL {

@@ -39,10 +39,10 @@ pub async fn restore(folder: &Bucket, storage: &Bucket, tenant: Option<&Tenant>)
 /// Adds the requests to delete rows, and applies all of them again: restored blocks may have their rows.
 pub async fn restore_deletes(folder: &Bucket, storage: &Bucket, tenant: Option<&Tenant>) -> Result<()> {
     let backup =
-        DeleteRequests::new(Documents::open(&folder, StateKind::DeleteRequests), storage.clock().clone());
+        DeleteRequests::new(Documents::open(folder, StateKind::DeleteRequests), storage.clock().clone());
     backup.refresh().await.context("the delete requests in the backup cannot be read")?;
     let requests =
-        DeleteRequests::new(Documents::open(&storage, StateKind::DeleteRequests), storage.clock().clone());
+        DeleteRequests::new(Documents::open(storage, StateKind::DeleteRequests), storage.clock().clone());
     requests.refresh().await?;
     let tenants: BTreeSet<Tenant> = backup.tenants().into_iter().chain(requests.tenants()).collect();
     for name in tenants.iter().filter(|name| tenant.is_none_or(|tenant| tenant == *name)) {

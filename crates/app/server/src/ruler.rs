@@ -93,7 +93,7 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
     let defaults = GroupDefaults { interval_ns: config.ruler.evaluation_interval.ns(), ambiguous };
     let ruler = Ruler::new(environment, defaults);
     let ruler = Arc::new(ruler.with_ownership(of_chosen_tenants(&config, parts.ownership.clone())));
-    let documents = Documents::open(&parts.bucket, StateKind::RuleGroups);
+    let documents = Documents::open(parts.bucket, StateKind::RuleGroups);
     let allows_source_tenants = config.ruler.tenant_federation.enabled;
     let store = || Arc::new(rules::store::RuleStore::new(documents, ruler.clone(), allows_source_tenants));
     let services = RuleServices {

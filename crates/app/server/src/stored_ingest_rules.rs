@@ -20,7 +20,7 @@ pub fn start(
 ) -> Result<(Arc<IngestRuleStore>, Arc<TenantRules>)> {
     let Core { config, registry, quotas, .. } = core;
     let store = Arc::new(IngestRuleStore::new(
-        Documents::open(&bucket, StateKind::IngestRules),
+        Documents::open(bucket, StateKind::IngestRules),
         quotas.clone(),
         core.clock.clone(),
     ));

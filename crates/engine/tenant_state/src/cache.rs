@@ -25,7 +25,7 @@ impl<F: Fn(&Tenant) + Send + Sync> Holder for Cache<F> {
         Box::pin(ready(match self.kind.declaration().on_deletion {
             OnDeletion::HasNoData | OnDeletion::Kept(_) => Ok(()),
             OnDeletion::Cleared => {
-                // What a cache has learned since then comes from the remaining rows.
+                // Later entries come from the remaining rows.
                 if erasure.stage == ErasureStage::Hidden {
                     (self.clear)(erasure.tenant());
                 }

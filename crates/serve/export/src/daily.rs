@@ -66,7 +66,7 @@ pub struct DailyExport {
 }
 
 /// The days that were due when a tenant had none left to export, by signal. The destination is not listed for it again until
-/// other days are due.
+/// other days are due. Its kind is `StateKind::Counters`.
 #[derive(Default)]
 pub struct ExportedDays(Mutex<HashMap<Signal, HashMap<Tenant, Range<i64>>>>);
 

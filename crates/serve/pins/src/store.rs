@@ -20,7 +20,8 @@ pub struct PinStore {
     documents: Documents,
     /// Not set in commands.
     quotas: OnceLock<Quotas>,
-    /// The tenants that have a document. Each lock is held for a read, and for an attempt to write.
+    /// The tenants that have a document. Each lock is held for a read, and for an attempt to write. Its kind is
+    /// [`tenant_state::StateKind::Pins`].
     tenants: Mutex<HashMap<Tenant, Arc<tokio::sync::Mutex<TenantPins>>>>,
     /// The pins that each store has read last. Retention works on one tenant at a time, so memory does not grow with their number.
     compiled: Mutex<PerSignal<Option<Arc<CompiledPins>>>>,

@@ -67,13 +67,13 @@ fn a_reading_misses_the_requests_that_its_node_learned_later() {
     alertmanager.learn(&first, 41);
     ruler.learn(&first, 5);
     let outdated = ruler.learned_since(&owner, &reading).outdate(&reading);
-    assert!(alertmanager.missed_by(&owner, &outdated).covers_text("a"));
+    assert!(alertmanager.missed_by(&owner, &outdated).covers_text(&Labels::default(), "a"));
 
     let (own, federated) =
         (ruler.begin_reading(&owner, Vec::new(), 50), ruler.begin_reading(&owner, vec![other.clone()], 50));
     alertmanager.learn(&erasure(&other, "c", 60), 60);
     assert!(alertmanager.missed_by(&owner, &own).is_empty());
-    assert!(alertmanager.missed_by(&owner, &federated).covers_text("c"));
+    assert!(alertmanager.missed_by(&owner, &federated).covers_text(&Labels::default(), "c"));
 }
 
 #[test]

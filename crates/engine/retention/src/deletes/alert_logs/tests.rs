@@ -1,5 +1,6 @@
 use super::*;
 use crate::deletes::condition::WHOLE_TENANT;
+use base::unit::DAY_NS;
 use serde_json::{Value, json};
 
 /// Lines that earlier releases wrote about one alert: the history of its beginning and its end, the notifications of both, and the

@@ -31,7 +31,7 @@ async fn call(
 /// A server that keeps dashboards in `bucket`, and provisions those in `directory`.
 fn with_dashboards(bucket: &Bucket, directory: &str) -> Context {
     let store = dashboards::DashboardStore::new(
-        Documents::open(&bucket, StateKind::Dashboards),
+        Documents::open(bucket, StateKind::Dashboards),
         directory,
         quota::Quotas::default(),
     );
