@@ -42,6 +42,7 @@ pub trait DeletedValues: Send + Sync {
     /// Whether the request's filters on the text of lines choose `text`. A request without such filters covers no text.
     fn covers_text(&self, text: &str) -> bool;
 
-    /// Whether these filters concern an object with `labels`: it has the values in the request's selector, or that asks for none.
+    /// Whether these filters concern an object with `labels`: these must not contradict the request's selector, and must
+    /// confirm it if the filters have only plain words.
     fn filters_apply_to(&self, labels: LabelsRef<'_>) -> bool;
 }

@@ -166,13 +166,14 @@ pub fn alerting_rules(prefix: &str) -> [Call; 2] {
     // The alerts about the shop are held back, because the bank is their cause.
     let mut held = rule("Fails", &format!("sum by (service, user_id) ({failures}) > 0"));
     (held["for"], held["annotations"]["trefoil_wait_for_cause"]) = ("30s".into(), "true".into());
-    // The pin of an alert keeps what its link opens.
-    let mut linked = rule("SeriesLabel", "last_over_time(logins[2h]) > 0");
+    // The pin of an alert keeps what its link opens. Without a service, the alert gets no evidence that would replace this link.
+    let mut linked = rule("Linked", "sum by (user) (last_over_time(logins[2h])) > 0");
     linked["annotations"]["evidence_url"] =
         r#"{{ $externalURL }}/ui/metrics?q=logins{user="{{ $labels.user }}"}"#.into();
     let of_metrics = json!([
         held,
         linked,
+        rule("SeriesLabel", "last_over_time(logins[2h]) > 0"),
         {"record": format!("{prefix}user:logins"), "expr": "sum by (user) (last_over_time(logins[2h]))"},
     ]);
     let of_logs = json!([

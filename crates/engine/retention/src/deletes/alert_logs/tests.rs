@@ -118,7 +118,7 @@ fn the_name_of_an_alert_stays_and_its_link_stays_a_url() {
 fn a_second_request_keeps_the_hash_of_the_original_key() {
     let group = r#"{}/{team=~"a\"b|c"}:{mail="ada@example.org", user="7"}"#;
     let mut line = json!({"group": group, "status": "resolved"}).to_string();
-    for query in [r#"{app="shop"} | user="7""#, r#"{app="shop"} |= "ada@""#, r#"{app="shop"} |= `a"b`"#] {
+    for query in [r#"{app="shop"} | user="7""#, r#"{app="shop"} |= "ada@""#, r#"{app=~".+"} |= `a"b`"#] {
         line =
             after(Signal::Line, &request(Signal::Line, query, TimeRange::ALL), &line, WRITTEN_NS).remove(0);
     }
@@ -187,7 +187,7 @@ fn a_request_for_the_lines_themselves_leaves_only_their_state() {
         (&line["annotations"]["summary"], &line["labels"]["app"]),
         (&json!("[deleted]"), &json!("shop"))
     );
-    let request = request(Signal::Line, r#"{app="shop"} |= "ada""#, TimeRange::ALL);
+    let request = request(Signal::Line, r#"{app=~".+"} |= "ada""#, TimeRange::ALL);
     assert_eq!(after(Signal::Line, &request, "ada\n[1]", WRITTEN_NS), ["[deleted]", "[1]"], "pushed lines");
 }
 

@@ -23,7 +23,7 @@ pub struct NamedValues {
     labels: LabelTest,
     /// Passes the texts that the query names.
     texts: Option<Pipeline>,
-    /// The selector before the filters. They name texts only beside labels that confirm it: a word such as "error" is everywhere.
+    /// The selector before the filters. They name plain words only beside labels that confirm it, because "error" is everywhere.
     text_scope: LabelTest,
     /// The selector of a request for samples. A whole series must match it, because no label was aggregated away.
     series: Vec<Matcher>,
@@ -79,7 +79,12 @@ impl NamedValues {
         // The labels of the server's own streams are not those of the alerts in them.
         let selector = if OwnStream::are_named_by(selector) { &[] } else { selector };
         tests.extend(selector.iter().map(LabelTest::restriction));
-        let text_scope = LabelTest::All(selector.iter().map(LabelTest::of_matcher).collect());
+        // An id or an address means the same wherever it is, also in an alert that has aggregated the selector's labels away.
+        let is_identifier =
+            |stage: &Stage| stage.to_string().contains(|c: char| c.is_ascii_digit() || c == '@');
+        let scope_of =
+            if stages.iter().any(is_identifier) { LabelTest::restriction } else { LabelTest::of_matcher };
+        let text_scope = LabelTest::All(selector.iter().map(scope_of).collect());
         Ok(Self {
             texts: (!is_wildcard).then_some(texts),
             text_scope,
