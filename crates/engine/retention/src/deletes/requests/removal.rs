@@ -29,7 +29,10 @@ impl DeleteRequests {
             let (id, documents) = self.remove_once(tenant, new_id()).await?;
             // Until they notice, nodes evaluate rules, write span metrics and save what they have in memory.
             tokio::time::sleep(SETTLING_TIME).await;
-            Ok((self.remove_once(tenant, id).await?.0, documents))
+            let (id, _) = self.remove_once(tenant, id).await?;
+            // The caller may use the name again at once, and a node that forgets later would drop the alerts of the new tenant.
+            tokio::time::sleep(SETTLING_TIME).await;
+            Ok((id, documents))
         })
     }
 
