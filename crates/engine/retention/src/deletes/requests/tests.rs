@@ -6,7 +6,7 @@ use tenant_state::{Documents, StateKind};
 const QUERY: &str = "{app=\"shop\"} |= \"secret\"";
 
 fn requests(bucket: &Bucket, clock: &Clock) -> DeleteRequests {
-    DeleteRequests::new(Documents::open(&bucket, StateKind::DeleteRequests), clock.clone())
+    DeleteRequests::new(Documents::open(bucket, StateKind::DeleteRequests), clock.clone())
 }
 
 #[tokio::test]
