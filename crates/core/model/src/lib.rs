@@ -37,6 +37,7 @@ pub mod run_stats;
 pub mod sample;
 pub mod scan_stats;
 pub mod select;
+pub mod service;
 pub mod signal;
 pub mod span;
 pub mod span_columns;

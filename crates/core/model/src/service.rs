@@ -1,0 +1,212 @@
+//! The identity of a service: its name, and the place where it runs. Evidence, causes, pins, findings and errors all use it.
+//!
+//! Signals often carry different labels. The logs of a service may name its namespace, and its spans only its environment. A
+//! [`ServiceDirectory`] fills in the missing parts where only one service fits.
+
+use crate::LabelsRef;
+use crate::span::RESOURCE;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Labels that name a service, the surest first. `job` comes last, because one job may report for many services.
+pub const NAME_LABELS: [&str; 5] = ["service_name", "service", "app", "app_kubernetes_io_name", "job"];
+
+/// A part of the place of a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum PlacePart {
+    /// The namespace in Kubernetes.
+    Namespace,
+    /// The namespace of OpenTelemetry. It often differs from the one in Kubernetes, so the two never contradict each other.
+    ServiceNamespace,
+    /// The cluster.
+    Cluster,
+    /// The environment, such as production or staging.
+    Environment,
+}
+
+impl PlacePart {
+    /// All parts, in the order in which names show them.
+    pub const ALL: [Self; 4] = [Self::Namespace, Self::ServiceNamespace, Self::Cluster, Self::Environment];
+
+    /// Name of the part in APIs and stored records.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Namespace => "namespace",
+            Self::ServiceNamespace => "service_namespace",
+            Self::Cluster => "cluster",
+            Self::Environment => "environment",
+        }
+    }
+
+    /// Labels that hold the part, the surest first, as logs and metrics spell them.
+    pub fn labels(self) -> &'static [&'static str] {
+        match self {
+            Self::Namespace => &["k8s_namespace_name", "namespace"],
+            Self::ServiceNamespace => &["service_namespace"],
+            Self::Cluster => &["k8s_cluster_name", "cluster"],
+            Self::Environment => {
+                &["deployment_environment_name", "deployment_environment", "environment", "env"]
+            }
+        }
+    }
+}
+
+/// Where a service runs. Any part may be missing.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Place([String; PlacePart::ALL.len()]);
+
+impl Place {
+    /// Reads the place from the labels of an alert, or of a stream of any signal.
+    pub fn of(labels: LabelsRef<'_>) -> Self {
+        Self(PlacePart::ALL.map(|part| first_value(labels, part.labels()).unwrap_or_default().to_owned()))
+    }
+
+    /// Value of `part`, unless it is missing.
+    pub fn get(&self, part: PlacePart) -> Option<&str> {
+        Some(self.0[part as usize].as_str()).filter(|value| !value.is_empty())
+    }
+
+    /// This place with `value` as its `part`. An empty value removes the part.
+    #[must_use]
+    pub fn with(mut self, part: PlacePart, value: &str) -> Self {
+        value.clone_into(&mut self.0[part as usize]);
+        self
+    }
+
+    /// The parts that are not missing.
+    pub fn parts(&self) -> impl Iterator<Item = (PlacePart, &str)> {
+        PlacePart::ALL.into_iter().filter_map(|part| Some((part, self.get(part)?)))
+    }
+
+    /// Whether both places have a part, with different values.
+    pub fn contradicts(&self, other: &Self) -> bool {
+        self.parts().any(|(part, value)| other.get(part).is_some_and(|other_value| other_value != value))
+    }
+
+    /// Whether this place has all parts of `other`, and more.
+    fn extends(&self, other: &Self) -> bool {
+        self != other && other.parts().all(|(part, value)| self.get(part) == Some(value))
+    }
+}
+
+/// A service, as far as some labels identify it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ServiceId {
+    /// Its name, which services in other places may have too.
+    pub name: String,
+    /// Where it runs.
+    pub place: Place,
+}
+
+impl ServiceId {
+    /// Reads the service from the labels of a stream of any signal. Returns `None` if no label names one.
+    pub fn of(labels: LabelsRef<'_>) -> Option<Self> {
+        Some(Self { name: name(labels)?.to_owned(), place: Place::of(labels) })
+    }
+}
+
+/// The places in which each name of a service was seen, in any signal.
+#[derive(Clone, Debug, Default)]
+pub struct ServiceDirectory {
+    places: BTreeMap<String, BTreeSet<Place>>,
+}
+
+impl ServiceDirectory {
+    /// Records that a stream has the labels of `service`.
+    pub fn add(&mut self, service: ServiceId) {
+        self.places.entry(service.name).or_default().insert(service.place);
+    }
+
+    /// Fills in the missing parts of `service`. Returns `None` if it fits several services that contradict each other.
+    pub fn complete(&self, service: &ServiceId) -> Option<ServiceId> {
+        let seen = self.places.get(&service.name).into_iter().flatten();
+        let seen: Vec<Place> = seen.map(|other| self.with_namespace(&service.name, other)).collect();
+        let own = self.with_namespace(&service.name, &service.place);
+        let mut place = own.clone();
+        for other in &seen {
+            // A place that only lacks parts of another one is no evidence of a further service.
+            if other.contradicts(&own) || seen.iter().any(|fuller| fuller.extends(other)) {
+                continue;
+            }
+            if other.contradicts(&place) {
+                return None;
+            }
+            place = other.parts().fold(place, |place, (part, value)| place.with(part, value));
+        }
+        Some(ServiceId { name: service.name.clone(), place })
+    }
+
+    /// The service that rows with the labels of `service` belong to. Rows that fit several services form one of their own, so that
+    /// they are never shown as those of another team.
+    pub fn owner(&self, service: &ServiceId) -> ServiceId {
+        self.complete(service).unwrap_or_else(|| service.clone())
+    }
+
+    /// The distinct services that have the name `name`.
+    pub fn named(&self, name: &str) -> BTreeSet<ServiceId> {
+        let seen = self.places.get(name).into_iter().flatten();
+        seen.map(|place| self.owner(&ServiceId { name: name.to_owned(), place: place.clone() })).collect()
+    }
+
+    /// A name for people: `api` if it is the only one, and otherwise with the parts that set it apart, as in `api (staging)`.
+    pub fn display_name(&self, service: &ServiceId) -> String {
+        let (service, namesakes) = (self.owner(service), self.named(&service.name));
+        let differs = |&(part, value): &(PlacePart, &str)| {
+            namesakes.iter().any(|other| other.place.get(part) != Some(value))
+        };
+        let mut values: Vec<&str> = service.place.parts().filter(differs).map(|(_, value)| value).collect();
+        values.dedup();
+        if values.is_empty() {
+            service.name.clone()
+        } else {
+            format!("{} ({})", service.name, values.join(", "))
+        }
+    }
+
+    /// Takes the namespace of OpenTelemetry for the one in Kubernetes, if the service was seen in a namespace of that name.
+    fn with_namespace(&self, name: &str, place: &Place) -> Place {
+        let is_seen = |value: &&str| {
+            self.places
+                .get(name)
+                .into_iter()
+                .flatten()
+                .any(|seen| seen.get(PlacePart::Namespace) == Some(value))
+        };
+        match (place.get(PlacePart::Namespace), place.get(PlacePart::ServiceNamespace).filter(is_seen)) {
+            (None, Some(value)) => place.clone().with(PlacePart::Namespace, value),
+            _ => place.clone(),
+        }
+    }
+}
+
+/// Whether `label` is `name` in the spelling of any signal: `resource.k8s.pod.name` and `k8s.pod.name` are `k8s_pod_name`.
+pub fn is_named(label: &[u8], name: &str) -> bool {
+    let label = label.strip_prefix(RESOURCE.as_bytes()).unwrap_or(label);
+    label.len() == name.len()
+        && label.iter().zip(name.bytes()).all(|(a, b)| *a == b || (*a, b) == (b'.', b'_'))
+}
+
+/// Stored name and value of the label `name` in any spelling, unless it is empty.
+pub fn pair<'a>(labels: LabelsRef<'a>, name: &str) -> Option<(&'a str, &'a str)> {
+    let (label, value) = labels.pairs().find(|(label, value)| is_named(label, name) && !value.is_empty())?;
+    std::str::from_utf8(label).ok().zip(std::str::from_utf8(value).ok())
+}
+
+/// Value of the first of `names` that `labels` have.
+pub fn first_value<'a>(labels: LabelsRef<'a>, names: &[&str]) -> Option<&'a str> {
+    names.iter().find_map(|name| pair(labels, name)).map(|(_, value)| value)
+}
+
+/// Stored name and value of the label that names the service.
+pub fn name_pair(labels: LabelsRef<'_>) -> Option<(&str, &str)> {
+    NAME_LABELS.iter().find_map(|name| pair(labels, name))
+}
+
+/// Name of the service that `labels` name.
+pub fn name(labels: LabelsRef<'_>) -> Option<&str> {
+    // The job of OpenTelemetry's metrics begins with the namespace.
+    let (label, value) = name_pair(labels)?;
+    if label == "job" { value.rsplit('/').next() } else { Some(value) }
+}
+
+#[cfg(test)]
+mod tests;
