@@ -63,14 +63,26 @@ async function serveBuiltFiles(context: BrowserContext): Promise<void> {
   })
 }
 
+/** What the pages of a failed scene show. A timeout alone does not tell why something has not appeared. */
+async function describePages(context: BrowserContext, found: string[]): Promise<string> {
+  const describe = async (page: Page) => {
+    const text = await page.innerText('body', { timeout: 5000 }).catch(String)
+    return `${page.url()} shows: ${text.replaceAll(/\s+/g, ' ').slice(0, 600)}`
+  }
+  return ['', ...(await Promise.all(context.pages().map(describe))), ...found].join('\n')
+}
+
 /** Opens a page that remembers all errors, also those that the content security policy reports. */
 export async function openPage(url: string, options: BrowserContextOptions = {}): Promise<Page> {
   browser ??= chromium.connect(inject('browser'))
   const context = await (await browser).newContext({ viewport: VIEW, timezoneId: 'UTC', ...options })
-  onTestFinished(() => Promise.race([context.close(), sleep(CLOSE_MS_MAX)]))
+  const found: string[] = []
+  onTestFinished(async ({ task }) => {
+    for (const error of task.result?.errors?.slice(0, 1) ?? []) error.message += await describePages(context, found)
+    await Promise.race([context.close(), sleep(CLOSE_MS_MAX)])
+  })
   if (process.env.BUILT_UI) await serveBuiltFiles(context)
   context.on('page', noteVisits)
-  const found: string[] = []
   errors.set(context, found)
   const page = await context.newPage()
   page.setDefaultTimeout(WAIT_MS_MAX)
