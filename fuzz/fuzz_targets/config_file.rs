@@ -6,7 +6,13 @@ use migrate::{FileKind, Product, chart, product};
 use std::path::Path;
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
-    let _ = alloy::parse(text).and_then(|blocks| alloy::translate(&blocks, Path::new("/nowhere"), alloy::AlloyEnvironment { hostname: "machine", modules: Path::new("/nowhere") }));
+    let _ = alloy::parse(text).and_then(|blocks| {
+        alloy::translate(
+            &blocks,
+            Path::new("/nowhere"),
+            alloy::AlloyEnvironment { hostname: "machine", modules: Path::new("/nowhere") },
+        )
+    });
     let _ = migrate::parse_overrides(text, &config::Limits::default());
     let Ok(file) = config::yaml::parse(text) else { return };
     let translated = match FileKind::of(&file) {
@@ -14,8 +20,13 @@ libfuzzer_sys::fuzz_target!(|text: &str| {
         FileKind::Values(chart) => chart::translate(chart, &file).values,
         _ => {
             // Inputs must not read the files of this host.
-            let resolved = (!file.to_string().contains("${file:")).then(|| collector::providers::Providers::new(&|_| None).resolve(&file));
-            let settings = collector::translate_resolved(&resolved.and_then(Result::ok).unwrap_or_else(|| file.clone()), &file).settings;
+            let resolved = (!file.to_string().contains("${file:"))
+                .then(|| collector::providers::Providers::new(&|_| None).resolve(&file));
+            let settings = collector::translate_resolved(
+                &resolved.and_then(Result::ok).unwrap_or_else(|| file.clone()),
+                &file,
+            )
+            .settings;
             let _ = migrate::agent::parse(&settings.into());
             return;
         }

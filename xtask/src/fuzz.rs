@@ -46,7 +46,7 @@ pub fn run(args: &[String]) -> Result<(), String> {
     chosen.iter().try_for_each(|target| seeds::write(target))?;
     let waiting = Mutex::new(chosen);
     // Once for all targets, so that none waits for the compiler in its time.
-    command::run(cargo_fuzz("build").args(["-s", "none"]))?;
+    command::run(cargo_fuzz("build").args(BUILD_OPTIONS))?;
     let outcomes = Mutex::new(Vec::new());
     thread::scope(|scope| {
         for _ in 0..SIDE_BY_SIDE {
@@ -76,6 +76,8 @@ fn take(waiting: &Mutex<Vec<String>>) -> Option<String> {
     (!waiting.is_empty()).then(|| waiting.remove(0))
 }
 
+const BUILD_OPTIONS: [&str; 4] = ["-s", "none", "--features", "targets"];
+
 /// `cargo fuzz`, which needs options of the compiler that are not stable.
 fn cargo_fuzz(command: &str) -> Command {
     let mut cargo = Command::new("cargo");
@@ -99,7 +101,7 @@ fn fuzz(target: String, seconds: u64) -> Outcome {
     let artifacts = source::root().join("fuzz/artifacts").join(&target);
     let before = files(&artifacts);
     let mut command = cargo_fuzz("run");
-    command.args(["-s", "none", &target, "--"]).arg(format!("-max_total_time={seconds}"));
+    command.args(BUILD_OPTIONS).args([&target, "--"]).arg(format!("-max_total_time={seconds}"));
     command.arg(format!("-timeout={INPUT_SECONDS_MAX}")).arg(format!("-rss_limit_mb={MEMORY_MB_MAX}"));
     command.arg("-print_final_stats=1").current_dir(source::root()).stdin(Stdio::null());
     let (log, is_success) = match command.output() {

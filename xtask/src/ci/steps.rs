@@ -105,16 +105,9 @@ pub const STEPS: &[Step] = &[
     // Cargo locks its target folder, so the lints have their own.
     Step {
         name: "lints",
-        command: "cargo clippy --workspace --all-targets --features bench/programs --keep-going \
+        command: "cargo clippy --workspace --all-targets --features bench/programs,fuzz/targets --keep-going \
                   --target-dir $TARGET/lints -- -D warnings",
         paths: RUST,
-        ..BACKGROUND
-    },
-    // They are a workspace of their own, for which no other step looks.
-    Step {
-        name: "fuzz-targets",
-        command: "cargo check --manifest-path fuzz/Cargo.toml --keep-going --target-dir $TARGET/lints",
-        paths: &["fuzz/"],
         ..BACKGROUND
     },
     Step {
