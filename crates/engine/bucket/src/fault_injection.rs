@@ -1,5 +1,6 @@
 //! Fault injection: lets requests fail and hang at random, for tests of everything that uses a bucket.
 
+use crate::metrics::Operation;
 use config::storage::FaultInjectionConfig;
 use parking_lot::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -28,6 +29,8 @@ pub enum Connection {
     Refuses,
     /// Requests get no answer.
     Hangs,
+    /// Deletions fail at once, and other requests are answered.
+    RefusesDeletions,
 }
 
 /// Fault of one request. `executed` requests take effect, but their response is lost or late.
@@ -61,11 +64,13 @@ impl FaultInjector {
     /// Errors of `request`, and [`object_store::Error::Generic`] for an injected failure.
     pub async fn apply<T>(
         &self,
+        operation: Operation,
         request: impl Future<Output = object_store::Result<T>>,
     ) -> object_store::Result<T> {
         let connection = *self.connection.lock();
         let fault = match connection {
-            Connection::Works => self.next(),
+            Connection::RefusesDeletions if operation == Operation::Delete => Fault::Fail { executed: false },
+            Connection::Works | Connection::RefusesDeletions => self.next(),
             Connection::Refuses => Fault::Fail { executed: false },
             Connection::Hangs => {
                 tokio::time::sleep(HANGS_FOR).await;

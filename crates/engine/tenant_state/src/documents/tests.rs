@@ -60,3 +60,18 @@ fn the_stored_form_stays_readable() {
     assert_eq!(decode(damaged.into()), Err("the checksum is wrong"));
     assert!(decode(Bytes::from_static(b"trefoil document 3 00\n")).is_err());
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_document_is_stored_even_if_its_old_version_cannot_be_deleted() {
+    let bucket = Bucket::memory();
+    bucket.set_connection(bucket::Connection::RefusesDeletions);
+    let documents = Documents::open(&bucket, StateKind::RuleGroups);
+    for version in 0..3 {
+        assert!(documents.replace("x", version, version.to_string().as_bytes()).await.unwrap());
+    }
+    let newest = documents.read("x").await.unwrap().unwrap();
+    assert_eq!((newest.version, &*newest.content), (3, b"2".as_slice()));
+    assert_eq!(documents.stored_versions("x").await.unwrap(), [1, 2, 3]);
+    let error = documents.erase_history("x").await.unwrap_err();
+    assert!(error.message().contains("version 1 of"), "{error}");
+}

@@ -180,7 +180,7 @@ impl Store {
     async fn reach_bucket(&self) -> Result<()> {
         let connection = self.bucket.lock().unwrap().connection;
         match connection {
-            Connection::Works => return Ok(()),
+            Connection::Works | Connection::RefusesDeletions => return Ok(()),
             Connection::Refuses => {}
             Connection::Hangs => sleep(Duration::from_secs(30)).await,
         }
