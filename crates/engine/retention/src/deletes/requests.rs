@@ -235,7 +235,7 @@ impl DeleteRequests {
             let mut loaded = self.loaded.write();
             let loaded = loaded.get_or_insert_default();
             for (tenant, requests) in changed {
-                apply(loaded, tenant, requests);
+                self.apply(loaded, tenant, requests);
             }
             Ok(())
         })
@@ -608,7 +608,7 @@ impl DeleteRequests {
                 return Ok(None);
             }
             let changed = TenantRequests { version: version + 1, requests: Arc::new(requests) };
-            apply(self.loaded.write().get_or_insert_default(), tenant.clone(), changed);
+            self.apply(self.loaded.write().get_or_insert_default(), tenant.clone(), changed);
             Ok(Some(()))
         };
         self.documents.change(tenant.as_str(), attempt).await
@@ -733,14 +733,6 @@ fn decode<T: DeserializeOwned>(tenant: &Tenant, document: &Document) -> Result<T
     serde_json::from_slice(&document.content).map_err(|error| {
         Error::corrupt(format!("the delete requests of {tenant} cannot be read")).with_source(error)
     })
-}
-
-/// Replaces the requests of a tenant, unless newer ones are known already.
-fn apply(loaded: &mut BTreeMap<Tenant, TenantRequests>, tenant: Tenant, requests: TenantRequests) {
-    let known = loaded.entry(tenant).or_default();
-    if requests.version > known.version {
-        *known = requests;
-    }
 }
 
 fn parse(quotas: &Quotas, tenant: &Tenant, request: DeleteRequest, origin: Origin) -> Result<ParsedRequest> {

@@ -1,10 +1,11 @@
 //! Passes delete requests on to the holders of state that is derived from rows.
 
-use super::{DeleteRequest, DeleteRequests, ParsedRequest};
+use super::{DeleteRequest, DeleteRequests, ParsedRequest, TenantRequests};
 use base::Result;
 use model::{Signal, Tenant};
 use parking_lot::Mutex;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use tenant_state::{Erasure, ErasureStage, Holders};
 
@@ -18,6 +19,8 @@ pub(super) struct DerivedState {
     holders: OnceLock<(Weak<Holders>, i64)>,
     /// The requests that all holders have got.
     applied: Mutex<BTreeSet<SelectionKey>>,
+    /// Whether the requests have changed since the last round.
+    has_changed: AtomicBool,
     /// Whether a holder has failed in the last round. The lock is held during one.
     has_failed: tokio::sync::Mutex<bool>,
 }
@@ -33,14 +36,29 @@ impl DeleteRequests {
     /// have the stage [`ErasureStage::Due`].
     pub fn current_erasures(self: &Arc<Self>) -> tenant_state::CurrentErasures {
         let requests = self.clone();
-        tenant_state::CurrentErasures::new(move |tenant| {
-            let all = requests.of_tenant(tenant)?.requests;
-            let erasure = |parsed: &ParsedRequest| match parsed.request.finished_ns {
-                Some(_) => parsed.erasure(ErasureStage::Due),
-                None => parsed.erasure(ErasureStage::Hidden),
-            };
-            Ok(all.iter().map(erasure).collect())
-        })
+        tenant_state::CurrentErasures::new(move |tenant| requests.known_erasures(tenant))
+    }
+
+    fn known_erasures(&self, tenant: &Tenant) -> Result<Vec<Erasure>> {
+        let erasure = |parsed: &ParsedRequest| match parsed.request.finished_ns {
+            Some(_) => parsed.erasure(ErasureStage::Due),
+            None => parsed.erasure(ErasureStage::Hidden),
+        };
+        Ok(self.of_tenant(tenant)?.requests.iter().map(erasure).collect())
+    }
+
+    /// Replaces the requests of a tenant in `loaded`, unless newer ones are known already.
+    pub(super) fn apply(
+        &self,
+        loaded: &mut BTreeMap<Tenant, TenantRequests>,
+        tenant: Tenant,
+        requests: TenantRequests,
+    ) {
+        let known = loaded.entry(tenant).or_default();
+        if requests.version > known.version {
+            *known = requests;
+            self.derived.has_changed.store(true, Ordering::Relaxed);
+        }
     }
 
     pub(super) fn holders(&self) -> Option<Arc<Holders>> {
@@ -51,6 +69,9 @@ impl DeleteRequests {
     pub(crate) async fn hide_derived(&self) {
         let Some(holders) = self.holders() else { return };
         let (mut had_failed, mut failure) = (self.derived.has_failed.lock().await, None);
+        if !self.derived.has_changed.swap(false, Ordering::Relaxed) && !*had_failed {
+            return;
+        }
         let started_ns = self.derived.holders.get().map_or(0, |(_, started_ns)| *started_ns);
         for (key, parsed) in self.new_requests() {
             // After an earlier removal, the holders have only what a new tenant with that name has brought.
@@ -93,12 +114,7 @@ impl DeleteRequests {
     /// [`base::ErrorKind::Unavailable`] before the requests were read.
     pub async fn erasures(&self, tenant: &Tenant) -> Result<Vec<Erasure>> {
         self.refresh_if_old().await;
-        Ok(self
-            .of_tenant(tenant)?
-            .requests
-            .iter()
-            .map(|parsed| parsed.erasure(ErasureStage::Hidden))
-            .collect())
+        self.known_erasures(tenant)
     }
 
     /// Removes the values of a due `request` from the documents of all holders.
