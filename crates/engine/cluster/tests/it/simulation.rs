@@ -140,17 +140,17 @@ fn an_idle_node_does_not_name_followers_that_are_gone() {
 fn every_rule_is_needed() {
     // Each with the history from which on the search begins, so that it is short.
     let rules = [
-        (Broken::CopiesAreNotAwaited, 19),
+        (Broken::CopiesAreNotAwaited, 36),
         (Broken::LogIsTruncatedFirst, 39),
         (Broken::FlushCoversLaterRows, 2),
         (Broken::PositionsAreReused, 14),
-        (Broken::CatalogueIsReadFirst, 0),
+        (Broken::CatalogueIsReadFirst, 3),
         (Broken::LogKeepsName, 89),
         (Broken::LeavesWithoutWriting, 25),
         (Broken::CopiesAreNoProblem, 161),
         (Broken::FewCopiesAreNoProblem, 91),
         (Broken::NothingIsAProblem, 43),
-        (Broken::RulesIgnoreWarnings, 0),
+        (Broken::RulesIgnoreWarnings, 15),
     ];
     for (rule, first) in rules {
         let violation = run(History::OF_NODES, rule, first..first + SEEDS_BROKEN);

@@ -75,7 +75,7 @@ proptest! {
     #[test]
     fn blocks_hold_each_row_once_in_order(
         batches in prop::collection::vec(
-            (0u8..3, prop::collection::vec((0i64..50, 0u8..4, prop_oneof![9 => 0usize..100, 1 => 30_000usize..900_000]), 1..12)),
+            (0u8..3, prop::collection::vec((0i64..50, prop::char::range('w', 'z'), prop_oneof![9 => 0usize..100, 1 => 30_000usize..900_000]), 1..12)),
             1..12,
         ),
         limit_bytes in 1u64..3_000_000,

@@ -170,7 +170,7 @@ async fn a_count_compares_rows_only_where_blocks_overlap() {
     let level = Labels::from_pairs([(DETECTED_LEVEL, "info")]);
     // Hundreds of rows have the same time, also at the borders of pages.
     for numbers in [0..30_000, 29_500..60_000] {
-        let texts: Vec<String> = numbers.clone().map(|number| format!("{number:0500}")).collect();
+        let texts: Vec<String> = numbers.clone().map(|number| format!("0 {number:<498}")).collect();
         let rows = numbers.zip(&texts).map(|(number, text)| RowRef {
             ts_ns: 1 + number / 300 * SECOND_NS,
             body: text.as_bytes(),

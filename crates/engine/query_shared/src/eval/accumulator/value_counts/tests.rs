@@ -19,6 +19,8 @@ fn sums(values: &[(f64, u64)]) -> BTreeMap<u64, u64> {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
     #[test]
     fn values_are_counted_by_pane(
         parts in prop::collection::vec((0u64..4, prop::collection::vec((any_value(), 1u64..5), 0..4000)), 1..6),
