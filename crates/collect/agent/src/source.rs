@@ -36,6 +36,7 @@ use agent_config::{AgentConfig, LogSourceConfig};
 use base::Result;
 use config::keys::Keys;
 use job::Job;
+use model::BoxFuture;
 use plan::SourcePlan;
 use std::any::Any;
 use std::sync::Arc;
@@ -84,7 +85,6 @@ pub enum Kind {
 }
 
 /// Reads data and hands them to a [`Job`].
-#[async_trait::async_trait]
 pub trait Source: Any + Send + Sync {
     /// Acquires what the source needs on this host. It runs before a reload changes anything, so it must not collect or open ports.
     ///
@@ -98,7 +98,7 @@ pub trait Source: Any + Send + Sync {
     ///
     /// # Errors
     /// The driver logs the error, shows it in the status, and calls the function again after a pause.
-    async fn run(&self, job: Arc<Job>, stop: Stop) -> Result<()>;
+    fn run(&self, job: Arc<Job>, stop: Stop) -> BoxFuture<'_, Result<()>>;
 
     /// Name under which the status shows errors of [`Source::run`]. By default it is the name of the job.
     fn status_name(&self) -> Option<&str> {

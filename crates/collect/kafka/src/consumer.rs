@@ -44,14 +44,16 @@ const STALL_TIME: Duration = Duration::from_secs(20);
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Stores what a consumer reads.
-#[async_trait::async_trait]
 pub trait Handler: Send + Sync {
     /// Returns when the rows of `delivery` will survive a crash.
     ///
     /// # Errors
     /// Nothing was stored. After 400, 413 and 422 the records are tried in smaller parts, and those that fail alone are kept aside.
     /// After any other status they are given again.
-    async fn store(&self, delivery: &Delivery<'_>) -> std::result::Result<PushOutcome, PushError>;
+    fn store<'a>(
+        &'a self,
+        delivery: &'a Delivery<'_>,
+    ) -> BoxFuture<'a, std::result::Result<PushOutcome, PushError>>;
 
     /// Whether samples of several records may be stored as one request. A request is taken to come from one replica of a Prometheus.
     fn merges_samples(&self, _tenant: Option<&Tenant>) -> bool {

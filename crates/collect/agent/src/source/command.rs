@@ -6,7 +6,7 @@ use super::{JobSource, Source};
 use crate::entry::{Entry, SourceId};
 use agent_config::{AgentConfig, CommandConfig, LogSourceConfig, TextMap};
 use base::{Error, Result};
-use model::{Labels, LabelsBuilder};
+use model::{BoxFuture, Labels, LabelsBuilder};
 use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
@@ -73,12 +73,13 @@ pub(super) fn source(job: &LogSourceConfig, _: &AgentConfig) -> Result<JobSource
     Ok(Some(Box::new(CommandOutput(config))))
 }
 
-#[async_trait::async_trait]
 impl Source for CommandOutput {
-    async fn run(&self, job: Arc<Job>, stop: Stop) -> Result<()> {
-        // A command that fails waits for its interval like one that succeeds, so the driver gets no error.
-        run(&self.0, job, stop).await;
-        Ok(())
+    fn run(&self, job: Arc<Job>, stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            // A command that fails waits for its interval like one that succeeds, so the driver gets no error.
+            run(&self.0, job, stop).await;
+            Ok(())
+        })
     }
 
     /// There is no position at which reading could continue.
@@ -129,11 +130,12 @@ pub(super) fn stdin_source(job: &LogSourceConfig, _: &AgentConfig) -> Result<Job
     Ok(Some(Box::new(Stdin(labels_of(&config, &[])))))
 }
 
-#[async_trait::async_trait]
 impl Source for Stdin {
-    async fn run(&self, job: Arc<Job>, stop: Stop) -> Result<()> {
-        read(tokio::io::stdin(), 1, "stdin", self.0.clone(), &job, stop).await;
-        Ok(())
+    fn run(&self, job: Arc<Job>, stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            read(tokio::io::stdin(), 1, "stdin", self.0.clone(), &job, stop).await;
+            Ok(())
+        })
     }
 
     /// There is no position at which reading could continue.

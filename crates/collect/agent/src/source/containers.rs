@@ -18,8 +18,8 @@ use base::{Error, Result};
 use discovery::relabel::Relabeling;
 use hierarchy::{Cgroup, CgroupKind, Hierarchy};
 use kubernetes::ObjectWatcher;
-use model::LabelsBuilder;
 use model::go_regex::GoRegex;
+use model::{BoxFuture, LabelsBuilder};
 use network::NetworkReader;
 use owners::{DockerFiles, Pod, PodIndex};
 use std::collections::HashSet;
@@ -184,10 +184,9 @@ pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
     plans.collect()
 }
 
-#[async_trait::async_trait]
 impl Source for ContainerMetrics {
-    async fn run(&self, job: Arc<Job>, stop: Stop) -> Result<()> {
-        sample_until_stopped(&self.0, &job.sample_output(), stop).await
+    fn run(&self, job: Arc<Job>, stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move { sample_until_stopped(&self.0, &job.sample_output(), stop).await })
     }
 
     fn status_name(&self) -> Option<&str> {

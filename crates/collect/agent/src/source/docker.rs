@@ -15,7 +15,7 @@ use config::discovery::DiscoveryOptions;
 use discovery::Discovery;
 use discovery::relabel::Relabeling;
 use futures_util::future::select_all;
-use model::{Labels, LabelsBuilder};
+use model::{BoxFuture, Labels, LabelsBuilder};
 use reader::{Cursor, Reader, StreamLabels};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -66,56 +66,57 @@ struct DockerSource {
     stream_rules: MessageLabels,
 }
 
-#[async_trait::async_trait]
 impl Source for DockerSource {
-    async fn run(&self, job: Arc<Job>, mut stop: Stop) -> Result<()> {
-        tokio::select! {
-            reached = self.daemon.ping() => reached?,
-            () = stop.wait() => return Ok(()),
-        }
-        job.note_start(KIND);
-        let groups = self.config.container_groups.iter();
-        let mut discoveries: Vec<_> =
-            groups.map(|group| Discovery::start(&discovery_options(group))).collect::<Result<_>>()?;
-        // Positions of the containers without a reader. A stopped container may start again, with its old log.
-        let stored = job.positions(KIND).into_iter();
-        let mut idle: HashMap<_, _> =
-            stored.filter_map(|(id, text)| Some((id, Cursor::parse(&text)?))).collect();
-        let mut active: HashMap<String, watch::Sender<Option<StreamLabels>>> = HashMap::new();
-        let (mut readers, mut cleanup) = (task::Group::new(), tokio::time::interval(CLEANUP_INTERVAL));
-        while !stop.is_set() {
-            let mut wanted = self.containers(&discoveries);
-            active.iter().for_each(|(id, labels)| _ = labels.send_replace(wanted.remove(id)));
-            for (id, labels) in wanted {
-                if active.len() >= CONTAINERS_MAX {
-                    job.note_error(
-                        KIND,
-                        &format!("only {CONTAINERS_MAX} containers are read; drop some by a rule"),
-                    );
-                    break;
-                }
-                let (sender, target) = watch::channel(Some(labels.clone()));
-                active.insert(id.clone(), sender);
-                let cursor = idle.remove(&id).unwrap_or_else(|| Cursor::imported(&job, &id));
-                // The number is the same after a restart, so that held lines are joined only with those of their container.
-                let input = model::stream::fingerprint(id.as_bytes());
-                let (daemon, job) = (self.daemon.clone(), job.clone());
-                let reader = Reader { daemon, job, id, input, labels, target, cursor };
-                readers.spawn_job("docker_reader", reader.run(stop.clone()));
-            }
+    fn run(&self, job: Arc<Job>, mut stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
             tokio::select! {
-                () = stop.wait() => {}
-                () = changed(&mut discoveries) => {}
-                _ = cleanup.tick() => self.forget_removed(&mut idle, &job, &mut stop).await,
-                Some(ended) = readers.join_next() => {
-                    let (id, cursor) = ended.map_err(|_| Error::unavailable("the reader of a container has failed"))?;
-                    active.remove(&id);
-                    idle.insert(id, cursor);
+                reached = self.daemon.ping() => reached?,
+                () = stop.wait() => return Ok(()),
+            }
+            job.note_start(KIND);
+            let groups = self.config.container_groups.iter();
+            let mut discoveries: Vec<_> =
+                groups.map(|group| Discovery::start(&discovery_options(group))).collect::<Result<_>>()?;
+            // Positions of the containers without a reader. A stopped container may start again, with its old log.
+            let stored = job.positions(KIND).into_iter();
+            let mut idle: HashMap<_, _> =
+                stored.filter_map(|(id, text)| Some((id, Cursor::parse(&text)?))).collect();
+            let mut active: HashMap<String, watch::Sender<Option<StreamLabels>>> = HashMap::new();
+            let (mut readers, mut cleanup) = (task::Group::new(), tokio::time::interval(CLEANUP_INTERVAL));
+            while !stop.is_set() {
+                let mut wanted = self.containers(&discoveries);
+                active.iter().for_each(|(id, labels)| _ = labels.send_replace(wanted.remove(id)));
+                for (id, labels) in wanted {
+                    if active.len() >= CONTAINERS_MAX {
+                        job.note_error(
+                            KIND,
+                            &format!("only {CONTAINERS_MAX} containers are read; drop some by a rule"),
+                        );
+                        break;
+                    }
+                    let (sender, target) = watch::channel(Some(labels.clone()));
+                    active.insert(id.clone(), sender);
+                    let cursor = idle.remove(&id).unwrap_or_else(|| Cursor::imported(&job, &id));
+                    // The number is the same after a restart, so that held lines are joined only with those of their container.
+                    let input = model::stream::fingerprint(id.as_bytes());
+                    let (daemon, job) = (self.daemon.clone(), job.clone());
+                    let reader = Reader { daemon, job, id, input, labels, target, cursor };
+                    readers.spawn_job("docker_reader", reader.run(stop.clone()));
+                }
+                tokio::select! {
+                    () = stop.wait() => {}
+                    () = changed(&mut discoveries) => {}
+                    _ = cleanup.tick() => self.forget_removed(&mut idle, &job, &mut stop).await,
+                    Some(ended) = readers.join_next() => {
+                        let (id, cursor) = ended.map_err(|_| Error::unavailable("the reader of a container has failed"))?;
+                        active.remove(&id);
+                        idle.insert(id, cursor);
+                    }
                 }
             }
-        }
-        while readers.join_next().await.is_some() {}
-        Ok(())
+            while readers.join_next().await.is_some() {}
+            Ok(())
+        })
     }
 
     fn status_name(&self) -> Option<&str> {

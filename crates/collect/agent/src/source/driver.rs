@@ -159,18 +159,20 @@ mod tests {
     use super::*;
     use crate::source::Source;
     use crate::source::plan::Emits;
+    use model::BoxFuture;
     use std::sync::atomic::{AtomicUsize, Ordering};
 
     struct Unreliable(Arc<AtomicUsize>);
 
-    #[async_trait::async_trait]
     impl Source for Unreliable {
-        async fn run(&self, _: Arc<Job>, _: Stop) -> Result<()> {
-            match self.0.fetch_add(1, Ordering::Relaxed) {
-                0 => panic!("on purpose"),
-                1 => Err(base::Error::unavailable("on purpose")),
-                _ => Ok(()),
-            }
+        fn run(&self, _: Arc<Job>, _: Stop) -> BoxFuture<'_, Result<()>> {
+            Box::pin(async move {
+                match self.0.fetch_add(1, Ordering::Relaxed) {
+                    0 => panic!("on purpose"),
+                    1 => Err(base::Error::unavailable("on purpose")),
+                    _ => Ok(()),
+                }
+            })
         }
     }
 

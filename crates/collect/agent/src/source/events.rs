@@ -10,6 +10,7 @@ use base::{Error, Result};
 use config::discovery::KubernetesDiscoveryConfig;
 use config::kubernetes::with_credentials;
 use kubernetes::ClusterEvents;
+use model::BoxFuture;
 use model::time::parse_rfc3339;
 use serde_json::Value;
 use std::collections::HashSet;
@@ -45,10 +46,9 @@ pub(super) fn source(job: &LogSourceConfig, _: &AgentConfig) -> Result<JobSource
     Ok(Some(Box::new(Events { config, labels: MessageLabels::new(&job.relabel_configs)? })))
 }
 
-#[async_trait::async_trait]
 impl Source for Events {
-    async fn run(&self, job: Arc<Job>, stop: Stop) -> Result<()> {
-        run(&self.config, &self.labels, &job, stop).await
+    fn run(&self, job: Arc<Job>, stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move { run(&self.config, &self.labels, &job, stop).await })
     }
 
     fn status_name(&self) -> Option<&str> {

@@ -6,6 +6,7 @@ use super::stop::Stop;
 use super::{JobSource, Source};
 use agent_config::{AgentConfig, LogSourceConfig};
 use base::{Error, Result};
+use model::BoxFuture;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 use tokio::runtime::Handle;
@@ -32,18 +33,20 @@ pub(super) fn source(job: &LogSourceConfig, agent: &AgentConfig) -> Result<JobSo
     Ok(Some(Box::new(Files { config: job.clone(), times })))
 }
 
-#[async_trait::async_trait]
 impl Source for Files {
-    async fn run(&self, job: Arc<Job>, stop: Stop) -> Result<()> {
-        let (config, times, runtime) = (self.config.clone(), self.times, Handle::current());
-        let follow = move || {
-            FileFollower::new(&config, times, job).map(|follower| runtime.block_on(follower.run(stop)))
-        };
-        let (end, ended) = oneshot::channel();
-        task::spawn_job_thread("files", move || drop(end.send(catch_unwind(AssertUnwindSafe(follow)))))
-            .map_err(|error| Error::unavailable("cannot start a thread for files").with_source(error))?;
-        let result = ended.await.map_err(|_| Error::bug("the thread for files ended without a result"))?;
-        result.unwrap_or_else(|panic| resume_unwind(panic))
+    fn run(&self, job: Arc<Job>, stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let (config, times, runtime) = (self.config.clone(), self.times, Handle::current());
+            let follow = move || {
+                FileFollower::new(&config, times, job).map(|follower| runtime.block_on(follower.run(stop)))
+            };
+            let (end, ended) = oneshot::channel();
+            task::spawn_job_thread("files", move || drop(end.send(catch_unwind(AssertUnwindSafe(follow)))))
+                .map_err(|error| Error::unavailable("cannot start a thread for files").with_source(error))?;
+            let result =
+                ended.await.map_err(|_| Error::bug("the thread for files ended without a result"))?;
+            result.unwrap_or_else(|panic| resume_unwind(panic))
+        })
     }
 
     fn rereads_held_lines(&self) -> bool {

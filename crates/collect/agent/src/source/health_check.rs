@@ -11,6 +11,7 @@ use axum::response::{IntoResponse as _, Response};
 use axum::{Json, Router};
 use base::{Error, Result};
 use jiff::Timestamp;
+use model::BoxFuture;
 use serde_json::json;
 use std::sync::Arc;
 use wire::port::cors::AllowedOrigins;
@@ -52,23 +53,24 @@ impl HealthCheck {
     }
 }
 
-#[async_trait::async_trait]
 impl Source for HealthCheck {
-    async fn run(&self, job: Arc<Job>, mut stop: Stop) -> Result<()> {
-        let clock = job.clock.clone();
-        let now = move || Timestamp::from_nanosecond(clock.now_ns().into()).unwrap_or_default();
-        let (check, started) = (self.clone(), now());
-        let router = Router::new()
-            .fallback(move |uri: Uri| std::future::ready(check.answer(uri.path(), started, now())));
-        serve_with_tls(
-            &self.0.endpoint,
-            tls::open(&self.0.tls)?,
-            router,
-            AllowedOrigins::default(),
-            &job,
-            &mut stop,
-        )
-        .await;
-        Ok(())
+    fn run(&self, job: Arc<Job>, mut stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let clock = job.clock.clone();
+            let now = move || Timestamp::from_nanosecond(clock.now_ns().into()).unwrap_or_default();
+            let (check, started) = (self.clone(), now());
+            let router = Router::new()
+                .fallback(move |uri: Uri| std::future::ready(check.answer(uri.path(), started, now())));
+            serve_with_tls(
+                &self.0.endpoint,
+                tls::open(&self.0.tls)?,
+                router,
+                AllowedOrigins::default(),
+                &job,
+                &mut stop,
+            )
+            .await;
+            Ok(())
+        })
     }
 }

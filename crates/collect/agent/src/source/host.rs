@@ -19,8 +19,8 @@ use crate::hostname::hostname;
 use agent_config::{AgentConfig, HostMetricsConfig};
 use base::{Error, Result};
 use discovery::relabel::Relabeling;
-use model::LabelsBuilder;
 use model::go_regex::GoRegex;
+use model::{BoxFuture, LabelsBuilder};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -178,10 +178,9 @@ pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
     plans.collect()
 }
 
-#[async_trait::async_trait]
 impl Source for HostMetrics {
-    async fn run(&self, job: Arc<Job>, stop: Stop) -> Result<()> {
-        sample_until_stopped(&self.0, job.sample_output(), stop).await
+    fn run(&self, job: Arc<Job>, stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move { sample_until_stopped(&self.0, job.sample_output(), stop).await })
     }
 }
 

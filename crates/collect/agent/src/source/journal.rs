@@ -11,6 +11,7 @@ use crate::entry::{Entry, start_of};
 use crate::stage::log_receiver::{Input, Journald};
 use agent_config::{AgentConfig, JournalConfig, LogSourceConfig};
 use base::{Error, Result};
+use model::BoxFuture;
 use serde_json::{Map, Value};
 use std::process::Stdio;
 use std::sync::Arc;
@@ -53,39 +54,43 @@ pub(super) fn source(job: &LogSourceConfig, _: &AgentConfig) -> Result<JobSource
     })))
 }
 
-#[async_trait::async_trait]
 impl Source for Journal {
     fn prepare(&mut self, job: &Job) -> Result<()> {
         self.receiver.as_ref().map_or(Ok(()), |receiver| program_of(receiver, job).map(drop))
     }
 
-    async fn run(&self, job: Arc<Job>, mut stop: Stop) -> Result<()> {
-        let child = match &self.receiver {
-            Some(receiver) => start_receiver(receiver, &job).await,
-            None => start(&self.config, &job),
-        };
-        let mut child = child.map_err(diagnosis::start_error)?;
-        job.note_start(NAME);
-        let (errors, stopped) = (child.stderr.take(), stop.clone());
-        let is_retry = self.has_started.swap(true, Ordering::Relaxed);
-        let reading = async {
-            let result = read(&mut child, self, &job, &mut stop).await;
-            if result.is_err() {
-                // This closes its error output. It fails only if the process has already ended.
-                let _ = child.start_kill();
-            }
-            result
-        };
-        let (result, message) =
-            tokio::join!(reading, report_errors(errors, &self.config.path, is_retry, &job, stopped));
-        result
-            .map_err(|error| Error::unavailable("cannot read the output of journalctl").with_source(error))?;
-        let status = tokio::select! {
-            biased;
-            () = stop.wait() => return Ok(()),
-            status = child.wait() => status.map_or_else(|error| error.to_string(), |status| status.to_string()),
-        };
-        Err(Error::unavailable(format!("journalctl has ended: {status}. {message}").trim_end().to_owned()))
+    fn run(&self, job: Arc<Job>, mut stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let child = match &self.receiver {
+                Some(receiver) => start_receiver(receiver, &job).await,
+                None => start(&self.config, &job),
+            };
+            let mut child = child.map_err(diagnosis::start_error)?;
+            job.note_start(NAME);
+            let (errors, stopped) = (child.stderr.take(), stop.clone());
+            let is_retry = self.has_started.swap(true, Ordering::Relaxed);
+            let reading = async {
+                let result = read(&mut child, self, &job, &mut stop).await;
+                if result.is_err() {
+                    // This closes its error output. It fails only if the process has already ended.
+                    let _ = child.start_kill();
+                }
+                result
+            };
+            let (result, message) =
+                tokio::join!(reading, report_errors(errors, &self.config.path, is_retry, &job, stopped));
+            result.map_err(|error| {
+                Error::unavailable("cannot read the output of journalctl").with_source(error)
+            })?;
+            let status = tokio::select! {
+                biased;
+                () = stop.wait() => return Ok(()),
+                status = child.wait() => status.map_or_else(|error| error.to_string(), |status| status.to_string()),
+            };
+            Err(Error::unavailable(
+                format!("journalctl has ended: {status}. {message}").trim_end().to_owned(),
+            ))
+        })
     }
 
     fn status_name(&self) -> Option<&str> {

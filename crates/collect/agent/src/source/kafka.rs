@@ -13,6 +13,7 @@ use agent_config::{AgentConfig, LogSourceConfig};
 use base::Result;
 use config::kafka::KafkaLinesConfig;
 use kafka::{Consumer, Delivery, Handler};
+use model::BoxFuture;
 use std::sync::Arc;
 use wire::port::{PushError, PushOutcome};
 
@@ -40,16 +41,17 @@ pub(super) fn source(job: &LogSourceConfig, _: &AgentConfig) -> Result<JobSource
     Ok(Some(Box::new(Topics { config, labels: Arc::new(MessageLabels::new(&job.relabel_configs)?) })))
 }
 
-#[async_trait::async_trait]
 impl Source for Topics {
-    async fn run(&self, job: Arc<Job>, mut stop: Stop) -> Result<()> {
-        let consumer =
-            Consumer::new(&self.config.consumer(), job.outbox().directory().to_owned(), job.registry())?;
-        let lines = Arc::new(LineReceiver::new(KIND, job.clone())?);
-        job.note_start(KIND);
-        let handler = TopicLines { config: self.config.clone(), labels: self.labels.clone(), lines, job };
-        consumer.run(&handler, stop.wait()).await;
-        Ok(())
+    fn run(&self, job: Arc<Job>, mut stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let consumer =
+                Consumer::new(&self.config.consumer(), job.outbox().directory().to_owned(), job.registry())?;
+            let lines = Arc::new(LineReceiver::new(KIND, job.clone())?);
+            job.note_start(KIND);
+            let handler = TopicLines { config: self.config.clone(), labels: self.labels.clone(), lines, job };
+            consumer.run(&handler, stop.wait()).await;
+            Ok(())
+        })
     }
 
     fn status_name(&self) -> Option<&str> {
@@ -63,29 +65,33 @@ impl TopicLines {
     }
 }
 
-#[async_trait::async_trait]
 impl Handler for TopicLines {
-    async fn store(&self, delivery: &Delivery<'_>) -> std::result::Result<PushOutcome, PushError> {
-        let (partition, now_ns) = (delivery.partition.to_string(), self.job.clock.now_ns());
-        let mut entries = Vec::with_capacity(delivery.records.len());
-        for (at, record) in (0..).zip(delivery.records) {
-            let (key, offset) = (String::from_utf8_lossy(&record.key), record.offset.to_string());
-            let facts = [
-                ("__meta_kafka_topic", delivery.topic),
-                ("__meta_kafka_partition", &partition),
-                ("__meta_kafka_group_id", &self.config.group_id),
-                ("__meta_kafka_member_id", delivery.member_id),
-                ("__meta_kafka_message_key", if key.is_empty() { "none" } else { &key }),
-                ("__meta_kafka_message_offset", &offset),
-            ];
-            let Some(labels) = self.labels.apply(&self.config.labels, facts) else { continue };
-            let ts_ns =
-                if self.config.use_incoming_timestamp { delivery.time_ns(record) } else { now_ns + at };
-            entries.push(Entry::new(ts_ns, String::from_utf8_lossy(&record.value).into_owned(), &labels));
-        }
-        let position = (self.key(delivery.topic, delivery.partition), delivery.position.clone());
-        let lines = self.lines.clone();
-        super::push::run_to_end(async move { lines.deliver_at(entries, Some(position)).await }).await
+    fn store<'a>(
+        &'a self,
+        delivery: &'a Delivery<'_>,
+    ) -> BoxFuture<'a, std::result::Result<PushOutcome, PushError>> {
+        Box::pin(async move {
+            let (partition, now_ns) = (delivery.partition.to_string(), self.job.clock.now_ns());
+            let mut entries = Vec::with_capacity(delivery.records.len());
+            for (at, record) in (0..).zip(delivery.records) {
+                let (key, offset) = (String::from_utf8_lossy(&record.key), record.offset.to_string());
+                let facts = [
+                    ("__meta_kafka_topic", delivery.topic),
+                    ("__meta_kafka_partition", &partition),
+                    ("__meta_kafka_group_id", &self.config.group_id),
+                    ("__meta_kafka_member_id", delivery.member_id),
+                    ("__meta_kafka_message_key", if key.is_empty() { "none" } else { &key }),
+                    ("__meta_kafka_message_offset", &offset),
+                ];
+                let Some(labels) = self.labels.apply(&self.config.labels, facts) else { continue };
+                let ts_ns =
+                    if self.config.use_incoming_timestamp { delivery.time_ns(record) } else { now_ns + at };
+                entries.push(Entry::new(ts_ns, String::from_utf8_lossy(&record.value).into_owned(), &labels));
+            }
+            let position = (self.key(delivery.topic, delivery.partition), delivery.position.clone());
+            let lines = self.lines.clone();
+            super::push::run_to_end(async move { lines.deliver_at(entries, Some(position)).await }).await
+        })
     }
 
     fn position(&self, topic: &str, partition: i32) -> Option<String> {

@@ -28,6 +28,7 @@ use exporter::Exporter;
 use kubernetes::quantity;
 use kubernetes::{Group, KubernetesApi, ObjectQuery, ObjectWatcher};
 use metric::Kind;
+use model::BoxFuture;
 use object::{ALL, ObjectSeries, Round, SeriesMaker};
 use scrape::Scraper;
 use std::collections::BTreeMap;
@@ -143,11 +144,12 @@ pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
     Ok(vec![SourcePlan::new(NAME, Emits::Series, own.send_to.clone(), source).depending_on(settings)])
 }
 
-#[async_trait::async_trait]
 impl Source for ClusterState {
-    async fn run(&self, _: Arc<Job>, stop: Stop) -> Result<()> {
-        self.prepared.as_ref().ok_or_else(|| Error::bug("the source was not prepared"))?.run(stop).await;
-        Ok(())
+    fn run(&self, _: Arc<Job>, stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            self.prepared.as_ref().ok_or_else(|| Error::bug("the source was not prepared"))?.run(stop).await;
+            Ok(())
+        })
     }
 
     fn prepare(&mut self, job: &Job) -> Result<()> {

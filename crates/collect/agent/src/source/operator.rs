@@ -8,6 +8,7 @@ use crate::status::SourceRegistry;
 use agent_config::{AgentConfig, PrometheusOperatorConfig};
 use base::{Error, Result};
 use config::scrape::GlobalConfig;
+use model::BoxFuture;
 use scrape::Scraper;
 use scrape::operator::{MonitorKind, Monitors, Rejections};
 use std::sync::Arc;
@@ -32,13 +33,14 @@ pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
     Ok(plans.collect())
 }
 
-#[async_trait::async_trait]
 impl Source for FollowedKind {
-    async fn run(&self, job: Arc<Job>, stop: Stop) -> Result<()> {
-        let (monitors, scraper) =
-            self.prepared.as_ref().ok_or_else(|| Error::bug("the source was not prepared"))?;
-        follow(self.kind.name(), monitors, scraper, &job.sources, stop).await;
-        Ok(())
+    fn run(&self, job: Arc<Job>, stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let (monitors, scraper) =
+                self.prepared.as_ref().ok_or_else(|| Error::bug("the source was not prepared"))?;
+            follow(self.kind.name(), monitors, scraper, &job.sources, stop).await;
+            Ok(())
+        })
     }
 
     fn prepare(&mut self, job: &Job) -> Result<()> {

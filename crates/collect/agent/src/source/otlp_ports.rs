@@ -6,6 +6,7 @@ use super::stop::Stop;
 use super::{Source, otlp};
 use agent_config::{AgentConfig, OtlpReceiverConfig};
 use base::{Error, Result};
+use model::BoxFuture;
 use std::sync::Arc;
 
 struct OtlpPorts(OtlpReceiverConfig);
@@ -25,10 +26,9 @@ pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
     plans.collect()
 }
 
-#[async_trait::async_trait]
 impl Source for OtlpPorts {
-    async fn run(&self, job: Arc<Job>, stop: Stop) -> Result<()> {
-        otlp::run(self.0.clone(), job, stop).await
+    fn run(&self, job: Arc<Job>, stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move { otlp::run(self.0.clone(), job, stop).await })
     }
 
     /// Open connections would keep using the old stages.

@@ -16,8 +16,8 @@ use agent_config::{AgentConfig, LogSourceConfig, PodLogsConfig};
 use config::discovery::{KubernetesDiscoveryConfig, KubernetesSelectorConfig};
 use config::kubernetes::with_credentials;
 use kubernetes::{LoggingContainer, PodLogs};
-use model::Labels;
 use model::stream::fingerprint;
+use model::{BoxFuture, Labels};
 use position::{Line, Position};
 use reader::{Reader, ReaderEvent, WAITING_BYTES_MAX};
 use std::collections::{BTreeMap, HashMap};
@@ -49,15 +49,16 @@ pub(super) fn source(job: &LogSourceConfig, _: &AgentConfig) -> base::Result<Job
     })))
 }
 
-#[async_trait::async_trait]
 impl Source for PodLogSource {
-    async fn run(&self, job: Arc<Job>, mut stop: Stop) -> base::Result<()> {
-        let pods = tokio::select! {
-            started = PodLogs::start(&self.cluster) => started?,
-            () = stop.wait() => return Ok(()),
-        };
-        Follower::new(Arc::new(pods), &self.config, &self.labels, &job).run(&mut stop).await;
-        Ok(())
+    fn run(&self, job: Arc<Job>, mut stop: Stop) -> BoxFuture<'_, base::Result<()>> {
+        Box::pin(async move {
+            let pods = tokio::select! {
+                started = PodLogs::start(&self.cluster) => started?,
+                () = stop.wait() => return Ok(()),
+            };
+            Follower::new(Arc::new(pods), &self.config, &self.labels, &job).run(&mut stop).await;
+            Ok(())
+        })
     }
 
     fn status_name(&self) -> Option<&str> {

@@ -150,10 +150,9 @@ pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
     plans.collect()
 }
 
-#[async_trait::async_trait]
 impl Source for Probes {
-    async fn run(&self, job: Arc<Job>, stop: Stop) -> Result<()> {
-        run(&self.config, self.prober.clone(), job.sample_output(), stop).await
+    fn run(&self, job: Arc<Job>, stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move { run(&self.config, self.prober.clone(), job.sample_output(), stop).await })
     }
 }
 

@@ -24,10 +24,9 @@ pub(super) fn source(receiver: impl Receiver + 'static) -> Result<Box<dyn Source
     Ok(Box::new(ReceiverSource(Box::new(receiver))))
 }
 
-#[async_trait::async_trait]
 impl Source for ReceiverSource {
-    async fn run(&self, job: Arc<Job>, mut stop: Stop) -> Result<()> {
-        receivers::run(&*self.0, &JobOutput::new(job), Box::pin(stop.wait())).await
+    fn run(&self, job: Arc<Job>, mut stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move { receivers::run(&*self.0, &JobOutput::new(job), Box::pin(stop.wait())).await })
     }
 }
 

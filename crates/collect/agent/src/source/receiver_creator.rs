@@ -11,6 +11,7 @@ use super::stop::Stop;
 use crate::outbox::Delivery;
 use base::Result;
 use config::keys::Keys;
+use model::BoxFuture;
 use receivers::Output as _;
 use receivers::creator::{Creator, DiscoveredObject, Instance};
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,29 +34,31 @@ fn plans(name: &str, instance: &Instance) -> Result<Vec<SourcePlan>> {
     plan::all(&settings::agent_config(name, instance)?, &Arc::default())
 }
 
-#[async_trait::async_trait]
 impl Source for ReceiverCreator {
-    async fn run(&self, job: Arc<Job>, mut stop: Stop) -> Result<()> {
-        let (mut watch, mut running, output) = (self.0.watch()?, Running::new(), JobOutput::new(job.clone()));
-        loop {
-            tokio::select! {
-                () = watch.changed() => {}
-                () = stop.wait() => break,
+    fn run(&self, job: Arc<Job>, mut stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let (mut watch, mut running, output) =
+                (self.0.watch()?, Running::new(), JobOutput::new(job.clone()));
+            loop {
+                tokio::select! {
+                    () = watch.changed() => {}
+                    () = stop.wait() => break,
+                }
+                let (is_complete, objects) = (watch.is_complete(), watch.objects());
+                job.note_start(&job.name);
+                watch
+                    .error()
+                    .iter()
+                    .chain(objects.iter().flat_map(|object| &object.errors))
+                    .for_each(|error| output.report(error));
+                reconcile(&job, &objects, &mut running, &output).await;
+                if is_complete {
+                    forget_positions(&job, &objects).await;
+                }
             }
-            let (is_complete, objects) = (watch.is_complete(), watch.objects());
-            job.note_start(&job.name);
-            watch
-                .error()
-                .iter()
-                .chain(objects.iter().flat_map(|object| &object.errors))
-                .for_each(|error| output.report(error));
-            reconcile(&job, &objects, &mut running, &output).await;
-            if is_complete {
-                forget_positions(&job, &objects).await;
-            }
-        }
-        RunningSource::stop_all(running.into_values().flat_map(|(_, sources)| sources).collect()).await;
-        Ok(())
+            RunningSource::stop_all(running.into_values().flat_map(|(_, sources)| sources).collect()).await;
+            Ok(())
+        })
     }
 }
 

@@ -57,24 +57,25 @@ pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
     Ok(plans.collect())
 }
 
-#[async_trait::async_trait]
 impl Source for ScrapeJobs {
-    async fn run(&self, _: Arc<Job>, mut stop: Stop) -> Result<()> {
-        let scraper = self.scraper.as_ref().ok_or_else(|| Error::bug("the source was not prepared"))?;
-        let (mut changes, mut applied) = (self.jobs.subscribe(), Ok(()));
-        while applied.is_ok() && !stop.is_set() {
-            let (global, jobs) = changes.borrow_and_update().clone();
-            // This fails only if a file that the jobs name has changed since the check.
-            applied = scraper.apply(&global, &jobs);
-            if applied.is_ok() {
-                tokio::select! {
-                    _ = changes.changed() => {}
-                    () = stop.wait() => {}
+    fn run(&self, _: Arc<Job>, mut stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let scraper = self.scraper.as_ref().ok_or_else(|| Error::bug("the source was not prepared"))?;
+            let (mut changes, mut applied) = (self.jobs.subscribe(), Ok(()));
+            while applied.is_ok() && !stop.is_set() {
+                let (global, jobs) = changes.borrow_and_update().clone();
+                // This fails only if a file that the jobs name has changed since the check.
+                applied = scraper.apply(&global, &jobs);
+                if applied.is_ok() {
+                    tokio::select! {
+                        _ = changes.changed() => {}
+                        () = stop.wait() => {}
+                    }
                 }
             }
-        }
-        scraper.shutdown().await;
-        applied
+            scraper.shutdown().await;
+            applied
+        })
     }
 
     fn prepare(&mut self, job: &Job) -> Result<()> {

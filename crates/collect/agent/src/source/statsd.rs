@@ -18,7 +18,7 @@ use base::metrics::Metric;
 use base::unit::MS_NS;
 use base::{Error, Result};
 use discovery::relabel::Relabeling;
-use model::{Labels, LabelsBuilder};
+use model::{BoxFuture, Labels, LabelsBuilder};
 use parking_lot::Mutex;
 use sockets::{Addresses, Sockets};
 use statsd::{Aggregator, DropReason, Mapper, Row, Settings, Snapshot};
@@ -188,7 +188,6 @@ fn series(row: &Row) -> Series<'_> {
     Series { labels: row.labels.as_ref().pairs().collect(), floats: row.samples.clone(), ..Series::default() }
 }
 
-#[async_trait::async_trait]
 impl Source for Statsd {
     fn prepare(&mut self, job: &Job) -> Result<()> {
         let mut all = job.context.statsd_receivers.0.lock();
@@ -206,33 +205,36 @@ impl Source for Statsd {
         Ok(())
     }
 
-    async fn run(&self, job: Arc<Job>, mut stop: Stop) -> Result<()> {
-        let receiver = self.receiver.as_ref().ok_or_else(|| Error::invalid("the source was not prepared"))?;
-        let ended = receiver.aggregator.lock().reconfigure(self.settings.clone(), job.clock.now_ns());
-        store(job.sample_output(), Vec::new(), ended).await?;
-        let mut slot = receiver.sockets.lock().await;
-        let sockets = match slot.take() {
-            Some(sockets) => sockets,
-            None => Sockets::open(&self.addresses, &job, receiver.aggregator.clone()).await?,
-        };
-        let sockets = slot.insert(sockets);
-        sockets.note_open(&job);
-        while !stop.is_set() {
-            let remaining = self.interval.saturating_sub(receiver.flushed.lock().elapsed());
-            if remaining.is_zero() {
-                sockets.count_kernel_drops();
+    fn run(&self, job: Arc<Job>, mut stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let receiver =
+                self.receiver.as_ref().ok_or_else(|| Error::invalid("the source was not prepared"))?;
+            let ended = receiver.aggregator.lock().reconfigure(self.settings.clone(), job.clock.now_ns());
+            store(job.sample_output(), Vec::new(), ended).await?;
+            let mut slot = receiver.sockets.lock().await;
+            let sockets = match slot.take() {
+                Some(sockets) => sockets,
+                None => Sockets::open(&self.addresses, &job, receiver.aggregator.clone()).await?,
+            };
+            let sockets = slot.insert(sockets);
+            sockets.note_open(&job);
+            while !stop.is_set() {
+                let remaining = self.interval.saturating_sub(receiver.flushed.lock().elapsed());
+                if remaining.is_zero() {
+                    sockets.count_kernel_drops();
+                    self.flush(&job, receiver).await?;
+                }
+                self.report(&job, receiver).await;
+                stop.sleep(remaining.min(REPORT_INTERVAL)).await;
+            }
+            let has_successor = Arc::strong_count(receiver) > 1;
+            if !has_successor && let Some(sockets) = slot.take() {
+                sockets.close().await;
+                self.report(&job, receiver).await;
+                job.registry().remove(&SERIES, &[job.name.as_str()]);
                 self.flush(&job, receiver).await?;
             }
-            self.report(&job, receiver).await;
-            stop.sleep(remaining.min(REPORT_INTERVAL)).await;
-        }
-        let has_successor = Arc::strong_count(receiver) > 1;
-        if !has_successor && let Some(sockets) = slot.take() {
-            sockets.close().await;
-            self.report(&job, receiver).await;
-            job.registry().remove(&SERIES, &[job.name.as_str()]);
-            self.flush(&job, receiver).await?;
-        }
-        Ok(())
+            Ok(())
+        })
     }
 }

@@ -18,6 +18,7 @@ pub use framing::Framing;
 use logfile::TimeSettings;
 use logfile::time::parse_single;
 pub use message::{Message, parse};
+use model::BoxFuture;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -89,24 +90,25 @@ pub(super) fn source(job: &LogSourceConfig, _: &AgentConfig) -> Result<JobSource
     Ok(Some(Box::new(Syslog { input, config, labels: Arc::new(MessageLabels::new(&job.relabel_configs)?) })))
 }
 
-#[async_trait::async_trait]
 impl Source for Syslog {
-    async fn run(&self, job: Arc<Job>, mut stop: Stop) -> Result<()> {
-        let (config, labels) = (self.config.clone(), self.labels.clone());
-        let receiver = Arc::new(Receiver {
-            config,
-            labels,
-            input: self.input.clone(),
-            job,
-            last_source: AtomicU64::new(0),
-        });
-        let received = match self.config.listen_protocol.as_str() {
-            "udp" => receiver.receive_datagrams(&mut stop).await,
-            _ => receiver.accept_connections(&mut stop).await,
-        };
-        let address = &self.config.listen_address;
-        received.map_err(|error| {
-            Error::unavailable(format!("cannot receive syslog messages at {address}")).with_source(error)
+    fn run(&self, job: Arc<Job>, mut stop: Stop) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let (config, labels) = (self.config.clone(), self.labels.clone());
+            let receiver = Arc::new(Receiver {
+                config,
+                labels,
+                input: self.input.clone(),
+                job,
+                last_source: AtomicU64::new(0),
+            });
+            let received = match self.config.listen_protocol.as_str() {
+                "udp" => receiver.receive_datagrams(&mut stop).await,
+                _ => receiver.accept_connections(&mut stop).await,
+            };
+            let address = &self.config.listen_address;
+            received.map_err(|error| {
+                Error::unavailable(format!("cannot receive syslog messages at {address}")).with_source(error)
+            })
         })
     }
 

@@ -5,7 +5,7 @@ use crate::push::{BodyFormat, PushError, backfill, body, lines, store};
 use config::TextMap;
 use http::StatusCode;
 use kafka::{Delivery, Handler};
-use model::{Signal, Tenant};
+use model::{BoxFuture, Signal, Tenant};
 use wire::port::PushOutcome;
 
 /// Stores what a consumer reads.
@@ -38,28 +38,30 @@ impl KafkaReceiver {
     }
 }
 
-#[async_trait::async_trait]
 impl Handler for KafkaReceiver {
-    async fn store(&self, delivery: &Delivery<'_>) -> Result<PushOutcome, PushError> {
-        let (context, tenant) = (&self.context, self.tenant(delivery.tenant)?);
-        let (message, bytes) = delivery.message(&self.labels)?;
-        let mut is_backfill = false;
-        loop {
-            let format = BodyFormat { compression: None, message: message.clone() };
-            let body = body::complete(context, bytes.clone())?;
-            let outcome =
-                store::store(context, delivery.signal, &tenant, format, body, is_backfill, None).await?;
-            // An agent sends old lines again as a backfill, but no rejection reaches it through Kafka.
-            let is_old = |error: &PushError| error.message().contains("has timestamp too old");
-            let has_old_lines = delivery.signal == Signal::Line && outcome.error.as_ref().is_some_and(is_old);
-            if is_backfill
-                || !has_old_lines
-                || !backfill::allows_backfill(&context.limits()(&tenant), context.config().auth_enabled)
-            {
-                return Self::settle(outcome);
+    fn store<'a>(&'a self, delivery: &'a Delivery<'_>) -> BoxFuture<'a, Result<PushOutcome, PushError>> {
+        Box::pin(async move {
+            let (context, tenant) = (&self.context, self.tenant(delivery.tenant)?);
+            let (message, bytes) = delivery.message(&self.labels)?;
+            let mut is_backfill = false;
+            loop {
+                let format = BodyFormat { compression: None, message: message.clone() };
+                let body = body::complete(context, bytes.clone())?;
+                let outcome =
+                    store::store(context, delivery.signal, &tenant, format, body, is_backfill, None).await?;
+                // An agent sends old lines again as a backfill, but no rejection reaches it through Kafka.
+                let is_old = |error: &PushError| error.message().contains("has timestamp too old");
+                let has_old_lines =
+                    delivery.signal == Signal::Line && outcome.error.as_ref().is_some_and(is_old);
+                if is_backfill
+                    || !has_old_lines
+                    || !backfill::allows_backfill(&context.limits()(&tenant), context.config().auth_enabled)
+                {
+                    return Self::settle(outcome);
+                }
+                is_backfill = true;
             }
-            is_backfill = true;
-        }
+        })
     }
 
     fn merges_samples(&self, tenant: Option<&Tenant>) -> bool {

@@ -7,6 +7,7 @@ use crate::source::stop::Stop;
 use agent_config::TextMap;
 use axum::http::{HeaderMap, HeaderValue};
 use kafka::{Consumer, Delivery, Encoding, Handler};
+use model::BoxFuture;
 use std::sync::Arc;
 use wire::port::{MessageFormat, Protocol, PushError, PushOutcome};
 
@@ -27,26 +28,35 @@ pub(super) async fn receive(
     consumer.run(&Records { receiver, labels }, stop.wait()).await;
 }
 
-#[async_trait::async_trait]
 impl Handler for Records {
-    async fn store(&self, delivery: &Delivery<'_>) -> Result<PushOutcome, PushError> {
-        let (format, message) = match delivery.encoding {
-            // Steps need logs in OTLP.
-            Encoding::Raw if self.receiver.graph_input.has_route() => {
-                (MessageFormat::OtlpProto, delivery.lines_as_otlp(&self.labels))
+    fn store<'a>(&'a self, delivery: &'a Delivery<'_>) -> BoxFuture<'a, Result<PushOutcome, PushError>> {
+        Box::pin(async move {
+            let (format, message) = match delivery.encoding {
+                // Steps need logs in OTLP.
+                Encoding::Raw if self.receiver.graph_input.has_route() => {
+                    (MessageFormat::OtlpProto, delivery.lines_as_otlp(&self.labels))
+                }
+                _ => delivery.message(&self.labels)?,
+            };
+            let mut headers = HeaderMap::new();
+            if let Some(tenant) =
+                delivery.tenant.and_then(|tenant| HeaderValue::from_str(tenant.as_str()).ok())
+            {
+                headers.insert(TENANT_HEADER, tenant);
             }
-            _ => delivery.message(&self.labels)?,
-        };
-        let mut headers = HeaderMap::new();
-        if let Some(tenant) = delivery.tenant.and_then(|tenant| HeaderValue::from_str(tenant.as_str()).ok()) {
-            headers.insert(TENANT_HEADER, tenant);
-        }
-        // The consumer bounds what it fetches, and a record that can never fit would be lost: nobody can send it in parts.
-        let memory = PushMemory::default().reservation();
-        let push =
-            Push { protocol: Protocol::Otlp(delivery.signal), format, message, headers, peer: None, memory };
-        let receiver = self.receiver.clone();
-        run_to_end(async move { receiver.receive(push).await }).await
+            // The consumer bounds what it fetches, and a record that can never fit would be lost: nobody can send it in parts.
+            let memory = PushMemory::default().reservation();
+            let push = Push {
+                protocol: Protocol::Otlp(delivery.signal),
+                format,
+                message,
+                headers,
+                peer: None,
+                memory,
+            };
+            let receiver = self.receiver.clone();
+            run_to_end(async move { receiver.receive(push).await }).await
+        })
     }
 
     fn note_error(&self, error: &str) {

@@ -14,8 +14,8 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use axum::routing::{get, post};
-use model::Tenant;
 use model::limits::OtlpConfig;
+use model::{BoxFuture, Tenant};
 use std::sync::Arc;
 use wire::otlp::rules::AttributeRules;
 use wire::otlp::translate::to_push;
@@ -51,28 +51,29 @@ pub(in crate::source) fn source(job: &LogSourceConfig, _: &AgentConfig) -> base:
     Ok(Some(Box::new(PushPort { config, labels: Arc::new(MessageLabels::new(&job.relabel_configs)?) })))
 }
 
-#[async_trait::async_trait]
 impl Source for PushPort {
-    async fn run(&self, job: Arc<Job>, mut stop: Stop) -> base::Result<()> {
-        let config = &self.config;
-        let host = match config.server.http_listen_address.as_str() {
-            "" => "0.0.0.0",
-            host => host,
-        };
-        let address = format!("{host}:{}", config.server.http_listen_port);
-        let receiver = Arc::new(LineReceiver {
-            labels: self.labels.clone(),
-            own_labels: config.labels.clone(),
-            keeps_times: config.use_incoming_timestamp,
-            ..LineReceiver::new(&address, job.clone())?
-        });
-        let text = TEXT_PATHS.iter().fold(Router::new(), |router, path| router.route(path, post(text)));
-        let router = endpoints(&[paths::LOKI, SHORT_PATH, paths::GRPC])
-            .merge(text)
-            .route("/ready", get(|| async { "ready" }))
-            .with_state(receiver);
-        serve(&address, router, AllowedOrigins::default(), &job, &mut stop).await;
-        Ok(())
+    fn run(&self, job: Arc<Job>, mut stop: Stop) -> BoxFuture<'_, base::Result<()>> {
+        Box::pin(async move {
+            let config = &self.config;
+            let host = match config.server.http_listen_address.as_str() {
+                "" => "0.0.0.0",
+                host => host,
+            };
+            let address = format!("{host}:{}", config.server.http_listen_port);
+            let receiver = Arc::new(LineReceiver {
+                labels: self.labels.clone(),
+                own_labels: config.labels.clone(),
+                keeps_times: config.use_incoming_timestamp,
+                ..LineReceiver::new(&address, job.clone())?
+            });
+            let text = TEXT_PATHS.iter().fold(Router::new(), |router, path| router.route(path, post(text)));
+            let router = endpoints(&[paths::LOKI, SHORT_PATH, paths::GRPC])
+                .merge(text)
+                .route("/ready", get(|| async { "ready" }))
+                .with_state(receiver);
+            serve(&address, router, AllowedOrigins::default(), &job, &mut stop).await;
+            Ok(())
+        })
     }
 
     /// Open connections would keep using the old stages.
