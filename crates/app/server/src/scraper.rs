@@ -8,9 +8,9 @@ use base::{Error, Pool};
 use config::Config;
 use ingest::AdmissionState;
 use ingest::samples::CachedMetadata;
-use ingest_rules::TenantRules;
+use ingest_rules::{AdmittedAppend, Arrival, Intake, ScrapedSamples, TenantRules};
 use model::select::BoxFuture;
-use model::{Append, Batch, Labels, Tenant, TenantLimits};
+use model::{Batch, Labels, Tenant, TenantLimits};
 use scrape::{Environment, JobOutput, MetricDescription, Receiver, Scraper};
 use std::sync::Arc;
 use stopped_sources::{Feed, LabelValues, Report, Source, SourceKind};
@@ -21,36 +21,31 @@ const INSTANCES_MAX: usize = 256;
 
 /// Stores what is scraped.
 struct StoreReceiver {
-    append: Arc<dyn Append>,
+    append: AdmittedAppend,
     admission: Arc<AdmissionState>,
     rules: Arc<TenantRules>,
     limits: TenantLimits,
     pool: Pool,
 }
 
-impl StoreReceiver {
-    async fn store(&self, batch: Batch) -> base::Result<()> {
-        if batch.is_empty() {
-            return Ok(());
-        }
-        let ack = self.append.append(batch.clone()).await?;
-        let Some(why) = ack.series_text(&batch) else { return Ok(()) };
-        Err(Error::limit(format!("{} new series were rejected: {why}", ack.rejected.len())))
-    }
-}
-
 impl Receiver for StoreReceiver {
     fn append(&self, batch: Batch) -> BoxFuture<'_, base::Result<()>> {
         Box::pin(async move {
             let limits = (self.limits)(batch.tenant());
-            let Some(rules) = self.rules.get(batch.tenant(), batch.signal(), &limits).await? else {
-                return self.store(batch).await;
-            };
+            let intake = Intake::open(&self.rules, batch.tenant(), batch.signal(), &limits).await?;
+            let is_short = intake.rules().is_none();
             // A failed scrape is not repeated, so its effects count at once.
-            let apply = move || rules.apply(&batch, &limits).inspect(|outcome| rules.count(&outcome.effects));
-            let outcome = self.pool.run(apply).await??;
-            self.store(outcome.batch).await?;
-            if outcome.rejected.rows > 0 { Err(Error::limit(outcome.rejected.reason)) } else { Ok(()) }
+            let admit = move || {
+                let admitted = intake.admit(&ScrapedSamples(batch), Arrival::default(), &limits);
+                admitted.inspect(|admitted| intake.count(&admitted.outcome().effects))
+            };
+            let admitted = self.pool.run_unless_short(is_short, admit).await??;
+            let ack = self.append.append(&admitted).await?;
+            if let Some(why) = ack.series_text(admitted.batch()) {
+                return Err(Error::limit(format!("{} new series were rejected: {why}", ack.rejected.len())));
+            }
+            let rejected = &admitted.outcome().rejected;
+            if rejected.rows > 0 { Err(Error::limit(rejected.reason.clone())) } else { Ok(()) }
         })
     }
 
@@ -76,7 +71,7 @@ pub fn start(
     Scraper::check(&config.global, &config.scrape_configs)?;
     let append = WatchedAppend::new(core.stores.metrics.append.clone(), core.clock.clone());
     let receiver = StoreReceiver {
-        append: append.clone(),
+        append: AdmittedAppend::new(append.clone()),
         admission: core.admission.clone(),
         rules,
         limits: core.limits.clone(),

@@ -7,6 +7,7 @@ use base::{Error, Result};
 pub const NAME_BYTES_MAX: usize = 128;
 
 /// The words of a name. There is at least one, and none is empty.
+#[derive(Clone)]
 pub struct FieldName(Vec<Vec<u8>>);
 
 impl FieldName {
@@ -24,6 +25,19 @@ impl FieldName {
             )));
         }
         Ok(Self(words))
+    }
+
+    /// The name as a label or as structured metadata, where `_` stands for other characters than ASCII. `None` if that changes
+    /// nothing, or if a whole word would be lost.
+    pub fn as_label(&self) -> Option<Self> {
+        let parts = self.0.iter().flat_map(|word| word.split(|byte| !byte.is_ascii()));
+        let words: Vec<_> = parts.filter(|part| !part.is_empty()).map(<[u8]>::to_vec).collect();
+        (words != self.0 && self.0.iter().all(|word| word.iter().any(u8::is_ascii))).then_some(Self(words))
+    }
+
+    /// Whether this is only `name` or `id`, with which the names of many unrelated fields end.
+    pub fn is_generic(&self) -> bool {
+        matches!(&self.0[..], [word] if word == b"name" || word == b"id")
     }
 
     pub fn longest_word(&self) -> &[u8] {

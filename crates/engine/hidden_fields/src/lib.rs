@@ -7,6 +7,7 @@
 mod field_name;
 mod masker;
 mod pseudonym;
+pub mod renaming;
 mod rewriter;
 mod rule;
 mod select;
@@ -16,8 +17,9 @@ mod value_kind;
 pub use rewriter::Rewriter;
 
 use base::{Pool, Result};
+use field_name::FieldName;
 use masker::Masker;
-use model::{Batch, BatchBuilder, Labels, LabelsBuilder, LabelsRef, RowRef, Select};
+use model::{Batch, BatchBuilder, Labels, LabelsBuilder, LabelsRef, Limits, RowRef, Select};
 use rule::Rule;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
@@ -37,6 +39,13 @@ impl HiddenFields {
     /// [`base::ErrorKind::Invalid`] for a rule that hides nothing, an unknown kind of values or a wrong pattern.
     pub fn new(name: &str, fields: &[String], values: &[String], patterns: &[String]) -> Result<Self> {
         Ok(Self(Arc::new([Arc::new(Rule::new(name, fields, values, patterns)?)])))
+    }
+
+    /// Returns `fields` and the labels into which `limits` rename them. Every rule knows the renamings of the default settings.
+    pub fn with_renamed_labels(fields: &[String], limits: &Limits) -> Vec<String> {
+        let names: Vec<_> = fields.iter().filter_map(|name| FieldName::new(name).ok()).collect();
+        let labels = renaming::configured_labels(&names, limits);
+        fields.iter().cloned().chain(labels.into_iter().map(str::to_owned)).collect()
     }
 
     /// Sets the secret of the pseudonyms in stream labels, so that they are equal on all nodes and after a restart. Only the
@@ -77,7 +86,14 @@ impl HiddenFields {
 
     /// Masks the value of the label, attribute or field `name`.
     pub fn mask_value<'a>(&self, name: &str, value: &'a str) -> Cow<'a, str> {
-        text::mask_field(&self.0, name, value).map_or(Cow::Borrowed(value), Cow::Owned)
+        self.masked_value(name, value).map_or(Cow::Borrowed(value), Cow::Owned)
+    }
+
+    fn masked_value(&self, name: &str, value: &str) -> Option<String> {
+        match rule::hides_copy(&self.0, name, value) {
+            true => Some(MASK.to_owned()),
+            false => text::mask_field(&self.0, name, value),
+        }
     }
 
     /// Masks labels for display. Different label sets may become equal.
@@ -94,7 +110,7 @@ impl HiddenFields {
     fn mask_labels_if(&self, labels: LabelsRef<'_>, applies: fn(&str) -> bool) -> Labels {
         let mut changed = None;
         for (name, value) in labels.iter().filter(|(_, value)| applies(value)) {
-            if let Some(masked) = text::mask_field(&self.0, name, value) {
+            if let Some(masked) = self.masked_value(name, value) {
                 changed.get_or_insert_with(|| LabelsBuilder::from(labels)).set(name, &masked);
             }
         }
@@ -113,7 +129,7 @@ impl HiddenFields {
         let mut masked = BatchBuilder::new(batch.tenant().clone(), batch.signal(), batch.received_ns());
         for stream in batch.streams() {
             for row in stream.rows() {
-                let (body, metadata) = (masker.body(row.body)?, masker.metadata(row.metadata));
+                let (body, metadata) = (masker.body(row)?, masker.metadata(row.metadata));
                 masked.add_row(RowRef {
                     ts_ns: row.ts_ns,
                     body: body.as_deref().unwrap_or(row.body),

@@ -3,11 +3,12 @@
 
 mod spans;
 
-use crate::rule::Rules;
+use crate::renaming::{self, LINE};
+use crate::rule::{Rules, hides_copy, hides_field, replacement};
 use crate::{pseudonym, text};
 use base::Result;
 use model::attribute::TextType;
-use model::{Labels, LabelsBuilder, LabelsRef, Signal, Stream, Tenant, varint};
+use model::{Labels, LabelsBuilder, LabelsRef, RowRef, Signal, Stream, Tenant, varint};
 use std::borrow::Cow;
 use std::sync::Arc;
 
@@ -61,7 +62,27 @@ impl Masker {
         self.labels(LabelScope::Row, labels)
     }
 
-    pub fn body(&self, body: &[u8]) -> Result<Option<Vec<u8>>> {
+    /// Whether a row can be a log line whose whole text is hidden, which only its metadata tell.
+    pub fn may_hide_lines(&self) -> bool {
+        self.signal == Signal::Line && self.rules.iter().any(|rule| !rule.fields.is_empty())
+    }
+
+    /// Whether the log line with `metadata` was sent as the value of a hidden field.
+    pub fn hides_line(&self, metadata: LabelsRef<'_>) -> bool {
+        self.may_hide_lines()
+            && renaming::recorded(metadata)
+                .any(|renaming| renaming.stored == LINE && hides_field(&self.rules, renaming.sent.as_bytes()))
+    }
+
+    pub fn body(&self, row: RowRef<'_>) -> Result<Option<Vec<u8>>> {
+        match !row.body.is_empty() && self.hides_line(row.metadata) {
+            true => Ok(Some(replacement(&self.rules, row.body).as_bytes().to_vec())),
+            false => self.body_alone(row.body),
+        }
+    }
+
+    /// Like [`Masker::body`], for a row for which [`Masker::hides_line`] is false.
+    pub fn body_alone(&self, body: &[u8]) -> Result<Option<Vec<u8>>> {
         match self.signal {
             Signal::Line => Ok(text::mask(&self.rules, body)),
             Signal::Sample => Ok(None),
@@ -105,6 +126,9 @@ impl Masker {
         };
         match self.removes(scope, &name) {
             true => Some(LabelChange::Removal),
+            false if text_type == TextType::String && hides_copy(&self.rules, &name, value) => {
+                Some(LabelChange::Value(replacement(&self.rules, value.as_bytes()).into_owned() + &suffix()))
+            }
             false => spans::attribute_change(&self.rules, &name, text_type, value, &suffix),
         }
     }

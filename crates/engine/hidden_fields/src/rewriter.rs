@@ -1,9 +1,10 @@
 //! Replaces values irreversibly, before they are stored.
 
 use crate::masker::Masker;
-use crate::rule::Rule;
+use crate::renaming::{self, Renaming};
+use crate::rule::{Rule, hides_field, replacement};
 use base::Result;
-use model::{Labels, LabelsRef, Signal};
+use model::{Labels, LabelsBuilder, LabelsRef, RowRef, Signal};
 use std::sync::Arc;
 
 /// Masks or hashes the values that a rule of hidden fields would hide. Each function returns `None` if its input has none.
@@ -25,21 +26,46 @@ impl Rewriter {
         Ok(Self(Masker::without_pseudonyms(Arc::new([Arc::new(rule)]), signal)))
     }
 
-    /// Rewrites the labels of a stream.
-    pub fn stream_labels(&self, labels: LabelsRef<'_>) -> Option<Labels> {
-        self.0.stream_labels(labels)
+    /// Whether the rule names the field that was sent.
+    pub fn covers(&self, renaming: Renaming<'_>) -> bool {
+        hides_field(&self.0.rules, renaming.sent.as_bytes())
+    }
+
+    /// Rewrites the labels of a stream, some of which come from `renamings`.
+    pub fn stream_labels<'a>(
+        &self,
+        labels: LabelsRef<'_>,
+        renamings: impl Iterator<Item = Renaming<'a>>,
+    ) -> Option<Labels> {
+        self.with_renamed(labels, self.0.stream_labels(labels), renamings)
+    }
+
+    /// Completes `rewritten`. The replacements are made of the `old` values, so that none is hashed twice.
+    fn with_renamed<'a>(
+        &self,
+        old: LabelsRef<'_>,
+        mut rewritten: Option<Labels>,
+        renamings: impl Iterator<Item = Renaming<'a>>,
+    ) -> Option<Labels> {
+        for Renaming { stored, .. } in renamings.filter(|renaming| self.covers(*renaming)) {
+            if let Some(value) = old.get(stored) {
+                let mut labels = LabelsBuilder::from(rewritten.as_ref().map_or(old, Labels::as_ref));
+                rewritten = Some(labels.set(stored, &replacement(&self.0.rules, value.as_bytes())).build());
+            }
+        }
+        rewritten
     }
 
     /// Rewrites the metadata of a row.
     pub fn metadata(&self, metadata: LabelsRef<'_>) -> Option<Labels> {
-        self.0.metadata(metadata)
+        self.with_renamed(metadata, self.0.metadata(metadata), renaming::recorded(metadata))
     }
 
     /// Rewrites the body of a row.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`] for a row that cannot be decoded.
-    pub fn body(&self, body: &[u8]) -> Result<Option<Vec<u8>>> {
-        self.0.body(body)
+    pub fn body(&self, row: RowRef<'_>) -> Result<Option<Vec<u8>>> {
+        self.0.body(row)
     }
 }

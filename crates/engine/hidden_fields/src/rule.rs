@@ -2,6 +2,7 @@
 
 use crate::MASK;
 use crate::field_name::FieldName;
+use crate::renaming::{self, PossibleCopy};
 use crate::value_kind::ValueKind;
 use aws_lc_rs::hmac::{self, HMAC_SHA256, Key};
 use base::{Error, Result};
@@ -47,6 +48,8 @@ impl RuleSource {
 pub struct Rule {
     pub source: RuleSource,
     pub fields: Vec<FieldName>,
+    /// Labels that count as one of the fields.
+    copies: Vec<PossibleCopy>,
     pub kinds: Vec<ValueKind>,
     pub patterns: Vec<GoRegex>,
     /// Matches every text that has one of the fields; `None` without fields.
@@ -73,7 +76,9 @@ impl Rule {
         let [fields, values, patterns] =
             [fields, values, patterns].map(|list| list.iter().cloned().collect());
         let rule = Self::compile(RuleSource { name: String::new(), fields, values, patterns })?;
-        Ok(Self { hash_key: hash_key.map(|key| Box::new(Key::new(HMAC_SHA256, key))), ..rule })
+        // A rewritten value is lost, so it is not enough that a label can be a copy.
+        let copies = renaming::unrecorded_copies(&rule.fields);
+        Ok(Self { hash_key: hash_key.map(|key| Box::new(Key::new(HMAC_SHA256, key))), copies, ..rule })
     }
 
     /// Whether a field of a line in `format` is masked in the same way without the other fields.
@@ -95,7 +100,8 @@ impl Rule {
                 "the rule has {count} entries in fields, values and patterns; give it 1 to {ENTRIES_MAX}"
             )));
         }
-        let fields = source.fields.iter().map(|name| FieldName::new(name)).collect::<Result<Vec<_>>>()?;
+        let mut fields = source.fields.iter().map(|name| FieldName::new(name)).collect::<Result<Vec<_>>>()?;
+        fields.extend(fields.iter().filter_map(FieldName::as_label).collect::<Vec<_>>());
         let patterns = source.patterns.iter().map(|text| pattern(text)).collect::<Result<Vec<_>>>()?;
         let is_local_pattern =
             |regex: &GoRegex| regex_syntax::parse(regex.compiled().as_str()).is_ok_and(|hir| is_local(&hir));
@@ -104,6 +110,7 @@ impl Rule {
             has_local_patterns: patterns.iter().all(is_local_pattern),
             patterns,
             field_filter: (!fields.is_empty()).then(|| field_filter(&fields)).transpose()?,
+            copies: renaming::possible_copies(&fields),
             fields,
             source,
             hash_key: None,
@@ -126,8 +133,15 @@ pub fn may_have_field(rules: &Rules, text: &[u8]) -> bool {
 
 /// Whether the value of the field with this name or path is hidden.
 pub fn hides_field(rules: &Rules, path: &[u8]) -> bool {
-    // A rule for the field `name` does not mean the names of all metrics.
-    path != b"__name__" && rules.iter().any(|rule| rule.fields.iter().any(|field| field.is_in(path)))
+    // A rule for the field `name` does not mean the names of all metrics, and later rules need the record of renamings.
+    path != b"__name__"
+        && path != renaming::RECORD.as_bytes()
+        && rules.iter().any(|rule| rule.fields.iter().any(|field| field.is_in(path)))
+}
+
+/// Whether `label` may have got its `value` from a hidden field with another name.
+pub fn hides_copy(rules: &Rules, label: &str, value: &str) -> bool {
+    rules.iter().flat_map(|rule| &rule.copies).any(|copy| copy.includes(label, value))
 }
 
 fn pattern(text: &str) -> Result<GoRegex> {

@@ -2,6 +2,7 @@
 
 mod data;
 mod engines;
+mod renamings;
 mod selections;
 
 use super::*;

@@ -37,7 +37,8 @@ impl Roles {
         let settings = &config.trefoil;
         let mut roles = Self { audit_tenant: Tenant::new(&settings.audit_tenant).ok(), ..Self::default() };
         for (name, rule) in &settings.hidden_fields {
-            let rule = HiddenFields::new(name, &rule.fields, &rule.values, &rule.patterns)
+            let fields = HiddenFields::with_renamed_labels(&rule.fields, &config.limits_config);
+            let rule = HiddenFields::new(name, &fields, &rule.values, &rule.patterns)
                 .map_err(|error| Error::invalid(format!("trefoil.hidden_fields.{name}: {error}")))?;
             roles.hidden.insert(name.clone(), rule);
         }

@@ -2,6 +2,7 @@
 
 use crate::Options;
 use crate::point::{Point, Value};
+use hidden_fields::renaming::{self, LINE, RECORD};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::push::{LabelPairs, PushBuilder};
@@ -17,14 +18,35 @@ const MESSAGE_FIELDS: [&str; 4] = ["message", "msg", "log", "MESSAGE"];
 pub fn add(point: &Point<'_>, options: &Options, push: &mut PushBuilder<'static>) {
     let labels = labels(point, options);
     let message = MESSAGE_FIELDS.iter().find_map(|key| text_field(point, key));
-    match message.and_then(|(at, text)| Some((text, metadata(point, at, &labels, options)?))) {
-        Some((text, metadata)) => {
+    match message.and_then(|(at, text)| Some((at, text, metadata(point, at, &labels, options)?))) {
+        Some((at, text, metadata)) => {
             metadata.into_iter().for_each(|(name, value)| push.add_metadata(name.into_bytes(), value));
+            add_renamings(point, Some(at), push);
             push.end_entry(point.ts_ns, text.to_vec());
         }
-        None => push.end_entry(point.ts_ns, json(point, &labels).into_bytes()),
+        None => {
+            add_renamings(point, None, push);
+            push.end_entry(point.ts_ns, json(point, &labels).into_bytes());
+        }
     }
     push.end_or_extend_stream(labels);
+}
+
+/// Records the keys of the message and of the service, by which masks and hidden fields go, too.
+fn add_renamings(point: &Point<'_>, message_at: Option<usize>, push: &mut PushBuilder<'static>) {
+    let line = message_at.map(|at| (point.fields[at].0.as_bytes(), LINE));
+    let service = service(point).map(|(key, _)| (key.as_bytes(), "service_name"));
+    if let Some(record) = renaming::record(line.into_iter().chain(service)) {
+        push.add_metadata(RECORD.as_bytes(), record);
+    }
+}
+
+/// Returns the key and the value of the tag or field that names the service.
+fn service<'p>(point: &'p Point<'_>) -> Option<(&'static str, &'p str)> {
+    SERVICE_KEYS.iter().find_map(|key| {
+        let of_field = || std::str::from_utf8(text_field(point, key)?.1).ok();
+        Some((*key, point.tag(key).map(|value| &**value).or_else(of_field)?))
+    })
 }
 
 /// Returns the index and the value of a string field that is not empty.
@@ -47,9 +69,7 @@ fn labels(point: &Point<'_>, options: &Options) -> LabelPairs<'static> {
     let tags = point.tags.iter().filter(|(key, _)| is_label(key));
     let mut labels: BTreeMap<Cow<'static, str>, &str> =
         tags.filter_map(|(key, value)| Some((label_name(key)?.into(), &**value))).collect();
-    let service = SERVICE_KEYS.iter().find_map(|key| {
-        point.tag(key).map(|value| &**value).or_else(|| std::str::from_utf8(text_field(point, key)?.1).ok())
-    });
+    let service = service(point).map(|(_, value)| value);
     labels.insert("service_name".into(), service.unwrap_or(&point.measurement));
     labels.insert("measurement".into(), &point.measurement);
     labels.insert("db".into(), point.tag("db").map_or(options.database.as_str(), |value| value));

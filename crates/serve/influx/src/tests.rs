@@ -1,4 +1,5 @@
 use super::*;
+use hidden_fields::renaming::RECORD;
 use proptest::prelude::*;
 use wire::WireError;
 use wire::series::{MetricMetadata, Series, SeriesVisitor};
@@ -47,7 +48,13 @@ fn rows(text: &str, options: Options) -> Rows {
         for stream in push.streams() {
             let labels = pairs(stream.labels.iter().map(|(name, value)| (name.as_bytes(), value.as_bytes())));
             for entry in push.entries(stream) {
-                let metadata = pairs(entry.metadata.iter().map(|(name, value)| (&**name, &**value)));
+                let metadata = pairs(
+                    entry
+                        .metadata
+                        .iter()
+                        .map(|(name, value)| (&**name, &**value))
+                        .filter(|(name, _)| *name != RECORD.as_bytes()),
+                );
                 let line = String::from_utf8_lossy(entry.line);
                 rows.lines.push(format!("{labels} [{metadata}] {line} @{}", entry.ts_ns - NOW_NS));
             }

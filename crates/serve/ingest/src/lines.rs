@@ -14,6 +14,7 @@ mod stream_cache;
 
 pub use decode::{LinePush, decode};
 pub use level::LevelDetector;
+pub use metadata::is_free_record;
 pub use policy_rates::{PolicyRates, TenantStreams, totals_by_policy};
 pub use rejections::{LineRejectReason, LineRejections, LineTotals, RejectionListener, count_discarded};
 pub use stream_cache::{StreamCache, StreamLookup};

@@ -21,6 +21,12 @@ pub struct RateLimit {
 }
 
 impl RateLimit {
+    /// The limit on the samples of a tenant; `None` if it has none.
+    pub fn of_samples(limits: &model::Limits) -> Option<Self> {
+        let limit = Self { per_second: limits.ingestion_rate, burst: limits.ingestion_burst_size as f64 };
+        (limit.per_second > 0.0).then_some(limit)
+    }
+
     /// Tokens that a push of `size` bytes or rows takes. One that is larger than the burst takes a full bucket. Otherwise it
     /// would never be accepted, and its client would repeat it in vain.
     pub fn tokens_of(self, size: u64) -> u64 {

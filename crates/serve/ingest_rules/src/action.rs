@@ -13,6 +13,7 @@ use base::{Error, Result};
 use config::alerting::RelabelConfig;
 use discovery::relabel::Relabeling;
 use hidden_fields::Rewriter;
+use hidden_fields::renaming::{self, Renaming};
 use line_stages::LineStages;
 use model::{Labels, LabelsBuilder, LabelsRef, RowRef, Signal, SpanWeights, Tenant};
 use processor::text_budget;
@@ -112,14 +113,18 @@ impl CompiledRule {
     }
 
     /// The labels that all selected rows of a stream get; `None` if they are dropped.
-    pub fn change_labels(&self, tenant: &Tenant, labels: LabelsRef<'_>) -> Option<Labels> {
+    pub fn change_labels(
+        &self,
+        tenant: &Tenant,
+        labels: LabelsRef<'_>,
+        renamings: &[Renaming<'_>],
+    ) -> Option<Labels> {
         match &self.action {
             Action::Drop => None,
             Action::Relabel(steps) => self.relabel(steps, tenant, labels),
-            Action::Rewrite(rewriter) => Some(match rewriter.stream_labels(labels) {
-                Some(new) if self.signal == Signal::Line => with_masked_service(labels, new),
-                new => new.unwrap_or_else(|| labels.to_owned()),
-            }),
+            Action::Rewrite(rewriter) => {
+                Some(self.rewrite_labels(rewriter, labels, renamings.iter().copied()))
+            }
             Action::Sample(_) | Action::Stages(_) | Action::Statements(_) => Some(labels.to_owned()),
         }
     }
@@ -137,7 +142,17 @@ impl CompiledRule {
             }
             Action::Sample(rate) => sampling::keeps_line(*rate, context.labels, row).then(RowChange::default),
             Action::Rewrite(rewriter) => Some(RowChange {
-                body: rewriter.body(row.body)?.filter(|new| new != row.body),
+                labels: renaming::recorded(row.metadata)
+                    .any(|renaming| rewriter.covers(renaming))
+                    .then(|| {
+                        self.rewrite_labels(
+                            rewriter,
+                            context.labels.as_ref(),
+                            renaming::recorded(row.metadata),
+                        )
+                    })
+                    .filter(|new| new != context.labels),
+                body: rewriter.body(row)?.filter(|new| new != row.body),
                 metadata: rewriter.metadata(row.metadata).filter(|new| new.as_ref() != row.metadata),
                 ..RowChange::default()
             }),
@@ -146,6 +161,18 @@ impl CompiledRule {
                 Some(text_budget::within(budget_bytes, || statements.run(context.labels, row))??)
             }
         })
+    }
+
+    fn rewrite_labels<'a>(
+        &self,
+        rewriter: &Rewriter,
+        labels: LabelsRef<'_>,
+        renamings: impl Iterator<Item = Renaming<'a>>,
+    ) -> Labels {
+        match rewriter.stream_labels(labels, renamings) {
+            Some(new) if self.signal == Signal::Line => with_masked_service(labels, new),
+            new => new.unwrap_or_else(|| labels.to_owned()),
+        }
     }
 
     fn relabel(&self, steps: &[Relabeling], tenant: &Tenant, labels: LabelsRef<'_>) -> Option<Labels> {

@@ -1,6 +1,7 @@
 //! The limits of a tenant, applied again to what rules have changed. Errors quote no values, which a later rule might have masked.
 
 use base::{Error, Result};
+use ingest::lines::is_free_record;
 use model::OwnStream;
 use model::time::rfc3339;
 use model::{Batch, DETECTED_LEVEL, LabelsRef, Limits, RowRef, Signal};
@@ -131,7 +132,9 @@ fn line_time(batch: &Batch, limits: &Limits, ts_ns: i64) -> Result<()> {
 }
 
 fn line_metadata(limits: &Limits, metadata: LabelsRef<'_>) -> Result<()> {
-    let counted = metadata.pairs().filter(|(name, _)| *name != DETECTED_LEVEL.as_bytes());
+    let counted = metadata
+        .pairs()
+        .filter(|(name, value)| *name != DETECTED_LEVEL.as_bytes() && !is_free_record(name, value));
     let (count, bytes) =
         counted.fold((0, 0), |(count, bytes), (name, value)| (count + 1, bytes + name.len() + value.len()));
     if count > 0 && !limits.allow_structured_metadata {

@@ -5,6 +5,7 @@ use crate::checks::{self, LabelMeasures};
 use crate::plan::{Plan, PlanEnd};
 use base::pool::check_cancelled;
 use base::{Error, Result};
+use hidden_fields::renaming::Renaming;
 use indexmap::IndexMap;
 use ingest::spans::AttributeTruncater;
 use model::batch::BatchStream;
@@ -58,6 +59,8 @@ struct Progress {
 pub struct Evaluation<'a> {
     rules: &'a [CompiledRule],
     batch: &'a Batch,
+    /// The renamings that the protocol has made in all streams.
+    renamings: &'a [Renaming<'a>],
     limits: &'a Limits,
     weights: SpanWeights,
     effects: Vec<RuleEffect>,
@@ -81,10 +84,17 @@ fn builder_like(batch: &Batch) -> BatchBuilder {
 
 impl<'a> Evaluation<'a> {
     /// Begins to apply `rules`, which are some of `rule_count`.
-    pub fn new(rules: &'a [CompiledRule], rule_count: usize, batch: &'a Batch, limits: &'a Limits) -> Self {
+    pub fn new(
+        rules: &'a [CompiledRule],
+        rule_count: usize,
+        batch: &'a Batch,
+        renamings: &'a [Renaming<'a>],
+        limits: &'a Limits,
+    ) -> Self {
         Self {
             rules,
             batch,
+            renamings,
             limits,
             weights: SpanWeights::new(limits),
             effects: vec![RuleEffect::default(); rule_count],
@@ -122,7 +132,14 @@ impl<'a> Evaluation<'a> {
     }
 
     pub fn plan(&self, first: usize, labels: LabelsRef<'_>, stream: &BatchStream<'_>) -> Plan {
-        Plan::new(self.rules, first, self.batch.tenant(), labels, has_exemplars(self.batch.signal(), stream))
+        Plan::new(
+            self.rules,
+            first,
+            self.batch.tenant(),
+            labels,
+            self.renamings,
+            has_exemplars(self.batch.signal(), stream),
+        )
     }
 
     /// Applies rules until `stream` is kept, dropped, or replaced by pending rows. It was pushed with the `original` labels.
@@ -185,7 +202,7 @@ impl<'a> Evaluation<'a> {
         if !selected.contains(&true) {
             return Ok(false);
         }
-        let common_labels = rule.change_labels(self.batch.tenant(), labels);
+        let common_labels = rule.change_labels(self.batch.tenant(), labels, self.renamings);
         let (labels, weights) = (labels.to_owned(), self.weights.clone());
         let context = RowContext { labels: &labels, kept_rate: progress.kept_rate, weights: &weights };
         let rate = if let Action::Sample(rate) = rule.action { Some(rate) } else { None };

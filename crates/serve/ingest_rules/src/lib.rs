@@ -1,12 +1,14 @@
 //! Ingest rules: drop or change the rows of a tenant before they are stored.
 //!
 //! A [`RuleSet`] is a pure function of a batch, so a repeated push gives the same rows on any node. [`TenantRules`] keeps the
-//! compiled rules of each tenant, and counts their effects. `docs/design/ingest-rules.md` has the reasons.
+//! compiled rules of each tenant, and counts their effects. All rows from outside enter a store through an [`Intake`].
+//! `docs/design/ingest-rules.md` has the reasons.
 
 mod action;
 mod checks;
 mod evaluation;
 mod hash_key;
+mod intake;
 mod plan;
 mod purity;
 mod rule;
@@ -17,6 +19,7 @@ mod tenant_rules;
 
 pub use evaluation::{RejectedRows, RuleEffect, RuleOutcome};
 pub use hash_key::HashKey;
+pub use intake::{AdmittedAppend, AdmittedBatch, Arrival, CheckedRows, Intake, ScrapedSamples};
 pub use rule::{IngestRule, configured_rules};
 pub use rule_set::RuleSet;
 pub use tenant_rules::{ActiveRules, StoredRules, TenantRules};

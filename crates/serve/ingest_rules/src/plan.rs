@@ -3,6 +3,7 @@
 
 use crate::action::CompiledRule;
 use crate::checks::LabelMeasures;
+use hidden_fields::renaming::Renaming;
 use model::{Labels, LabelsRef, Tenant};
 use quick_cache::Weighter;
 use quick_cache::sync::Cache;
@@ -48,6 +49,7 @@ impl Plan {
         first: usize,
         tenant: &Tenant,
         labels: LabelsRef<'_>,
+        renamings: &[Renaming<'_>],
         has_exemplars: bool,
     ) -> Self {
         let (mut plan, mut may_read_rows) = (Self::default(), false);
@@ -61,7 +63,7 @@ impl Plan {
                 return Self { end: PlanEnd::Rows(index), ..plan };
             }
             may_read_rows |= rule.reads_rows(true);
-            match rule.change_labels(tenant, current) {
+            match rule.change_labels(tenant, current, renamings) {
                 None => return Self { end: PlanEnd::Drop(index), ..plan },
                 Some(new) if new.as_ref() == current => {}
                 Some(new) => {

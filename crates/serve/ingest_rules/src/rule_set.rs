@@ -7,6 +7,7 @@ use crate::hash_key::HashKey;
 use crate::plan::{Plan, PlanCache, PlanEnd};
 use crate::rule::{IngestRule, configured_rules, named_error};
 use base::Result;
+use hidden_fields::renaming::Renaming;
 use model::{Batch, LabelsRef, Limits, PerSignal, Signal, Tenant};
 use std::sync::atomic::{AtomicU64, Ordering};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -64,26 +65,27 @@ impl RuleSet {
     /// # Errors
     /// [`base::ErrorKind::Limit`] if the rules make the batch many times as large, and the cancellation of the compute job.
     pub fn apply(&self, batch: &Batch, limits: &Limits) -> Result<RuleOutcome> {
-        let mut evaluation = Evaluation::new(&self.rules[batch.signal()], self.count, batch, limits);
+        let mut evaluation = Evaluation::new(&self.rules[batch.signal()], self.count, batch, &[], limits);
         for stream in batch.streams() {
             evaluation.add(&stream, &evaluation.plan(0, stream.labels, &stream))?;
         }
         Ok(evaluation.finish())
     }
 
-    /// Like [`RuleSet::apply`], with the plans of earlier batches.
+    /// Like [`RuleSet::apply`], with the plans of earlier batches. A signal has only one list of `renamings` besides the empty one.
     pub(crate) fn apply_cached(
         &self,
         batch: &Batch,
+        renamings: &[Renaming<'_>],
         limits: &Limits,
         cache: &PlanCache,
     ) -> Result<RuleOutcome> {
         let signal = batch.signal();
-        let salt =
-            xxh3_64_with_seed(batch.tenant().as_str().as_bytes(), self.id << 8 | u64::from(signal.tag()));
+        let seed = self.id << 9 | u64::from(renamings.is_empty()) << 8 | u64::from(signal.tag());
+        let salt = xxh3_64_with_seed(batch.tenant().as_str().as_bytes(), seed);
         let untouched: Vec<bool> =
             batch.label_checks().map(|check| cache.is_untouched(check ^ salt)).collect();
-        let mut evaluation = Evaluation::new(&self.rules[signal], self.count, batch, limits);
+        let mut evaluation = Evaluation::new(&self.rules[signal], self.count, batch, renamings, limits);
         if !untouched.contains(&false) {
             return Ok(evaluation.finish());
         }
@@ -102,7 +104,7 @@ impl RuleSet {
     /// Whether the rules drop a series whose `labels` exceed the limits, or bring it within them. Mimir, too, checks the labels only
     /// after relabelling.
     pub fn repairs_series(&self, tenant: &Tenant, labels: LabelsRef<'_>, limits: &Limits) -> bool {
-        let plan = Plan::new(&self.rules[Signal::Sample], 0, tenant, labels, false);
+        let plan = Plan::new(&self.rules[Signal::Sample], 0, tenant, labels, &[], false);
         matches!(plan.end, PlanEnd::Drop(_))
             || plan.labels.is_some_and(|new| {
                 let measures = checks::LabelMeasures::new(Signal::Sample, new.as_ref());

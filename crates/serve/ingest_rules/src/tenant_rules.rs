@@ -8,6 +8,7 @@ use crate::rule_set::RuleSet;
 use crate::sample_rules::SampleRules;
 use base::metrics::{Counter, Metric, Registry};
 use base::{Error, Pool, Result};
+use hidden_fields::renaming::Renaming;
 use model::{Batch, BoxFuture, Limits, Signal, Tenant};
 use quick_cache::sync::Cache;
 use std::sync::{Arc, OnceLock};
@@ -193,12 +194,16 @@ impl ActiveRules {
     ///
     /// # Errors
     /// The errors of [`RuleSet::apply`].
-    pub fn apply(&self, batch: &Batch, limits: &Limits) -> Result<RuleOutcome> {
-        self.set.apply_cached(batch, limits, &self.plans)
+    pub(crate) fn apply(
+        &self,
+        batch: &Batch,
+        renamings: &[Renaming<'_>],
+        limits: &Limits,
+    ) -> Result<RuleOutcome> {
+        self.set.apply_cached(batch, renamings, limits, &self.plans)
     }
 
-    /// Counts the effects on a batch. Call it once the batch is stored, because a client repeats a failed push.
-    pub fn count(&self, effects: &[RuleEffect]) {
+    pub(crate) fn count(&self, effects: &[RuleEffect]) {
         for (counters, effect) in self.counters.iter().zip(effects) {
             let values =
                 [effect.dropped_rows, effect.dropped_bytes, effect.changed_rows, effect.rejected_rows];

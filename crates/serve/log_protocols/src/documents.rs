@@ -3,8 +3,10 @@
 use crate::fields::{FIELDS_MAX, Fields};
 use crate::mapping::{FIRST_LABEL, FieldMapping, MESSAGE, SPAN_ID, TRACE_ID};
 use crate::rejections::Rejections;
+use crate::renamings;
 use base::Error;
 use foldhash::HashMap;
+use hidden_fields::renaming::RECORD;
 use model::{DETECTED_LEVEL, varint};
 use std::borrow::Cow;
 use std::ops::Range;
@@ -170,10 +172,12 @@ impl<'m> DocumentsBuilder<'m> {
         let apart = fields.get(MESSAGE).filter(|_| !fields.is_cut).and_then(|message| {
             Some((message, self.metadata(&fields, usize::MAX).ok().filter(|pairs| self.fits(pairs))?))
         });
-        let (text, metadata) = match apart {
+        let record = renamings::record(self.mapping, &fields, apart.is_some());
+        let (text, mut metadata) = match apart {
             Some(apart) => apart,
             None => (whole, self.metadata(&fields, envelope_count)?),
         };
+        metadata.extend(record.as_deref().map(|record| (Cow::Borrowed(RECORD), record)));
         let stream = self.stream(&fields);
         let Documents { streams, bytes, pair_lens, memory_bytes, item_count, .. } = &mut self.documents;
         let (start, first_pair) = (bytes.len(), pair_lens.len());

@@ -90,6 +90,11 @@ impl<'a> Fields<'a> {
         Some(&self.list.get(self.chosen[slot]?.1)?.value)
     }
 
+    /// The name of the field in `slot`.
+    pub fn name(&self, slot: usize) -> Option<&[u8]> {
+        Some(&self.list.get(self.chosen[slot]?.1)?.name)
+    }
+
     /// The fields among the first `count` that no slot stores. The level stays as it was written, too.
     pub fn others(&self, count: usize) -> impl Iterator<Item = &Field<'a>> {
         let is_stored = |at: usize| {

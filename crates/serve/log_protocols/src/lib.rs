@@ -10,6 +10,7 @@ mod json;
 pub mod json_lines;
 mod mapping;
 mod rejections;
+mod renamings;
 mod repeats;
 pub mod splunk;
 mod time;

@@ -1,5 +1,6 @@
 use super::*;
 use crate::elasticsearch::{Endpoint, Sender, bulk_answer, decode_bulk};
+use hidden_fields::renaming::RECORD;
 use model::Limits;
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -27,6 +28,7 @@ fn lines(documents: &Documents) -> Vec<String> {
             let pairs: Vec<_> = entry
                 .metadata
                 .iter()
+                .filter(|(name, _)| **name != *RECORD.as_bytes())
                 .map(|(name, value)| format!("{}={}", text(name), text(value)))
                 .collect();
             lines.push(format!(

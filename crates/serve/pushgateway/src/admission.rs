@@ -3,7 +3,7 @@
 
 use crate::decode::{PushedFamily, Reserve, decode};
 use crate::environment::Environment;
-use crate::group::{AdmittedPush, Family, TIME_METRICS, series_of};
+use crate::group::{AdmittedPush, Family, TIME_METRICS};
 use crate::key::{GroupingKey, digest};
 use base::metrics::Counter;
 use base::unit::MS_NS;
@@ -11,7 +11,7 @@ use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
 use ingest::RateLimit;
 use ingest::samples::{MetadataByMetric, SampleAdmission, SampleRejectReason, count_discarded};
-use ingest_rules::{ActiveRules, RuleEffect};
+use ingest_rules::{ActiveRules, Arrival, Intake, RuleEffect};
 use model::{LabelsRef, Limits, Signal, Tenant};
 use std::sync::Arc;
 use wire::exposition::{HistogramForm, SampleValue};
@@ -39,7 +39,7 @@ pub struct Admission {
     environment: Arc<Environment>,
     tenant: Tenant,
     limits: Arc<Limits>,
-    rules: Option<Arc<ActiveRules>>,
+    intake: Intake,
     now_ns: i64,
     effects: Vec<RuleEffect>,
     metadata: MetadataByMetric,
@@ -48,12 +48,12 @@ pub struct Admission {
 impl Admission {
     pub async fn new(environment: Arc<Environment>, tenant: Tenant) -> Result<Self> {
         let (limits, now_ns) = ((environment.limits)(&tenant), environment.clock.now_ns());
-        let rules = environment.rules.get(&tenant, Signal::Sample, &limits).await?;
+        let intake = Intake::open(&environment.rules, &tenant, Signal::Sample, &limits).await?;
         Ok(Self {
             environment,
             tenant,
             limits,
-            rules,
+            intake,
             now_ns,
             effects: Vec::new(),
             metadata: MetadataByMetric::default(),
@@ -93,7 +93,7 @@ impl Admission {
         Ok(AdmittedPush {
             key: request.key.digest(),
             replaces_group: request.replaces_group,
-            rules: self.rules.as_ref().map(|rules| rules.sample_rule_ids()).unwrap_or_default(),
+            rules: self.intake.rules().map(ActiveRules::sample_rule_ids).unwrap_or_default(),
             time_metrics,
             families,
         })
@@ -102,17 +102,12 @@ impl Admission {
     /// Keeps the metadata and counts the effects of the rules, once the push is stored.
     pub fn finish(self) {
         self.environment.admission.metric_metadata.put(&self.tenant, self.metadata);
-        if let Some(rules) = self.rules {
-            rules.count(&self.effects);
-        }
+        self.intake.count(&self.effects);
     }
 
     fn family(&mut self, name: &str, pushed: PushedFamily, reserve: Reserve<'_>) -> Result<Family> {
-        let is_repaired = |labels: LabelsRef<'_>| {
-            self.rules
-                .as_ref()
-                .is_some_and(|rules| rules.set().repairs_series(&self.tenant, labels, &self.limits))
-        };
+        let is_repaired =
+            |labels: LabelsRef<'_>| self.intake.repairs_series(&self.tenant, labels, &self.limits);
         // The decoder has limited the size.
         let mut admission = SampleAdmission::new(&self.tenant, &self.limits, self.now_ns, usize::MAX)
             .with_repair_test(&is_repaired);
@@ -137,19 +132,17 @@ impl Admission {
         if let Some(text) = admitted.rejections.text() {
             return Err(Error::invalid(text));
         }
-        self.metadata.extend(admitted.metadata);
         let mut family = Family {
             key: digest(name.as_bytes()),
             kind: pushed.kind as u8,
             is_relabelled: false,
             series: Vec::new(),
         };
-        let Some(rules) = &self.rules else {
-            return Ok(Family { series: series_of(&admitted.batch), ..family });
-        };
-        let outcome = rules.apply(&admitted.batch, &self.limits)?;
+        let after_rules = self.intake.admit(&admitted, Arrival::default(), &self.limits)?;
+        let outcome = after_rules.outcome();
+        self.metadata.extend(admitted.metadata);
         if outcome.rejected.rows > 0 {
-            return Err(Error::invalid(outcome.rejected.reason));
+            return Err(Error::invalid(outcome.rejected.reason.clone()));
         }
         reserve(outcome.batch.bytes().len().saturating_sub(admitted.batch.bytes().len()) as u64)?;
         self.effects.resize(outcome.effects.len(), RuleEffect::default());
@@ -158,18 +151,15 @@ impl Admission {
             sum.dropped_bytes += effect.dropped_bytes;
             sum.changed_rows += effect.changed_rows;
         }
-        family.replace_series(&outcome);
+        family.replace_series(outcome);
         Ok(family)
     }
 
     fn take_rate(&self, samples: u64) -> Result<()> {
         let Self { environment, tenant, limits, .. } = self;
-        let limit =
-            RateLimit { per_second: limits.ingestion_rate, burst: limits.ingestion_burst_size as f64 };
+        let Some(limit) = RateLimit::of_samples(limits) else { return Ok(()) };
         let rates = &environment.admission.rates[Signal::Sample];
-        if limit.per_second <= 0.0
-            || rates.try_take(tenant, limit, limit.tokens_of(samples), environment.clock.now_ns())
-        {
+        if rates.try_take(tenant, limit, limit.tokens_of(samples), environment.clock.now_ns()) {
             return Ok(());
         }
         count_discarded(&environment.registry, tenant, SampleRejectReason::RateLimited, samples);

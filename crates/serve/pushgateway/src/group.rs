@@ -217,7 +217,7 @@ impl Family {
 }
 
 /// The series of a batch that has one sample for each.
-pub fn series_of(batch: &Batch) -> Vec<(Labels, Value)> {
+fn series_of(batch: &Batch) -> Vec<(Labels, Value)> {
     let mut series = Vec::with_capacity(batch.stream_count());
     for stream in batch.streams() {
         series.extend(stream.rows().map(|row| (stream.labels.to_owned(), Value(row.body.into()))));

@@ -179,6 +179,63 @@ async fn no_protocol_stores_what_a_rule_removes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_rule_covers_the_name_under_which_a_field_was_sent() {
+    let fields = ["note", "log", "hostname", "appname", "owner", "otelTraceID", "service.instance.id"];
+    let rules = ["logs", "metrics"]
+        .map(|signal| json!({"name": signal, "signal": signal, "selector": "{}", "action": "hash", "fields": fields}));
+    // The record of renamings must not count against this limit.
+    let mut server = Server::with_limits(&format!(
+        "max_structured_metadata_entries_count: 1, ingest_rules: {}",
+        json!(rules)
+    ));
+    server.add_config(&format!("distributor: {{ingest_rules_hash_key: {HASH_KEY}}}\n"));
+    server.start().await;
+    for (path, body) in [
+        (
+            "/jsonline?_msg_field=note&_stream_fields=team=owner",
+            json!({"note": EMAIL, "owner": EMAIL, "otelTraceID": EMAIL}),
+        ),
+        ("/jsonline", json!({"hostname": EMAIL, "appname": EMAIL})),
+        ("/jsonline", json!({"msg": "plain", "fromhost": "plain-host"})),
+        (
+            "/loki/api/v1/push",
+            json!({"streams": [{"stream": {"host": "loki-host"}, "values": [[now_ns().to_string(), "loki"]]}]}),
+        ),
+    ] {
+        post_json(&server, path, body, "false").await;
+    }
+    let point = format!(r#"events,appname={EMAIL} log="{EMAIL}""#);
+    assert_eq!(post(&server, "/influx/write", &[], point.into()).await.0, 204);
+    let resource = json!({"attributes": [{"key": "service.instance.id", "value": {"stringValue": EMAIL}}]});
+    let metric = json!({"name": "up", "gauge": {"dataPoints": [{"timeUnixNano": (now_ns() - 1_000_000_000).to_string(), "asDouble": 1}]}});
+    let metrics =
+        json!({"resourceMetrics": [{"resource": resource, "scopeMetrics": [{"metrics": [metric]}]}]});
+    post_json(&server, "/v1/metrics", metrics, "false").await;
+    // The same labels as those of the OTLP series, but not from the attribute.
+    assert!(remote_write(&server, &[format!("__name__=up instance={EMAIL}")]).await.0 < 300);
+
+    let series = promql(&server, "up").await;
+    let mut instances: Vec<_> =
+        series.as_array().unwrap().iter().map(|one| one["metric"]["instance"].as_str().unwrap()).collect();
+    instances.retain(|instance| *instance != EMAIL);
+    let ([hash], 2) = (&instances[..], series.as_array().unwrap().len()) else { panic!("{series}") };
+    let lines = async |query: &str| {
+        let answer = server.get("/loki/api/v1/query_range", &[("query", query), ("since", "1h")]).await;
+        answer["result"].as_array().unwrap().clone()
+    };
+    for query in [
+        format!(r#"{{team="{hash}"}} |~ "^{hash}$" | trace_id="{hash}""#),
+        format!(r#"{{host="{hash}", service_name="{hash}"}}"#),
+        format!(r#"{{measurement="events", service_name="{hash}"}} |~ "^{hash}$""#),
+        r#"{host="plain-host"} |~ "^plain$""#.to_owned(),
+        r#"{host="loki-host"} |= "loki""#.to_owned(),
+    ] {
+        assert_eq!(lines(&query).await.len(), 1, "{query}");
+    }
+    assert!(!json!(lines(r#"{service_name=~".+"}"#).await).to_string().contains(EMAIL));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn relabelling_follows_ha_deduplication_and_precedes_the_limits() {
     let mut server = Server::with_limits(
         "accept_ha_samples: true, max_label_names_per_metric_series: 3, ingestion_rate: 0.001, ingestion_burst_size: 5, \

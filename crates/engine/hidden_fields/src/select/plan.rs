@@ -2,7 +2,7 @@
 
 use super::matchers::{StreamMatchers, is_exact};
 use crate::masker::{LabelScope, Masker};
-use crate::{MASK, text};
+use crate::{MASK, renaming, text};
 use model::{
     FieldProjection, LineFilter, Matcher, Needle, Predicate, Projection, Reduction, Selection, Signal,
 };
@@ -37,9 +37,11 @@ impl ReadPlan {
         pushed.extend(prefilters.iter().cloned().map(Predicate::Line));
         // A reader without a reduction may sum the lengths of bodies, which masks change.
         let needs_lengths = wanted.reduction.is_none() && wanted.signal != Signal::Sample;
+        let body = wanted.projection.body || needs_lengths || !predicates.is_empty();
         let projection = Projection {
-            body: wanted.projection.body || needs_lengths || !predicates.is_empty(),
+            body,
             metadata: wanted.projection.metadata
+                || (body && masker.may_hide_lines())
                 || predicates.iter().any(|one| matches!(one, Predicate::Metadata(_))),
         };
         let keeps_all_rows = predicates.is_empty() && matchers.masked.is_empty();
@@ -132,6 +134,7 @@ fn stored_reduction(
         // The store must not merge streams that a later test tells apart.
         names.extend(matchers.masked.iter().map(|matcher| matcher.name.clone()));
         names.extend(names.iter().flat_map(|name| masker.typed_labels(name)).collect::<Vec<_>>());
+        names.extend((projection.body && masker.may_hide_lines()).then(|| renaming::RECORD.to_owned()));
         names.sort_unstable();
         names.dedup();
         names

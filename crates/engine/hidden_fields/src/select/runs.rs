@@ -1,6 +1,7 @@
 //! Masks and filters the runs of a selection on the pool, in their order.
 
 use super::plan::ReadPlan;
+use crate::MASK;
 use base::pool::check_cancelled;
 use base::{Error, Lease, Pool, Result};
 use bytes::Bytes;
@@ -151,7 +152,7 @@ impl ReadPlan {
             if stored.metadata != stored_metadata {
                 (stored_metadata, metadata) = (stored.metadata, self.masker.metadata(stored.metadata));
             }
-            let body = self.masker.body(stored.body)?;
+            let body = self.masker.body(stored)?;
             let row = RowRef {
                 ts_ns: stored.ts_ns,
                 body: body.as_deref().unwrap_or(stored.body),
@@ -195,14 +196,28 @@ impl ReadPlan {
             return Err(Error::bug("reduced rows have an unknown form"));
         };
         if self.stored.projection.body {
-            mask_column(bytes, ends, lease, |body| self.masker.body(body))?;
+            let hides_line = |at: usize| {
+                let Some(end) = metadata_ends.get(at) else { return false };
+                let start = at.checked_sub(1).map_or(0, |before| metadata_ends[before]);
+                self.masker.hides_line(LabelsRef::from_canonical(&metadata[start as usize..*end as usize]))
+            };
+            mask_column(bytes, ends, lease, hides_line, |body| self.masker.body_alone(body))?;
         } else if self.wanted.signal != Signal::Sample {
             // The stored lengths include those of hidden values.
             ends.fill(0);
         }
-        mask_column(metadata, metadata_ends, lease, |labels| {
-            Ok(self.masker.metadata(LabelsRef::from_canonical(labels)).map(|masked| masked.bytes().to_vec()))
-        })?;
+        mask_column(
+            metadata,
+            metadata_ends,
+            lease,
+            |_| false,
+            |labels| {
+                Ok(self
+                    .masker
+                    .metadata(LabelsRef::from_canonical(labels))
+                    .map(|masked| masked.bytes().to_vec()))
+            },
+        )?;
         self.count(count, if self.stored.projection.body { count * REDUCED_ROW_BYTES } else { 0 });
         Ok(rows)
     }
@@ -228,28 +243,32 @@ fn without_foreign_contents(rows: RunRows) -> RunRows {
     }
 }
 
-/// Masks the texts that end at `ends` in `bytes`. They are copied only if one of them changes.
+/// Masks the texts that end at `ends` in `bytes`, and the whole of those at the positions that `is_hidden` chooses. They are copied
+/// only if one of them changes.
 fn mask_column(
     bytes: &mut Bytes,
     ends: &mut [u32],
     lease: &mut Lease,
+    is_hidden: impl Fn(usize) -> bool,
     mask: impl Fn(&[u8]) -> Result<Option<Vec<u8>>>,
 ) -> Result<()> {
     let (mut copy, mut start) = (None::<Vec<u8>>, 0);
     let (mut last, mut masked) = (&bytes[..0], None);
-    for end in ends {
+    for (at, end) in ends.iter_mut().enumerate() {
         let place = std::mem::replace(&mut start, *end as usize)..*end as usize;
         let stored = &bytes[place.clone()];
         if stored != last {
             check_cancelled()?;
             (last, masked) = (stored, mask(stored)?);
         }
+        let masked =
+            if !stored.is_empty() && is_hidden(at) { Some(MASK.as_bytes()) } else { masked.as_deref() };
         if copy.is_none() && masked.is_some() {
             lease.grow(bytes.len() as u64)?;
             copy = Some(bytes[..place.start].to_vec());
         }
         if let Some(copy) = &mut copy {
-            copy.extend_from_slice(masked.as_deref().unwrap_or(stored));
+            copy.extend_from_slice(masked.unwrap_or(stored));
             *end = copy.len() as u32;
         }
     }

@@ -18,7 +18,7 @@ fn steps() -> Steps {
     Steps { start_ns: RANGE.start_ns, end_ns: RANGE.end_ns, step_ns: STEP_NS }
 }
 
-async fn logs(store: &Arc<dyn Select>, text: &str) -> String {
+pub async fn logs(store: &Arc<dyn Select>, text: &str) -> String {
     let query = logql::run::RangeQuery {
         tenants: vec![Tenant::single()],
         query: text.replace("ALL", r#"{app=~".+"}"#),

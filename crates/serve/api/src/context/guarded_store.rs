@@ -4,14 +4,15 @@ use super::SignalStore;
 use base::Pool;
 use futures_util::StreamExt as _;
 use futures_util::stream::BoxStream;
-use model::{Append, Follow, FollowEvent, Operate, Select, Tenant};
+use ingest_rules::AdmittedAppend;
+use model::{Follow, FollowEvent, Operate, Select, Tenant};
 use policy::Policy;
 use std::sync::Arc;
 
-/// The store of one signal, without a way to read it that bypasses a policy.
+/// The store of one signal, without a way to read it that bypasses a policy, or to write that bypasses the ingest rules.
 pub struct GuardedStore {
     /// See [`SignalStore::append`].
-    pub append: Arc<dyn Append>,
+    pub append: AdmittedAppend,
     /// See [`SignalStore::operate`].
     pub operate: Arc<dyn Operate>,
     select: Arc<dyn Select>,
@@ -20,7 +21,7 @@ pub struct GuardedStore {
 
 impl From<SignalStore> for GuardedStore {
     fn from(SignalStore { append, select, follow, operate }: SignalStore) -> Self {
-        Self { append, operate, select, follow }
+        Self { append: AdmittedAppend::new(append), operate, select, follow }
     }
 }
 

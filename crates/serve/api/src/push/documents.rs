@@ -99,17 +99,16 @@ impl DocumentPush {
         mut rejections: Rejections,
     ) -> Result<Rejections, PushError> {
         let push = self.upload.push(Signal::Line).await?;
-        let Some(rules) = push.rules.clone() else { return Ok(rejections) };
-        let (context_of_job, rules_of_job, documents) =
-            (context.clone(), rules.clone(), self.documents.clone());
+        let intake = push.intake.clone();
+        let Some(rules) = intake.rules() else { return Ok(rejections) };
+        let (context_of_job, documents) = (context.clone(), self.documents.clone());
         let find = move || -> base::Result<Rejections> {
             for stream in &documents.streams {
                 for line in &stream.lines {
                     let mut admission = lines::admission(&context_of_job, &push, 0);
                     admission.add(&documents.push(stream, std::slice::from_ref(line)), None)?;
-                    let batch = admission.finish().batch;
-                    let batch = if push.is_backfill { batch.into_backfill() } else { batch };
-                    let rejected = rules_of_job.set().apply(&batch, &push.limits)?.rejected;
+                    let admitted = push.admit(&admission.finish())?;
+                    let rejected = &admitted.outcome().rejected;
                     if rejected.rows > 0 {
                         rejections.add(line.item, StatusCode::BAD_REQUEST.as_u16(), &rejected.reason);
                     }

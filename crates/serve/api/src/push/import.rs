@@ -28,7 +28,7 @@ pub async fn describe(State(context): State<Context>, tenants: Tenants, uri: Uri
     let push = begin(&context, signal, tenant).await?;
     let (limits, compactor) = (&*push.limits, &context.config().compactor);
     let mut notes = Vec::new();
-    if push.rules.is_some() {
+    if push.intake.rules().is_some() {
         notes.push(format!("The ingest rules of the tenant {tenant} also apply to imported data."));
     }
     if signal == Signal::Line && limits.max_line_size.0 > 0 {

@@ -83,10 +83,6 @@ impl AdmittedRows for AdmittedLines {
         })
     }
 
-    fn batch(&self) -> &Batch {
-        &self.batch
-    }
-
     fn future_ns(&self) -> Option<i64> {
         self.rejections.future_ns
     }

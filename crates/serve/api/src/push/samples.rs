@@ -12,6 +12,7 @@ use base::metrics::Metric;
 use http::StatusCode;
 use ingest::samples::{AdmittedSamples, RequestReplica, SampleCounts, SampleRejectReason, count_discarded};
 use ingest::{AdmissionState, RateLimit};
+use ingest_rules::CheckedRows;
 use model::sample::Sample;
 use model::{Ack, Batch, BoxFuture, Limits, Signal};
 use std::sync::Arc;
@@ -42,15 +43,17 @@ impl DecodedSamples {
     }
 }
 
+impl CheckedRows for DecodedSamples {
+    fn batch(&self) -> &Batch {
+        &self.admitted.batch
+    }
+}
+
 impl AdmittedRows for DecodedSamples {
     const SIGNAL: Signal = Signal::Sample;
 
     fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError> {
         decode::decode(context, push, lease)
-    }
-
-    fn batch(&self) -> &Batch {
-        &self.admitted.batch
     }
 
     fn future_ns(&self) -> Option<i64> {
@@ -80,9 +83,7 @@ impl AdmittedRows for DecodedSamples {
     }
 
     fn rate(&self, limits: &Limits) -> Option<(RateLimit, u64)> {
-        let limit =
-            RateLimit { per_second: limits.ingestion_rate, burst: limits.ingestion_burst_size as f64 };
-        (limit.per_second > 0.0).then_some((limit, self.remaining()))
+        RateLimit::of_samples(limits).map(|limit| (limit, self.remaining()))
     }
 
     fn above_rate(&self, context: &Context, push: &Push) -> PushError {

@@ -43,10 +43,6 @@ impl AdmittedRows for AdmittedSpans {
         Ok(admit(spans, &push.tenant, &push.limits, sizes, push.received_ns))
     }
 
-    fn batch(&self) -> &Batch {
-        &self.batch
-    }
-
     fn replace_batch(&mut self, batch: Batch) {
         self.bytes = scaled_bytes(self.bytes, &self.batch, &batch);
         self.batch = batch;

@@ -3,7 +3,7 @@
 use super::body::{BodyLease, PushBody};
 use super::deleted_rows::DeletedRows;
 use super::upload::Decoder;
-use super::{BodyFormat, PushError};
+use super::{BodyFormat, MessageFormat, PushError};
 use crate::context::Context;
 use crate::error::HttpError;
 use crate::push::samples::DecodedSamples;
@@ -13,7 +13,7 @@ use base::unit::Period;
 use ingest::RateLimit;
 use ingest::lines::AdmittedLines;
 use ingest::spans::AdmittedSpans;
-use ingest_rules::{ActiveRules, RuleOutcome};
+use ingest_rules::{AdmittedBatch, Arrival, CheckedRows, Intake, RuleOutcome};
 use model::{Ack, Batch, IngestionPolicies, Limits, Signal, Tenant};
 use std::sync::Arc;
 use wire::port::PushOutcome;
@@ -44,8 +44,8 @@ pub struct Push {
     pub limits: Arc<Limits>,
     /// Ingestion policies that apply to the push.
     pub policies: IngestionPolicies,
-    /// Ingest rules of the tenant, if it has any for the signal.
-    pub rules: Option<Arc<ActiveRules>>,
+    /// Applies the ingest rules of the tenant.
+    pub intake: Intake,
     /// Time of arrival in Unix nanoseconds.
     pub received_ns: i64,
     /// Whether the rows were written long ago and are loaded now. They can then have any age and rate.
@@ -73,9 +73,9 @@ impl Push {
             .filter(|_| signal == Signal::Line)
             .and_then(|name| IngestionPolicies::named(name, &limits));
         let policies = named.map_or_else(|| super::lines::mapped_policies(signal, &limits), Ok)?;
-        let rules = match &context.services().tenant_rules {
-            Some(rules) => rules.get(tenant, signal, &limits).await.map_err(HttpError::from)?,
-            None => None,
+        let intake = match &context.services().tenant_rules {
+            Some(rules) => Intake::open(rules, tenant, signal, &limits).await.map_err(HttpError::from)?,
+            None => Intake::default(),
         };
         Ok(Self {
             format,
@@ -85,24 +85,43 @@ impl Push {
             tenant: tenant.clone(),
             limits: context.admission().sender_clock.correct(limits),
             policies,
-            rules,
+            intake,
             received_ns: context.clock().now_ns(),
             is_backfill: false,
             is_import: false,
             deleted_rows: None,
         })
     }
+
+    /// Takes checked `rows` of this push through the ingest rules.
+    ///
+    /// # Errors
+    /// The errors of [`Intake::admit`].
+    pub fn admit(&self, rows: &impl CheckedRows) -> base::Result<AdmittedBatch> {
+        let is_otlp = matches!(self.format.message, MessageFormat::OtlpProto | MessageFormat::OtlpJson);
+        let arrival = Arrival { is_backfill: self.is_backfill, is_import: self.is_import, is_otlp };
+        let admitted = self.intake.admit(rows, arrival, &self.limits)?;
+        Ok(match &self.deleted_rows {
+            Some(deleted) => admitted.narrowed(|batch| deleted.remove_from(batch)),
+            None => admitted,
+        })
+    }
+
+    /// Whether [`Push::admit`] returns the rows as they are.
+    fn admits_all(&self) -> bool {
+        self.intake.rules().is_none() && self.deleted_rows.is_none()
+    }
 }
 
-/// A push after admission and ingest rules. Only [`decode`] makes one, so no protocol can reach [`append`] without the rules.
+/// A push after admission and ingest rules.
 pub struct DecodedPush<R> {
     /// The rows before the rules.
     pub rows: R,
-    after_rules: Option<RuleOutcome>,
+    admitted: AdmittedBatch,
 }
 
 /// Rows of a signal on their way to the store, as far as signals differ.
-pub trait AdmittedRows: Sized + Send + 'static {
+pub trait AdmittedRows: CheckedRows + Sized + Send + 'static {
     /// Signal of the rows.
     const SIGNAL: Signal;
 
@@ -111,9 +130,6 @@ pub trait AdmittedRows: Sized + Send + 'static {
     /// # Errors
     /// 400 for an invalid body, 413 for one that is too large after decompression.
     fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError>;
-
-    /// Rows that passed all checks.
-    fn batch(&self) -> &Batch;
 
     /// Replaces the rows by the result of ingest rules. Removed rows then count neither against the rate limit nor in the outcome.
     fn replace_batch(&mut self, batch: Batch);
@@ -185,7 +201,7 @@ async fn store_rows<R: AdmittedRows>(
         let limits = context.admission().sender_clock.correct(context.limits()(&push.tenant));
         (decoded, lease) = decode::<R>(context, &Arc::new(Push { limits, ..(*push).clone() }), lease).await?;
     }
-    let batch = decoded.after_rules.as_ref().map_or(decoded.rows.batch(), |outcome| &outcome.batch);
+    let batch = decoded.admitted.batch();
     // The result of rules has at least the capacity of the batch that it replaces.
     lease.hold_rows(
         push.body.len() as u64,
@@ -220,14 +236,13 @@ pub async fn decode<R: AdmittedRows>(
     push: &Arc<Push>,
     mut lease: BodyLease,
 ) -> Result<(DecodedPush<R>, BodyLease), PushError> {
-    let row_rules = push.rules.as_ref().filter(|rules| rules.set().reads_rows(R::SIGNAL));
-    if push.input_bytes <= INLINE_BYTES_MAX && row_rules.is_none() && push.deleted_rows.is_none() {
+    let own_pool = push.intake.own_pool(R::SIGNAL, context.pool());
+    if push.input_bytes <= INLINE_BYTES_MAX && own_pool.is_none() && push.deleted_rows.is_none() {
         return Ok((decode_with_rules(context, push, &mut lease)?, lease));
     }
     let (context_of_task, push) = (context.clone(), push.clone());
     let decode = move || Ok((decode_with_rules(&context_of_task, &push, &mut lease)?, lease));
-    let pool = row_rules.map_or(context.pool(), |rules| rules.pool(context.pool()));
-    pool.run(decode).await.map_err(HttpError::from)?
+    own_pool.unwrap_or(context.pool()).run(decode).await.map_err(HttpError::from)?
 }
 
 fn decode_with_rules<R: AdmittedRows>(
@@ -235,22 +250,12 @@ fn decode_with_rules<R: AdmittedRows>(
     push: &Push,
     lease: &mut BodyLease,
 ) -> Result<DecodedPush<R>, PushError> {
-    let mut rows = R::decode(context, push, lease)?;
-    if push.rules.is_some() {
+    let rows = R::decode(context, push, lease)?;
+    if push.intake.rules().is_some() {
         // The rules of many tenants can run at the same time, and for long.
         lease.hold_rows(push.body.len() as u64, rows.batch().bytes().len() as u64)?;
     }
-    let after_rules = push.rules.as_ref().map(|rules| {
-        let batch = rows.batch().clone();
-        rules.apply(&if push.is_backfill { batch.into_backfill() } else { batch }, &push.limits)
-    });
-    let mut after_rules = after_rules.transpose().map_err(HttpError::from)?;
-    match (&push.deleted_rows, &mut after_rules) {
-        (Some(deleted), Some(outcome)) => outcome.batch = deleted.remove_from(&outcome.batch),
-        (Some(deleted), None) => rows.replace_batch(deleted.remove_from(rows.batch())),
-        (None, _) => {}
-    }
-    Ok(DecodedPush { rows, after_rules })
+    Ok(DecodedPush { admitted: push.admit(&rows).map_err(HttpError::from)?, rows })
 }
 
 /// Appends the rows that the ingest rules have left. The response reports dropped rows as accepted.
@@ -262,19 +267,18 @@ pub async fn append<R: AdmittedRows>(
     push: &Push,
     decoded: DecodedPush<R>,
 ) -> Result<PushOutcome, PushError> {
-    let DecodedPush { mut rows, after_rules } = decoded;
-    if let Some(after_rules) = &after_rules {
-        rows.replace_batch(after_rules.batch.clone());
+    let DecodedPush { mut rows, admitted } = decoded;
+    if !push.admits_all() {
+        rows.replace_batch(admitted.batch().clone());
     }
-    let mut outcome = append_within_rate(context, push, rows).await?;
-    if let (Some(rules), Some(RuleOutcome { effects, rejected, .. })) = (&push.rules, after_rules) {
-        rules.count(&effects);
-        outcome.stored += effects.iter().map(|effect| effect.dropped_rows).sum::<u64>();
-        if rejected.rows > 0 {
-            outcome.rejected += rejected.rows;
-            outcome.samples.samples = outcome.samples.samples.saturating_sub(rejected.rows);
-            outcome.error.get_or_insert(PushError::bad_request(rejected.reason));
-        }
+    let mut outcome = append_within_rate(context, push, rows, &admitted).await?;
+    let RuleOutcome { effects, rejected, .. } = admitted.outcome();
+    push.intake.count(effects);
+    outcome.stored += effects.iter().map(|effect| effect.dropped_rows).sum::<u64>();
+    if rejected.rows > 0 {
+        outcome.rejected += rejected.rows;
+        outcome.samples.samples = outcome.samples.samples.saturating_sub(rejected.rows);
+        outcome.error.get_or_insert(PushError::bad_request(rejected.reason.clone()));
     }
     Ok(outcome)
 }
@@ -293,32 +297,28 @@ async fn append_within_rate<R: AdmittedRows>(
     context: &Context,
     push: &Push,
     rows: R,
+    admitted: &AdmittedBatch,
 ) -> Result<PushOutcome, PushError> {
-    let batch = rows.batch().clone();
-    if batch.is_empty() {
-        return rows.finish(context, push, &Ack::default()).await;
-    }
-    let signal = batch.signal();
-    if !push.is_backfill
+    let (batch, store) = (admitted.batch(), &context.stores()[R::SIGNAL].append);
+    if !batch.is_empty()
+        && !push.is_backfill
         && let Some((limit, size)) = rows.rate(&push.limits)
     {
-        let refused = streams_above_rate(context, push, &batch, limit, size).map_err(|error| {
-            super::lines::count_rate_limited(context, push, &batch);
+        let refused = streams_above_rate(context, push, batch, limit, size).map_err(|error| {
+            super::lines::count_rate_limited(context, push, batch);
             HttpError::from(error)
         })?;
         if !refused.is_empty() {
             // The sender repeats the whole push. Rows that are stored now are there also if it gives up.
-            let others = batch.without_streams(&refused);
             // Lines that get their times from the server would be stored twice if another node took the retry.
-            if !others.is_empty() && !matches!(push.decoder, Some(Decoder::Lines(_))) {
-                context.stores()[signal].append.append(others).await.map_err(HttpError::from)?;
+            if !matches!(push.decoder, Some(Decoder::Lines(_))) {
+                let others = admitted.clone().narrowed(|batch| batch.without_streams(&refused));
+                store.append(&others).await.map_err(HttpError::from)?;
             }
             return Err(rows.above_rate(context, push));
         }
     }
-    let batch = if push.is_backfill { batch.into_backfill() } else { batch };
-    let batch = if push.is_import { batch.into_import() } else { batch };
-    let ack = context.stores()[signal].append.append(batch).await.map_err(HttpError::from)?;
+    let ack = store.append(admitted).await.map_err(HttpError::from)?;
     rows.finish(context, push, &ack).await
 }
 

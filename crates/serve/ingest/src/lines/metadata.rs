@@ -1,6 +1,7 @@
 //! Structured metadata in canonical form. Runs for every line, so buffers are reused and nothing is allocated per
 //! line.
 
+use hidden_fields::renaming;
 pub use model::DETECTED_LEVEL;
 use model::varint;
 use std::cmp::Ordering;
@@ -8,10 +9,26 @@ use std::ops::Range;
 use wire::label_name;
 use wire::push::MetadataPair;
 
+/// Largest record of renamings that counts against no limit, in bytes. Any client can send a pair with its name.
+const FREE_RECORD_BYTES_MAX: usize = 1024;
+
+/// Whether a pair is a record of renamings that counts against no limit. Masks need it even where metadata are not allowed.
+pub fn is_free_record(name: &[u8], value: &[u8]) -> bool {
+    name == renaming::RECORD.as_bytes() && value.len() <= FREE_RECORD_BYTES_MAX
+}
+
+/// The pairs without the record of renamings, which decoders add last.
+pub fn sent_pairs<'p, 'a>(pairs: &'p [MetadataPair<'a>]) -> &'p [MetadataPair<'a>] {
+    match pairs {
+        [sent @ .., (name, value)] if is_free_record(name, value) => sent,
+        _ => pairs,
+    }
+}
+
 /// Bytes of names and values as pushed, which count against limits. A level that the client detected itself is free,
 /// because Loki would have added it too.
 pub fn counted_bytes(pairs: &[MetadataPair<'_>]) -> u64 {
-    let counted = pairs.iter().filter(|(name, _)| name.as_ref() != DETECTED_LEVEL.as_bytes());
+    let counted = sent_pairs(pairs).iter().filter(|(name, _)| name.as_ref() != DETECTED_LEVEL.as_bytes());
     counted.map(|(name, value)| (name.len() + value.len()) as u64).sum()
 }
 

@@ -2,7 +2,7 @@
 
 use crate::lines::labels::{StreamLabels, check_enforced};
 use crate::lines::level::LevelDetector;
-use crate::lines::metadata::{MetadataSet, counted_bytes, only_level, write_canonical};
+use crate::lines::metadata::{MetadataSet, counted_bytes, only_level, sent_pairs, write_canonical};
 use crate::lines::rejections::{
     LineRejectReason, LineRejection, LineRejections, LineTotals, RejectionListener,
 };
@@ -320,7 +320,7 @@ impl<'a> StreamAdmission<'a> {
             );
             return Err((LineRejectReason::LineTooLong, text));
         }
-        match entry.metadata.len() + entry.shared_metadata.len() {
+        match sent_pairs(entry.metadata).len() + entry.shared_metadata.len() {
             0 => Ok(()),
             count => self.check_metadata(count, size.metadata, labels),
         }

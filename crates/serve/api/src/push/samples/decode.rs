@@ -40,11 +40,7 @@ pub fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<D
     // A name that no other process has, whatever the names of the nodes are.
     let process =
         (context.cluster().members().len() > 1).then(|| format!("{:x}", context.process().start_ns));
-    let is_repaired = |labels: LabelsRef<'_>| {
-        push.rules
-            .as_ref()
-            .is_some_and(|rules| rules.set().repairs_series(&push.tenant, labels, &push.limits))
-    };
+    let is_repaired = |labels: LabelsRef<'_>| push.intake.repairs_series(&push.tenant, labels, &push.limits);
     let mut admission = SampleAdmission::new(&push.tenant, &push.limits, push.received_ns, batch_bytes_max)
         .with_repair_test(&is_repaired)
         .with_delta_sums(&state.delta_sums, process.as_deref());
