@@ -8,6 +8,7 @@ mod caller;
 mod installation;
 mod kinds;
 mod objects;
+mod protocols;
 mod report;
 mod routes;
 mod rows;
@@ -69,7 +70,7 @@ impl Run {
         let token = json!({"name": name, "tenants": [markers.tenant], "permissions": ["read", "write"]});
         let member = administrator.create_token(&token).await;
         kinds::use_all(&administrator, &member, &markers, &self.installation.webhook_url).await;
-        Tenant { markers, member, reader: Reader::new(&administrator, &administrator) }
+        Tenant { markers, member, reader: Reader::unrestricted(&administrator) }
     }
 
     /// Lets alerts fire and be notified. Afterwards the rows of `tenants` are both in blocks and in write-ahead logs.
@@ -102,6 +103,7 @@ impl Run {
         self.report.expect_at(&contents, &markers.customer.id, &places("copies of the id"));
         self.report.expect_at(&contents, &markers.customer.mailbox, &places("copies of the mailbox"));
         self.report.expect_all_kinds(&contents, markers);
+        self.report.expect_all_protocols(&contents);
         contents
     }
 
@@ -203,7 +205,7 @@ async fn a_masked_value_is_nowhere_and_a_hidden_one_is_not_shown() {
     let support = run.installation.administrator("plain").create_token(&token).await;
     // Messages are not masked for their receivers, but the rules of a restricted caller see only masked rows.
     support.send_all(kinds::alerting_rules("Support")).await;
-    let mut restricted = Reader::new(&support, &plain.member);
+    let mut restricted = Reader::restricted(&support, &plain.member);
     run.settle(&[&masked, &plain]).await;
     // This also fills the caches with unmasked answers to the requests of the restricted reader.
     run.expect_all_markers(&mut plain).await;
@@ -211,6 +213,7 @@ async fn a_masked_value_is_nowhere_and_a_hidden_one_is_not_shown() {
     run.report.stage = "under masks and hidden fields";
     let stored = run.everything(&mut masked).await;
     run.expect_only_harmless_text(&stored, &masked.markers);
+    run.report.expect_all_protocols(&stored);
     let shown = restricted.read_all().await.and(run.installation.notifications("Support"));
     run.expect_only_harmless_text(&shown, &plain.markers);
 

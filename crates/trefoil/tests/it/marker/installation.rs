@@ -1,6 +1,7 @@
 //! A server with its bucket and its webhook, and all bytes that it has stored or sent.
 
 use super::caller::{Call, Caller};
+use super::protocols::RENAMED_FIELDS;
 use super::routes::{export_of, own_streams};
 use super::search::Contents;
 use crate::harness::Server;
@@ -101,7 +102,7 @@ impl Installation {
         let reader = Caller::administrator(&copy, tenant);
         let mut contents = own_streams(&reader).await;
         for (signal, query) in
-            [("logs", r#"{app=~".+"}"#), ("metrics", r#"{__name__=~".+"}"#), ("traces", "{}")]
+            [("logs", r#"{service_name=~".+"}"#), ("metrics", r#"{__name__=~".+"}"#), ("traces", "{}")]
         {
             contents.add(&format!("rows {signal}"), export_of(&reader, signal, query).await);
         }
@@ -142,7 +143,8 @@ fn configured_server() -> Server {
 
 /// The keys of a mask or a rule of hidden fields that cover both markers of a customer, and name neither.
 pub fn personal_data() -> Value {
-    json!({"fields": ["user"], "values": ["email"]})
+    let fields: Vec<_> = RENAMED_FIELDS.into_iter().chain(["user"]).collect();
+    json!({"fields": fields, "values": ["email"]})
 }
 
 /// Paths below `root` with their content.

@@ -125,6 +125,7 @@ const ALERT_LOGS: &[&str] = &[
 pub async fn use_all(administrator: &Caller, member: &Caller, markers: &Markers, webhook_url: &str) {
     member.send_all([super::rows::calm_past()]).await;
     member.send_all(markers.customer.pushes().into_iter().chain(markers.bystander.pushes())).await;
+    member.send_all(super::protocols::pushes(&markers.customer)).await;
     for kind in StateKind::ALL {
         member.send_all(use_of(*kind, markers, webhook_url).calls).await;
     }

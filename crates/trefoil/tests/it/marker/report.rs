@@ -1,6 +1,7 @@
 //! The problems of a run. All are collected, so that one failure lists every place that leaks.
 
 use super::kinds::{Markers, use_of};
+use super::protocols::PROTOCOL_WORDS;
 use super::rows::Customer;
 use super::search::{Contents, is_match};
 use company::expand;
@@ -80,6 +81,13 @@ impl Report {
         for kind in StateKind::ALL {
             self.expect_written(contents, markers, *kind);
             self.expect_at(contents, &markers.customer.id, &places_with_copies(*kind, markers));
+        }
+    }
+
+    /// The rows of each protocol must be among the stored ones.
+    pub fn expect_all_protocols(&mut self, contents: &Contents) {
+        for (word, place) in PROTOCOL_WORDS {
+            self.expect_at(contents, word, &[place.to_owned()]);
         }
     }
 

@@ -96,12 +96,27 @@ fn reading_routes() -> BTreeMap<String, Method> {
     routes
 }
 
+/// Whether `route` is only another path to the handler of a shorter route. Lists of rules and alerts differ by their base URL.
+fn is_alias(route: &str, routes: &BTreeMap<String, Method>) -> bool {
+    let prefixes = [
+        ("/prometheus", "/api/v1/"),
+        ("/mimir", "/api/v1/"),
+        ("/loki", "/loki/api/v1/"),
+        ("/loki", "/api/prom/"),
+    ];
+    let has_shorter = |(prefix, start): (&str, &str)| {
+        route.strip_prefix(prefix).is_some_and(|rest| rest.starts_with(start) && routes.contains_key(rest))
+    };
+    prefixes.into_iter().any(has_shorter) && !route.contains("/rules") && !route.ends_with("/alerts")
+}
+
 /// Somebody who reads all that the server shows them of one tenant.
 pub struct Reader {
     caller: Caller,
     /// May push to the tenant.
     sender: Caller,
     table: Table,
+    routes: BTreeMap<String, Method>,
     /// All ids that the lists have ever had, by variable. An object that has left its list may still be returned.
     ids: BTreeMap<&'static str, BTreeSet<String>>,
     /// The routes that answered only with errors in the last search although the table gives no reason, each with one error.
@@ -109,9 +124,24 @@ pub struct Reader {
 }
 
 impl Reader {
-    pub fn new(caller: &Caller, sender: &Caller) -> Self {
+    /// Asks each handler under one of its paths. All of them have the same data, so that is enough for a caller who may see it all.
+    pub fn unrestricted(administrator: &Caller) -> Self {
+        let (mut reader, all) = (Self::restricted(administrator, administrator), reading_routes());
+        reader.routes.retain(|route, _| !is_alias(route, &all));
+        reader
+    }
+
+    /// Asks every route, because any path could lack the restriction of `caller`.
+    pub fn restricted(caller: &Caller, sender: &Caller) -> Self {
         let (caller, sender) = (caller.clone(), sender.clone());
-        Self { caller, sender, table: Table::read(), ids: BTreeMap::new(), failing_routes: Vec::new() }
+        Self {
+            caller,
+            sender,
+            table: Table::read(),
+            routes: reading_routes(),
+            ids: BTreeMap::new(),
+            failing_routes: Vec::new(),
+        }
     }
 
     /// All responses, also those with errors. No request has a marker, so none can be an echo.
@@ -119,7 +149,7 @@ impl Reader {
         self.collect_ids().await;
         self.failing_routes.clear();
         let mut contents = Contents::default();
-        for (route, method) in reading_routes() {
+        for (route, method) in self.routes.clone() {
             let is_among = |ends: &[String]| ends.iter().any(|end| route.ends_with(end));
             if is_among(&self.table.skipped) {
                 continue;

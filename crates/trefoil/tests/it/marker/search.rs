@@ -35,8 +35,9 @@ impl Contents {
     /// The places that have `marker`, each with an excerpt.
     pub fn places_with(&self, marker: &str) -> BTreeMap<&str, String> {
         let (spellings, mut places) = (spellings(marker), BTreeMap::new());
+        let finders: Vec<_> = spellings.iter().map(memmem::Finder::new).collect();
         for (place, bytes) in &self.0 {
-            if let Some(start) = spellings.iter().find_map(|text| memmem::find(bytes, text.as_bytes())) {
+            if let Some(start) = finders.iter().find_map(|finder| finder.find(bytes)) {
                 let end = bytes.len().min(start + marker.len() + CONTEXT_BYTES);
                 let excerpt = bytes[start.saturating_sub(CONTEXT_BYTES)..end].iter();
                 let printable = |byte: &u8| if byte.is_ascii_graphic() { char::from(*byte) } else { ' ' };
