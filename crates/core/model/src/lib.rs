@@ -73,7 +73,7 @@ pub use recent::{
     RecentQuery, RecentRows, RecentSource, RecentStreams, RecordPosition, ScannedRows, UNCONFIRMED_ENTRY,
 };
 pub use reduction::{Reduction, TimeGrid};
-pub use row::{DETECTED_LEVEL, RowColumns, RowRef};
+pub use row::{DETECTED_LEVEL, RENAMED_FIELDS, RowColumns, RowRef};
 pub use row_shard::RowShard;
 pub use run_rows::{NumberBodies, NumberTemplate, ReducedBodies, ReducedRows, RowsRef, RunRows};
 pub use sample::{FLOAT_BODY_BYTES, decode_float, float_body};

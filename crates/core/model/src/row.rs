@@ -12,6 +12,9 @@ use std::ops::Range;
 /// Metadata name that holds the level of a log line, such as `error`.
 pub const DETECTED_LEVEL: &str = "detected_level";
 
+/// Metadata name that holds the names under which the fields of a log line were sent. Masks read it, and queries leave it out.
+pub const RENAMED_FIELDS: &str = "__renamed__";
+
 /// Borrowed row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RowRef<'a> {

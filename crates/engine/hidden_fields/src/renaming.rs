@@ -8,7 +8,7 @@ use model::{DETECTED_LEVEL, LabelsRef, Limits};
 use std::sync::LazyLock;
 
 /// The structured metadata with the record of a log line, such as `body as __line__,hostname as host`.
-pub const RECORD: &str = "__renamed__";
+pub const RECORD: &str = model::RENAMED_FIELDS;
 
 /// Stands for the text of the log line in a [`Renaming`].
 pub const LINE: &str = "__line__";

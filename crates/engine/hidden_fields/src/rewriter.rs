@@ -28,6 +28,11 @@ impl Rewriter {
 
     /// Whether the rule names the field that was sent.
     pub fn covers(&self, renaming: Renaming<'_>) -> bool {
+        // A rule for `name` or `id` would otherwise merge all series of OTLP.
+        if renaming::OTLP_METRICS.contains(&renaming) {
+            let mut fields = self.0.rules.iter().flat_map(|rule| &rule.fields);
+            return fields.any(|field| !field.is_generic() && field.is_in(renaming.sent.as_bytes()));
+        }
         hides_field(&self.0.rules, renaming.sent.as_bytes())
     }
 

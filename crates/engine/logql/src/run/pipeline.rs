@@ -241,7 +241,7 @@ impl StreamPipeline {
     fn run(&self, scratch: &mut Scratch, row: &RowRef<'_>) -> Option<bool> {
         let Scratch { labels, text, next_text, buffers, .. } = scratch;
         labels.clear();
-        for (name, value) in row.metadata.iter() {
+        for (name, value) in row.metadata.iter().filter(|(name, _)| *name != model::RENAMED_FIELDS) {
             add_metadata(labels, &self.stream, name, value, &mut buffers.suffixed);
         }
         let mut current = self.row(labels, row.ts_ns);
