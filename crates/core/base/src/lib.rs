@@ -17,6 +17,7 @@ pub mod memory;
 pub mod metrics;
 pub mod pool;
 pub mod reload;
+pub mod secret;
 pub mod setting;
 pub mod shares;
 pub mod text_file;

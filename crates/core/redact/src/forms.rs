@@ -1,5 +1,7 @@
 //! The forms of secrets, and the ordinary lines, with which every user of this crate is tested.
 
+use base::secret::{RANDOM_BYTES, SecretKind};
+
 /// A text with secrets.
 pub struct Form {
     pub text: String,
@@ -16,7 +18,11 @@ pub fn secrets() -> Vec<Form> {
         let expected = if line.contains('‹') { expected.replace('*', "\"*\"") } else { expected };
         Form { text: parts().collect(), expected }
     };
-    lines(include_str!("forms/secrets.txt")).map(form).collect()
+    // No name or option betrays these, so only their own rule can find them.
+    let issued = SecretKind::ALL
+        .iter()
+        .map(|kind| format!("+ ./report.sh «{}» weekly", kind.secret(&[0x5a; RANDOM_BYTES])));
+    lines(include_str!("forms/secrets.txt")).chain(issued).map(form).collect()
 }
 
 /// Lines that look similar, and must stay as they are.

@@ -2,6 +2,7 @@
 
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::{digest, hmac, rand};
+use base::secret::SecretKind;
 use base::{Error, Result, hex};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use config::Config;
@@ -24,8 +25,13 @@ pub fn random_bytes<const N: usize>() -> Result<[u8; N]> {
     Ok(bytes)
 }
 
-/// 256 random bits in hexadecimal digits.
-pub fn random_secret() -> Result<String> {
+/// A new secret of `kind`.
+pub fn new_secret(kind: SecretKind) -> Result<String> {
+    Ok(kind.secret(&random_bytes()?))
+}
+
+/// 256 random bits in hexadecimal digits, for a value that grants no access by itself. Redaction does not recognise it.
+pub fn random_id() -> Result<String> {
     Ok(hex::encode(&random_bytes::<32>()?))
 }
 
@@ -53,7 +59,7 @@ pub fn server_secrets(config: &Config) -> Result<Vec<String>> {
         configured.iter().map(|secret| secret.reveal().to_owned()).chain([stored]).collect();
     secrets.retain(|secret| secret.len() >= SECRET_BYTES_MIN);
     if secrets.is_empty() {
-        let secret = random_secret()?;
+        let secret = new_secret(SecretKind::SessionKey)?;
         base::file::replace_file_with_mode(&path, secret.as_bytes(), 0o600)?;
         secrets.push(secret);
     }

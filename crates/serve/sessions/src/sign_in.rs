@@ -19,6 +19,7 @@ use auth::audit::{AuditEntry, AuditLog};
 use auth::token::{Permission, Rejection};
 use auth::{Person, Principal, Roles, SignInMethod};
 use base::metrics::{Metric, Registry};
+use base::secret::SecretKind;
 use base::{Clock, Error, Result};
 use config::Config;
 use config::sign_in::SignInConfig;
@@ -30,10 +31,6 @@ use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
 use std::sync::Arc;
 use tenant_state::Documents;
-
-/// Begin the secrets of sessions and of personal tokens. A service token has only digits after `trefoil_`.
-const SESSION_PREFIX: &str = "trefoil_session_";
-const TOKEN_PREFIX: &str = "trefoil_personal_";
 
 /// Longest name of a person or token.
 const NAME_CHARS_MAX: usize = 200;
@@ -58,12 +55,12 @@ pub enum Proof {
 impl Proof {
     /// The proof for `secret`, if it has the form of a session's.
     pub fn of_session(secret: &str) -> Option<Self> {
-        secret.starts_with(SESSION_PREFIX).then(|| Self::Credential(sha256(secret)))
+        secret.starts_with(SecretKind::Session.prefix()).then(|| Self::Credential(sha256(secret)))
     }
 
     /// The proof for `secret`, if it has the form of a personal token's.
     pub fn of_personal_token(secret: &str) -> Option<Self> {
-        secret.starts_with(TOKEN_PREFIX).then(|| Self::Credential(sha256(secret)))
+        secret.starts_with(SecretKind::PersonalToken.prefix()).then(|| Self::Credential(sha256(secret)))
     }
 }
 

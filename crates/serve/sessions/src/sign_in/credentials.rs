@@ -1,9 +1,10 @@
 //! Creates, lists and ends sessions and personal tokens.
 
-use super::{NAME_CHARS_MAX, Proof, SESSION_PREFIX, SIGN_INS, SignIn, TOKEN_PREFIX, printable};
+use super::{NAME_CHARS_MAX, Proof, SIGN_INS, SignIn, printable};
 use crate::records::{Account, Credential, Edits, Entries, Entry, PersonalToken};
-use crate::secrets::{random_secret, sha256};
+use crate::secrets::{new_secret, sha256};
 use auth::{Person, Principal};
+use base::secret::SecretKind;
 use base::unit::MINUTE_NS;
 use base::{Error, Result};
 use model::Tenant;
@@ -152,7 +153,7 @@ impl SignIn {
         lifetime_ns: i64,
     ) -> Result<NewCredential> {
         let secret =
-            format!("{}{}", if token.is_some() { TOKEN_PREFIX } else { SESSION_PREFIX }, random_secret()?);
+            new_secret(if token.is_some() { SecretKind::PersonalToken } else { SecretKind::Session })?;
         let created_ns = self.clock.now_ns();
         let credential = Credential {
             id: sha256(&secret),

@@ -3,7 +3,8 @@
 use super::credentials::keep_owner;
 use super::{NewCredential, Proof, SignIn, printable};
 use crate::records::{Decision, DeviceRequest, Edits, Entries, Entry, PersonalToken};
-use crate::secrets::{random_bytes, random_secret, sha256};
+use crate::secrets::{new_secret, random_bytes, sha256};
+use base::secret::SecretKind;
 use base::unit::MINUTE_NS;
 use base::{Error, ErrorKind, Result};
 use std::sync::Arc;
@@ -49,7 +50,7 @@ impl SignIn {
         let mut user_code: String =
             (0..8).map(|at| char::from(ALPHABET[(random / 20_u64.pow(at) % 20) as usize])).collect();
         user_code.insert(4, '-');
-        let device_code = random_secret()?;
+        let device_code = new_secret(SecretKind::DeviceCode)?;
         let request = Arc::new(DeviceRequest {
             id: sha256(&device_code),
             user_code: user_code_hash(&user_code),

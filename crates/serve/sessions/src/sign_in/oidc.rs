@@ -3,7 +3,7 @@
 
 use super::{NewCredential, Proof, SignIn, rejection};
 use crate::records::Account;
-use crate::secrets::{Cipher, random_secret};
+use crate::secrets::{Cipher, random_id};
 use crate::settings::{CALLBACK_PATH, external_url};
 use auth::SignInMethod;
 use auth::token::Rejection;
@@ -96,12 +96,8 @@ impl SignIn {
 
     async fn redirect(&self, return_to: String, asks_consent: bool) -> Result<OidcRedirect> {
         let Oidc { provider, cipher, .. } = self.oidc()?;
-        let challenge = Challenge {
-            state: random_secret()?,
-            nonce: random_secret()?,
-            verifier: random_secret()?,
-            asks_consent,
-        };
+        let challenge =
+            Challenge { state: random_id()?, nonce: random_id()?, verifier: random_id()?, asks_consent };
         let (url, state) = (provider.authorization_url(&challenge).await?, challenge.state.clone());
         let flow = Flow { challenge, return_to, expires_ns: self.clock.now_ns() + FLOW_LIFETIME_NS };
         Ok(OidcRedirect {

@@ -7,7 +7,7 @@
 
 use super::SignIn;
 use crate::records::{Account, Edits, Entries, Entry, Lease, Status};
-use crate::secrets::random_secret;
+use crate::secrets::random_id;
 use auth::SignInMethod;
 use base::metrics::Metric;
 use base::unit::{MINUTE_NS, SECOND_NS};
@@ -122,7 +122,7 @@ impl SignIn {
             // Another node has the lease, and this one waits for its answer.
             return self.store.read_again().await;
         }
-        let lease = Some(Lease { id: random_secret()?, taken_ns: self.clock.now_ns() });
+        let lease = Some(Lease { id: random_id()?, taken_ns: self.clock.now_ns() });
         let leased = |entries: &Entries, id: &str| {
             entries.account(id).filter(|account| account.lease == lease).cloned()
         };

@@ -77,7 +77,7 @@ impl Behaviour {
                 !self.needs_consent || asked.contains_key("prompt"),
             )
         };
-        let refresh_token = format!("refresh-{}", crate::secrets::random_secret().unwrap());
+        let refresh_token = format!("refresh-{}", crate::secrets::random_id().unwrap());
         self.grants.retain(|_, owner| *owner != subject);
         self.grants.insert(refresh_token.clone(), subject.clone());
         Some(json!({
@@ -182,7 +182,7 @@ impl Provider {
             [&asked["scope"], &asked["code_challenge_method"]],
             ["openid email offline_access", "S256"]
         );
-        let (code, state) = (crate::secrets::random_secret().unwrap(), asked["state"].clone());
+        let (code, state) = (crate::secrets::random_id().unwrap(), asked["state"].clone());
         asked.insert("sub".to_owned(), subject.to_owned());
         self.0.lock().authorizations.insert(code.clone(), asked);
         vec![("code".to_owned(), code), ("state".to_owned(), state)]

@@ -4,6 +4,7 @@
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use aws_lc_rs::{digest, rand};
 use base::hex;
+use base::secret::{RANDOM_BYTES, SecretKind};
 use kubernetes::OwnCluster;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -11,7 +12,6 @@ use serde_json::{Value, json};
 const CLUSTER_KEY: &str = "cluster-secret";
 const TOKEN_KEY: &str = "token";
 const TOKEN_FILE_KEY: &str = "tokens.json";
-const SECRET_BYTES: usize = 32;
 
 /// Shortest token that an operator may supply. Its hash has no salt, so it must be too long to guess.
 const TOKEN_CHARS_MIN: usize = 32;
@@ -27,7 +27,9 @@ enum Existing {
 pub async fn create(name: &str, tokens: Option<&str>) -> Result<()> {
     let cluster = OwnCluster::new().context("this command runs only in a Kubernetes pod")?;
     let Some(tokens) = tokens else {
-        return write(&cluster, name, CLUSTER_KEY, &random()?, Existing::Keep).await.map(drop);
+        return write(&cluster, name, CLUSTER_KEY, &new_secret(SecretKind::ClusterSecret)?, Existing::Keep)
+            .await
+            .map(drop);
     };
     let mut file: Value = serde_json::from_str(tokens).context("--tokens is not JSON")?;
     let entries = file.get_mut("tokens").and_then(Value::as_array_mut);
@@ -40,7 +42,8 @@ pub async fn create(name: &str, tokens: Option<&str>) -> Result<()> {
 /// Creates the Secret of a token unless it exists, and adds its hash and time of creation to `entry`.
 async fn complete_token(cluster: &OwnCluster, entry: &mut Value) -> Result<()> {
     let name = entry["name"].as_str().context("--tokens has a token without a name")?.to_owned();
-    let object = write(cluster, &name, TOKEN_KEY, &format!("trefoil_{}", random()?), Existing::Keep).await?;
+    let object =
+        write(cluster, &name, TOKEN_KEY, &new_secret(SecretKind::ServiceToken)?, Existing::Keep).await?;
     let key = format!("secret/{}/{name}/{TOKEN_KEY}", cluster.namespace);
     let values = cluster.values(&[key].into()).await?;
     // Clients do not send the line break at the end of a file.
@@ -117,8 +120,8 @@ fn annotations() -> Value {
     })
 }
 
-fn random() -> Result<String> {
-    let mut bytes = [0; SECRET_BYTES];
+fn new_secret(kind: SecretKind) -> Result<String> {
+    let mut bytes = [0; RANDOM_BYTES];
     rand::fill(&mut bytes).map_err(|_| anyhow!("the operating system gives no random bytes"))?;
-    Ok(hex::encode(&bytes))
+    Ok(kind.secret(&bytes))
 }
