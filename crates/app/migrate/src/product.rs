@@ -234,6 +234,12 @@ pub(crate) fn is_other_limit(name: &str) -> bool {
     loki::OTHER_KEYS.iter().any(|(entry, _)| walk::paths_of(entry).any(|path| path == key))
 }
 
+/// Effects of the keys of other products that Trefoil lacks.
+#[cfg(test)]
+pub(crate) fn other_keys() -> &'static walk::Table<'static> {
+    loki::OTHER_KEYS
+}
+
 /// Keeps only the object store that `backend` names. The others may be configured, but their product does not use them.
 fn keep_backend(file: &mut Value, backend: &str) {
     let Some(storage) = file.pointer_mut("/common/storage").and_then(Value::as_object_mut) else { return };

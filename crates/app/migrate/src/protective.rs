@@ -36,6 +36,7 @@ const WORDS: &[&str] = &[
 const NAMES: &[&str] = &[
     "alertmanager_max_",
     "alertmanager_notification_rate_limit",
+    "backfill",
     "connection_string",
     "deletion_mode",
     "enable_admin_api",
@@ -44,6 +45,7 @@ const NAMES: &[&str] = &[
     "grpc_listen_address",
     "hidden_fields",
     "http_listen_address",
+    "ingest_rules",
     "minimum_labels_number",
     "response_headers",
     "role_bindings",

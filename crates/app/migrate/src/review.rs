@@ -29,13 +29,17 @@ const OWN_SECTION: &str = "trefoil.";
 const ANCHOR_PREFIXES: [&str; 2] = ["x-", "."];
 
 /// Parts of the names of the keys that decide which data are kept, where, and for how long.
-const KEEPING: [&str; 10] = [
+const KEEPING: [&str; 14] = [
     "retention",
     "relabel",
     "drop_labels",
     "filter_policies",
     "policy_",
     "sampling",
+    "label_aggregation",
+    "otlp_config",
+    "block_ingestion",
+    "max_pin",
     "bucketnames",
     "common.path_prefix",
     "chunks_directory",

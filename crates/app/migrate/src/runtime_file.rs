@@ -14,6 +14,12 @@ pub type TenantOverrides = BTreeMap<String, Limits>;
 /// all limits.
 const OTHER_KEYS: &[&str] = &["configs", "multi_kv_config", "ingester_limits"];
 
+/// Sections that hold the limits in the configurations of Loki and Mimir. Copied below a tenant, they would hide all its limits.
+const LIMIT_SECTIONS: [&str; 2] = ["limits_config", "limits"];
+
+/// The tenant that stands for all others in Tempo.
+const TEMPO_WILDCARD: &str = "*";
+
 /// Parses a runtime file: limits of single tenants, on top of `defaults`. Returns warnings about keys without
 /// effect.
 ///
@@ -47,6 +53,11 @@ pub fn parse_overrides(text: &str, defaults: &Limits) -> Result<(TenantOverrides
             }
             let (limits, unused) = tenant_limits(tenant, limits, defaults)?;
             warnings.extend(unused);
+            if tenant == TEMPO_WILDCARD {
+                warnings.push(format!(
+                    "overrides.{tenant}: this is no wildcard, so these limits apply to no other tenant; set them in limits_config"
+                ));
+            }
             overrides.insert(tenant.clone(), limits);
         }
     }
@@ -68,6 +79,12 @@ fn tenant_limits(tenant: &str, limits: &Value, defaults: &Limits) -> Result<(Lim
         *key = format!("overrides.{tenant}.{key}");
     }
     effect::check(&translation.effects)?;
+    if let Some(section) =
+        LIMIT_SECTIONS.iter().find(|section| limits.get(section).is_some_and(tree::is_section))
+    {
+        let reason = "the limits in this section would have no effect; write them directly below the tenant";
+        return Err(RefusedKey::error(format!("overrides.{tenant}.{section}"), reason));
+    }
     let changed = translation.file.as_object().cloned().unwrap_or_default();
     let invalid = || format!("invalid overrides of tenant {tenant}");
     let mut limits = config::with_overrides(defaults, changed)

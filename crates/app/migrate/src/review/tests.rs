@@ -193,9 +193,54 @@ fn misspelt_overrides_are_refused() {
         ("overrides: {blocked_queries: [{pattern: a}]}", "did you mean `overrides.TENANT.blocked_queries`?"),
         ("configs: {a: {required_labels: [a]}}", "configs.a.required_labels: "),
         ("overrides: [{a: {}}]", "overrides must be a map"),
+        ("overrides: {a: {limits_config: {retention_period: 1d}}}", "directly below the tenant"),
+        ("overrides: {a: {ingestion: {ingest_rules: [{name: a}]}}}", "did you mean `ingest_rules`?"),
     ] {
         let error = format!("{:#}", parse_overrides(text, &Limits::default()).unwrap_err());
         assert!(error.contains(words), "{error}");
+    }
+}
+
+#[test]
+fn a_misspelt_limit_that_protects_is_refused_in_every_place() {
+    for (written, meant) in [
+        ("ingest_rule: [{name: cards}]", "ingest_rules`?"),
+        ("backfil: never", "backfill`?"),
+        ("label_agregation: [{selector: a}]", "label_aggregation`?"),
+        ("otlp_config: {log_atributes: [{action: drop}]}", "otlp_config.log_attributes`?"),
+        ("block_ingestion_untill: 2030-01-01", "block_ingestion_until`?"),
+        ("max_pin_ages: 1d", "max_pin_age`?"),
+    ] {
+        let overrides = parse_overrides(&format!("overrides: {{a: {{{written}}}}}"), &Limits::default());
+        for error in [
+            format!("{:#}", overrides.unwrap_err()),
+            refusal(&format!("{{target: all, limits_config: {{{written}}}}}"), &[]),
+            refusal(&format!("{{multitenancy_enabled: true, limits: {{{written}}}}}"), &[]),
+            refusal(&format!("{{query_frontend: {{}}, overrides: {{{written}}}}}"), &[]),
+        ] {
+            assert!(error.contains(meant), "{written}: {error}");
+        }
+    }
+    assert!(
+        refusal("overrides: {defaults: {ingest_rules: [{name: cards}]}}", &[]).contains("ingest_rules`?")
+    );
+    let (_, warnings) = parse_overrides("overrides: {'*': {backfill: never}}", &Limits::default()).unwrap();
+    assert!(warnings[0].contains("no wildcard"), "{warnings:?}");
+}
+
+#[test]
+fn limits_of_other_products_are_no_misspellings_in_overrides() {
+    let accepted =
+        product::other_keys().iter().filter(|(_, effect)| !matches!(effect, KeyEffect::Refused(_)));
+    let paths = accepted.flat_map(|(entry, _)| walk::paths_of(entry));
+    let names: Vec<String> =
+        paths.filter_map(|path| Some(path.strip_prefix("limits_config.")?.to_owned())).collect();
+    assert!(names.len() > 50, "{names:?}");
+    for name in names {
+        let mut limits = tree::empty();
+        tree::set(&mut limits, &name, "on".into());
+        let effects = product::translate_limits(&limits).effects;
+        assert!(!matches!(effects[0].1, KeyEffect::Refused(_)), "{effects:?}");
     }
 }
 
