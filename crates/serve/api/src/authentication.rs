@@ -4,10 +4,10 @@ use crate::client_address::ClientAddress;
 use crate::context::{Access, Context};
 use crate::cookies::Cookie;
 use crate::error::HttpError;
+use crate::guard::{Dialect, Guard};
 use crate::params::Params;
 use auth::Principal;
 use auth::token::{Rejection, Token, credentials};
-use axum::extract::MatchedPath;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use config::Config;
 use http::request::Parts;
@@ -60,7 +60,8 @@ pub async fn authenticate(context: &Context, request: &mut Parts) -> Result<Call
     let access = context.access();
     let Some(sign_in) = &access.sign_in else { return by_header(access, &request.headers).await };
     // A token of this server is an explicit choice. Other credentials in the header may be meant for the proxy.
-    let has_token = credentials(&request.headers).is_some_and(|(_, secret)| secret.starts_with("trefoil_"));
+    let has_token =
+        credentials(&request.headers).is_some_and(|(_, secret)| secret.starts_with(base::secret::PREFIX));
     let proof = match request.extensions.get::<Entrance>() {
         Some(Entrance::Node) => proof_of_node(&request.headers),
         Some(Entrance::MainPort) if !has_token => {
@@ -76,13 +77,13 @@ pub async fn authenticate(context: &Context, request: &mut Parts) -> Result<Call
 
 /// The header `Authorization` for credentials in a form that only the protocol of the endpoint has.
 fn authorization_of_protocol(request: &Parts) -> Option<String> {
-    let endpoint = request.extensions.get::<MatchedPath>()?.as_str();
-    if endpoint.contains("/services/collector") {
+    let dialect = Guard::of(&request.extensions).dialect;
+    if dialect == Dialect::Splunk {
         // Splunk documents this placeholder as the user name.
         let (_, secret) = credentials(&request.headers).filter(|(user, _)| user == "x")?;
         return Some(format!("Bearer {secret}"));
     }
-    if !endpoint.contains("/influx/") || request.headers.contains_key(header::AUTHORIZATION) {
+    if dialect != Dialect::Influx || request.headers.contains_key(header::AUTHORIZATION) {
         return None;
     }
     let params = Params::parse(request.uri.query()?).ok().filter(|params| !params.get("p").is_empty())?;

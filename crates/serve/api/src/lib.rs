@@ -14,6 +14,7 @@ mod cookies;
 mod dashboard_access;
 pub mod error;
 pub mod format_version;
+mod guard;
 mod gzip;
 mod incident_export;
 mod internal_client;

@@ -2,11 +2,12 @@
 //! endpoint is a handler and a row here.
 //!
 //! A row rejects callers with selectors or hidden fields, unless `admit(AnyPolicy)` follows it. That declares that its handler applies
-//! the policy, or shows no data.
+//! the policy, or shows no data. A row needs credentials, unless it is declared `public`.
 
 mod admission;
 mod clean_path;
 mod effect;
+mod guards;
 mod imports;
 mod influx;
 mod log_pushes;
@@ -15,7 +16,7 @@ mod pushgateway;
 mod sign_in;
 mod table;
 
-pub use sign_in::is_public;
+pub use guards::{Guards, add_guard};
 
 use crate::admin::{
     cluster_status, delete, ha_tracker, lifecycle, process, ring, storage, targets, tenants, tokens,
@@ -29,6 +30,8 @@ use crate::audit_middleware::DataRead;
 use crate::cluster::{on_fit_node, on_role};
 use crate::context::Context;
 use crate::error::HttpError;
+use crate::guard::Dialect;
+use crate::guard::Public::{Always, WithSignIn};
 use crate::incident_export;
 use crate::mcp;
 use crate::push;
@@ -261,15 +264,15 @@ fn noise_queries() -> Table {
 /// Pages that links in alerts, notifications and runbooks name. They lead on to the UI.
 fn linked_pages() -> Table {
     Table::new()
-        .route("/alertmanager", get(active::page))
-        .route("/alertmanager/", get(active::page_of_folder))
-        .route("/alertmanager/acknowledge", get(acknowledgements::page))
-        .route("/alerts", get(active::page))
-        .route("/rules", get(active::page))
-        .route("/graph", get(status::graph))
-        .route("/query", get(status::graph))
-        .route("/status", get(web::server_page))
-        .route("/tsdb-status", get(web::server_page))
+        .route("/alertmanager", get(active::page).public(WithSignIn))
+        .route("/alertmanager/", get(active::page_of_folder).public(WithSignIn))
+        .route("/alertmanager/acknowledge", get(acknowledgements::page).public(WithSignIn))
+        .route("/alerts", get(active::page).public(WithSignIn))
+        .route("/rules", get(active::page).public(WithSignIn))
+        .route("/graph", get(status::graph).public(WithSignIn))
+        .route("/query", get(status::graph).public(WithSignIn))
+        .route("/status", get(web::server_page).public(WithSignIn))
+        .route("/tsdb-status", get(web::server_page).public(WithSignIn))
 }
 
 /// Prometheus' queries, below `/prometheus/api/v1`, `/mimir/api/v1` and `/api/v1`. They wait in the query queue.
@@ -475,13 +478,13 @@ fn agent_endpoints() -> Table {
 /// The UI, and the endpoints that it needs besides queries.
 fn web_endpoints() -> Table {
     Table::new()
-        .route("/", get(web::root))
+        .route("/", get(web::root).public(WithSignIn))
         .route("/prometheus/", get(web::redirect_from_api))
         .route("/mimir/", get(web::redirect_from_api))
-        .route("/ui", get(web::redirect))
-        .route("/ui/", get(web::page))
-        .route("/ui/{place}", get(web::page))
-        .route("/ui/{version}/{name}", get(web::file))
+        .route("/ui", get(web::redirect).public(WithSignIn))
+        .route("/ui/", get(web::page).public(WithSignIn))
+        .route("/ui/{place}", get(web::page).public(WithSignIn))
+        .route("/ui/{version}/{name}", get(web::file).public(WithSignIn))
         .route("/trefoil/api/v1/start", get(trefoil::start::start))
         .route("/trefoil/api/v1/slow-queries", get(trefoil::slow_queries::list))
         .route("/trefoil/api/v1/agents/configurations/{name}", get(trefoil::agents::configuration))
@@ -558,10 +561,10 @@ fn grafana_endpoints() -> Table {
 /// Administration and monitoring of the process.
 fn admin_endpoints() -> Table {
     Table::new()
-        .route("/ready", get(process::ready))
-        .route("/tempo/ready", get(process::ready))
-        .route("/-/ready", get(process::ready))
-        .route("/-/healthy", get(prometheus::status::healthy))
+        .route("/ready", get(process::ready).public(Always))
+        .route("/tempo/ready", get(process::ready).public(Always))
+        .route("/-/ready", get(process::ready).public(Always))
+        .route("/-/healthy", get(prometheus::status::healthy).public(Always))
         .route("/-/reload", on(POST_OR_PUT, lifecycle::reload, ADMINISTERS))
         .route("/-/quit", on(POST_OR_PUT, lifecycle::quit, ADMINISTERS))
         .route("/targets", get(targets::targets))
@@ -590,7 +593,7 @@ fn ring_endpoints() -> Table {
         .route("/ruler/ring", get(ring::rulers).and(POST, ring::forget, ADMINISTERS))
         .route("/memberlist", get(ring::members).and(POST, ring::forget, ADMINISTERS))
         .route("/cluster/raise-format", post(cluster_status::raise_format, ADMINISTERS))
-        .route("/cluster/status", get(cluster_status::status))
+        .route("/cluster/status", get(cluster_status::status).public(Always))
         .route("/cluster/disks", get(cluster_status::disks))
         .route("/cluster/confirm-loss", post(cluster_status::confirm_loss, ADMINISTERS))
         .route("/cluster/confirm-time", post(cluster_status::confirm_time, ADMINISTERS))
@@ -697,18 +700,26 @@ fn tables(context: &Context) -> (Table, Table) {
     (endpoints, of_role(Role::Querier, queued(incidents, &queue)).merge(tool_endpoints()))
 }
 
-/// Service of the main port, with `prefix` before every path.
+/// Service of the main port without its guards.
+#[cfg(test)]
 pub fn http(context: &Context, prefix: &str) -> Router {
+    main_port(context, prefix).0
+}
+
+/// Service of the main port, with `prefix` before every path, and the guards of its rows.
+pub fn main_port(context: &Context, prefix: &str) -> (Router, Guards) {
     process::register_build_info(context);
     let (endpoints, callers) = tables(context);
     let pushes = on_role(context.cluster(), Role::Distributor, push_endpoints());
-    with_callers(context, prefix, endpoints.into_router().merge(pushes), callers.into_router())
+    let guards = Guards::new(prefix, endpoints.rows().iter().chain(callers.rows()));
+    let endpoints = endpoints.into_router().merge(pushes);
+    (with_callers(context, prefix, &guards, endpoints, callers.into_router()), guards)
 }
 
 /// Tools for models and programs. The queries that they are made of wait in the query queue.
 fn tool_endpoints() -> Table {
     Table::new()
-        .route("/mcp", post(mcp::message, Reads))
+        .route("/mcp", post(mcp::message, Reads).dialect(Dialect::Mcp))
         .route("/trefoil/api/v1/tools/{name}", post(mcp::tool, Reads))
         .route("/trefoil/api/v1/openapi.json", get(mcp::openapi))
         .admit(AnyPolicy)
@@ -718,6 +729,7 @@ fn tool_endpoints() -> Table {
 fn with_callers(
     context: &Context,
     prefix: &str,
+    guards: &Guards,
     endpoints: Router<Context>,
     callers: Router<Context>,
 ) -> Router {
@@ -730,7 +742,7 @@ fn with_callers(
     let endpoints: Router = endpoints
         .fallback(not_found)
         .layer(from_fn(crate::error::json::errors_as_json))
-        .layer(from_fn(clean_path::redirect))
+        .layer(from_fn_with_state(guards.clone(), clean_path::redirect))
         .with_state(context.clone());
     let api = HttpApi { router: endpoints.clone(), prefix: prefix.into(), context: context.clone() };
     let callers =

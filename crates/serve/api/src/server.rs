@@ -18,12 +18,12 @@ use crate::push::jaeger_udp::PacketReceiver;
 use crate::query::reply;
 use crate::query::tempo::streaming;
 use crate::query::zipkin;
-use crate::router;
+use crate::router::{self, Guards};
 use crate::shutdown::{ShutdownSender, ShutdownSignal};
 use crate::token_watch;
 use auth::token::TokenRegistry;
 use axum::Router;
-use axum::middleware::{from_fn_with_state, map_request, map_response};
+use axum::middleware::{from_fn_with_state, map_request, map_request_with_state, map_response};
 use base::{Error, Result};
 use browser_guard::BrowserRules;
 use config::Config;
@@ -136,7 +136,7 @@ impl Server {
             ("zipkin", at_endpoint(&receivers.zipkin), router::zipkin(&context), &http_tls),
         ] {
             if let Some(address) = address {
-                let router = with_middleware(router, &context, &signal);
+                let router = with_middleware(router, Guards::of_pushes(), &context, &signal);
                 // Clients also look for queries on some of these ports.
                 let router = match name {
                     "otlp-grpc" => router.merge(streaming::forwarded_to(http_router.clone())),
@@ -307,7 +307,7 @@ async fn loki_grpc(
     let socket = socket.inspect_err(|error| {
         tracing::warn!(%address, %error, "no lines are received over Loki's port for gRPC; server.grpc_listen_port sets it");
     });
-    let router = with_middleware(router::otlp_grpc(context), context, signal);
+    let router = with_middleware(router::otlp_grpc(context), Guards::of_pushes(), context, signal);
     Some(Listener { name: "loki-grpc", socket: socket.ok()?, router, tls })
 }
 
@@ -334,11 +334,12 @@ async fn packet_receivers(context: &Context, host: &str) -> Result<Vec<PacketRec
 
 /// The service of the main port without a socket, for [`Server`] and for tests.
 pub fn http_service(context: &Context, shutdown: &ShutdownSignal) -> Router {
-    with_middleware(router::http(context, &context.config().server.http_path_prefix), context, shutdown)
+    let (router, guards) = router::main_port(context, &context.config().server.http_path_prefix);
+    with_middleware(router, guards, context, shutdown)
 }
 
 /// Adds the middleware of all endpoints. A request passes the last layer first.
-fn with_middleware(router: Router, context: &Context, shutdown: &ShutdownSignal) -> Router {
+fn with_middleware(router: Router, guards: Guards, context: &Context, shutdown: &ShutdownSignal) -> Router {
     let read_timeout = context.config().server.http_server_read_timeout.duration();
     // Wrong ones are an error before this.
     let headers = response_headers::parse(&context.config().trefoil.response_headers).unwrap_or_default();
@@ -349,6 +350,7 @@ fn with_middleware(router: Router, context: &Context, shutdown: &ShutdownSignal)
     };
     with_uris(&**context.cluster(), router)
         .layer(from_fn_with_state(allowed, browser_guard::refuse_other_sites))
+        .layer(map_request_with_state(guards, router::add_guard))
         .layer(map_response(move |response| response_headers::add(&headers, response)))
         .layer(from_fn_with_state(context.clone(), compress::compress))
         .layer(map_response(reply::count_compressed))

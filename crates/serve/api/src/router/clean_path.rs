@@ -1,19 +1,19 @@
 //! Redirects from paths with empty, `.` or `..` segments to their clean form, as Go's routers do.
 
+use super::guards::Guards;
+use crate::guard::Dialect;
 use crate::router::not_found;
-use axum::extract::{MatchedPath, Request};
+use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use http::{HeaderValue, StatusCode, header};
 
 /// Answers 301 to a path that is not clean; passes all other requests on.
-pub async fn redirect(request: Request, next: Next) -> Response {
+pub async fn redirect(State(guards): State<Guards>, request: Request, next: Next) -> Response {
     let path = request.uri().path();
     let clean = clean(path);
     // In a grouping key such segments are values. Clients would take the redirect for a stored push.
-    let has_key =
-        request.extensions().get::<MatchedPath>().is_some_and(|row| row.as_str().contains("/metrics/job"));
-    if clean == path || has_key {
+    if clean == path || guards.find(&request).dialect == Dialect::Pushgateway {
         return next.run(request).await;
     }
     let query = request.uri().query().map_or(String::new(), |query| format!("?{query}"));

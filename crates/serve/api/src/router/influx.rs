@@ -3,6 +3,7 @@
 use super::effect::Effect::Pushes;
 use super::methods::{on, post};
 use super::table::Table;
+use crate::guard::Dialect;
 use crate::push::influx::{health, ping, query, ready, write_v1, write_v2};
 use http::Method;
 
@@ -17,4 +18,5 @@ pub fn endpoints() -> Table {
         .route("/influx/ping", on(GET, ping, Pushes))
         .route("/influx/health", on(GET, health, Pushes))
         .route("/influx/ready", on(GET, ready, Pushes))
+        .dialect(Dialect::Influx)
 }

@@ -1,10 +1,12 @@
 //! The endpoints of Elasticsearch, JSON lines and Splunk HEC.
 
+use super::POST;
 use super::effect::Effect::Pushes;
 use super::methods::{on, post};
 use super::table::Table;
 use crate::cluster::on_role;
 use crate::context::Context;
+use crate::guard::{Dialect, Public};
 use crate::push::{elasticsearch, json_lines, splunk};
 use crate::tenant::Audience::AnyPolicy;
 use axum::middleware::from_fn;
@@ -24,18 +26,25 @@ pub fn endpoints(context: &Context) -> Table {
             "/elasticsearch/{*path}",
             on(&[Method::GET, Method::POST, Method::PUT], elasticsearch::call, Pushes),
         );
-    let event = || post(splunk::event, Pushes).and(&[Method::OPTIONS], splunk::options, Pushes);
+    let event = || {
+        on(&[Method::OPTIONS], splunk::options, Pushes).public(Public::Always).and(
+            POST,
+            splunk::event,
+            Pushes,
+        )
+    };
     let others = Table::new()
-        .route("/jsonline", post(json_lines::push, Pushes))
         .route("/services/collector", event())
         .route("/services/collector/event", event())
         .route("/services/collector/event/1.0", event())
         .route("/services/collector/raw", post(splunk::raw, Pushes))
         .route("/services/collector/raw/1.0", post(splunk::raw, Pushes))
-        .route("/services/collector/ack", post(splunk::ack, Pushes));
+        .route("/services/collector/ack", post(splunk::ack, Pushes))
+        .dialect(Dialect::Splunk)
+        .route("/jsonline", post(json_lines::push, Pushes));
     on_distributor(of_elasticsearch)
         .map(|router| router.route_layer(from_fn(elasticsearch::adapt_to_sender)))
         .merge(on_distributor(others))
-        .route("/services/collector/health", on(GET, splunk::health, Pushes))
-        .route("/services/collector/health/1.0", on(GET, splunk::health, Pushes))
+        .route("/services/collector/health", on(GET, splunk::health, Pushes).public(Public::Always))
+        .route("/services/collector/health/1.0", on(GET, splunk::health, Pushes).public(Public::Always))
 }

@@ -5,6 +5,7 @@ use super::admission;
 use super::effect::Effect;
 use crate::audit_middleware;
 use crate::context::Context;
+use crate::guard::{Dialect, Guard, Public};
 use crate::missing_data;
 use crate::tenant::{Audience, RequiredPermission};
 use axum::extract::Request;
@@ -69,13 +70,15 @@ impl Handler<(), Context> for Endpoint {
 
 /// One method of one path.
 #[derive(Clone, Debug)]
-#[cfg_attr(not(test), expect(dead_code, reason = "only tests read the rows"))]
 pub struct Row {
     pub method: Method,
     /// Whole path, with axum's placeholders.
     pub path: String,
+    #[cfg_attr(not(test), expect(dead_code, reason = "only tests read it"))]
     pub effect: Effect,
+    pub guard: Guard,
     /// Whether its handler answers GET, too, as that of a query does.
+    #[cfg_attr(not(test), expect(dead_code, reason = "only tests read it"))]
     pub has_get_handler: bool,
 }
 
@@ -121,13 +124,32 @@ impl Methods {
         self.with(methods, erase(handler), effect)
     }
 
+    /// Declares when the methods so far need no credentials.
+    pub fn public(mut self, public: Public) -> Self {
+        self.rows.iter_mut().for_each(|row| row.guard.public = public);
+        self
+    }
+
+    /// Declares the protocol of the methods so far.
+    pub fn dialect(mut self, dialect: Dialect) -> Self {
+        self.rows.iter_mut().for_each(|row| row.guard.dialect = dialect);
+        self
+    }
+
     fn with(mut self, methods: &[Method], handler: ErasedHandler, effect: Effect) -> Self {
         for method in methods {
             // Every standard method has a filter.
             let Ok(filter) = MethodFilter::try_from(method.clone()) else { continue };
             self.router = self.router.on(filter, Endpoint { handler: handler.clone(), effect });
+            let guard = Guard { operates: matches!(effect, Effect::Operates(_)), ..Guard::default() };
             let has_get_handler = methods.contains(&Method::GET);
-            self.rows.push(Row { method: method.clone(), path: String::new(), effect, has_get_handler });
+            self.rows.push(Row {
+                method: method.clone(),
+                path: String::new(),
+                effect,
+                guard,
+                has_get_handler,
+            });
         }
         self
     }

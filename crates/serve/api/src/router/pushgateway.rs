@@ -5,6 +5,7 @@ use super::methods::{get, on, post};
 use super::table::Table;
 use super::{DELETE, POST_OR_PUT};
 use crate::context::Context;
+use crate::guard::Dialect;
 use crate::push::pushgateway::{delete, delete_by_id, list, on_owner, push};
 use crate::query::prometheus::delete_series::{delete_tenant, tenant_status};
 use axum::middleware::from_fn_with_state;
@@ -15,6 +16,7 @@ pub fn endpoints(context: &Context) -> Table {
     Table::new()
         .route("/metrics/job/{*key}", group())
         .route("/metrics/job@base64/{*key}", group())
+        .dialect(Dialect::Pushgateway)
         .route("/trefoil/api/v1/pushgateway/groups", get(list))
         .route("/trefoil/api/v1/pushgateway/groups/{id}", on(DELETE, delete_by_id, Removes(PushGroup)))
         // It deletes the groups too, and only their owner can stop sampling them at once.

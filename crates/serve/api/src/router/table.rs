@@ -1,8 +1,9 @@
-//! A router that remembers its rows, so that tests can ask every endpoint.
+//! A router that remembers its rows, so that the guards can look them up, and tests can ask every endpoint.
 
 use super::methods::{Methods, Row};
 use crate::audit_middleware::DataRead;
 use crate::context::Context;
+use crate::guard::Dialect;
 use crate::tenant::Audience;
 use axum::{Extension, Router};
 
@@ -45,6 +46,12 @@ impl Table {
         self.map(|router| router.route_layer(Extension(read)))
     }
 
+    /// Declares the protocol of the rows so far.
+    pub fn dialect(mut self, dialect: Dialect) -> Self {
+        self.rows.iter_mut().for_each(|row| row.guard.dialect = dialect);
+        self
+    }
+
     /// Adds middleware with `wrap`.
     pub fn map(self, wrap: impl FnOnce(Router<Context>) -> Router<Context>) -> Self {
         Self { router: wrap(self.router), rows: self.rows }
@@ -54,7 +61,6 @@ impl Table {
         self.router
     }
 
-    #[cfg(test)]
     pub fn rows(&self) -> &[Row] {
         &self.rows
     }

@@ -1,6 +1,7 @@
 mod access;
 mod callers;
 mod folders;
+mod guards;
 mod incomplete;
 mod isolation;
 mod outage;

@@ -6,6 +6,7 @@
 
 use crate::authentication::Entrance;
 use crate::client_address::ClientAddress;
+use crate::guard::{Dialect, Guard};
 use crate::push;
 use axum::extract::{Request, State};
 use axum::middleware::Next;
@@ -16,7 +17,6 @@ use http::{HeaderMap, Method, StatusCode, header};
 use std::net::IpAddr;
 use std::sync::Arc;
 use wire::port::cors::{self, AllowedOrigins};
-use wire::port::paths;
 
 /// Hosts and sites from which browsers may use the server.
 #[derive(Clone, Debug, Default)]
@@ -26,9 +26,6 @@ pub struct BrowserRules {
     /// Sites whose pages may send data.
     origins: AllowedOrigins,
 }
-
-/// Ends of the paths that change something although the method is GET.
-const CHANGING_GETS: [&str; 1] = ["/flush"];
 
 impl BrowserRules {
     /// Reads the settings.
@@ -47,11 +44,10 @@ pub async fn refuse_other_sites(
     mut request: Request,
     next: Next,
 ) -> Response {
-    if takes_data(request.uri().path()) {
+    if matches!(Guard::of(request.extensions()).dialect, Dialect::Telemetry(_)) {
         if let Some(answer) = allowed.origins.preflight(request.method(), request.headers()) {
             return push::response(answer);
         }
-        // With other methods some of these paths read data.
         let origin = allowed.origins.origin(request.headers()).filter(|_| *request.method() == Method::POST);
         if let Some(origin) = origin.cloned() {
             // The other site must bring a token, and cannot borrow the session of its visitor.
@@ -67,19 +63,10 @@ pub async fn refuse_other_sites(
     }
 }
 
-/// Whether programs that run in browsers send data to `path`.
-fn takes_data(path: &str) -> bool {
-    let mut paths = [paths::OTLP_HTTP, paths::ZIPKIN, paths::JAEGER_HTTP].into_iter().flatten();
-    // A grouping key, and the index, type and id of a document, can end like any path.
-    !path.contains("/metrics/job")
-        && !path.contains("/elasticsearch/")
-        && paths.any(|(end, _)| path.ends_with(end))
-}
-
 fn check(request: &Request, allowed: &BrowserRules) -> base::Result<()> {
     let headers = request.headers();
     let is_read = matches!(*request.method(), Method::GET | Method::HEAD | Method::OPTIONS);
-    let changes = !is_read || CHANGING_GETS.iter().any(|end| request.uri().path().ends_with(end));
+    let changes = !is_read || Guard::of(request.extensions()).operates;
     let opens_websocket = headers.contains_key(header::UPGRADE) || *request.method() == Method::CONNECT;
     let host = cors::host(request.uri(), headers);
     if (changes || opens_websocket) && cors::is_from_other_site(headers, host) {

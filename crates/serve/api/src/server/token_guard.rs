@@ -4,20 +4,16 @@ use crate::authentication::authenticate;
 use crate::client_address::{ForwardedFor, ip_text};
 use crate::context::Context;
 use crate::error::{HttpError, json};
+use crate::guard::{Dialect, Guard};
 use crate::push;
-use crate::router;
 use crate::token_watch::TokenWatch;
-use axum::extract::{MatchedPath, Request, State};
+use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
 use config::Config;
-use http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header};
+use http::{HeaderMap, HeaderValue, StatusCode, header};
 use sessions::settings::external_url;
-use wire::port::{AnswerFormat, grpc, paths};
-
-/// Ends of the paths that anybody may call, because load balancers and pods that end send no token. They tell nothing about data.
-const PROBES: [&str; 5] =
-    ["/ready", "/collector/health", "/collector/health/1.0", "/-/healthy", "/cluster/status"];
+use wire::port::{AnswerFormat, Protocol, grpc};
 
 /// Makes browsers ask their user for a tenant and its token.
 const CHALLENGE: HeaderValue = HeaderValue::from_static("Basic realm=\"Trefoil\"");
@@ -33,14 +29,7 @@ pub async fn require_token(State(context): State<Context>, mut request: Request,
     if let Some(client) = ForwardedFor::of(request.extensions(), request.headers(), load_balancers) {
         request.extensions_mut().insert(client);
     }
-    let is_options = request.method() == Method::OPTIONS;
-    let is_public = |endpoint: &str| {
-        // The probes of InfluxDB are for senders, which check their token with them.
-        (PROBES.iter().any(|probe| endpoint.ends_with(probe)) && !endpoint.ends_with("/influx/ready"))
-            || router::is_public(config, endpoint)
-            || (is_options && endpoint.contains("/services/collector"))
-    };
-    if request.extensions().get::<MatchedPath>().map(MatchedPath::as_str).is_some_and(is_public) {
+    if Guard::of(request.extensions()).is_public(config) {
         return next.run(request).await;
     }
     let client = ClientFormat::of(&request);
@@ -74,19 +63,19 @@ pub async fn require_token(State(context): State<Context>, mut request: Request,
 
 /// The parts of a request that tell in which format its client reads a rejection.
 struct ClientFormat {
-    uri: Uri,
+    dialect: Dialect,
     headers: HeaderMap,
 }
 
 impl ClientFormat {
     fn of(request: &Request) -> Self {
-        Self { uri: request.uri().clone(), headers: request.headers().clone() }
+        Self { dialect: Guard::of(request.extensions()).dialect, headers: request.headers().clone() }
     }
 
     /// Tells the client how to authenticate. Calendars on phones send their password only after a Basic challenge.
     fn challenge(&self, config: &Config) -> HeaderValue {
         let sign_in = &config.trefoil.sign_in;
-        if self.uri.path().ends_with("/mcp") && !sign_in.oidc.access_token_audiences.is_empty() {
+        if self.dialect == Dialect::Mcp && !sign_in.oidc.access_token_audiences.is_empty() {
             let text = format!(
                 "Bearer resource_metadata=\"{}/.well-known/oauth-protected-resource/mcp\"",
                 external_url(config)
@@ -112,12 +101,11 @@ impl ClientFormat {
             return push::response(grpc::refusal(&error.into()));
         }
         let is_unauthorized = error.status() == StatusCode::UNAUTHORIZED;
-        let otlp = paths::OTLP_HTTP.iter().find(|(path, _)| self.uri.path().ends_with(path));
-        let mut response = match otlp {
-            Some((_, protocol)) => {
-                push::response(AnswerFormat::new(*protocol, headers).refusal(error.into()))
+        let mut response = match self.dialect {
+            Dialect::Telemetry(protocol @ (Protocol::Otlp(_) | Protocol::LokiOtlp)) => {
+                push::response(AnswerFormat::new(protocol, headers).refusal(error.into()))
             }
-            None => json::error_response(headers, error),
+            _ => json::error_response(headers, error),
         };
         if is_unauthorized {
             response.headers_mut().insert(header::WWW_AUTHENTICATE, self.challenge(config));

@@ -4,11 +4,11 @@ use axum::body::Body;
 const BROWSER: (&str, &str) = ("user-agent", "Mozilla/5.0");
 
 fn is_refused(method: &str, client: &str, headers: &[(&str, &str)]) -> bool {
-    is_refused_at("/loki/api/v1/tail", method, client, headers)
+    is_refused_at(Guard::default(), method, client, headers)
 }
 
-fn is_refused_at(path: &str, method: &str, client: &str, headers: &[(&str, &str)]) -> bool {
-    let mut request = Request::builder().method(method).uri(path);
+fn is_refused_at(guard: Guard, method: &str, client: &str, headers: &[(&str, &str)]) -> bool {
+    let mut request = Request::builder().method(method).extension(guard);
     for (name, value) in headers {
         request = request.header(*name, *value);
     }
@@ -35,13 +35,14 @@ fn pages_of_other_sites_change_nothing() {
 
 #[test]
 fn images_of_other_sites_flush_nothing() {
-    let get = |path, headers: &[(&str, &str)]| is_refused_at(path, "GET", "10.0.0.7:4000", headers);
+    let get = |guard, headers: &[(&str, &str)]| is_refused_at(guard, "GET", "10.0.0.7:4000", headers);
+    let flush = Guard { operates: true, ..Guard::default() };
     let host = ("host", "10.0.0.5:3100");
-    assert!(get("/flush", &[host, ("sec-fetch-site", "cross-site")]));
-    assert!(get("/prefix/flush", &[host, ("referer", "http://evil.example/page")]));
-    assert!(!get("/flush", &[host, ("referer", "http://10.0.0.5:3100/ui/logs")]));
-    assert!(!get("/flush", &[host]), "scripts send no referer");
-    assert!(!get("/ui/logs", &[host, ("sec-fetch-site", "cross-site")]), "links lead here");
+    assert!(get(flush, &[host, ("sec-fetch-site", "cross-site")]));
+    assert!(get(flush, &[host, ("referer", "http://evil.example/page")]));
+    assert!(!get(flush, &[host, ("referer", "http://10.0.0.5:3100/ui/logs")]));
+    assert!(!get(flush, &[host]), "scripts send no referer");
+    assert!(!get(Guard::default(), &[host, ("sec-fetch-site", "cross-site")]), "links lead here");
 }
 
 #[test]
@@ -62,19 +63,4 @@ fn a_foreign_name_for_this_machine_reads_nothing() {
     }
     assert!(!get("10.0.0.7:4000", "logs.corp:3100"), "over the network any name may be meant");
     assert!(!is_refused("GET", "127.0.0.1:4000", &[("host", "logs.corp:3100"), ("user-agent", "curl/8.5")]));
-}
-
-#[test]
-fn documents_and_groups_are_not_open_to_sites_that_may_send_otlp() {
-    for path in ["/v1/logs", "/prefix/otlp/v1/traces", "/api/v2/spans"] {
-        assert!(takes_data(path), "{path}");
-    }
-    for path in [
-        "/elasticsearch/shop/v1/logs",
-        "/prefix/elasticsearch/shop/api/traces",
-        "/metrics/job/backup/v1/metrics",
-        "/jsonline",
-    ] {
-        assert!(!takes_data(path), "{path}");
-    }
 }

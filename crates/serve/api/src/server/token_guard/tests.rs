@@ -2,7 +2,7 @@ use super::*;
 use axum::Router;
 use axum::body::Body;
 use axum::middleware::from_fn_with_state;
-use axum::routing::{get, post};
+use axum::routing::post;
 use tower::ServiceExt as _;
 
 fn context() -> Context {
@@ -22,20 +22,4 @@ async fn refusals_have_the_format_of_the_protocol() {
     assert_eq!((grpc.status().as_u16(), &grpc.headers()["grpc-status"]), (200, &HeaderValue::from(16)));
     let http = ask("text/plain").await;
     assert_eq!((http.status().as_u16(), &http.headers()[header::WWW_AUTHENTICATE]), (401, &CHALLENGE));
-}
-
-#[tokio::test]
-async fn probes_need_no_token() {
-    let endpoints = ["/tempo/ready", "/-/healthy", "/cluster/status", "/metrics"];
-    let mut app = Router::new();
-    for endpoint in endpoints {
-        app = app.route(endpoint, get(|| async {}));
-    }
-    let app = app.layer(from_fn_with_state(context(), require_token));
-    let mut answers = Vec::new();
-    for endpoint in endpoints {
-        let request = Request::get(endpoint).body(Body::empty()).unwrap();
-        answers.push(app.clone().oneshot(request).await.unwrap().status().as_u16());
-    }
-    assert_eq!(answers, [200, 200, 200, 401]);
 }

@@ -1,0 +1,59 @@
+//! Finds the [`Guard`] of a request in the rows of its port.
+
+use super::methods::Row;
+use crate::guard::{Dialect, Guard};
+use axum::extract::{MatchedPath, Request, State};
+use http::Method;
+use std::collections::HashMap;
+use std::sync::Arc;
+use wire::port::paths;
+
+/// The guards of the endpoints of a port.
+#[derive(Clone, Debug)]
+pub struct Guards {
+    prefix: Arc<str>,
+    /// By the path of a row, without the prefix.
+    by_path: Arc<HashMap<String, Vec<(Method, Guard)>>>,
+}
+
+impl Guards {
+    /// The guards of a port that takes only pushes.
+    pub fn of_pushes() -> Self {
+        Self::new("", [])
+    }
+
+    /// The guards of `rows` and of the pushes, all below `prefix`.
+    pub(super) fn new<'a>(prefix: &str, rows: impl IntoIterator<Item = &'a Row>) -> Self {
+        let mut by_path = HashMap::<String, Vec<_>>::new();
+        for row in rows {
+            by_path.entry(row.path.clone()).or_default().push((row.method.clone(), row.guard));
+        }
+        for (path, protocol) in [paths::OTLP_HTTP, paths::ZIPKIN, paths::JAEGER_HTTP].into_iter().flatten() {
+            let guard = Guard { dialect: Dialect::Telemetry(*protocol), ..Guard::default() };
+            // A browser asks with OPTIONS before it posts.
+            by_path
+                .entry((*path).to_owned())
+                .or_default()
+                .extend([(Method::POST, guard), (Method::OPTIONS, guard)]);
+        }
+        Self { prefix: prefix.trim_end_matches('/').into(), by_path: Arc::new(by_path) }
+    }
+
+    /// The guard of the row that the router has matched for `request`.
+    pub(super) fn find(&self, request: &Request) -> Guard {
+        let method = if request.method() == Method::HEAD { &Method::GET } else { request.method() };
+        let find = || {
+            let path = request.extensions().get::<MatchedPath>()?.as_str().strip_prefix(&*self.prefix)?;
+            let rows = self.by_path.get(if path.is_empty() { "/" } else { path })?;
+            rows.iter().find(|(of_row, _)| of_row == method).map(|(_, guard)| *guard)
+        };
+        find().unwrap_or_default()
+    }
+}
+
+/// Middleware that gives a request the [`Guard`] of its row.
+pub async fn add_guard(State(guards): State<Guards>, mut request: Request) -> Request {
+    let guard = guards.find(&request);
+    request.extensions_mut().insert(guard);
+    request
+}
