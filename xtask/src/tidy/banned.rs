@@ -39,6 +39,12 @@ const BANS: &[Ban] = &[
         except: &["model"],
         advice: "name the server's own streams with `model::OwnStream`, which also writes them",
     },
+    Ban {
+        texts: &[".auth_enabled"],
+        except: &["config", "auth"],
+        advice: "tokens and role bindings name tenants too; ask `auth::Tenancy` whether there are several, and \
+                 `Config::tenant_source` what names the tenant of a request",
+    },
 ];
 
 /// Reports banned texts, and errors that are plain strings.

@@ -194,13 +194,7 @@ fn replace_effect(effects: &mut Effects, (target, effect): (&str, KeyEffect)) {
 pub(crate) fn keep_higher_limits(product: Product, file: &mut Value) {
     match product {
         Product::Mimir => tree::set_default(file, "limits_config.query_timeout", "2m".into()),
-        Product::Tempo => {
-            tree::set_default(file, "limits_config.max_query_series", 0.into());
-            // No memory budget bounds span metrics, so without a limit one of several tenants could take the whole server.
-            if !tree::is_true(file, "auth_enabled") {
-                tree::set_default(file, "limits_config.metrics_generator_max_active_series", 0.into());
-            }
-        }
+        Product::Tempo => tree::set_default(file, "limits_config.max_query_series", 0.into()),
         Product::Trefoil | Product::Loki | Product::Prometheus | Product::Alertmanager => {}
     }
 }

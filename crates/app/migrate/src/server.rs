@@ -24,6 +24,16 @@ pub struct LoadedConfig {
     pub warnings: Vec<String>,
     /// Limits that no source sets, and that follow the memory.
     pub derived_limits: Vec<DerivedLimit>,
+    /// The values of such limits while the server has several tenants, which the configuration alone does not tell.
+    pub shared_limits: Vec<DerivedLimit>,
+}
+
+impl LoadedConfig {
+    /// Gives the limits that follow the memory their values for a server with several tenants.
+    pub fn share_limits(&mut self) {
+        self.shared_limits.iter().for_each(|limit| limit.apply(&mut self.config.limits_config));
+        self.derived_limits.clone_from(&self.shared_limits);
+    }
 }
 
 /// Places of a server's settings. Later ones win.
@@ -83,8 +93,9 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
         let hint = variables::hint(&error, sources.expand_env);
         anyhow::anyhow!("invalid configuration: {}{meant}{hint}", public::value_error(&error))
     })?;
-    let derived_limits =
-        config.derive_limits(sources.available_bytes, &|name| tree::at(&set_limits, name).is_some());
+    let is_set = |name: &str| tree::at(&set_limits, name).is_some();
+    let shared_limits = config.shared_limits(sources.available_bytes, &is_set);
+    let derived_limits = derive_limits(&mut config, product, sources.available_bytes, &is_set);
     storage::apply(&mut config, &file)?;
     close_replaced_ports(&mut config, &file);
     let dropped = sources.flags.iter().filter_map(|pair| pair.strip_prefix(DROP_LABEL_FLAG));
@@ -99,7 +110,24 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     // Passwords protect nothing unless every request needs one or a token.
     config.trefoil.require_token |=
         !config.trefoil.basic_auth_users.is_empty() || config.trefoil.sign_in.is_enabled();
-    Ok(LoadedConfig { config, product, warnings, derived_limits })
+    Ok(LoadedConfig { config, product, warnings, derived_limits, shared_limits })
+}
+
+/// Sets the limits that follow the memory for a server with one tenant, and returns them.
+fn derive_limits(
+    config: &mut Config,
+    product: Product,
+    available_bytes: u64,
+    is_set: &dyn Fn(&str) -> bool,
+) -> Vec<DerivedLimit> {
+    const SPAN_METRICS: &str = "metrics_generator_max_active_series";
+    let mut derived = config.derive_limits(available_bytes, is_set);
+    // Tempo has no such limit. Several tenants still get one, because no memory budget bounds span metrics.
+    if product == Product::Tempo && !is_set(SPAN_METRICS) {
+        config.limits_config.metrics_generator_max_active_series = 0;
+        derived.retain(|limit| limit.name != SPAN_METRICS);
+    }
+    derived
 }
 
 /// Rejects a user without a password. After a typing error, the password is a part of the name, which later errors would quote.

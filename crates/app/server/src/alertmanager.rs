@@ -65,7 +65,7 @@ pub fn start(
         objects.provision_routes(&service)?;
     }
     owners.serve(&service);
-    if !config.auth_enabled {
+    if config.has_default_tenant() {
         // Its receivers may know of alerts that no rule reports after this start.
         service.for_tenant(&Tenant::single());
     }

@@ -1,10 +1,11 @@
 //! The server's configuration that a command line names.
 
-use crate::error_text;
+use crate::{RuntimeLimits, error_text};
 use anyhow::{Context as _, Result, anyhow};
+use auth::Tenancy;
 use config::Config;
 use migrate::{LoadedConfig, Sources};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// The file of a server's configuration, and the settings that the command line overrides.
 #[derive(Clone, Debug, Default)]
@@ -60,6 +61,24 @@ impl ConfigSource {
             .and_then(|file| base::text_file::read(file).ok());
         migrate::environment::apply(config, &variables, &file.unwrap_or_default())?;
         sessions::settings::check_shared_key(config).context("invalid configuration")?;
+        if Tenancy::open(config).has_several() {
+            loaded.share_limits();
+        }
+        Ok(loaded)
+    }
+
+    /// Loads the configuration, and also checks it against the token file and the runtime file, as the start of a server does. Other
+    /// commands must work in spite of these errors: `trefoil token revoke` fixes one of them.
+    ///
+    /// # Errors
+    /// The errors of [`ConfigSource::load`], a setting that needs a single tenant, and an invalid runtime file.
+    pub fn verify(&self) -> Result<LoadedConfig> {
+        let loaded = self.load()?;
+        Tenancy::open(&loaded.config).check_settings(&loaded.config)?;
+        // The file may exist only on the host of the server.
+        if Path::new(&loaded.config.runtime_config.file).is_file() {
+            RuntimeLimits::open(&loaded.config)?;
+        }
         Ok(loaded)
     }
 }

@@ -10,9 +10,9 @@ use alertmanager::AlertmanagerService;
 use anyhow::Result;
 use api::cluster::{DiskReport, DiskWarning};
 use api::context::{Core, RuleServices};
+use auth::Tenancy;
 use base::Clock;
 use base::unit::{HOUR_NS, MINUTE_NS, SECOND_NS};
-use config::Config;
 use judgement::Severity;
 use model::{Labels, Tenant};
 use parking_lot::Mutex;
@@ -39,8 +39,8 @@ struct DiskWarnings {
     clock: Clock,
     node: Arc<str>,
     sink: AlertDistributor,
-    /// The tenant that gets the alerts.
-    tenant: Tenant,
+    tenancy: Tenancy,
+    audit_tenant: Option<Tenant>,
     /// The page of the UI that the alerts link to.
     page_url: String,
     reports: Arc<DiskReports>,
@@ -62,6 +62,7 @@ struct FiringAlert {
 /// Invalid settings of alerts.
 pub fn start(
     Core { config, clock, .. }: &Core,
+    tenancy: &Tenancy,
     node: &ClusterNode,
     stores: &Stores,
     alertmanager: &Arc<AlertmanagerService>,
@@ -73,7 +74,8 @@ pub fn start(
         clock: clock.clone(),
         node: node.name(),
         sink: AlertDistributor::new(config, alertmanager.clone(), owners, notifier)?,
-        tenant: operator_tenant(config),
+        tenancy: tenancy.clone(),
+        audit_tenant: Tenant::new(&config.trefoil.audit_tenant).ok(),
         page_url: format!("{}/ui/server", external_url(config)),
         reports: Arc::default(),
         firing: Mutex::default(),
@@ -83,13 +85,12 @@ pub fn start(
     Ok(reports)
 }
 
-/// Among several tenants, the one with the audit log belongs to the operator.
-fn operator_tenant(config: &Config) -> Tenant {
-    let audited = Tenant::new(config.trefoil.audit_tenant.as_str()).ok();
-    audited.filter(|_| config.auth_enabled).unwrap_or_else(Tenant::single)
-}
-
 impl DiskWarnings {
+    /// The tenant that gets the alerts. Among several, the one with the audit log belongs to the operator.
+    fn tenant(&self) -> Tenant {
+        self.audit_tenant.clone().filter(|_| self.tenancy.has_several()).unwrap_or_else(Tenant::single)
+    }
+
     async fn run(self: Arc<Self>) {
         loop {
             let disks = self.stores.measure_disks().await;
@@ -170,6 +171,6 @@ impl DiskWarnings {
             failure: None,
             reading: None,
         };
-        self.sink.send(&self.tenant, vec![message]);
+        self.sink.send(&self.tenant(), vec![message]);
     }
 }

@@ -31,7 +31,8 @@ impl Consumers {
         for settings in config.kafka_consumers.iter().filter(|_| is_distributor) {
             let consumer =
                 Consumer::new(settings, config.common.path_prefix.clone().into(), context.registry())?;
-            let (source, consumer) = (source(&consumer, settings, config.auth_enabled), Arc::new(consumer));
+            let (source, consumer) =
+                (source(&consumer, settings, !config.has_default_tenant()), Arc::new(consumer));
             let reporting = consumer.clone();
             sources.add(move || vec![Report { source: source.clone(), failure: reporting.stall() }]);
             let receiver = KafkaReceiver { context: context.clone(), labels: settings.labels.clone() };
@@ -57,8 +58,8 @@ impl Consumers {
 }
 
 /// Records may have any labels. They name their tenants, unless the settings do.
-fn source(consumer: &Consumer, settings: &KafkaConsumerConfig, has_tenants: bool) -> Source {
-    let tenant = if has_tenants { Tenant::new(&settings.tenant_id).ok() } else { Some(Tenant::single()) };
+fn source(consumer: &Consumer, settings: &KafkaConsumerConfig, names_tenants: bool) -> Source {
+    let tenant = if names_tenants { Tenant::new(&settings.tenant_id).ok() } else { Some(Tenant::single()) };
     let feed = Feed {
         tenants: tenant.map(|tenant| [tenant].into()),
         signals: consumer.signals().into_iter().collect(),

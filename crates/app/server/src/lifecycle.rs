@@ -2,8 +2,8 @@
 
 use crate::config_source::ConfigSource;
 use crate::error_text;
-use api::context::Core;
-use api::context::Lifecycle;
+use api::context::{Access, Core, Lifecycle};
+use auth::Tenancy;
 use auth::audit::{AuditEntry, AuditLog};
 use base::metrics::{Gauge, Metric};
 use base::unit::SECOND_NS;
@@ -59,6 +59,8 @@ impl ReloadedParts {
 pub struct Reloader {
     source: ConfigSource,
     parts: ReloadedParts,
+    /// Decides whether `remote_write` may be added.
+    tenancy: Tenancy,
     clock: Clock,
     /// Configuration in force, and the result of the last reload.
     state: Mutex<ReloadState>,
@@ -74,24 +76,20 @@ struct ReloadState {
 
 impl Reloader {
     /// A reloader for a process that runs with the configuration of `core`, which comes from `source`. It waits for `SIGHUP` from now on.
-    pub fn start(
-        source: ConfigSource,
-        core: &Core,
-        parts: ReloadedParts,
-        audit: Option<Arc<AuditLog>>,
-    ) -> Arc<Self> {
+    pub fn start(source: ConfigSource, core: &Core, parts: ReloadedParts, access: &Access) -> Arc<Self> {
         let Core { config, registry, clock, .. } = core;
         let state = ReloadState { config: config.clone(), is_successful: true, time_ns: 0 };
         let reloader = Arc::new(Self {
             source,
             parts,
+            tenancy: access.tenancy.clone(),
             clock: clock.clone(),
             state: Mutex::new(state),
             successful: registry.gauge(&SUCCESSFUL, &[]),
             success_time: registry.gauge(&SUCCESS_TIME, &[]),
         });
         reloader.report(true);
-        let signalled = reloader.clone();
+        let (signalled, audit) = (reloader.clone(), access.audit.clone());
         task::spawn_restarting("reload", move || signalled.clone().reload_on_signal(audit.clone()));
         reloader
     }
@@ -124,6 +122,9 @@ impl Reloader {
         let files = rule_files(&config);
         files.read()?;
         let ReloadedParts { scraper, forwarder, rule_files } = &self.parts;
+        if config.remote_write != self.state.lock().config.remote_write {
+            self.tenancy.check_settings(&config)?;
+        }
         scraper.apply(&config.global, &config.scrape_configs)?;
         forwarder.apply(&config.global, &config.remote_write)?;
         rule_files.send_replace(files);

@@ -11,10 +11,11 @@ use crate::storage::{create_data_directory, open_bucket};
 use crate::stores::{StartupProgress, Stores};
 use anyhow::Result;
 use api::context::{Build, LogLevel};
+use auth::Tenancy;
 use base::metrics::Registry;
 use base::{Clock, Pool};
 use cluster::handoff::Handoff;
-use config::Config;
+use config::{Config, DerivedLimit};
 use migrate::Product;
 use model::BoxFuture;
 use std::path::{Path, PathBuf};
@@ -26,6 +27,8 @@ use tenant_state::{Documents, StateKind};
 pub struct ServerOptions {
     /// The configuration in force at the start.
     pub config: Config,
+    /// The limits that replace those of `config` while the server has several tenants.
+    pub shared_limits: Vec<DerivedLimit>,
     /// The product for which the configuration file was written.
     pub product: Product,
     /// Where a reload reads the configuration again.
@@ -58,11 +61,13 @@ pub fn start(options: ServerOptions) -> BoxFuture<'static, Result<RunningServer>
 }
 
 async fn start_all(options: ServerOptions) -> Result<RunningServer> {
-    let ServerOptions { config, product, source, build, log_level, clock } = options;
+    let ServerOptions { config, shared_limits, product, source, build, log_level, clock } = options;
     let start_ns = clock.now_ns();
     let config = Arc::new(config);
     let data = create_data_directory(&config)?;
-    let runtime_limits = RuntimeLimits::open(&config)?;
+    let tenancy = Tenancy::open(&config);
+    tenancy.check_settings(&config)?;
+    let runtime_limits = RuntimeLimits::with_tenancy(&config, &shared_limits, tenancy.clone())?;
     let (registry, pool) = (Registry::default(), Pool::new(config.trefoil.threads)?);
     task::count_panics_in(&registry);
     let timekeeper = Timekeeper::open(&data, &clock, &registry);
@@ -95,7 +100,8 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     task::spawn_restarting("disk_space", move || watched.clone().make_room());
     let process = process_info(&config, product, build, log_level, stores.clone(), start_ns);
     let flush_on_shutdown = config.ingester.wal.flush_on_shutdown;
-    let foundation = Foundation { config, clock, registry, pool, bucket, limits, node, stores, time };
+    let foundation =
+        Foundation { config, clock, registry, pool, bucket, limits, tenancy, node, stores, time };
     let (context, services, handoff) = services::start(&foundation, pins, process, source).await?;
     let Foundation { node, stores, .. } = foundation;
     if let Some(audit) = context.access().audit.clone() {

@@ -1,7 +1,9 @@
 //! Copies of stored samples for other servers (`remote_write`).
 
 use api::context::SignalStore;
+use auth::Tenancy;
 use base::metrics::Registry;
+use base::unit::MINUTE_NS;
 use base::{Clock, Result};
 use config::Config;
 use config::scrape::RemoteWriteConfig;
@@ -11,9 +13,10 @@ use ingest::AdmissionState;
 use ingest::samples::CachedMetadata;
 use model::select::BoxFuture;
 use model::tenant::SINGLE_TENANT;
-use model::{Ack, Append, Batch};
+use model::{Ack, Append, Batch, Tenant};
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 
 /// Directory of the queue below the data directory.
 const DIRECTORY: &str = "remote-write";
@@ -23,10 +26,50 @@ const RULES_DIRECTORY: &str = "ruler-remote-write";
 
 const TENANT_HEADER: &str = "X-Scope-OrgID";
 
+/// Time after which samples that are not sent are logged again.
+const LOG_INTERVAL_NS: i64 = MINUTE_NS;
+
 /// Stores samples and queues them for the other servers.
 struct ForwardingAppend {
     inner: Arc<dyn Append>,
     forwarder: Arc<Forwarder>,
+    /// Key of the servers in the configuration.
+    setting: &'static str,
+    tenancy: Tenancy,
+    clock: Clock,
+    /// Monotonic time from which withheld samples are logged again.
+    next_log_ns: AtomicI64,
+}
+
+impl ForwardingAppend {
+    fn new(
+        setting: &'static str,
+        inner: Arc<dyn Append>,
+        forwarder: Arc<Forwarder>,
+        tenancy: &Tenancy,
+        clock: &Clock,
+    ) -> Arc<Self> {
+        let (tenancy, clock, next_log_ns) = (tenancy.clone(), clock.clone(), AtomicI64::new(i64::MIN));
+        Arc::new(Self { inner, forwarder, setting, tenancy, clock, next_log_ns })
+    }
+
+    /// The start and the API reject a second tenant, but a token file or another node can still add one.
+    fn may_forward(&self, tenant: &Tenant) -> bool {
+        if self.tenancy.is_main_tenant(tenant) {
+            return true;
+        }
+        let now_ns = self.clock.monotonic_ns();
+        if now_ns >= self.next_log_ns.load(Ordering::Relaxed) && self.forwarder.has_servers() {
+            self.next_log_ns.store(now_ns + LOG_INTERVAL_NS, Ordering::Relaxed);
+            tracing::error!(
+                %tenant,
+                "samples are stored, but not sent to {0}, which would mix them with those of other tenants; \
+                 remove {0}, or keep the tokens of only one tenant and restart the server",
+                self.setting
+            );
+        }
+        false
+    }
 }
 
 impl Append for ForwardingAppend {
@@ -36,6 +79,7 @@ impl Append for ForwardingAppend {
             let ack = self.inner.append(batch).await?;
             // Other servers mostly reject old samples. They have an import of their own.
             if !copy.is_backfill()
+                && self.may_forward(copy.tenant())
                 && let Err(error) = self.forwarder.append(&copy).await
             {
                 tracing::error!(%error, "samples are stored, but not queued for remote_write");
@@ -51,18 +95,16 @@ impl Append for ForwardingAppend {
 /// Invalid settings, and a directory that cannot be used.
 pub fn start(
     config: &Config,
+    tenancy: &Tenancy,
     metrics: &mut SignalStore,
     registry: &Registry,
     clock: &Clock,
 ) -> anyhow::Result<Arc<Forwarder>> {
-    if config.auth_enabled && !config.remote_write.is_empty() {
-        anyhow::bail!("remote_write would mix the samples of all tenants; it needs auth_enabled: false");
-    }
     let directory = Path::new(&config.common.path_prefix).join(DIRECTORY);
     let forwarder = Arc::new(Forwarder::new(directory, registry.clone(), clock.clone()));
     forwarder.apply(&config.global, &config.remote_write)?;
     metrics.append =
-        Arc::new(ForwardingAppend { inner: metrics.append.clone(), forwarder: forwarder.clone() });
+        ForwardingAppend::new("remote_write", metrics.append.clone(), forwarder.clone(), tenancy, clock);
     Ok(forwarder)
 }
 
@@ -72,6 +114,7 @@ pub fn start(
 /// Invalid settings, and a directory that cannot be used.
 pub fn for_rules(
     config: &Config,
+    tenancy: &Tenancy,
     append: Arc<dyn Append>,
     registry: &Registry,
     clock: &Clock,
@@ -79,11 +122,6 @@ pub fn for_rules(
     let settings = &config.ruler.remote_write;
     if !settings.enabled || settings.clients.is_empty() {
         return Ok(append);
-    }
-    if config.auth_enabled {
-        anyhow::bail!(
-            "ruler.remote_write would mix the samples of all tenants; it needs auth_enabled: false"
-        );
     }
     let clients = settings.clients.iter().map(|(name, client)| {
         let mut client = RemoteWriteConfig { name: name.clone(), ..client.clone() };
@@ -96,13 +134,13 @@ pub fn for_rules(
     let directory = Path::new(&config.common.path_prefix).join(RULES_DIRECTORY);
     let forwarder = Arc::new(Forwarder::new(directory, registry.clone(), clock.clone()));
     forwarder.apply(&config.global, &clients.collect::<Vec<_>>())?;
-    Ok(Arc::new(ForwardingAppend { inner: append, forwarder }))
+    Ok(ForwardingAppend::new("ruler.remote_write", append, forwarder, tenancy, clock))
 }
 
 /// Lets `forwarder` send the metadata of metrics that `admission` has seen.
 pub fn send_metadata(forwarder: &Forwarder, admission: Arc<AdmissionState>) {
     forwarder.describe_with(move || {
-        let metrics = admission.metric_metadata.all(&model::Tenant::single()).into_iter();
+        let metrics = admission.metric_metadata.all(&Tenant::single()).into_iter();
         let description =
             |(name, CachedMetadata { kind, help, unit })| MetricDescription { name, kind, help, unit };
         metrics.map(description).collect()

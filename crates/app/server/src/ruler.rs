@@ -46,6 +46,7 @@ pub struct RulerParts<'a> {
     /// Bucket with the rules of the API.
     pub bucket: &'a Bucket,
     pub limits: &'a TenantLimits,
+    pub tenancy: &'a auth::Tenancy,
     pub clock: &'a Clock,
     /// Metrics of the process.
     pub registry: &'a base::metrics::Registry,
@@ -136,6 +137,7 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
     let ruler = &parts.config.ruler;
     let append = remote_write::for_rules(
         parts.config,
+        parts.tenancy,
         parts.by_signal.metrics.append.clone(),
         parts.registry,
         parts.clock,

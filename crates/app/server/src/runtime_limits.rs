@@ -3,10 +3,11 @@
 
 use anyhow::{Context, Result};
 use arc_swap::ArcSwap;
+use auth::Tenancy;
 use auth::audit::{AuditEntry, AuditLog};
 use base::Reload;
 use base::metrics::{Metric, Registry};
-use config::Config;
+use config::{Config, DerivedLimit};
 use ingest_rules::{HashKey, RuleSet};
 use migrate::parse_overrides;
 use model::{Limits, TenantLimits};
@@ -25,9 +26,14 @@ static SUCCESSFUL: Metric = Metric::gauge(
 pub struct RuntimeLimits {
     /// Limits of tenants without overrides.
     defaults: Arc<Limits>,
+    /// The same while the server has several tenants.
+    shared_defaults: Arc<Limits>,
+    tenancy: Tenancy,
     file: Option<PathBuf>,
     hash_key: HashKey,
     overrides: ArcSwap<Overrides>,
+    /// The same overrides on top of `shared_defaults`.
+    shared_overrides: ArcSwap<Overrides>,
     /// Where changes are noted, once the stores are there.
     audit: OnceLock<Arc<AuditLog>>,
 }
@@ -41,13 +47,30 @@ impl RuntimeLimits {
     /// # Errors
     /// The file is missing or invalid.
     pub fn open(config: &Config) -> Result<Arc<Self>> {
+        Self::with_tenancy(config, &[], Tenancy::default())
+    }
+
+    /// Like [`RuntimeLimits::open`], but `shared_limits` replace the defaults of `config` while `tenancy` has several tenants.
+    ///
+    /// # Errors
+    /// The file is missing or invalid.
+    pub fn with_tenancy(
+        config: &Config,
+        shared_limits: &[DerivedLimit],
+        tenancy: Tenancy,
+    ) -> Result<Arc<Self>> {
+        let mut shared_defaults = config.limits_config.clone();
+        shared_limits.iter().for_each(|limit| limit.apply(&mut shared_defaults));
         let file = &config.runtime_config.file;
         let file = (!file.is_empty()).then(|| PathBuf::from(file));
         let limits = Self {
             defaults: Arc::new(config.limits_config.clone()),
+            shared_defaults: Arc::new(shared_defaults),
+            tenancy,
             hash_key: HashKey::of_config(config),
             file,
             overrides: ArcSwap::default(),
+            shared_overrides: ArcSwap::default(),
             audit: OnceLock::new(),
         };
         if let Some(text) = limits.read()? {
@@ -68,7 +91,12 @@ impl RuntimeLimits {
     pub fn by_tenant(self: &Arc<Self>) -> TenantLimits {
         let limits = self.clone();
         Arc::new(move |tenant| {
-            limits.overrides.load().get(tenant.as_str()).unwrap_or(&limits.defaults).clone()
+            let (overrides, defaults) = if limits.tenancy.has_several() {
+                (&limits.shared_overrides, &limits.shared_defaults)
+            } else {
+                (&limits.overrides, &limits.defaults)
+            };
+            overrides.load().get(tenant.as_str()).unwrap_or(defaults).clone()
         })
     }
 
@@ -112,10 +140,20 @@ impl RuntimeLimits {
         for warning in warnings {
             tracing::warn!(%warning, "key of the runtime file is not used");
         }
-        let overrides = overrides.into_iter().map(|(tenant, limits)| (tenant, Arc::new(limits)));
-        self.overrides.store(Arc::new(overrides.collect()));
+        let overrides = into_overrides(overrides);
+        let shared_overrides = if self.shared_defaults == self.defaults {
+            overrides.clone()
+        } else {
+            into_overrides(parse_overrides(text, &self.shared_defaults)?.0)
+        };
+        self.overrides.store(overrides);
+        self.shared_overrides.store(shared_overrides);
         Ok(())
     }
+}
+
+fn into_overrides(parsed: BTreeMap<String, Limits>) -> Arc<Overrides> {
+    Arc::new(parsed.into_iter().map(|(tenant, limits)| (tenant, Arc::new(limits))).collect())
 }
 
 fn check_rules(overrides: &BTreeMap<String, Limits>, key: &HashKey) -> Result<()> {

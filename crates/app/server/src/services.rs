@@ -14,6 +14,7 @@ use crate::{
 use ::alertmanager::AlertmanagerService;
 use anyhow::{Context as _, Result};
 use api::context::{Access, Context, ContextParts, Core, Incidents, Process, RuleServices, Services};
+use auth::Tenancy;
 use auth::audit::AuditLog;
 use auth::token::SharedTokens;
 use base::metrics::Registry;
@@ -50,6 +51,8 @@ pub struct Foundation {
     pub bucket: Bucket,
     /// Limits of each tenant.
     pub limits: TenantLimits,
+    /// Whether the server has several tenants.
+    pub tenancy: Tenancy,
     /// Membership of a cluster.
     pub node: ClusterNode,
     /// Stores of this process.
@@ -105,11 +108,11 @@ pub async fn start(
     process: Process,
     source: ConfigSource,
 ) -> Result<(Context, RunningServices, Arc<Handoff>)> {
-    let Foundation { config, clock, registry, pool, bucket, limits, node, stores, time } = foundation;
+    let Foundation { config, clock, registry, pool, bucket, limits, tenancy, node, stores, .. } = foundation;
     share_pseudonyms(config)?;
     let (mut by_signal, handoff) = node.connect(stores, pool, registry);
     let older_blocks = older_blocks::start(config, bucket, stores, &mut by_signal, &node.name()).await?;
-    let forwarder = remote_write::start(config, &mut by_signal.metrics, registry, clock)?;
+    let forwarder = remote_write::start(config, tenancy, &mut by_signal.metrics, registry, clock)?;
     let quotas = foundation.quotas();
     let deletes = deletes::start(config, &mut by_signal, bucket, &quotas, pool, node.maintenance())?;
     sampling::start(stores, &by_signal, bucket, limits, pins.clone(), node.maintenance())?;
@@ -132,8 +135,8 @@ pub async fn start(
         start_alerting(foundation, &core, &shared, &span_metrics, objects.as_ref(), watched_rule_files)?;
     let SharedWithRuler { detail, pins, marks, usage } = shared;
     slos::start(rules.ruler.clone(), node.slo_peers(&rules.ruler), span_metrics.clone());
-    let disks = crate::disk_warnings::start(&core, node, stores, &alertmanager, &rules)?;
-    let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks, time.clone(), disks));
+    let disks = crate::disk_warnings::start(&core, tenancy, node, stores, &alertmanager, &rules)?;
+    let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks, foundation.time.clone(), disks));
     let access = open_access(foundation, &core)?;
     crate::daily_export::start(&core, bucket, stores, node, cluster.clone())?;
     let metadata = keep_metric_metadata(&core, bucket, &stores.shared().metrics)?;
@@ -159,7 +162,7 @@ pub async fn start(
         deletes: Some(deletes.clone()),
         detail: Some(detail),
         pins: Some(pins),
-        lifecycle: Some(Reloader::start(source, &core, reloaded.clone(), access.audit.clone())),
+        lifecycle: Some(Reloader::start(source, &core, reloaded.clone(), &access)),
         incidents: Incidents { encoder: Some(incident_viewer::ENCODER), opened: None },
     };
     let context = Context::new(ContextParts { core, access, services, cluster, process: Arc::new(process) });
@@ -245,6 +248,7 @@ fn start_alerting(
         stores,
         by_signal: &core.stores,
         ownership: node.rule_ownership(),
+        tenancy: &foundation.tenancy,
         bucket,
         limits,
         clock,
@@ -301,7 +305,7 @@ fn open_dashboards(
 
 /// Reads the tokens, and opens the audit log if a tenant is to have it.
 fn open_access(foundation: &Foundation, core: &Core) -> Result<Access> {
-    let Foundation { config, bucket, node, .. } = foundation;
+    let Foundation { config, bucket, tenancy, node, .. } = foundation;
     // An operator who names the file gives it to each node, and takes tokens back by changing it.
     let shares_file = config.trefoil.token_file.is_empty();
     let disk = node.disk_in_cluster().filter(|_| shares_file);
@@ -314,7 +318,14 @@ fn open_access(foundation: &Foundation, core: &Core) -> Result<Access> {
             Some(Arc::new(AuditLog::new(append, tenant, core.clock.clone(), node.name_in_cluster())))
         }
     };
-    let access = Access::open(config, Some(shared_tokens), audit, core.clock.clone(), core.quotas.clone())?;
+    let access = Access::open(
+        config,
+        Some(shared_tokens),
+        tenancy.clone(),
+        audit,
+        core.clock.clone(),
+        core.quotas.clone(),
+    )?;
     Ok(access.with_sign_in(
         config,
         Documents::open(bucket, StateKind::Sessions),

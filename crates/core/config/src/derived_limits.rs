@@ -19,6 +19,15 @@ pub struct DerivedLimit {
     pub value: u64,
 }
 
+impl DerivedLimit {
+    /// Sets this limit in `limits`.
+    pub fn apply(self, limits: &mut Limits) {
+        if let Some(formula) = FORMULAS.iter().find(|formula| formula.name == self.name) {
+            (formula.set)(limits, self.value);
+        }
+    }
+}
+
 /// How one limit grows.
 struct Formula {
     name: &'static str,
@@ -26,6 +35,8 @@ struct Formula {
     per_gib: u64,
     /// Raises the limit from its declared default to the given value, and returns the result.
     raise: fn(&mut Limits, u64) -> u64,
+    /// Gives the limit a value that `raise` has returned.
+    set: fn(&mut Limits, u64),
 }
 
 /// The limit on span metrics depends on that on all series, and a burst on its rate, so they come after these.
@@ -33,22 +44,33 @@ const FORMULAS: [Formula; 7] = [
     Formula {
         name: "max_global_series_per_user",
         per_gib: 500_000,
+        set: |limits, value| limits.max_global_series_per_user = value,
         raise: |limits, value| raise_count(&mut limits.max_global_series_per_user, value),
     },
-    Formula { name: "metrics_generator_max_active_series", per_gib: 100_000, raise: raise_span_metrics },
+    Formula {
+        name: "metrics_generator_max_active_series",
+        per_gib: 100_000,
+        set: |limits, value| {
+            limits.metrics_generator_max_active_series = usize::try_from(value).unwrap_or(usize::MAX)
+        },
+        raise: raise_span_metrics,
+    },
     Formula {
         name: "max_global_streams_per_user",
         per_gib: 100_000,
+        set: |limits, value| limits.max_global_streams_per_user = value,
         raise: |limits, value| raise_count(&mut limits.max_global_streams_per_user, value),
     },
     Formula {
         name: "ingestion_rate_mb",
         per_gib: 32,
+        set: |limits, value| limits.ingestion_rate_mb = value as f64,
         raise: |limits, value| raise_megabytes(&mut limits.ingestion_rate_mb, value),
     },
     Formula {
         name: "ingestion_burst_size_mb",
         per_gib: 64,
+        set: |limits, value| limits.ingestion_burst_size_mb = value as f64,
         raise: |limits, value| {
             let value = burst(value, limits.ingestion_rate_mb as u64);
             raise_megabytes(&mut limits.ingestion_burst_size_mb, value)
@@ -57,11 +79,13 @@ const FORMULAS: [Formula; 7] = [
     Formula {
         name: "ingestion_rate_limit_bytes",
         per_gib: 32_000_000,
+        set: |limits, value| limits.ingestion_rate_limit_bytes = ByteSize(value),
         raise: |limits, value| raise_size(&mut limits.ingestion_rate_limit_bytes, value),
     },
     Formula {
         name: "ingestion_burst_size_bytes",
         per_gib: 64_000_000,
+        set: |limits, value| limits.ingestion_burst_size_bytes = ByteSize(value),
         raise: |limits, value| {
             let rate_bytes = limits.ingestion_rate_limit_bytes.0;
             let value = if rate_bytes == 0 { value } else { burst(value, rate_bytes) };
@@ -71,21 +95,30 @@ const FORMULAS: [Formula; 7] = [
 ];
 
 impl Config {
-    /// Raises the limits that grow with the memory to what a process with `available_bytes` can hold, and returns them. It leaves out
-    /// those for whose name `is_set` is true.
+    /// Raises the limits that grow with the memory to what a process with `available_bytes` can hold for its only tenant, and returns
+    /// them. It leaves out those for whose name `is_set` is true.
     pub fn derive_limits(
         &mut self,
         available_bytes: u64,
         is_set: &dyn Fn(&str) -> bool,
     ) -> Vec<DerivedLimit> {
         let head_mib = MemoryPlan::new(self, available_bytes).head_bytes >> 20;
-        let tenant_mib = if self.auth_enabled { head_mib / TENANT_SHARE_DIVISOR } else { head_mib };
-        let derive = |formula: &Formula| {
-            let value = formula.per_gib.saturating_mul(tenant_mib) / 1024;
-            DerivedLimit { name: formula.name, value: (formula.raise)(&mut self.limits_config, value) }
-        };
-        FORMULAS.iter().filter(|formula| !is_set(formula.name)).map(derive).collect()
+        derive(&mut self.limits_config, head_mib, is_set)
     }
+
+    /// The values that these limits have while the server has several tenants. Call it before [`Config::derive_limits`].
+    pub fn shared_limits(&self, available_bytes: u64, is_set: &dyn Fn(&str) -> bool) -> Vec<DerivedLimit> {
+        let head_mib = MemoryPlan::new(self, available_bytes).head_bytes >> 20;
+        derive(&mut self.limits_config.clone(), head_mib / TENANT_SHARE_DIVISOR, is_set)
+    }
+}
+
+fn derive(limits: &mut Limits, tenant_mib: u64, is_set: &dyn Fn(&str) -> bool) -> Vec<DerivedLimit> {
+    let derive = |formula: &Formula| {
+        let value = formula.per_gib.saturating_mul(tenant_mib) / 1024;
+        DerivedLimit { name: formula.name, value: (formula.raise)(limits, value) }
+    };
+    FORMULAS.iter().filter(|formula| !is_set(formula.name)).map(derive).collect()
 }
 
 /// A burst of at most `value` that lasts no longer than two seconds, also at a lower rate that the operator has set.

@@ -23,6 +23,7 @@
 //! | `local.rs` | types of settings that refer to this host, which tenants cannot set |
 //! | `sign_in.rs` | the ways in which people sign in |
 //! | `access.rs` | roles, access by label and hidden fields |
+//! | `tenants.rs` | what names the tenant of a request |
 //! | `tls.rs` | encryption of ports |
 //! | `receivers.rs` | ports for clients of Jaeger and Zipkin |
 //! | `overrides.rs` | limits that differ for one tenant; the crate `limits` declares `limits_config` |
@@ -64,6 +65,7 @@ pub mod sections;
 mod send_to;
 pub mod sign_in;
 pub mod storage;
+mod tenants;
 mod testing;
 mod text_map;
 pub mod tls;
@@ -80,5 +82,6 @@ pub use reference::reference_page;
 pub use sections::Config;
 pub use send_to::SendTo;
 pub use storage::Secret;
+pub use tenants::TenantSource;
 pub use text_map::TextMap;
 pub use tuning::Tuning;

@@ -26,7 +26,7 @@ settings! {
         /// other components are forwarded to other nodes.
         target: String = "all".to_owned(),
         /// Require the header `X-Scope-OrgID`, which names the tenant, on every request. If `false`, everything
-        /// belongs to the tenant `fake`.
+        /// belongs to the tenant `fake`, unless tokens or role bindings name others.
         auth_enabled: bool = false,
         /// After `SIGTERM` the server keeps serving for this long while `/ready` fails, so that load balancers can drain it.
         shutdown_delay: Period = Period(0),

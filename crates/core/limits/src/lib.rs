@@ -116,7 +116,7 @@ limits! {
         /// Maximum age of a log line. Lines can arrive in any order.
         reject_old_samples_max_age: Period = Period(7 * DAY_NS) => first,
         /// Accept pushes with the header `X-Trefoil-Backfill: true` at any age and rate, as `trefoil load` and `trefoil import`
-        /// send them: `always`, `never`, or `single-tenant`, only while `auth_enabled` is `false`. Only the server's memory limits these
+        /// send them: `always`, `never`, or `single-tenant`, only while the server has one tenant. Only the server's memory limits these
         /// pushes.
         backfill: String = "single-tenant".to_owned() => first,
         /// Maximum time that a log line or sample can be in the future.

@@ -180,7 +180,7 @@ async fn send_on_time(context: Context, report: Arc<Report>) {
 async fn check_tenant(context: &Context, tenant: &Tenant, token: &str) -> Result<Policy> {
     let config = context.config();
     if !config.trefoil.require_token {
-        if config.auth_enabled || *tenant == Tenant::single() {
+        if context.access().tenancy.has_several() || *tenant == Tenant::single() {
             return Ok(Policy::unrestricted());
         }
         return Err(Error::invalid(format!(

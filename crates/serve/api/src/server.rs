@@ -26,9 +26,9 @@ use axum::Router;
 use axum::middleware::{from_fn_with_state, map_request, map_request_with_state, map_response};
 use base::{Error, Result};
 use browser_guard::BrowserRules;
-use config::Config;
 use config::receivers::ReceiverConfig;
 use config::sections::ServerConfig;
+use config::{Config, TenantSource};
 use connect::PortTls;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
@@ -322,7 +322,7 @@ async fn packet_receivers(context: &Context, host: &str) -> Result<Vec<PacketRec
             continue;
         }
         let endpoint = with_host(&receiver.endpoint, host);
-        if context.config().auth_enabled || context.config().trefoil.require_token {
+        if context.config().tenant_source() != TenantSource::Fixed {
             tracing::warn!(%endpoint, "the port for packets of Jaeger stays closed: they name no tenant");
             continue;
         }

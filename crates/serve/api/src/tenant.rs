@@ -7,6 +7,7 @@ use crate::params::form;
 use auth::token::{Permission, credentials, tenants_text};
 use auth::{Folders, Principal, Scope, label_policy};
 use axum::extract::FromRequestParts;
+use config::TenantSource;
 use http::request::Parts;
 use http::{HeaderValue, Method, StatusCode, header};
 use model::Tenant;
@@ -333,13 +334,11 @@ impl Tenants {
     pub fn named_by(request: &Parts, context: &Context) -> HttpResult<Self> {
         let (config, ids) = (context.config(), &*named_ids(request)?);
         let multi_tenant = config.querier.multi_tenant_queries_enabled;
-        if config.trefoil.require_token {
-            return tenants_of_principal(request, ids, multi_tenant);
+        match config.tenant_source() {
+            TenantSource::Credentials => tenants_of_principal(request, ids, multi_tenant),
+            TenantSource::Header => Self::parse(ids, multi_tenant),
+            TenantSource::Fixed => Ok(Self::from(Tenant::single())),
         }
-        if !config.auth_enabled {
-            return Ok(Self::from(Tenant::single()));
-        }
-        Self::parse(ids, multi_tenant)
     }
 
     /// Parses the value of the header; `|` separates ids only with `multi_tenant`.

@@ -13,3 +13,4 @@ pub use person::{Person, SignInMethod};
 pub use principal::Principal;
 pub use roles::Roles;
 pub use scope::{Folders, Role, Scope};
+pub use token::Tenancy;

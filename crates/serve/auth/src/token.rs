@@ -13,6 +13,7 @@ mod registry;
 mod rejection;
 mod restriction;
 mod shared;
+mod tenancy;
 
 pub use file::TokenFile;
 pub use known::ListedToken;
@@ -22,19 +23,15 @@ pub use registry::{TokenRegistry, credentials, tenants_text};
 pub use rejection::Rejection;
 pub use restriction::Restriction;
 pub use shared::SharedTokens;
+pub use tenancy::Tenancy;
 
 use aws_lc_rs::{digest, rand};
 use base::hex;
+use base::secret::{RANDOM_BYTES, SecretKind};
 use base::{Error, Result};
 use model::Tenant;
 use model::time::{parse_rfc3339, rfc3339};
 use serde::{Deserialize, Serialize};
-
-/// Begins every secret, so that programs which search for published secrets recognize it.
-const SECRET_PREFIX: &str = "trefoil_";
-
-/// Random bytes of a secret.
-const SECRET_BYTES: usize = 32;
 
 /// Longest name.
 const NAME_BYTES_MAX: usize = 200;
@@ -145,9 +142,9 @@ impl Token {
         check(&name, &tenants, permissions, expires_ns, now_ns)?;
         tenants.sort();
         tenants.dedup();
-        let mut random = [0; SECRET_BYTES];
+        let mut random = [0; RANDOM_BYTES];
         rand::fill(&mut random).map_err(|_| Error::bug("the operating system gives no random bytes"))?;
-        let secret = format!("{SECRET_PREFIX}{}", hex::encode(&random));
+        let secret = SecretKind::ServiceToken.secret(&random);
         let sha256 = hash(&secret);
         if name.is_empty() {
             sha256[..8].clone_into(&mut name);

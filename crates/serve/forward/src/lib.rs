@@ -127,6 +127,11 @@ impl Forwarder {
         Ok(())
     }
 
+    /// Whether there is any server to send to.
+    pub fn has_servers(&self) -> bool {
+        self.state.lock().queue.is_some()
+    }
+
     /// Queues the samples of `batch`. Returns when they are on disk.
     ///
     /// # Errors

@@ -195,7 +195,7 @@ fn check_config(options: &CheckOptions, product: Product, file: &Value) -> Resul
         ..RunOptions::default()
     };
     let mut effects = product::translate(product, file).effects;
-    let loaded = run.source().load();
+    let loaded = run.source().verify();
     if let Some(refused) = loaded.as_ref().err().and_then(|error| error.downcast_ref::<RefusedKey>()) {
         mark_refused(&mut effects, refused);
     }

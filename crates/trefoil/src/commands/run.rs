@@ -20,7 +20,7 @@ pub async fn run(options: RunOptions, is_demo: bool) -> Result<()> {
         let file = file.display();
         bail!("{file} is a configuration of {collector}; run it with `trefoil agent -config.file={file}`");
     }
-    let loaded = options.source().load()?;
+    let loaded = if options.verify_config { options.source().verify() } else { options.source().load() }?;
     if options.print_config {
         eprint!("{}", migrate::to_public_yaml(&loaded.config)?);
     }
@@ -35,11 +35,12 @@ pub async fn run(options: RunOptions, is_demo: bool) -> Result<()> {
 }
 
 async fn serve(loaded: LoadedConfig, source: ConfigSource, is_demo: bool) -> Result<()> {
-    let LoadedConfig { mut config, product, warnings, mut derived_limits } = loaded;
+    let LoadedConfig { mut config, product, warnings, mut derived_limits, mut shared_limits } = loaded;
     if is_demo {
         demo::adjust(&mut config)?;
         // The demo has rates of its own.
         derived_limits.clear();
+        shared_limits.clear();
     }
     let (log_level, log_copy) = server_log::start(&config.server.log_level, is_demo);
     for warning in &warnings {
@@ -52,7 +53,15 @@ async fn serve(loaded: LoadedConfig, source: ConfigSource, is_demo: bool) -> Res
         tracing::info!(%head_memory, limits, "limits that are not set follow the memory");
     }
     let log_level = Box::new(log_level);
-    let options = ServerOptions { config, product, source, build: build(), log_level, clock: Clock::System };
+    let options = ServerOptions {
+        config,
+        shared_limits,
+        product,
+        source,
+        build: build(),
+        log_level,
+        clock: Clock::System,
+    };
     let server = server::start(options).await?;
     task::spawn_restarting("free_memory", allocator::wake_threads);
     let (http, data) = (server.http(), server.data());

@@ -6,8 +6,8 @@ use crate::commands::client::{Client, refusal};
 use crate::commands::time::parse_duration;
 use crate::terminal::{Colors, print_table};
 use anyhow::{Context as _, Result, bail};
-use auth::Roles;
 use auth::token::{Permission, Restriction, Token, TokenFile, TokenRequest};
+use auth::{Roles, Tenancy};
 use base::Clock;
 use config::Config;
 use model::Tenant;
@@ -88,9 +88,11 @@ async fn create(options: CreateTokenOptions) -> Result<()> {
         TokenStore::Server(client) => create_at_server(client, &request).await?,
         TokenStore::File(file, config) => {
             Roles::new(config)?.policy(&request.restriction)?;
+            let warning = Tenancy::open(config).check_new_token(config, &request.tenants)?;
             let is_new = file.path().parent().is_some_and(|directory| !directory.exists());
             let (secret, token) = Token::create(request, now_ns)?;
             file.add(token.clone())?;
+            print_warning(warning.as_deref());
             if is_new {
                 let text = "No server has used this folder yet. If yours runs elsewhere, revoke the token and name the server: \
                     -config.file=FILE with its configuration, or --addr with its address.";
@@ -130,7 +132,14 @@ async fn create_at_server(client: &Client, request: &TokenRequest) -> Result<(St
     }
     let answer: Value = serde_json::from_str(&text).context("the server does not answer as Trefoil")?;
     let field = |name: &str| answer[name].as_str().unwrap_or_default().to_owned();
+    print_warning(answer["warning"].as_str());
     Ok((field("token"), field("name")))
+}
+
+fn print_warning(warning: Option<&str>) {
+    if let Some(warning) = warning {
+        eprintln!("{}", Colors::stderr().warning(&format!("Note: {warning}.")));
+    }
 }
 
 async fn list(options: &TokenStoreOptions) -> Result<()> {

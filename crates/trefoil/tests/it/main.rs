@@ -89,6 +89,7 @@ mod targets;
 #[cfg(debug_assertions)]
 mod task_panics;
 mod team_alerts;
+mod tenancy;
 mod tenant_removal;
 mod tools;
 mod tracers;

@@ -50,6 +50,11 @@ async fn a_misspelt_key_in_a_changed_file_leaves_the_last_one_in_force() {
     let (_, limits) = get(&server, "/config/tenant/v1/limits", "").await;
     assert_eq!(config::yaml::parse(&limits).unwrap()["required_labels"][0], "team");
 
+    let gauge = "loki_runtime_config_last_reload_successful";
+    wait_for("the failure in the metric", async || server.metric(gauge, "").await < 1.0).await;
+    let (is_valid, text) = run(&server, &["check"], &[]);
+    assert!(!is_valid && text.contains(error), "{text}");
+
     server.add_config("auth_enable: true\n");
     let answer = http_client().post(format!("{}/-/reload", server.url())).send().await.unwrap();
     assert!(!answer.status().is_success());

@@ -11,8 +11,13 @@ fn load_on_host(text: &str, args: &[&str]) -> LoadedConfig {
     std::fs::write(&file, text).unwrap();
     let options = flags::translate(args.iter().map(|arg| (*arg).to_owned()).collect());
     let flags: Vec<String> = options.iter().map(|option| option.replace("--loki-flag=", "")).collect();
-    load(Sources { file: Some(&file), flags: &flags, available_bytes: 16 << 30, ..Sources::default() })
-        .unwrap()
+    let sources =
+        Sources { file: Some(&file), flags: &flags, available_bytes: 16 << 30, ..Sources::default() };
+    let mut loaded = load(sources).unwrap();
+    if loaded.config.auth_enabled {
+        loaded.share_limits();
+    }
+    loaded
 }
 
 #[test]

@@ -28,6 +28,9 @@ fn each_formula_sets_the_limit_that_it_names() {
         let before = config.limits_config.clone();
         let derived = config.derive_limits(16_384 * MIB, &|name| name != formula.name);
         assert_eq!(config.limits_config.changed_keys(&before), [formula.name]);
+        let mut applied = before.clone();
+        derived[0].apply(&mut applied);
+        assert_eq!(applied, config.limits_config);
         let key = serde_json::Map::from_iter([(formula.name.to_owned(), derived[0].value.into())]);
         let expected = crate::with_overrides(&before, key).unwrap();
         assert_eq!(config.limits_config.to_value().unwrap(), expected.to_value().unwrap());
@@ -36,8 +39,9 @@ fn each_formula_sets_the_limit_that_it_names() {
 
 #[test]
 fn one_of_several_tenants_gets_a_third() {
-    let config = Config { auth_enabled: true, ..Config::default() };
-    assert_eq!(derived(config, 16_384), [500_000, 100_000, 100_000, 32, 64, 32_000_000, 64_000_000]);
+    let shared = Config::default().shared_limits(16_384 * MIB, &|_| false);
+    let values: Vec<u64> = shared.iter().map(|limit| limit.value).collect();
+    assert_eq!(values, [500_000, 100_000, 100_000, 32, 64, 32_000_000, 64_000_000]);
 }
 
 #[test]

@@ -48,6 +48,7 @@ pub async fn create(_: Administrator, State(context): State<Context>, body: Byte
     let expires_ns = request.expires.as_deref().map(parse_rfc3339).transpose()?;
     let restriction = Restriction { selectors: request.selectors, hide: request.hide };
     context.access().roles.policy(&restriction)?;
+    let warning = context.access().tenancy.check_new_token(context.config(), &request.tenants)?;
     let request = TokenRequest {
         name: request.name,
         tenants: request.tenants,
@@ -56,7 +57,11 @@ pub async fn create(_: Administrator, State(context): State<Context>, body: Byte
         expires_ns,
     };
     let (secret, token) = context.access().tokens.create(request).await?;
-    let mut response = Json(json!({ "name": token.name, "token": secret })).into_response();
+    let mut created = json!({ "name": token.name, "token": secret });
+    if let Some(warning) = warning {
+        created["warning"] = warning.into();
+    }
+    let mut response = Json(created).into_response();
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     let tenants =
         if token.tenants.is_empty() { "no tenant".to_owned() } else { tenants_text(&token.tenants) };

@@ -2,7 +2,7 @@
 
 use auth::audit::AuditLog;
 use auth::token::{SharedTokens, TokenRegistry};
-use auth::{Principal, Roles};
+use auth::{Principal, Roles, Tenancy};
 use base::metrics::Registry;
 use base::{Clock, Result};
 use config::Config;
@@ -20,6 +20,8 @@ pub struct Access {
     pub tokens: Arc<TokenRegistry>,
     /// Role bindings and hidden-field rules.
     pub roles: Arc<Roles>,
+    /// Whether the server has several tenants.
+    pub tenancy: Tenancy,
     /// Sign-in of people, if a method is configured.
     pub sign_in: Option<Arc<SignIn>>,
     /// Log of changes and of rejected tokens.
@@ -34,13 +36,15 @@ impl Access {
     pub fn open(
         config: &Config,
         shared: Option<SharedTokens>,
+        tenancy: Tenancy,
         audit: Option<Arc<AuditLog>>,
         clock: Clock,
         quotas: Quotas,
     ) -> Result<Self> {
         let tokens =
             TokenRegistry::open(config, shared, clock)?.with_audit(audit.clone()).with_quotas(quotas);
-        Ok(Self { tokens: Arc::new(tokens), roles: Arc::new(Roles::new(config)?), sign_in: None, audit })
+        let tokens = Arc::new(tokens.with_tenancy(tenancy.clone()));
+        Ok(Self { tokens, roles: Arc::new(Roles::new(config)?), tenancy, sign_in: None, audit })
     }
 
     /// Adds the sign-in of `config`, if it has one, with its sessions in `documents`.

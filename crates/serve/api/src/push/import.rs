@@ -113,7 +113,7 @@ async fn begin(context: &Context, signal: Signal, tenant: &Tenant) -> HttpResult
         _ => BodyFormat { compression: None, message: MessageFormat::LokiProto },
     };
     let push = Push::new(context, signal, tenant, format, None).await.map_err(http_error)?;
-    if !backfill::allows_backfill(&push.limits, context.config().auth_enabled) {
+    if !backfill::allows_backfill(context, tenant) {
         return Err(HttpError::new(
             StatusCode::CONFLICT,
             format!(

@@ -18,7 +18,7 @@ pub struct KafkaReceiver {
 
 impl KafkaReceiver {
     fn tenant(&self, named: Option<&Tenant>) -> Result<Tenant, PushError> {
-        if !self.context.config().auth_enabled {
+        if self.context.config().has_default_tenant() {
             return Ok(Tenant::single());
         }
         named.cloned().ok_or_else(|| {
@@ -53,10 +53,7 @@ impl Handler for KafkaReceiver {
                 let is_old = |error: &PushError| error.message().contains("has timestamp too old");
                 let has_old_lines =
                     delivery.signal == Signal::Line && outcome.error.as_ref().is_some_and(is_old);
-                if is_backfill
-                    || !has_old_lines
-                    || !backfill::allows_backfill(&context.limits()(&tenant), context.config().auth_enabled)
-                {
+                if is_backfill || !has_old_lines || !backfill::allows_backfill(context, &tenant) {
                     return Self::settle(outcome);
                 }
                 is_backfill = true;

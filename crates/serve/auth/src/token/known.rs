@@ -2,6 +2,7 @@
 
 use super::Token;
 use super::shared::{Edit, SharedEntries};
+use super::tenancy::{Tenancy, TokenCounts};
 use hashbrown::HashMap;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,6 +15,10 @@ pub(super) struct KnownTokens {
     shared: SharedEntries,
     /// The result of both, by the hash of the secret.
     accepted: HashMap<String, Arc<Token>>,
+    /// The tenants of the accepted tokens.
+    counts: TokenCounts,
+    /// Learns of each change before any request can use a new token.
+    tenancy: Tenancy,
 }
 
 /// A token in a list.
@@ -38,10 +43,20 @@ impl KnownTokens {
         self.accepted.get(sha256)
     }
 
+    pub fn tenancy(&self) -> &Tenancy {
+        &self.tenancy
+    }
+
+    pub fn set_tenancy(&mut self, tenancy: Tenancy) {
+        tenancy.set_tokens(&self.counts);
+        self.tenancy = tenancy;
+    }
+
     pub fn set_file(&mut self, file: BTreeMap<String, Token>) {
         let old = std::mem::replace(&mut self.file, file);
         let hashes: Vec<String> = old.into_keys().chain(self.file.keys().cloned()).collect();
         hashes.iter().for_each(|sha256| self.decide(sha256));
+        self.tenancy.set_tokens(&self.counts);
     }
 
     pub fn set_shared(&mut self, shared: SharedEntries) {
@@ -49,6 +64,7 @@ impl KnownTokens {
         let hashes: Vec<String> =
             old.iter().chain(self.shared.iter()).map(|entry| entry.token.sha256.clone()).collect();
         hashes.iter().for_each(|sha256| self.decide(sha256));
+        self.tenancy.set_tokens(&self.counts);
     }
 
     pub fn edit_shared(&mut self, edits: Vec<Edit>) {
@@ -57,6 +73,7 @@ impl KnownTokens {
             self.shared.apply(edit);
             self.decide(&sha256);
         }
+        self.tenancy.set_tokens(&self.counts);
     }
 
     /// Decides what the token with this hash permits, if anything.
@@ -64,10 +81,13 @@ impl KnownTokens {
         let versions = self.shared.with_hash(sha256).map(|entry| entry.token.clone());
         // On its own node, a file says what holds.
         let token = self.file.get(sha256).cloned().or_else(|| versions.reduce(|a, b| a.narrowed_by(&b)));
-        match token.filter(|_| !self.shared.with_hash(sha256).any(|entry| entry.revoked)) {
-            Some(token) => self.accepted.insert(sha256.to_owned(), Arc::new(token)),
-            None => self.accepted.remove(sha256),
-        };
+        if let Some(former) = self.accepted.remove(sha256) {
+            self.counts.remove(&former);
+        }
+        if let Some(token) = token.filter(|_| !self.shared.with_hash(sha256).any(|entry| entry.revoked)) {
+            self.counts.add(&token);
+            self.accepted.insert(sha256.to_owned(), Arc::new(token));
+        }
     }
 
     /// Whether a token that is not revoked has this name.

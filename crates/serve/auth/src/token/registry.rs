@@ -3,7 +3,7 @@
 use super::known::{KnownTokens, ListedToken};
 use super::passwords::PasswordUsers;
 use super::shared::{Edit, NAME, SharedEntries, SharedToken};
-use super::{Permission, Rejection, SECRET_PREFIX, SharedTokens, Token, TokenFile, TokenRequest, hash};
+use super::{Permission, Rejection, SharedTokens, Tenancy, Token, TokenFile, TokenRequest, hash};
 use crate::audit::{AuditEntry, AuditLog};
 use base::{Clock, Error, Reload, Result};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
@@ -106,6 +106,13 @@ impl TokenRegistry {
         self
     }
 
+    /// Lets `tenancy` follow the tenants of the accepted tokens.
+    #[must_use]
+    pub fn with_tenancy(self, tenancy: Tenancy) -> Self {
+        self.known.write().set_tenancy(tenancy);
+        self
+    }
+
     /// Charges the shared tokens to the memory of `quotas`.
     #[must_use]
     pub fn with_quotas(self, quotas: Quotas) -> Self {
@@ -133,6 +140,7 @@ impl TokenRegistry {
                 tracing::warn!(file = %file.path().display(), "there are no tokens yet, so no program can send or read data; \
                 create one with `trefoil token create`");
             }
+            self.known.read().tenancy().start();
         })
     }
 
@@ -163,7 +171,10 @@ impl TokenRegistry {
             {
                 return Ok(token);
             }
-            if !secret.starts_with(SECRET_PREFIX) || self.file.is_none() || refused != Rejection::Unknown {
+            if !secret.starts_with(base::secret::PREFIX)
+                || self.file.is_none()
+                || refused != Rejection::Unknown
+            {
                 return Err(refused);
             }
             // It may have been created a moment ago, also at another node.

@@ -353,7 +353,8 @@ async fn old_lines_are_accepted_as_backfill_where_the_tenant_may() {
         let mut context = context(&MemoryStore::new());
         context = context.with(|parts| {
             parts.core.config =
-                Arc::new(config::Config { auth_enabled: has_tenants, ..config::Config::default() })
+                Arc::new(config::Config { auth_enabled: has_tenants, ..config::Config::default() });
+            parts.access.tenancy = auth::Tenancy::open(&parts.core.config);
         });
         // No push fits this rate.
         let limits =

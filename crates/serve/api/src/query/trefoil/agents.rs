@@ -113,7 +113,9 @@ fn reader(context: &Context, request: &Parts) -> HttpResult<Reader> {
         id => Some(Tenant::new(id)?),
     };
     if !config.trefoil.require_token {
-        let tenant = named.filter(|_| config.auth_enabled).unwrap_or_else(Tenant::single);
+        let tenant = named
+            .filter(|_| config.tenant_source() == config::TenantSource::Header)
+            .unwrap_or_else(Tenant::single);
         return Ok(Reader { tenants: vec![tenant], is_administrator: false });
     }
     let principal = request.extensions.get::<Arc<Principal>>();

@@ -81,7 +81,7 @@ pub async fn start(
     let response = StartResponse {
         version: &context.process().build.version,
         // A token says to which tenant it belongs.
-        tenant_required: context.config().auth_enabled && !context.config().trefoil.require_token,
+        tenant_required: context.config().tenant_source() == config::TenantSource::Header,
         lines_max: context.config().limits_config.max_entries_limit_per_query as u64,
         features,
         newest_ns,

@@ -99,9 +99,15 @@ impl Server {
             });
             let audit =
                 AuditLog::new(core.stores.logs.append.clone(), Tenant::single(), core.clock.clone(), None);
-            let access =
-                Access::open(&config, None, Some(Arc::new(audit)), core.clock.clone(), core.quotas.clone())
-                    .unwrap();
+            let access = Access::open(
+                &config,
+                None,
+                auth::Tenancy::open(&config),
+                Some(Arc::new(audit)),
+                core.clock.clone(),
+                core.quotas.clone(),
+            )
+            .unwrap();
             parts.access = access
                 .with_sign_in(&config, outage::documents(), core.clock.clone(), core.registry.clone())
                 .unwrap();

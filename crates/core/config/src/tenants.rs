@@ -1,0 +1,32 @@
+//! The tenant of a request, as far as the settings decide it. Other crates ask here instead of reading `auth_enabled`, which
+//! alone does not tell whether a server has several tenants: `auth::Tenancy` knows that.
+
+use crate::Config;
+
+/// The part of a request that names its tenant.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TenantSource {
+    /// Nothing: all requests belong to the tenant `fake`.
+    Fixed,
+    /// The header `X-Scope-OrgID`, which nobody checks.
+    Header,
+    /// The token or the roles of the caller. The header only chooses among their tenants.
+    Credentials,
+}
+
+impl Config {
+    /// Returns the part of a request that names its tenant.
+    pub fn tenant_source(&self) -> TenantSource {
+        match (self.trefoil.require_token, self.auth_enabled) {
+            (true, _) => TenantSource::Credentials,
+            (false, true) => TenantSource::Header,
+            (false, false) => TenantSource::Fixed,
+        }
+    }
+
+    /// Whether data that come without credentials, such as the records of Kafka, belong to the tenant `fake` whatever they name.
+    /// Tokens and role bindings may still name other tenants.
+    pub fn has_default_tenant(&self) -> bool {
+        !self.auth_enabled
+    }
+}

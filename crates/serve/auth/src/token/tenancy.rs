@@ -1,0 +1,177 @@
+//! The one answer to the question whether a server has several tenants. Every guard and default that depends on it asks here.
+//!
+//! A server has several tenants if `auth_enabled` is set, or if its tokens, passwords and role bindings together name more than one.
+//! The tenant `*` of a binding names none: it is how the operator of any server becomes its admin.
+
+use super::{Token, TokenFile, tenants_text};
+use base::{Error, Result};
+use config::Config;
+use model::Tenant;
+use parking_lot::RwLock;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// Stands for all tenants in a role binding.
+const ALL_TENANTS: &str = "*";
+
+/// The effects of a second tenant, for messages.
+const CONSEQUENCES: &str =
+    "imports and old data need `backfill: always`, and the limits that follow the memory drop to a third";
+
+/// The number of tokens that name each tenant. No number is 0.
+#[derive(Debug, Default)]
+pub(super) struct TokenCounts(BTreeMap<Tenant, usize>);
+
+impl TokenCounts {
+    pub fn add(&mut self, token: &Token) {
+        token.tenants.iter().for_each(|tenant| *self.0.entry(tenant.clone()).or_default() += 1);
+    }
+
+    pub fn remove(&mut self, token: &Token) {
+        for tenant in &token.tenants {
+            match self.0.get_mut(tenant) {
+                Some(count) if *count > 1 => *count -= 1,
+                _ => _ = self.0.remove(tenant),
+            }
+        }
+    }
+}
+
+/// Whether a server has several tenants. It follows the tokens, and clones share it. The default has only the tenant `fake`.
+#[derive(Clone, Debug, Default)]
+pub struct Tenancy(Arc<RwLock<State>>);
+
+#[derive(Debug, Default)]
+struct State {
+    is_auth_enabled: bool,
+    /// The tenants of role bindings and passwords.
+    configured: BTreeSet<Tenant>,
+    /// The configured tenants, and enough of the tokens' tenants for all answers: two of them, and `fake`.
+    named: BTreeSet<Tenant>,
+    /// The first tenant that this process has served as the only one.
+    first: Option<Tenant>,
+    /// Whether the server has read all tokens once, so that a change is news.
+    has_started: bool,
+}
+
+impl State {
+    fn has_several(&self) -> bool {
+        self.is_auth_enabled || self.named.len() > 1
+    }
+
+    fn reason(&self) -> String {
+        if self.is_auth_enabled {
+            return "auth_enabled is true".to_owned();
+        }
+        let examples: Vec<Tenant> = self.named.iter().take(2).cloned().collect();
+        format!("tokens or role bindings name {}", tenants_text(&examples))
+    }
+}
+
+impl Tenancy {
+    /// The tenancy by `config` and its token file. A [`crate::token::TokenRegistry`] adds the stored tokens and later changes.
+    pub fn open(config: &Config) -> Self {
+        let (settings, mut tokens) = (&config.trefoil, TokenCounts::default());
+        let bound = settings.role_bindings.iter().flat_map(|binding| &binding.tenants);
+        // `Roles` reports an invalid id, and the registry an invalid file.
+        let bound = bound.filter(|id| *id != ALL_TENANTS).filter_map(|id| Tenant::new(id).ok());
+        let configured = bound.chain((!settings.basic_auth_users.is_empty()).then(Tenant::single)).collect();
+        if settings.require_token {
+            TokenFile::new(config.token_file()).read().iter().flatten().for_each(|token| tokens.add(token));
+        }
+        let state = State { is_auth_enabled: config.auth_enabled, configured, ..State::default() };
+        let tenancy = Self(Arc::new(RwLock::new(state)));
+        tenancy.set_tokens(&tokens);
+        tenancy
+    }
+
+    /// Whether the server has several tenants now.
+    pub fn has_several(&self) -> bool {
+        self.0.read().has_several()
+    }
+
+    /// Whether the data of `tenant` may go to a place that cannot tell tenants apart. That is true for at most one tenant of callers
+    /// in the life of a process. It also holds for `fake` while no caller has it, because only the server itself writes there.
+    pub fn is_main_tenant(&self, tenant: &Tenant) -> bool {
+        let (state, fake) = (self.0.read(), Tenant::single());
+        state.first.as_ref().unwrap_or(&fake) == tenant || (*tenant == fake && !state.named.contains(&fake))
+    }
+
+    /// Checks that `config` has no setting that needs a single tenant, if the server has several.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] with the setting, and why the server has several tenants.
+    pub fn check_settings(&self, config: &Config) -> Result<()> {
+        let state = self.0.read();
+        match single_tenant_setting(config).filter(|_| state.has_several()) {
+            Some(setting) => Err(Error::invalid(format!(
+                "{setting} would mix the samples of all tenants, because {}; remove {setting}, or use only one tenant",
+                state.reason()
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// Checks a new token for `tenants`. Returns a warning for its creator if it gives the server its second tenant.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] if it does, and `config` has a setting that needs a single tenant.
+    pub fn check_new_token(&self, config: &Config, tenants: &[Tenant]) -> Result<Option<String>> {
+        let state = self.0.read();
+        let all: BTreeSet<&Tenant> = state.named.iter().chain(tenants).collect();
+        if !config.trefoil.require_token || state.has_several() || all.len() <= 1 {
+            return Ok(None);
+        }
+        let all = tenants_text(&all.into_iter().cloned().collect::<Vec<_>>());
+        match single_tenant_setting(config) {
+            Some(setting) => Err(Error::invalid(format!(
+                "with this token the server would have {all}, whose samples {setting} would mix; \
+                 remove {setting} and restart the server first"
+            ))),
+            None => Ok(Some(format!("with this token the server has {all}, so {CONSEQUENCES}"))),
+        }
+    }
+
+    /// Notes that the server has read all tokens. Changes are logged from now on.
+    pub(super) fn start(&self) {
+        let mut state = self.0.write();
+        state.has_started = true;
+        if state.has_several() && !state.is_auth_enabled {
+            tracing::info!(reason = state.reason(), "this server has several tenants, so {CONSEQUENCES}");
+        }
+    }
+
+    /// Follows a change of the accepted tokens.
+    pub(super) fn set_tokens(&self, TokenCounts(tokens): &TokenCounts) {
+        let mut state = self.0.write();
+        let had_several = state.has_several();
+        let fake = Some(Tenant::single()).filter(|fake| tokens.contains_key(fake));
+        state.named = state.configured.iter().chain(tokens.keys().take(2)).cloned().chain(fake).collect();
+        // Until the start, the stored tokens may still revoke those of the file.
+        if (state.first.is_none() || !state.has_started) && !state.has_several() {
+            state.first = state.named.first().cloned();
+        }
+        match (state.has_started, had_several, state.has_several()) {
+            (true, false, true) => {
+                tracing::warn!(
+                    reason = state.reason(),
+                    "this server has several tenants now, so {CONSEQUENCES}"
+                );
+            }
+            (true, true, false) => tracing::info!("this server has a single tenant again"),
+            _ => {}
+        }
+    }
+}
+
+/// The setting of `config` that sends samples on without their tenant, if it has one.
+fn single_tenant_setting(config: &Config) -> Option<&'static str> {
+    let of_rules = &config.ruler.remote_write;
+    if !config.remote_write.is_empty() {
+        return Some("remote_write");
+    }
+    (of_rules.enabled && !of_rules.clients.is_empty()).then_some("ruler.remote_write")
+}
+
+#[cfg(test)]
+mod tests;

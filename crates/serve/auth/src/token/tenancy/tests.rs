@@ -1,0 +1,85 @@
+use super::*;
+use crate::token::{Permission, TokenRequest};
+
+fn tenants(ids: &[&str]) -> Vec<Tenant> {
+    ids.iter().map(|id| Tenant::new(id).unwrap()).collect()
+}
+
+fn token(ids: &[&str]) -> Token {
+    let permission = if ids.is_empty() { Permission::Admin } else { Permission::Push };
+    let request =
+        TokenRequest { tenants: tenants(ids), permissions: [permission].into(), ..TokenRequest::default() };
+    Token::create(request, 0).unwrap().1
+}
+
+fn config(text: &str) -> Config {
+    Config::from_value(config::yaml::parse(text).unwrap()).unwrap()
+}
+
+#[test]
+fn the_setting_tokens_passwords_and_bindings_count_together() {
+    let required = |more: &str| format!("trefoil: {{require_token: true, {more}}}");
+    let cases: [(String, &[&[&str]], bool); 10] = [
+        ("auth_enabled: true".to_owned(), &[], true),
+        ("auth_enabled: false".to_owned(), &[&["a"], &["b"]], false),
+        (required(""), &[&[], &["a"], &["a"]], false),
+        (required(""), &[&["a"], &["b"]], true),
+        (required(""), &[&["a", "b"]], true),
+        (required("role_bindings: [{tenants: ['*']}, {tenants: [a]}]"), &[&["a"]], false),
+        (required("role_bindings: [{tenants: [a]}, {tenants: [b]}]"), &[], true),
+        (required("role_bindings: [{role: viewer}]"), &[&["a"]], true),
+        (required("basic_auth_users: {ann: hash}"), &[&["fake"]], false),
+        (required("basic_auth_users: {ann: hash}"), &[&["a"]], true),
+    ];
+    for (text, tokens, expected) in cases {
+        let (mut config, directory) = (config(&text), tempfile::tempdir().unwrap());
+        config.common.path_prefix = directory.path().display().to_string();
+        tokens.iter().for_each(|ids| TokenFile::new(config.token_file()).add(token(ids)).unwrap());
+        assert_eq!(Tenancy::open(&config).has_several(), expected, "{text} {tokens:?}");
+    }
+}
+
+#[test]
+fn a_later_tenant_never_becomes_the_main_one() {
+    let (tenancy, mut counts) = (Tenancy::default(), TokenCounts::default());
+    tenancy.start();
+    let mut change = |change: fn(&mut TokenCounts, &Token), id: &str| {
+        change(&mut counts, &token(&[id]));
+        tenancy.set_tokens(&counts);
+        let is_main = |id: &&str| tenancy.is_main_tenant(&Tenant::new(id).unwrap());
+        let main: Vec<&str> = ["billing", "fake", "shop"].into_iter().filter(is_main).collect();
+        (tenancy.has_several(), main)
+    };
+    assert_eq!(change(TokenCounts::add, "shop"), (false, vec!["fake", "shop"]));
+    assert_eq!(change(TokenCounts::add, "billing"), (true, vec!["fake", "shop"]));
+    assert_eq!(change(TokenCounts::remove, "shop"), (false, vec!["fake", "shop"]));
+    assert_eq!(change(TokenCounts::add, "fake"), (true, vec!["shop"]));
+}
+
+#[test]
+fn settings_for_one_tenant_and_a_second_tenant_exclude_each_other() {
+    let server = "{url: 'http://127.0.0.1:9'}";
+    for (text, setting) in [
+        (format!("remote_write: [{server}]"), "remote_write"),
+        (
+            format!("ruler: {{remote_write: {{enabled: true, clients: {{a: {server}}}}}}}"),
+            "ruler.remote_write",
+        ),
+    ] {
+        let (config, tenancy, mut counts) = (
+            config(&format!("trefoil: {{require_token: true}}\n{text}")),
+            Tenancy::default(),
+            TokenCounts::default(),
+        );
+        counts.add(&token(&["a"]));
+        tenancy.set_tokens(&counts);
+        tenancy.check_settings(&config).unwrap();
+        assert_eq!(tenancy.check_new_token(&config, &tenants(&["a"])).unwrap(), None);
+        let error = tenancy.check_new_token(&config, &tenants(&["b"])).unwrap_err().to_string();
+        assert!(error.contains(&format!("the tenants a, b, whose samples {setting} would mix")), "{error}");
+        counts.add(&token(&["b"]));
+        tenancy.set_tokens(&counts);
+        let error = tenancy.check_settings(&config).unwrap_err().to_string();
+        assert!(error.contains(&format!("name the tenants a, b; remove {setting},")), "{error}");
+    }
+}
