@@ -67,6 +67,7 @@ mod pins;
 mod protective_keys;
 mod pushgateway;
 mod receiver_guards;
+mod receiver_isolation;
 mod reference_company;
 mod replace_prometheus;
 mod roles;
