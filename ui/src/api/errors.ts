@@ -9,6 +9,10 @@ export type ErrorState = 'unresolved' | 'resolved' | 'ignored' | 'regressed'
 export interface ErrorGroup {
   id: string
   service: string
+  /** Nodes of earlier releases send neither this nor `displayName`. */
+  place?: Partial<Record<'namespace' | 'service_namespace' | 'cluster' | 'environment', string>>
+  /** The service with the parts of its place that set it apart from its namesakes, as in `api (staging)`. */
+  displayName?: string
   type: string
   message: string
   language?: string | null
@@ -43,6 +47,8 @@ export interface Occurrence {
 }
 
 export interface ErrorDetail extends ErrorGroup {
+  /** Selects the log streams of the service, without those of its namesakes. */
+  logSelector?: string
   stackTrace: string
   /** The innermost first. */
   frames: Frame[]
@@ -61,7 +67,9 @@ export interface ErrorList {
 }
 
 /** An empty text does not filter. */
-export type ErrorFilter = Partial<Record<'service' | 'environment' | 'namespace' | 'search' | 'state', string>>
+export type ErrorFilter = Partial<
+  Record<'service' | 'environment' | 'namespace' | 'cluster' | 'search' | 'state', string>
+>
 
 /** Expression of alerting rules that has a series for each new or regressed error. */
 export const NEW_ERRORS = 'trefoil_new_errors'

@@ -50,7 +50,7 @@
               {group.message}
             </a>
           </td>
-          {#if !scope.service}<td><a href={serviceUrl(group.service)}>{group.service}</a></td>{/if}
+          {#if !scope.service}<td><a href={serviceUrl(group.service)}>{group.displayName ?? group.service}</a></td>{/if}
           <td class="number">{fullCount(group.count)}</td>
           <td class="number optional">{agoText(group.lastSeenMs, route.nowMs)}</td>
         </tr>

@@ -1,8 +1,10 @@
 //! The answers of the HTTP API. Times are Unix milliseconds, and an unknown text is empty.
 
+use crate::Aliases;
 use base::{Error, Result};
 use exceptions::{Cause, Frame, Language};
-use serde::{Deserialize, Serialize};
+use model::service::Place;
+use serde::{Deserialize, Serialize, Serializer};
 use std::str::FromStr;
 
 /// State of a group.
@@ -50,7 +52,13 @@ pub struct ErrorList {
 #[serde(rename_all = "camelCase")]
 pub struct Group {
     pub id: String,
+    #[serde(skip)]
+    pub aliases: Aliases,
     pub service: String,
+    #[serde(serialize_with = "serialize_place")]
+    pub place: Place,
+    /// The name of the service, with the parts of its place that set it apart from its namesakes, as in `api (staging)`.
+    pub display_name: String,
     #[serde(rename = "type")]
     pub kind: String,
     pub message: String,
@@ -73,6 +81,10 @@ pub struct Group {
     /// The trace of the newest occurrence that has one.
     pub trace_id: String,
     pub query: Query,
+}
+
+fn serialize_place<S: Serializer>(place: &Place, serializer: S) -> std::result::Result<S::Ok, S::Error> {
+    serializer.collect_map(place.parts().map(|(part, value)| (part.name(), value)))
 }
 
 /// Occurrences over time. Value `i` counts from `start_ms + i * step_ms`.
@@ -98,6 +110,8 @@ pub struct Query {
 pub struct Detail {
     #[serde(flatten)]
     pub group: Group,
+    /// Selects the log streams of the service, without those of its namesakes.
+    pub log_selector: String,
     pub stack_trace: String,
     /// The innermost call first.
     pub frames: Vec<Frame>,

@@ -56,8 +56,8 @@ impl Dependencies {
 pub(crate) struct Key {
     pub tenants: Vec<Tenant>,
     pub view: Arc<str>,
-    /// Service, environment, namespace and search.
-    pub filters: [String; 4],
+    /// Service, environment, namespace, cluster and search.
+    pub filters: [String; 5],
     pub start_ns: i64,
     pub end_ns: i64,
     pub has_logs: bool,

@@ -2,22 +2,29 @@
 //!
 //! Every service has a share of its own, so that a flood in one service hides no error of another. Within a service, repetitions
 //! are recognised without parsing them, so that a flood of one error hides no rare one.
+//!
+//! Rows are first grouped by the place that their own stream states, which depends on no other data and so can be cached.
 
+mod join;
 mod summary;
 
 pub use summary::Summary;
 
-use crate::context::{self, Context, USER_ATTRIBUTES};
+use crate::context::{Context, USER_ATTRIBUTES};
 use crate::group::GroupStats;
-use crate::marks::Marks;
+use crate::marks::{self, Marks};
 use crate::pairing::Pairing;
-use crate::{Histogram, Request, search_query};
+use crate::services::{Services, Source};
+use crate::{Histogram, Request, id, search_query};
+use base::unit::MS_NS;
 use base::{Error, Lease, Result, hex};
 use exceptions::{Exception, group_number};
 use model::attribute::Value;
+use model::service::ServiceId;
 use model::span::Event;
 use model::{DETECTED_LEVEL, RowRef, Run, RunRows, Signal, SpanColumns, SpanRef, TimeRange};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// An amount that each service may use, a greater one while the total lasts, and this total.
@@ -32,12 +39,15 @@ const PARSES: Share = Share { guaranteed: 300, service_max: 20_000, total: 100_0
 const GROUPS: Share = Share { guaranteed: 20, service_max: 500, total: 5000 };
 /// Occurrences of a service that are parsed even if they look like repetitions.
 const EXACT_PARSES: usize = 200;
-const SERVICES_MAX: usize = 2000;
+/// A service counts twice if its logs and its spans have different labels of the place.
+const SERVICES_MAX: usize = 4000;
 /// Users of all groups together.
 const ALL_USERS_MAX: usize = 1_000_000;
 /// Approximate memory of a group, and of an entry in a hash table.
 const GROUP_BYTES: usize = 4096;
 const ENTRY_BYTES: usize = 32;
+/// Approximate memory of the examples of a group.
+const EXAMPLES_BYTES: usize = 64 << 10;
 /// Service of streams that name none.
 pub const UNKNOWN_SERVICE: &str = "unknown_service";
 
@@ -54,9 +64,19 @@ struct Usage {
     groups: usize,
 }
 
+/// The facts that all rows of a stream share.
+struct Origin<'a> {
+    service: ServiceId,
+    place_hash: u64,
+    /// A hash of `service`.
+    key: u64,
+    is_selected: bool,
+    context: Context<'a>,
+}
+
 /// A log line or an exception event.
 struct Report<'a> {
-    service: &'a str,
+    origin: &'a Origin<'a>,
     signal: Signal,
     ts_ns: i64,
     /// All that decides the group.
@@ -70,7 +90,7 @@ struct Report<'a> {
 #[derive(Clone, Default)]
 pub struct Gaps {
     /// Services of which some occurrences were left out.
-    pub incomplete: BTreeSet<String>,
+    pub incomplete: BTreeSet<ServiceId>,
     /// Whether a limit of the tenant has ended a scan.
     pub has_exceeded_limit: bool,
     /// Services that send each line of a stack trace as a log line.
@@ -92,11 +112,17 @@ pub struct Collector {
     pub gaps: Gaps,
     /// Start of the time that was read, if there was no time for the whole range.
     pub covered_since_ns: Option<i64>,
+    /// By the number of the error in the place of the group's service.
     pub groups: BTreeMap<u64, GroupStats>,
+    /// The sources that have errors, or that the filters exclude.
+    pub sources: BTreeSet<Source>,
+    source_bytes: usize,
+    /// Set once the groups are joined. Further rows then go to the service that they belong to.
+    pub services: Option<Arc<Services>>,
     /// Set while the time before the range is read: occurrences are not counted then, and make no groups.
     pub is_looking_back: bool,
     /// Services of which some occurrences before the range were left out.
-    pub incomplete_before: BTreeSet<String>,
+    pub incomplete_before: BTreeSet<ServiceId>,
     /// Whether the limits of the tenant allow to read its log lines.
     pub has_logs: bool,
     /// Whether a scan has stopped before its end.
@@ -106,9 +132,11 @@ pub struct Collector {
     /// Length to which stack traces in spans are cut at ingest; 0 is no limit.
     pub attribute_bytes_max: u64,
     marks: Marks,
+    /// An id of the error whose groups keep examples.
     detailed: Option<u64>,
     words: Vec<String>,
-    usage: HashMap<String, Usage>,
+    /// By [`Origin::key`].
+    usage: HashMap<u64, Usage>,
     total: Usage,
     users: usize,
     has_events: bool,
@@ -127,6 +155,9 @@ impl Collector {
             gaps: Gaps::default(),
             covered_since_ns: None,
             groups: BTreeMap::new(),
+            sources: BTreeSet::new(),
+            source_bytes: 0,
+            services: None,
             is_looking_back: false,
             incomplete_before: BTreeSet::new(),
             has_logs: true,
@@ -177,11 +208,11 @@ impl Collector {
         if !self.gaps.incomplete.is_empty() {
             notes.push(format!(
                 "Counts are lower bounds and older errors may be missing for {}: there are too many. Choose a shorter range.",
-                names(&self.gaps.incomplete)
+                names(&self.display_names(&self.gaps.incomplete))
             ));
         }
         if !self.incomplete_before.is_empty() {
-            let names = names(&self.incomplete_before);
+            let names = names(&self.display_names(&self.incomplete_before));
             notes.push(format!(
                 "The errors of {names} may be older than shown: there are too many before the range."
             ));
@@ -219,39 +250,69 @@ impl Collector {
         notes
     }
 
+    fn display_names(&self, services: &BTreeSet<ServiceId>) -> BTreeSet<String> {
+        let found = |id| self.services.as_ref()?.find(id);
+        services
+            .iter()
+            .map(|id| found(id).map_or(&id.name, |service| &service.display_name).clone())
+            .collect()
+    }
+
     /// Adds the rows of `run`. With `has_no_level`, the text of a line must show that it is an error.
     ///
     /// # Errors
     /// The rejection of the memory budget.
     pub fn add_run(&mut self, signal: Signal, run: Run, has_no_level: bool) -> Result<()> {
         let labels = &run.stream.labels;
-        if !context::is_in(labels, &self.request.environment, &self.request.namespace) {
-            return Ok(());
+        let (source, is_selected) = (Source::of(signal, labels), self.request.selects_stream(labels));
+        let service = match &self.services {
+            None => Some(&source.service),
+            Some(services) => services.find(&source.service).map(|service| &service.id),
+        };
+        let occurrences = self.total.occurrences;
+        if let Some(service) = service.filter(|_| is_selected != Some(false)).cloned() {
+            let place_hash = id::place_hash(&service.place);
+            let origin = Origin {
+                key: xxh3_64_with_seed(service.name.as_bytes(), place_hash),
+                service,
+                place_hash,
+                is_selected: is_selected.is_some(),
+                context: Context::default().or_pairs(&mut labels.iter()),
+            };
+            self.add_rows(signal, &origin, run.rows, has_no_level)?;
         }
-        let service = labels.get(context::service_label(signal)).unwrap_or(UNKNOWN_SERVICE);
-        let stream = Context::default().or_pairs(&mut labels.iter());
-        match run.rows {
-            RunRows::Spans(spans) => {
-                spans.spans().rev().for_each(|span| self.add_span(service, stream, span))
-            }
-            rows if signal == Signal::Span => {
-                let columns = SpanColumns::from_rows(&rows.into_plain());
-                let columns = columns.ok_or_else(|| Error::corrupt("a stored span is damaged"))?;
-                columns.spans().rev().for_each(|span| self.add_span(service, stream, span));
-            }
-            rows => rows
-                .with_texts()
-                .rows()
-                .rev()
-                .for_each(|row| self.add_line(service, stream, row, has_no_level)),
+        if self.services.is_none() && (is_selected == Some(false) || self.total.occurrences > occurrences) {
+            self.add_source(source);
         }
         self.gaps.lacks_users |= self.users >= ALL_USERS_MAX;
         self.gaps.may_count_twice |= self.pairing.has_overflowed && self.has_events;
+        let detailed_count = self.detailed.map_or(0, |number| self.groups.range(id::related(number)).count());
+        let groups = self.groups.len() * GROUP_BYTES + detailed_count * EXAMPLES_BYTES;
         let entries = (self.shapes.len() + self.users) * ENTRY_BYTES;
-        self.memory.resize((self.groups.len() * GROUP_BYTES + entries + self.pairing.held_bytes()) as u64)
+        self.memory.resize((groups + entries + self.source_bytes + self.pairing.held_bytes()) as u64)
     }
 
-    fn add_line(&mut self, service: &str, stream: Context<'_>, row: RowRef<'_>, has_no_level: bool) {
+    fn add_rows(
+        &mut self,
+        signal: Signal,
+        origin: &Origin<'_>,
+        rows: RunRows,
+        has_no_level: bool,
+    ) -> Result<()> {
+        match rows {
+            RunRows::Spans(spans) => spans.spans().rev().for_each(|span| self.add_span(origin, span)),
+            rows if signal == Signal::Span => {
+                let columns = SpanColumns::from_rows(&rows.into_plain());
+                let columns = columns.ok_or_else(|| Error::corrupt("a stored span is damaged"))?;
+                columns.spans().rev().for_each(|span| self.add_span(origin, span));
+            }
+            rows => rows.with_texts().rows().rev().for_each(|row| self.add_line(origin, row, has_no_level)),
+        }
+        Ok(())
+    }
+
+    fn add_line(&mut self, origin: &Origin<'_>, row: RowRef<'_>, has_no_level: bool) {
+        let (service, stream) = (&origin.service.name, origin.context);
         let (line, metadata) = (String::from_utf8_lossy(row.body), row.metadata);
         let get = |name| metadata.get(name).unwrap_or("");
         if is_fragment(&line) {
@@ -266,7 +327,7 @@ impl Collector {
         }
         let error = exceptions::error_attribute(&mut metadata.iter()).map_or("", |(_, value)| value);
         let report = Report {
-            service,
+            origin,
             signal: Signal::Line,
             ts_ns: row.ts_ns,
             texts: [
@@ -294,7 +355,8 @@ impl Collector {
         }
     }
 
-    fn add_span(&mut self, service: &str, stream: Context<'_>, span: SpanRef<'_>) {
+    fn add_span(&mut self, origin: &Origin<'_>, span: SpanRef<'_>) {
+        let (service, stream) = (&origin.service.name, origin.context);
         for event in span.details().iter().flat_map(|details| &details.events) {
             let [kind, message, stack] = ["exception.type", "exception.message", "exception.stacktrace"]
                 .map(|name| text_of(event, name));
@@ -302,7 +364,7 @@ impl Collector {
                 continue;
             }
             let report = Report {
-                service,
+                origin,
                 signal: Signal::Span,
                 // An event without a time has one far before its span. One in the future would regress its
                 // error forever.
@@ -342,13 +404,20 @@ impl Collector {
             return (number, false);
         }
         let is_similar = |other| self.groups.get(&other).is_some_and(|other| other.may_report(event));
-        let Some(line) = self.pairing.take_line(span.trace_id(), number, ts_ns, &is_similar) else {
+        let twins = self.groups.range(id::related(number)).filter_map(|(key, other)| {
+            (*key != number && other.error == event.error && other.may_share_service(event)).then_some(*key)
+        });
+        let Some(line) = self.pairing.take_line(span.trace_id(), number, ts_ns, twins, &is_similar) else {
             return (number, true);
         };
+        if !line.has_trace {
+            // The line may be a namesake's, whose group must not get this trace and user.
+            return (number, false);
+        }
         // Traces may be sampled and logs are not, so the line decides the group, unless only the event has a stack trace.
-        let has_stack = event.language.is_some();
+        let (has_stack, error) = (event.language.is_some(), event.error);
         match self.groups.get_mut(&line.group) {
-            Some(logged) if line.group != number && has_stack && logged.language.is_none() => {
+            Some(logged) if logged.error != error && has_stack && logged.language.is_none() => {
                 if self.counted.contains(line.ts_ns) {
                     logged.change_count(line.ts_ns, -1);
                 }
@@ -372,15 +441,18 @@ impl Collector {
         let user = if self.users < ALL_USERS_MAX { context.user } else { "" };
         self.users +=
             usize::from(group.add_context(report.ts_ns, &Context { user, ..*context }, report.signal));
+        group.is_selected |= report.origin.is_selected;
         if !group.matches_search {
-            let others = [report.service, context.user, context.version, context.trace, &group.id];
-            group.matches_search = has_words(&[report.texts, others].concat(), &self.words);
+            let (service, error) = (group.service.name.as_str(), id::format_id(group.error));
+            let others = [service, context.user, context.version, context.trace, &group.id, &error];
+            group.matches_search = has_words(&[&report.texts[..], &others[..]].concat(), &self.words);
         }
     }
 
     /// The number of the group of `report`, which is created if it is new. `None` if it is no error, or beyond the share.
     fn classify(&mut self, report: &Report<'_>) -> Option<u64> {
-        if !self.usage.contains_key(report.service) {
+        let Origin { service, place_hash, key, .. } = report.origin;
+        if !self.usage.contains_key(key) {
             if self.usage.len() >= SERVICES_MAX {
                 self.is_cut_short = true;
                 self.note(format!(
@@ -388,11 +460,11 @@ impl Collector {
                 ));
                 return None;
             }
-            self.usage.insert(report.service.to_owned(), Usage::default());
+            self.usage.insert(*key, Usage::default());
         }
-        let usage = self.usage.get_mut(report.service)?;
+        let usage = self.usage.get_mut(key)?;
         if !OCCURRENCES.allows(usage.occurrences, self.total.occurrences) {
-            return self.leave_out(report.service);
+            return self.leave_out(service);
         }
         usage.occurrences += 1;
         self.total.occurrences += 1;
@@ -401,7 +473,7 @@ impl Collector {
             return *number;
         }
         if !PARSES.allows(usage.parses, self.total.parses) {
-            return self.leave_out(report.service);
+            return self.leave_out(service);
         }
         usage.parses += 1;
         self.total.parses += 1;
@@ -409,28 +481,35 @@ impl Collector {
             self.shapes.insert(shape, None);
             return None;
         };
-        let number = group_number(report.service, exception.fingerprint());
+        let error = group_number(&service.name, exception.fingerprint());
+        let number = id::in_place(error, *place_hash);
         if !self.is_looking_back && !self.groups.contains_key(&number) {
-            let is_detailed = self.detailed == Some(number);
+            let is_detailed = self.detailed.is_some_and(|detailed| id::related(detailed).contains(&number));
             // The groups that a search is about have a second share, which the others cannot use up.
             let shares = if !self.words.is_empty() && has_words(&report.texts, &self.words) { 2 } else { 1 };
             if !is_detailed && !GROUPS.allows(usage.groups / shares, self.total.groups / shares) {
-                return self.leave_out(report.service);
+                return self.leave_out(service);
             }
             usage.groups += 1;
             self.total.groups += 1;
-            let mut group =
-                GroupStats::new(number, report.service, report.signal, &exception, self.steps.clone());
+            let mut group = GroupStats::new(error, service, report.signal, &exception, self.steps.clone());
             group.query = (report.query)(&exception);
             group.examples = is_detailed.then(Box::default);
-            group.set_mark(self.marks.get(&group.id));
+            group.returns_ns = self.unseen_returns(error);
             self.groups.insert(number, group);
         }
         self.shapes.insert(shape, Some(number));
         Some(number)
     }
 
-    fn leave_out(&mut self, service: &str) -> Option<u64> {
+    /// An entry for each resolution of `error` in the range. After an earlier one, the first occurrence is the return.
+    fn unseen_returns(&self, error: u64) -> BTreeMap<i64, Option<i64>> {
+        let start_ms = self.range().start_ns.div_euclid(MS_NS);
+        let times_ms = marks::resolutions_ms(&self.marks, error).filter(|time_ms| *time_ms >= start_ms);
+        times_ms.map(|time_ms| (time_ms, None)).collect()
+    }
+
+    fn leave_out(&mut self, service: &ServiceId) -> Option<u64> {
         let services =
             if self.is_looking_back { &mut self.incomplete_before } else { &mut self.gaps.incomplete };
         remember(services, service);
@@ -478,14 +557,12 @@ fn shape(report: &Report<'_>) -> u64 {
             }
         }
     }
-    [report.service.as_bytes(), kind.as_bytes(), &kept]
-        .iter()
-        .fold(0, |seed, part| xxh3_64_with_seed(part, seed))
+    [kind.as_bytes(), &kept].iter().fold(report.origin.key, |seed, part| xxh3_64_with_seed(part, seed))
 }
 
-fn remember(services: &mut BTreeSet<String>, service: &str) {
+fn remember<T: Clone + Ord>(services: &mut BTreeSet<T>, service: &T) {
     if services.len() < SERVICES_MAX && !services.contains(service) {
-        services.insert(service.to_owned());
+        services.insert(service.clone());
     }
 }
 
@@ -496,7 +573,8 @@ fn text_of<'a>(event: &'a Event, name: &str) -> &'a str {
     }
 }
 
-fn names(services: &BTreeSet<String>) -> String {
+/// The first of `services`, for a note.
+pub fn names(services: &BTreeSet<String>) -> String {
     const NAMED_MAX: usize = 5;
     let named = services.iter().take(NAMED_MAX).map(String::as_str).collect::<Vec<_>>().join(", ");
     match services.len().saturating_sub(NAMED_MAX) {

@@ -1,8 +1,10 @@
 //! The service, user and other context of an occurrence, under the names that loggers and SDKs use.
 
+use crate::Request;
 use exceptions::cut;
-use model::Signal;
+use model::service::{Place, PlacePart};
 use model::span::{RESOURCE, TraceId};
+use model::{Labels, Signal};
 
 /// Attributes of spans that name a user, by precedence.
 pub const USER_ATTRIBUTES: [&str; 9] = [
@@ -22,8 +24,6 @@ const USERS: &[&str] = &["userid", "enduserid", "customerid", "appuserid", "usri
 const TRACES: &[&str] = &["traceid", "oteltraceid"];
 const VERSIONS: &[&str] = &["serviceversion", "appkubernetesioversion", "version"];
 const INSTANCES: &[&str] = &["k8spodname", "pod", "serviceinstanceid", "instance", "hostname", "host"];
-const ENVIRONMENTS: &[&str] = &["deploymentenvironmentname", "deploymentenvironment", "environment", "env"];
-const NAMESPACES: &[&str] = &["k8snamespacename", "namespace", "servicenamespace"];
 
 const VALUE_BYTES_MAX: usize = 128;
 /// Start and end of a line in which ids are searched. A long stack trace may stand between them.
@@ -77,18 +77,44 @@ impl<'a> Context<'a> {
     }
 }
 
-/// Whether a stream with `labels` is in the environment and the namespace. Empty ones match all.
-pub fn is_in(labels: &model::Labels, environment: &str, namespace: &str) -> bool {
-    let has = |names: &[&str], wanted: &str| {
-        let mut buffer = [0; NAME_BYTES_MAX];
-        let mut equal = labels.iter().filter(|(_, value)| *value == wanted);
-        wanted.is_empty()
-            || equal.any(|(name, _)| {
-                let name = normalise(name, &mut buffer);
-                names.iter().any(|known| known.as_bytes() == name)
-            })
-    };
-    has(ENVIRONMENTS, environment) && has(NAMESPACES, namespace)
+impl Request {
+    /// The filters on the place, each with the parts that may have its value. The first part decides against it.
+    fn place_filters(&self) -> impl Iterator<Item = (&'static [PlacePart], &str)> {
+        let filters: [(&'static [PlacePart], &str); 3] = [
+            (&[PlacePart::Environment], &self.environment),
+            (&[PlacePart::Namespace, PlacePart::ServiceNamespace], &self.namespace),
+            (&[PlacePart::Cluster], &self.cluster),
+        ];
+        filters.into_iter().filter(|(_, wanted)| !wanted.is_empty())
+    }
+
+    pub(crate) fn selects(&self, place: &Place) -> bool {
+        self.place_filters().all(|(parts, wanted)| parts.iter().any(|part| place.get(*part) == Some(wanted)))
+    }
+
+    /// Whether the filters select a stream with `labels`. `None` if it lacks a label, so that the place of its service decides.
+    pub(crate) fn selects_stream(&self, labels: &Labels) -> Option<bool> {
+        let mut is_selected = Some(true);
+        for (parts, wanted) in self.place_filters() {
+            if parts.iter().any(|part| values_of(labels, *part).any(|value| value == wanted)) {
+                continue;
+            }
+            if values_of(labels, parts[0]).next().is_some() {
+                return Some(false);
+            }
+            is_selected = None;
+        }
+        is_selected
+    }
+}
+
+/// The values of all labels of `part`, in any case and with any separators.
+fn values_of(labels: &Labels, part: PlacePart) -> impl Iterator<Item = &str> {
+    labels.iter().filter_map(move |(name, value)| {
+        let (mut buffer, mut known_buffer) = ([0; NAME_BYTES_MAX], [0; NAME_BYTES_MAX]);
+        let name = normalise(name, &mut buffer);
+        part.labels().iter().any(|known| normalise(known, &mut known_buffer) == name).then_some(value)
+    })
 }
 
 fn normalise<'b>(name: &str, buffer: &'b mut [u8; NAME_BYTES_MAX]) -> &'b [u8] {

@@ -2,12 +2,15 @@
 
 use crate::answer::{Detail, Group, Histogram, Occurrence, Query, State, VersionCount};
 use crate::context::Context;
+use crate::id::{self, Aliases};
 use crate::marks::{Mark, MarkState};
+use crate::services::text_bytes;
 use crate::users::Users;
 use base::hex;
 use base::unit::MS_NS;
 use exceptions::{Exception, Frame, Language, cut, pattern_of};
 use model::Signal;
+use model::service::ServiceId;
 use model::span::TraceId;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -42,19 +45,27 @@ impl Examples {
         self.occurrences.len() >= OCCURRENCES_MAX
     }
 
-    /// Adds the examples of an earlier time.
-    pub fn append(&mut self, older: Self) {
-        self.exception = self.exception.take().or(older.exception);
-        self.occurrences.extend(older.occurrences);
+    /// Adds the examples of another time or source.
+    pub fn append(&mut self, other: Self) {
+        self.exception =
+            other.exception.into_iter().chain(self.exception.take()).max_by_key(|(ts_ns, _)| *ts_ns);
+        self.occurrences.extend(other.occurrences);
         self.occurrences.sort_by_key(|one| Reverse(one.time_ms));
         self.occurrences.truncate(OCCURRENCES_MAX);
     }
 }
 
+/// Until [`crate::collector::Collector::join`], a group has the rows of one place as their streams state it, and no mark.
 #[derive(Clone)]
 pub struct GroupStats {
     pub id: String,
-    pub service: String,
+    /// The number of the error in all places.
+    pub error: u64,
+    pub aliases: Aliases,
+    pub service: ServiceId,
+    pub display_name: String,
+    /// Whether the labels of one of its streams meet the filters on the place.
+    pub is_selected: bool,
     /// The signal in which the group was found first.
     pub signal: Signal,
     pub title: String,
@@ -66,6 +77,8 @@ pub struct GroupStats {
     pub mark: Option<(MarkState, i64)>,
     /// The first occurrence after the group was resolved.
     pub returned_ns: Option<i64>,
+    /// The same for each resolution that may turn out to be its mark, by the time of the resolution in milliseconds.
+    pub returns_ns: BTreeMap<i64, Option<i64>>,
     pub users: Users,
     /// Occurrences by version.
     pub versions: BTreeMap<String, u64>,
@@ -83,11 +96,21 @@ pub struct GroupStats {
 
 impl GroupStats {
     /// A group without occurrences, which are counted in the empty histogram `steps`.
-    pub fn new(number: u64, service: &str, signal: Signal, exception: &Exception, steps: Histogram) -> Self {
+    pub fn new(
+        error: u64,
+        service: &ServiceId,
+        signal: Signal,
+        exception: &Exception,
+        steps: Histogram,
+    ) -> Self {
         let message = cut(&exception.message, MESSAGE_BYTES_MAX);
         Self {
-            id: format!("{number:016x}"),
-            service: service.to_owned(),
+            id: id::format_id(id::in_place(error, id::place_hash(&service.place))),
+            error,
+            aliases: Aliases::default(),
+            service: service.clone(),
+            display_name: String::new(),
+            is_selected: false,
             signal,
             title: exception.title(),
             query: Query::default(),
@@ -97,6 +120,7 @@ impl GroupStats {
             last: Sighting { ts_ns: i64::MIN, version: String::new() },
             mark: None,
             returned_ns: None,
+            returns_ns: BTreeMap::new(),
             users: Users::default(),
             versions: BTreeMap::new(),
             examples: None,
@@ -116,9 +140,9 @@ impl GroupStats {
         Self { count: 0, versions: BTreeMap::new(), histogram: steps, ..self.clone() }
     }
 
-    /// Adds the occurrences of the same group in another slice of time.
+    /// Adds the occurrences of the same error in another slice of time, or from streams with other labels.
     pub fn merge(&mut self, other: &Self) {
-        // Afterwards `returned_ns` is an occurrence after the mark, but perhaps not the first.
+        other.returns_ns.values().flatten().for_each(|ts_ns| self.note_return(*ts_ns));
         if other.first.ts_ns <= other.last.ts_ns {
             self.see(other.first.ts_ns, &other.first.version);
             self.see(other.last.ts_ns, &other.last.version);
@@ -129,6 +153,10 @@ impl GroupStats {
         }
         self.count += other.count;
         self.matches_search |= other.matches_search;
+        self.is_selected |= other.is_selected;
+        if let (Some(own), Some(others)) = (&mut self.examples, &other.examples) {
+            own.append(Examples::clone(others));
+        }
         self.trace = self.trace.max(other.trace);
         self.users.merge(&other.users);
         self.histogram.merge(&other.histogram);
@@ -145,17 +173,34 @@ impl GroupStats {
 
     /// Approximate memory behind the pointers of a group without examples.
     pub fn heap_bytes(&self) -> usize {
-        let names = [&self.id, &self.service, &self.kind, &self.short_kind, &self.top_frame];
+        let names = [&self.id, &self.kind, &self.short_kind, &self.top_frame];
         let texts = [&self.title, &self.message, &self.pattern, &self.query.text];
         let versions = [&self.first.version, &self.last.version].into_iter().chain(self.versions.keys());
         let all = names.into_iter().chain(texts).chain(versions);
         all.map(|text| text.capacity() + 2 * size_of::<String>()).sum::<usize>()
             + self.histogram.values.len() * size_of::<u32>()
+            + text_bytes(&self.service)
             + self.users.held_bytes()
     }
 
+    /// Sets the mark, after the occurrences in the range were added. Summaries know no resolutions, so a return in them is an
+    /// occurrence after the mark, but perhaps not the first.
     pub fn set_mark(&mut self, mark: Option<&Mark>) {
         self.mark = mark.map(|mark| (mark.state, mark.time_ms));
+        let returns_ns = std::mem::take(&mut self.returns_ns).into_values().flatten();
+        let ends_ns = [self.first.ts_ns, self.last.ts_ns].into_iter().filter(|_| self.count > 0);
+        Vec::from_iter(ends_ns.chain(returns_ns)).into_iter().for_each(|ts_ns| self.note_return(ts_ns));
+    }
+
+    /// Takes the occurrence at `ts_ns` for the return after each earlier resolution, unless an earlier one is known.
+    fn note_return(&mut self, ts_ns: i64) {
+        let time_ms = ts_ns.div_euclid(MS_NS);
+        let is_after_mark =
+            self.mark.is_some_and(|(state, marked_ms)| state == MarkState::Resolved && time_ms > marked_ms);
+        let own = is_after_mark.then_some(&mut self.returned_ns);
+        for first_ns in self.returns_ns.range_mut(..time_ms).map(|(_, first_ns)| first_ns).chain(own) {
+            *first_ns = Some(first_ns.map_or(ts_ns, |first_ns| first_ns.min(ts_ns)));
+        }
     }
 
     /// Notes that the error occurred at `ts_ns`, which may be before the range.
@@ -167,12 +212,7 @@ impl GroupStats {
         if ts_ns > self.last.ts_ns {
             self.last = sighting();
         }
-        if self
-            .mark
-            .is_some_and(|(state, time_ms)| state == MarkState::Resolved && ts_ns.div_euclid(MS_NS) > time_ms)
-        {
-            self.returned_ns = Some(self.returned_ns.map_or(ts_ns, |returned_ns| returned_ns.min(ts_ns)));
-        }
+        self.note_return(ts_ns);
     }
 
     /// Counts an occurrence in the range. `exception` is called if its text is needed.
@@ -223,8 +263,13 @@ impl GroupStats {
     /// Whether a line of this group may be the report of an event of the group `event` in the same trace.
     pub fn may_report(&self, event: &Self) -> bool {
         let has_type = !self.short_kind.is_empty() && self.short_kind == event.short_kind;
-        self.service == event.service
+        self.may_share_service(event)
             && (has_type || (!event.pattern.is_empty() && self.pattern.contains(&event.pattern)))
+    }
+
+    /// Whether the labels of both groups may be those of one service.
+    pub fn may_share_service(&self, other: &Self) -> bool {
+        self.service.name == other.service.name && !self.service.place.contradicts(&other.service.place)
     }
 
     pub fn state(&self) -> State {
@@ -243,7 +288,10 @@ impl GroupStats {
     pub fn answer(&self, is_new: bool) -> Group {
         Group {
             id: self.id.clone(),
-            service: self.service.clone(),
+            aliases: self.aliases.clone(),
+            service: self.service.name.clone(),
+            place: self.service.place.clone(),
+            display_name: self.display_name.clone(),
             kind: self.kind.clone(),
             message: self.message.clone(),
             language: self.language,
@@ -262,7 +310,7 @@ impl GroupStats {
         }
     }
 
-    pub fn detail(&self, is_new: bool, notes: Vec<String>) -> Detail {
+    pub fn detail(&self, is_new: bool, log_selector: String, notes: Vec<String>) -> Detail {
         let none = Examples::default();
         let examples = self.examples.as_deref().unwrap_or(&none);
         let exception = examples.exception.clone().unwrap_or_default().1;
@@ -275,6 +323,7 @@ impl GroupStats {
         let group = if examples.is_empty() { group } else { Group { kind, message, ..group } };
         Detail {
             group,
+            log_selector,
             stack_trace,
             frames,
             causes,

@@ -2,11 +2,12 @@
 
 use crate::Reader;
 use crate::collector::Collector;
-use crate::context::service_label;
 use crate::group::GroupStats;
 use crate::scan::Scope;
+use crate::services::{Services, Source};
 use base::Result;
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, Period};
+use model::service::ServiceId;
 use model::{Signal, StreamQuery, TimeRange};
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -25,7 +26,7 @@ pub struct History {
     /// Length of the time before the range that was read.
     pub covered_ns: i64,
     /// Time of the oldest data that was found of each service, at most a day before the range.
-    data_since_ns: HashMap<(Signal, String), i64>,
+    data_since_ns: HashMap<(Signal, ServiceId), i64>,
 }
 
 impl History {
@@ -64,14 +65,13 @@ impl Reader {
     ) -> Result<(Collector, History)> {
         let mut history = History::default();
         // An error may have begun in the part of the range that was not read.
-        if collector.groups.is_empty() || collector.covered_since_ns.is_some() {
+        let is_possible = !collector.groups.is_empty() && collector.covered_since_ns.is_none();
+        let Some(services) = collector.services.clone().filter(|_| is_possible) else {
             return Ok((collector, history));
-        }
-        let services: BTreeSet<String> =
-            collector.groups.values().map(|group| group.service.clone()).collect();
+        };
         let has_spans = collector.groups.values().any(|group| group.signal == Signal::Span);
         let mut scope = Scope {
-            services: services.into_iter().collect(),
+            services: collector.service_names(),
             has_logs: collector.has_logs,
             spans_since_ns: if has_spans { i64::MIN } else { i64::MAX },
             deadline_ns: i64::MAX,
@@ -108,11 +108,11 @@ impl Reader {
                     && group.first.ts_ns >= range.start_ns
                     && !history.has_begun(group, range)
             });
-            let services: BTreeSet<String> = undecided.map(|group| group.service.clone()).collect();
-            if !services.is_empty() {
-                let scope =
-                    Scope { services: services.into_iter().collect(), stats: Arc::default(), ..scope };
-                if let Err(error) = self.find_oldest_data(&mut history, signal, time, &scope).await {
+            let names: BTreeSet<String> = undecided.map(|group| group.service.name.clone()).collect();
+            if !names.is_empty() {
+                let scope = Scope { services: names.into_iter().collect(), stats: Arc::default(), ..scope };
+                if let Err(error) = self.find_oldest_data(&mut history, &services, signal, time, &scope).await
+                {
                     return Ok((collector.fail(error)?, History::default()));
                 }
             }
@@ -123,6 +123,7 @@ impl Reader {
     async fn find_oldest_data(
         &self,
         history: &mut History,
+        services: &Services,
         signal: Signal,
         range: TimeRange,
         scope: &Scope,
@@ -132,8 +133,10 @@ impl Reader {
             for stats in
                 self.stores[signal].streams(StreamQuery { matchers: scope.matchers(signal)?, ..all }).await?
             {
-                let service = stats.stream.labels.get(service_label(signal)).unwrap_or("");
-                let since_ns = history.data_since_ns.entry((signal, service.to_owned())).or_insert(i64::MAX);
+                let Some(service) = services.find(&Source::of(signal, &stats.stream.labels).service) else {
+                    continue;
+                };
+                let since_ns = history.data_since_ns.entry((signal, service.id.clone())).or_insert(i64::MAX);
                 *since_ns = stats.runs.iter().fold(*since_ns, |oldest_ns, run| oldest_ns.min(run.min_ns));
             }
         }

@@ -1,15 +1,70 @@
-//! The id of an error group, as users see it.
+//! The ids of error groups (`docs/design/errors.md`).
+//!
+//! An error of a service name has a number for all places, and one for each place. They share their upper half, so the marks and
+//! groups of one error are neighbours in a sorted map.
 
 use base::{Error, Result};
 use exceptions::cut;
+use model::service::Place;
+use std::ops::RangeInclusive;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// Reverses the hexadecimal form of a group's number.
+const LOWER_HALF: u64 = 0xffff_ffff;
+
+/// A hash of `place`. Stored marks depend on it, so it must never change.
+pub fn place_hash(place: &Place) -> u64 {
+    let texts = place.parts().flat_map(|(part, value)| [part.name(), value]);
+    texts.fold(0, |seed, text| xxh3_64_with_seed(text.as_bytes(), seed))
+}
+
+/// The number of `error` in the place with `place_hash`.
+pub fn in_place(error: u64, place_hash: u64) -> u64 {
+    (error & !LOWER_HALF) | (xxh3_64_with_seed(&place_hash.to_le_bytes(), error) & LOWER_HALF)
+}
+
+/// A range with the numbers of the same error in all places. It may also have those of another error.
+pub fn related(number: u64) -> RangeInclusive<u64> {
+    (number & !LOWER_HALF)..=(number | LOWER_HALF)
+}
+
+/// [`related`] as ids.
+pub fn related_ids(number: u64) -> RangeInclusive<String> {
+    let (first, last) = related(number).into_inner();
+    format_id(first)..=format_id(last)
+}
+
+/// The form that users see.
+pub fn format_id(number: u64) -> String {
+    format!("{number:016x}")
+}
+
+/// Reverses [`format_id`].
 pub fn parse_id(id: &str) -> Result<u64> {
-    let number = u64::from_str_radix(id, 16).ok().filter(|number| format!("{number:016x}") == id);
+    let number = u64::from_str_radix(id, 16).ok().filter(|number| format_id(*number) == id);
     number.ok_or_else(|| {
         Error::invalid(format!(
             "{:?} is not the id of an error; an id has 16 hexadecimal digits in lower case",
             cut(id, 64)
         ))
     })
+}
+
+/// All ids under which a group may be linked or marked.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Aliases {
+    /// The id of the error in all places, which its groups share.
+    pub everywhere: String,
+    /// Its ids in the places that the labels of the service's streams may give.
+    pub here: Vec<String>,
+}
+
+impl Aliases {
+    /// The id for all places comes first.
+    pub fn iter(&self) -> impl Iterator<Item = &str> {
+        [&self.everywhere].into_iter().chain(&self.here).map(String::as_str)
+    }
+
+    pub fn contains(&self, id: &str) -> bool {
+        self.iter().any(|own| own == id)
+    }
 }

@@ -15,18 +15,21 @@ mod marks;
 mod pairing;
 mod scan;
 mod search_query;
+mod services;
 mod slices;
 mod users;
 mod watch;
 
 pub use answer::{Detail, ErrorList, Group, Histogram, Occurrence, Query, State, VersionCount};
 pub use cache::{CacheAccess, Dependency, ListDependencies, SummaryCache};
+pub use id::Aliases;
 pub use marks::{Mark, MarkState, MarkStore, Marks, Subject};
 pub use watch::{News, Reason, Watch};
 
 use base::unit::{MS_NS, Period, SECOND_NS};
 use base::{ByteBudget, Clock, Error, ErrorKind, Pool, Result};
 use collector::Collector;
+use group::GroupStats;
 use logql::run::LogEngine;
 use model::labels::GoQuoted;
 use model::time::rfc3339;
@@ -34,6 +37,7 @@ use model::{BoxFuture, Limits, PerSignal, Select, Signal, Tenant, TimeRange};
 use scan::Scope;
 use slices::Slices;
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Most groups in a list.
@@ -63,6 +67,7 @@ pub struct Request {
     pub service: String,
     pub environment: String,
     pub namespace: String,
+    pub cluster: String,
     /// Words that one occurrence must all contain, in any case.
     pub search: String,
     pub state: Option<State>,
@@ -71,8 +76,8 @@ pub struct Request {
 impl Request {
     /// All errors of `range`.
     pub fn new(range: TimeRange) -> Self {
-        let [service, environment, namespace, search] = Default::default();
-        Self { range, service, environment, namespace, search, state: None }
+        let [service, environment, namespace, cluster, search] = Default::default();
+        Self { range, service, environment, namespace, cluster, search, state: None }
     }
 }
 
@@ -118,7 +123,8 @@ impl Reader {
         })
     }
 
-    /// The group `id` with its stack trace, versions and newest occurrences.
+    /// The group `id` with its stack trace, versions and newest occurrences. The id of an error in all places gives its most
+    /// frequent group.
     ///
     /// # Errors
     /// [`ErrorKind::Missing`] if it does not occur in the range, and the errors of [`Reader::list`].
@@ -131,15 +137,26 @@ impl Reader {
         Box::pin(async move {
             let number = id::parse_id(id)?;
             let mut collector = self.collect(request, marks, Some(number)).await?;
-            let is_crowded = !collector.groups.contains_key(&number) && !collector.gaps.incomplete.is_empty();
+            let is_crowded =
+                groups_of(&collector, number).is_empty() && !collector.gaps.incomplete.is_empty();
             if is_crowded && self.cache.is_some() {
                 // Summaries have no room for a group beyond the share of its service, which a search may have found.
                 let uncached = Self { cache: None, ..self.clone() };
                 collector = uncached.collect(request, marks, Some(number)).await?;
             }
-            collector.groups.retain(|own, group| *own == number && group.count > 0);
+            let found = groups_of(&collector, number);
+            let key = found.first().map(|(key, _)| *key);
+            let others =
+                BTreeSet::from_iter(found.iter().skip(1).map(|(_, group)| group.display_name.clone()));
+            if !others.is_empty() {
+                collector.note(format!(
+                    "The same error also occurs in {}, which is not counted here.",
+                    collector::names(&others)
+                ));
+            }
+            collector.groups.retain(|own, _| Some(*own) == key);
             let (collector, history) = self.look_back(collector, LOOK_BACK_PATIENCE_NS).await?;
-            let Some(group) = collector.groups.get(&number) else {
+            let Some(group) = collector.groups.values().next() else {
                 let text = match collector.covered_since_ns.map(rfc3339) {
                     None => format!("the error {id} does not occur in this time range; choose a longer one"),
                     Some(time) => format!(
@@ -153,11 +170,14 @@ impl Reader {
             if group.versions.len() >= group::VERSIONS_MAX {
                 notes.push(format!("At most {} versions are counted.", group::VERSIONS_MAX));
             }
-            Ok(group.detail(history.is_new(group, &collector), notes))
+            let conditions =
+                collector.services.as_ref().map(|all| all.conditions(&group.service, Signal::Line));
+            let selector = search_query::log_selector(&group.service.name, &conditions.unwrap_or_default());
+            Ok(group.detail(history.is_new(group, &collector), selector, notes))
         })
     }
 
-    /// Reads the range. The group `detailed` also keeps its examples.
+    /// Reads the range, and joins its groups. The group with the id `detailed` also keeps its examples.
     async fn collect(&self, request: &Request, marks: &Marks, detailed: Option<u64>) -> Result<Collector> {
         let (range, length_max) = (request.range, self.limits.max_query_length);
         if range.end_ns <= range.start_ns {
@@ -192,9 +212,9 @@ impl Reader {
         let scope = Scope::of_service(&request.service, collector.has_logs, spans_since_ns);
         let Some(mut slices) = Slices::plan(self, request, allowed, &scope).await? else {
             note_unread_spans(&mut collector, allowed.start_ns, spans_since_ns);
-            return self.scan(collector, allowed, &scope).await;
+            return self.join_places(self.scan(collector, allowed, &scope).await?).await;
         };
-        let mut collector = Box::pin(slices.read(collector)).await?;
+        let mut collector = self.join_places(Box::pin(slices.read(collector)).await?).await?;
         note_unread_spans(&mut collector, slices.covered_since_ns, slices.spans_since_ns);
         if slices.covered_since_ns > allowed.start_ns {
             collector.covered_since_ns = Some(slices.covered_since_ns);
@@ -204,8 +224,8 @@ impl Reader {
                 if slices.has_advanced { "Reload to read further." } else { "Choose a shorter range." }
             ));
         }
-        match detailed {
-            Some(number) => Box::pin(slices.add_examples(collector, number)).await,
+        match detailed.and_then(|number| groups_of(&collector, number).first().map(|(key, _)| *key)) {
+            Some(key) => Box::pin(slices.add_examples(collector, key)).await,
             None => Ok(collector),
         }
     }
@@ -241,6 +261,15 @@ impl Reader {
             lookback_ns => self.clock.now_ns().saturating_sub(lookback_ns),
         }
     }
+}
+
+/// The groups that occur in the range and have the id `number`, with their keys, the most frequent first.
+fn groups_of(collector: &Collector, number: u64) -> Vec<(u64, &GroupStats)> {
+    let (id, related) = (id::format_id(number), collector.groups.range(id::related(number)));
+    let found = related.filter(|(_, group)| group.count > 0 && group.aliases.contains(&id));
+    let mut found = Vec::from_iter(found.map(|(key, group)| (*key, group)));
+    found.sort_by_key(|(_, group)| Reverse(group.count));
+    found
 }
 
 fn note_unread_spans(collector: &mut Collector, start_ns: i64, spans_since_ns: i64) {

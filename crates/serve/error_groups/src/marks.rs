@@ -1,5 +1,6 @@
 //! The marks that users have given to errors and findings, in the documents `marks/<tenant>/errors` and `marks/<tenant>/findings`.
 
+use crate::id::{self, Aliases};
 use base::unit::MS_NS;
 use base::{Clock, Error, Result};
 use model::{BoxFuture, Tenant};
@@ -29,7 +30,8 @@ pub enum Subject {
 pub enum MarkState {
     Resolved,
     Ignored,
-    /// For findings.
+    /// For findings. On an error it means "reopened", and overrides the older marks of its other ids. Nodes of all releases
+    /// take it for unresolved, while a further state would make the document unreadable for some.
     Expected,
 }
 
@@ -46,6 +48,29 @@ pub struct Mark {
 
 /// Marks by the id of their error or finding.
 pub type Marks = BTreeMap<String, Mark>;
+
+/// The mark that applies to the error with `aliases`: the newest, unless that has reopened it.
+pub(crate) fn of_error<'a>(marks: &'a Marks, aliases: &Aliases) -> Option<&'a Mark> {
+    let newest = aliases.iter().filter_map(|id| marks.get(id)).max_by_key(|mark| mark.time_ms);
+    newest.filter(|mark| mark.state != MarkState::Expected)
+}
+
+/// The times at which the error `number` was resolved in any place.
+pub(crate) fn resolutions_ms(marks: &Marks, number: u64) -> impl Iterator<Item = i64> {
+    let related = marks.range(id::related_ids(number)).map(|(_, mark)| mark);
+    related.filter(|mark| mark.state == MarkState::Resolved).map(|mark| mark.time_ms)
+}
+
+/// Reopens the error `number`. While it has marks under other ids, which may apply to the same group, it needs a newer one.
+fn reopen(marks: &mut Marks, number: u64, time_ms: i64) {
+    let (id, related) = (id::format_id(number), id::related_ids(number));
+    marks.remove(&id);
+    if marks.range(related.clone()).any(|(_, mark)| mark.state != MarkState::Expected) {
+        marks.insert(id, Mark { state: MarkState::Expected, time_ms, comment: String::new() });
+    } else {
+        marks.retain(|id, _| !related.contains(id));
+    }
+}
 
 struct CacheEntry {
     version: u64,
@@ -81,7 +106,7 @@ impl MarkStore {
     }
 
     /// The marks of the readers whose selectors have the id `team`; with `None`, of those who read all streams. Teams have marks of
-    /// their own, because the id of an error does not tell whose it is.
+    /// their own, because an id does not tell whose error it is.
     #[must_use]
     pub fn of_team(&self, team: Option<String>) -> Self {
         Self { suffix: team.map(|id| format!("-{id}")).unwrap_or_default(), ..self.clone() }
@@ -171,7 +196,7 @@ impl MarkStore {
         })
     }
 
-    /// Removes the mark of `id`, if it has one.
+    /// Removes the mark of `id`, if it has one. An error is then unresolved, whichever other ids of it have marks.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for a wrong id, and the errors of [`MarkStore::list`].
@@ -185,16 +210,20 @@ impl MarkStore {
     }
 
     async fn change(&self, tenant: &Tenant, subject: Subject, id: &str, mark: Option<&Mark>) -> Result<()> {
-        if subject == Subject::Error {
-            crate::id::parse_id(id)?;
-        } else if id.is_empty() || id.len() > ID_BYTES_MAX {
+        let error = (subject == Subject::Error).then(|| id::parse_id(id)).transpose()?;
+        if id.is_empty() || id.len() > ID_BYTES_MAX {
             return Err(Error::invalid(format!(
                 "the id has {} bytes; the id of a finding has 1 to {ID_BYTES_MAX}",
                 id.len()
             )));
         }
         let name = document_name(tenant, subject) + &self.suffix;
-        self.documents.change(&name, |turn| self.try_change(turn, tenant, &name, id, mark)).await
+        let edit = |marks: &mut Marks| match (mark, error) {
+            (Some(mark), _) => drop(marks.insert(id.to_owned(), mark.clone())),
+            (None, Some(number)) => reopen(marks, number, self.clock.now_ns() / MS_NS),
+            (None, None) => drop(marks.remove(id)),
+        };
+        self.documents.change(&name, |turn| self.try_change(turn, tenant, &name, &edit)).await
     }
 
     async fn try_change(
@@ -202,15 +231,14 @@ impl MarkStore {
         turn: Turn<'_>,
         tenant: &Tenant,
         name: &str,
-        id: &str,
-        mark: Option<&Mark>,
+        edit: &(dyn Fn(&mut Marks) + Sync),
     ) -> Result<Option<()>> {
         let (version, mut marks) = self.read(tenant, name).await?;
         let (count, bytes) = (marks.len(), held_bytes(&marks));
-        match mark {
-            Some(mark) => drop(marks.insert(id.to_owned(), mark.clone())),
-            None if marks.remove(id).is_none() => return Ok(Some(())),
-            None => {}
+        let before = marks.clone();
+        edit(&mut marks);
+        if marks == before {
+            return Ok(Some(()));
         }
         if version == 0 && !self.suffix.is_empty() {
             self.check_document_count(tenant).await?;

@@ -22,6 +22,7 @@ type Key = (TraceId, u64, i64);
 pub struct LoggedError {
     pub group: u64,
     pub ts_ns: i64,
+    pub has_trace: bool,
 }
 
 /// Log lines must be added before the events.
@@ -59,24 +60,29 @@ impl Pairing {
         is_first
     }
 
-    /// Claims the line of an event: one of the same group, or one of the same trace whose group `is_similar`.
+    /// Claims the line of an event: one of the same trace whose group is the same or `is_similar`, or else one without a trace
+    /// of the same group or of one of the `twins`, which are the same error with other labels.
     pub fn take_line(
         &mut self,
         trace: TraceId,
         group: u64,
         ts_ns: i64,
+        twins: impl Iterator<Item = u64> + Clone,
         is_similar: &dyn Fn(u64) -> bool,
     ) -> Option<LoggedError> {
         let in_trace =
             || self.lines.range((trace, 0, i64::MIN)..=(trace, u64::MAX, i64::MAX)).take(COMPARED_MAX);
-        let (key, _) = (self.lines.range((trace, group, i64::MIN)..=(trace, group, i64::MAX)).next())
+        let groups = || [group].into_iter().chain(twins.clone());
+        let traced = |group| self.lines.range((trace, group, i64::MIN)..=(trace, group, i64::MAX)).next();
+        let untraced = |group| self.lines.range(around(TraceId::default(), group, ts_ns, UNTRACED_NS)).next();
+        let (key, _) = (groups().find_map(traced))
             .or_else(|| in_trace().find(|(key, _)| is_similar(key.1)))
-            .or_else(|| self.lines.range(around(TraceId::default(), group, ts_ns, UNTRACED_NS)).next())?;
+            .or_else(|| groups().find_map(untraced))?;
         let key = *key;
         if let Some(count) = self.lines.remove(&key).filter(|count| *count > 1) {
             self.lines.insert(key, count - 1);
         }
-        Some(LoggedError { group: key.1, ts_ns: key.2 })
+        Some(LoggedError { group: key.1, ts_ns: key.2, has_trace: key.0 != TraceId::default() })
     }
 }
 

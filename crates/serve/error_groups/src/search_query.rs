@@ -1,15 +1,52 @@
 //! Queries that find the occurrences of a group.
 
 use crate::Query;
+use crate::services::Condition;
 use exceptions::{Exception, PLACEHOLDER, cut, pattern_of};
 use model::labels::GoQuoted;
-use model::{DETECTED_LEVEL, LabelsRef};
+use model::{DETECTED_LEVEL, LabelsRef, Signal};
 
 const LITERAL_BYTES_MAX: usize = 80;
 
+/// The start of each query, up to the place of further conditions on the stream.
+fn opening(signal: Signal, service: &str) -> String {
+    format!("{{{}={}", crate::context::service_label(signal), GoQuoted(service))
+}
+
+fn condition_text(signal: Signal, (label, values): &Condition<'_>) -> String {
+    if signal == Signal::Span {
+        let test = |value: &&str| match *value {
+            "" => format!("{label}=nil"),
+            value => format!("{label}={}", GoQuoted(value)),
+        };
+        let tests = Vec::from_iter(values.iter().map(test)).join(" || ");
+        return if values.len() == 1 { format!(" && {tests}") } else { format!(" && ({tests})") };
+    }
+    if let (Some(value), 1) = (values.first(), values.len()) {
+        return format!(", {label}={}", GoQuoted(value));
+    }
+    let escaped = Vec::from_iter(values.iter().map(|value| regex_syntax::escape(value)));
+    format!(", {label}=~{}", GoQuoted(&escaped.join("|")))
+}
+
+/// Adds `conditions` to a query that [`of_line`] or [`of_event`] has made for `service`.
+pub fn narrow(query: &mut Query, signal: Signal, service: &str, conditions: &[Condition<'_>]) {
+    let opening = opening(signal, service);
+    if let Some(rest) = query.text.strip_prefix(&opening) {
+        let conditions: String = conditions.iter().map(|one| condition_text(signal, one)).collect();
+        query.text = opening + &conditions + rest;
+    }
+}
+
+/// The selector of the log streams of `service` that meet `conditions`.
+pub fn log_selector(service: &str, conditions: &[Condition<'_>]) -> String {
+    let conditions: String = conditions.iter().map(|one| condition_text(Signal::Line, one)).collect();
+    opening(Signal::Line, service) + &conditions + "}"
+}
+
 /// Filters by those parts of `exception` that the example has literally, so that the query finds at least the example.
 pub fn of_line(service: &str, exception: &Exception, line: &str, metadata: LabelsRef<'_>) -> Query {
-    let mut text = format!("{{service_name={}}}", GoQuoted(service));
+    let mut text = log_selector(service, &[]);
     let (function, literal) = (own_function(exception), longest_literal(&exception.message));
     let kind = exception.kind.as_str();
     let parts = if function.is_empty() || kind.is_empty() { [kind, &literal] } else { [kind, function] };
@@ -44,7 +81,7 @@ pub fn of_line(service: &str, exception: &Exception, line: &str, metadata: Label
 
 /// `kind` and `message` are the attributes of the event.
 pub fn of_event(service: &str, exception: &Exception, kind: &str, message: &str) -> Query {
-    let mut text = format!("{{resource.service.name={}", GoQuoted(service));
+    let mut text = opening(Signal::Span, service);
     let (function, literal) = (own_function(exception), longest_literal(message));
     if !kind.is_empty() {
         text += &format!(" && event.exception.type={}", GoQuoted(cut(kind, 400)));

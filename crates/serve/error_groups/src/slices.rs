@@ -212,11 +212,17 @@ impl<'a> Slices<'a> {
     }
 
     fn key(&self, slice: TimeRange, service: &str) -> Key {
-        let Request { environment, namespace, search, .. } = self.request;
+        let Request { environment, namespace, cluster, search, .. } = self.request;
         Key {
             tenants: self.reader.tenants.clone(),
             view: self.access.view.clone(),
-            filters: [service.to_owned(), environment.clone(), namespace.clone(), search.clone()],
+            filters: [
+                service.to_owned(),
+                environment.clone(),
+                namespace.clone(),
+                cluster.clone(),
+                search.clone(),
+            ],
             start_ns: slice.start_ns,
             end_ns: slice.end_ns,
             has_logs: self.has_logs,

@@ -14,11 +14,11 @@ pub struct World {
     pub reader: Reader,
 }
 
-fn ago(minutes: i64) -> i64 {
+pub fn ago(minutes: i64) -> i64 {
     NOW_NS - minutes * MINUTE_NS
 }
 
-fn last_hour() -> Request {
+pub fn last_hour() -> Request {
     Request::new(TimeRange::new(NOW_NS - HOUR_NS, NOW_NS))
 }
 
@@ -70,11 +70,28 @@ impl World {
         self.lines(service, &[(ts_ns, line.to_owned())], metadata).await;
     }
 
+    /// An error line in the stream with `labels`. `trace_id` may be empty.
+    pub async fn line_of(&self, labels: &[(&str, &str)], ts_ns: i64, line: &str, trace_id: &str) {
+        let metadata = Labels::from_pairs([("detected_level", "error"), ("trace_id", trace_id)]);
+        let row = RowRef { ts_ns, body: line.as_bytes(), metadata: metadata.as_ref() };
+        self.append(Signal::Line, labels, vec![row]).await;
+    }
+
     pub async fn event(&self, ts_ns: i64, trace: u128, name: &str, value: &str) {
         self.event_in_span((ts_ns - MS_NS, ts_ns), trace, name, value).await;
     }
 
-    pub async fn event_in_span(&self, (start_ns, ts_ns): (i64, i64), trace: u128, name: &str, value: &str) {
+    pub async fn event_in_span(&self, times_ns: (i64, i64), trace: u128, name: &str, value: &str) {
+        self.event_of(&[("resource.service.name", "shop")], times_ns, trace, (name, value)).await;
+    }
+
+    pub async fn event_of(
+        &self,
+        labels: &[(&str, &str)],
+        (start_ns, ts_ns): (i64, i64),
+        trace: u128,
+        (name, value): (&str, &str),
+    ) {
         let text = |name: &str, value: &str| vec![(name.to_owned(), Value::String(value.to_owned()))];
         let mut span =
             Span { trace_id: trace.to_be_bytes(), span_id: ts_ns.to_be_bytes(), start_ns, ..Span::default() };
@@ -83,7 +100,7 @@ impl World {
         let (mut body, metadata) = (Vec::new(), span.metadata());
         span.encode_body(&mut body);
         let row = RowRef { ts_ns: span.start_ns, body: &body, metadata: metadata.as_ref() };
-        self.append(Signal::Span, &[("resource.service.name", "shop")], vec![row]).await;
+        self.append(Signal::Span, labels, vec![row]).await;
     }
 
     async fn counts(&self, request: &Request) -> Vec<(String, u64)> {
@@ -369,7 +386,7 @@ async fn news_are_new_or_returned_errors() {
             .unwrap()
             .errors
             .iter()
-            .find(|group| group.id == id)
+            .find(|group| group.aliases.contains(&id))
             .unwrap()
             .state
     };

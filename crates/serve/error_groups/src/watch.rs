@@ -4,10 +4,11 @@
 //! in a restart finds the same news again.
 
 use crate::group::GroupStats;
-use crate::marks::{MarkState, Marks};
-use crate::{Query, Reader, Request};
+use crate::marks::{self, MarkState, Marks};
+use crate::{Aliases, Query, Reader, Request};
 use base::Result;
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, MS_NS, SECOND_NS};
+use model::service::ServiceId;
 use model::{BoxFuture, TimeRange};
 use std::collections::{BTreeMap, HashMap};
 
@@ -45,7 +46,10 @@ impl Reason {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct News {
     pub id: String,
-    pub service: String,
+    pub aliases: Aliases,
+    pub service: ServiceId,
+    /// See [`crate::Group::display_name`].
+    pub display_name: String,
     pub title: String,
     pub reason: Reason,
     /// Time of the first occurrence, or of the first after the error was resolved.
@@ -69,7 +73,8 @@ struct KnownError {
 pub struct Watch {
     /// The time that was read without a gap.
     read: Option<TimeRange>,
-    known: HashMap<u64, KnownError>,
+    /// By the id that the group had then.
+    known: HashMap<String, KnownError>,
     news: BTreeMap<String, News>,
     notes: Vec<String>,
 }
@@ -78,6 +83,11 @@ impl Watch {
     /// Sentences that say what the last call has left out.
     pub fn notes(&self) -> &[String] {
         &self.notes
+    }
+
+    /// What the last call that met `group` under any of its ids has noted.
+    fn known(&self, group: &GroupStats) -> Option<&KnownError> {
+        group.aliases.here.iter().filter_map(|id| self.known.get(id)).max_by_key(|known| known.seen_ns)
     }
 
     fn add(&mut self, group: &GroupStats, reason: Reason, since_ns: i64, look_back_ns: i64) {
@@ -95,7 +105,9 @@ impl Watch {
         }
         let news = News {
             id: group.id.clone(),
+            aliases: group.aliases.clone(),
             service: group.service.clone(),
+            display_name: group.display_name.clone(),
             title: group.title.clone(),
             reason,
             since_ms: since_ns.div_euclid(MS_NS),
@@ -108,8 +120,8 @@ impl Watch {
     }
 
     fn forget(&mut self, marks: &Marks, now_ns: i64) {
-        self.news.retain(|id, news| {
-            let is_open = match marks.get(id) {
+        self.news.retain(|_, news| {
+            let is_open = match marks::of_error(marks, &news.aliases) {
                 Some(mark) => mark.state == MarkState::Resolved && mark.time_ms < news.since_ms,
                 None => news.reason == Reason::New,
             };
@@ -147,10 +159,10 @@ impl Reader {
             let start_ns = read.map_or(oldest_ns, |read| read.end_ns.saturating_sub(OVERLAP_NS));
             let range = TimeRange::new(start_ns, end_ns);
             let mut collector = self.collect(&Request::new(range), marks, None).await?;
-            let seen: Vec<(u64, Option<i64>)> =
-                collector.groups.iter().map(|(number, group)| (*number, regressed_mark_ms(group))).collect();
-            collector.groups.retain(|number, group| {
-                let known = watch.known.get(number);
+            let seen: Vec<(String, Option<i64>)> =
+                collector.groups.values().map(|group| (group.id.clone(), regressed_mark_ms(group))).collect();
+            collector.groups.retain(|_, group| {
+                let known = watch.known(group);
                 let has_returned = regressed_mark_ms(group)
                     .is_some_and(|ms| known.is_none_or(|known| known.regressed_mark_ms != Some(ms)));
                 group.count > 0 && (has_returned || (known.is_none() && group.mark.is_none()))
@@ -174,8 +186,8 @@ impl Reader {
                     watch.add(group, Reason::New, group.first.ts_ns, watched_ns);
                 }
             }
-            for (number, regressed_mark_ms) in seen {
-                watch.known.insert(number, KnownError { seen_ns: now_ns, regressed_mark_ms });
+            for (id, regressed_mark_ms) in seen {
+                watch.known.insert(id, KnownError { seen_ns: now_ns, regressed_mark_ms });
             }
             watch.read = Some(TimeRange::new(read_since_ns, end_ns));
             watch.forget(marks, now_ns);

@@ -2,7 +2,8 @@
 
 use crate::alerts::webhook;
 use crate::harness::{Server, TestClock, wait_for};
-use crate::shop_incident::send;
+use crate::shop_incident::{call_tool, send};
+use crate::tools::check_answer;
 use base::unit::{MS_NS, SECOND_NS};
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -89,6 +90,30 @@ async fn an_error_rings_when_it_is_new_and_when_it_returns() {
 
     set_state(&server, id, "ignored").await;
     firing(&server, "NewError", 0).await;
+}
+
+#[tokio::test]
+async fn an_error_that_is_known_in_staging_rings_in_production_with_its_place() {
+    let server = start("").await;
+    let stream = |env: &str, lines: &[Value]| {
+        let labels =
+            json!({"service_name": "cart", "k8s_namespace_name": "shop", "cluster": "eu", "env": env});
+        json!({"stream": labels, "values": lines})
+    };
+    let streams = [
+        stream("staging", &[exception(1800, "TlsError"), exception(60, "TlsError")]),
+        stream("production", &[exception(1800, "OldError"), exception(50, "TlsError")]),
+    ];
+    server.push(&json!({"streams": streams})).await;
+    let alert = firing(&server, "NewError", 1).await.remove(0);
+    let place = ["namespace", "cluster", "environment"].map(|name| &alert["labels"][name]);
+    assert_eq!(place, ["shop", "eu", "production"]);
+    let summary = "New error in cart (production): TlsError: certificate expired";
+    assert_eq!(alert["annotations"]["summary"], summary);
+
+    let answer = call_tool(&server.url(), "", "errors", &json!({"id": alert["labels"]["error_id"]})).await;
+    assert!(check_answer("errors", &answer).contains("errors.errors.place"), "{answer}");
+    assert!(answer["errors"][0]["place"].as_str().unwrap().contains("environment=production"), "{answer}");
 }
 
 #[tokio::test]

@@ -147,6 +147,8 @@ async fn answers_are_as_described(shop: &Shop) {
         "evidence.finding",
         "evidence.exceptions.",
         "errors.stackTrace",
+        // The test of alerts about errors has services with the same name.
+        "errors.errors.place",
     ];
     let is_checked_here = |path: &&String| !elsewhere.iter().any(|start| path.starts_with(start));
     let missing: Vec<_> = all.difference(&seen).filter(is_missing).filter(is_checked_here).collect();

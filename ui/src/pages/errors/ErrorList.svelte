@@ -12,13 +12,13 @@
   import { agoText, dateTimeText } from '../../state/time'
   import { fullCount, shortCount } from '../../state/units'
   import ErrorAlert from './ErrorAlert.svelte'
-  import { isShown, ORDERS, releaseText, STATES, titleOf } from './groups'
+  import { isShown, ORDERS, releaseText, serviceParams, serviceText, STATES, titleOf } from './groups'
   import Marks from './Marks.svelte'
   import StateButtons from './StateButtons.svelte'
 
   const PAGE = 100
 
-  const scope = $derived(['environment', 'namespace'].filter((name) => route.get(name)))
+  const scope = $derived(['environment', 'namespace', 'cluster'].filter((name) => route.get(name)))
   const service = $derived(route.get('service'))
   const wanted = $derived(route.get('state'))
   const order = $derived(ORDERS.find(({ name }) => name === route.get('order')) ?? ORDERS[0])
@@ -29,7 +29,7 @@
     const [environment, namespace, search] = [route.get('environment'), route.get('namespace'), route.get('q')]
     // The server filters before it cuts the list, so it gets every state that it knows.
     const state = ['resolved', 'ignored', 'regressed'].includes(wanted) ? wanted : ''
-    const filter = { service, environment, namespace, search, state }
+    const filter = { service, environment, namespace, cluster: route.get('cluster'), search, state }
     const request = JSON.stringify([route.range, filter])
     if (request !== progress.request) progress = { request, sinceMs: Infinity }
     return fetchErrors(route.range, filter, signal)
@@ -125,7 +125,7 @@
             <div class="row"><a class="cut title" href={urlOf(group)}>{titleOf(group)}</a><Marks {group} /></div>
             {#if group.type}<p class="cut" title={group.message}>{group.message}</p>{/if}
             <div class="row dim">
-              <a class="service cut" href={href('service', { name: group.service })}>{group.service}</a>
+              <a class="service cut" href={href('service', serviceParams(group))}>{serviceText(group)}</a>
               <span class="cut mono" title={group.topFrame}>{group.topFrame}</span>
               <span class="narrow time">{agoText(group.lastSeenMs, route.nowMs)}</span>
             </div>

@@ -15,7 +15,7 @@
   import { dateTimeText } from '../../state/time'
   import { fullCount } from '../../state/units'
   import Frames from './Frames.svelte'
-  import { titleOf } from './groups'
+  import { serviceParams, serviceText, titleOf } from './groups'
   import Marks from './Marks.svelte'
   import StateButtons from './StateButtons.svelte'
 
@@ -33,8 +33,9 @@
   const isFromSpans = $derived(error?.query.language.toLowerCase() === 'traceql')
   const timeText = (ms: number) => dateTimeText(ms, route.utc)
 
-  function logsUrl(service: string, { timeMs, traceId }: ErrorDetail['occurrences'][number]): string {
-    const q = traceId ? `${ALL_STREAMS} | trace_id=${quoted(traceId)}` : `{service_name=${quoted(service)}}`
+  function logsUrl(group: ErrorDetail, { timeMs, traceId }: ErrorDetail['occurrences'][number]): string {
+    const selector = group.logSelector ?? `{service_name=${quoted(group.service)}}`
+    const q = traceId ? `${ALL_STREAMS} | trace_id=${quoted(traceId)}` : selector
     return href('logs', { q, from: Math.round(timeMs - MARGIN_MS), to: Math.round(timeMs + MARGIN_MS) })
   }
 
@@ -72,7 +73,7 @@
     <dl>
       <div>
         <dt class="dim">Service</dt>
-        <dd><a href={href('service', { name: error.service })}>{error.service}</a></dd>
+        <dd><a href={href('service', serviceParams(error))}>{serviceText(error)}</a></dd>
       </div>
       {@render fact('Count', fullCount(error.count))}
       {#if error.users}{@render fact('Users', fullCount(error.users))}{/if}
@@ -117,7 +118,7 @@
           {#if one.user}<span class="cut" title="User">{one.user}</span>{/if}
           {#if one.instance}<span class="cut dim" title="Instance">{one.instance}</span>{/if}
           {#if one.traceId}<a class="button small" href={href('traces', { id: one.traceId })}>Trace</a>{/if}
-          <a class="button small" href={logsUrl(error.service, one)}>Logs</a>
+          <a class="button small" href={logsUrl(error, one)}>Logs</a>
         </li>
       {:else}<li class="dim">The error did not occur in this time range.</li>{/each}
     </ul>

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { frameRuns, isShown } from './groups'
+import { frameRuns, isShown, serviceParams } from './groups'
 
 /** `L` is a library frame, `a` one of the application; folded runs stand in brackets. */
 const folded = (stack: string) =>
@@ -12,6 +12,12 @@ test('library frames fold, except for the one that threw', () => {
   expect(folded('aLL')).toBe('a[2]')
   expect(folded('LLLL')).toBe('LLLL')
   expect(folded('')).toBe('')
+})
+
+test('the link to a service names its place only if it has namesakes', () => {
+  const group = { service: 'api', place: { namespace: 'shop', environment: 'staging' } }
+  expect(serviceParams({ ...group, displayName: 'api' })).toEqual({ name: 'api' })
+  expect(serviceParams({ ...group, displayName: 'api (staging)' })).toEqual({ name: 'api', ...group.place })
 })
 
 test('a regressed error is listed with the unresolved ones', () => {

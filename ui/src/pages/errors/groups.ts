@@ -36,6 +36,19 @@ export const ORDERS = [
 /** A group that was made by the pattern of its message has no type. */
 export const titleOf = ({ type, message }: ErrorGroup): string => type || message || 'Error without a message'
 
+export const serviceText = ({ service, displayName }: Pick<ErrorGroup, 'service' | 'displayName'>): string =>
+  displayName ?? service
+
+/** Parameters of the page of the group's service. It is narrowed only if the service has namesakes. */
+export function serviceParams(group: Pick<ErrorGroup, 'service' | 'displayName' | 'place'>) {
+  const place = serviceText(group) === group.service ? undefined : group.place
+  return {
+    name: group.service,
+    environment: place?.environment,
+    namespace: place?.namespace ?? place?.service_namespace,
+  }
+}
+
 export const releaseText = ({ firstVersion, lastVersion }: ErrorGroup): string =>
   [...new Set([firstVersion, lastVersion].filter(Boolean))].join(' → ')
 

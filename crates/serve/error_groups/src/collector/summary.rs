@@ -2,7 +2,9 @@
 
 use super::{Collector, GROUP_BYTES, Gaps, Share, remember};
 use crate::group::GroupStats;
+use crate::services::{Source, text_bytes};
 use base::Result;
+use model::service::ServiceId;
 use std::collections::{BTreeMap, HashMap};
 
 /// Groups of all slices of a range. Those that a search finds have as many again.
@@ -10,34 +12,43 @@ const MERGED_GROUPS: Share = Share { guaranteed: 20, service_max: 2000, total: 2
 /// Hashes of users that a group keeps in a summary.
 const USERS_KEPT: usize = 256;
 
-/// The result of a [`Collector`] without marks.
+/// The result of a [`Collector`] without marks, before its groups are joined.
 pub struct Summary {
     groups: BTreeMap<u64, GroupStats>,
+    sources: Vec<Source>,
     gaps: Gaps,
 }
 
 impl Summary {
     /// Whether the groups of `service` are what a collector of that service alone would find.
     pub fn has_all_of(&self, service: &str) -> bool {
-        self.gaps.notes.is_empty() && !self.gaps.may_count_twice && !self.gaps.incomplete.contains(service)
+        self.gaps.notes.is_empty()
+            && !self.gaps.may_count_twice
+            && self.gaps.incomplete.iter().all(|id| id.name != service)
     }
 
     /// The part of `service`.
     pub fn of_service(&self, service: &str) -> Self {
-        let groups = self.groups.iter().filter(|(_, group)| group.service == service);
+        let groups = self.groups.iter().filter(|(_, group)| group.service.name == service);
         let mut gaps = self.gaps.clone();
-        for services in [&mut gaps.incomplete, &mut gaps.fragmented, &mut gaps.truncated] {
+        gaps.incomplete.retain(|id| id.name == service);
+        for services in [&mut gaps.fragmented, &mut gaps.truncated] {
             services.retain(|name| name == service);
         }
-        Self { groups: groups.map(|(number, group)| (*number, group.clone())).collect(), gaps }
+        let sources = self.sources.iter().filter(|source| source.service.name == service).cloned().collect();
+        Self { groups: groups.map(|(number, group)| (*number, group.clone())).collect(), sources, gaps }
     }
 
     pub fn held_bytes(&self) -> usize {
         let Gaps { incomplete, fragmented, truncated, notes, .. } = &self.gaps;
-        let texts = [incomplete, fragmented, truncated, notes].into_iter().flatten();
+        let texts = [fragmented, truncated, notes].into_iter().flatten();
         // The nodes of a B-tree are about half full.
         let of_group = |group: &GroupStats| 2 * size_of::<GroupStats>() + group.heap_bytes();
-        self.groups.values().map(of_group).chain(texts.map(|text| 2 * size_of::<String>() + text.len())).sum()
+        (self.groups.values().map(of_group))
+            .chain(self.sources.iter().map(Source::held_bytes))
+            .chain(incomplete.iter().map(|id| 2 * size_of::<ServiceId>() + text_bytes(id)))
+            .chain(texts.map(|text| 2 * size_of::<String>() + text.len()))
+            .sum()
     }
 }
 
@@ -47,15 +58,15 @@ impl Collector {
             group.users.keep(USERS_KEPT);
             group.users.shrink_to_fit();
         }
-        Summary { groups: self.groups, gaps: self.gaps }
+        Summary { groups: self.groups, sources: Vec::from_iter(self.sources), gaps: self.gaps }
     }
 
     /// Adds the summary of a slice. Slices come newest first, so a group has the texts of its newest occurrence.
     ///
     /// # Errors
     /// The rejection of the memory budget.
-    pub fn add_summary(&mut self, Summary { groups, gaps }: &Summary) -> Result<()> {
-        let mut counts: HashMap<String, usize> = HashMap::new();
+    pub fn add_summary(&mut self, Summary { groups, sources, gaps }: &Summary) -> Result<()> {
+        let mut counts: HashMap<ServiceId, usize> = HashMap::new();
         self.groups.values().for_each(|group| *counts.entry(group.service.clone()).or_default() += 1);
         for (number, other) in groups {
             if !self.groups.contains_key(number) {
@@ -67,18 +78,15 @@ impl Collector {
                 }
                 *own += 1;
             }
-            let group = self.groups.entry(*number).or_insert_with(|| {
-                let mut group = other.without_occurrences(self.steps.clone());
-                group.set_mark(self.marks.get(&group.id));
-                group
-            });
+            let group =
+                self.groups.entry(*number).or_insert_with(|| other.without_occurrences(self.steps.clone()));
             group.merge(other);
         }
-        for (own, others) in [
-            (&mut self.gaps.incomplete, &gaps.incomplete),
-            (&mut self.gaps.fragmented, &gaps.fragmented),
-            (&mut self.gaps.truncated, &gaps.truncated),
-        ] {
+        sources.iter().for_each(|source| self.add_source(source.clone()));
+        gaps.incomplete.iter().for_each(|service| remember(&mut self.gaps.incomplete, service));
+        for (own, others) in
+            [(&mut self.gaps.fragmented, &gaps.fragmented), (&mut self.gaps.truncated, &gaps.truncated)]
+        {
             others.iter().for_each(|service| remember(own, service));
         }
         self.gaps.notes.extend(gaps.notes.iter().cloned());
@@ -86,6 +94,6 @@ impl Collector {
         self.gaps.lacks_users |= gaps.lacks_users;
         self.gaps.has_exceeded_limit |= gaps.has_exceeded_limit;
         let bytes: usize = self.groups.values().map(|group| GROUP_BYTES + group.users.held_bytes()).sum();
-        self.memory.resize(bytes as u64)
+        self.memory.resize((bytes + self.source_bytes) as u64)
     }
 }

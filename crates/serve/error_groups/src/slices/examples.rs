@@ -26,7 +26,8 @@ impl Slices<'_> {
     async fn read_examples(&self, mut all: Collector, number: u64, span_ns: i64) -> Result<Collector> {
         let Some(group) = all.groups.get_mut(&number) else { return Ok(all) };
         // No label has the name that stands for a missing one.
-        let service = if group.service == UNKNOWN_SERVICE { &self.request.service } else { &group.service };
+        let name = &group.service.name;
+        let service = if name == UNKNOWN_SERVICE { &self.request.service } else { name };
         let step_ns = group.histogram.step_ms * MS_NS;
         let starts_ns: Vec<i64> = group.histogram.occupied_steps().map(|(ms, _)| ms * MS_NS).collect();
         let (mut examples, mut is_late) = (Examples::default(), false);
@@ -41,7 +42,7 @@ impl Slices<'_> {
             );
             let request = Request { range: self.read_range(slice), ..self.request.clone() };
             let mut collector = self.reader.collector(&request, &Marks::new(), Some(number))?;
-            collector.counted = slice;
+            (collector.counted, collector.services) = (slice, all.services.clone());
             let mut scope = self.scope(slice, service);
             scope.spans_since_ns = self.spans_since_ns;
             let found = match examples.is_empty() || self.is_patient() {

@@ -152,6 +152,25 @@ async fn slices_give_the_answer_of_one_read_and_are_read_once() {
 }
 
 #[tokio::test]
+async fn cached_slices_stay_right_when_a_namesake_appears() {
+    let (company, none) = (Company::new(u64::MAX).await, Marks::new());
+    company.compare(&last(12), &none).await;
+    let labels = [("service_name", "shop"), ("env", "test")];
+    company.world.line_of(&labels, NOW_NS - 40 * MINUTE_NS, STACK, "").await;
+    company.world.event(NOW_NS - 41 * MINUTE_NS, 1, "exception.stacktrace", STACK).await;
+    assert_eq!(company.compare(&last(12), &none).await, 2);
+    let request = Request { service: "shop".into(), ..last(12) };
+    let mut names = Vec::new();
+    for group in company.cached.list(&request, &none).await.unwrap().errors {
+        let detail = company.cached.detail(&group.id, &request, &none).await.unwrap();
+        assert_eq!(detail.occurrences.len() as u64, group.count.min(20), "{group:?}");
+        names.push(group.display_name);
+    }
+    names.sort();
+    assert_eq!(names, ["shop", "shop (prod)", "shop (test)"]);
+}
+
+#[tokio::test]
 async fn histograms_have_each_occurrence_in_its_step() {
     let (company, none) = (Company::new(u64::MAX).await, Marks::new());
     for hours in [12, 96] {

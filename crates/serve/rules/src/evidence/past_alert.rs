@@ -98,7 +98,7 @@ impl PastAlert {
             if let Some(service) = Service::find(engines, scope, &labels, reference.end_ns).await? {
                 let found = if let Some(id) = labels.get("error_id") {
                     let errors = engines.errors(scope, &service.name, times.during()).await?.errors;
-                    let group = errors.into_iter().find(|group| group.id == id);
+                    let group = errors.into_iter().find(|group| group.aliases.contains(id));
                     if let Some(title) = group.map(title_of) {
                         texts.values_mut().for_each(|text| *text = text.replace(NOT_STORED, &title));
                         let trace = reference

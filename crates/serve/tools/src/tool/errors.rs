@@ -28,6 +28,7 @@ pub const TOOL: Tool = Tool {
         optional("id", "Id of a group from an earlier answer."),
         ENVIRONMENT,
         NAMESPACE,
+        optional("cluster", "Only services of this cluster."),
         SINCE,
         START,
         END,
@@ -42,6 +43,7 @@ pub fn schema() -> Value {
     object([
         ("id", text("")),
         ("service", text("")),
+        ("place?", text("Where the service runs, if others have its name.")),
         ("type", text("Type of the exception; empty for a plain line.")),
         ("message", text("")),
         ("state", text("unresolved, resolved, ignored, or regressed if it is back after it was resolved.")),
@@ -67,12 +69,17 @@ pub fn group(group: &Value) -> Value {
         "firstSeen": time_of(&group["firstSeenMs"]),
         "lastSeen": time_of(&group["lastSeenMs"]),
     });
+    if let Some(place) = group["place"].as_object().filter(|_| group["displayName"] != group["service"]) {
+        let parts =
+            place.iter().map(|(part, value)| format!("{part}={}", cut(text_of(value), VALUE_CHARS_MAX)));
+        short["place"] = Vec::from_iter(parts).join(", ").into();
+    }
     add_links(&mut short, group);
     short
 }
 
 async fn run(call: &Call<'_>) -> ToolResult {
-    let names = ["service", "search", "state", "environment", "namespace"];
+    let names = ["service", "search", "state", "environment", "namespace", "cluster"];
     let (params, range) = (names.map(|name| (name, call.text(name).to_owned())), call.range()?);
     let id = call.text("id");
     if id.is_empty() {

@@ -40,6 +40,7 @@ fn subject(request: &QueryRequest, range: TimeRange) -> HttpResult<Request> {
     subject.service = filter(request, "service")?;
     subject.environment = filter(request, "environment")?;
     subject.namespace = filter(request, "namespace")?;
+    subject.cluster = filter(request, "cluster")?;
     subject.search = filter(request, "search")?;
     subject.state = match filter(request, "state")?.as_str() {
         "" => None,

@@ -1,0 +1,258 @@
+//! Decides which service the rows of a stream belong to, when several have the same name (`docs/design/errors.md`).
+
+use crate::Reader;
+use crate::collector::{Collector, UNKNOWN_SERVICE};
+use crate::context::service_label;
+use crate::id::{self, Aliases};
+use crate::scan::Scope;
+use base::Result;
+use base::unit::HOUR_NS;
+use model::service::{self, Place, PlacePart, ServiceDirectory, ServiceId};
+use model::{Labels, Signal, StreamQuery, TimeRange};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// Most places of one name whose missing parts are filled in. The work grows with the cube of their number.
+pub const PLACES_MAX: usize = 200;
+
+/// Time at the end of a range whose streams are listed. Listing those of a long range would open all its blocks.
+const LISTED_NS: i64 = HOUR_NS;
+
+/// The streams of one signal that agree in all labels of the name and the place.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Source {
+    /// The service as these labels give it.
+    pub service: ServiceId,
+    is_spans: bool,
+    /// The labels of the place, with their stored names.
+    labels: Vec<(String, String)>,
+}
+
+impl Source {
+    pub fn of(signal: Signal, labels: &Labels) -> Self {
+        let name = labels.get(service_label(signal)).unwrap_or(UNKNOWN_SERVICE).to_owned();
+        let names = PlacePart::ALL.into_iter().flat_map(PlacePart::labels);
+        let pairs = names.filter_map(|name| service::pair(labels.as_ref(), name));
+        Self {
+            service: ServiceId { name, place: Place::of(labels.as_ref()) },
+            is_spans: signal == Signal::Span,
+            labels: pairs.map(|(label, value)| (label.to_owned(), value.to_owned())).collect(),
+        }
+    }
+
+    /// Approximate memory, also in a B-tree.
+    pub fn held_bytes(&self) -> usize {
+        let of_label =
+            |(label, value): &(String, String)| 2 * size_of::<String>() + label.len() + value.len();
+        2 * size_of::<Self>() + text_bytes(&self.service) + self.labels.iter().map(of_label).sum::<usize>()
+    }
+
+    /// Empty if the streams lack `label`.
+    fn value(&self, label: &str) -> &str {
+        self.labels.iter().find(|(own, _)| own == label).map_or("", |(_, value)| value)
+    }
+}
+
+/// Bytes of the texts of `service`.
+pub fn text_bytes(service: &ServiceId) -> usize {
+    service.name.len() + service.place.parts().map(|(_, value)| value.len()).sum::<usize>()
+}
+
+/// A label with the values that it may have. An empty value stands for a missing label.
+pub type Condition<'a> = (&'a str, BTreeSet<&'a str>);
+
+/// The sources that belong together.
+pub struct Service {
+    /// Its place has only the parts that its own sources state, so that a guess never routes an alert.
+    pub id: ServiceId,
+    /// The name, with the parts of the place that set it apart from its namesakes.
+    pub display_name: String,
+    /// Whether its rows may be those of several other services.
+    is_ambiguous: bool,
+    /// Hashes of the places that fit only this service: its own, and those with fewer parts.
+    place_hashes: Vec<u64>,
+}
+
+impl Service {
+    /// The ids of `error` in this service.
+    pub fn aliases(&self, error: u64) -> Aliases {
+        let here = self.place_hashes.iter().map(|hash| id::format_id(id::in_place(error, *hash)));
+        Aliases { everywhere: id::format_id(error), here: here.collect() }
+    }
+}
+
+/// The services of one name.
+#[derive(Default)]
+struct Namesakes {
+    sources: Vec<Source>,
+    /// The position in `services` of each place that was seen.
+    positions: BTreeMap<Place, usize>,
+    services: Vec<Service>,
+    directory: ServiceDirectory,
+}
+
+impl Namesakes {
+    fn new(name: &str, places: &BTreeSet<Place>, sources: Vec<Source>) -> Self {
+        let mut all = Self { sources, ..Self::default() };
+        let at = |place: &Place| ServiceId { name: name.to_owned(), place: place.clone() };
+        let is_crowded = places.len() > PLACES_MAX;
+        places.iter().filter(|_| !is_crowded).for_each(|place| all.directory.add(at(place)));
+        let mut owners = BTreeMap::new();
+        for place in places {
+            let owner = all.directory.complete(&at(place)).filter(|_| !is_crowded);
+            let is_ambiguous = owner.is_none();
+            let position = *owners.entry(owner.unwrap_or_else(|| at(place))).or_insert_with(|| {
+                let (display_name, place_hashes) = Default::default();
+                all.services.push(Service { id: at(place), display_name, is_ambiguous, place_hashes });
+                all.services.len() - 1
+            });
+            let own = &mut all.services[position].id.place;
+            *own = place.parts().fold(own.clone(), |own, (part, value)| own.with(part, value));
+            all.positions.insert(place.clone(), position);
+        }
+        let differs = |part: &PlacePart| {
+            all.services.windows(2).any(|pair| pair[0].id.place.get(*part) != pair[1].id.place.get(*part))
+        };
+        let differing: Vec<PlacePart> = PlacePart::ALL.into_iter().filter(differs).collect();
+        for position in 0..all.services.len() {
+            let own = &all.services[position].id;
+            let fitting = reductions(&own.place).filter(|place| all.position(&at(place)) == Some(position));
+            let place_hashes = fitting.map(|place| id::place_hash(&place)).collect();
+            let display_name = display_name(own, &differing);
+            let own = &mut all.services[position];
+            (own.place_hashes, own.display_name) = (place_hashes, display_name);
+        }
+        all
+    }
+
+    fn position(&self, service: &ServiceId) -> Option<usize> {
+        self.positions.get(&service.place).copied().or_else(|| {
+            let complete = self.directory.complete(service)?;
+            self.services
+                .iter()
+                .position(|one| !one.is_ambiguous && !one.id.place.contradicts(&complete.place))
+        })
+    }
+}
+
+/// `place`, and all places that lack some of its parts.
+fn reductions(place: &Place) -> impl Iterator<Item = Place> {
+    let mut all = vec![Place::default()];
+    for (part, value) in place.parts() {
+        let with_part: Vec<Place> = all.iter().map(|smaller| smaller.clone().with(part, value)).collect();
+        all.extend(with_part);
+    }
+    all.into_iter()
+}
+
+fn display_name(service: &ServiceId, differing: &[PlacePart]) -> String {
+    let mut values: Vec<&str> = differing.iter().filter_map(|part| service.place.get(*part)).collect();
+    values.dedup();
+    if values.is_empty() { service.name.clone() } else { format!("{} ({})", service.name, values.join(", ")) }
+}
+
+/// The services that have errors, and their namesakes.
+#[derive(Default)]
+pub struct Services(BTreeMap<String, Namesakes>);
+
+impl Services {
+    /// Sources whose name is not among `with_errors` are left out.
+    fn new<'a>(with_errors: impl Iterator<Item = &'a ServiceId>, sources: BTreeSet<Source>) -> Self {
+        let mut seen: BTreeMap<&str, (BTreeSet<Place>, Vec<Source>)> = BTreeMap::new();
+        for service in with_errors {
+            seen.entry(&service.name).or_default().0.insert(service.place.clone());
+        }
+        for source in sources {
+            if let Some((places, sources)) = seen.get_mut(source.service.name.as_str()) {
+                places.insert(source.service.place.clone());
+                sources.push(source);
+            }
+        }
+        let named = seen
+            .into_iter()
+            .map(|(name, (places, sources))| (name.to_owned(), Namesakes::new(name, &places, sources)));
+        Self(named.collect())
+    }
+
+    /// The service that rows with the labels of `service` belong to. `None` if these were not seen, and fit none or several.
+    pub fn find(&self, service: &ServiceId) -> Option<&Service> {
+        let namesakes = self.0.get(&service.name)?;
+        namesakes.services.get(namesakes.position(service)?)
+    }
+
+    /// Conditions that select the streams of `service` among those of its name.
+    pub fn conditions(&self, service: &ServiceId, signal: Signal) -> Vec<Condition<'_>> {
+        let Some(namesakes) = self.0.get(&service.name) else { return Vec::new() };
+        let position = namesakes.position(service);
+        let sources =
+            || namesakes.sources.iter().filter(|source| source.is_spans == (signal == Signal::Span));
+        let (own, mut others): (Vec<&Source>, Vec<&Source>) =
+            sources().partition(|source| namesakes.position(&source.service) == position);
+        let labels: BTreeSet<&str> =
+            sources().flat_map(|source| &source.labels).map(|(label, _)| label.as_str()).collect();
+        let mut conditions: Vec<Condition<'_>> = labels
+            .into_iter()
+            .filter(|_| !own.is_empty())
+            .map(|label| (label, own.iter().map(|source| source.value(label)).collect()))
+            .collect();
+        // A label with one value is always named. The others are named only if they exclude a further namesake.
+        let is_fixed = |values: &BTreeSet<&str>| values.len() == 1 && !values.contains("");
+        conditions.sort_by_key(|(_, values)| !is_fixed(values));
+        conditions.retain(|(label, values)| {
+            let count = others.len();
+            others.retain(|other| values.contains(other.value(label)));
+            is_fixed(values) || others.len() < count
+        });
+        conditions
+    }
+}
+
+impl Reader {
+    /// Joins the groups of `collector` that belong to one service. Before, each is of one place as its streams state it.
+    pub(crate) async fn join_places(&self, mut collector: Collector) -> Result<Collector> {
+        if collector.groups.is_empty() {
+            return Ok(collector);
+        }
+        if let Err(error) = self.list_sources(&mut collector).await {
+            collector.note(format!(
+                "Services may lack a part of their place, because their streams cannot be listed: {error}."
+            ));
+        }
+        let join = move || {
+            let sources = std::mem::take(&mut collector.sources);
+            let services = Services::new(collector.groups.values().map(|group| &group.service), sources);
+            if let Some((name, _)) = services.0.iter().find(|(_, all)| all.positions.len() > PLACES_MAX) {
+                collector.note(format!(
+                    "Signals with different labels are not joined for {name}: it has more than {PLACES_MAX} places."
+                ));
+            }
+            collector.join(Arc::new(services));
+            collector
+        };
+        self.pool.run(join).await
+    }
+
+    /// Adds the sources without errors. They may have further parts of a place, or show that a missing part is ambiguous.
+    async fn list_sources(&self, collector: &mut Collector) -> Result<()> {
+        let end_ns = collector.range().end_ns;
+        let start_ns =
+            end_ns.min(self.clock.now_ns()).saturating_sub(LISTED_NS).max(self.oldest_allowed_ns());
+        let scope = Scope { services: collector.service_names(), ..Scope::of_service("", true, i64::MIN) };
+        let signals: &[Signal] =
+            if collector.has_logs { &[Signal::Line, Signal::Span] } else { &[Signal::Span] };
+        for tenant in &self.tenants {
+            for &signal in signals {
+                let range = TimeRange::new(start_ns.min(end_ns), end_ns);
+                let all = StreamQuery::new(tenant.clone(), signal, range, self.memory.clone());
+                let query = StreamQuery { matchers: scope.matchers(signal)?, ..all };
+                for stats in self.stores[signal].streams(query).await? {
+                    collector.add_source(Source::of(signal, &stats.stream.labels));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests;
