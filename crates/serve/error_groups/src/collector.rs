@@ -48,8 +48,6 @@ const GROUP_BYTES: usize = 4096;
 const ENTRY_BYTES: usize = 32;
 /// Approximate memory of the examples of a group.
 const EXAMPLES_BYTES: usize = 64 << 10;
-/// Service of streams that name none.
-pub const UNKNOWN_SERVICE: &str = "unknown_service";
 
 impl Share {
     fn allows(&self, own: usize, total: usize) -> bool {

@@ -25,6 +25,9 @@ const TRACES: &[&str] = &["traceid", "oteltraceid"];
 const VERSIONS: &[&str] = &["serviceversion", "appkubernetesioversion", "version"];
 const INSTANCES: &[&str] = &["k8spodname", "pod", "serviceinstanceid", "instance", "hostname", "host"];
 
+/// Service of streams that name none.
+pub const UNKNOWN_SERVICE: &str = "unknown_service";
+
 const VALUE_BYTES_MAX: usize = 128;
 /// Start and end of a line in which ids are searched. A long stack trace may stand between them.
 const LINE_BYTES_MAX: usize = 16 << 10;

@@ -11,6 +11,7 @@ mod group;
 mod histogram;
 mod history;
 mod id;
+mod listing;
 mod marks;
 mod pairing;
 mod scan;

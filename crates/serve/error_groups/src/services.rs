@@ -1,22 +1,13 @@
 //! Decides which service the rows of a stream belong to, when several have the same name (`docs/design/errors.md`).
 
-use crate::Reader;
-use crate::collector::{Collector, UNKNOWN_SERVICE};
-use crate::context::service_label;
+use crate::context::{UNKNOWN_SERVICE, service_label};
 use crate::id::{self, Aliases};
-use crate::scan::Scope;
-use base::Result;
-use base::unit::HOUR_NS;
 use model::service::{self, Place, PlacePart, ServiceDirectory, ServiceId};
-use model::{Labels, Signal, StreamQuery, TimeRange};
+use model::{Labels, Signal};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 /// Most places of one name whose missing parts are filled in. The work grows with the cube of their number.
 pub const PLACES_MAX: usize = 200;
-
-/// Time at the end of a range whose streams are listed. Listing those of a long range would open all its blocks.
-const LISTED_NS: i64 = HOUR_NS;
 
 /// The streams of one signal that agree in all labels of the name and the place.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -157,7 +148,7 @@ pub struct Services(BTreeMap<String, Namesakes>);
 
 impl Services {
     /// Sources whose name is not among `with_errors` are left out.
-    fn new<'a>(with_errors: impl Iterator<Item = &'a ServiceId>, sources: BTreeSet<Source>) -> Self {
+    pub fn new<'a>(with_errors: impl Iterator<Item = &'a ServiceId>, sources: BTreeSet<Source>) -> Self {
         let mut seen: BTreeMap<&str, (BTreeSet<Place>, Vec<Source>)> = BTreeMap::new();
         for service in with_errors {
             seen.entry(&service.name).or_default().0.insert(service.place.clone());
@@ -172,6 +163,11 @@ impl Services {
             .into_iter()
             .map(|(name, (places, sources))| (name.to_owned(), Namesakes::new(name, &places, sources)));
         Self(named.collect())
+    }
+
+    /// The first name that has more than [`PLACES_MAX`] places.
+    pub fn crowded_name(&self) -> Option<&str> {
+        self.0.iter().find(|(_, all)| all.positions.len() > PLACES_MAX).map(|(name, _)| name.as_str())
     }
 
     /// The service that rows with the labels of `service` belong to. `None` if these were not seen, and fit none or several.
@@ -204,53 +200,6 @@ impl Services {
             is_fixed(values) || others.len() < count
         });
         conditions
-    }
-}
-
-impl Reader {
-    /// Joins the groups of `collector` that belong to one service. Before, each is of one place as its streams state it.
-    pub(crate) async fn join_places(&self, mut collector: Collector) -> Result<Collector> {
-        if collector.groups.is_empty() {
-            return Ok(collector);
-        }
-        if let Err(error) = self.list_sources(&mut collector).await {
-            collector.note(format!(
-                "Services may lack a part of their place, because their streams cannot be listed: {error}."
-            ));
-        }
-        let join = move || {
-            let sources = std::mem::take(&mut collector.sources);
-            let services = Services::new(collector.groups.values().map(|group| &group.service), sources);
-            if let Some((name, _)) = services.0.iter().find(|(_, all)| all.positions.len() > PLACES_MAX) {
-                collector.note(format!(
-                    "Signals with different labels are not joined for {name}: it has more than {PLACES_MAX} places."
-                ));
-            }
-            collector.join(Arc::new(services));
-            collector
-        };
-        self.pool.run(join).await
-    }
-
-    /// Adds the sources without errors. They may have further parts of a place, or show that a missing part is ambiguous.
-    async fn list_sources(&self, collector: &mut Collector) -> Result<()> {
-        let end_ns = collector.range().end_ns;
-        let start_ns =
-            end_ns.min(self.clock.now_ns()).saturating_sub(LISTED_NS).max(self.oldest_allowed_ns());
-        let scope = Scope { services: collector.service_names(), ..Scope::of_service("", true, i64::MIN) };
-        let signals: &[Signal] =
-            if collector.has_logs { &[Signal::Line, Signal::Span] } else { &[Signal::Span] };
-        for tenant in &self.tenants {
-            for &signal in signals {
-                let range = TimeRange::new(start_ns.min(end_ns), end_ns);
-                let all = StreamQuery::new(tenant.clone(), signal, range, self.memory.clone());
-                let query = StreamQuery { matchers: scope.matchers(signal)?, ..all };
-                for stats in self.stores[signal].streams(query).await? {
-                    collector.add_source(Source::of(signal, &stats.stream.labels));
-                }
-            }
-        }
-        Ok(())
     }
 }
 

@@ -85,7 +85,7 @@ impl Watch {
         &self.notes
     }
 
-    /// What the last call that met `group` under any of its ids has noted.
+    /// The newest entry for any id of `group`.
     fn known(&self, group: &GroupStats) -> Option<&KnownError> {
         group.aliases.here.iter().filter_map(|id| self.known.get(id)).max_by_key(|known| known.seen_ns)
     }

@@ -1,7 +1,8 @@
 //! Reads the newest occurrences of one group, which summaries do not have.
 
 use super::{MARGIN_NS, Slices};
-use crate::collector::{Collector, UNKNOWN_SERVICE};
+use crate::collector::Collector;
+use crate::context::UNKNOWN_SERVICE;
 use crate::group::Examples;
 use crate::{Marks, Request};
 use base::Result;
