@@ -247,6 +247,7 @@ pub fn to_posted_alert(message: AlertMessage) -> PostedAlert {
             service: failure.service,
             because_of: failure.because_of,
             waits_for_cause: failure.waits_for_cause,
+            identities: failure.identities,
         }),
     }
 }

@@ -8,6 +8,7 @@ use base::{Error, Result};
 use model::Labels;
 use policy::{Policy, Provenance};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tenant_state::Reading;
 
@@ -44,17 +45,27 @@ pub struct Alert {
 /// A service that fails, as an alert says.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServiceFailure {
-    /// Name of the service.
+    /// Display name of the service. Nodes of earlier releases compare only such names, so they too keep namesakes apart.
     pub service: String,
     /// Services that it calls, directly or through others, and that make it fail. The nearest comes first.
     pub because_of: Vec<String>,
     /// Whether the alert notifies only if it outlives the alert of its cause, unless a route says otherwise.
     pub waits_for_cause: bool,
+    /// Name and place of each of these services as labels, by its display name. Rulers of earlier releases send none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub identities: BTreeMap<String, Labels>,
 }
 
 impl ServiceFailure {
     fn memory_bytes(&self) -> u64 {
-        self.because_of.iter().chain([&self.service]).map(|name| name.len() as u64 + 40).sum()
+        let identities =
+            self.identities.iter().map(|(name, labels)| (name.len() + labels.bytes().len()) as u64 + 80);
+        self.because_of
+            .iter()
+            .chain([&self.service])
+            .map(|name| name.len() as u64 + 40)
+            .chain(identities)
+            .sum()
     }
 }
 

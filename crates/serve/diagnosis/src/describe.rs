@@ -169,7 +169,7 @@ fn query_of(
     Some(match subject {
         Subject::Requests(node, operation) => {
             let name = operation.map(|index| queries::named(&system.nodes[node].operations[index].0));
-            queries::spans(system.name(node), &(name.unwrap_or_default() + &condition))
+            queries::spans(system, system.name(node), &(name.unwrap_or_default() + &condition))
         }
         Subject::Calls(id) => {
             let edge = &system.edges[id];
@@ -177,6 +177,7 @@ fn query_of(
                 && !matches!(sign, Kind::Errors | Kind::Unreachable)
             {
                 return Some(queries::answers(
+                    system,
                     system.name(edge.client),
                     &condition,
                     system.name(edge.server),
@@ -185,6 +186,7 @@ fn query_of(
             let call = example.filter(|span| system.traces.is_call(*span));
             let name = call.map(|span| queries::named(&system.traces.spans[span].name)).unwrap_or_default();
             queries::spans(
+                system,
                 system.name(edge.client),
                 &format!(" && (kind = client || kind = producer){name}{condition}"),
             )

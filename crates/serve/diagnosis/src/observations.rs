@@ -1,6 +1,7 @@
 //! The input of a diagnosis: what the stores hold about a time range and the time before it.
 
 use crate::report::Query;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A name or a short text. Equal ones share their memory. It is empty if it is unknown.
@@ -41,6 +42,17 @@ pub struct Observations {
     pub expected: Vec<String>,
     /// Sentences about data that was sampled or could not be read.
     pub notes: Vec<String>,
+    /// The rows of those services that their names alone do not select, such as `api (staging)`.
+    pub selectors: BTreeMap<Name, Selectors>,
+}
+
+/// The parts of queries that select the rows of a service.
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
+pub struct Selectors {
+    /// Stream selector of LogQL.
+    pub lines: String,
+    /// Condition of TraceQL, without braces.
+    pub spans: String,
 }
 
 /// The process that sent some data.

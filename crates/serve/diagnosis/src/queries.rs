@@ -1,6 +1,7 @@
 //! Queries that show the data behind a fact.
 
 use crate::report::{Language, Query};
+use crate::system::System;
 
 /// A string literal that LogQL, PromQL and TraceQL all read.
 pub fn literal(text: &str) -> String {
@@ -16,14 +17,17 @@ pub fn literal(text: &str) -> String {
 }
 
 /// Finds the spans of a service that meet further conditions, each of which begins with ` && `.
-pub fn spans(service: &str, conditions: &str) -> Query {
-    let text = format!("{{ resource.service.name = {}{conditions} }}", literal(service));
+pub fn spans(system: &System<'_>, service: &str, conditions: &str) -> Query {
+    let text = match system.selectors.get(service) {
+        Some(selectors) => format!("{{ {}{conditions} }}", selectors.spans),
+        None => format!("{{ resource.service.name = {}{conditions} }}", literal(service)),
+    };
     Query { language: Language::Traceql, text }
 }
 
 /// Finds the spans of a server that are children of such spans of a client.
-pub fn answers(client: &str, conditions: &str, server: &str) -> Query {
-    let text = format!("{} > {}", spans(client, conditions).text, spans(server, "").text);
+pub fn answers(system: &System<'_>, client: &str, conditions: &str, server: &str) -> Query {
+    let text = format!("{} > {}", spans(system, client, conditions).text, spans(system, server, "").text);
     Query { language: Language::Traceql, text }
 }
 
@@ -35,11 +39,15 @@ pub fn slower_than(seconds: f64) -> String {
     format!(" && duration > {:.0}ms", (seconds * 1e3).clamp(1.0, 1e9))
 }
 
-pub fn lines(service: &str) -> Query {
-    Query { language: Language::Logql, text: format!("{{service_name={}}}", literal(service)) }
+pub fn lines(system: &System<'_>, service: &str) -> Query {
+    let text = match system.selectors.get(service) {
+        Some(selectors) => selectors.lines.clone(),
+        None => format!("{{service_name={}}}", literal(service)),
+    };
+    Query { language: Language::Logql, text }
 }
 
-pub fn error_lines(service: &str) -> Query {
-    let text = format!("{} | detected_level=~\"error|critical|fatal\"", lines(service).text);
+pub fn error_lines(system: &System<'_>, service: &str) -> Query {
+    let text = format!("{} | detected_level=~\"error|critical|fatal\"", lines(system, service).text);
     Query { language: Language::Logql, text }
 }

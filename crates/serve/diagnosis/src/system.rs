@@ -3,7 +3,7 @@
 mod aggregates;
 mod spans;
 
-use crate::observations::{Name, Observations, PeerKind, Series, Span};
+use crate::observations::{Name, Observations, PeerKind, Selectors, Series, Span};
 use crate::timeline::{Timeline, first_step};
 use crate::traces::Traces;
 use std::collections::{BTreeMap, VecDeque};
@@ -90,6 +90,7 @@ pub struct System<'a> {
     pub edges: Vec<Edge>,
     /// Whether nodes or edges were left out.
     pub is_truncated: bool,
+    pub selectors: &'a BTreeMap<Name, Selectors>,
     node_ids: BTreeMap<Name, usize>,
     edge_ids: BTreeMap<(usize, usize, bool), usize>,
 }
@@ -102,6 +103,7 @@ impl<'a> System<'a> {
             nodes: vec![Node::default()],
             edges: Vec::new(),
             is_truncated: false,
+            selectors: &observations.selectors,
             node_ids: BTreeMap::new(),
             edge_ids: BTreeMap::new(),
         };

@@ -2,11 +2,14 @@
 
 use crate::Request;
 use crate::context::Context;
-use crate::identity::{self, ENVIRONMENT, NAMESPACE};
+use crate::instances;
+use crate::namesakes::{Services, Sightings, edge_end, place_label_names};
 use crate::version_labels::{EVENT, EVENT_LABEL, add_versions};
 use crate::versions::{PAUSE_NS, VersionChange, VersionHistory};
 use base::Result;
+use diagnosis::observations::{Name, Selectors};
 use hashbrown::{HashMap, HashSet};
+use model::service::{self, Place, PlacePart};
 use model::{LabelsRef, MatchOp, Matcher, OwnStream, PerSignal, Signal, StreamStats};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,6 +18,16 @@ use std::sync::Arc;
 const CHOICES_MAX: usize = 1_000;
 /// Metrics whose labels describe a process.
 const INFO_METRICS: &str = "target_info|.+_build_info";
+/// Metric that tells where the services run that send only metrics.
+const UP: &str = "up";
+
+/// The parts of a place that the filters for the environment and for the namespace compare.
+const FILTERED_PARTS: [&[PlacePart]; 2] =
+    [&[PlacePart::Environment], &[PlacePart::Namespace, PlacePart::ServiceNamespace]];
+
+fn label_names(parts: &'static [PlacePart]) -> impl Iterator<Item = &'static str> {
+    parts.iter().flat_map(|part| part.labels()).copied()
+}
 
 pub struct Inventory {
     pub scope: Arc<Scope>,
@@ -29,17 +42,23 @@ pub struct Inventory {
     pub namespaces: Vec<String>,
 }
 
-/// The filter of a request, and the services of pods.
+/// The filter of a request, and the services of streams and pods. A diagnosis knows services by their display names.
 #[derive(Default)]
 pub struct Scope {
     conditions: Vec<Condition>,
+    /// Plain names.
     services_by_pod: HashMap<String, String>,
+    /// They include those outside the filter, so that a filter changes no name.
+    pub services: Arc<Services>,
+    pub selectors: BTreeMap<Name, Selectors>,
+    /// For each shared name, the places of those services that the filter admits, each with its instances.
+    admitted_namesakes: HashMap<String, BTreeMap<Place, HashSet<String>>>,
 }
 
 /// A required environment or namespace. Streams without such a label, as most metrics are, belong where their instance or else their
 /// service was seen.
 struct Condition {
-    labels: &'static [&'static str],
+    parts: &'static [PlacePart],
     value: String,
     services: HashSet<String>,
     /// Services that were seen with another value.
@@ -51,34 +70,33 @@ struct Condition {
 impl Condition {
     /// `None` if the stream has none of the labels.
     fn test(&self, labels: LabelsRef<'_>) -> Option<bool> {
-        let values = self.labels.iter().filter_map(|name| identity::first(labels, &[name]));
+        let values = label_names(self.parts).filter_map(|name| service::first_value(labels, &[name]));
         values.map(|value| value == self.value).reduce(|a, b| a || b)
     }
 
     fn learn(&mut self, labels: LabelsRef<'_>) {
         let Some(is_met) = self.test(labels) else { return };
         let services = if is_met { &mut self.services } else { &mut self.other_services };
-        services.extend(identity::service(labels).map(str::to_owned));
-        identity::instances(labels).for_each(|name| *self.instances.entry_ref(name).or_default() |= is_met);
+        services.extend(service::name(labels).map(str::to_owned));
+        instances::instances(labels).for_each(|name| *self.instances.entry_ref(name).or_default() |= is_met);
     }
 
     fn admits(&self, labels: LabelsRef<'_>, service: &str) -> bool {
-        let of_instance = || identity::instances(labels).find_map(|name| self.instances.get(name).copied());
+        let of_instance = || instances::instances(labels).find_map(|name| self.instances.get(name).copied());
         self.test(labels).or_else(of_instance).unwrap_or_else(|| self.services.contains(service))
     }
 }
 
 impl Scope {
     fn new(request: &Request) -> Self {
-        let required = [(&ENVIRONMENT[..], &request.environment), (&NAMESPACE[..], &request.namespace)];
-        let conditions =
-            required.into_iter().filter(|(_, value)| !value.is_empty()).map(|(labels, value)| Condition {
-                labels,
-                value: value.clone(),
-                services: HashSet::new(),
-                other_services: HashSet::new(),
-                instances: HashMap::new(),
-            });
+        let required = FILTERED_PARTS.into_iter().zip([&request.environment, &request.namespace]);
+        let conditions = required.filter(|(_, value)| !value.is_empty()).map(|(parts, value)| Condition {
+            parts,
+            value: value.clone(),
+            services: HashSet::new(),
+            other_services: HashSet::new(),
+            instances: HashMap::new(),
+        });
         Self { conditions: conditions.collect(), ..Self::default() }
     }
 
@@ -86,20 +104,91 @@ impl Scope {
         !self.conditions.is_empty()
     }
 
-    /// Whether the filter admits a stream of `service`.
+    /// Whether the filter admits a stream whose service has the plain name `service`.
     pub fn admits(&self, labels: LabelsRef<'_>, service: &str) -> bool {
         self.conditions.iter().all(|condition| condition.admits(labels, service))
     }
 
-    /// The service of a stream, if the filter admits it.
-    pub fn service_of<'a>(&self, labels: LabelsRef<'a>) -> Option<&'a str> {
-        identity::service(labels).filter(|service| self.admits(labels, service))
+    /// The display name of the service of a stream of lines or spans, if the filter admits it.
+    pub fn service_of<'a>(&'a self, labels: LabelsRef<'a>) -> Option<&'a str> {
+        let name = service::name(labels).filter(|name| self.admits(labels, name))?;
+        Some(
+            self.services
+                .namesakes(name)
+                .map_or(name, |namesakes| namesakes.display_name(&Place::of(labels))),
+        )
     }
 
-    /// Whether a series of `service` with these labels also counts what happens outside the filter.
-    pub fn is_mixed(&self, labels: LabelsRef<'_>, service: &str) -> bool {
-        let is_mixed = |one: &Condition| one.test(labels).is_none() && one.other_services.contains(service);
-        identity::instance(labels).is_none() && self.conditions.iter().any(is_mixed)
+    /// The same for a series.
+    pub fn service_of_series<'a>(&'a self, labels: LabelsRef<'a>) -> Option<&'a str> {
+        let name = service::name(labels).filter(|name| self.admits(labels, name))?;
+        Some(self.display_name_of_series(labels, name))
+    }
+
+    /// The display name of the service `name`, which a series is about.
+    pub fn display_name_of_series<'a>(&'a self, labels: LabelsRef<'_>, name: &'a str) -> &'a str {
+        self.display_name_at(name, || Place::of(labels), instances::instance(labels))
+    }
+
+    /// The display name of the `client` or `server` of an edge of the service graph.
+    pub fn display_name_of_end<'a>(&'a self, labels: LabelsRef<'a>, side: &str) -> &'a str {
+        self.display_name_at(labels.get(side).unwrap_or_default(), || edge_end(labels, side).place, None)
+    }
+
+    /// Few metrics have labels for the place. So their instance decides too, or else the filter, if it admits only one service.
+    fn display_name_at<'a>(
+        &'a self,
+        name: &'a str,
+        place: impl FnOnce() -> Place,
+        instance: Option<&str>,
+    ) -> &'a str {
+        let Some(namesakes) = self.services.namesakes(name) else { return name };
+        let place = place();
+        let only = |is_chosen: &dyn Fn(&HashSet<String>) -> bool| {
+            let admitted = self.admitted_namesakes.get(name)?.iter();
+            let mut chosen =
+                admitted.filter(|(own, instances)| !own.contradicts(&place) && is_chosen(instances));
+            chosen.next().filter(|_| chosen.next().is_none()).map(|(own, _)| own)
+        };
+        let service = namesakes
+            .service_at(&place)
+            .or_else(|| only(&|instances| instance.is_some_and(|instance| instances.contains(instance))))
+            .or_else(|| only(&|_| self.is_filtered()));
+        namesakes.display_name(service.unwrap_or(&place))
+    }
+
+    /// Whether a series of the service with the plain name `name` also counts what happens outside the filter, or in other services
+    /// of that name.
+    pub fn is_mixed(&self, labels: LabelsRef<'_>, name: &str) -> bool {
+        let is_mixed = |one: &Condition| one.test(labels).is_none() && one.other_services.contains(name);
+        let fits_several =
+            || self.services.namesakes(name).is_some_and(|all| all.service_at(&Place::of(labels)).is_none());
+        instances::instance(labels).is_none() && (self.conditions.iter().any(is_mixed) || fits_several())
+    }
+
+    fn find_services(&mut self, streams: &PerSignal<Option<Vec<StreamStats>>>) {
+        let mut sightings: BTreeMap<String, Sightings> = BTreeMap::new();
+        for signal in Signal::ALL {
+            for labels in streams[signal].iter().flatten().map(|stats| stats.stream.labels.as_ref()) {
+                let Some(name) = service::name(labels) else { continue };
+                sightings.entry(name.to_owned()).or_default().add(signal, labels);
+            }
+        }
+        self.services = Arc::new(Services::new(sightings));
+        let selectors = self.services.shared().keys();
+        self.selectors =
+            selectors.map(|name| (name.as_str().into(), self.services.selectors(name))).collect();
+    }
+
+    /// Takes note of a stream that the filter admits.
+    fn learn_namesake(&mut self, labels: LabelsRef<'_>) {
+        let Some(name) = service::name(labels) else { return };
+        let Some(place) = self.services.namesakes(name).and_then(|all| all.service_at(&Place::of(labels)))
+        else {
+            return;
+        };
+        let known = self.admitted_namesakes.entry_ref(name).or_default().entry(place.clone()).or_default();
+        known.extend(instances::instances(labels).map(str::to_owned));
     }
 
     /// The service whose spans or lines come from `pod`.
@@ -109,7 +198,7 @@ impl Scope {
 
     /// That service, or else the workload of `pod`.
     pub fn service_of_pod<'a>(&'a self, pod: &'a str) -> &'a str {
-        self.known_service_of_pod(pod).unwrap_or_else(|| identity::workload(pod))
+        self.known_service_of_pod(pod).unwrap_or_else(|| instances::workload(pod))
     }
 
     /// Matchers that let the store skip most of what is not one of `streams`.
@@ -119,9 +208,14 @@ impl Scope {
     ) -> Result<Vec<Matcher>> {
         let all = streams.map(|stats| stats.stream.labels.as_ref());
         let mut names: BTreeSet<&str> =
-            all.clone().filter_map(|labels| Some(identity::service_pair(labels)?.0)).collect();
-        for name in self.conditions.iter().flat_map(|condition| condition.labels) {
-            names.extend(all.clone().filter_map(|labels| Some(identity::pair(labels, name)?.0)));
+            all.clone().filter_map(|labels| Some(service::name_pair(labels)?.0)).collect();
+        let is_shared =
+            |labels| service::name(labels).is_some_and(|name| self.services.namesakes(name).is_some());
+        let of_namesakes = all.clone().any(is_shared).then(place_label_names).into_iter().flatten();
+        for name in
+            self.conditions.iter().flat_map(|condition| label_names(condition.parts)).chain(of_namesakes)
+        {
+            names.extend(all.clone().filter_map(|labels| Some(service::pair(labels, name)?.0)));
         }
         let matcher = |name: &str| {
             let values: BTreeSet<&str> =
@@ -147,7 +241,7 @@ pub fn stem(name: &str) -> String {
 
 impl Inventory {
     pub async fn read(context: &Context<'_>, request: &Request) -> Result<Self> {
-        let infos = vec![Matcher::new("__name__", MatchOp::Regex, INFO_METRICS)?];
+        let infos = vec![Matcher::new("__name__", MatchOp::Regex, &format!("{INFO_METRICS}|{UP}"))?];
         let (traces, logs, metrics) = futures_util::future::join3(
             context.streams(Signal::Span, Vec::new()),
             context.streams(Signal::Line, application_lines()?),
@@ -161,8 +255,8 @@ impl Inventory {
         };
         let names = context.optional("Metrics", context.label_values("__name__").await)?.unwrap_or_default();
         let mut choices = [BTreeSet::new(), BTreeSet::new()];
-        for (values, labels) in choices.iter_mut().zip([&ENVIRONMENT[..], &NAMESPACE[..]]) {
-            for label in labels.iter().filter(|_| !names.is_empty()) {
+        for (values, parts) in choices.iter_mut().zip(FILTERED_PARTS) {
+            for label in label_names(parts).filter(|_| !names.is_empty()) {
                 let own = context.optional("Labels of metrics", context.label_values(label).await)?;
                 values.extend(own.unwrap_or_default());
             }
@@ -188,17 +282,22 @@ impl Inventory {
         mut choices: [BTreeSet<String>; 2],
         start_ns: i64,
     ) -> Self {
+        scope.find_services(&streams);
+        let is_info = |stats: &StreamStats| stats.stream.labels.get("__name__") != Some(UP);
+        streams.metrics.iter_mut().for_each(|metrics| metrics.retain(is_info));
         // Spans come last, so that their name for the service of a pod wins.
         for stats in [&streams.metrics, &streams.logs, &streams.traces].into_iter().flatten().flatten() {
             let labels = stats.stream.labels.as_ref();
             scope.conditions.iter_mut().for_each(|condition| condition.learn(labels));
-            for (values, names) in choices.iter_mut().zip([&ENVIRONMENT[..], &NAMESPACE[..]]) {
+            for (values, parts) in choices.iter_mut().zip(FILTERED_PARTS) {
                 values.extend(
-                    names.iter().filter_map(|name| identity::first(labels, &[name])).map(str::to_owned),
+                    label_names(parts)
+                        .filter_map(|name| service::first_value(labels, &[name]))
+                        .map(str::to_owned),
                 );
             }
             if let Some((pod, service)) =
-                identity::first(labels, &identity::POD).zip(identity::service(labels))
+                service::first_value(labels, &instances::POD).zip(service::name(labels))
             {
                 scope.services_by_pod.insert(pod.to_owned(), service.to_owned());
             }
@@ -207,16 +306,18 @@ impl Inventory {
         for signal in Signal::ALL {
             let Some(own) = &mut streams[signal] else { continue };
             own.retain(|stats| scope.service_of(stats.stream.labels.as_ref()).is_some());
+            own.iter().for_each(|stats| scope.learn_namesake(stats.stream.labels.as_ref()));
             add_versions(signal, own, &mut history);
         }
+        // Versions that run side by side all seem to begin with the grid.
+        let version_changes = history.changes(&scope.services, start_ns + PAUSE_NS);
         let [environments, namespaces] = choices.map(Vec::from_iter);
         Self {
             scope: Arc::new(scope),
             spans: streams.traces.map(Arc::new),
             lines: Arc::new(streams.logs.unwrap_or_default()),
             metrics: names.into_iter().map(|name| (stem(&name), name)).collect(),
-            // Versions that run side by side all seem to begin with the grid.
-            version_changes: history.changes(start_ns + PAUSE_NS),
+            version_changes,
             environments,
             namespaces,
         }

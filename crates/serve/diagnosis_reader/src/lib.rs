@@ -5,11 +5,12 @@ mod context;
 mod deployments;
 mod examples;
 mod grid;
-mod identity;
+mod instances;
 mod inventory;
 mod logs;
 mod measures;
 mod metric;
+pub mod namesakes;
 mod overview;
 mod requests;
 mod spans;
@@ -22,6 +23,7 @@ use diagnosis::{Observations, Report};
 use inventory::Inventory;
 use logql::run::limits::{check_length, clip_to_lookback};
 use model::{BoxFuture, Limits, PerSignal, Select, Tenant, TimeRange};
+use namesakes::Services;
 use overview::Budget;
 use std::sync::Arc;
 use tokio::time::Instant;
@@ -56,6 +58,8 @@ pub struct Diagnosis {
     pub report: Report,
     pub environments: Vec<String>,
     pub namespaces: Vec<String>,
+    /// The services behind the names in the report, which are display names.
+    pub services: Arc<Services>,
 }
 
 impl Reader {
@@ -103,7 +107,8 @@ impl Reader {
         let (environments, namespaces) = (inventory.environments.clone(), inventory.namespaces.clone());
         // The memory of the lists of streams is counted only as long as the context lives.
         let inventory = Inventory { spans: None, lines: Arc::default(), ..inventory };
-        Ok((Diagnosis { report, environments, namespaces }, inventory))
+        let services = inventory.scope.services.clone();
+        Ok((Diagnosis { report, environments, namespaces, services }, inventory))
     }
 
     /// Oldest time that the tenant may read.
@@ -142,18 +147,19 @@ async fn observe(context: &Context<'_>, inventory: &Inventory, request: &Request
         messages: messages.into_iter().map(|group| group.message).collect(),
         measures,
         deployments,
-        ..observations(context, request)
+        ..observations(context, inventory, request)
     })
 }
 
 /// Observations without data, with the notes of all that was read so far.
-fn observations(context: &Context<'_>, request: &Request) -> Observations {
+fn observations(context: &Context<'_>, inventory: &Inventory, request: &Request) -> Observations {
     Observations {
         grid: context.grid,
         range_start_ns: request.range.start_ns.clamp(context.range.start_ns, context.range.end_ns),
         unsettled_ns: context.unsettled_ns(),
         expected: request.expected.clone(),
         notes: context.notes(),
+        selectors: inventory.scope.selectors.clone(),
         ..Observations::default()
     }
 }

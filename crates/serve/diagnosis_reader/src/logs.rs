@@ -5,13 +5,14 @@ mod writer;
 
 use crate::context::{Context, Sink};
 use crate::grid::{self, step_of};
-use crate::identity;
+use crate::instances;
 use crate::inventory::{Inventory, Scope, application_lines};
+use crate::namesakes::{PlaceFilter, place_label_names};
 use base::{Lease, Result};
 use diagnosis::observations::{Grid, Level, LogVolume, Message, Name, Series};
 use logql::plan::Plan;
 use logql::run::limits::{check_blocked, check_matchers};
-use model::labels::GoQuoted;
+use model::service;
 use model::{
     DETECTED_LEVEL, Direction, LabelsRef, Limits, MatchOp, Matcher, Predicate, Projection, Reduction, Run,
     Selection, Signal, StreamStats, TimeGrid,
@@ -115,14 +116,19 @@ pub async fn read(
 }
 
 /// Estimated number of lines of each service that may be read, and the services for which `blocked_queries` forbids it.
-fn estimate(range: Grid, streams: &[StreamStats], limits: &Limits) -> (Vec<(Name, f64)>, BTreeSet<Name>) {
+fn estimate(
+    range: Grid,
+    scope: &Scope,
+    streams: &[StreamStats],
+    limits: &Limits,
+) -> (Vec<(Name, f64)>, BTreeSet<Name>) {
     let (mut estimates, mut selectors) = (BTreeMap::<&str, [f64; 1]>::new(), BTreeSet::new());
     for stats in streams {
         let labels = stats.stream.labels.as_ref();
-        let service = identity::service(labels).unwrap_or_default();
+        let service = scope.service_of(labels).unwrap_or_default();
         grid::add_rows(range, estimates.entry(service).or_default(), stats);
         if !limits.blocked_queries.is_empty() {
-            selectors.insert((service, selector(labels)));
+            selectors.insert((service, selector(labels, &PlaceFilter::default())));
         }
     }
     let check = |query: &str| check_blocked(limits, query, &Plan::new(logql_syntax::parse(query)?)?);
@@ -132,17 +138,19 @@ fn estimate(range: Grid, streams: &[StreamStats], limits: &Limits) -> (Vec<(Name
     (estimates.into_iter().map(|(service, [rows])| (service.into(), rows)).collect(), blocked)
 }
 
-/// LogQL for the lines of the service of a stream.
-fn selector(labels: LabelsRef<'_>) -> String {
-    let (label, value) = identity::service_pair(labels).unwrap_or_default();
-    format!("{{{label}={}}}", GoQuoted(value))
+/// LogQL for the lines that have the name of the service of a stream, and pass `filter`.
+fn selector(labels: LabelsRef<'_>, filter: &PlaceFilter) -> String {
+    let (label, value) = service::name_pair(labels).unwrap_or_default();
+    filter.selector(label, MatchOp::Equal, value)
 }
 
 async fn count(context: &Context<'_>, inventory: &Inventory) -> Result<Option<Counter>> {
     let (grid, scope, streams) = (context.grid, inventory.scope.clone(), inventory.lines.clone());
     let (range, limits) =
         (Grid { step_ns: context.range.length_ns(), steps: 1, ..grid }, context.reader.limits.clone());
-    let (estimates, blocked) = context.reader.pool.run(move || estimate(range, &streams, &limits)).await?;
+    let own_scope = scope.clone();
+    let (estimates, blocked) =
+        context.reader.pool.run(move || estimate(range, &own_scope, &streams, &limits)).await?;
     note_services(context, "The logs of", &blocked, "were not read, because blocked_queries forbids it");
     let (services, omitted) = affordable(estimates, COUNTED_LINES_MAX);
     note_services(
@@ -154,9 +162,14 @@ async fn count(context: &Context<'_>, inventory: &Inventory) -> Result<Option<Co
     if services.is_empty() {
         return Ok(None);
     }
-    let mut names: Vec<String> = identity::label_names().chain([DETECTED_LEVEL]).map(str::to_owned).collect();
+    let mut names: Vec<String> = service::NAME_LABELS
+        .into_iter()
+        .chain(place_label_names())
+        .chain([DETECTED_LEVEL])
+        .map(str::to_owned)
+        .collect();
     if scope.is_filtered() {
-        names.extend(identity::INSTANCE.map(str::to_owned));
+        names.extend(instances::INSTANCE.map(str::to_owned));
     }
     // Cells exclude their start, and steps their end.
     let cells = TimeGrid { edge_ns: grid.start_ns - 1, width_ns: grid.step_ns };
@@ -188,7 +201,7 @@ async fn selection(
     let (scope, streams, services) = (inventory.scope.clone(), inventory.lines.clone(), services.clone());
     let narrow = move || {
         let is_chosen = |stats: &&StreamStats| {
-            identity::service(stats.stream.labels.as_ref()).is_some_and(|name| services.contains(name))
+            scope.service_of(stats.stream.labels.as_ref()).is_some_and(|name| services.contains(name))
         };
         scope.matchers(streams.iter().filter(is_chosen).collect::<Vec<_>>().into_iter())
     };

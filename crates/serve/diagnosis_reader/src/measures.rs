@@ -4,15 +4,17 @@ mod recipes;
 
 use crate::context::Context;
 use crate::grid;
-use crate::identity::{self, POD, first};
+use crate::instances::{self, POD};
 use crate::inventory::{Inventory, Scope};
 use crate::metric::{self, Conditions, Metric, Reading, SERIES_MAX, Selector};
+use crate::namesakes::place_label_names;
 use base::Result;
 use base::unit::MINUTE_NS;
 use diagnosis::observations::{Grid, Measure, MeasureKind, Name, Series};
 use diagnosis::report::{Language, Query};
 use futures_util::StreamExt as _;
 use model::labels::GoQuoted;
+use model::service::{self, first_value};
 use model::{Labels, LabelsRef};
 use recipes::{Formula, RECIPES, Recipe, Subject};
 use std::collections::{BTreeMap, BTreeSet};
@@ -155,6 +157,7 @@ impl Plan {
         for (key, members) in self.subjects(scope, own) {
             let Some(values) = self.values(grid, &members, others.get(&key)) else { continue };
             let [service, instance, _, detail] = key;
+            let is_shared = scope.services.shared().contains_key(service);
             let title = if self.recipe.title.is_empty() { &self.name } else { self.recipe.title };
             measures.push(Measure {
                 kind: self.recipe.kind,
@@ -162,7 +165,7 @@ impl Plan {
                 service: service.into(),
                 instance: instance.into(),
                 values,
-                query: members.first().map(|(labels, _)| self.query(labels.as_ref(), &members)),
+                query: members.first().map(|(labels, _)| self.query(labels.as_ref(), &members, is_shared)),
             });
         }
         let count = measures.len();
@@ -177,13 +180,15 @@ impl Plan {
         let mut subjects: BTreeMap<Key<'a>, Members<'a>> = BTreeMap::new();
         for series in &metric.series {
             let labels = series.0.as_ref();
-            if let Some(key) = self.key(scope, labels).filter(|key| scope.admits(labels, key[0])) {
+            if let Some(mut key) = self.key(scope, labels).filter(|key| scope.admits(labels, key[0])) {
+                key[0] = scope.display_name_of_series(labels, key[0]);
                 subjects.entry(key).or_default().push(series);
             }
         }
         if self.recipe.subject == Subject::Pod {
             // cAdvisor reports a pod as a whole beside its containers.
-            let is_container = |series: &&(Labels, Series)| first(series.0.as_ref(), &CONTAINER).is_some();
+            let is_container =
+                |series: &&(Labels, Series)| first_value(series.0.as_ref(), &CONTAINER).is_some();
             subjects
                 .values_mut()
                 .filter(|all| all.iter().any(is_container))
@@ -193,28 +198,32 @@ impl Plan {
     }
 
     fn key<'a>(&self, scope: &'a Scope, labels: LabelsRef<'a>) -> Option<Key<'a>> {
-        let detail = first(labels, self.recipe.details).unwrap_or_default();
-        let process = identity::instance(labels).or_else(|| first(labels, &HOST)).unwrap_or_default();
-        let own = (identity::service(labels).unwrap_or_default(), process);
-        let container = first(labels, &CONTAINER).unwrap_or_default();
+        let detail = first_value(labels, self.recipe.details).unwrap_or_default();
+        let process = instances::instance(labels).or_else(|| first_value(labels, &HOST)).unwrap_or_default();
+        let own = (service::name(labels).unwrap_or_default(), process);
+        let container = first_value(labels, &CONTAINER).unwrap_or_default();
         let (service, instance) = match self.recipe.subject {
-            Subject::Host => ("", first(labels, &HOST).or_else(|| identity::service(labels))?),
+            Subject::Host => ("", first_value(labels, &HOST).or_else(|| service::name(labels))?),
             Subject::Process => {
-                let of_pod = first(labels, &POD).and_then(|pod| scope.known_service_of_pod(pod));
+                let of_pod = first_value(labels, &POD).and_then(|pod| scope.known_service_of_pod(pod));
                 (of_pod.unwrap_or(own.0), process)
             }
-            Subject::Consumer => {
-                (first(labels, &["consumergroup", "group"])?, first(labels, &["topic"]).unwrap_or_default())
-            }
+            Subject::Consumer => (
+                first_value(labels, &["consumergroup", "group"])?,
+                first_value(labels, &["topic"]).unwrap_or_default(),
+            ),
             // The job of these metrics is that of their exporter.
-            Subject::Pod | Subject::Container => match first(labels, &POD) {
+            Subject::Pod | Subject::Container => match first_value(labels, &POD) {
                 _ if container == "POD" => return None,
                 Some(_) if container.is_empty() && self.recipe.subject == Subject::Container => return None,
                 Some(pod) => (scope.service_of_pod(pod), pod),
                 // Without Kubernetes, the control groups that have a name are containers.
                 None if labels.get("id").is_some() => {
-                    let name = first(labels, &["name"])?;
-                    (first(labels, &["container_label_com_docker_compose_service"]).unwrap_or(name), name)
+                    let name = first_value(labels, &["name"])?;
+                    (
+                        first_value(labels, &["container_label_com_docker_compose_service"]).unwrap_or(name),
+                        name,
+                    )
                 }
                 None => own,
             },
@@ -251,19 +260,21 @@ impl Plan {
         values.iter().any(|value| value.is_finite()).then_some(values)
     }
 
-    /// PromQL for the subject of `members`, of which `labels` are the first.
-    fn query(&self, labels: LabelsRef<'_>, members: &Members<'_>) -> Query {
+    /// PromQL for the subject of `members`, of which `labels` are the first. It names the place if the service shares its name.
+    fn query(&self, labels: LabelsRef<'_>, members: &Members<'_>, is_shared: bool) -> Query {
         let identifying: &[&[&str]] = match self.recipe.subject {
             Subject::Host => &[&HOST],
-            Subject::Pod | Subject::Container if first(labels, &POD).is_some() => &[&POD, &CONTAINER],
+            Subject::Pod | Subject::Container if first_value(labels, &POD).is_some() => &[&POD, &CONTAINER],
             Subject::Consumer => &[&["consumergroup", "group"], &["topic"]],
-            _ if identity::instance(labels).is_none() => {
+            _ if instances::instance(labels).is_none() => {
                 &[&["job"], &["service_name", "service"], &HOST, &["name"]]
             }
-            _ => &[&["job"], &["service_name", "service"], &identity::INSTANCE, &["name"]],
+            _ => &[&["job"], &["service_name", "service"], &instances::INSTANCE, &["name"]],
         };
         let pairs = identifying.iter().chain([&self.recipe.details]);
-        let pairs = pairs.filter_map(|names| names.iter().find_map(|name| identity::pair(labels, name)));
+        let pairs = pairs.filter_map(|names| names.iter().find_map(|name| service::pair(labels, name)));
+        let places = place_label_names().filter(|_| is_shared).filter_map(|name| service::pair(labels, name));
+        let pairs = pairs.chain(places);
         let label_text =
             |name: &str| if name.contains('.') { GoQuoted(name).to_string() } else { name.to_owned() };
         let condition =

@@ -177,7 +177,7 @@ async fn diagnose_overview(
         aggregates: (!requests.is_empty()).then_some(Aggregates { requests, calls }),
         measures,
         deployments,
-        ..observations(context, request)
+        ..observations(context, inventory, request)
     };
     context.reader.pool.run(move || diagnosis::diagnose(&observations)).await
 }

@@ -2,11 +2,12 @@
 
 use crate::context::Context;
 use crate::grid;
-use crate::identity;
+use crate::instances;
 use crate::inventory::{Inventory, Scope, stem};
 use crate::metric::{self, Conditions, Metric, Reading, SERIES_MAX, Selector};
 use base::{ErrorKind, Result};
 use diagnosis::observations::{Calls, Grid, Name, OTHER_OPERATIONS, PeerKind, Requests, Series};
+use model::service;
 use model::{LabelsRef, MatchOp, Matcher, Signal};
 use promql::run::sample::bucket::{CumulativeBucket, quantile};
 use std::collections::{BTreeMap, BTreeSet};
@@ -127,12 +128,15 @@ async fn read_family(
     let counts = increases(context, inventory, (family.counter, family.conditions), SERIES_MAX).await?;
     let Some(counts) = counts else { return Ok(Vec::new()) };
     let scope = inventory.scope.clone();
-    let is_new = |labels: LabelsRef<'_>| scope.service_of(labels).is_some_and(|name| !known.contains(name));
+    let is_new =
+        |labels: LabelsRef<'_>| scope.service_of_series(labels).is_some_and(|name| !known.contains(name));
     if !counts.series.iter().any(|(labels, _)| is_new(labels.as_ref())) {
         return Ok(Vec::new());
     }
-    let is_mixed = |labels| scope.service_of(labels).is_some_and(|service| scope.is_mixed(labels, service));
-    if scope.is_filtered() && counts.series.iter().any(|(labels, _)| is_mixed(labels.as_ref())) {
+    let is_mixed = |labels| {
+        service::name(labels).is_some_and(|name| scope.admits(labels, name) && scope.is_mixed(labels, name))
+    };
+    if counts.series.iter().any(|(labels, _)| is_mixed(labels.as_ref())) {
         context.note(format!(
             "The counts in {} include other environments or namespaces, because no label tells them apart. \
              metrics_generator_processor_span_metrics_dimensions adds such labels to span metrics.",
@@ -168,20 +172,20 @@ fn keep_series(context: &Context<'_>, entries: usize) -> Result<()> {
 }
 
 fn is_failure(labels: LabelsRef<'_>) -> bool {
-    let mut statuses = STATUS_LABELS.iter().filter_map(|name| identity::first(labels, &[name]));
+    let mut statuses = STATUS_LABELS.iter().filter_map(|name| service::first_value(labels, &[name]));
     statuses.any(|status| (status.len() == 3 && status.starts_with('5')) || FAILURES.contains(&status))
 }
 
 /// Requests without a route are told apart by their instance, so that one that fails is named.
 fn operation_of(labels: LabelsRef<'_>) -> Name {
-    let instance = || identity::instance(labels).map(|name| format!("instance = {name}").into());
-    identity::first(labels, &OPERATION_LABELS).map(Name::from).or_else(instance).unwrap_or_default()
+    let instance = || instances::instance(labels).map(|name| format!("instance = {name}").into());
+    service::first_value(labels, &OPERATION_LABELS).map(Name::from).or_else(instance).unwrap_or_default()
 }
 
 fn requests(grid: Grid, scope: &Scope, counts: &Metric, sums: Option<&Metric>, unit: f64) -> Vec<Requests> {
     let mut services: BTreeMap<&str, BTreeMap<Name, Requests>> = BTreeMap::new();
     for (labels, values) in &counts.series {
-        let Some(service) = scope.service_of(labels.as_ref()) else { continue };
+        let Some(service) = scope.service_of_series(labels.as_ref()) else { continue };
         let operation = operation_of(labels.as_ref());
         let entry =
             services.entry(service).or_default().entry(operation.clone()).or_insert_with(|| Requests {
@@ -200,7 +204,7 @@ fn requests(grid: Grid, scope: &Scope, counts: &Metric, sums: Option<&Metric>, u
     // Services whose durations have other labels than their counts can only be seen as a whole.
     let mut undivided = BTreeSet::new();
     for (labels, values) in sums.iter().flat_map(|sums| &sums.series) {
-        let Some(service) = scope.service_of(labels.as_ref()) else { continue };
+        let Some(service) = scope.service_of_series(labels.as_ref()) else { continue };
         let Some(operations) = services.get_mut(service) else { continue };
         let operation = operation_of(labels.as_ref());
         let entry = if operations.contains_key(&operation) {
@@ -239,7 +243,7 @@ fn fold_operations(mut operations: Vec<Requests>, kept: usize) -> Vec<Requests> 
 fn set_p95(requests: &mut [Requests], scope: &Scope, buckets: &Metric, unit: f64) {
     let mut services: BTreeMap<&str, BTreeMap<&str, Series>> = BTreeMap::new();
     for (labels, values) in &buckets.series {
-        let Some((service, upper)) = scope.service_of(labels.as_ref()).zip(labels.get("le")) else {
+        let Some((service, upper)) = scope.service_of_series(labels.as_ref()).zip(labels.get("le")) else {
             continue;
         };
         grid::add(
@@ -287,11 +291,13 @@ fn calls(grid: Grid, scope: &Scope, metrics: &[Option<Metric>]) -> Vec<Calls> {
     let mut edges: BTreeMap<[&str; 3], [Series; 4]> = BTreeMap::new();
     for (position, metric) in metrics.iter().enumerate() {
         for (labels, values) in metric.iter().flat_map(|metric| &metric.series) {
-            let key =
+            let [client, server, connection] =
                 ["client", "server", "connection_type"].map(|name| labels.get(name).unwrap_or_default());
-            let [client, server, connection] = key;
             let is_root = client == USER && connection == "virtual_node";
             if !is_root && !client.is_empty() && !server.is_empty() && scope.admits(labels.as_ref(), client) {
+                let [client, server] =
+                    ["client", "server"].map(|side| scope.display_name_of_end(labels.as_ref(), side));
+                let key = [client, server, connection];
                 let empty = || [0.0, 0.0, f64::NAN, f64::NAN].map(|value| vec![value; grid.steps]);
                 grid::add(&mut edges.entry(key).or_insert_with(empty)[position], values);
             }

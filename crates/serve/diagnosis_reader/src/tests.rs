@@ -369,3 +369,45 @@ async fn sampled_spans_have_weights_and_a_note() {
     assert_eq!(seen.spans.iter().map(|span| span.weight.0).collect::<Vec<_>>(), [1.0, 4.0]);
     assert!(seen.notes.concat().contains("counts of requests are estimates"), "{:?}", seen.notes);
 }
+
+#[tokio::test]
+async fn equally_named_services_in_two_places_have_their_own_rows_and_queries() {
+    let mut world = World::new();
+    world.errors("api", "prod").await;
+    world.errors("api", "test").await;
+    world.errors("shop", "prod").await;
+    world.spans("shop", [span(1, (1, 0), 2, START_NS)]).await;
+    for stream in [[("job", "api"), ("env", "prod")], [("job", "api"), ("code", "200")]] {
+        world
+            .samples(&[("__name__", "http_requests_total"), stream[0], stream[1]], 0..60, |minute| {
+                minute as f64
+            })
+            .await;
+    }
+    let requesting = |seen: &Observations| {
+        Vec::from_iter(
+            seen.aggregates.iter().flat_map(|all| &all.requests).map(|one| one.service.to_string()),
+        )
+    };
+    let seen = world.observe().await;
+    let queries = seen
+        .messages
+        .iter()
+        .map(|one| (&*one.service, one.query.as_ref().unwrap().text.split(" |").next().unwrap()));
+    assert_eq!(
+        Vec::from_iter(queries),
+        [
+            ("api (prod)", r#"{service_name="api", env="prod"}"#),
+            ("api (test)", r#"{service_name="api", env="test"}"#),
+            ("shop", r#"{service_name="shop"}"#)
+        ]
+    );
+    assert!(seen.logs.iter().all(|volume| grid::total(&volume.lines) == 60.0));
+    assert_eq!(&*seen.spans[0].source.service, "shop");
+    // The series without an environment fits both.
+    assert_eq!(requesting(&seen), ["api", "api (prod)"]);
+    assert!(seen.notes.concat().contains("no label tells them apart"), "{:?}", seen.notes);
+
+    world.request.environment = "test".into();
+    assert_eq!(requesting(&world.observe().await), ["api (test)"]);
+}

@@ -2,7 +2,8 @@
 
 use crate::versions::VersionHistory;
 use base::Result;
-use model::{MatchOp, Matcher, Signal, StreamStats};
+use model::service::{Place, ServiceId};
+use model::{LabelsRef, MatchOp, Matcher, Signal, StreamStats};
 
 /// Label that tells lines about deployments from others, and its value.
 pub const EVENT_LABEL: &str = "event";
@@ -46,6 +47,13 @@ impl Source {
         Ok(matchers)
     }
 
+    /// The service of a stream. Its name may be empty.
+    pub fn service_of(&self, labels: LabelsRef<'_>) -> ServiceId {
+        // The job of OpenTelemetry's metrics begins with the namespace.
+        let name = labels.get(self.service).unwrap_or_default().rsplit('/').next().unwrap_or_default();
+        ServiceId { name: name.to_owned(), place: Place::of(labels) }
+    }
+
     /// Adds the times of a stream to `history`.
     pub fn add(&self, stats: &StreamStats, history: &mut VersionHistory) {
         let labels = &stats.stream.labels;
@@ -53,11 +61,10 @@ impl Source {
         if labels.get(EVENT_LABEL) == Some(EVENT) {
             return;
         }
-        // The job of OpenTelemetry's metrics begins with the namespace.
-        let service = labels.get(self.service).unwrap_or_default().rsplit('/').next().unwrap_or_default();
+        let service = self.service_of(labels.as_ref());
         let version = labels.get(self.version).unwrap_or_default();
-        if !service.is_empty() {
-            stats.runs.iter().for_each(|run| history.add(service, version, run.min_ns, run.max_ns));
+        if !service.name.is_empty() {
+            stats.runs.iter().for_each(|run| history.add(&service, version, run.min_ns, run.max_ns));
         }
     }
 }

@@ -1,20 +1,26 @@
 //! Finds changes of versions in the times at which each version ran.
 
+use crate::namesakes::Services;
+use model::service::ServiceId;
 use std::collections::BTreeMap;
 
 /// Time without rows after which a version has paused. Services with few requests send nothing for some minutes.
 pub const PAUSE_NS: i64 = 10 * base::unit::MINUTE_NS;
 
+/// First and last times of rows, by version.
+type Versions = BTreeMap<String, Vec<(i64, i64)>>;
+
 /// Times at which the versions of services ran.
 #[derive(Debug, Default)]
 pub struct VersionHistory {
-    /// First and last time of rows, by service and version.
-    services: BTreeMap<String, BTreeMap<String, Vec<(i64, i64)>>>,
+    /// By the service as the labels of the rows identify it.
+    services: BTreeMap<ServiceId, Versions>,
 }
 
 /// A service that began to run a version.
 #[derive(Clone, Debug, PartialEq)]
 pub struct VersionChange {
+    /// Display name of the service.
     pub service: String,
     pub version: String,
     /// Version that had begun last before.
@@ -24,16 +30,28 @@ pub struct VersionChange {
 
 impl VersionHistory {
     /// Notes that rows of a version lie between two times.
-    pub fn add(&mut self, service: &str, version: &str, min_ns: i64, max_ns: i64) {
-        let versions = self.services.entry(service.to_owned()).or_default();
+    pub fn add(&mut self, service: &ServiceId, version: &str, min_ns: i64, max_ns: i64) {
+        let versions = self.services.entry(service.clone()).or_default();
         versions.entry(version.to_owned()).or_default().push((min_ns, max_ns));
     }
 
-    /// Changes since `start_ns`. The first version of a service is none, and neither is one that goes on after a pause in which no
+    /// The services that have versions, as the labels of their rows identify them.
+    pub fn services(&self) -> impl Iterator<Item = &ServiceId> {
+        self.services.keys()
+    }
+
+    /// Changes of the `known` services since `start_ns`. The first version of a service is none, and neither is one that goes on after a pause in which no
     /// other began.
-    pub fn changes(self, start_ns: i64) -> Vec<VersionChange> {
-        let mut changes = Vec::new();
+    pub fn changes(self, known: &Services, start_ns: i64) -> Vec<VersionChange> {
+        let mut services: BTreeMap<String, Versions> = BTreeMap::new();
         for (service, versions) in self.services {
+            let all = services.entry(known.display_name(&service).to_owned()).or_default();
+            for (version, runs) in versions {
+                all.entry(version).or_default().extend(runs);
+            }
+        }
+        let mut changes = Vec::new();
+        for (service, versions) in services {
             let mut begins: Vec<(i64, String)> = Vec::new();
             for (version, runs) in versions {
                 begins.extend(merged(runs).into_iter().map(|(min_ns, _)| (min_ns, version.clone())));

@@ -1,8 +1,9 @@
 //! The links in the message of an alert, and the data that they open.
 
 use crate::pin::{Pin, Subjects};
-use crate::selections::SERVICE_LABELS;
 use base::unit::{DAY_NS, MS_NS};
+use model::Labels;
+use model::service::ServiceId;
 use policy::Policy;
 use query::logql::parse::ast::Expr;
 use query::shared::join::trace_id;
@@ -10,6 +11,8 @@ use rules::alert::AlertMessage;
 use rules::evidence::{EVIDENCE, EVIDENCE_URL};
 use rules::expand::{ALERT_NAME, application_page};
 use rules::expression::Ambiguous;
+use rules::failure::ServiceFailure;
+use rules::service::{Mention, name_in_label, name_labels};
 use template::strings::url_decode;
 
 /// Longest time before an alert that its link adds to the pin.
@@ -41,13 +44,9 @@ pub fn add_absolute_link(alert: &mut AlertMessage, rule_link: &str, window_ms: i
 pub fn pin_of(alert: &AlertMessage, rule_link: &str, window_ms: i64) -> Pin {
     let (fired_ms, labels) = (alert.starts_ns / MS_NS, &alert.texts.labels);
     let mut subjects = Subjects::default();
-    if let Some(failure) = &alert.failure {
-        subjects.services.extend(failure.because_of.iter().chain([&failure.service]).cloned());
-    }
-    subjects.services.extend(SERVICE_LABELS.iter().find_map(|label| {
-        let value = labels.get(label)?;
-        Some(if *label == "job" { value.rsplit('/').next()? } else { value }.to_owned())
-    }));
+    subjects.places.extend(alert.failure.iter().flat_map(ServiceFailure::services));
+    let name = name_labels().find_map(|label| Some(name_in_label(label, labels.get(label)?)));
+    add_service(&mut subjects, name.map(str::to_owned), labels);
     // A rule's own annotation of this name may lead anywhere.
     let is_own = |link: &&str| link.split("/ui/").next() == rule_link.split("/ui/").next();
     let link = annotation(alert, EVIDENCE_URL).filter(is_own).unwrap_or("");
@@ -56,11 +55,12 @@ pub fn pin_of(alert: &AlertMessage, rule_link: &str, window_ms: i64) -> Pin {
             "logs" => subjects.logs.extend(parameter(link, "q").map(without_filters)),
             "metrics" => subjects.metrics.extend(parameter(link, "q")),
             "traces" => subjects.traces.extend(parameter(link, "q")),
-            "errors" => subjects.services.extend(parameter(link, "service")),
+            "errors" => add_service(&mut subjects, parameter(link, "service"), labels),
             _ => {}
         }
     }
-    subjects.services.remove("");
+    subjects.places.retain(|service| !service.name.is_empty());
+    subjects.services.extend(subjects.places.iter().map(|service| service.name.clone()));
     let words = annotation(alert, EVIDENCE).unwrap_or("").split(|c: char| !c.is_ascii_alphanumeric());
     let ids = words.filter(|word| word.len() == 32 && trace_id::is_id(word));
     subjects.trace_ids.extend(ids.take(CITED_TRACES_MAX).map(str::to_owned));
@@ -71,6 +71,13 @@ pub fn pin_of(alert: &AlertMessage, rule_link: &str, window_ms: i64) -> Pin {
         alert: labels.get(ALERT_NAME).unwrap_or(ALERT_NAME).to_owned(),
         created_ms: fired_ms,
         ..Pin::new(start_ms, fired_ms + window_ms, subjects, policy)
+    }
+}
+
+/// Adds the service `name` in the place of an alert with `labels`, unless the ruler has told more about it.
+fn add_service(subjects: &mut Subjects, name: Option<String>, labels: &Labels) {
+    if let Some(name) = name.filter(|name| subjects.places.iter().all(|known| known.name != *name)) {
+        subjects.places.insert(ServiceId { name, place: Mention::new(labels, None).place });
     }
 }
 

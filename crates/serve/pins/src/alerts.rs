@@ -132,6 +132,7 @@ fn merge(pin: &mut Pin, other: Pin) {
 /// Stores `pin`, or merges it into the pin of an alert of the same rule that began less than a window apart. A repetition changes
 /// nothing, so another ruler can take over at any time.
 pub async fn add_for_alert(service: &PinService, tenant: &Tenant, mut pin: Pin) -> Result<()> {
+    let selectors = service.select_services(tenant, &mut pin).await?;
     let (pins, limits) = (service.list(tenant).await?, service.quotas.limits(tenant));
     let of_rule = Vec::from_iter(
         pins.iter()
@@ -150,7 +151,9 @@ pub async fn add_for_alert(service: &PinService, tenant: &Tenant, mut pin: Pin) 
         }
     } else {
         let repeats = |other: &Pin| {
-            is_within(other, DAY_NS) && pin.subjects.services.is_subset(&other.subjects.services)
+            is_within(other, DAY_NS)
+                && pin.subjects.services.is_subset(&other.subjects.services)
+                && selectors.queries().all(|query| other.subjects.queries().any(|known| known == query))
         };
         if of_rule.iter().filter(|other| repeats(other)).count() >= DAILY_PINS_MAX {
             service.quotas.count_refusal(tenant, ObjectKind::Pin, Limit::FIXED);

@@ -2,7 +2,7 @@
 
 use crate::alert_links::LINK_LEAD_MS_MAX;
 use crate::pin::{Pin, Subjects};
-use crate::selections::{SERVICE_LABELS, stream_selectors};
+use crate::selections::stream_selectors;
 use crate::service::PinService;
 use crate::store::PinEdit;
 use base::Result;
@@ -76,12 +76,14 @@ fn remaining(subjects: &Subjects, values: &dyn DeletedValues) -> Subjects {
         if covers_query(values, query) { stream_selectors(query) } else { vec![query.clone()] }
     };
     let logs = subjects.logs.iter().flat_map(without_filters).collect();
+    let name_labels = Vec::from_iter(rules::service::name_labels());
     Subjects {
-        services: without(&subjects.services, &|name| covers_value(&SERVICE_LABELS, name)),
+        services: without(&subjects.services, &|name| covers_value(&name_labels, name)),
         logs: without(&logs, &|query| covers_query(values, query)),
         metrics: without(&subjects.metrics, &|query| covers_query(values, query)),
         traces: without(&subjects.traces, &|query| covers_query(values, query)),
         trace_ids: without(&subjects.trace_ids, &|id| covers_value(&trace_id::LABELS, id)),
+        places: BTreeSet::new(),
     }
 }
 

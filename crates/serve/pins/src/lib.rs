@@ -4,6 +4,7 @@ mod alert_links;
 mod alerts;
 mod erasure;
 mod pin;
+mod places;
 mod selections;
 mod service;
 mod size;

@@ -2,6 +2,7 @@
 
 use base::unit::MS_NS;
 use base::{Error, Result};
+use model::service::ServiceId;
 use model::time::rfc3339;
 use model::{Limits, Signal};
 use policy::Policy;
@@ -9,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 /// Most services, queries and trace ids of a pin together.
-const SUBJECTS_MAX: usize = 100;
+pub(crate) const SUBJECTS_MAX: usize = 100;
 
 const NOTE_BYTES_MAX: usize = 1024;
 
@@ -17,7 +18,7 @@ const NOTE_BYTES_MAX: usize = 1024;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase", deny_unknown_fields)]
 pub struct Subjects {
-    /// Services whose data of all signals is kept.
+    /// Names of services whose data of all signals is kept, wherever they run.
     pub services: BTreeSet<String>,
     /// LogQL queries whose streams are kept.
     pub logs: BTreeSet<String>,
@@ -27,6 +28,9 @@ pub struct Subjects {
     pub traces: BTreeSet<String>,
     /// Traces whose spans and log lines are kept.
     pub trace_ids: BTreeSet<String>,
+    /// The places of `services` that the alerts of a new pin name. They become queries before the pin is stored.
+    #[serde(skip)]
+    pub(crate) places: BTreeSet<ServiceId>,
 }
 
 impl Subjects {
@@ -41,6 +45,7 @@ impl Subjects {
 
     /// Adds the subjects of `other` up to the limit. Returns whether all fit.
     pub(crate) fn merge(&mut self, other: Self) -> bool {
+        self.places.extend(other.places);
         let mut room = SUBJECTS_MAX.saturating_sub(self.count());
         let own =
             [&mut self.logs, &mut self.metrics, &mut self.traces, &mut self.trace_ids, &mut self.services];
@@ -121,7 +126,9 @@ impl Pin {
     }
 
     pub(crate) fn fingerprint(&self) -> u64 {
-        model::stream::fingerprint(serde_json::json!(self).to_string().as_bytes())
+        model::stream::fingerprint(
+            format!("{}{:?}", serde_json::json!(self), self.subjects.places).as_bytes(),
+        )
     }
 
     /// Checks a new pin, and gives it an id and an expiry.

@@ -14,10 +14,6 @@ use query::traceql::parse::ast::{Expr, FieldExpr, FieldOp, Pipeline, SpansetExpr
 use query::{logql, promql, traceql};
 use std::sync::Arc;
 
-/// Labels that name a service, the surest first.
-pub const SERVICE_LABELS: [&str; 7] =
-    ["service_name", "service", "resource_service_name", "app", "app_kubernetes_io_name", "container", "job"];
-
 /// Time before a pin whose samples are kept too, because the first points of a graph are computed from them.
 const SAMPLES_LEAD_NS: i64 = 5 * MINUTE_NS;
 
@@ -68,22 +64,37 @@ pub fn compile(pin: &Pin) -> Result<PerSignal<PinnedRows>> {
     Ok(rows)
 }
 
-fn is_visible(pin: &Pin, label: &str, value: &str) -> bool {
+pub fn is_visible(pin: &Pin, label: &str, value: &str) -> bool {
     pin.policy.hidden().mask_value(label, value) == value
 }
 
+/// The labels that name a service in the streams of each signal, and at the ends of an edge of the service graph.
+pub fn named_streams() -> impl Iterator<Item = (&'static str, Signal)> {
+    let shared =
+        rules::service::name_labels().flat_map(|label| [(label, Signal::Line), (label, Signal::Sample)]);
+    shared.chain([
+        ("client", Signal::Sample),
+        ("server", Signal::Sample),
+        ("resource.service.name", Signal::Span),
+    ])
+}
+
+/// A matcher for the services `names` in `label`; `None` without names.
+pub fn name_matcher(label: &str, names: &[&str]) -> Result<Option<Matcher>> {
+    // Jobs of OpenTelemetry and Kubernetes begin with the namespace.
+    any_of(label, if label == "job" { "(?:[^/]*/)?" } else { "" }, names)
+}
+
 fn add_services(pin: &Pin, selectors: &mut Vec<Selector>) -> Result<()> {
-    let shared = SERVICE_LABELS.map(|label| (label, &[Signal::Line, Signal::Sample][..]));
-    let service_graph = ["client", "server"].map(|label| (label, &[Signal::Sample][..]));
-    for (label, signals) in
-        shared.into_iter().chain(service_graph).chain([("resource.service.name", &[Signal::Span][..])])
-    {
+    let mut previous: Option<Matcher> = None;
+    for (label, signal) in named_streams() {
         let names = pin.subjects.services.iter().map(String::as_str);
         let names: Vec<&str> = names.filter(|name| is_visible(pin, label, name)).collect();
-        // Jobs of OpenTelemetry and Kubernetes begin with the namespace.
-        if let Some(matcher) = any_of(label, if label == "job" { "(?:[^/]*/)?" } else { "" }, &names)? {
-            selectors.extend(signals.iter().map(|signal| (*signal, vec![matcher.clone()])));
+        // The signals share the regular expression of a label.
+        if previous.as_ref().is_none_or(|matcher| matcher.name != label) {
+            previous = name_matcher(label, &names)?;
         }
+        selectors.extend(previous.clone().map(|matcher| (signal, vec![matcher])));
     }
     Ok(())
 }

@@ -67,6 +67,7 @@ impl PinService {
             let now_ms = self.now_ms();
             (pin.created_ms, pin.end_ms) = (now_ms, pin.end_ms.min(now_ms));
             pin.complete(&self.quotas.limits(tenant), now_ms)?;
+            self.select_services(tenant, &mut pin).await?;
             self.measure(tenant, &mut pin).await?;
             match is_dry_run {
                 true => self.check_room(tenant, &self.list(tenant).await?, &pin, true)?,

@@ -251,3 +251,42 @@ fn links_get_an_absolute_range_and_what_they_open_is_pinned() {
         (logs, NOW_MS - 4 * WINDOW_MS, pin(expected).subjects)
     );
 }
+
+#[tokio::test]
+async fn a_pin_of_one_service_keeps_no_rows_of_its_namesakes() {
+    let setup = Setup::new(1000);
+    let streams = |namespace| {
+        [
+            (Signal::Line, [("service_name", "api"), ("namespace", namespace)]),
+            (Signal::Sample, [("job", "team/api"), ("k8s.namespace.name", namespace)]),
+            (Signal::Span, [("resource.service.name", "api"), ("resource.service.namespace", namespace)]),
+        ]
+    };
+    let unplaced = (Signal::Sample, [("service", "api"), ("span_kind", "server")]);
+    let cart = (Signal::Line, [("service_name", "cart"), ("pod", "a")]);
+    for (signal, labels) in streams("shop").into_iter().chain(streams("billing")).chain([unplaced, cart]) {
+        let mut batch = BatchBuilder::new(Tenant::single(), signal, 0);
+        let row = RowRef { ts_ns: NOW_MS * MS_NS, body: b"x", metadata: LabelsRef::EMPTY };
+        batch.add_rows(Labels::from_pairs(labels).as_ref(), [row]);
+        setup.data.append(batch.build()).await.unwrap();
+    }
+    let of_alert = async |service: &str| {
+        let mut messages = [alert(service, NOW_MS * MS_NS, &[])];
+        messages[0].texts.labels =
+            Labels::from_pairs([("alertname", service), ("job", service), ("namespace", "shop")]);
+        let pin = link_and_pin(&mut messages, Ambiguous::LogQl, WINDOW_MS, NOW_MS * MS_NS).remove(0);
+        add_for_alert(&setup.service, &Tenant::single(), pin).await.unwrap();
+        setup.list().await.into_iter().find(|pin| pin.alert == service).unwrap()
+    };
+    let of_person = async |name: &str| setup.add(pin(json!({"services": [name]}))).await.unwrap();
+    for (pin, keeps_billing) in [
+        (of_alert("api").await, false),
+        (of_person("api (shop)").await, false),
+        (of_person("api").await, true),
+    ] {
+        let kept = |namespace| streams(namespace).map(|(signal, labels)| keeps(&pin, signal, &labels, ""));
+        assert_eq!([kept("shop"), kept("billing")], [[true; 3], [keeps_billing; 3]], "{pin:?}");
+        assert!(keeps(&pin, unplaced.0, &unplaced.1, ""), "{pin:?}");
+    }
+    assert_eq!(Vec::from_iter(of_alert("cart").await.subjects.services), ["cart"]);
+}

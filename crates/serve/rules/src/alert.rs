@@ -466,10 +466,10 @@ impl Alert {
 
     /// Memory of the alert and its copies.
     pub fn bytes(&self) -> usize {
-        let causes = self.failure.iter().flat_map(|failure| &failure.because_of).map(|name| name.len() + 32);
+        let causes = self.failure.as_ref().map_or(0, ServiceFailure::bytes);
         let texts = annotation_bytes(&self.texts.annotations) + annotation_bytes(&self.evidence);
         let reference = self.reference.as_deref().map_or(0, EvidenceReference::bytes);
-        alert_bytes(&self.texts.labels) + reference + ANNOTATION_COPIES * (texts + causes.sum::<usize>())
+        alert_bytes(&self.texts.labels) + reference + ANNOTATION_COPIES * (texts + causes)
     }
 
     fn pending(texts: AlertTexts, active_ns: i64) -> Self {

@@ -8,7 +8,7 @@ mod selector;
 mod similarity;
 
 use crate::engines::{Engines, Scope};
-use crate::service::{FailureTimes, deployments};
+use crate::service::{FailureTimes, Service, deployments, place_of_matchers};
 use base::Result;
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS};
 use model::labels::GoQuoted;
@@ -220,7 +220,9 @@ async fn examine(selector: &Selector, proof: Proof, last_ns: i64, check: Check<'
         return Ok(Verdict::TooShort(silence_ns + silence_ns / 2));
     };
     let times = FailureTimes { since_ns: last_ns, until_ns: check.now_ns };
-    let deployment = deployments::near(check.engines, check.scope, &service, times).await?;
+    let place = place_of_matchers(&selector.matchers());
+    let sender = Service::at(check.engines, check.scope, &service, &place, check.now_ns).await?;
+    let deployment = deployments::near(check.engines, check.scope, &sender, times).await?;
     if !renaming.as_ref().is_some_and(|renaming| renaming.is_similar) {
         if proof == Proof::SimilarName {
             return Ok(Verdict::Harmless);

@@ -1,5 +1,6 @@
 //! Query engines of the three languages, behind one interface for rules.
 
+mod narrowed;
 mod readers;
 mod rows;
 mod silent;
@@ -128,7 +129,10 @@ impl Engines {
     /// The engines whose queries count as reads of a rule. Evidence, replays and checks for blind rules do not use them.
     pub(crate) fn recording(&self) -> Self {
         let Some(recorder) = &self.recorder else { return self.clone() };
-        let stores = self.stores.as_ref().map(|store| recorder(store.clone(), &self.policy));
+        self.with_stores(self.stores.as_ref().map(|store| recorder(store.clone(), &self.policy)))
+    }
+
+    fn with_stores(&self, stores: PerSignal<Arc<dyn Select>>) -> Self {
         let joined = query::join::Stores::new(stores.clone(), self.pool.clone(), self.clock.clone());
         Self {
             stores,

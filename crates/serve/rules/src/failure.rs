@@ -2,8 +2,11 @@
 
 use crate::expression::{Expression, Syntax};
 use crate::sources::sources;
+use model::Labels;
+use model::service::ServiceId;
 use query::promql::parse::ast::METRIC_NAME;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// Annotation of an alerting rule whose alerts notify only if they outlive the alert of their cause.
 /// Tools that know only Prometheus' keys
@@ -23,12 +26,38 @@ const REQUEST_WORDS: [&str; 6] = ["request", "response", "call", "http", "rpc", 
 /// A service that fails, as an alert says.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServiceFailure {
-    /// Name of the service.
+    /// Display name of the service. Nodes of earlier releases compare only such names, so they too keep namesakes apart.
     pub service: String,
     /// Services that it calls, directly or through others, and that make it fail. The nearest comes first.
     pub because_of: Vec<String>,
     /// Whether the alert notifies only if it outlives the alert of its cause.
     pub waits_for_cause: bool,
+    /// Name and place of each of these services as labels, by its display name. Rulers of earlier releases send none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub identities: BTreeMap<String, Labels>,
+}
+
+impl ServiceFailure {
+    /// Records the service behind `display_name`.
+    pub(crate) fn identify(&mut self, display_name: &str, service: &ServiceId) {
+        let place = service.place.parts().map(|(part, value)| (part.name(), value));
+        let labels = Labels::from_pairs(place.chain([("service_name", service.name.as_str())]));
+        self.identities.insert(display_name.to_owned(), labels);
+    }
+
+    /// The service that fails, and those that make it fail.
+    pub fn services(&self) -> impl Iterator<Item = ServiceId> {
+        self.because_of.iter().chain([&self.service]).map(|name| {
+            let known = self.identities.get(name).and_then(|labels| ServiceId::of(labels.as_ref()));
+            known.unwrap_or_else(|| ServiceId { name: name.clone(), ..ServiceId::default() })
+        })
+    }
+
+    /// Approximate memory.
+    pub(crate) fn bytes(&self) -> usize {
+        let identities = self.identities.iter().map(|(name, labels)| name.len() + labels.bytes().len() + 64);
+        self.because_of.iter().map(|name| name.len() + 32).chain(identities).sum()
+    }
 }
 
 /// Statement of the alerts of an expression about their service.

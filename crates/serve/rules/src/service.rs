@@ -4,39 +4,26 @@
 pub mod cause;
 pub mod deployments;
 pub mod graph;
+mod identity;
 pub mod message;
 
-pub use diagnosis_reader::versions;
+pub use diagnosis_reader::{namesakes, versions};
+pub(crate) use identity::place_of_matchers;
+pub use identity::{Mention, Service, name_in_label, name_labels};
 
 use crate::engines::{Engines, Scope};
 use base::Result;
-use base::unit::{HOUR_NS, MINUTE_NS};
+use base::unit::MINUTE_NS;
 use cause::OngoingFindings;
 use error_groups::State;
 use exceptions::Exception;
 use graph::ServiceGraph;
 use message::Message;
-use model::labels::GoQuoted;
 use model::trace::TraceMatch;
-use model::{BoxFuture, Labels, MatchOp, Matcher, Signal, TimeRange};
+use model::{BoxFuture, TimeRange};
 use template::strings::url_encode;
 use tokio::time::{Instant, timeout_at};
 use versions::VersionChange;
-
-/// Labels of alerts that name a service, the surest first.
-const SERVICE_LABELS: [&str; 8] = [
-    "service_name",
-    "service",
-    "resource_service_name",
-    "app",
-    "app_kubernetes_io_name",
-    "container",
-    "job",
-    "namespace",
-];
-
-/// Age of the newest row of a service that is known.
-const KNOWN_NS: i64 = HOUR_NS;
 
 /// Longest time since the beginning of a failure that is looked at, and time before it for comparison.
 const WINDOW_NS: i64 = 15 * MINUTE_NS;
@@ -46,60 +33,6 @@ const LEAD_NS: i64 = 2 * MINUTE_NS;
 
 /// Factor by which an error must have become more frequent to be taken for a part of a failure.
 const GROWTH_MIN: f64 = 2.0;
-
-/// A service by the names that the stores have for it.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Service {
-    pub name: String,
-    /// LogQL selector of its lines.
-    pub lines: String,
-}
-
-impl Service {
-    /// The service with this name, whose lines have it as `service_name`.
-    pub fn named(name: &str) -> Self {
-        Self { name: name.to_owned(), lines: format!("{{service_name={}}}", GoQuoted(name)) }
-    }
-
-    /// Labels of an alert that may name its service.
-    pub fn names(labels: &Labels) -> Labels {
-        Labels::from_pairs(labels.iter().filter(|(name, _)| SERVICE_LABELS.contains(name)))
-    }
-
-    /// The service that one of `names` names, if there are rows of it up to `now_ns`.
-    ///
-    /// # Errors
-    /// Errors of the stores.
-    pub fn find<'a>(
-        engines: &'a Engines,
-        scope: &'a Scope,
-        names: &'a Labels,
-        now_ns: i64,
-    ) -> BoxFuture<'a, Result<Option<Self>>> {
-        Box::pin(async move {
-            let range = TimeRange::new(now_ns - KNOWN_NS, now_ns.saturating_add(1));
-            let has_rows = async |signal, name: &str, value: &str| -> Result<bool> {
-                let matcher = Matcher::new(name, MatchOp::Equal, value)?;
-                Ok(!engines.streams(scope, signal, range, &[matcher]).await?.is_empty())
-            };
-            for label in SERVICE_LABELS {
-                let Some(value) = names.get(label) else { continue };
-                // The job of OpenTelemetry's metrics begins with the namespace.
-                let name = if label == "job" { value.rsplit('/').next().unwrap_or(value) } else { value };
-                if has_rows(Signal::Line, "service_name", name).await?
-                    || has_rows(Signal::Span, "resource.service.name", name).await?
-                {
-                    return Ok(Some(Self::named(name)));
-                }
-                if has_rows(Signal::Line, label, value).await? {
-                    let lines = format!("{{{label}={}}}", GoQuoted(value));
-                    return Ok(Some(Self { name: name.to_owned(), lines }));
-                }
-            }
-            Ok(None)
-        })
-    }
-}
 
 /// Times of a failure, and those before it for comparison.
 #[derive(Clone, Copy, Debug)]
@@ -146,7 +79,7 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// Looks for the rows of the service at the same time, until `deadline`.
+    /// Looks for the rows of the service at the same time, until `deadline`. It finds nothing for several services.
     pub fn find<'a>(
         engines: &'a Engines,
         scope: &'a Scope,
@@ -155,14 +88,17 @@ impl Findings {
         deadline: Instant,
     ) -> BoxFuture<'a, Self> {
         Box::pin(async move {
+            if !service.is_single {
+                return Self::default();
+            }
             let (message, exception, deployment, trace) = tokio::join!(
                 timeout_at(
                     deadline,
                     message::most_frequent(engines, scope, &service.lines, times.during(), times.before())
                 ),
-                timeout_at(deadline, grown_exception(engines, scope, &service.name, times)),
-                timeout_at(deadline, deployments::near(engines, scope, &service.name, times)),
-                timeout_at(deadline, worst_trace(engines, scope, &service.name, times.during())),
+                timeout_at(deadline, grown_exception(engines, scope, service, times)),
+                timeout_at(deadline, deployments::near(engines, scope, service, times)),
+                timeout_at(deadline, worst_trace(engines, scope, service, times.during())),
             );
             let message = found(message);
             let is_quoted =
@@ -186,30 +122,37 @@ impl Findings {
         times: FailureTimes,
         deadline: Instant,
     ) -> Self {
-        let deployment = timeout_at(deadline, deployments::near(engines, scope, &service.name, times)).await;
+        if !service.is_single {
+            return Self::default();
+        }
+        let deployment = timeout_at(deadline, deployments::near(engines, scope, service, times)).await;
         Self { deployment: found(deployment), ..Self::default() }
     }
 
-    /// Adds what `diagnosis` and `graph` say about the service `name`.
+    /// Adds what `diagnosis` and `graph` say about `service`.
     #[must_use]
-    pub fn with_causes(self, name: &str, diagnosis: &OngoingFindings, graph: &ServiceGraph) -> Self {
-        let because_of = diagnosis.causes_of(name, graph);
+    pub fn with_causes(self, service: &Service, diagnosis: &OngoingFindings, graph: &ServiceGraph) -> Self {
+        let because_of = diagnosis.causes_of(service, graph);
+        let failed_share = service.name_among(graph.services()).and_then(|name| graph.failed_share(name));
         let is_usual =
             |message: &Message| message.before.is_some_and(|before| message.share < GROWTH_MIN * before);
         Self {
             // A usual error would lead away from the service that is the cause.
             message: self.message.filter(|message| because_of.is_empty() || !is_usual(message)),
             // The diagnosis has its figure for another time, and two of them would contradict each other.
-            failed_share: graph.failed_share(name).filter(|_| !diagnosis.has_failed_share(name)),
+            failed_share: failed_share.filter(|_| !diagnosis.has_failed_share(service)),
             because_of,
-            diagnosis: diagnosis.sentence(name),
+            diagnosis: diagnosis.sentence(service),
             ..self
         }
     }
 
     /// Sentences about the service for people, one in each line.
     pub fn text(&self, service: &Service, external_url: &str) -> String {
-        let (name, mut lines) = (&service.name, Vec::new());
+        if !service.is_single {
+            return why_nothing_is_quoted(service);
+        }
+        let (name, mut lines) = (&service.display_name, Vec::new());
         if let Some(share) = self.failed_share.filter(|share| *share >= 0.005) {
             let because = match self.because_of.as_slice() {
                 [] => String::new(),
@@ -247,7 +190,7 @@ impl Findings {
     pub fn url(&self, service: &Service, times: FailureTimes, external_url: &str) -> String {
         let (page, query) = match (&self.message, &self.trace) {
             (Some(message), _) => ("logs", message.query.clone()),
-            (None, Some(_)) => ("traces", failed_requests(&service.name)),
+            (None, Some(_)) => ("traces", failed_requests(service)),
             (None, None) => ("logs", service.lines.clone()),
         };
         let TimeRange { start_ns, end_ns } = times.during();
@@ -268,23 +211,34 @@ fn percent(share: f64) -> String {
     if percent < 9.95 { format!("{percent:.1} %") } else { format!("{percent:.0} %") }
 }
 
-fn failed_requests(service: &str) -> String {
-    format!("{{ resource.service.name = {} && status = error }}", GoQuoted(service))
+/// It names none of the places, because the receiver may have no access to them.
+fn why_nothing_is_quoted(service: &Service) -> String {
+    let parts: Vec<_> = service.missing_parts().into_iter().map(model::service::PlacePart::name).collect();
+    format!(
+        "The alert fits several services named {}, so none is quoted. Add the label for their {} to the \"by\" clause of the rule.",
+        service.id.name,
+        parts.join(" and ")
+    )
+}
+
+fn failed_requests(service: &Service) -> String {
+    format!("{{ {} && status = error }}", service.spans)
 }
 
 /// The most frequent exception of those that are more frequent than before the failure, and that users do not ignore.
 async fn grown_exception(
     engines: &Engines,
     scope: &Scope,
-    service: &str,
+    service: &Service,
     times: FailureTimes,
 ) -> Result<Option<Exception>> {
-    let mut groups = engines.errors(scope, service, times.during()).await?.errors;
+    let (engines, name) = (service.engines(engines)?, &service.id.name);
+    let mut groups = engines.errors(scope, name, times.during()).await?.errors;
     groups.retain(|group| !group.kind.is_empty() && group.state != State::Ignored);
     if groups.is_empty() {
         return Ok(None);
     }
-    let earlier = engines.errors(scope, service, times.before()).await?.errors;
+    let earlier = engines.errors(scope, name, times.before()).await?.errors;
     let length_ratio = times.during().length_ns() as f64 / times.before().length_ns() as f64;
     groups.retain(|group| {
         let before = earlier.iter().find(|one| one.id == group.id).map_or(0, |one| one.count);
@@ -299,14 +253,14 @@ async fn grown_exception(
 async fn worst_trace(
     engines: &Engines,
     scope: &Scope,
-    service: &str,
+    service: &Service,
     range: TimeRange,
 ) -> Result<Option<TraceMatch>> {
     let failed = engines.slowest_traces(scope, &failed_requests(service), range).await?;
     if let Some(trace) = failed.into_iter().next() {
         return Ok(Some(trace));
     }
-    let all = format!("{{ resource.service.name = {} }}", GoQuoted(service));
+    let all = format!("{{ {} }}", service.spans);
     Ok(engines.slowest_traces(scope, &all, range).await?.into_iter().next())
 }
 

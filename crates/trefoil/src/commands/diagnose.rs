@@ -91,8 +91,9 @@ fn report(answer: &Value, colors: Colors) -> String {
 fn finding_lines(finding: &Value, colors: Colors) -> Vec<String> {
     let summary = text(&finding["summary"]);
     let start = time(&finding["startMs"]).unwrap_or_default();
+    let services = finding.get("displayNames").unwrap_or(finding);
     let mut facts = vec![
-        Some(text(&finding["service"])).filter(|name| !name.is_empty()).unwrap_or("all services".to_owned()),
+        Some(text(&services["service"])).filter(|name| !name.is_empty()).unwrap_or("all services".to_owned()),
         text(&finding["kind"]).replace('_', " "),
         time(&finding["endMs"]).map_or(format!("since {start}"), |end| format!("{start} to {end}")),
     ];
@@ -105,7 +106,7 @@ fn finding_lines(finding: &Value, colors: Colors) -> Vec<String> {
     let summary = if finding["section"] == "now" { colors.error(&summary) } else { summary };
     let mut lines = vec![summary, colors.dim(&facts.join(", "))];
     for (field, label) in [("affected", "Affected"), ("candidates", "Other candidates")] {
-        let names: Vec<_> = items(&finding[field]).iter().map(text).collect();
+        let names: Vec<_> = items(&services[field]).iter().map(text).collect();
         lines.extend((!names.is_empty()).then(|| format!("{label}: {}", names.join(", "))));
     }
     for evidence in items(&finding["evidence"]) {

@@ -1,12 +1,15 @@
 //! Alerts that wait for their cause. When services fail because of one that they call, receivers get a message about that one, and the
 //! alerts of the others notify only if they outlive it.
 
+mod identity;
+
 use super::{AlertmanagerState, State};
-use crate::alert::{Alert, ServiceFailure};
+use crate::alert::Alert;
 use crate::dispatch::GroupId;
 use crate::notification_log::{self, Notification};
 use crate::route::Route;
 use base::unit::{HOUR_NS, MINUTE_NS};
+use identity::{NamedService, SharedNames};
 use model::{Labels, Signal};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,6 +24,9 @@ const NEAR_NS: i64 = HOUR_NS;
 
 /// Alerts of one service among which a cause is searched.
 const ALERTS_OF_SERVICE_MAX: usize = 50;
+
+/// Services of one name among which a cause is searched, besides the one with exactly its place.
+const NAMESAKES_MAX: usize = 20;
 
 /// Alerts about failures up to which causes are searched, for one receiver and for all. If there are more, all ring.
 const ALERTS_MAX: usize = 5000;
@@ -48,7 +54,9 @@ struct Waiting {
 /// Alert that says that a service fails, as one receiver sees it.
 struct Candidate<'a> {
     alert: &'a Arc<Alert>,
-    failure: &'a ServiceFailure,
+    service: NamedService,
+    /// Services that make it fail, the nearest first.
+    because_of: Vec<NamedService>,
     /// Whether it can wait.
     waits: bool,
     /// Whether the receiver is notified of it, so that others can wait for it.
@@ -177,7 +185,8 @@ impl AlertmanagerState {
             let is_told =
                 is_current && !is_suppressed && routes.iter().any(|route| !setup.is_muted(route, now_ns));
             let waits = !knows_firing && routes.iter().all(is_kept);
-            Some(Candidate { alert, failure, waits, is_told })
+            let (service, because_of) = NamedService::of(alert, failure);
+            Some(Candidate { alert, service, because_of, waits, is_told })
         });
         candidates.collect()
     }
@@ -190,21 +199,31 @@ impl Waiting {
         if candidates.len() > ALERTS_MAX || candidates.iter().all(|candidate| !candidate.waits) {
             return Self::default();
         }
-        let mut by_service: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+        let shared = SharedNames::among(candidates.iter().map(|candidate| &candidate.service));
+        let mut by_service: BTreeMap<NamedService, Vec<usize>> = BTreeMap::new();
         for (at, candidate) in candidates.iter().enumerate().filter(|(_, candidate)| candidate.is_told) {
-            by_service.entry(&candidate.failure.service).or_default().push(at);
+            by_service.entry(candidate.service.clone()).or_default().push(at);
         }
         for alerts in by_service.values_mut() {
             alerts.sort_by_key(|at| candidates.get(*at).map(Candidate::order));
             alerts.truncate(ALERTS_OF_SERVICE_MAX);
         }
+        let alerts_of = |service: &NamedService| -> Vec<usize> {
+            let namesakes = by_service
+                .range(service.first_of_name()..)
+                .take_while(|(other, _)| other.id.name == service.id.name);
+            let same = namesakes
+                .take(NAMESAKES_MAX)
+                .filter(|(other, _)| *other != service && shared.are_same(service, other));
+            let alerts = by_service.get(service).into_iter().chain(same.map(|(_, alerts)| alerts));
+            alerts.flatten().copied().take(ALERTS_OF_SERVICE_MAX).collect()
+        };
         let causes = |candidate: &Candidate<'_>| -> Vec<usize> {
-            let failure = candidate.failure;
             // The farthest service comes first: it is the cause of the others.
-            let services = failure.because_of.iter().rev().chain([&failure.service]);
-            let alerts = services.filter_map(|service| by_service.get(service.as_str())).flatten().copied();
+            let services = candidate.because_of.iter().rev().chain([&candidate.service]);
+            let alerts = services.flat_map(&alerts_of);
             let is_cause =
-                |at: &usize| candidates.get(*at).is_some_and(|other| candidate.can_wait_for(other));
+                |at: &usize| candidates.get(*at).is_some_and(|other| candidate.can_wait_for(other, &shared));
             if candidate.waits { alerts.filter(is_cause).collect() } else { Vec::new() }
         };
         let causes: Vec<_> = candidates.iter().map(causes).collect();
@@ -263,7 +282,7 @@ impl Candidate<'_> {
     }
 
     /// Whether `other` can be the cause, or tells of the same service before.
-    fn can_wait_for(&self, other: &Self) -> bool {
+    fn can_wait_for(&self, other: &Self, shared: &SharedNames<'_>) -> bool {
         let (own, cause) = (self.alert, other.alert);
         let is_near = cause.starts_ns >= own.starts_ns - NEAR_NS && cause.ends_ns >= own.starts_ns;
         let is_as_severe = own.labels.get(SEVERITY) == cause.labels.get(SEVERITY)
@@ -271,10 +290,10 @@ impl Candidate<'_> {
                 (Some(own), Some(cause)) => own <= cause,
                 _ => false,
             };
-        let is_cause = match self.failure.service == other.failure.service {
+        let is_cause = match shared.are_same(&self.service, &other.service) {
             true => other.order() < self.order(),
             // In a circle of calls nobody is the cause.
-            false => !other.failure.because_of.contains(&self.failure.service),
+            false => !other.because_of.iter().any(|cause| shared.are_same(cause, &self.service)),
         };
         is_near && is_as_severe && is_cause && cause.policy().permits(Signal::Sample, own.labels.as_ref())
     }

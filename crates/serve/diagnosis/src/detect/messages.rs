@@ -85,7 +85,7 @@ fn describe(system: &System<'_>, node: usize, what: &str, counts: &[f64], episod
             && episode.rates(counts).1 >= INCIDENT_FACTOR * usual,
         severity: share.min(1.0).sqrt() / 2.0,
         events,
-        query: Some(queries::error_lines(name)),
+        query: Some(queries::error_lines(system, name)),
         ..Symptom::new(node, Kind::NewErrors, episode, text, chart)
     }
 }

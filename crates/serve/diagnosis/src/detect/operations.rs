@@ -185,7 +185,7 @@ fn describe(
         severity: (share - usual) / 2.0,
         events,
         candidates: callee.into_iter().collect(),
-        query: Some(queries::spans(service, &queries::named(&parent.name))),
+        query: Some(queries::spans(system, service, &queries::named(&parent.name))),
         ..Symptom::new(node, Kind::MissingOperation, episode, text, chart)
     })
 }

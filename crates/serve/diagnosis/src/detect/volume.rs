@@ -137,6 +137,6 @@ fn silence(system: &System<'_>, node: usize, noun: &str, counts: &[f64], episode
     let text = format!("{almost} {noun} arrived from {name} for {span}, down from {}/s", number(usual));
     let values = counts.iter().map(|count| count / timeline.step_seconds).collect();
     let chart = chart(timeline, format!("Rate of {noun} from {name}"), Unit::PerSecond, values, Some(usual));
-    let query = (node != WHOLE).then(|| queries::lines(name));
+    let query = (node != WHOLE).then(|| queries::lines(system, name));
     Symptom { query, ..Symptom::new(node, Kind::Silence, episode, text, chart) }
 }

@@ -8,7 +8,7 @@ use super::{Counts, LEVELS, MessageGroup, affordable, level_matcher, note_servic
 use crate::context::{Context, Sink};
 use crate::examples::Examples;
 use crate::grid::{self, step_of};
-use crate::identity;
+use crate::instances;
 use crate::inventory::{Inventory, Scope};
 use base::{Lease, Result};
 use diagnosis::observations::{Grid, Level, Message, Name, Series};
@@ -18,7 +18,7 @@ use hashbrown::HashMap;
 use logql::patterns::cluster;
 use model::filter::TimeSet;
 use model::labels::GoQuoted;
-use model::{DETECTED_LEVEL, Predicate, Projection, RowRef, Run, Selection};
+use model::{DETECTED_LEVEL, Predicate, Projection, RowRef, Run, Selection, Signal};
 use query_shared::join::trace_id;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -165,15 +165,16 @@ pub async fn read(
 impl Sink for Lines {
     fn add(&mut self, _tenant: usize, run: &Run) -> Result<()> {
         let labels = run.stream.labels.as_ref();
-        let service = self.scope.service_of(labels).and_then(|service| self.services.get_mut(service));
+        let Some(name) = self.scope.service_of(labels) else { return Ok(()) };
+        let service = self.services.get_mut(name);
         let Some(service) = service.filter(|own| own.step_lines.is_none() == (self.scan == Scan::Complete))
         else {
             return Ok(());
         };
         if service.selector.is_empty() {
-            service.selector = selector(labels);
+            service.selector = selector(labels, &self.scope.services.filter(Signal::Line, name));
         }
-        let (mut bytes, instance) = (0, identity::instance(labels));
+        let (mut bytes, instance) = (0, instances::instance(labels));
         for row in run.rows.rows().rev() {
             let Some(step) = step_of(self.grid, row.ts_ns) else { continue };
             let (seen, stored) = (service.seen[step], service.stored[step].max(1.0));
@@ -241,7 +242,7 @@ impl ServiceLines {
             }
         });
         variant.steps.push(step as u16);
-        variant.writer.add(instance.or_else(|| identity::instance(row.metadata)).unwrap_or_default());
+        variant.writer.add(instance.or_else(|| instances::instance(row.metadata)).unwrap_or_default());
         let trace_id = || {
             let labelled =
                 trace_id::LABELS.iter().find_map(|name| trace_id::parse(row.metadata.get(name)?.as_bytes()));

@@ -3,7 +3,7 @@
 use crate::context::{Context, Sink, too_many};
 use crate::examples::Examples;
 use crate::grid::{self, step_of};
-use crate::identity;
+use crate::instances;
 use crate::inventory::{Inventory, Scope};
 use crate::logs::MessageGroup;
 use base::{Lease, Result};
@@ -13,6 +13,7 @@ use exceptions::Exception;
 use hashbrown::{HashMap, HashSet};
 use model::attribute::{TextType, Value};
 use model::labels::GoQuoted;
+use model::service;
 use model::span::SpanHead;
 use model::{Labels, LabelsRef, RowRef, Run, SpanWeights};
 use std::borrow::Cow;
@@ -109,11 +110,11 @@ pub fn mixed(id: model::span::TraceId) -> u64 {
 }
 
 fn source(scope: &Scope, labels: LabelsRef<'_>) -> Option<Arc<Source>> {
-    let attribute = |name: &&str| Some((Name::from(*name), identity::first(labels, &[name])?.into()));
+    let attribute = |name: &&str| Some((Name::from(*name), service::first_value(labels, &[name])?.into()));
     Some(Arc::new(Source {
         service: scope.service_of(labels)?.into(),
-        instance: identity::instance(labels).unwrap_or_default().into(),
-        version: identity::first(labels, &["service_version"]).unwrap_or_default().into(),
+        instance: instances::instance(labels).unwrap_or_default().into(),
+        version: service::first_value(labels, &["service_version"]).unwrap_or_default().into(),
         attributes: SOURCE_ATTRIBUTES.iter().filter_map(attribute).collect(),
     }))
 }
@@ -250,9 +251,8 @@ impl Collector {
         if self.exceptions.len() < EXCEPTIONS_MAX || self.exceptions.contains_key(&key) {
             let (message, traces) = self.exceptions.entry(key).or_insert_with(|| {
                 self.new_bytes += self.grid.steps * size_of::<f64>() + title.len();
-                let (service, kind) = (GoQuoted(&source.service), GoQuoted(&exception.kind));
-                let text =
-                    format!("{{ resource.service.name = {service} && event.exception.type = {kind} }}");
+                let service = self.scope.services.selectors(&source.service).spans;
+                let text = format!("{{ {service} && event.exception.type = {} }}", GoQuoted(&exception.kind));
                 let message = Message {
                     service: source.service.clone(),
                     level: if span.status == STATUS_ERROR { Level::Error } else { Level::Warning },

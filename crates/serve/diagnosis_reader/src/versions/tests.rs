@@ -3,11 +3,12 @@ use base::unit::MINUTE_NS;
 
 /// Changes since minute 60 of a service whose versions ran between these minutes.
 fn changes(runs: &[(&str, i64, i64)]) -> Vec<(String, String, i64)> {
-    let mut history = VersionHistory::default();
+    let (mut history, cart) =
+        (VersionHistory::default(), ServiceId { name: "cart".into(), ..ServiceId::default() });
     for (version, from, to) in runs {
-        history.add("cart", version, from * MINUTE_NS, to * MINUTE_NS);
+        history.add(&cart, version, from * MINUTE_NS, to * MINUTE_NS);
     }
-    let changes = history.changes(60 * MINUTE_NS).into_iter();
+    let changes = history.changes(&Services::default(), 60 * MINUTE_NS).into_iter();
     changes.map(|change| (change.previous, change.version, change.at_ns / MINUTE_NS)).collect()
 }
 

@@ -3,7 +3,7 @@
 
 use super::pauses::PAUSE_NS_MAX;
 use super::reader::{Fields, Reader, VALUES_MAX, parts};
-use super::selector::{Condition, SERVICE_FIELDS, Selector, TEXT, WINDOW_NS};
+use super::selector::{Condition, Selector, TEXT, WINDOW_NS, service_fields};
 use super::similarity::{similarity, words};
 use base::Result;
 use base::unit::{DAY_NS, MINUTE_NS};
@@ -147,7 +147,7 @@ async fn service_of(
     range: TimeRange,
 ) -> Result<(String, Option<Condition>)> {
     let (senders, rows) = (reader.senders(selector, range).await?, reader.fields(selector, "", range).await?);
-    for field in SERVICE_FIELDS.into_iter().chain(["instance"]) {
+    for field in service_fields().chain(["instance"]) {
         let Some(values) = senders.get(field) else { continue };
         // A log selector may choose streams in which no line matched.
         let has_matches = |value: &&String| rows.get(field).is_none_or(|matched| matched.contains(*value));

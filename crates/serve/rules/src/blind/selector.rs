@@ -26,12 +26,14 @@ pub(super) const TEXT: &str = "__line__";
 pub(super) const SPAN_SERVICE: &str = "resource.service.name";
 
 /// Fields that name a service, the surest first.
-pub(super) const SERVICE_FIELDS: [&str; 6] =
-    [SPAN_SERVICE, "service_name", "service", "job", "app", "container"];
+pub(super) fn service_fields() -> impl Iterator<Item = &'static str> {
+    [SPAN_SERVICE].into_iter().chain(crate::service::name_labels())
+}
 
-/// Labels of metrics that say where a service runs.
-const PLACE_LABELS: [&str; 8] =
-    ["instance", "pod", "namespace", "cluster", "node", "host", "env", "environment"];
+/// Labels of metrics that say where a process runs.
+fn location_fields() -> impl Iterator<Item = &'static str> {
+    crate::service::namesakes::place_label_names().chain(["instance", "pod", "node", "host"])
+}
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Selector {
@@ -75,7 +77,7 @@ impl Condition {
     pub fn selects_sender(&self) -> bool {
         let field = self.field.as_str();
         field.starts_with("resource.")
-            || self.matcher.is_some() && (SERVICE_FIELDS.contains(&field) || PLACE_LABELS.contains(&field))
+            || self.matcher.is_some() && service_fields().chain(location_fields()).any(|name| name == field)
     }
 }
 

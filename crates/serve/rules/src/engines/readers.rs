@@ -3,7 +3,7 @@
 use super::{Engines, Scope, with_timeout};
 use base::unit::{Period, SECOND_NS};
 use base::{ByteBudget, Result};
-use diagnosis::Report;
+use diagnosis_reader::Diagnosis;
 use error_groups::{ErrorList, MarkStore, Marks, News, Subject, Watch};
 use model::{Limits, Tenant, TimeRange};
 use std::sync::Arc;
@@ -20,7 +20,7 @@ impl Engines {
     }
 
     /// Diagnoses all services in `range`.
-    pub(crate) async fn diagnose(&self, scope: &Scope, range: TimeRange) -> Result<Report> {
+    pub(crate) async fn diagnose(&self, scope: &Scope, range: TimeRange) -> Result<Diagnosis> {
         let error_groups::Reader { stores, pool, clock, tenants, limits, memory, .. } =
             self.error_reader(scope);
         let reader = diagnosis_reader::Reader { stores, pool, clock, tenants, limits, memory };
@@ -30,7 +30,7 @@ impl Engines {
             namespace: String::new(),
             expected: self.marks_in_time(scope, Subject::Finding).await.into_keys().collect(),
         };
-        Ok(reader.diagnose(&request).await?.report)
+        reader.diagnose(&request).await
     }
 
     /// The errors of `service` in `range`, whatever their state.

@@ -5,7 +5,7 @@ use crate::evidence::{self, EvidenceReference, Question};
 use crate::failure::{ServiceFailure, Statement};
 use crate::service::cause::OngoingFindings;
 use crate::service::graph::ServiceGraph;
-use crate::service::{FailureTimes, Findings, Service};
+use crate::service::{FailureTimes, Findings, Mention, Service};
 use futures_util::future::join_all;
 use model::{Labels, TimeRange};
 use std::collections::BTreeMap;
@@ -29,6 +29,13 @@ struct NewAlert {
     active_ns: i64,
     question: Option<Question>,
     service: Option<Service>,
+}
+
+impl NewAlert {
+    /// Its service, unless it fits several.
+    fn single_service(&self) -> Option<&Service> {
+        self.service.as_ref().filter(|service| service.is_single)
+    }
 }
 
 /// The facts about an alert, apart from the diagnosis.
@@ -112,15 +119,20 @@ impl GroupEvaluator {
 
     /// Sets the services of `alerts`, as far as they are found until `deadline`.
     async fn find_services(&self, alerts: &mut [NewAlert], data_ns: i64, deadline: Instant) {
-        let mut known: BTreeMap<Labels, Option<Service>> = BTreeMap::new();
+        let mut known: BTreeMap<Mention, Option<Service>> = BTreeMap::new();
         for alert in alerts {
-            let names = Service::names(&alert.labels);
-            if !known.contains_key(&names) {
-                let search = Service::find(&self.environment.engines, &self.scope, &names, data_ns);
+            let mention =
+                Mention::new(&alert.labels, self.group.rules.get(alert.rule).map(|rule| &rule.expression));
+            if !known.contains_key(&mention) {
+                // A search that never waits does not notice its timeout.
+                if Instant::now() >= deadline {
+                    return;
+                }
+                let search = Service::find(&self.environment.engines, &self.scope, &mention, data_ns);
                 let Ok(service) = timeout_at(deadline, search).await else { return };
-                known.insert(names.clone(), service.ok().flatten());
+                known.insert(mention.clone(), service.ok().flatten());
             }
-            alert.service = known.get(&names).cloned().flatten();
+            alert.service = known.get(&mention).cloned().flatten();
         }
     }
 
@@ -129,7 +141,7 @@ impl GroupEvaluator {
         let may_have_cause = |alert: &NewAlert| {
             self.group.rules.get(alert.rule).is_some_and(|rule| rule.statement == Statement::Fails)
         };
-        let mut with_service = alerts.iter().filter(|alert| alert.service.is_some());
+        let mut with_service = alerts.iter().filter(|alert| alert.single_service().is_some());
         match with_service.any(|alert| self.environment.evidence > 0 || may_have_cause(alert)) {
             true => {
                 let (engines, known) = (&self.environment.engines, &self.environment.shares.erasures);
@@ -146,13 +158,19 @@ impl GroupEvaluator {
         diagnosis: &OngoingFindings,
         graph: &ServiceGraph,
     ) -> Option<ServiceFailure> {
-        let (rule, service) = (self.group.rules.get(alert.rule)?, alert.service.as_ref()?);
+        let (rule, service) = (self.group.rules.get(alert.rule)?, alert.single_service()?);
         let (because_of, waits_for_cause) = match rule.statement {
-            Statement::Fails => (diagnosis.causes_of(&service.name, graph), rule.waits_for_cause),
+            Statement::Fails => (diagnosis.causes_of(service, graph), rule.waits_for_cause),
             Statement::IsAway => (Vec::new(), false),
             Statement::Other => return None,
         };
-        Some(ServiceFailure { service: service.name.clone(), because_of, waits_for_cause })
+        let mut failure =
+            ServiceFailure { service: service.display_name.clone(), waits_for_cause, ..Default::default() };
+        for name in &because_of {
+            failure.identify(name, &graph.services().identity(name));
+        }
+        failure.identify(&service.display_name, &service.id);
+        Some(ServiceFailure { because_of, ..failure })
     }
 
     /// Searches what is known about `alert` until `deadline`.
@@ -186,7 +204,7 @@ impl GroupEvaluator {
     ) -> Vec<(String, String)> {
         let (Evidence { times, about_service, rows }, url) = (evidence, &self.environment.external.url);
         let about_service = alert.service.as_ref().map(|service| {
-            let found = about_service.with_causes(&service.name, diagnosis, graph);
+            let found = about_service.with_causes(service, diagnosis, graph);
             (found.text(service, url), found.url(service, times, url))
         });
         evidence::annotations(about_service.unwrap_or_default(), rows.unwrap_or_default())
@@ -200,7 +218,8 @@ impl GroupEvaluator {
         data_ns: i64,
         deadline: Instant,
     ) -> Option<(String, String)> {
-        let question = alert.question.as_ref()?;
+        let fits_several = alert.service.as_ref().is_some_and(|service| !service.is_single);
+        let question = alert.question.as_ref().filter(|_| !fits_several)?;
         let range = TimeRange::new(active_ns - question.window_ns, data_ns.saturating_add(1));
         let (engines, count) = (&self.environment.engines, self.environment.evidence);
         let text = match timeout_at(deadline, question.answer(engines, &self.scope, range, count)).await {

@@ -524,3 +524,74 @@ async fn alerts_have_a_history() {
     );
     assert_eq!(count("state=\"resolved\"").await, "{} 1");
 }
+
+#[tokio::test]
+async fn evidence_and_causes_are_those_of_the_alerts_own_service() {
+    let fixture = Fixture::new();
+    let mut recorder = Recorder::new(Arc::new(fixture.store.clone()), Tenant::single());
+    let (mut batch, error) = (
+        BatchBuilder::new(Tenant::single(), Signal::Line, 0),
+        Labels::from_pairs([(model::DETECTED_LEVEL, "error")]),
+    );
+    let row = |second: i64, text: &'static str| RowRef {
+        ts_ns: (START + second) * S,
+        body: text.as_bytes(),
+        metadata: error.as_ref(),
+    };
+    for (namespace, failed, lines, text) in [
+        ("shop", 40.0, 3, "the basket store does not answer"),
+        ("billing", 90.0, 9, "PayrollError: rejected\n    at Payroll.send (/app/payroll.js:1:40)"),
+    ] {
+        for (client, server) in [("user", "api"), ("api", "db")] {
+            for (metric, count) in [("total", 100.0), ("failed_total", failed)] {
+                let name = format!("traces_service_graph_request_{metric}");
+                let labels =
+                    [("__name__", &*name), ("client", client), ("server", server), ("namespace", namespace)];
+                recorder.add(Labels::from_pairs(labels), (START - 100) * S, &0.0.into());
+                recorder.add(Labels::from_pairs(labels), START * S, &count.into());
+            }
+            let labels = Labels::from_pairs([("service_name", server), ("namespace", namespace)]);
+            batch.add_rows(labels.as_ref(), (0..lines).map(|second| row(second, text)));
+        }
+    }
+    let deployment = [
+        ("service_name", "api"),
+        ("namespace", "billing"),
+        ("event", "deployment"),
+        ("service_version", "payroll-2"),
+    ];
+    batch.add_rows(Labels::from_pairs(deployment).as_ref(), [row(0, "version payroll-2")]);
+    recorder.flush(0).await.unwrap();
+    fixture.store.append(batch.build()).await.unwrap();
+    let rule = |name: &str, by: &str| {
+        format!(
+            "- alert: {name}\n  expr: 'sum by ({by}) (count_over_time({{service_name=\"api\"}} | detected_level=\"error\" [1m]))'\n"
+        )
+    };
+    let group = format!(
+        "name: g\nrules:\n{}{}",
+        rule("Each", "service_name, namespace"),
+        rule("All", "service_name")
+    );
+    evaluate(&mut fixture.evaluator(&group, None), 10).await;
+    let messages = std::mem::take(&mut *fixture.inbox.0.lock());
+    let of = |namespace: Option<&str>| {
+        let message =
+            messages.iter().find(|message| message.texts.labels.get("namespace") == namespace).unwrap();
+        let (_, evidence) = message.texts.annotations.iter().find(|(name, _)| name == "evidence").unwrap();
+        (evidence.as_str(), message.failure.as_ref())
+    };
+    let (shop, failure) = of(Some("shop"));
+    assert!(shop.starts_with("api (shop) fails in 40 % of its requests, because of db (shop)\n"), "{shop}");
+    assert!(shop.contains("basket store") && !shop.to_lowercase().contains("payroll"), "{shop}");
+    let services = failure
+        .unwrap()
+        .services()
+        .map(|one| (one.name, one.place.parts().map(|(_, value)| value).collect::<String>()));
+    assert_eq!(Vec::from_iter(services), [("db".into(), "shop".into()), ("api".into(), "shop".into())]);
+    let (billing, _) = of(Some("billing"));
+    assert!(billing.contains("runs version payroll-2") && billing.contains("PayrollError"), "{billing}");
+    let expected = "The alert fits several services named api, so none is quoted. \
+        Add the label for their namespace to the \"by\" clause of the rule.";
+    assert_eq!(of(None), (expected, None));
+}

@@ -7,7 +7,7 @@ use crate::evidence_reference::EvidenceReference;
 use crate::expression::{Ambiguous, Expression};
 use crate::service::cause::OngoingFindings;
 use crate::service::graph::ServiceGraph;
-use crate::service::{FailureTimes, Findings, Service};
+use crate::service::{FailureTimes, Findings, Mention, Service};
 use base::{Error, Result};
 use exceptions::Exception;
 use model::{BoxFuture, Labels, Tenant, TimeRange};
@@ -21,13 +21,13 @@ use tokio::time::Instant;
 const TIME_NS_MAX: i64 = i64::MAX / 2;
 
 impl EvidenceReference {
-    fn question(&self, labels: &Labels) -> Result<Option<Question>> {
-        if self.query.is_empty() {
-            return Ok(None);
-        }
-        let expression = Expression::parse(&self.query, Ambiguous::LogQl)?;
+    fn expression(&self) -> Result<Option<Expression>> {
+        (!self.query.is_empty()).then(|| Expression::parse(&self.query, Ambiguous::LogQl)).transpose()
+    }
+
+    fn question(&self, expression: &Expression, labels: &Labels) -> Option<Question> {
         let by = Labels::from_pairs(labels.iter().filter(|(name, _)| self.by.iter().any(|one| one == name)));
-        Ok(Question::of_expression(&expression, &by, self.interval_ns))
+        Question::of_expression(expression, &by, self.interval_ns)
     }
 }
 
@@ -88,16 +88,22 @@ impl PastAlert {
             let engines = &reader.engines.restricted(reference.policy.clone());
             let times = FailureTimes::of_alert(reference.start_ns, reference.end_ns);
             let mut rows = (String::new(), String::new());
-            if let Some(question) = reference.question(&labels)? {
+            let expression = reference.expression()?;
+            let mention = Mention::new(&labels, expression.as_ref());
+            let service = Service::find(engines, scope, &mention, reference.end_ns).await?;
+            let question = expression.and_then(|expression| reference.question(&expression, &labels));
+            if let Some(question) =
+                question.filter(|_| service.as_ref().is_none_or(|service| service.is_single))
+            {
                 let start_ns = reference.start_ns.saturating_sub(question.window_ns);
                 let range = TimeRange::new(start_ns, reference.end_ns + 1);
                 let text = question.answer(engines, scope, range, reader.count).await?;
                 rows = (text, question.url("", range.start_ns, range.end_ns));
             }
             let mut about_service = (String::new(), String::new());
-            if let Some(service) = Service::find(engines, scope, &labels, reference.end_ns).await? {
+            if let Some(service) = service {
                 let found = if let Some(id) = labels.get("error_id") {
-                    let errors = engines.errors(scope, &service.name, times.during()).await?.errors;
+                    let errors = engines.errors(scope, &service.id.name, times.during()).await?.errors;
                     let group = errors.into_iter().find(|group| group.aliases.contains(id));
                     if let Some(title) = group.map(title_of) {
                         texts.values_mut().for_each(|text| *text = text.replace(NOT_STORED, &title));
@@ -114,7 +120,7 @@ impl PastAlert {
                     Findings::find(engines, scope, &service, times, reader.deadline).await
                 };
                 let graph = ServiceGraph::read(engines, scope, reference.end_ns).await?;
-                let found = found.with_causes(&service.name, &OngoingFindings::default(), &graph);
+                let found = found.with_causes(&service, &OngoingFindings::default(), &graph);
                 about_service = (found.text(&service, ""), found.url(&service, times, ""));
             }
             texts.extend(annotations(about_service, rows));

@@ -1,6 +1,8 @@
 //! The findings of the diagnosis about the service of an alert.
 
+use super::Service;
 use super::graph::ServiceGraph;
+use super::namesakes::Services;
 use crate::engines::{Engines, Scope};
 use base::unit::{MINUTE_NS, SECOND_NS};
 use diagnosis::report::{Confidence, Finding, Kind, Section, State};
@@ -22,7 +24,11 @@ const OWN_FAILURES: [Kind; 3] = [Kind::Errors, Kind::OomKills, Kind::Restarts];
 
 /// The ongoing findings of a diagnosis, the most important first.
 #[derive(Clone, Debug, Default)]
-pub struct OngoingFindings(Arc<[Finding]>);
+pub struct OngoingFindings {
+    findings: Arc<[Finding]>,
+    /// The services behind the names in them.
+    services: Arc<Services>,
+}
 
 /// The newest diagnosis of a tenant's rules. Its lock lets only one run at a time.
 #[derive(Debug, Default)]
@@ -63,17 +69,16 @@ impl DiagnosisCache {
         let reading = erasures.begin_reading(tenant, others.to_vec(), time_ns);
         let range = TimeRange::new(time_ns - RANGE_NS, time_ns);
         let findings = match timeout_at(deadline, engines.diagnose(scope, range)).await {
-            Ok(Ok(report)) => report.findings,
+            Ok(Ok(diagnosis)) => OngoingFindings::new(diagnosis.report.findings, diagnosis.services),
             Ok(Err(error)) => {
                 tracing::warn!(%error, "cannot diagnose for new alerts");
-                Vec::new()
+                OngoingFindings::default()
             }
             Err(_) => {
                 tracing::warn!("the diagnosis for new alerts takes too long");
-                Vec::new()
+                OngoingFindings::default()
             }
         };
-        let findings = OngoingFindings::new(findings);
         *cached = Some(CachedDiagnosis {
             tenants: scope.tenants.clone(),
             policy: engines.policy().clone(),
@@ -86,13 +91,28 @@ impl DiagnosisCache {
 }
 
 impl OngoingFindings {
-    fn new(findings: Vec<Finding>) -> Self {
-        Self(findings.into_iter().filter(|finding| finding.state == State::Ongoing).collect())
+    fn new(findings: Vec<Finding>, services: Arc<Services>) -> Self {
+        Self {
+            findings: findings.into_iter().filter(|finding| finding.state == State::Ongoing).collect(),
+            services,
+        }
+    }
+
+    /// The first finding in which `service` is the cause or affected, and the name that it has for it. One with another cause that
+    /// also involves a namesake does not count, because it may quote that one.
+    fn first_about<'a>(&'a self, service: &'a Service) -> Option<(&'a Finding, &'a str)> {
+        let own = service.name_among(&self.services)?;
+        let is_namesake = |name: &String| name != own && self.services.plain_name(name) == service.id.name;
+        let has_namesake =
+            |finding: &Finding| finding.affected.iter().chain([&finding.service]).any(is_namesake);
+        let is_about =
+            |finding: &&Finding| finding.service == own || (involves(finding, own) && !has_namesake(finding));
+        Some((self.findings.iter().find(is_about)?, own))
     }
 
     /// The summary of the first finding in which `service` is the cause or affected.
-    pub fn sentence(&self, service: &str) -> Option<String> {
-        let finding = self.0.iter().find(|finding| involves(finding, service))?;
+    pub fn sentence(&self, service: &Service) -> Option<String> {
+        let (finding, service) = self.first_about(service)?;
         let (cause, summary) = (&finding.service, &finding.summary);
         let doubt = if finding.confidence == Confidence::Weak { "may be" } else { "is" };
         let mark = if finding.is_expected { " This is marked as expected." } else { "" };
@@ -103,25 +123,29 @@ impl OngoingFindings {
     }
 
     /// Whether [`Self::sentence`] is about the failed requests of `service` itself.
-    pub fn has_failed_share(&self, service: &str) -> bool {
-        let finding = self.0.iter().find(|finding| involves(finding, service));
-        finding.is_some_and(|finding| finding.service == service && finding.kind == Kind::Errors)
+    pub fn has_failed_share(&self, service: &Service) -> bool {
+        self.first_about(service)
+            .is_some_and(|(finding, own)| finding.service == own && finding.kind == Kind::Errors)
     }
 
     /// Services because of which `service` fails, the nearest first: the cause of the findings that affect it, and the services on
     /// the way there. Each must also explain its failed requests in `graph`, or other failures would be lost.
     ///
     /// The failed requests alone decide if the diagnosis names none of these services. It needs a baseline and some minutes of
-    /// failures, whereas an alert may fire at once.
-    pub fn causes_of(&self, service: &str, graph: &ServiceGraph) -> Vec<String> {
+    /// failures, whereas an alert may fire at once. The names are those of `graph`.
+    pub fn causes_of(&self, service: &Service, graph: &ServiceGraph) -> Vec<String> {
+        let Some(caller) = service.name_among(graph.services()) else { return Vec::new() };
+        let mut callees = graph.failing_callees(caller);
+        let Some(service) = service.name_among(&self.services) else { return callees };
         // A mark hides a finding from people, but does not change what causes what.
         let incidents =
-            || self.0.iter().filter(|finding| finding.section == Section::Now || finding.is_expected);
+            || self.findings.iter().filter(|finding| finding.section == Section::Now || finding.is_expected);
         if incidents().any(|finding| finding.service == service && OWN_FAILURES.contains(&finding.kind)) {
             return Vec::new();
         }
-        let mut callees = graph.failing_callees(service);
         let is_blamed = |callee: &String| {
+            let callee = graph.services().identity(callee);
+            let callee = self.services.display_name(&callee);
             incidents().any(|one| one.service != service && involves(one, service) && involves(one, callee))
         };
         if callees.iter().any(is_blamed) {

@@ -1,10 +1,12 @@
 //! The deployment that came shortly before a failure.
 
-use super::FailureTimes;
+use super::namesakes::Services;
 use super::versions::{VersionChange, VersionHistory};
+use super::{FailureTimes, Service};
 use crate::engines::{Engines, Scope};
 use base::Result;
 use base::unit::{HOUR_NS, MINUTE_NS};
+use model::service::Place;
 use model::{BoxFuture, MatchOp, Matcher, TimeRange};
 
 pub use diagnosis_reader::version_labels::{EVENT, EVENT_LABEL, SOURCES, VERSION_LABEL};
@@ -20,34 +22,53 @@ const AFTER_NS: i64 = 3 * MINUTE_NS;
 pub fn near<'a>(
     engines: &'a Engines,
     scope: &'a Scope,
-    service: &'a str,
+    service: &'a Service,
     FailureTimes { since_ns, until_ns }: FailureTimes,
 ) -> BoxFuture<'a, Result<Option<VersionChange>>> {
     Box::pin(async move {
         let (first_ns, last_ns) = (since_ns - BEFORE_NS, until_ns.min(since_ns + AFTER_NS));
         let range = TimeRange::new(first_ns - HOUR_NS, last_ns.saturating_add(1));
-        let (mut history, mut reported) = (VersionHistory::default(), None);
+        let (name, mut seen) = (&service.id.name, service.namesakes.sightings().clone());
+        let (mut history, mut reports) = (VersionHistory::default(), Vec::new());
         for source in &SOURCES {
             let mut matchers = source.matchers()?;
             if source.metrics.is_none() {
-                matchers.push(Matcher::new(source.service, MatchOp::Equal, service)?);
+                matchers.push(Matcher::new(source.service, MatchOp::Equal, name)?);
             }
             for stats in engines.streams(scope, source.signal, range, &matchers).await? {
+                let (labels, sender) =
+                    (&stats.stream.labels, source.service_of(stats.stream.labels.as_ref()));
+                if sender.name != *name {
+                    continue;
+                }
+                // Metrics and older rows may show further services of the name.
+                seen.add_place(sender.place.clone());
                 source.add(&stats, &mut history);
-                let labels = &stats.stream.labels;
-                if labels.get(EVENT_LABEL) == Some(EVENT) {
-                    let newest_ns =
-                        stats.runs.iter().map(|run| run.max_ns).filter(|ns| *ns >= first_ns).max();
-                    let version = labels.get(VERSION_LABEL).unwrap_or_default();
-                    reported = reported.max(newest_ns.map(|at_ns| (at_ns, version.to_owned())));
+                let newest_ns = stats.runs.iter().map(|run| run.max_ns).filter(|ns| *ns >= first_ns).max();
+                if let Some(at_ns) = newest_ns.filter(|_| labels.get(EVENT_LABEL) == Some(EVENT)) {
+                    reports.push((
+                        at_ns,
+                        labels.get(VERSION_LABEL).unwrap_or_default().to_owned(),
+                        sender.place,
+                    ));
                 }
             }
         }
-        let changes = history.changes(first_ns).into_iter().filter(|change| change.service == service);
-        let observed = changes.filter(|change| change.at_ns <= last_ns).max_by_key(|change| change.at_ns);
-        Ok(observed.or_else(|| {
-            let (at_ns, version) = reported?;
-            Some(VersionChange { service: service.to_owned(), version, previous: String::new(), at_ns })
+        let known = Services::new([(name.clone(), seen)].into());
+        let Some(namesakes) = known.named(name) else { return Ok(None) };
+        let is_own = |place: &Place| match service.is_single {
+            true => namesakes
+                .service_at(&service.id.place)
+                .is_some_and(|own| namesakes.service_at(place) == Some(own)),
+            false => namesakes.may_belong(place, &service.id.place),
+        };
+        let changes = history.changes(&known, first_ns).into_iter();
+        let changes = changes
+            .filter(|change| change.at_ns <= last_ns && is_own(&known.identity(&change.service).place));
+        Ok(changes.max_by_key(|change| change.at_ns).or_else(|| {
+            let (at_ns, version, place) = reports.into_iter().filter(|(.., place)| is_own(place)).max()?;
+            let service = namesakes.display_name(&place).to_owned();
+            Some(VersionChange { service, version, previous: String::new(), at_ns })
         }))
     })
 }

@@ -1,10 +1,13 @@
 //! Requests between services in the last minutes, from the metrics that are made of spans.
 
+use super::identity::sightings;
+use super::namesakes::{Services, edge_end, place_label_names};
 use crate::engines::{Engines, Scope};
 use crate::expression::{Ambiguous, Expression};
 use base::Result;
 use model::BoxFuture;
-use std::collections::{BTreeMap, VecDeque};
+use model::service::ServiceId;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Minutes that are looked at.
 const WINDOW_MINUTES: u32 = 5;
@@ -14,6 +17,9 @@ const FAILURES_MIN: f64 = 3.0;
 
 /// Share of the failures of a service that must be failed requests to another one to be because of it.
 const EXPLAINED_SHARE_MIN: f64 = 0.5;
+
+/// The ends of an edge.
+const SIDES: [&str; 2] = ["client", "server"];
 
 /// Most services because of which one fails.
 const CAUSES_MAX: usize = 20;
@@ -30,11 +36,13 @@ struct Requests {
     failed: f64,
 }
 
-/// Requests between services.
+/// Requests between services, which it knows by their display names.
 #[derive(Clone, Debug, Default)]
 pub struct ServiceGraph {
     /// By client, then by server. A request that begins a trace has the client `user`.
     calls: BTreeMap<String, BTreeMap<String, Requests>>,
+    /// The services at the ends of edges with failures. The others explain nothing.
+    services: Services,
 }
 
 impl ServiceGraph {
@@ -45,20 +53,41 @@ impl ServiceGraph {
     pub fn read<'a>(engines: &'a Engines, scope: &'a Scope, time_ns: i64) -> BoxFuture<'a, Result<Self>> {
         Box::pin(async move {
             let seconds = 60 * i64::from(WINDOW_MINUTES);
+            let places = place_label_names()
+                .flat_map(|name| ["", "client_", "server_"].map(|side| format!("{side}{name}")));
+            let labels = Vec::from_iter(SIDES.map(str::to_owned).into_iter().chain(places)).join(", ");
             let query = async |name: &str| {
-                let text = request_rate(name, "client, server", seconds);
+                let text = request_rate(name, &labels, seconds);
                 engines.instant(scope, &Expression::parse(&text, Ambiguous::PromQl)?, time_ns).await
             };
             let (all, failed) = tokio::try_join!(query("total"), query("failed_total"))?;
+            let failing = failed.iter().filter(|sample| sample.value.float().is_some_and(|rate| rate > 0.0));
+            let names: BTreeSet<String> = failing
+                .flat_map(|sample| SIDES.map(|side| sample.labels.get(side)))
+                .flatten()
+                .map(str::to_owned)
+                .collect();
+            let services = Services::new(sightings(engines, scope, &names, time_ns).await?);
             let mut graph = Self::default();
             let samples = all.iter().map(|sample| (sample, false));
             for (sample, is_failed) in samples.chain(failed.iter().map(|sample| (sample, true))) {
-                let label = |name: &str| sample.labels.get(name).unwrap_or_default();
+                let [client, server] = SIDES.map(|side| edge_end(sample.labels.as_ref(), side));
                 let count = sample.value.float().unwrap_or(0.0) * seconds as f64;
-                graph.add(label("client"), label("server"), count, is_failed);
+                graph.add(services.display_name(&client), services.display_name(&server), count, is_failed);
             }
-            Ok(graph)
+            Ok(Self { services, ..graph })
         })
+    }
+
+    /// The services behind its names.
+    pub fn services(&self) -> &Services {
+        &self.services
+    }
+
+    /// Whether `name` stands for one service. Edges without labels for the place mix all services of a name.
+    fn is_single(&self, name: &str) -> bool {
+        let ServiceId { name, place } = self.services.identity(name);
+        self.services.namesakes(&name).is_none_or(|namesakes| namesakes.services().any(|own| *own == place))
     }
 
     fn add(&mut self, client: &str, server: &str, count: f64, is_failed: bool) {
@@ -91,6 +120,7 @@ impl ServiceGraph {
             for (server, requests) in self.calls.get(client).into_iter().flatten() {
                 let is_known = server == service || causes.contains(server);
                 if !is_known
+                    && self.is_single(server)
                     && own >= FAILURES_MIN
                     && requests.failed >= FAILURES_MIN.max(EXPLAINED_SHARE_MIN * own)
                     && causes.len() < CAUSES_MAX

@@ -1,14 +1,16 @@
 use super::*;
 use base::{Clock, Pool};
 use model::memory_store::MemoryStore;
-use model::{Append as _, BatchBuilder, LabelsRef, Limits, PerSignal, RowRef, Select, Tenant};
+use model::{
+    Append as _, BatchBuilder, Labels, LabelsRef, Limits, PerSignal, RowRef, Select, Signal, Tenant,
+};
 use std::sync::Arc;
 use std::time::Duration;
 
 const S: i64 = 1_000_000_000;
-const NOW_NS: i64 = 1_700_000_000 * S;
+pub(super) const NOW_NS: i64 = 1_700_000_000 * S;
 
-async fn engines(streams: &[(Signal, &[(&str, &str)])]) -> (Engines, Scope) {
+pub(super) async fn engines(streams: &[(Signal, &[(&str, &str)])]) -> (Engines, Scope) {
     let store = Arc::new(MemoryStore::new());
     for (signal, labels) in streams {
         let mut batch = BatchBuilder::new(Tenant::single(), *signal, 0);
@@ -37,9 +39,9 @@ async fn alerts_name_services_that_the_stores_know() {
         (&[("job", "node")], None),
         (&[("host", "cart")], None),
     ] {
-        let names = Service::names(&Labels::from_pairs(labels.iter().copied()));
-        let found = Service::find(&engines, &scope, &names, NOW_NS).await.unwrap();
-        let found = found.as_ref().map(|service| (service.name.as_str(), service.lines.as_str()));
+        let mention = Mention::new(&Labels::from_pairs(labels.iter().copied()), None);
+        let found = Service::find(&engines, &scope, &mention, NOW_NS).await.unwrap();
+        let found = found.as_ref().map(|service| (service.id.name.as_str(), service.lines.as_str()));
         assert_eq!(found, expected, "{labels:?}");
     }
 }
@@ -65,7 +67,7 @@ fn a_usual_message_is_left_out_if_another_service_is_the_cause() {
     let is_kept = |service: &str, before: f64| {
         let message = Message { text: String::new(), query: String::new(), share: 0.3, before: Some(before) };
         let findings = Findings { message: Some(message), ..Findings::default() };
-        findings.with_causes(service, &OngoingFindings::default(), &graph).message.is_some()
+        findings.with_causes(&Service::named(service), &OngoingFindings::default(), &graph).message.is_some()
     };
     assert_eq!([is_kept("a", 0.2), is_kept("a", 0.1), is_kept("b", 0.2)], [false, true, true]);
 }
@@ -85,7 +87,7 @@ fn findings_are_sentences() {
             before: Some(0.0),
         }),
         deployment: Some(VersionChange {
-            service: service.name.clone(),
+            service: service.display_name.clone(),
             version: "1.9".to_owned(),
             previous: "1.8".to_owned(),
             at_ns: NOW_NS,
@@ -107,4 +109,65 @@ fn findings_are_sentences() {
         payment runs version 1.9 after 1.8 since 2023-11-14T22:13:00Z\n\
         a slow trace of 2.4 s: http://trefoil/ui/traces?id=01010101010101010101010101010101";
     assert_eq!(findings.text(&service, "http://trefoil"), expected);
+}
+
+#[tokio::test]
+async fn a_missing_part_of_the_place_matches_where_that_is_unambiguous() {
+    let (engines, scope) = engines(&[
+        (Signal::Line, &[("service_name", "cart"), ("namespace", "shop")]),
+        (Signal::Span, &[("resource.service.name", "cart")]),
+        (Signal::Line, &[("service_name", "api"), ("namespace", "shop"), ("cluster", "eu")]),
+        (Signal::Line, &[("service_name", "api"), ("namespace", "shop"), ("cluster", "us")]),
+        (Signal::Line, &[("service_name", "api"), ("namespace", "billing"), ("cluster", "us")]),
+        (Signal::Span, &[("resource.service.name", "api"), ("resource.k8s.cluster.name", "eu")]),
+        (Signal::Span, &[("resource.service.name", "api"), ("resource.k8s.cluster.name", "us")]),
+        (Signal::Line, &[("container", "proxy"), ("namespace", "a")]),
+        (Signal::Line, &[("container", "proxy"), ("namespace", "b")]),
+    ])
+    .await;
+    let find = async |labels: &str, query: &str| {
+        let labels = Labels::from_pairs(labels.split(' ').map(|pair| pair.split_once('=').unwrap()));
+        let expression =
+            crate::expression::Expression::parse(query, crate::expression::Ambiguous::PromQl).unwrap();
+        Service::find(&engines, &scope, &Mention::new(&labels, Some(&expression)), NOW_NS).await.unwrap()
+    };
+    for (labels, query, lines, spans) in [
+        ("service=cart cluster=eu env=prod", "up", r#"{service_name="cart"}"#, ""),
+        (
+            "service=api cluster=eu",
+            "up",
+            r#"{service_name="api", cluster="eu"}"#,
+            r#" && resource.k8s.cluster.name = "eu""#,
+        ),
+        (
+            "service=api",
+            r#"up{cluster="eu"}"#,
+            r#"{service_name="api", cluster="eu"}"#,
+            r#" && resource.k8s.cluster.name = "eu""#,
+        ),
+        // The spans in the cluster `us` may be those of the shop.
+        (
+            "resource_service_name=api resource_k8s_namespace_name=billing",
+            "up",
+            r#"{service_name="api", namespace="billing"}"#,
+            r#" && resource.cluster = "us""#,
+        ),
+        ("container=proxy namespace=a", "up", r#"{container="proxy", namespace="a"}"#, ""),
+    ] {
+        let service = find(labels, query).await.unwrap();
+        let spans = format!("resource.service.name = {:?}{spans}", service.id.name);
+        assert_eq!(
+            (service.is_single, service.lines.as_str(), service.spans),
+            (true, lines, spans),
+            "{labels}"
+        );
+    }
+    assert!(find("service=api namespace=other cluster=asia", "up").await.is_none());
+    let several = find("service=api namespace=shop", "up").await.unwrap();
+    assert_eq!(several.lines, r#"{service_name="api", namespace="shop"}"#);
+    let text = Findings::default().text(&several, "");
+    assert!(
+        text.contains("fits several services named api") && text.contains("for their cluster to"),
+        "{text}"
+    );
 }

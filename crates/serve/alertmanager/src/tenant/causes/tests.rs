@@ -1,4 +1,5 @@
 use super::*;
+use crate::alert::ServiceFailure;
 use crate::tenant::tests::{S, START, environment, settle, silence, start};
 use crate::tenant::{AlertFilter, Alertmanager, HistoryFilter, PostedAlert};
 use crate::testing::UNRESTRICTED;
@@ -29,6 +30,7 @@ fn posted(name: &str, service: &str, because_of: &[&str], starts_ns: i64) -> Pos
             service: service.to_owned(),
             because_of: because_of.iter().map(|&name| name.to_owned()).collect(),
             waits_for_cause: true,
+            identities: BTreeMap::new(),
         }),
         ..PostedAlert::default()
     }
@@ -201,6 +203,66 @@ async fn nothing_waits_on_a_guess() {
     ] {
         let question = format!("{alerts:?}");
         assert_eq!(told(alerts).await.2, rings, "{question}");
+    }
+}
+
+/// An alert whose ruler has identified its service and then its causes, each by a display name and the labels of its place.
+fn placed(name: &str, services: &[(&str, &[(&str, &str)])]) -> PostedAlert {
+    let names: Vec<_> = services.iter().map(|(name, _)| *name).collect();
+    let mut alert = posted(name, names[0], &names[1..], START);
+    for (name, place) in services {
+        let labels = place.iter().copied().chain([("service_name", name.split(' ').next().unwrap())]);
+        alert.failure.as_mut().unwrap().identities.insert((*name).to_owned(), Labels::from_pairs(labels));
+    }
+    alert
+}
+
+#[tokio::test]
+async fn alerts_wait_only_for_the_same_service_or_the_one_that_they_call() {
+    let (shop, staging, eu) = (("namespace", "shop"), ("namespace", "staging"), ("cluster", "eu"));
+    let of_earlier_release = |name: &str, service: &str, because_of: &[&str], place: (&str, &str)| {
+        let alert = posted(name, service, because_of, START);
+        PostedAlert { labels: Labels::from_pairs(alert.labels.iter().chain([place])), ..alert }
+    };
+    for (alerts, rings) in [
+        (vec![placed("A", &[("api", &[staging])]), placed("B", &[("api (shop)", &[shop])])], "A B"),
+        (vec![placed("A", &[("api", &[shop])]), placed("B", &[("api (shop)", &[shop])])], "A"),
+        // A missing part matches unless several services fit.
+        (vec![placed("A", &[("api", &[shop, eu])]), placed("B", &[("api", &[])])], "A"),
+        (
+            vec![
+                placed("A", &[("api", &[shop])]),
+                placed("B", &[("api", &[staging])]),
+                placed("C", &[("api", &[])]),
+            ],
+            "A B C",
+        ),
+        (vec![placed("A", &[("api (shop)", &[shop])]), placed("B", &[("api", &[])])], "A B"),
+        // The call leads to another namespace, to a namesake of the service with the alert, or to an unknown place.
+        (
+            vec![
+                placed("A", &[("db (shop)", &[shop])]),
+                placed("B", &[("api", &[staging]), ("db (shop)", &[shop])]),
+            ],
+            "A",
+        ),
+        (
+            vec![
+                placed("A", &[("db (staging)", &[staging])]),
+                placed("B", &[("api", &[shop]), ("db (shop)", &[shop])]),
+            ],
+            "A B",
+        ),
+        (vec![placed("A", &[("db", &[staging])]), placed("B", &[("api", &[shop]), ("db", &[])])], "A B"),
+        (
+            vec![of_earlier_release("A", "api", &[], staging), of_earlier_release("B", "api", &[], shop)],
+            "A B",
+        ),
+        (vec![placed("A", &[("db", &[shop])]), of_earlier_release("B", "api", &["db"], shop)], "A"),
+    ] {
+        let question = format!("{alerts:?}");
+        let names = told(alerts).await.2;
+        assert_eq!(Vec::from_iter(names.iter().map(|name| &name[..1])).join(" "), rings, "{question}");
     }
 }
 

@@ -7,12 +7,14 @@ use crate::error::HttpResult;
 use crate::query::loki::query::{range_query_in, run_range};
 use crate::query::{QueryRequest, json_text};
 use base::unit::{DAY_NS, HOUR_NS, MS_NS};
+use model::service::{Place, ServiceId};
 use model::{Direction, MatchOp, Matcher, QueryResult, TimeRange};
 use query::logql::run::RangeQuery;
 use rules::service::deployments::{EVENT, EVENT_LABEL, SOURCES, VERSION_LABEL};
+use rules::service::namesakes::{Services, Sightings, split_display_name};
 use rules::service::versions::{PAUSE_NS, VersionChange, VersionHistory};
 use serde::Serialize;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 /// Most deployments in a response. The newest ones stay. A month of 130 services that are released daily fits.
 const DEPLOYMENTS_MAX: usize = 4000;
@@ -30,6 +32,9 @@ const LOOKBACK_NS: (i64, i64) = (HOUR_NS, DAY_NS);
 #[serde(rename_all = "camelCase")]
 struct Deployment {
     service: String,
+    /// The name with the place, if other services have the name too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    display_name: Option<String>,
     version: String,
     /// Version that ran before; empty if it is unknown.
     previous: String,
@@ -46,43 +51,59 @@ struct DeploymentList {
     notes: Notes,
 }
 
-/// Returns the deployments in a range, oldest first: those of `service`, or of all services without that parameter.
+/// Returns the deployments in a range, oldest first: those of `service`, a name or a display name, or of all services without that
+/// parameter.
 pub async fn list(request: QueryRequest) -> HttpResult {
     let range = request.params.forward_range(request.now_ns)?;
-    let service = Some(request.params.get("service")).filter(|name| !name.is_empty());
+    let service = request.params.get("service");
+    let plain_name = split_display_name(service).map(|(name, _)| name);
+    let names = Vec::from_iter([service].into_iter().chain(plain_name).filter(|name| !name.is_empty()));
     // One more report than the limit is read, which tells whether there are more.
     let limit = match request.limits().max_entries_limit_per_query {
         0 => DEPLOYMENTS_MAX,
         lines_max => DEPLOYMENTS_MAX.min(lines_max - 1),
     };
-    let reports = reported(&request, range, service, limit + 1).await?;
-    let mut deployments = merged(reports, observed(&request, range, service).await?);
+    let reports = reported(&request, range, &names, limit + 1).await?;
+    let history = observed(&request, range, &names).await?;
+    let mut sightings: BTreeMap<String, Sightings> = BTreeMap::new();
+    for ServiceId { name, place } in history.services().chain(reports.iter().map(|(sender, _)| sender)) {
+        sightings.entry(name.clone()).or_default().add_place(place.clone());
+    }
+    let known = Services::new(sightings);
+    let named = |(sender, report)| Deployment { service: known.display_name(&sender).to_owned(), ..report };
+    let mut deployments =
+        merged(reports.into_iter().map(named).collect(), history.changes(&known, range.start_ns));
     deployments.sort_by(|a, b| (b.time_ms, &b.service).cmp(&(a.time_ms, &a.service)));
     let mut notes = Notes::default();
     notes.truncate(&mut deployments, limit, || {
         format!("Only the newest {limit} deployments are shown. Choose a service or a shorter range.")
     });
+    if let Some(namesakes) = plain_name.and_then(|name| known.namesakes(name)) {
+        let wanted = namesakes.find(service);
+        deployments.retain(|one| wanted.iter().any(|place| namesakes.display_name(place) == one.service));
+    }
+    for deployment in &mut deployments {
+        if let Some(shared) = known.shared().get(&deployment.service) {
+            deployment.display_name = Some(std::mem::replace(&mut deployment.service, shared.name.clone()));
+        }
+    }
     deployments.reverse();
     request.json_with_warnings(json_text(&DeploymentList { deployments, notes })?)
 }
 
-/// Changes of versions in `range`, as the labels of streams show them.
-async fn observed(
-    request: &QueryRequest,
-    range: TimeRange,
-    service: Option<&str>,
-) -> HttpResult<Vec<VersionChange>> {
+/// The versions in and before `range` of the services `names`, or of all, as the labels of streams show them.
+async fn observed(request: &QueryRequest, range: TimeRange, names: &[&str]) -> HttpResult<VersionHistory> {
     let lookback_ns = range.length_ns().clamp(LOOKBACK_NS.0, LOOKBACK_NS.1);
     let slice_ns = SLICE_NS.max(range.length_ns() / SLICES_MAX);
     let (mut history, mut lease) = (VersionHistory::default(), request.resources.memory.lease(0)?);
     for source in &SOURCES {
         let mut matchers = source.matchers()?;
-        if let Some(service) = service {
+        if !names.is_empty() {
             // A namespace may stand before the name.
             matchers.push(Matcher::new(
                 source.service,
                 MatchOp::Regex,
-                &format!("(.*/)?{}", any_of([service])),
+                &format!("(.*/)?{}", any_of(names.iter().copied())),
             )?);
         }
         let mut start_ns = range.start_ns.saturating_sub(lookback_ns);
@@ -95,7 +116,7 @@ async fn observed(
             start_ns = slice.end_ns;
         }
     }
-    Ok(history.changes(range.start_ns))
+    Ok(history)
 }
 
 /// The `reports` and the `changes`. A change that was also reported adds its previous version to the report.
@@ -112,23 +133,31 @@ fn merged(mut reports: Vec<Deployment>, changes: Vec<VersionChange>) -> Vec<Depl
             report.previous = previous;
         } else {
             let (service, version) = key;
-            unreported.push(Deployment { service, version, previous, time_ms, text: String::new() });
+            unreported.push(Deployment {
+                service,
+                display_name: None,
+                version,
+                previous,
+                time_ms,
+                text: String::new(),
+            });
         }
     }
     reports.append(&mut unreported);
     reports
 }
 
-/// The newest `limit` deployments that were reported in `range`.
+/// The newest `limit` deployments that were reported in `range`, each with its service.
 async fn reported(
     request: &QueryRequest,
     range: TimeRange,
-    service: Option<&str>,
+    names: &[&str],
     limit: usize,
-) -> HttpResult<Vec<Deployment>> {
-    let of_service = match service {
-        Some(service) => format!(", {}", Matcher::new("service_name", MatchOp::Equal, service)?),
-        None => String::new(),
+) -> HttpResult<Vec<(ServiceId, Deployment)>> {
+    let of_service = match names {
+        [] => String::new(),
+        [name] => format!(", {}", Matcher::new("service_name", MatchOp::Equal, name)?),
+        _ => format!(", {}", Matcher::new("service_name", MatchOp::Regex, &any_of(names.iter().copied()))?),
     };
     let query = RangeQuery {
         query: format!("{{{EVENT_LABEL}=\"{EVENT}\"{of_service}}}"),
@@ -141,12 +170,19 @@ async fn reported(
     };
     let deployments = streams.iter().flat_map(|stream| {
         let label = |name: &str| stream.labels.get(name).unwrap_or_default().to_owned();
-        stream.lines.iter().map(move |line| Deployment {
-            service: label("service_name"),
-            version: label(VERSION_LABEL),
-            previous: String::new(),
-            time_ms: line.ts_ns / MS_NS,
-            text: String::from_utf8_lossy(&line.text).into_owned(),
+        let sender = ServiceId { name: label("service_name"), place: Place::of(stream.labels.as_ref()) };
+        stream.lines.iter().map(move |line| {
+            (
+                sender.clone(),
+                Deployment {
+                    service: sender.name.clone(),
+                    display_name: None,
+                    version: label(VERSION_LABEL),
+                    previous: String::new(),
+                    time_ms: line.ts_ns / MS_NS,
+                    text: String::from_utf8_lossy(&line.text).into_owned(),
+                },
+            )
         })
     });
     Ok(deployments.collect())

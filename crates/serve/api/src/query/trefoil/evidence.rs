@@ -5,6 +5,7 @@ use super::{errors, findings};
 use crate::error::{HttpError, HttpResult};
 use crate::query::{QueryRequest, json_text};
 use base::unit::{HOUR_NS, MS_NS};
+use model::service::{Place, PlacePart};
 use model::{PerSignal, TimeRange};
 use rules::engines::{Engines, Scope};
 use rules::evidence::{EvidenceReader, PastAlert};
@@ -29,17 +30,24 @@ pub async fn evidence(request: QueryRequest) -> HttpResult {
         return request.json_with_warnings(json_text(&json!({"annotations": annotations}))?);
     }
     let range = request.params.forward_range(request.now_ns)?;
-    let service = match request.params.get("service") {
-        "" => return Err(HttpError::bad_request("service is missing; name one, as in service=cart")),
-        name => Service::named(name),
-    };
     let engines = engines(&request);
     let scope = Scope { tenants: request.tenants.all().to_vec(), window_ns: range.length_ns() };
+    let place = Place::default()
+        .with(PlacePart::Namespace, &findings::filter(&request, "namespace")?)
+        .with(PlacePart::Environment, &findings::filter(&request, "environment")?);
+    let service = match request.params.get("service") {
+        "" => return Err(HttpError::bad_request("service is missing; name one, as in service=cart")),
+        name => Service::at(&engines, &scope, name, &place, range.end_ns.min(request.now_ns)).await?,
+    };
     let times = FailureTimes { since_ns: range.start_ns, until_ns: range.end_ns };
     let message =
         message::most_frequent(&engines, &scope, &service.lines, times.during(), times.before()).await?;
-    let deployment = deployments::near(&engines, &scope, &service.name, times).await?;
+    let deployment = deployments::near(&engines, &scope, &service, times).await?;
     let mut notes = Vec::new();
+    if !service.is_single {
+        let name = &service.id.name;
+        notes.push(format!("Several services are named {name}, and this is about all of them."));
+    }
     let finding = finding(&request, range, &mut notes).await.unwrap_or_else(|error| {
         notes.push(format!("The diagnosis failed: {}", error.text()));
         None

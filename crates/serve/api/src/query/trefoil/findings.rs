@@ -10,11 +10,14 @@ use crate::query::limits::clamp_range;
 use crate::query::{QueryRequest, json_text};
 use base::Error;
 use base::unit::MS_NS;
+use diagnosis::observations::Selectors;
+use diagnosis::report::{Finding, ServiceSummary};
+use diagnosis_reader::namesakes::{Services, labels_of};
 use diagnosis_reader::{Diagnosis, Reader, Request};
 use error_groups::Subject;
-use model::{PerSignal, TimeRange};
+use model::{Labels, PerSignal, TimeRange};
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// Longest name of a service, environment or namespace, and longest search text, in bytes.
 const FILTER_BYTES_MAX: usize = 2048;
@@ -23,10 +26,65 @@ const FILTER_BYTES_MAX: usize = 2048;
 #[derive(Serialize)]
 pub(super) struct Answer {
     pub findings: Vec<Value>,
-    services: Vec<diagnosis::report::ServiceSummary>,
+    services: Vec<ServiceRow>,
     pub notes: Vec<String>,
     environments: Vec<String>,
     namespaces: Vec<String>,
+}
+
+/// The figures of a service, under the name that its rows have.
+#[derive(Serialize)]
+struct ServiceRow {
+    #[serde(flatten)]
+    summary: ServiceSummary,
+    #[serde(flatten)]
+    namesake: Option<Namesake>,
+}
+
+/// What sets a service apart from others of its name.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Namesake {
+    display_name: String,
+    place: Labels,
+    selectors: Selectors,
+}
+
+impl ServiceRow {
+    fn new(summary: ServiceSummary, known: &Services) -> Self {
+        let namesake = known.shared().get(&summary.name).map(|service| Namesake {
+            display_name: summary.name.clone(),
+            place: labels_of(&service.place),
+            selectors: known.selectors(&summary.name),
+        });
+        Self {
+            summary: ServiceSummary { name: known.plain_name(&summary.name).to_owned(), ..summary },
+            namesake,
+        }
+    }
+
+    /// Whether `name` is its name or its display name.
+    fn has_name(&self, name: &str) -> bool {
+        self.summary.name == name || self.namesake.as_ref().is_some_and(|own| own.display_name == name)
+    }
+}
+
+/// A finding with the names that the rows of its services have. If one is shared, `displayNames` has the unique ones.
+fn finding_json(mut finding: Finding, known: &Services) -> serde_json::Result<Value> {
+    let display_names =
+        json!({"service": finding.service, "affected": finding.affected, "candidates": finding.candidates});
+    let mut has_namesake = false;
+    for name in finding.affected.iter_mut().chain(&mut finding.candidates).chain([&mut finding.service]) {
+        if let Some(service) = known.shared().get(name.as_str()) {
+            name.clone_from(&service.name);
+            has_namesake = true;
+        }
+    }
+    let mut value = serde_json::to_value(finding)?;
+    if has_namesake {
+        value["displayNames"] = display_names;
+    }
+    Ok(value)
 }
 
 /// Returns the ranked findings, and the figures of services.
@@ -36,7 +94,7 @@ pub async fn findings(request: QueryRequest) -> HttpResult {
     let mut answer = diagnose(&request, past_part(&request, range)?).await?;
     if !service.is_empty() {
         answer.findings.retain(|finding| concerns(finding, &service));
-        answer.services.retain(|row| row.name == service);
+        answer.services.retain(|row| row.has_name(&service));
     }
     request.json_with_warnings(json_text(&answer)?)
 }
@@ -79,11 +137,12 @@ pub(super) async fn diagnose(request: &QueryRequest, range: TimeRange) -> HttpRe
         memory: request.resources.memory.clone(),
     };
     let subject = Request { range, environment, namespace, expected: expected.into_keys().collect() };
-    let Diagnosis { report, environments, namespaces, .. } = reader.diagnose(&subject).await?;
-    let findings = report.findings.iter().map(serde_json::to_value).collect::<Result<_, _>>();
+    let Diagnosis { report, environments, namespaces, services: known } = reader.diagnose(&subject).await?;
+    let findings =
+        report.findings.into_iter().map(|finding| finding_json(finding, &known)).collect::<Result<_, _>>();
     let findings = findings.map_err(|e| Error::bug("a finding cannot be written as JSON").with_source(e))?;
-    let mut answer =
-        Answer { findings, services: report.services, notes: report.notes, environments, namespaces };
+    let services = report.services.into_iter().map(|summary| ServiceRow::new(summary, &known)).collect();
+    let mut answer = Answer { findings, services, notes: report.notes, environments, namespaces };
     answer.notes.extend(note);
     if let Some(manifest) = &request.context.services().incidents.opened {
         saved::apply(manifest, range, is_filtered, &mut answer);
@@ -91,11 +150,15 @@ pub(super) async fn diagnose(request: &QueryRequest, range: TimeRange) -> HttpRe
     Ok(answer)
 }
 
-/// Whether `service` is the cause of `finding`, a candidate or affected. A finding about the whole system concerns every service.
+/// Whether `service`, a name or a display name, is the cause of `finding`, a candidate or affected. A finding about the whole system concerns every service.
 pub(super) fn concerns(finding: &Value, service: &str) -> bool {
-    let lists =
-        |field: &str| finding[field].as_array().is_some_and(|names| names.iter().any(|name| name == service));
-    finding["service"] == service || finding["service"] == "" || lists("candidates") || lists("affected")
+    let is_among = |names: &Value| {
+        let lists = |field: &str| {
+            names[field].as_array().is_some_and(|names| names.iter().any(|name| name == service))
+        };
+        names["service"] == service || lists("candidates") || lists("affected")
+    };
+    finding["service"] == "" || is_among(finding) || is_among(&finding["displayNames"])
 }
 
 /// Whether the latest occurrence of `finding` has a part in `range`.

@@ -1,5 +1,9 @@
 use super::*;
 use crate::service::graph::tests::graph;
+use crate::service::identity::sightings;
+use crate::service::tests::{NOW_NS, engines};
+use model::Signal;
+use model::service::{Place, PlacePart};
 
 fn finding(service: &str, affected: &[&str]) -> Finding {
     Finding {
@@ -22,10 +26,14 @@ fn finding(service: &str, affected: &[&str]) -> Finding {
     }
 }
 
+fn ongoing(findings: Vec<Finding>) -> OngoingFindings {
+    OngoingFindings::new(findings, Arc::default())
+}
+
 /// Causes of `a` in a chain from `a` to `c`, if `failed` of its 20 failures are failed calls.
 fn causes(findings: &[Finding], failed: f64) -> Vec<String> {
     let chain = graph(&[("user", "a", 50.0, 20.0), ("a", "b", 50.0, failed), ("b", "c", 50.0, failed)]);
-    OngoingFindings::new(findings.to_vec()).causes_of("a", &chain)
+    ongoing(findings.to_vec()).causes_of(&Service::named("a"), &chain)
 }
 
 #[test]
@@ -55,18 +63,33 @@ fn failed_calls_decide_while_the_diagnosis_does_not_know_the_failure() {
 fn an_expected_finding_is_called_so_and_remains_a_cause() {
     let expected = Finding { is_expected: true, section: Section::WorthALook, ..finding("a", &[]) };
     assert!(causes(std::slice::from_ref(&expected), 20.0).is_empty());
-    let sentence = OngoingFindings::new(vec![expected]).sentence("a");
+    let sentence = ongoing(vec![expected]).sentence(&Service::named("a"));
     assert_eq!(sentence.as_deref(), Some("a fails. This is marked as expected."));
 }
 
 #[test]
 fn the_sentence_of_an_affected_service_names_the_cause() {
     let weak = Finding { confidence: Confidence::Weak, ..finding("d", &["c"]) };
-    let findings = OngoingFindings::new(vec![finding("b", &["a"]), weak]);
-    let sentences = ["a", "b", "c", "e"].map(|service| findings.sentence(service).unwrap_or_default());
+    let findings = ongoing(vec![finding("b", &["a"]), weak]);
+    let sentences =
+        ["a", "b", "c", "e"].map(|service| findings.sentence(&Service::named(service)).unwrap_or_default());
     assert_eq!(
         sentences,
         ["a is affected by b: b fails.", "b fails.", "c may be affected by d: d fails.", ""]
     );
-    assert_eq!(["a", "b"].map(|service| findings.has_failed_share(service)), [false, true]);
+    assert_eq!(["a", "b"].map(|service| findings.has_failed_share(&Service::named(service))), [false, true]);
+}
+
+#[tokio::test]
+async fn a_service_gets_no_sentence_about_its_namesake() {
+    let streams = ["shop", "billing"].map(|namespace| [("service_name", "api"), ("namespace", namespace)]);
+    let (engines, scope) = engines(&streams.each_ref().map(|labels| (Signal::Line, &labels[..]))).await;
+    let seen = sightings(&engines, &scope, &["api".to_owned()].into(), NOW_NS).await.unwrap();
+    let all = vec![finding("database", &["api (billing)", "api (shop)"]), finding("api (billing)", &[])];
+    let findings = OngoingFindings::new(all, Arc::new(Services::new(seen)));
+    for (namespace, expected) in [("billing", Some("api (billing) fails.")), ("shop", None), ("", None)] {
+        let place = Place::default().with(PlacePart::Namespace, namespace);
+        let service = Service::at(&engines, &scope, "api", &place, NOW_NS).await.unwrap();
+        assert_eq!(findings.sentence(&service).as_deref(), expected, "{namespace}");
+    }
 }

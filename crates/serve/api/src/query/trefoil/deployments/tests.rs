@@ -99,3 +99,53 @@ async fn the_filter_applies_before_the_limit_and_a_cut_is_declared() {
     assert_eq!(list(30 * DAY_S, "cart").await, ("cart2 cart3".to_owned(), false));
     assert_eq!(list(30 * DAY_S, "c.rt").await, ("c.rt9".to_owned(), false));
 }
+
+#[tokio::test]
+async fn namesakes_keep_their_plain_name_and_get_a_display_name() {
+    let context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
+    let router =
+        crate::router::http(&context.with(|parts| parts.core.clock = Clock::manual(NOW_S * SECOND_NS)), "");
+    for (namespace, version, level) in [("shop", "1", "info"), ("staging", "2", "error")] {
+        let line = |at: i64| {
+            let level = if at < 600 { level } else { "info" };
+            json!([
+                ((NOW_S - at) * SECOND_NS).to_string(),
+                format!("level={level} msg=\"{level} in {namespace}\"")
+            ])
+        };
+        let stream = json!({"service_name": "api", "namespace": namespace});
+        let push = json!({"streams": [{"stream": stream, "values": Vec::from_iter((1..3000).step_by(5).map(line))}]});
+        assert_eq!(post(&router, "/loki/api/v1/push", push).await.0, StatusCode::NO_CONTENT);
+        let report = json!({"service": "api", "version": version, "timeMs": (NOW_S - 700) * 1000, "labels": {"namespace": namespace}});
+        assert_eq!(post(&router, "/trefoil/api/v1/deployments", report).await.0, StatusCode::NO_CONTENT);
+    }
+    let get = async |path: &str| -> Value {
+        let url = format!("/trefoil/api/v1/{path}&start={}&end={NOW_S}", NOW_S - 900);
+        let answer = router.clone().oneshot(Request::get(url).body(Body::empty()).unwrap()).await.unwrap();
+        serde_json::from_slice(&answer.into_body().collect().await.unwrap().to_bytes()).unwrap()
+    };
+    let fields = |list: &Value, names: [&str; 2]| {
+        json!(Vec::from_iter(list.as_array().unwrap().iter().map(|one| names.map(|name| &one[name]))))
+    };
+    let (both, shop) =
+        (json!([["api", "api (shop)"], ["api", "api (staging)"]]), json!([["api", "api (shop)"]]));
+    for (service, expected) in [("api", &both), ("api%20(shop)", &shop)] {
+        let deployments = get(&format!("deployments?service={service}")).await;
+        assert_eq!(&fields(&deployments["deployments"], ["service", "displayName"]), expected);
+        let findings = get(&format!("findings?service={service}")).await;
+        assert_eq!(&fields(&findings["services"], ["name", "displayName"]), expected);
+        assert_eq!(
+            findings["findings"].as_array().unwrap().len(),
+            usize::from(service == "api"),
+            "{findings}"
+        );
+    }
+    let answer = get("findings?service=api%20(staging)").await;
+    let (finding, lines) = (&answer["findings"][0], r#"{service_name="api", namespace="staging"}"#);
+    assert_eq!([&finding["service"], &finding["displayNames"]["service"]], ["api", "api (staging)"]);
+    assert!(finding["evidence"][0]["query"]["text"].as_str().unwrap().starts_with(lines), "{finding}");
+    let row = &answer["services"][0];
+    assert_eq!(json!([row["place"], row["selectors"]["lines"]]), json!([{"namespace": "staging"}, lines]));
+    let evidence = get("evidence?service=api&namespace=shop").await;
+    assert_eq!(json!([evidence["message"], evidence["deployment"]["version"]]), json!([null, "1"]));
+}

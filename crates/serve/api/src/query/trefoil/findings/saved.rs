@@ -77,7 +77,9 @@ fn decode(text: &str) -> Option<SavedFindings> {
 /// Puts the findings that the file has for `range` in the place of those that were made of its rows.
 pub(super) fn apply(manifest: &Manifest, range: TimeRange, is_filtered: bool, answer: &mut Answer) {
     // The file has only parts of the traffic of other services.
-    answer.services.retain(|row| manifest.services.is_empty() || manifest.services.contains(&row.name));
+    answer
+        .services
+        .retain(|row| manifest.services.is_empty() || manifest.services.contains(&row.summary.name));
     let Some(SavedFindings { findings, notes }) = decode(&manifest.diagnosis) else {
         answer.findings.retain(|finding| concerns_any(finding, &manifest.services));
         let text = "This file has no saved findings. These findings use only the data in the file, so the cause may be outside it.";

@@ -1,0 +1,291 @@
+//! Tells the rows of equally named services apart. `docs/design/service-identity.md` has the rules.
+
+mod filter;
+
+pub use filter::{PlaceFilter, any_of};
+
+use diagnosis::observations::Selectors;
+use model::service::{Place, PlacePart, ServiceDirectory, ServiceId, first_value, is_named};
+use model::span::RESOURCE;
+use model::{Labels, LabelsRef, MatchOp, PerSignal, Signal};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Most places of one name whose missing parts are filled in, which takes the square of their number.
+const COMPLETED_PLACES_MAX: usize = 200;
+
+/// All labels that hold a part of a place.
+pub fn place_label_names() -> impl Iterator<Item = &'static str> {
+    PlacePart::ALL.into_iter().flat_map(PlacePart::labels).copied()
+}
+
+/// Those of `labels` that hold a part of a place, as they are stored.
+pub fn place_labels(labels: LabelsRef<'_>) -> Labels {
+    labels.filtered(|label, _| place_label_names().any(|name| is_named(label, name)))
+}
+
+/// Labels from which [`Place::of`] reads `place`.
+pub fn labels_of(place: &Place) -> Labels {
+    Labels::from_pairs(place.parts().map(|(part, value)| (part.name(), value)))
+}
+
+/// The service at one end of an edge of the service graph; `side` is `client` or `server`. A label without that prefix holds for both.
+pub fn edge_end(labels: LabelsRef<'_>, side: &str) -> ServiceId {
+    let own =
+        labels.iter().filter_map(|(name, value)| Some((name.strip_prefix(side)?.strip_prefix('_')?, value)));
+    let own = Labels::from_pairs(own);
+    let place = PlacePart::ALL.into_iter().fold(Place::of(labels), |place, part| {
+        match first_value(own.as_ref(), part.labels()) {
+            Some(value) => place.with(part, value),
+            None => place,
+        }
+    });
+    ServiceId { name: labels.get(side).unwrap_or_default().to_owned(), place }
+}
+
+/// Splits a text of the form of a display name into the name and the values of its place.
+pub fn split_display_name(text: &str) -> Option<(&str, Vec<&str>)> {
+    let (name, values) = text.strip_suffix(')')?.rsplit_once(" (")?;
+    Some((name, values.split(", ").collect())).filter(|_| !name.is_empty())
+}
+
+/// Where one name of a service was seen.
+#[derive(Clone, Debug, Default)]
+pub struct Sightings {
+    /// Numbers of streams by their [`place_labels`].
+    streams: PerSignal<BTreeMap<Labels, usize>>,
+    /// Places that are known from something else, such as an alert.
+    places: BTreeSet<Place>,
+}
+
+impl Sightings {
+    /// Records a stream.
+    pub fn add(&mut self, signal: Signal, labels: LabelsRef<'_>) {
+        *self.streams[signal].entry(place_labels(labels)).or_default() += 1;
+    }
+
+    /// Records that the service runs in `place`, whether or not a stream says so.
+    pub fn add_place(&mut self, place: Place) {
+        self.places.insert(place);
+    }
+
+    /// The places of the streams.
+    pub fn stream_places(&self) -> impl Iterator<Item = Place> {
+        self.streams.values().into_iter().flat_map(BTreeMap::keys).map(|labels| Place::of(labels.as_ref()))
+    }
+}
+
+/// The services that have one name. Rows that fit several of them form a group of their own, which is no service.
+#[derive(Clone, Debug, Default)]
+pub struct Namesakes {
+    name: String,
+    sightings: Sightings,
+    /// The place of the service or group of each place that was seen.
+    owners: BTreeMap<Place, Place>,
+    services: BTreeSet<Place>,
+    /// Unique names of the services and groups.
+    display_names: BTreeMap<Place, String>,
+}
+
+impl Namesakes {
+    /// Finds the services behind `sightings` of `name`.
+    pub fn new(name: &str, sightings: Sightings) -> Self {
+        let places: BTreeSet<Place> =
+            sightings.stream_places().chain(sightings.places.iter().cloned()).collect();
+        let id = |place: &Place| ServiceId { name: name.to_owned(), place: place.clone() };
+        let mut directory = ServiceDirectory::default();
+        places.iter().for_each(|place| directory.add(id(place)));
+        let parts_max = places.iter().map(|place| place.parts().count()).max();
+        let (mut owners, mut services) = (BTreeMap::new(), BTreeSet::new());
+        for place in &places {
+            let complete = match places.len() <= COMPLETED_PLACES_MAX {
+                true => directory.complete(&id(place)).map(|service| service.place),
+                false => (Some(place.parts().count()) == parts_max).then(|| place.clone()),
+            };
+            services.extend(complete.clone());
+            owners.insert(place.clone(), complete.unwrap_or_else(|| place.clone()));
+        }
+        let display_names = display_names(name, &owners.values().collect());
+        Self { name: name.to_owned(), sightings, owners, services, display_names }
+    }
+
+    /// What they were found in.
+    pub fn sightings(&self) -> &Sightings {
+        &self.sightings
+    }
+
+    /// Whether several services have the name.
+    pub fn is_shared(&self) -> bool {
+        self.display_names.len() > 1
+    }
+
+    /// The places of the services.
+    pub fn services(&self) -> impl Iterator<Item = &Place> {
+        self.services.iter()
+    }
+
+    /// The place of the service that rows from `place` belong to; `None` if they fit several services, or none.
+    pub fn service_at(&self, place: &Place) -> Option<&Place> {
+        if let Some(owner) = self.owners.get(place) {
+            return self.services.get(owner);
+        }
+        let mut fitting = self.services.iter().filter(|service| !service.contradicts(place));
+        fitting.next().filter(|_| fitting.next().is_none())
+    }
+
+    /// Whether rows from `place` belong to the service in `service`, or fit it among others.
+    pub fn may_belong(&self, place: &Place, service: &Place) -> bool {
+        !self.owners.get(place).unwrap_or(place).contradicts(service)
+    }
+
+    /// The unique name of the service or group of rows from `place`, as in `api (staging)`.
+    pub fn display_name(&self, place: &Place) -> &str {
+        let owner = self.owners.get(place).or_else(|| self.service_at(place)).unwrap_or(place);
+        self.display_names.get(owner).unwrap_or(&self.name)
+    }
+
+    /// The places of the services that `display_name` may mean. It may stem from another range, in which other services were seen.
+    pub fn find(&self, display_name: &str) -> Vec<&Place> {
+        if let Some((place, _)) = self.display_names.iter().find(|(_, name)| *name == display_name) {
+            return vec![place];
+        }
+        let Some((_, values)) = split_display_name(display_name) else { return Vec::new() };
+        let has_all = |place: &&Place| values.iter().all(|value| place.parts().any(|(_, own)| own == *value));
+        self.services().filter(has_all).collect()
+    }
+
+    /// The parts that `place` lacks to tell the services apart that it fits.
+    pub fn missing_parts(&self, place: &Place) -> Vec<PlacePart> {
+        let fitting = || self.display_names.keys().filter(|other| !other.contradicts(place));
+        let differs =
+            |part: &PlacePart| fitting().filter_map(|one| one.get(*part)).collect::<BTreeSet<_>>().len() > 1;
+        let parts: Vec<_> = PlacePart::ALL.into_iter().filter(differs).collect();
+        if parts.is_empty() { vec![PlacePart::Namespace] } else { parts }
+    }
+
+    /// Selects the streams of the service or group in `owner` among those of `signal` that have the name.
+    pub fn filter(&self, signal: Signal, owner: &Place) -> PlaceFilter {
+        self.filter_by(signal, owner, |place| self.owners.get(place) == Some(owner))
+    }
+
+    /// Selects the streams that [may belong](Self::may_belong) to a service in `place`.
+    pub fn filter_of_fitting(&self, signal: Signal, place: &Place) -> PlaceFilter {
+        self.filter_by(signal, place, |other| self.may_belong(other, place))
+    }
+
+    fn filter_by(&self, signal: Signal, place: &Place, is_wanted: impl Fn(&Place) -> bool) -> PlaceFilter {
+        let mut streams: Vec<_> = self.sightings.streams[signal].iter().collect();
+        streams.sort_by_key(|(_, count)| Reverse(**count));
+        let (mut wanted, others): (Vec<&Labels>, Vec<&Labels>) = streams
+            .into_iter()
+            .map(|(labels, _)| labels)
+            .partition(|labels| is_wanted(&Place::of(labels.as_ref())));
+        // A service without such streams gets the filter for those that it would have.
+        let prefix = if signal == Signal::Span { RESOURCE } else { "" };
+        let expected: Vec<_> =
+            place.parts().map(|(part, value)| (format!("{prefix}{}", part.name()), value)).collect();
+        let expected = Labels::from_pairs(expected.iter().map(|(name, value)| (name.as_str(), *value)));
+        if wanted.is_empty() {
+            wanted.push(&expected);
+        }
+        PlaceFilter::of_most(&wanted, &others)
+    }
+}
+
+/// The names of [`ServiceDirectory::display_name`] for all `places` at once. One that is taken also gets the names of its parts.
+fn display_names(name: &str, places: &BTreeSet<&Place>) -> BTreeMap<Place, String> {
+    let differs = PlacePart::ALL
+        .map(|part| places.iter().map(|place| place.get(part)).collect::<BTreeSet<_>>().len() > 1);
+    let mut taken = BTreeSet::new();
+    let named = places.iter().map(|&place| {
+        let parts = || place.parts().filter(|(part, _)| differs[*part as usize]);
+        let mut values: Vec<&str> = parts().map(|(_, value)| value).collect();
+        values.dedup();
+        let mut text =
+            if values.is_empty() { name.to_owned() } else { format!("{name} ({})", values.join(", ")) };
+        if !taken.insert(text.clone()) {
+            let values: Vec<_> = parts().map(|(part, value)| format!("{} {value}", part.name())).collect();
+            text = format!("{name} ({})", values.join(", "));
+        }
+        (place.clone(), text)
+    });
+    named.collect()
+}
+
+/// The services of all names.
+#[derive(Clone, Debug, Default)]
+pub struct Services {
+    by_name: BTreeMap<String, Namesakes>,
+    /// Services and groups that share their name, by their display names.
+    shared: BTreeMap<String, ServiceId>,
+}
+
+impl Services {
+    /// Finds the services behind the sightings of each name.
+    pub fn new(sightings: BTreeMap<String, Sightings>) -> Self {
+        let mut services = Self::default();
+        for (name, sightings) in sightings {
+            let namesakes = Namesakes::new(&name, sightings);
+            for (place, display_name) in namesakes.display_names.iter().filter(|_| namesakes.is_shared()) {
+                services
+                    .shared
+                    .insert(display_name.clone(), ServiceId { name: name.clone(), place: place.clone() });
+            }
+            services.by_name.insert(name, namesakes);
+        }
+        services
+    }
+
+    /// The services of `name`, if it was seen.
+    pub fn named(&self, name: &str) -> Option<&Namesakes> {
+        self.by_name.get(name)
+    }
+
+    /// The services of `name`, if there are several.
+    pub fn namesakes(&self, name: &str) -> Option<&Namesakes> {
+        self.named(name).filter(|namesakes| namesakes.is_shared())
+    }
+
+    /// The services and groups that share their name, with their display names.
+    pub fn shared(&self) -> &BTreeMap<String, ServiceId> {
+        &self.shared
+    }
+
+    /// The unique name of the service or group of rows with the labels of `service`.
+    pub fn display_name<'a>(&'a self, service: &'a ServiceId) -> &'a str {
+        self.namesakes(&service.name)
+            .map_or(&service.name, |namesakes| namesakes.display_name(&service.place))
+    }
+
+    /// The name that rows have for the service `display_name`.
+    pub fn plain_name<'a>(&'a self, display_name: &'a str) -> &'a str {
+        self.shared.get(display_name).map_or(display_name, |service| &service.name)
+    }
+
+    /// The service `display_name`. One that was not seen has no place.
+    pub fn identity(&self, display_name: &str) -> ServiceId {
+        self.shared.get(display_name).cloned().unwrap_or_else(|| {
+            let only =
+                self.named(display_name).and_then(|all| all.services().next().filter(|_| !all.is_shared()));
+            ServiceId { name: display_name.to_owned(), place: only.cloned().unwrap_or_default() }
+        })
+    }
+
+    /// Selects the streams of the service `display_name` among those of `signal` that have its name.
+    pub fn filter(&self, signal: Signal, display_name: &str) -> PlaceFilter {
+        let filter = |service: &ServiceId| Some(self.named(&service.name)?.filter(signal, &service.place));
+        self.shared.get(display_name).and_then(filter).unwrap_or_default()
+    }
+
+    /// The parts of queries that select the rows of the service `display_name`.
+    pub fn selectors(&self, display_name: &str) -> Selectors {
+        let name = self.plain_name(display_name);
+        Selectors {
+            lines: self.filter(Signal::Line, display_name).selector("service_name", MatchOp::Equal, name),
+            spans: self.filter(Signal::Span, display_name).span_condition(name),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,120 @@
+//! Conditions on stored labels that select some of the streams of a name, in all query languages.
+
+use base::Result;
+use model::labels::GoQuoted;
+use model::{Labels, MatchOp, Matcher};
+use std::collections::BTreeSet;
+
+/// Labels, each with the values that it may have. The empty value stands for a missing label.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PlaceFilter(Vec<(String, BTreeSet<String>)>);
+
+/// A matcher for one of `values`.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] if they are too many for a regular expression.
+pub fn any_of<'a>(label: &str, values: impl IntoIterator<Item = &'a String>) -> Result<Matcher> {
+    let (op, text) = comparison(values);
+    Matcher::new(label, op, &text)
+}
+
+fn comparison<'a>(values: impl IntoIterator<Item = &'a String>) -> (MatchOp, String) {
+    match Vec::from_iter(values).as_slice() {
+        [value] => (MatchOp::Equal, (*value).clone()),
+        values => (MatchOp::Regex, Vec::from_iter(values.iter().map(|value| regex::escape(value))).join("|")),
+    }
+}
+
+impl PlaceFilter {
+    /// Selects streams with the labels `wanted`, and none with `others`. One selector cannot express every choice, so it may leave out
+    /// some of the later ones of `wanted`.
+    pub fn of_most(wanted: &[&Labels], others: &[&Labels]) -> Self {
+        let (of_all, is_exact) = Self::separate(wanted, others);
+        if is_exact {
+            return of_all;
+        }
+        let mut kept = Vec::new();
+        for labels in wanted {
+            kept.push(*labels);
+            if !Self::separate(&kept, others).1 {
+                kept.pop();
+            }
+        }
+        Self::separate(&kept, others).0
+    }
+
+    /// Filters that together select all streams with the labels `wanted`, and none with `others`.
+    pub fn of_all(wanted: &[&Labels], others: &[&Labels]) -> Vec<Self> {
+        match Self::separate(wanted, others) {
+            _ if wanted.is_empty() => Vec::new(),
+            (filter, true) => vec![filter],
+            _ => wanted.iter().map(|labels| Self::separate(&[*labels], others).0).collect(),
+        }
+    }
+
+    /// Few conditions that all of `wanted` meet, and whether none of `others` meets them.
+    fn separate(wanted: &[&Labels], others: &[&Labels]) -> (Self, bool) {
+        let names: BTreeSet<&str> =
+            wanted.iter().chain(others).flat_map(|labels| labels.iter().map(|(name, _)| name)).collect();
+        let values_of = |name: &str| -> BTreeSet<String> {
+            wanted.iter().map(|labels| labels.get(name).unwrap_or_default().to_owned()).collect()
+        };
+        let (mut filter, mut remaining) = (Self::default(), others.to_vec());
+        while !remaining.is_empty() {
+            let conditions = names.iter().map(|&name| {
+                let values = values_of(name);
+                let passing =
+                    remaining.iter().filter(|labels| values.contains(labels.get(name).unwrap_or_default()));
+                (passing.copied().collect::<Vec<_>>(), name, values)
+            });
+            let best = conditions.min_by_key(|(passing, _, values)| (passing.len(), values.contains("")));
+            let Some((passing, name, values)) = best.filter(|(passing, ..)| passing.len() < remaining.len())
+            else {
+                return (filter, false);
+            };
+            filter.0.push((name.to_owned(), values));
+            remaining = passing;
+        }
+        (filter, true)
+    }
+
+    /// The conditions for a store.
+    ///
+    /// # Errors
+    /// Those of [`any_of`].
+    pub fn matchers(&self) -> Result<Vec<Matcher>> {
+        self.0.iter().map(|(label, values)| any_of(label, values)).collect()
+    }
+
+    /// A selector of LogQL or PromQL for those streams with `label` and `value` that pass.
+    pub fn selector(&self, label: &str, op: MatchOp, value: &str) -> String {
+        let matcher = |label: &str, op: MatchOp, value: &str| match label.contains('.') {
+            true => format!("{}{}{}", GoQuoted(label), op.text(), GoQuoted(value)),
+            false => format!("{label}{}{}", op.text(), GoQuoted(value)),
+        };
+        let conditions = self.0.iter().map(|(label, values)| {
+            let (op, text) = comparison(values);
+            matcher(label, op, &text)
+        });
+        format!(
+            "{{{}}}",
+            Vec::from_iter([matcher(label, op, value)].into_iter().chain(conditions)).join(", ")
+        )
+    }
+
+    /// A condition of TraceQL, without braces, for those spans of the service `name` that pass.
+    pub fn span_condition(&self, name: &str) -> String {
+        let conditions = self.0.iter().map(|(label, values)| {
+            let equals = |value: &String| match value.is_empty() {
+                true => format!("{label} = nil"),
+                false => format!("{label} = {}", GoQuoted(value)),
+            };
+            match Vec::from_iter(values.iter().map(equals)).as_slice() {
+                [only] => only.clone(),
+                several => format!("({})", several.join(" || ")),
+            }
+        });
+        let of_name = format!("resource.service.name = {}", GoQuoted(name));
+        Vec::from_iter([of_name].into_iter().chain(conditions)).join(" && ")
+    }
+}

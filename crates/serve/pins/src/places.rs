@@ -1,0 +1,121 @@
+//! Pins of services that share their name. A stored name means all services that have it, so one of them is stored as the selectors of
+//! its streams. Nodes of every release read those.
+
+use crate::pin::{Pin, SUBJECTS_MAX, Subjects};
+use crate::selections::{is_visible, name_matcher, named_streams};
+use crate::service::PinService;
+use base::Result;
+use base::unit::MS_NS;
+use model::service::Place;
+use model::{Labels, Signal, StreamQuery, Tenant, TimeRange};
+use rules::service::name_in_label;
+use rules::service::namesakes::{Namesakes, PlaceFilter, Sightings, place_labels, split_display_name};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The labels for the place that the streams of one name have, by their signal and the label with the name.
+type NamedStreams = BTreeMap<(Signal, &'static str), BTreeSet<Labels>>;
+
+impl PinService {
+    /// Replaces the services of `pin` that have a place, or a display name such as `api (staging)`, by selectors if other services have
+    /// their name. Returns these selectors.
+    pub(crate) async fn select_services(&self, tenant: &Tenant, pin: &mut Pin) -> Result<Subjects> {
+        let places = std::mem::take(&mut pin.subjects.places);
+        let placed = places.iter().filter(|id| id.place != Place::default()).map(|id| id.name.as_str());
+        let displayed = pin
+            .subjects
+            .services
+            .iter()
+            .filter_map(|text| Some([text.as_str(), split_display_name(text)?.0]));
+        let names: BTreeSet<&str> = placed.chain(displayed.flatten()).collect();
+        let streams = self.streams_of(tenant, pin, &names).await?;
+        let mut added = Subjects::default();
+        for text in pin.subjects.services.clone() {
+            let name = split_display_name(&text)
+                .filter(|_| !streams.contains_key(&text))
+                .map_or(&*text, |(name, _)| name);
+            let Some(streams) = streams.get(name) else { continue };
+            let wanted = Vec::from_iter(places.iter().filter(|id| id.name == text).map(|id| &id.place));
+            pin.subjects.services.remove(&text);
+            let selectors = selectors(name, &text, &wanted, streams);
+            match selectors.filter(|new| new.count() + pin.subjects.count() <= SUBJECTS_MAX) {
+                Some(new) => {
+                    pin.subjects.merge(new.clone());
+                    added.merge(new);
+                }
+                // The name keeps more than was asked for, and loses nothing.
+                None => {
+                    pin.subjects.services.insert(name.to_owned());
+                }
+            }
+        }
+        Ok(added)
+    }
+
+    /// The streams of each of `names` in the range of `pin`, as far as its policy shows them.
+    async fn streams_of(
+        &self,
+        tenant: &Tenant,
+        pin: &Pin,
+        names: &BTreeSet<&str>,
+    ) -> Result<BTreeMap<String, NamedStreams>> {
+        let range = TimeRange::new(
+            pin.start_ms.saturating_mul(MS_NS),
+            pin.end_ms.saturating_add(1).saturating_mul(MS_NS),
+        );
+        let mut found: BTreeMap<String, NamedStreams> = BTreeMap::new();
+        for (label, signal) in named_streams() {
+            let visible = Vec::from_iter(names.iter().copied().filter(|name| is_visible(pin, label, name)));
+            let Some(matcher) = name_matcher(label, &visible)? else { continue };
+            for matchers in pin.policy.conditions(signal, &[matcher])? {
+                let query = StreamQuery::new(tenant.clone(), signal, range, self.query_memory.clone());
+                for stats in self.stores[signal].streams(StreamQuery { matchers, ..query }).await? {
+                    let labels = &stats.stream.labels;
+                    let name = name_in_label(label, labels.get(label).unwrap_or_default());
+                    let place = place_labels(labels.as_ref());
+                    let place = Labels::from_pairs(
+                        place.iter().filter(|(label, value)| is_visible(pin, label, value)),
+                    );
+                    found
+                        .entry(name.to_owned())
+                        .or_default()
+                        .entry((signal, label))
+                        .or_default()
+                        .insert(place);
+                }
+            }
+        }
+        Ok(found)
+    }
+}
+
+/// Selectors for those `streams` of `name` that may belong to the services in `places`, or else to the service `display_name`. Streams
+/// that fit several services are included, because retention cannot be undone. `None` if that leaves out no stream.
+fn selectors(name: &str, display_name: &str, places: &[&Place], streams: &NamedStreams) -> Option<Subjects> {
+    let mut sightings = Sightings::default();
+    let known = streams.values().flatten().map(|labels| Place::of(labels.as_ref()));
+    known.chain(places.iter().copied().cloned()).for_each(|place| sightings.add_place(place));
+    let namesakes = Namesakes::new(name, sightings);
+    let mut wanted = Vec::from_iter(places.iter().map(|&place| namesakes.service_at(place).unwrap_or(place)));
+    if display_name != name {
+        wanted.extend(namesakes.find(display_name));
+    }
+    let is_wanted =
+        |labels: &&Labels| wanted.iter().any(|own| namesakes.may_belong(&Place::of(labels.as_ref()), own));
+    if wanted.is_empty() || streams.values().flatten().all(|labels| is_wanted(&labels)) {
+        return None;
+    }
+    let mut subjects = Subjects::default();
+    for (label, signal) in named_streams() {
+        let (own, others): (Vec<&Labels>, Vec<&Labels>) =
+            streams.get(&(signal, label)).into_iter().flatten().partition(is_wanted);
+        let matcher = name_matcher(label, &[name]).ok()??;
+        for filter in PlaceFilter::of_all(&own, &others) {
+            match signal {
+                Signal::Line => subjects.logs.insert(filter.selector(label, matcher.op, &matcher.value)),
+                Signal::Sample => subjects.metrics.insert(filter.selector(label, matcher.op, &matcher.value)),
+                Signal::Span => subjects.traces.insert(format!("{{ {} }}", filter.span_condition(name))),
+            };
+        }
+    }
+    Some(subjects)
+}

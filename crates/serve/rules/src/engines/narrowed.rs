@@ -1,0 +1,41 @@
+//! Engines that read only some streams, for readers that take no selector.
+
+use super::Engines;
+use base::Result;
+use model::{
+    BoxFuture, Estimate, Matcher, PerSignal, RunStream, Select, Selection, StreamQuery, StreamStats,
+};
+use std::sync::Arc;
+
+/// The view of a store that adds `matchers` to every read.
+struct NarrowedSelect {
+    store: Arc<dyn Select>,
+    matchers: Vec<Matcher>,
+}
+
+impl Select for NarrowedSelect {
+    fn select(&self, mut selection: Selection) -> RunStream {
+        selection.matchers.extend_from_slice(&self.matchers);
+        self.store.select(selection)
+    }
+
+    fn streams(&self, mut query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
+        query.matchers.extend_from_slice(&self.matchers);
+        self.store.streams(query)
+    }
+
+    fn estimate(&self, mut selection: Selection) -> BoxFuture<'_, Result<Estimate>> {
+        selection.matchers.extend_from_slice(&self.matchers);
+        self.store.estimate(selection)
+    }
+}
+
+impl Engines {
+    /// The engines that read only the streams that pass the `matchers` of their signal.
+    pub(crate) fn narrowed(&self, matchers: &PerSignal<Vec<Matcher>>) -> Self {
+        self.with_stores(PerSignal::new(|signal| -> Arc<dyn Select> {
+            let (store, matchers) = (self.stores[signal].clone(), matchers[signal].clone());
+            if matchers.is_empty() { store } else { Arc::new(NarrowedSelect { store, matchers }) }
+        }))
+    }
+}
