@@ -62,5 +62,5 @@ class Deployments {
 export const deployments = new Deployments()
 
 /** `cart 1.9.0 after 1.8.0` */
-export const deploymentText = ({ service, version, previous, text }: Deployment): string =>
-  `${service} ${version}${previous ? ` after ${previous}` : ''}${text && text !== `version ${version}` ? `: ${text}` : ''}`
+export const deploymentText = ({ service, displayName, version, previous, text }: Deployment): string =>
+  `${displayName ?? service} ${version}${previous ? ` after ${previous}` : ''}${text && text !== `version ${version}` ? `: ${text}` : ''}`

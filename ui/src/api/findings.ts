@@ -39,6 +39,8 @@ export interface FindingChart {
   baseline: number | null
 }
 
+export type FindingServices = Pick<Finding, 'service' | 'affected' | 'candidates'>
+
 export interface Finding {
   /** The same for each occurrence of a problem, whatever the range. */
   id: string
@@ -57,6 +59,8 @@ export interface Finding {
   affected: string[]
   /** Other possible causes, the likeliest first. */
   candidates: string[]
+  /** The unique names, if one of these services shares its name. */
+  displayNames?: FindingServices
   evidence: FindingEvidence[]
   chart: FindingChart
 }
@@ -69,8 +73,17 @@ export interface Trend {
   values: (number | null)[]
 }
 
-export interface ServiceSummary {
+/** A service. It has the optional fields if other services have its name too. */
+export interface NamedService {
   name: string
+  /** The name with the place, as in `api (staging)`. */
+  displayName?: string
+  place?: Partial<Record<'namespace' | 'service_namespace' | 'cluster' | 'environment', string>>
+  /** The LogQL selector of its lines, and the TraceQL condition on its spans. */
+  selectors?: { lines: string; spans: string }
+}
+
+export interface ServiceSummary extends NamedService {
   requestsPerSecond: Trend
   failedShare: Trend
   p95Seconds: Trend
@@ -118,6 +131,11 @@ export const hasData = (trend: Trend | undefined): boolean => trend?.values.some
 /** The mean of a figure over the range. Steps without a value count as zero. */
 export const meanOf = ({ values }: Trend): number =>
   values.reduce((sum: number, value) => sum + (value ?? 0), 0) / (values.length || 1)
+
+export const displayNameOf = ({ name, displayName }: NamedService): string => displayName ?? name
+
+/** The finding with the unique names of its services. */
+export const withDisplayNames = (finding: Finding): Finding => ({ ...finding, ...finding.displayNames })
 
 /** The services that cause an ongoing incident, and those that are affected by one. */
 export function rolesOf(findings: Finding[]): Map<string, 'cause' | 'affected'> {

@@ -52,6 +52,8 @@ export const nanoseconds = (ms: number) => `${Math.round(ms)}000000`
 export interface Deployment {
   service: string
   version: string
+  /** The name with the place, if other services have the name too. */
+  displayName?: string
   /** Version that ran before; empty if it is unknown. */
   previous: string
   timeMs: number

@@ -1,7 +1,7 @@
 <!-- One finding: its cause, times, evidence and chart. Only an ongoing incident is red. -->
 <script lang="ts">
   import { asApiError } from '../api/client'
-  import { setExpected, type Finding, type Report } from '../api/findings'
+  import { displayNameOf, setExpected, withDisplayNames, type Finding, type Report } from '../api/findings'
   import { server } from '../api/info.svelte'
   import { session } from '../api/session.svelte'
   import { notice } from '../state/notice.svelte'
@@ -27,7 +27,10 @@
   let isSaving = $state(false)
   let failure = $state('')
 
-  const { chart, service } = $derived(finding)
+  const { chart, service, affected, candidates } = $derived(withDisplayNames(finding))
+  // The report of one service has no rows for the others.
+  const urlOf = (displayName: string, name = displayName) =>
+    serviceUrl(report.services.find((one) => displayNameOf(one) === displayName) ?? name)
   const { range } = $derived(report.scope)
   // A fact that repeats the summary adds only its links.
   const headline = $derived(
@@ -57,12 +60,12 @@
   }
 </script>
 
-{#snippet names(title: string, all: string[])}
+{#snippet names(title: string, all: string[], plainNames: string[])}
   {@const shown = showsAllNames ? all : all.slice(0, NAMES_MAX)}
   {#if all.length > 0}
     <p class="names">
       <span class="dim">{title}</span>
-      {#each shown as name, at (at)}<a href={serviceUrl(name)}>{name}</a>{/each}
+      {#each shown as name, at (at)}<a href={urlOf(name, plainNames[at])}>{name}</a>{/each}
       {#if shown.length < all.length}
         <button class="button small quiet" onclick={() => (showsAllNames = true)}>
           {all.length - shown.length} more
@@ -75,7 +78,9 @@
 <article class="finding card {finding.section}" style:--accent="var({colour})">
   <div class="text">
     <p class="row wrap">
-      {#if service}<a class="service" href={serviceUrl(service)}>{service}</a>{:else}<b>All services</b>{/if}
+      {#if service}<a class="service" href={urlOf(service, finding.service)}>{service}</a>{:else}<b>
+          All services
+        </b>{/if}
       <span class="tag">{KIND_TITLES[finding.kind]}</span>
       {#if finding.confidence === 'weak'}<span class="tag level-warn">Weak evidence</span>{/if}
       {#if finding.isExpected}<span class="tag">Expected</span>{/if}
@@ -111,8 +116,8 @@
         </button>
       </p>
     {/if}
-    {@render names('Other possible causes:', finding.candidates)}
-    {@render names('Affected:', finding.affected)}
+    {@render names('Other possible causes:', candidates, finding.candidates)}
+    {@render names('Affected:', affected, finding.affected)}
   </div>
   {#if values.length > 0}
     <figure>

@@ -79,7 +79,10 @@ export async function fetchCalls(
   { scope, services }: Pick<Report, 'scope' | 'services'>,
   signal: AbortSignal,
 ): Promise<Call[]> {
-  const rates = new Map(services.map((one) => [one.name, meanOf(one.requestsPerSecond)]))
+  // Calls are known only by the names of their services.
+  const rates = new Map<string, number>()
+  for (const { name, requestsPerSecond } of services)
+    rates.set(name, (rates.get(name) ?? 0) + meanOf(requestsPerSecond))
   const isWanted = ({ from, to }: Call) =>
     from !== to && (scope.service ? from === scope.service || to === scope.service : rates.has(from))
   // An incident file of some services has whole traces, but only these services' part of the service graph.

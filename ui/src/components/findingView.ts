@@ -8,13 +8,15 @@ import {
   type FindingKind,
   type Report,
   type ServiceSummary,
+  displayNameOf,
+  withDisplayNames,
 } from '../api/findings'
 import { server } from '../api/info.svelte'
 import { href } from '../state/route.svelte'
 import type { TimeRange } from '../state/time'
 import { bytesText, percentText, secondsText, shortCount, threeDigits } from '../state/units'
 import { momentText, perSecondText } from './figures'
-import { errorLogsQuery, filters, logsQuery, peerUrl, REQUESTS, requestsUrl, spansQuery } from './serviceLinks'
+import { errorLogsQuery, filtersOf, logsQuery, peerUrl, REQUESTS, requestsUrl, spansQuery } from './serviceLinks'
 
 export const KIND_TITLES: Record<FindingKind, string> = {
   errors: 'Errors',
@@ -94,13 +96,13 @@ function slowLimitS({ chart, startMs }: Finding, { p95Seconds: { values } }: Ser
 /** A database or an outside host has no logs, so the links lead to those of the client that the summary names. */
 function peerLinks({ service, summary, affected }: Finding, services: ServiceSummary[]): FindingLink[] {
   const links = [{ text: 'Incoming calls', url: peerUrl(service) }]
-  const words = summary.split(' ')
-  const client = services.find(({ name }) => affected.includes(name) && words.includes(name))
+  const isNamed = (name: string) => affected.includes(name) && ` ${summary} `.includes(` ${name} `)
+  const client = services.find((one) => isNamed(displayNameOf(one)))
   if (!client || !hasData(client.errorLineShare)) return links
   return [
     ...links,
-    { text: `Errors of ${client.name}`, url: href('logs', { q: errorLogsQuery(client.name) }) },
-    { text: 'Compare failed spans', url: href('logs', { q: logsQuery(client.name), view: 'differs' }) },
+    { text: `Errors of ${displayNameOf(client)}`, url: href('logs', { q: errorLogsQuery(client) }) },
+    { text: 'Compare failed spans', url: href('logs', { q: logsQuery(client), view: 'differs' }) },
   ]
 }
 
@@ -110,33 +112,34 @@ export function findingLinks(finding: Finding, { services, scope }: Report): Fin
   const hasTraces = Boolean(server.start?.newestNs.traces)
   // The report of one service cannot tell whether another cause is a service or a database.
   if (!service || (scope.service && scope.service !== service)) return []
-  const summary = services.find(({ name }) => name === service)
-  if (!summary) return hasTraces && finding.affected.length > 0 ? peerLinks(finding, services) : []
+  const displayed = withDisplayNames(finding)
+  const summary = services.find((one) => displayNameOf(one) === displayed.service)
+  if (!summary) return hasTraces && finding.affected.length > 0 ? peerLinks(displayed, services) : []
   const links: FindingLink[] = []
   const add = (isUseful: boolean, text: string, url: string) => isUseful && links.push({ text, url })
   const hasSpans = hasTraces && hasData(summary.requestsPerSecond)
   const hasErrorLogs = hasData(summary.errorLineShare)
   const hasFailures = hasSpans && hasData(summary.failedShare)
-  const logs = logsQuery(service)
-  add(hasErrorLogs, 'Error logs', href('logs', { q: errorLogsQuery(service) }))
+  const logs = logsQuery(summary)
+  add(hasErrorLogs, 'Error logs', href('logs', { q: errorLogsQuery(summary) }))
   if (kind === 'errors' || kind === 'new_errors') {
-    add(hasFailures, 'Failed traces', requestsUrl(service, 'status = error'))
+    add(hasFailures, 'Failed traces', requestsUrl(summary, 'status = error'))
     const differs = hasErrorLogs
       ? href('logs', { q: logs, view: 'differs' })
-      : href('traces', { q: spansQuery(service, REQUESTS), view: 'differs' })
+      : href('traces', { q: spansQuery(summary, REQUESTS), view: 'differs' })
     add(hasErrorLogs || hasFailures, 'Compare failed spans', differs)
-    add(hasErrorLogs || hasFailures, 'Error groups', href('errors', { service, ...filters() }))
+    add(hasErrorLogs || hasFailures, 'Error groups', href('errors', { service, ...filtersOf(summary) }))
   } else if (kind === 'latency') {
     const limitS = slowLimitS(finding, summary, scope.range)
     const { startMs, endMs } = scope.range
     const box = [Math.max(startMs, finding.startMs), Math.round(finding.endMs ?? endMs), limitS, 0]
-    const differs = href('traces', { q: spansQuery(service, REQUESTS), view: 'differs', box: box.join('_') })
-    add(hasSpans, 'Slow traces', requestsUrl(service, `duration > ${limitS}s`))
+    const differs = href('traces', { q: spansQuery(summary, REQUESTS), view: 'differs', box: box.join('_') })
+    add(hasSpans, 'Slow traces', requestsUrl(summary, `duration > ${limitS}s`))
     add(hasSpans, 'Compare slow spans', differs)
   } else {
     add(hasData(summary.linesPerSecond), kind === 'silence' ? 'Last logs' : 'Service logs', href('logs', { q: logs }))
-    add(hasFailures, 'Failed traces', requestsUrl(service, 'status = error'))
-    add(hasSpans && !hasFailures, 'Service traces', requestsUrl(service))
+    add(hasFailures, 'Failed traces', requestsUrl(summary, 'status = error'))
+    add(hasSpans && !hasFailures, 'Service traces', requestsUrl(summary))
   }
   return links
 }

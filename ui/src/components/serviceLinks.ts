@@ -1,5 +1,6 @@
 // Queries and addresses for the data of one service.
 
+import type { NamedService } from '../api/findings'
 import { quoted } from '../language/tokens'
 import { href, route } from '../state/route.svelte'
 import type { Call } from './callSample'
@@ -23,14 +24,30 @@ export const PEER_ATTRIBUTES = [
 const anyEquals = (fields: string[], value: string) =>
   `(${fields.map((field) => `${field} = ${JSON.stringify(value)}`).join(' || ')})`
 
+/** One service, or all that have a name. */
+export type Service = NamedService | string
+
+const named = (service: Service): NamedService => (typeof service === 'string' ? { name: service } : service)
+
 /** The environment and the namespace in the address. */
 export const filters = () => ({ environment: route.get('environment'), namespace: route.get('namespace') })
 
+/** The filters in the address, narrowed to the place of `service`. */
+export function filtersOf(service: Service): ReturnType<typeof filters> {
+  const [{ place }, { environment, namespace }] = [named(service), filters()]
+  return {
+    environment: place?.environment ?? environment,
+    namespace: place?.namespace ?? place?.service_namespace ?? namespace,
+  }
+}
+
 /** TraceQL for the spans of a service that meet `conditions` and the filters in the address. */
-export function spansQuery(service: string, ...conditions: string[]): string {
+export function spansQuery(service: Service, ...conditions: string[]): string {
+  const { name, selectors } = named(service)
+  if (selectors) return `{ ${[selectors.spans, ...conditions].filter(Boolean).join(' && ')} }`
   const { environment, namespace } = filters()
   const all = [
-    `resource.service.name = ${JSON.stringify(service)}`,
+    `resource.service.name = ${JSON.stringify(name)}`,
     environment && anyEquals(['resource.deployment.environment.name', 'resource.deployment.environment'], environment),
     namespace && anyEquals(['resource.k8s.namespace.name', 'resource.service.namespace'], namespace),
     ...conditions,
@@ -45,13 +62,15 @@ export const peerCondition = (name: string): string =>
     name,
   )
 
-export const logsQuery = (service: string): string => `{service_name=${quoted(service)}}`
-export const errorLogsQuery = (service: string): string =>
+export const logsQuery = (service: Service): string =>
+  named(service).selectors?.lines ?? `{service_name=${quoted(named(service).name)}}`
+export const errorLogsQuery = (service: Service): string =>
   `${logsQuery(service)} | detected_level=~"error|critical|fatal"`
 
-export const serviceUrl = (name: string): string => href('service', { name, ...filters() })
+export const serviceUrl = (service: Service): string =>
+  href('service', { name: named(service).name, ...filtersOf(service) })
 export const peerUrl = (name: string): string => href('traces', { q: `{ ${peerCondition(name)} }` })
-export const requestsUrl = (service: string, ...conditions: string[]): string =>
+export const requestsUrl = (service: Service, ...conditions: string[]): string =>
   href('traces', { q: spansQuery(service, REQUESTS, ...conditions) })
 
 /** Address of the traces with a call, or of those in which it failed. */

@@ -1,7 +1,15 @@
 <!-- The last five minutes of each service, causes first. The small charts of a column share one scale. -->
 <script lang="ts">
   import { deployments } from '../../api/deployments.svelte'
-  import { hasData, rolesOf, type Report, type ServiceSummary } from '../../api/findings'
+  import {
+    displayNameOf,
+    hasData,
+    rolesOf,
+    withDisplayNames,
+    type NamedService,
+    type Report,
+    type ServiceSummary,
+  } from '../../api/findings'
   import { server } from '../../api/info.svelte'
   import { orDash, perSecondText } from '../../components/figures'
   import { errorLogsQuery, logsQuery, requestsUrl, serviceUrl } from '../../components/serviceLinks'
@@ -16,7 +24,7 @@
   }
   let { report, wanted }: Props = $props()
 
-  type Figure = Exclude<keyof ServiceSummary, 'name'>
+  type Figure = Exclude<keyof ServiceSummary, keyof NamedService>
   interface Column {
     key: Figure
     title: string
@@ -32,38 +40,38 @@
   /** The least share that is red in the row of a cause or an affected service. */
   const BAD_SHARE_MIN = 0.01
 
-  const spansUrl = (name: string, condition = '') =>
-    server.start?.newestNs.traces ? requestsUrl(name, condition) : serviceUrl(name)
+  const spansUrl = (service: NamedService, condition = '') =>
+    server.start?.newestNs.traces ? requestsUrl(service, condition) : serviceUrl(service)
   const [REQUESTS, LOGS] = ['requestsPerSecond', 'linesPerSecond'] as const
   const COLUMNS: Column[] = [
-    { key: REQUESTS, title: 'Requests', signal: REQUESTS, format: perSecondText, url: ({ name }) => spansUrl(name) },
+    { key: REQUESTS, title: 'Requests', signal: REQUESTS, format: perSecondText, url: (one) => spansUrl(one) },
     {
       key: 'failedShare',
       title: 'Failed',
       signal: REQUESTS,
       format: percentText,
-      url: ({ name }) => spansUrl(name, 'status = error'),
+      url: (one) => spansUrl(one, 'status = error'),
     },
     {
       key: 'p95Seconds',
       title: 'p95',
       signal: REQUESTS,
       format: secondsText,
-      url: ({ name, p95Seconds }) => spansUrl(name, `duration > ${(0.8 * (p95Seconds.recent ?? 0)).toFixed(3)}s`),
+      url: (one) => spansUrl(one, `duration > ${(0.8 * (one.p95Seconds.recent ?? 0)).toFixed(3)}s`),
     },
     {
       key: LOGS,
       title: 'Logs',
       signal: LOGS,
       format: perSecondText,
-      url: (one) => href('logs', { q: logsQuery(one.name) }),
+      url: (one) => href('logs', { q: logsQuery(one) }),
     },
     {
       key: 'errorLineShare',
       title: 'Error logs',
       signal: LOGS,
       format: percentText,
-      url: ({ name }) => href('logs', { q: errorLogsQuery(name) }),
+      url: (one) => href('logs', { q: errorLogsQuery(one) }),
     },
   ]
 
@@ -71,7 +79,8 @@
   let showsAll = $state(false)
 
   const { range } = $derived(report.scope)
-  const roles = $derived(rolesOf(report.findings))
+  const findings = $derived(report.findings.map(withDisplayNames))
+  const roles = $derived(rolesOf(findings))
   const columns = $derived(
     COLUMNS.filter(({ signal }) => report.services.some((one) => hasData(one[signal]))).map((column) => {
       const isShare = column.format === percentText
@@ -81,13 +90,13 @@
   )
   const hasRequests = $derived(columns.some(({ key }) => key === REQUESTS))
   const matching = $derived.by(() => {
-    const involved = report.findings.flatMap(({ service, affected }) => [service, ...affected])
+    const involved = findings.flatMap(({ service, affected }) => [service, ...affected])
     const named = [...new Set([...roles.keys(), ...involved])]
     const ranks = new Map(named.map((name, at) => [name, at]))
-    const rank = ({ name }: ServiceSummary) => (order ? 0 : (ranks.get(name) ?? ranks.size))
+    const rank = (one: ServiceSummary) => (order ? 0 : (ranks.get(displayNameOf(one)) ?? ranks.size))
     const value = (one: ServiceSummary) => one[order ?? REQUESTS].recent ?? -1
     return report.services
-      .filter(({ name }) => name.toLowerCase().includes(wanted.trim().toLowerCase()))
+      .filter((one) => displayNameOf(one).toLowerCase().includes(wanted.trim().toLowerCase()))
       .sort((a, b) => rank(a) - rank(b) || value(b) - value(a) || a.name.localeCompare(b.name))
   })
   const shown = $derived(showsAll ? matching : matching.slice(0, ROWS_MAX))
@@ -96,7 +105,7 @@
   const marksOf = (name: string) =>
     deployments
       .in(range)
-      .filter(({ service }) => service === name)
+      .filter(({ service, displayName }) => (displayName ?? service) === name)
       .map(({ timeMs }) => (timeMs - range.startMs) / (range.endMs - range.startMs))
 </script>
 
@@ -117,12 +126,13 @@
     </tr>
   </thead>
   <tbody>
-    {#each shown as one (one.name)}
-      {@const role = roles.get(one.name)}
-      {@const marks = marksOf(one.name)}
+    {#each shown as one (displayNameOf(one))}
+      {@const name = displayNameOf(one)}
+      {@const role = roles.get(name)}
+      {@const marks = marksOf(name)}
       <tr>
-        <td class="name cut" title={role ? `${one.name}: ${role}` : one.name}>
-          <i class={role}></i><a href={serviceUrl(one.name)}>{one.name}</a>
+        <td class="name cut" title={role ? `${name}: ${role}` : name}>
+          <i class={role}></i><a href={serviceUrl(one)}>{name}</a>
         </td>
         {#each columns as { key, title, signal, format, url, isShare, max } (key)}
           {@const { recent, values } = one[key]}

@@ -37,11 +37,12 @@
   <table class="data">
     <thead><tr><th>Time</th><th>Version</th></tr></thead>
     <tbody>
-      {#each own.slice(0, SHOWN_MAX) as { timeMs, version, previous, text }, at (at)}
+      {#each own.slice(0, SHOWN_MAX) as { timeMs, displayName, version, previous, text }, at (at)}
         <tr>
           <td>{momentText(timeMs)}</td>
           <td class="long cut" title={text}>
             <b>{version}</b>
+            {#if displayName}<span class="tag">{displayName}</span>{/if}
             <span class="dim">{previous && `after ${previous}`} {text === `version ${version}` ? '' : text}</span>
           </td>
         </tr>

@@ -1,6 +1,6 @@
 <!-- Everything about one service. A database, a queue or an outside host has its findings and callers here. -->
 <script lang="ts">
-  import { fetchReport } from '../../api/findings'
+  import { displayNameOf, fetchReport } from '../../api/findings'
   import { server } from '../../api/info.svelte'
   import { query as ask } from '../../api/query.svelte'
   import { fetchCalls } from '../../components/calls'
@@ -27,6 +27,11 @@
   const hasTraces = $derived(Boolean(server.start?.newestNs.traces))
 
   const report = ask((signal) => fetchReport(scope, signal))
+  // The filters may leave one of several services with this name.
+  const own = $derived.by(() => {
+    const [only, other] = report.data?.services.filter((one) => displayNameOf(one) !== one.name) ?? []
+    return only && !other && (environment || namespace) ? only : { name: service }
+  })
   const requests = ask((signal) => fetchRequests(scope, signal))
   // Without a report, calls that are estimated have no rate.
   const calls = ask((signal) =>
@@ -39,12 +44,12 @@
 
 <div class="service">
   <header class="row wrap">
-    <h2 class="cut">{service}</h2>
-    {#if !isPeer}<a class="button" href={href('logs', { q: logsQuery(service) })}>Service logs</a>{/if}
+    <h2 class="cut">{displayNameOf(own)}</h2>
+    {#if !isPeer}<a class="button" href={href('logs', { q: logsQuery(own) })}>Service logs</a>{/if}
     {#if hasTraces}
-      <a class="button" href={isPeer ? peerUrl(service) : href('traces', { q: spansQuery(service) })}>Service traces</a>
+      <a class="button" href={isPeer ? peerUrl(service) : href('traces', { q: spansQuery(own) })}>Service traces</a>
     {/if}
-    {#if !isPeer}<PinButton selection={{ services: [service] }} large />{/if}
+    {#if !isPeer}<PinButton selection={{ services: [displayNameOf(own)] }} large />{/if}
     <span class="gap"></span>
     <ScopeFilters report={report.data} />
   </header>
