@@ -19,7 +19,7 @@ pub fn place_label_names() -> impl Iterator<Item = &'static str> {
     PlacePart::ALL.into_iter().flat_map(PlacePart::labels).copied()
 }
 
-/// Those of `labels` that hold a part of a place, as they are stored.
+/// The `labels` that hold a part of a place, as they are stored.
 pub fn place_labels(labels: LabelsRef<'_>) -> Labels {
     labels.filtered(|label, _| place_label_names().any(|name| is_named(label, name)))
 }
@@ -109,7 +109,7 @@ impl Namesakes {
         Self { name: name.to_owned(), sightings, owners, services, display_names }
     }
 
-    /// What they were found in.
+    /// The sightings in which they were found.
     pub fn sightings(&self) -> &Sightings {
         &self.sightings
     }

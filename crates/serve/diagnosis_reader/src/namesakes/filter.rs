@@ -81,7 +81,7 @@ impl PlaceFilter {
     /// The conditions for a store.
     ///
     /// # Errors
-    /// Those of [`any_of`].
+    /// The errors of [`any_of`].
     pub fn matchers(&self) -> Result<Vec<Matcher>> {
         self.0.iter().map(|(label, values)| any_of(label, values)).collect()
     }

@@ -33,7 +33,7 @@ pub fn name_in_label<'a>(label: &str, value: &'a str) -> &'a str {
     if label == "job" { value.rsplit('/').next().unwrap_or(value) } else { value }
 }
 
-/// What an alert says about its service.
+/// The service of an alert, as far as the alert names it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Mention {
     /// Its labels that may name the service.

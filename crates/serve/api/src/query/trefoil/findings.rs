@@ -41,7 +41,7 @@ struct ServiceRow {
     namesake: Option<Namesake>,
 }
 
-/// What sets a service apart from others of its name.
+/// The fields that set a service apart from others of its name.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Namesake {
