@@ -163,8 +163,9 @@ impl Namesakes {
         if parts.is_empty() { vec![PlacePart::Namespace] } else { parts }
     }
 
-    /// Selects the streams of the service or group in `owner` among those of `signal` that have the name.
-    pub fn filter(&self, signal: Signal, owner: &Place) -> PlaceFilter {
+    /// Selects the streams of the service or group of rows from `place`, among those of `signal` that have the name.
+    pub fn filter(&self, signal: Signal, place: &Place) -> PlaceFilter {
+        let owner = self.owners.get(place).unwrap_or(place);
         self.filter_by(signal, owner, |place| self.owners.get(place) == Some(owner))
     }
 

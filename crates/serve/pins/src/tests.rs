@@ -247,8 +247,8 @@ fn links_get_an_absolute_range_and_what_they_open_is_pinned() {
     let expected =
         json!({"services": ["shop"], "logs": [r#"{a="b"}"#], "metrics": ["up == 0"], "traceIds": [TRACE]});
     assert_eq!(
-        (link, of_logs.start_ms, of_logs.subjects),
-        (logs, NOW_MS - 4 * WINDOW_MS, pin(expected).subjects)
+        (link, of_logs.start_ms, json!(of_logs.subjects)),
+        (logs, NOW_MS - 4 * WINDOW_MS, json!(pin(expected).subjects))
     );
 }
 

@@ -116,7 +116,7 @@ async fn namesakes_keep_their_plain_name_and_get_a_display_name() {
         let stream = json!({"service_name": "api", "namespace": namespace});
         let push = json!({"streams": [{"stream": stream, "values": Vec::from_iter((1..3000).step_by(5).map(line))}]});
         assert_eq!(post(&router, "/loki/api/v1/push", push).await.0, StatusCode::NO_CONTENT);
-        let report = json!({"service": "api", "version": version, "timeMs": (NOW_S - 700) * 1000, "labels": {"namespace": namespace}});
+        let report = json!({"service": "api", "version": version, "timeMs": (NOW_S - 730) * 1000, "labels": {"namespace": namespace}});
         assert_eq!(post(&router, "/trefoil/api/v1/deployments", report).await.0, StatusCode::NO_CONTENT);
     }
     let get = async |path: &str| -> Value {
