@@ -3,6 +3,7 @@
 //! formula.
 
 mod combine;
+pub mod log_fields;
 mod networks;
 mod policies;
 mod raw_setting;
@@ -23,6 +24,10 @@ const QUERY_RANGE_MAX: Period = Period(732 * DAY_NS);
 
 fn strings(items: &[&str]) -> Vec<String> {
     items.iter().map(|item| (*item).to_owned()).collect()
+}
+
+fn field_names(field: log_fields::Field) -> Vec<String> {
+    field.names(log_fields::DOCUMENTS).map(str::to_owned).collect()
 }
 
 limits! {
@@ -137,31 +142,19 @@ limits! {
         /// Detect the level of each log line and store it as `detected_level` in structured metadata.
         discover_log_levels: bool = true => first,
         /// Names of labels, structured metadata and fields of a line that can hold its level.
-        log_level_fields: Vec<String> = strings(&[
-            "level", "LEVEL", "Level", "log.level", "severity", "SEVERITY", "Severity", "SeverityText", "lvl",
-            "LVL", "Lvl", "severity_text", "Severity_Text", "SEVERITY_TEXT",
-        ]) => first,
+        log_level_fields: Vec<String> = field_names(log_fields::LEVEL) => first,
         /// Maximum depth in JSON lines at which a level is searched.
         log_level_from_json_max_depth: usize = 2 => first,
         /// Fields that can hold the message of a document from Elasticsearch's `_bulk`, JSON lines or Splunk HEC; the first one present
         /// wins. A document without any is stored whole, as JSON.
-        document_message_fields: Vec<String> = strings(&[
-            "message", "msg", "log", "_msg", "MESSAGE", "Message", "body", "Body", "body.text", "line", "message.msg",
-        ]) => first,
+        document_message_fields: Vec<String> = field_names(log_fields::MESSAGE) => first,
         /// Fields that can hold the time of such a document; the first valid one wins. Without any, the time of arrival is used.
-        document_time_fields: Vec<String> = strings(&["@timestamp", "_time", "timestamp", "time", "ts", "timereported", "date"]) => first,
+        document_time_fields: Vec<String> = field_names(log_fields::TIME) => first,
         /// Fields of such a document from which the label `service_name` is taken; the first one present wins.
-        document_service_fields: Vec<String> = strings(&[
-            "service.name", "service_name", "resource.attributes.service.name", "service", "app", "application", "app_name", "appname",
-            "kubernetes.labels.app", "kubernetes.container_name", "kubernetes.container.name", "container_name", "programname",
-            "program", "SYSLOG_IDENTIFIER", "_sourcetype", "_index",
-        ]) => first,
+        document_service_fields: Vec<String> = field_names(log_fields::SERVICE) => first,
         /// Fields of such a document that become labels, each as `field` or `label=field`; the first one present wins for each label.
         /// Other fields become structured metadata.
-        document_label_fields: Vec<String> = strings(&[
-            "index=_index", "sourcetype=_sourcetype", "host=_host", "host=host.name", "host=hostname", "host=fromhost",
-            "namespace=kubernetes.namespace_name", "namespace=kubernetes.namespace",
-        ]) => first,
+        document_label_fields: Vec<String> = field_names(log_fields::LABELS) => first,
         /// Labels that every log stream must have.
         enforced_labels: Vec<String> = Vec::new() => first,
         /// Reject all log pushes until this time (RFC 3339). Empty: accept them.

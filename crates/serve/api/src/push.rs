@@ -18,6 +18,7 @@ pub(crate) mod jaeger_udp;
 pub(crate) mod json_lines;
 pub mod kafka;
 pub mod lines;
+mod options;
 pub(crate) mod pushgateway;
 mod samples;
 mod spans;
@@ -77,6 +78,9 @@ async fn receive(
     let (parts, body) = request.into_parts();
     let is_backfill = backfill::is_backfill(context, tenant, &parts.headers);
     let mut body = body::read(context, body).await?;
+    if protocol.signal() == model::Signal::Line {
+        options::reject_unsupported(&parts)?;
+    }
     let (format, message) = protocol.read(&parts.headers, body.bytes)?;
     body.bytes = message;
     let policy = named_policy(&parts.headers);

@@ -18,7 +18,7 @@ use crate::services::{Services, Source};
 use crate::{Histogram, Request, id, search_query};
 use base::unit::MS_NS;
 use base::{Error, Lease, Result, hex};
-use exceptions::{Exception, group_number};
+use exceptions::{ErrorAttributes, Exception, group_number};
 use model::attribute::Value;
 use model::service::ServiceId;
 use model::span::Event;
@@ -323,18 +323,12 @@ impl Collector {
         if needs_stack && is_level_stated(&line, get(DETECTED_LEVEL)) {
             return;
         }
-        let error = exceptions::error_attribute(&mut metadata.iter()).map_or("", |(_, value)| value);
+        let ErrorAttributes { kind, error, stack_trace } = ErrorAttributes::new(metadata.iter());
         let report = Report {
             origin,
             signal: Signal::Line,
             ts_ns: row.ts_ns,
-            texts: [
-                get("exception_type"),
-                get("exception_message"),
-                get("exception_stacktrace"),
-                error,
-                &line,
-            ],
+            texts: [kind.1, error.1, stack_trace.1, "", &line],
             parse: &|| {
                 Some(Exception::of_log(&line, metadata.iter()))
                     .filter(|found| !needs_stack || found.language.is_some())

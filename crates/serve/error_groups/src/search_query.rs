@@ -2,7 +2,7 @@
 
 use crate::Query;
 use crate::services::Condition;
-use exceptions::{Exception, PLACEHOLDER, cut, pattern_of};
+use exceptions::{ErrorAttributes, Exception, PLACEHOLDER, cut, pattern_of};
 use model::labels::GoQuoted;
 use model::{DETECTED_LEVEL, LabelsRef, Signal};
 
@@ -51,9 +51,10 @@ pub fn of_line(service: &str, exception: &Exception, line: &str, metadata: Label
     let kind = exception.kind.as_str();
     let parts = if function.is_empty() || kind.is_empty() { [kind, &literal] } else { [kind, function] };
     let mut filters = String::new();
-    let error = exceptions::error_attribute(&mut metadata.iter()).map_or("", |(name, _)| name);
+    let attributes = ErrorAttributes::new(metadata.iter());
+    let error = attributes.error.0;
     for part in parts.into_iter().filter(|part| !part.is_empty()) {
-        let names = ["exception_type", "exception_message", "exception_stacktrace", error];
+        let names = [attributes.kind.0, error, attributes.stack_trace.0];
         match names
             .iter()
             .find_map(|name| Some((name, metadata.get(name).filter(|value| value.contains(part))?)))

@@ -1,7 +1,8 @@
-//! Fields of a log line in JSON or logfmt.
+//! Fields of a log line in JSON, in logfmt, or in its structured metadata.
 
-use crate::pairs::{ERRORS, MESSAGES, STACKS, take_pair, take_quoted};
+use crate::pairs::{take_pair, take_quoted};
 use crate::{TEXT_BYTES_MAX, cut, message};
+use model::log_fields::{ERROR, ERROR_TYPE, Field, LINES, LOG4J_FRAMES, MESSAGE, STACK_TRACE, is_named};
 use serde_json::Value;
 
 const FIELDS_MAX: usize = 256;
@@ -25,6 +26,24 @@ impl Fields {
         Self::parse_pairs(line).or_else(|| Self::parse_sentence_with_pairs(line))
     }
 
+    /// The fields of `line` together with those of its `metadata` that describe an error; `None` if there are none of the latter. They are
+    /// the fields of a document that was taken apart, whose message has become the line.
+    pub fn with_metadata(line: &str, metadata: &[(&str, &str)]) -> Option<Self> {
+        let mut pairs = metadata.iter().filter(|(name, _)| describes_error(name)).peekable();
+        pairs.peek()?;
+        let mut fields =
+            Self::parse(line).unwrap_or_else(|| Self(vec![("message".to_owned(), line.to_owned())]));
+        for (name, value) in pairs {
+            let value = message::without_colours(cut(value, TEXT_BYTES_MAX));
+            // Arrays stay JSON in metadata.
+            match value.starts_with('[').then(|| serde_json::from_str::<Value>(&value)) {
+                Some(Ok(array)) => fields.add_json(name, array, 0),
+                _ => fields.add(name, value.into_owned()),
+            }
+        }
+        Some(fields)
+    }
+
     /// Reads the text layout of Go's `slog`, klog and Rust's `tracing`: `ERROR no charge order=17 err="timeout"`.
     fn parse_sentence_with_pairs(line: &str) -> Option<Self> {
         let text = Some(line).filter(|line| !line.contains('\n')).map(message::of_text)?;
@@ -34,7 +53,7 @@ impl Fields {
         let (start, mut fields) = starts
             .take(PAIR_STARTS_MAX)
             .find_map(|start| Some((start, Self::parse_pairs(&text[start + 1..])?)))?;
-        fields.all(&ERRORS).chain(fields.all(&STACKS)).next()?;
+        fields.all(ERROR).chain(fields.all(STACK_TRACE)).next()?;
         let sentence = text[..start].trim_end();
         let quoted = take_quoted(sentence).filter(|(_, rest)| rest.is_empty());
         fields.0.insert(
@@ -56,15 +75,18 @@ impl Fields {
 
     fn add(&mut self, name: &str, value: String) {
         if self.0.len() < FIELDS_MAX && !matches!(value.as_str(), "" | "null" | "<nil>") {
-            let name = name.to_ascii_lowercase().replace(['.', '-'], "_");
             // Rust's `tracing` nests the message.
-            self.0.push((if name == "fields_message" { "message".to_owned() } else { name }, value));
+            let name = if is_named(name, "fields.message") { "message" } else { name };
+            self.0.push((name.to_owned(), value));
         }
     }
 
     fn add_json(&mut self, name: &str, value: Value, depth: usize) {
         match value {
             Value::String(text) => self.add(name, text),
+            Value::Array(frames) if is_named(name, LOG4J_FRAMES) => {
+                self.add(name, frames.iter().filter_map(log4j_frame).collect::<Vec<_>>().join("\n"));
+            }
             Value::Array(items) => {
                 let lines: Vec<&str> = items.iter().filter_map(Value::as_str).map(str::trim_end).collect();
                 self.add(name, lines.join("\n"));
@@ -79,24 +101,41 @@ impl Fields {
         }
     }
 
-    /// Values of `names`, in the order of the names.
-    pub fn all<'a>(&'a self, names: &'a [&str]) -> impl Iterator<Item = &'a str> {
-        names.iter().filter_map(|name| Some(self.0.iter().find(|(own, _)| own == name)?.1.as_str()))
+    fn get(&self, name: &str) -> Option<&str> {
+        self.0.iter().find(|(own, _)| is_named(own, name)).map(|(_, value)| value.as_str())
     }
 
-    /// Empty if the line has none of `names`.
-    pub fn first<'a>(&'a self, names: &'a [&str]) -> &'a str {
-        self.all(names).next().unwrap_or("")
+    /// Values of `field`, in the order of its names.
+    pub fn all(&self, field: Field) -> impl Iterator<Item = &str> {
+        field.names(LINES).filter_map(|name| self.get(name))
+    }
+
+    /// Empty if the line lacks `field`.
+    pub fn first(&self, field: Field) -> &str {
+        self.all(field).next().unwrap_or("")
     }
 
     /// The message, followed by the error value.
     pub fn message(&self) -> String {
-        let text = self.first(&MESSAGES);
+        let text = self.first(MESSAGE);
         // Docker's field `log` holds a whole line, with its time and level.
-        let text = if text == self.first(&["log"]) { message::of_text(text) } else { text };
+        let text = if Some(text) == self.get("log") { message::of_text(text) } else { text };
         let first_line = |text: &'_ str| text.trim().lines().next().unwrap_or("").to_owned();
-        message::join(&first_line(text), &first_line(self.first(&ERRORS)))
+        message::join(&first_line(text), &first_line(self.first(ERROR)))
     }
+}
+
+/// Whether the structured metadata `name` holds the type, the text or the stack trace of an error.
+pub fn describes_error(name: &str) -> bool {
+    [ERROR_TYPE, ERROR, STACK_TRACE].iter().any(|field| field.names(LINES).any(|known| is_named(name, known)))
+}
+
+/// A frame of Log4j's JSON layout, as Java prints it.
+fn log4j_frame(frame: &Value) -> Option<String> {
+    let (class, method) = (frame["class"].as_str()?, frame["method"].as_str()?);
+    let file = frame["file"].as_str().unwrap_or("Unknown Source");
+    let line = frame["line"].as_u64().map_or_else(String::new, |line| format!(":{line}"));
+    Some(format!("\tat {class}.{method}({file}{line})"))
 }
 
 /// The message of a line in JSON, logfmt or a common text layout, as one line. A line of an unknown layout is its own message.

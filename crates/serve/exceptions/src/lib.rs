@@ -11,12 +11,14 @@ mod pattern;
 mod stack;
 mod type_names;
 
-pub use fields::message_of;
+pub use fields::{describes_error, message_of};
 pub use fingerprint::group_number;
 pub use message::has_error_level;
 pub use pattern::{PLACEHOLDER, pattern_of};
 
 use fields::Fields;
+use model::labels::GoQuoted;
+use model::log_fields::{ERROR, ERROR_TYPE, Field, LINES, MESSAGE, STACK_TRACE, is_named};
 use serde::Serialize;
 
 /// Longest text that is read. It is the default limit of a log line.
@@ -119,7 +121,9 @@ impl Exception {
 
     fn of_log_pairs(line: &str, metadata: &[(&str, &str)]) -> Self {
         let [kind, message, stack_trace] = attribute_parts(&mut metadata.iter().copied());
-        let found = match Self::from_parts(kind, message, stack_trace) {
+        let of_attributes = Self::from_parts(kind, message, stack_trace);
+        let has_attributes = of_attributes.is_some();
+        let mut found = match of_attributes {
             Some(found) if !found.frames.is_empty() => Some(found),
             // Some senders put the type into an attribute and leave the stack trace in the body.
             Some(found) => Self::from_line(line)
@@ -128,27 +132,38 @@ impl Exception {
                 .or(Some(found)),
             None => Self::from_line(line),
         };
+        // A stack trace in OpenTelemetry's attribute or in the line decides the group, whatever the other metadata say.
+        if stack_trace.is_empty() && found.as_ref().is_none_or(|found| found.language.is_none()) {
+            let of_logger = Self::from_logger_metadata(line, metadata);
+            found = of_logger.filter(|error| error.language.is_some() || !has_attributes).or(found);
+        }
         let mut exception = found.unwrap_or_default();
         if exception.message.is_empty() && exception.kind.is_empty() {
-            let error = error_attribute(&mut metadata.iter().copied()).map_or("", |(_, value)| value);
+            let (_, error) = ErrorAttributes::new(metadata.iter().copied()).error;
             exception.message = message::join(&message_of(line), error);
         }
         exception
     }
 
+    /// Reads the fields of a logger that have become metadata, by the same rules as if they were still in the line.
+    fn from_logger_metadata(line: &str, metadata: &[(&str, &str)]) -> Option<Self> {
+        let line = message::without_colours(cut(line, TEXT_BYTES_MAX));
+        Self::from_fields_or_text(Some(&Fields::with_metadata(&line, metadata)?), &line)
+    }
+
     fn from_fields_or_text(fields: Option<&Fields>, line: &str) -> Option<Self> {
         let Some(fields) = fields else { return Self::from_text(line) };
-        let (kind, error) = (fields.first(&pairs::TYPES), fields.first(&pairs::ERRORS));
-        let stacks = fields.all(&pairs::STACKS).chain(fields.all(&pairs::ERRORS));
-        let mut texts = stacks.chain(fields.all(&pairs::MESSAGES));
+        let (kind, error) = (fields.first(ERROR_TYPE), fields.first(ERROR));
+        let stacks = fields.all(STACK_TRACE).chain(fields.all(ERROR));
+        let mut texts = stacks.chain(fields.all(MESSAGE));
         let Some(mut exception) =
             texts.find_map(|text| Self::from_text(text).filter(|e| e.language.is_some()))
         else {
             if kind.is_empty() {
-                return Self::from_text(error).or_else(|| Self::from_text(fields.first(&pairs::MESSAGES)));
+                return Self::from_text(error).or_else(|| Self::from_text(fields.first(MESSAGE)));
             }
-            let message = if error.is_empty() { fields.first(&pairs::MESSAGES) } else { error };
-            return Self::from_parts(kind, message, fields.first(&pairs::STACKS));
+            let message = if error.is_empty() { fields.first(MESSAGE) } else { error };
+            return Self::from_parts(kind, message, fields.first(STACK_TRACE));
         };
         if exception.kind.is_empty() {
             exception.kind = cut(kind, NAME_BYTES_MAX).to_owned();
@@ -217,12 +232,40 @@ impl Exception {
     }
 }
 
-/// Name and value of the attribute in which the bridge of a structured logger sends the error.
-pub fn error_attribute<'a>(
-    attributes: &mut dyn Iterator<Item = (&'a str, &'a str)>,
-) -> Option<(&'a str, &'a str)> {
-    let rank = |name| pairs::ERRORS.iter().position(|known| *known == name);
-    attributes.filter_map(|pair| Some((rank(pair.0)?, pair))).min().map(|(_, pair)| pair)
+/// The structured metadata that describe the error of a log line, each as its name and value. Both are empty for a missing one.
+#[derive(Clone, Copy, Debug)]
+pub struct ErrorAttributes<'a> {
+    pub kind: (&'a str, &'a str),
+    /// The text of the error, as opposed to the message of the line.
+    pub error: (&'a str, &'a str),
+    pub stack_trace: (&'a str, &'a str),
+}
+
+impl<'a> ErrorAttributes<'a> {
+    /// Chooses among `metadata` by the precedence of their names.
+    pub fn new(metadata: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
+        let pairs: Vec<_> = metadata.into_iter().filter(|(name, _)| describes_error(name)).collect();
+        let first = |field: Field| {
+            let find = |known| pairs.iter().copied().find(|(name, _)| is_named(name, known));
+            field.names(LINES).find_map(find).unwrap_or_default()
+        };
+        Self { kind: first(ERROR_TYPE), error: first(ERROR), stack_trace: first(STACK_TRACE) }
+    }
+
+    /// A stage of LogQL that finds the lines with `exception`, if these attributes name it.
+    pub fn filter(&self, exception: &Exception) -> Option<String> {
+        let equal = |(name, value): (&str, &str)| format!("| {name}={}", GoQuoted(value));
+        if !self.kind.1.is_empty() {
+            return Some(equal(self.kind));
+        }
+        let kind = exception.kind.as_str();
+        match [self.stack_trace, self.error].into_iter().find(|(_, value)| value.contains(kind)) {
+            Some((name, _)) if !kind.is_empty() => {
+                Some(format!("| {name}=~{}", GoQuoted(&format!("(?s).*{}.*", regex_syntax::escape(kind)))))
+            }
+            _ => is_named(self.error.0, "exception.message").then(|| equal(self.error)),
+        }
+    }
 }
 
 /// Type, message and stack trace.

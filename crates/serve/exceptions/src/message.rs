@@ -2,6 +2,7 @@
 
 use crate::pairs;
 use crate::{MESSAGE_BYTES_MAX, cut};
+use model::log_fields::{ERROR, LINES, MESSAGE, is_named};
 use std::borrow::Cow;
 
 const LEVELS: [&str; 16] = [
@@ -154,13 +155,15 @@ fn is_id_name(token: &str) -> bool {
 /// Whether `token` is a separator, an id, or a pair.
 fn is_context(token: &str) -> bool {
     let is_id = token.len() >= 16 && token.bytes().all(|b| b.is_ascii_hexdigit() || b == b'-');
-    let is_pair = pairs::take_pair(token).is_some_and(|(name, value, _)| {
-        !value.contains('"')
-            && !token.contains('"')
-            && !pairs::MESSAGES.contains(&name)
-            && !pairs::ERRORS.contains(&name)
-    });
+    let is_pair = pairs::take_pair(token)
+        .is_some_and(|(name, value, _)| !value.contains('"') && !token.contains('"') && !holds_text(name));
     is_id || is_pair || token.bytes().all(|b| b"-|#".contains(&b))
+}
+
+/// Whether the pair `name` holds a message or an error. Other spellings than lower case with underscores would change fingerprints.
+fn holds_text(name: &str) -> bool {
+    !name.contains(|c: char| c.is_ascii_uppercase() || ".-".contains(c))
+        && MESSAGE.names(LINES).chain(ERROR.names(LINES)).any(|known| is_named(name, known))
 }
 
 /// Whether `token` names a logger, a source file, a host or a program.

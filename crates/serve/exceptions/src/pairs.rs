@@ -1,42 +1,4 @@
-//! Pairs of a name and a value in a log line: their syntax in logfmt, and the names that loggers use.
-
-// Names are in lower case, with `_` between their parts. Earlier names take precedence.
-pub const MESSAGES: [&str; 13] = [
-    "message",
-    "msg",
-    "@m",
-    "@message",
-    "renderedmessage",
-    "@mt",
-    "messagetemplate",
-    "short_message",
-    "record_message",
-    "event",
-    "log",
-    "body",
-    "text",
-];
-pub const ERRORS: [&str; 7] =
-    ["exception_message", "error_message", "err_message", "error", "err", "exception", "fields_error"];
-pub const TYPES: [&str; 7] =
-    ["exception_type", "exception_class", "error_type", "error_kind", "err_type", "error_name", "err_name"];
-pub const STACKS: [&str; 15] = [
-    "exception_stacktrace",
-    "stack_trace",
-    "stacktrace",
-    "error_stack_trace",
-    "error_stacktrace",
-    "error_stack",
-    "err_stack",
-    "exc_info",
-    "exc_text",
-    "traceback",
-    "stack",
-    "throwable",
-    "backtrace",
-    "errorverbose",
-    "@x",
-];
+//! Pairs of a name and a value in logfmt.
 
 /// Splits `name=value` or `name="value"` from the start of `text`.
 pub fn take_pair(text: &str) -> Option<(&str, String, &str)> {

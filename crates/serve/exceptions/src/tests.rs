@@ -70,7 +70,16 @@ fn every_carrier_gives_the_same_fingerprint() {
         ] {
             assert_eq!(of(&line).fingerprint(), expected, "{line}");
         }
-        assert_eq!(Exception::of_log("failed", [("exception_stacktrace", text)]).fingerprint(), expected);
+        for name in
+            ["exception_stacktrace", "error_stack_trace", "err_stack", "errorVerbose", "_x", "exception"]
+        {
+            assert_eq!(Exception::of_log("failed", [(name, text)]).fingerprint(), expected, "{name}");
+        }
+        // States are stored under the fingerprints of these two, so further metadata must not change them.
+        let others = [("error_type", "Other"), ("stack", "a.OtherError\n\tat a.B.c(B.java:1)")];
+        assert_eq!(Exception::of_log(text, others).fingerprint(), expected);
+        let with_attribute = others.into_iter().chain([("exception_stacktrace", text)]);
+        assert_eq!(Exception::of_log("failed", with_attribute).fingerprint(), expected);
         assert_eq!(
             Exception::from_attributes([("exception.stacktrace", text)]).unwrap().fingerprint(),
             expected

@@ -3,21 +3,15 @@
 use crate::Options;
 use crate::point::{Point, Value};
 use hidden_fields::renaming::{self, LINE, RECORD};
+use model::log_fields::{LABELS, MESSAGE, POINTS, SERVICE};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::push::{LabelPairs, PushBuilder};
 
-/// Tags that become stream labels unless the request names others.
-const STREAM_TAGS: [&str; 6] = ["cluster", "env", "environment", "host", "job", "namespace"];
-/// Tags and fields with the name of the service, in order of precedence.
-const SERVICE_KEYS: [&str; 5] = ["service_name", "service.name", "service", "app", "appname"];
-/// Fields with the text of a log record, in order of precedence.
-const MESSAGE_FIELDS: [&str; 4] = ["message", "msg", "log", "MESSAGE"];
-
 /// Adds `point` as its message with structured metadata, or as a JSON object if it has no message or metadata cannot hold the rest.
 pub fn add(point: &Point<'_>, options: &Options, push: &mut PushBuilder<'static>) {
     let labels = labels(point, options);
-    let message = MESSAGE_FIELDS.iter().find_map(|key| text_field(point, key));
+    let message = MESSAGE.names(POINTS).find_map(|key| text_field(point, key));
     match message.and_then(|(at, text)| Some((at, text, metadata(point, at, &labels, options)?))) {
         Some((at, text, metadata)) => {
             metadata.into_iter().for_each(|(name, value)| push.add_metadata(name.into_bytes(), value));
@@ -43,9 +37,9 @@ fn add_renamings(point: &Point<'_>, message_at: Option<usize>, push: &mut PushBu
 
 /// Returns the key and the value of the tag or field that names the service.
 fn service<'p>(point: &'p Point<'_>) -> Option<(&'static str, &'p str)> {
-    SERVICE_KEYS.iter().find_map(|key| {
+    SERVICE.names(POINTS).find_map(|key| {
         let of_field = || std::str::from_utf8(text_field(point, key)?.1).ok();
-        Some((*key, point.tag(key).map(|value| &**value).or_else(of_field)?))
+        Some((key, point.tag(key).map(|value| &**value).or_else(of_field)?))
     })
 }
 
@@ -63,7 +57,7 @@ fn label_name(key: &str) -> Option<String> {
 
 fn labels(point: &Point<'_>, options: &Options) -> LabelPairs<'static> {
     let is_label = |key: &str| match options.stream_tags.is_empty() {
-        true => STREAM_TAGS.contains(&key),
+        true => LABELS.names(POINTS).any(|name| name == key),
         false => options.stream_tags.contains(key),
     };
     let tags = point.tags.iter().filter(|(key, _)| is_label(key));

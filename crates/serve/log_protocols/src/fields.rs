@@ -1,8 +1,11 @@
 //! The fields of one item, with the names of nested objects joined by dots.
 
 use crate::json::{self, Value};
-use crate::mapping::{self, FIRST_LABEL, FieldMapping, LEVEL, MESSAGE, TIME};
+use crate::mapping::{FIRST_LABEL, FieldMapping, LEVEL, MESSAGE, TIME};
 use crate::time;
+use base::unit::SECOND_NS;
+use model::log_fields::{DOCKER_TAG, LOG4J_NANOSECONDS, LOG4J_SECONDS};
+use model::log_level::{self, LogLevel};
 use std::borrow::Cow;
 use wire::go_json::ValueKind;
 
@@ -12,6 +15,12 @@ pub const FIELDS_MAX: usize = 1024;
 /// Objects that are nested deeper, or below a longer name, stay JSON.
 const DEPTH_MAX: usize = 8;
 const PREFIX_BYTES_MAX: usize = 256;
+
+/// Added to the rank of a level that is a number, so that any level in words precedes it.
+const NUMBER_RANK: usize = usize::MAX / 2;
+
+/// Hexadecimal digits of the short id of a container.
+const CONTAINER_ID_DIGITS: usize = 12;
 
 pub struct Field<'a> {
     pub name: Cow<'a, [u8]>,
@@ -27,6 +36,8 @@ pub struct Fields<'a> {
     pub level: Option<&'static str>,
     /// Whether `list` lacks fields.
     pub is_cut: bool,
+    /// Whether a field has named the output of a container, as Docker's Splunk driver does before its tag.
+    is_from_docker: bool,
 }
 
 impl<'a> Fields<'a> {
@@ -34,23 +45,33 @@ impl<'a> Fields<'a> {
     pub fn new(mapping: &'a FieldMapping, ts_ns: Option<i64>) -> Self {
         let mut chosen = vec![None; FIRST_LABEL + mapping.labels.len()];
         chosen[TIME] = ts_ns.map(|_| (0, usize::MAX));
-        Self { mapping, list: Vec::with_capacity(16), chosen, ts_ns, level: None, is_cut: false }
+        Self {
+            mapping,
+            list: Vec::with_capacity(16),
+            chosen,
+            ts_ns,
+            level: None,
+            is_cut: false,
+            is_from_docker: false,
+        }
     }
 
     /// Adds a field, which takes the slots in which it ranks first so far.
     pub fn add(&mut self, name: Cow<'a, [u8]>, value: Cow<'a, [u8]>) {
+        self.is_from_docker |= *name == *b"source" && matches!(&*value, b"stdout" | b"stderr");
+        if *name == *LOG4J_NANOSECONDS.as_bytes() {
+            self.set_log4j_nanoseconds(&value);
+        }
         let mut is_chosen = false;
         for &(slot, rank) in self.mapping.slots.get(&*name).into_iter().flatten() {
             // An empty value can fill only the slot of the message, and only if no other field has a message.
-            let rank = if value.is_empty() { usize::MAX } else { rank };
-            let is_better = self.chosen[slot].is_none_or(|(best, _)| rank < best)
-                && match slot {
-                    TIME => time::parse_ns(&value).inspect(|ts_ns| self.ts_ns = Some(*ts_ns)).is_some(),
-                    LEVEL => {
-                        mapping::level(&name, &value).inspect(|level| self.level = Some(*level)).is_some()
-                    }
-                    _ => slot == MESSAGE || !value.is_empty(),
-                };
+            let rank = match slot {
+                _ if value.is_empty() => usize::MAX,
+                LEVEL if log_level::is_number(&value) => NUMBER_RANK + rank,
+                _ => rank,
+            };
+            let is_better =
+                self.chosen[slot].is_none_or(|(best, _)| rank < best) && self.read(slot, &name, &value);
             if is_better {
                 self.chosen[slot] = Some((rank, self.list.len()));
                 is_chosen = true;
@@ -62,6 +83,38 @@ impl<'a> Fields<'a> {
         match is_chosen || self.list.len() < FIELDS_MAX {
             true => self.list.push(Field { name, value }),
             false => self.is_cut = true,
+        }
+    }
+
+    /// Whether the field is valid for `slot`. Notes its time or level if so.
+    fn read(&mut self, slot: usize, name: &[u8], value: &[u8]) -> bool {
+        match slot {
+            MESSAGE => true,
+            TIME => time::parse_ns(value)
+                .filter(|ts_ns| *ts_ns <= self.mapping.latest_ns || !time::lacks_zone(value))
+                .inspect(|ts_ns| self.ts_ns = Some(*ts_ns))
+                .is_some(),
+            LEVEL => LogLevel::of_field(name, value)
+                .inspect(|stated| self.level = Some(stated.level.name()))
+                .is_some(),
+            _ if value.is_empty() => false,
+            // The default tag is the id of the container, which would make a new service of each start.
+            _ if Some(slot) == self.mapping.default_service_slot && name == DOCKER_TAG.as_bytes() => {
+                let mut numbers = value.split(|byte| !byte.is_ascii_hexdigit());
+                self.is_from_docker && numbers.all(|digits| digits.len() < CONTAINER_ID_DIGITS)
+            }
+            _ => true,
+        }
+    }
+
+    /// Completes the time if it comes from Log4j's seconds, which precede the nanoseconds.
+    fn set_log4j_nanoseconds(&mut self, value: &[u8]) {
+        let time_field = self.chosen[TIME].and_then(|(_, at)| self.list.get(at));
+        let nanoseconds = std::str::from_utf8(value).ok().and_then(|text| text.parse::<i64>().ok());
+        if time_field.is_some_and(|field| *field.name == *LOG4J_SECONDS.as_bytes())
+            && let (Some(ts_ns), Some(nanoseconds @ 0..SECOND_NS)) = (self.ts_ns, nanoseconds)
+        {
+            self.ts_ns = Some((ts_ns - ts_ns % SECOND_NS).saturating_add(nanoseconds));
         }
     }
 

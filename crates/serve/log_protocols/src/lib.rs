@@ -14,6 +14,7 @@ mod renamings;
 mod repeats;
 pub mod splunk;
 mod time;
+pub mod victoria_logs;
 
 pub use documents::{Documents, DocumentsBuilder, Line, Stream};
 pub use mapping::FieldMapping;

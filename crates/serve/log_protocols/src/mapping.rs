@@ -1,7 +1,9 @@
 //! The fields of documents that have a meaning: message, time, level, trace and labels.
 
+use crate::victoria_logs;
 use foldhash::HashMap;
 use model::Limits;
+use model::log_fields::{self, DOCUMENTS};
 use wire::WireError;
 use wire::label_name::normalize;
 use wire::otlp::translate::SERVICE_NAME;
@@ -14,19 +16,8 @@ pub const TRACE_ID: usize = 3;
 pub const SPAN_ID: usize = 4;
 pub const FIRST_LABEL: usize = 5;
 
-/// Fields with a level, besides those in `log_level_fields`.
-const LEVEL_FIELDS: [&str; 6] =
-    ["levelname", "log_level", "@l", "priority", "PRIORITY", "log.syslog.severity.name"];
-const TRACE_ID_FIELDS: [&str; 7] =
-    ["trace_id", "trace.id", "traceId", "traceID", "TraceId", "traceid", "otelTraceID"];
-const SPAN_ID_FIELDS: [&str; 7] =
-    ["span_id", "span.id", "spanId", "spanID", "SpanId", "spanid", "otelSpanID"];
-
 /// Most fields in one parameter.
 const PARAMETER_FIELDS_MAX: usize = 64;
-
-/// Parameters of VictoriaLogs that remove or add data. They must not be ignored.
-const UNSUPPORTED_PARAMETERS: [&str; 2] = ["ignore_fields", "extra_fields"];
 
 /// The rules by which the documents of one request become log lines.
 #[derive(Debug)]
@@ -35,6 +26,10 @@ pub struct FieldMapping {
     pub(crate) slots: HashMap<Vec<u8>, Vec<(usize, usize)>>,
     /// Names of the labels, ascending.
     pub(crate) labels: Vec<String>,
+    /// The slot of `service_name`, unless the user has chosen its fields.
+    pub(crate) default_service_slot: Option<usize>,
+    /// A later time without a time zone cannot be in UTC.
+    pub(crate) latest_ns: i64,
     pub(crate) metadata_pairs_max: usize,
     pub(crate) metadata_bytes_max: usize,
 }
@@ -45,11 +40,7 @@ impl FieldMapping {
     /// # Errors
     /// A list is too long or names an invalid label, or a parameter is not supported.
     pub fn new<'a>(limits: &'a Limits, parameter: &dyn Fn(&str) -> &'a str) -> Result<Self, WireError> {
-        if let Some(name) = UNSUPPORTED_PARAMETERS.iter().find(|name| !parameter(name).is_empty()) {
-            return Err(WireError::invalid(format!(
-                "the parameter {name} is not supported; use an ingest rule"
-            )));
-        }
+        victoria_logs::reject_unsupported(parameter)?;
         let list = |name: &str, setting: &'a [String]| match parameter(name) {
             "" => Ok(setting.iter().map(String::as_str).collect::<Vec<_>>()),
             "-" => Ok(Vec::new()),
@@ -66,17 +57,18 @@ impl FieldMapping {
             })?;
             by_label.entry(label.into_owned()).or_default().push(field);
         }
-        by_label
-            .entry(SERVICE_NAME.to_owned())
-            .or_default()
-            .extend(list("_service_field", &limits.document_service_fields)?);
-        let levels = limits.log_level_fields.iter().map(String::as_str).chain(LEVEL_FIELDS);
+        let services = by_label.entry(SERVICE_NAME.to_owned()).or_default();
+        services.extend(list("_service_field", &limits.document_service_fields)?);
+        let has_default_services = services.iter().copied().eq(log_fields::SERVICE.names(DOCUMENTS));
+        let service_at = by_label.keys().position(|label| label == SERVICE_NAME);
+        let mut levels: Vec<&str> = limits.log_level_fields.iter().map(String::as_str).collect();
+        log_fields::OTHER_LEVEL.names(DOCUMENTS).for_each(|name| levels.push(name));
         let fixed: [Vec<&str>; FIRST_LABEL] = [
             list("_msg_field", &limits.document_message_fields)?,
             list("_time_field", &limits.document_time_fields)?,
-            levels.filter(|_| limits.discover_log_levels).collect(),
-            TRACE_ID_FIELDS.into(),
-            SPAN_ID_FIELDS.into(),
+            if limits.discover_log_levels { levels } else { Vec::new() },
+            log_fields::TRACE_ID.names(DOCUMENTS).collect(),
+            log_fields::SPAN_ID.names(DOCUMENTS).collect(),
         ];
         let mut slots = HashMap::<Vec<u8>, Vec<(usize, usize)>>::default();
         for (slot, fields) in fixed.iter().chain(by_label.values()).enumerate() {
@@ -92,28 +84,16 @@ impl FieldMapping {
         Ok(Self {
             slots,
             labels: by_label.into_keys().collect(),
+            default_service_slot: service_at.filter(|_| has_default_services).map(|at| FIRST_LABEL + at),
+            latest_ns: i64::MAX,
             metadata_pairs_max: bound(limits.max_structured_metadata_entries_count),
             metadata_bytes_max: bound(limits.max_structured_metadata_size.0 as usize),
         })
     }
-}
 
-/// The level that the field `name` states in the terms of syslog, Python, Java, .NET, pino or Bunyan.
-pub fn level(name: &[u8], value: &[u8]) -> Option<&'static str> {
-    const LEVELS: [(&str, &[&str]); 7] = [
-        ("info", &["info", "information", "informational", "inf", "notice", "30", "5", "6"]),
-        ("error", &["error", "err", "severe", "50", "3"]),
-        ("warn", &["warn", "warning", "wrn", "40", "4"]),
-        ("debug", &["debug", "dbg", "fine", "20", "7"]),
-        ("trace", &["trace", "trc", "verbose", "finer", "finest", "10"]),
-        ("critical", &["critical", "crit", "alert", "1", "2"]),
-        ("fatal", &["fatal", "emerg", "emergency", "panic", "60", "0"]),
-    ];
-    // Other fields count in other ways.
-    if matches!(value, [b'0'..=b'9']) && name != b"PRIORITY" || matches!(value, [_, b'0']) && name != b"level"
-    {
-        return None;
+    /// Ignores times without a time zone that `limits` would reject as too far ahead of `now_ns`. They are local times east of Greenwich.
+    #[must_use]
+    pub fn received_at(self, now_ns: i64, limits: &Limits) -> Self {
+        Self { latest_ns: now_ns.saturating_add(limits.creation_grace_period.0), ..self }
     }
-    let is_named = |word: &&str| value.eq_ignore_ascii_case(word.as_bytes());
-    LEVELS.iter().find(|(_, words)| words.iter().any(is_named)).map(|(level, _)| *level)
 }

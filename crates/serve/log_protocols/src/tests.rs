@@ -98,6 +98,56 @@ fn fields_land_where_they_belong() {
 }
 
 #[test]
+fn common_senders_get_their_level_time_service_and_host() {
+    for (members, expected) in [
+        (r#""level":400"#, "|0|detected_level=error level=400"),
+        (r#""level":40,"levelname":"ERROR""#, "|0|detected_level=error level=40 levelname=ERROR"),
+        (r#""levelname":"INFO","level":20"#, "|0|detected_level=info level=20 levelname=INFO"),
+        (r#""@t":"2027-01-15T08:00:00Z","@l":"Fatal""#, "|1800000000000000000|_l=Fatal detected_level=fatal"),
+        (
+            r#""instant":{"epochSecond":1800000000,"nanoOfSecond":5}"#,
+            "|1800000000000000005|instant_nanoOfSecond=5",
+        ),
+        (
+            r#""ts":1800000001,"instant":{"epochSecond":1800000000,"nanoOfSecond":5}"#,
+            "|1800000001000000000|instant_epochSecond=1800000000 instant_nanoOfSecond=5",
+        ),
+        (
+            r#""PROGRAM":"sshd","PRIORITY":"err","HOST":"a""#,
+            "host=a service_name=sshd|0|PRIORITY=err detected_level=error",
+        ),
+        (r#""source":"stdout","tag":"cart""#, "service_name=cart|0|source=stdout"),
+        // None of these may become a label.
+        (r#""source":"stdout","tag":"cart/0123456789ab""#, "|0|source=stdout tag=cart/0123456789ab"),
+        (r#""tag":"sshd[17]:","host":"a.example""#, "|0|host=a.example tag=sshd[17]:"),
+    ] {
+        assert_eq!(
+            line_of(&Limits::default(), &[], &format!(r#"{{"msg":"a",{members}}}"#)),
+            format!("{expected}|a")
+        );
+    }
+    let chosen =
+        line_of(&Limits::default(), &[("_service_field", "tag")], r#"{"msg":"a","tag":"0123456789ab"}"#);
+    assert_eq!(chosen, "service_name=0123456789ab|0||a");
+}
+
+#[test]
+fn a_local_time_in_the_future_does_not_get_its_document_rejected() {
+    let limits = Limits::default();
+    let mapping =
+        FieldMapping::new(&limits, &|_| "").unwrap().received_at(1_800_000_000_000_000_000, &limits);
+    let body = br#"{"msg":"a","asctime":"2027-01-15 08:00:00,000"}
+{"msg":"b","asctime":"2027-01-15 09:00:00,000"}
+{"msg":"c","time":"2027-01-15T09:00:00Z"}"#;
+    let mut documents = DocumentsBuilder::new(&mapping, 1 << 20);
+    json_lines::decode(body, &mut documents).unwrap();
+    assert_eq!(
+        lines(&documents.build()),
+        ["|1800000000000000000||a", "|0|asctime=2027-01-15 09:00:00,000|b", "|1800003600000000000||c"]
+    );
+}
+
+#[test]
 fn a_document_stays_whole_if_a_field_would_be_lost() {
     let many = |count| (0..count).map(|at| format!(r#""f{at}":1"#)).collect::<Vec<_>>().join(",");
     for (limits, members) in [

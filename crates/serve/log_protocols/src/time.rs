@@ -20,6 +20,11 @@ pub fn parse_ns(text: &[u8]) -> Option<i64> {
     }
 }
 
+/// Whether `text` is a date and a time without an offset from UTC.
+pub fn lacks_zone(text: &[u8]) -> bool {
+    text.get(13) == Some(&b':') && !text[13..].iter().any(|byte| matches!(byte, b'Z' | b'z' | b'+' | b'-'))
+}
+
 /// Reads the digits themselves, because a float would round them. Numbers of other lengths are durations or counters.
 fn unix_ns(text: &str) -> Option<i64> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));

@@ -241,7 +241,7 @@ async fn grown_exception(
     let earlier = engines.errors(scope, name, times.before()).await?.errors;
     let length_ratio = times.during().length_ns() as f64 / times.before().length_ns() as f64;
     groups.retain(|group| {
-        let before = earlier.iter().find(|one| one.id == group.id).map_or(0, |one| one.count);
+        let before = earlier.iter().find(|one| one.aliases.contains(&group.id)).map_or(0, |one| one.count);
         let expected = before as f64 * length_ratio;
         // The root is the standard deviation of a count, by which a rare exception varies by chance.
         group.count as f64 > GROWTH_MIN * (expected + expected.sqrt())

@@ -2,7 +2,7 @@
 
 use super::level_words::{Level, named_level, words};
 use super::record::Importance;
-use model::{LabelsRef, RowRef};
+use model::{LabelsRef, RowRef, colours};
 
 /// Importance of a line by its level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,7 +31,7 @@ pub fn class_of(labels: LabelsRef<'_>, row: &RowRef<'_>) -> LevelClass {
     let text = named_level(labels, row).unwrap_or(&row.body[..row.body.len().min(SEARCHED_BYTES)]);
     // `LOG_ERR` names a level, but `trace_id` does not.
     let level_of = |(_, word): (usize, &[u8])| Level::of_word(word.rsplit(|byte| *byte == b'_').next()?);
-    match words(text).find_map(level_of) {
+    match words(&colours::remove(text)).find_map(level_of) {
         Some(Level::Debug) => LevelClass::Debug,
         Some(Level::Warning | Level::Error) => LevelClass::Warning,
         Some(Level::Info) | None => LevelClass::Info,

@@ -1,24 +1,8 @@
 //! The words by which lines name their level. Each user has its own rule for unclear lines, because their mistakes cost differently.
 
-use model::{LabelsRef, RowRef};
-
-/// Labels, metadata and fields that name the level.
-pub const LEVEL_NAMES: [&str; 7] =
-    ["level", "detected_level", "severity", "severity_text", "lvl", "levelname", "loglevel"];
-
-const COMMON_WORDS: &[(Level, &[&str])] = &[
-    (Level::Debug, &["debug", "trace", "dbg", "trc"]),
-    (Level::Info, &["info", "inf", "notice"]),
-    (Level::Warning, &["warn", "warning", "wrn"]),
-    (Level::Error, &["error", "err", "severe", "fatal", "critical", "crit", "panic"]),
-];
-
-/// Words that few loggers use, and that often mean something else in a text.
-const RARE_WORDS: &[(Level, &[&str])] = &[
-    (Level::Debug, &["verbose"]),
-    (Level::Info, &["information", "informational"]),
-    (Level::Error, &["alert", "emerg", "emergency"]),
-];
+use model::log_fields::{self, Readers};
+use model::log_level::{self, Ambiguity, LogLevel};
+use model::{DETECTED_LEVEL, LabelsRef, RowRef};
 
 /// Level of a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,28 +18,44 @@ pub enum Level {
 impl Level {
     /// The level that `word` names.
     pub fn of_word(word: &[u8]) -> Option<Self> {
-        Self::of_common_word(word).or_else(|| find(word, RARE_WORDS))
+        LogLevel::of_word(word, Ambiguity::Medium).map(Self::from)
     }
 
     /// Like [`Level::of_word`], without words such as `alert` and `verbose`.
     pub fn of_common_word(word: &[u8]) -> Option<Self> {
-        find(word, COMMON_WORDS)
+        LogLevel::of_word(word, Ambiguity::Low).map(Self::from)
     }
 }
 
-fn find(word: &[u8], levels: &[(Level, &[&str])]) -> Option<Level> {
-    levels.iter().find(|(_, names)| is_among(word, names)).map(|(level, _)| *level)
+impl From<LogLevel> for Level {
+    fn from(level: LogLevel) -> Self {
+        match level {
+            LogLevel::Trace | LogLevel::Debug => Self::Debug,
+            LogLevel::Info => Self::Info,
+            LogLevel::Warn => Self::Warning,
+            LogLevel::Error | LogLevel::Critical | LogLevel::Fatal => Self::Error,
+        }
+    }
 }
 
-/// The level in the metadata of `row` or in the `labels` of its stream.
+/// The labels, metadata and fields in which `reader` looks for the level, in order of precedence.
+pub fn level_names(reader: Readers) -> impl Iterator<Item = &'static str> {
+    let of_loggers = log_fields::LEVEL.names(reader).chain(log_fields::OTHER_LEVEL.names(reader));
+    std::iter::once(DETECTED_LEVEL).chain(of_loggers)
+}
+
+/// The position of `name` in [`level_names`], ignoring case.
+pub fn level_name_rank(name: &[u8], reader: Readers) -> Option<usize> {
+    level_names(reader).position(|known| name.eq_ignore_ascii_case(known.as_bytes()))
+}
+
+/// The level in the metadata of `row` or in the `labels` of its stream. A word precedes a number.
 pub fn named_level<'a>(labels: LabelsRef<'a>, row: &RowRef<'a>) -> Option<&'a [u8]> {
-    let level = LEVEL_NAMES.iter().find_map(|name| row.metadata.get(name).or_else(|| labels.get(name)))?;
-    Some(without_number(level.as_bytes()))
-}
-
-/// Removes the digit of OpenTelemetry's `DEBUG2`, `ERROR4` and the like.
-pub fn without_number(level: &[u8]) -> &[u8] {
-    if let [word @ .., b'2'..=b'4'] = level { word } else { level }
+    let ranked = row.metadata.pairs().chain(labels.pairs()).filter_map(|(name, value)| {
+        let rank = level_name_rank(name, log_fields::AGENT)?;
+        Some(((log_level::is_number(value), rank), value))
+    });
+    ranked.min_by_key(|(rank, _)| *rank).map(|(_, level)| log_level::without_number(level))
 }
 
 /// Whether `word` is one of `names`, ignoring case.

@@ -1,9 +1,11 @@
 //! Finds the traces that error lines and exemplars point to, so that samplers can keep them.
 
-use super::level_words::{LEVEL_NAMES, Level, is_among, without_number, words};
+use super::level_words::{Level, is_among, level_name_rank, level_names, words};
 use super::{CLIENT_TENANT, Content, Part, Protocol, SignalRequest};
 use crate::spans::{each_field, fields_of};
-use model::{Batch, Labels, LabelsRef, Tenant};
+use model::log_fields::LINES;
+use model::log_level::LogLevel;
+use model::{Batch, Labels, LabelsRef, Tenant, colours};
 use parking_lot::Mutex;
 use processor::steps::tail::trace_key;
 use query_shared::join::trace_id;
@@ -13,9 +15,6 @@ use wire::protobuf::{FieldReader, FieldValue};
 
 /// Traces in each of the two generations, which take about 1 MB each.
 const GENERATION_TRACES: usize = 100_000;
-
-/// Further names of the level, from ECS and OpenTelemetry.
-const OTHER_LEVEL_NAMES: [&str; 3] = ["log.level", "log_level", "severitytext"];
 
 /// Lowest `SeverityNumber` of errors in OTLP.
 const ERROR_SEVERITY: u64 = 17;
@@ -99,7 +98,7 @@ fn in_line(fields: [LabelsRef<'_>; 2], text: &[u8], found: &mut TraceSink<'_>) {
     }
     let severity = field("severity_number").and_then(|number| number.parse::<u64>().ok()).unwrap_or(0);
     let named = fields.iter().flat_map(|labels| labels.pairs()).filter(|(name, _)| is_level_name(name));
-    let level = named.filter_map(|(_, level)| Level::of_word(without_number(level))).max();
+    let level = named.filter_map(|(name, value)| level_of_field(name, value)).max();
     let is_error = level.or_else(|| (severity == 0).then(|| level_of_text(text))?) == Some(Level::Error);
     if is_error || severity >= ERROR_SEVERITY {
         ids.iter().flatten().for_each(|id| found(id));
@@ -107,15 +106,21 @@ fn in_line(fields: [LabelsRef<'_>; 2], text: &[u8], found: &mut TraceSink<'_>) {
 }
 
 fn is_level_name(name: &[u8]) -> bool {
-    is_among(name, &LEVEL_NAMES) || is_among(name, &OTHER_LEVEL_NAMES)
+    level_name_rank(name, LINES).is_some()
+}
+
+/// Callers take the highest level of all fields, because a trace that is kept in vain costs little.
+fn level_of_field(name: &[u8], value: &[u8]) -> Option<Level> {
+    LogLevel::of_field(name, value).map(|stated| stated.level.into())
 }
 
 /// The highest level in a field such as `level=error`, or else the first word that is a level.
 fn level_of_text(text: &[u8]) -> Option<Level> {
+    let text = &*colours::remove(text);
     let (mut of_fields, mut first, mut previous) = (None, None, &text[..0]);
     for (_, word) in words(text) {
         if is_level_name(previous) {
-            of_fields = of_fields.max(Level::of_word(word));
+            of_fields = of_fields.max(level_of_field(previous, word));
         } else if first.is_none() && !word.eq_ignore_ascii_case(trace_id::ANY_LABEL.as_bytes()) {
             first = Level::of_word(word);
         }
@@ -164,7 +169,7 @@ fn in_log_record(record: &[u8], found: &mut TraceSink<'_>) -> Result<(), WireErr
             (5, FieldValue::Bytes(body)) => text = last_field(body, 1)?,
             (6, FieldValue::Bytes(attribute)) => {
                 let name = last_field(attribute, 1)?;
-                let mut known = LEVEL_NAMES.into_iter().chain(OTHER_LEVEL_NAMES).chain(trace_id::LABELS);
+                let mut known = level_names(LINES).chain(trace_id::LABELS);
                 if let Some(name) = known.find(|known| known.as_bytes().eq_ignore_ascii_case(name)) {
                     pairs.push((name, owned(last_field(last_field(attribute, 2)?, 1)?)));
                 }

@@ -1,10 +1,9 @@
 //! Encoder for lines as `ExportLogsServiceRequest` in protobuf, for the agent, which sends to any OTLP server.
 
 use crate::protobuf::{put_bytes, put_message, put_varint};
+use model::log_fields::LEVEL_LABELS;
 use model::{LabelsRef, RowRef, varint};
 
-/// Names under which lines have their level.
-const LEVEL_NAMES: [&str; 4] = ["detected_level", "level", "severity", "severity_text"];
 /// First of the four severity numbers of each level.
 const SEVERITIES: [(&str, u64); 9] = [
     ("trace", 1),
@@ -40,7 +39,7 @@ pub fn logs(streams: &[(LabelsRef<'_>, Vec<RowRef<'_>>)]) -> Vec<u8> {
 
 fn put_record(out: &mut Vec<u8>, labels: LabelsRef<'_>, line: &RowRef<'_>) {
     put_fixed64(out, 1, line.ts_ns as u64);
-    let level = LEVEL_NAMES.iter().find_map(|name| line.metadata.get(name).or_else(|| labels.get(name)));
+    let level = LEVEL_LABELS.iter().find_map(|name| line.metadata.get(name).or_else(|| labels.get(name)));
     if let Some(level) = level {
         let name = level.to_ascii_lowercase();
         let severity = SEVERITIES.iter().find(|(start, _)| name.starts_with(start));

@@ -1,7 +1,7 @@
 //! The part that Elasticsearch's `_bulk`, JSON lines and Splunk HEC share: stores documents, and finds out which were rejected.
 
 use super::upload::Upload;
-use super::{PushError, TenantsResult, lines};
+use super::{PushError, TenantsResult, lines, options};
 use crate::context::Context;
 use crate::error::HttpError;
 use crate::params::Params;
@@ -38,7 +38,8 @@ impl DocumentPush {
         let (tenant, (parts, body)) = (tenants?.single()?.clone(), request.into_parts());
         let mut upload = Upload::read(context, &tenant, &parts.headers, body).await?;
         let params = Params::parse(parts.uri.query().unwrap_or_default())?;
-        let mapping = FieldMapping::new(&upload.limits, &|name| params.get(name))?;
+        let mapping = FieldMapping::new(&upload.limits, &|name| options::get(&params, &parts.headers, name))?
+            .received_at(upload.received_ns, &upload.limits);
         let (repeats, node) = (context.repeats().clone(), context.cluster().position(Role::Distributor));
         let (now_ns, bytes_max) = (upload.received_ns, upload.decoded_bytes_max() as usize);
         let work = move |message: &[u8]| -> Result<(Documents, PendingLines, T), WireError> {

@@ -213,8 +213,8 @@ impl ServiceLines {
     fn add(&mut self, row: &RowRef<'_>, instance: Option<&str>, step: usize, buffer: &mut Vec<u8>) -> usize {
         buffer.clear();
         push_words(buffer, row.body);
-        let of_exception = row.metadata.pairs().filter(|(name, _)| name.starts_with(b"exception"));
-        of_exception.for_each(|(_, value)| push_words(buffer, value));
+        let of_exception = row.metadata.iter().filter(|(name, _)| exceptions::describes_error(name));
+        of_exception.for_each(|(_, value)| push_words(buffer, value.as_bytes()));
         let mut bytes = 2 * size_of::<u16>();
         let variant = self.variants.entry(model::stream::fingerprint(buffer)).or_insert_with(|| {
             let line = String::from_utf8_lossy(row.body);
@@ -227,9 +227,11 @@ impl ServiceLines {
             text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));
             bytes += VARIANT_BYTES + text.capacity();
             let fingerprint = is_exception.then(|| exception.fingerprint());
-            let filters = is_exception.then(|| match row.metadata.get("exception_type") {
-                Some(kind) => format!(" | exception_type={}", GoQuoted(kind)),
-                None => word_filters(&exception.kind),
+            let filters = is_exception.then(|| {
+                let attributes = exceptions::ErrorAttributes::new(row.metadata.iter());
+                attributes
+                    .filter(&exception)
+                    .map_or_else(|| word_filters(&exception.kind), |stage| format!(" {stage}"))
             });
             Variant {
                 text,

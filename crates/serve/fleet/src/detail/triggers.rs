@@ -4,6 +4,7 @@ use super::{AHEAD_MS, RANGE_MS};
 use base::unit::MS_NS;
 use base::{Error, Result};
 use logql_syntax::ast::{Expr, LabelFilter, LogExpr, Stage};
+use model::log_fields::LEVEL_LABELS;
 use model::{Labels, MatchOp, Matcher, TimeRange};
 use retention::deletes::query_memory_bytes;
 
@@ -13,8 +14,6 @@ pub const ALERT_ANNOTATION: &str = "detail";
 /// Most memory of a compiled selector. Every agent of the tenant compiles it.
 const SELECTOR_MEMORY_BYTES_MAX: u64 = 1 << 20;
 
-/// Labels that name the level of a line.
-const LEVEL_NAMES: [&str; 4] = ["detected_level", "level", "severity", "severity_text"];
 /// Labels of alerts that say what fails, each with that of lines. The first that an alert has counts.
 const ALERT_LABELS: [(&str, &str); 5] = [
     ("service_name", "service_name"),
@@ -31,7 +30,7 @@ type Selection = (String, (i64, i64));
 fn selector_text(matchers: &[Matcher]) -> String {
     let mut matchers = matchers.to_vec();
     matchers
-        .retain(|matcher| !LEVEL_NAMES.contains(&matcher.name.as_str()) && !matcher.name.starts_with("__"));
+        .retain(|matcher| !LEVEL_LABELS.contains(&matcher.name.as_str()) && !matcher.name.starts_with("__"));
     matchers.sort_by(|a, b| a.name.cmp(&b.name));
     if matchers.iter().all(Matcher::matches_empty) {
         // Every stream has a service, and a selector needs a matcher that rejects the empty value.
@@ -64,7 +63,7 @@ pub fn canonical(selector: &str) -> Result<String> {
 /// Whether a condition asks for debug lines by name. One that lets all levels pass, or rules others out, does not.
 fn names_debug(matcher: &Matcher) -> bool {
     let value = matcher.value.to_lowercase();
-    LEVEL_NAMES.contains(&matcher.name.as_str())
+    LEVEL_LABELS.contains(&matcher.name.as_str())
         && !matcher.matches_empty()
         && ["debug", "trace"].iter().any(|level| value.contains(level))
 }

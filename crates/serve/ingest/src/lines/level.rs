@@ -1,6 +1,6 @@
-//! Detects the level of a line. The first of these that names one counts: metadata, a label of the stream, an OTLP
-//! severity number, a field of a JSON or logfmt line, a word in the text. Runs for every line, so it allocates nothing and
-//! reads each byte at most once per method.
+//! Detects the level of a line. The first of these that names one counts: `detected_level`, a label of the stream, metadata in
+//! `log_level_fields`, an OTLP severity number, other metadata, a field of a JSON or logfmt line, a word in the text. Runs for every
+//! line, so it allocates only to remove colours, and reads each byte at most once per method.
 
 mod fields;
 mod json;
@@ -8,8 +8,9 @@ mod logfmt;
 mod words;
 
 use crate::lines::metadata::{DETECTED_LEVEL, MetadataSet};
-use fields::LevelFields;
-use model::Limits;
+use fields::{LevelFields, RankedLevel};
+use model::log_level::{self, LogLevel};
+use model::{Limits, colours};
 
 /// Level of lines in which none is detected.
 const UNKNOWN: &str = "unknown";
@@ -32,6 +33,8 @@ pub struct LevelHints<'s> {
     pub detected: Option<&'s [u8]>,
     /// Value of the first field in `log_level_fields` that is present, with its position in that list.
     pub field: Option<(usize, &'s [u8])>,
+    /// The best level that any field states, also as a number or under a name that is not in `log_level_fields`.
+    pub stated: Option<RankedLevel>,
     /// Value of `severity_number`.
     pub severity_number: Option<&'s [u8]>,
 }
@@ -46,6 +49,7 @@ impl<'s> LevelHints<'s> {
         LevelHints {
             detected: shared.detected.or(self.detected),
             field,
+            stated: RankedLevel::better(shared.stated, self.stated),
             severity_number: shared.severity_number.or(self.severity_number),
         }
     }
@@ -74,6 +78,7 @@ impl LevelDetector {
             {
                 hints.field = Some((position, value));
             }
+            hints.stated = RankedLevel::better(hints.stated, self.fields.level(name, value));
         }
         hints
     }
@@ -89,48 +94,33 @@ impl LevelDetector {
     ) -> &'s [u8] {
         let hints = own.or_shared(shared);
         let field = hints.field.map(|(_, value)| value);
-        match hints.detected.or(label).or(field) {
-            Some(level) => canonical(level).map_or(level, str::as_bytes),
-            None => match hints.severity_number {
-                Some(number) => severity_level(number).as_bytes(),
-                None => self.of_text(text).as_bytes(),
-            },
+        // As in Loki, a word that is no known level is kept.
+        if let Some(word) = hints.detected.or(label).or(field.filter(|value| !log_level::is_number(value))) {
+            return canonical(word).map_or(word, str::as_bytes);
+        }
+        match (hints.severity_number, hints.stated) {
+            (Some(number), _) => severity_level(number).as_bytes(),
+            (None, Some(stated)) => stated.level.name().as_bytes(),
+            (None, None) => field.unwrap_or_else(|| self.of_text(text).as_bytes()),
         }
     }
 
     /// The level that the text of a line names.
     pub fn of_text(&self, text: &[u8]) -> &'static str {
-        let field = if json::is_object(text) {
-            json::find(text, &self.fields, self.json_depth_max)
-        } else {
-            match words::find_without_field(text, &self.fields) {
-                Some(level) => return level,
-                None => logfmt::find(text, &self.fields),
-            }
-        };
-        field.and_then(canonical).unwrap_or_else(|| words::find(text))
+        if json::is_object(text) {
+            let level = json::find(text, &self.fields, self.json_depth_max);
+            return level.map_or_else(|| words::find(&colours::remove_from_json(text)), LogLevel::name);
+        }
+        let text = &*colours::remove(text);
+        words::find_without_field(text, &self.fields)
+            .or_else(|| logfmt::find(text, &self.fields).and_then(canonical))
+            .unwrap_or_else(|| words::find(text))
     }
 }
 
 /// The canonical name of the level `word`, such as `warn` for `WARNING`.
 fn canonical(word: &[u8]) -> Option<&'static str> {
-    const NAMES: [(&str, &str); 14] = [
-        ("info", "info"),
-        ("error", "error"),
-        ("warn", "warn"),
-        ("debug", "debug"),
-        ("warning", "warn"),
-        ("trace", "trace"),
-        ("fatal", "fatal"),
-        ("critical", "critical"),
-        ("err", "error"),
-        ("inf", "info"),
-        ("wrn", "warn"),
-        ("dbg", "debug"),
-        ("trc", "trace"),
-        ("information", "info"),
-    ];
-    NAMES.iter().find(|(name, _)| word.eq_ignore_ascii_case(name.as_bytes())).map(|(_, level)| *level)
+    LogLevel::of_value(word).map(LogLevel::name)
 }
 
 /// The level of an OTLP severity number, which is given as text.

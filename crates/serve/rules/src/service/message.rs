@@ -4,7 +4,7 @@ use crate::engines::{Engines, Scope};
 use crate::expression::{Expression, Syntax};
 use base::Result;
 use base::unit::SECOND_NS;
-use exceptions::{Exception, PLACEHOLDER, pattern_of};
+use exceptions::{ErrorAttributes, Exception, PLACEHOLDER, pattern_of};
 use model::labels::GoQuoted;
 use model::{BoxFuture, Labels, ResultStream, TimeRange};
 use query::logql::patterns;
@@ -16,9 +16,6 @@ const LINES: usize = 200;
 
 /// Shorter texts stand in many lines that say something else.
 const CONSTANT_CHARS_MIN: usize = 6;
-
-/// Structured metadata by which lines with an exception are found, the surest first.
-const EXCEPTION_LABELS: [&str; 2] = ["exception_type", "exception_message"];
 
 /// A message that many lines have.
 #[derive(Clone, Debug, PartialEq)]
@@ -125,9 +122,9 @@ impl Cluster<'_> {
             let found = texts.filter(|text| text.len() >= CONSTANT_CHARS_MIN && line.contains(text));
             found.max_by_key(|text| text.len()).map(|text| format!("|= {}", GoQuoted(text)))
         };
-        let by_label = |name: &&str| Some(format!("| {name}={}", GoQuoted(labels.get(name)?)));
+        let by_attribute = || ErrorAttributes::new(labels.iter()).filter(error);
         by_text(&mut parts.clone().chain([error.kind.as_str()]))
-            .or_else(|| EXCEPTION_LABELS.iter().find_map(by_label))
+            .or_else(by_attribute)
             // The message may join two fields or an attribute with a colon, and the line may have escapes.
             .or_else(|| {
                 by_text(&mut parts.clone().flat_map(|part| part.split([':', '"', '\\'])).map(str::trim))

@@ -4,9 +4,8 @@
 use super::{ReadLog, Reads, Selector, compile, is_specific};
 use crate::attribution::{Attribution, Dimension, METRIC_LABEL, names_owner};
 use base::Result;
-use model::{DETECTED_LEVEL, Signal};
-
-const LEVEL_LABELS: [&str; 4] = ["level", DETECTED_LEVEL, "severity", "severity_text"];
+use model::Signal;
+use model::log_fields::LEVEL_LABELS;
 
 impl ReadLog {
     /// Returns the reads of rules without the matchers that choose within a row of a report. Rows of metrics get those of dashboards

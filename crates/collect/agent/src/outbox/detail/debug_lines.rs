@@ -1,8 +1,9 @@
 //! Finds debug lines. A line that is wrongly taken for one is missing on the server, so in doubt it is none.
 
-use crate::outbox::level_words::{LEVEL_NAMES, Level, is_among, named_level, words};
+use crate::outbox::level_words::{Level, level_name_rank, named_level, words};
 use crate::outbox::{Content, Part};
-use model::{BatchBuilder, LabelsRef, RowRef};
+use model::log_fields::AGENT;
+use model::{BatchBuilder, LabelsRef, RowRef, colours};
 
 /// Bytes at the start of a line in which a field with the level is searched, and a level that stands alone.
 const FIELD_BYTES: usize = 4096;
@@ -35,9 +36,9 @@ pub fn split(parts: &[Part]) -> (Vec<Part>, Vec<Part>) {
 /// Whether a line has the level debug or trace: by metadata or a label, by its fields, or by a word such as `DEBUG` at its start.
 pub fn is_debug(labels: LabelsRef<'_>, row: &RowRef<'_>) -> bool {
     if let Some(level) = named_level(labels, row) {
-        return Level::of_common_word(level) == Some(Level::Debug);
+        return Level::of_common_word(&colours::remove(level)) == Some(Level::Debug);
     }
-    let text = &row.body[..row.body.len().min(FIELD_BYTES)];
+    let text = &*colours::remove(&row.body[..row.body.len().min(FIELD_BYTES)]);
     let mut is_debug = false;
     let mut level_follows = false;
     for (start, word) in words(text) {
@@ -48,8 +49,10 @@ pub fn is_debug(labels: LabelsRef<'_>, row: &RowRef<'_>) -> bool {
                 return false;
             }
             is_debug = true;
-        } else if is_among(word, &LEVEL_NAMES) {
-            level_follows = after.starts_with(b"=") || after.starts_with(b"\":");
+        } else if (after.starts_with(b"=") || after.starts_with(b"\":"))
+            && level_name_rank(word, AGENT).is_some()
+        {
+            level_follows = true;
         } else if start < WORD_BYTES && !is_debug {
             match Level::of_common_word(word) {
                 Some(Level::Debug) => is_debug = stands_for_level(before, word, after),

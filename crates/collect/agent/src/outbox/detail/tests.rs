@@ -16,6 +16,7 @@ fn only_clear_debug_lines_are_held_back() {
         "2026-01-01 10:00:00,123 DEBUG [main] retry after error",
         "2026/01/01 10:00:00 [debug] 7#7: accept",
         "DEBUG:root:hello",
+        "10:00:00 \x1b[34mDEBUG\x1b[0m cache miss",
     ] {
         assert!(is_debug(&[], text), "{text}");
     }
@@ -25,6 +26,8 @@ fn only_clear_debug_lines_are_held_back() {
         "GET /debug/pprof 200",
         r#"10.0.0.1 - - [01/Jan/2026] "TRACE / HTTP/1.1" 405"#,
         "starting with DEBUG=1",
+        "starting with log_level=debug",
+        "\x1b[31mERROR\x1b[0m cannot set level=debug",
         "ERROR cannot set level=debug",
         r#"msg="set level=debug" level=error"#,
         r#"{"msg":"the DEBUG port is open"}"#,
@@ -33,6 +36,7 @@ fn only_clear_debug_lines_are_held_back() {
         assert!(!is_debug(&[], text), "{text}");
     }
     assert!(is_debug(&[("level", "DEBUG2")], "x") && !is_debug(&[("level", "info")], "DEBUG x"));
+    assert!(is_debug(&[("level", "100"), ("level_name", "DEBUG")], "x"));
 }
 
 /// A record with a debug line and another one at the time `ms`.

@@ -1,6 +1,31 @@
 //! The list `log_level_fields`: names of labels, metadata and fields that hold a level. Almost no name in a line is in the
 //! list, so lookups first test bits that all names of the list set.
 
+use model::log_fields::{LINES, OTHER_LEVEL};
+use model::log_level::LogLevel;
+use std::sync::LazyLock;
+
+/// The names that follow those of the list, each as in JSON and as in structured metadata.
+static OTHER_FIELDS: LazyLock<LevelFields> = LazyLock::new(|| {
+    let forms = OTHER_LEVEL.names(LINES).flat_map(|name| [name.to_owned(), name.replace(['.', '@'], "_")]);
+    LevelFields::new(&forms.collect::<Vec<_>>())
+});
+
+/// The level that one of the fields of a line states.
+#[derive(Clone, Copy, Debug)]
+pub struct RankedLevel {
+    pub level: LogLevel,
+    /// Whether it is a number, and the position of its name. The lowest rank counts.
+    rank: (bool, usize),
+}
+
+impl RankedLevel {
+    /// The one that counts; `first` if their ranks are equal.
+    pub fn better(first: Option<Self>, second: Option<Self>) -> Option<Self> {
+        first.into_iter().chain(second).min_by_key(|level| level.rank)
+    }
+}
+
 /// Names in order of precedence.
 #[derive(Debug)]
 pub struct LevelFields {
@@ -39,10 +64,20 @@ impl LevelFields {
 
     /// Position of `name` in the list.
     pub fn position(&self, name: &[u8]) -> Option<usize> {
-        if self.lengths & length_bit(name.len()) == 0 {
+        if self.lengths & length_bit(name.len()) == 0
+            || self.last_letters & last_letter_bit(*name.last()?) == 0
+        {
             return None;
         }
         self.names.iter().position(|field| field == name)
+    }
+
+    /// The level that a field states, if its name is in the list or is another one that loggers use.
+    pub fn level(&self, name: &[u8], value: &[u8]) -> Option<RankedLevel> {
+        let position =
+            self.position(name).or_else(|| Some(self.names.len() + OTHER_FIELDS.position(name)?))?;
+        let stated = LogLevel::of_field(name, value)?;
+        Some(RankedLevel { level: stated.level, rank: (stated.is_number, position) })
     }
 
     /// Position of `name` in the list, whatever its case.

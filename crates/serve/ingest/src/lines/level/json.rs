@@ -1,10 +1,12 @@
 //! Finds the level of a JSON line: the first string in the text whose key is one of the fields. Nested objects are
-//! searched in the order of the text.
+//! searched in the order of the text. Without such a string, a number or a field with another name counts, but only in the outermost
+//! object: `{"player":{"level":50}}` is no error.
 //!
 //! Like Loki's parser this one is lenient: it ignores syntax errors after the level, and ends the search at one
 //! before it.
 
-use crate::lines::level::fields::LevelFields;
+use crate::lines::level::fields::{LevelFields, RankedLevel};
+use model::log_level::{self, LogLevel};
 
 /// Whether `line` begins with `{` and ends with `}`, apart from white space.
 pub fn is_object(line: &[u8]) -> bool {
@@ -13,13 +15,13 @@ pub fn is_object(line: &[u8]) -> bool {
     first == Some(&b'{') && line.iter().rev().find(|byte| !is_space(byte)) == Some(&b'}')
 }
 
-/// The value of the first field, with escapes unchanged. Searches `depth_max` levels of nested objects; 0 means all.
-pub fn find<'l>(line: &'l [u8], fields: &LevelFields, depth_max: usize) -> Option<&'l [u8]> {
+/// The level in the fields of `line`. Searches `depth_max` levels of nested objects; 0 means all.
+pub fn find(line: &[u8], fields: &LevelFields, depth_max: usize) -> Option<LogLevel> {
     let depth_max = if depth_max == 0 { DEPTH_MAX } else { depth_max.min(DEPTH_MAX) };
-    let mut search = Search { rest: line, fields, depth_max };
+    let mut search = Search { rest: line, fields, depth_max, other: None };
     match search.object(1) {
-        Some(SearchResult::Level(level)) => Some(level),
-        _ => None,
+        Some(SearchResult::Level(value)) => LogLevel::of_value(value),
+        _ => search.other.map(|other| other.level),
     }
 }
 
@@ -36,6 +38,8 @@ struct Search<'l, 'f> {
     rest: &'l [u8],
     fields: &'f LevelFields,
     depth_max: usize,
+    /// The best level so far that does not end the search.
+    other: Option<RankedLevel>,
 }
 
 impl<'l> Search<'l, '_> {
@@ -53,9 +57,10 @@ impl<'l> Search<'l, '_> {
                 b'"' => {
                     self.expect(b'"')?;
                     let value = self.string_rest()?;
-                    if self.fields.position(key).is_some() {
+                    if self.fields.position(key).is_some() && !log_level::is_number(value) {
                         return Some(SearchResult::Level(value));
                     }
+                    self.note(depth, key, value);
                 }
                 b'{' if depth < self.depth_max => {
                     if let level @ SearchResult::Level(_) = self.object(depth + 1)? {
@@ -63,13 +68,22 @@ impl<'l> Search<'l, '_> {
                     }
                 }
                 b'{' | b'[' => self.skip_container()?,
-                _ => self.skip_scalar()?,
+                _ => {
+                    let value = self.scalar()?;
+                    self.note(depth, key, value);
+                }
             }
             match self.token()? {
                 b',' => self.expect(b',')?,
                 b'}' => return self.expect(b'}').map(|()| SearchResult::NoLevel),
                 _ => return None,
             }
+        }
+    }
+
+    fn note(&mut self, depth: usize, key: &[u8], value: &[u8]) {
+        if depth == 1 {
+            self.other = RankedLevel::better(self.other, self.fields.level(key, value));
         }
     }
 
@@ -116,12 +130,13 @@ impl<'l> Search<'l, '_> {
         }
     }
 
-    fn skip_scalar(&mut self) -> Option<()> {
+    fn scalar(&mut self) -> Option<&'l [u8]> {
         let end = self
             .rest
             .iter()
             .position(|byte| matches!(byte, b',' | b'}' | b']' | b' ' | b'\n' | b'\t' | b'\r'))?;
-        self.rest = &self.rest[end..];
-        (end > 0).then_some(())
+        let (value, rest) = self.rest.split_at(end);
+        self.rest = rest;
+        (end > 0).then_some(value)
     }
 }

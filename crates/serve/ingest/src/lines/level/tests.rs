@@ -89,6 +89,47 @@ fn json_is_searched_two_objects_deep() {
     assert_eq!(detector.of_text(br#"{"a":{"level":"debug"},"level":"info"}"#), "info");
 }
 
+#[test]
+fn a_level_in_words_precedes_a_number() {
+    let detector = detector();
+    for (pairs, level) in [
+        (&[("level", "50")][..], "error"),
+        (&[("level", "300")], "warn"),
+        (&[("levelno", "20")], "info"),
+        (&[("PRIORITY", "2")], "critical"),
+        (&[("level", "40"), ("levelname", "ERROR")], "error"),
+        (&[("levelname", "INFO"), ("level", "20")], "info"),
+        (&[("@l", "Verbose")], "trace"),
+        (&[("levelname", "INFO"), ("severity", "SEVERE")], "error"),
+        (&[("levelname", "odd")], "unknown"),
+    ] {
+        let metadata = set(pairs);
+        let found = detector.level(None, detector.hints(&metadata), LevelHints::default(), b"");
+        assert_eq!(found, level.as_bytes(), "{pairs:?}");
+        let member = |(name, value): &(&str, &str)| match value.parse::<u16>() {
+            Ok(number) => format!(r#""{name}":{number}"#),
+            Err(_) => format!(r#""{name}":"{value}""#),
+        };
+        let line = format!("{{{}}}", pairs.iter().map(member).collect::<Vec<_>>().join(","));
+        assert_eq!(of_text(&line), level, "{line}");
+    }
+    assert_eq!(of_text(r#"{"level":30,"msg":"no error"}"#), "info");
+    assert_eq!(of_text(r#"{"player":{"level":50},"severity":50}"#), "unknown");
+}
+
+#[test]
+fn colours_hide_no_level() {
+    for (line, level) in [
+        ("10:00:00.123 \x1b[31mERROR\x1b[0;39m 1 --- no stock", "error"),
+        ("an error \x1b[2mlevel\x1b[0m=\x1b[32minfo\x1b[0m", "info"),
+        ("\x1b[K\x1b[38;5;3mWARN\x1b[m \x1b[", "warn"),
+        (r#"{"level":"\u001b[33mwarn\u001b[39m"}"#, "warn"),
+        ("\x1b[1mterror\x1b[0m", "unknown"),
+    ] {
+        assert_eq!(of_text(line), level, "{line:?}");
+    }
+}
+
 fn set(pairs: &[(&str, &str)]) -> MetadataSet {
     let pairs: Vec<_> = pairs.iter().map(|(n, v)| (n.as_bytes().into(), v.as_bytes().into())).collect();
     let mut set = MetadataSet::default();
@@ -216,7 +257,7 @@ fn expand(value: &Value, strings: &[Value]) -> Value {
     }
 }
 
-/// Detected levels equal those of Loki in all recorded lines of queries without a pipeline.
+/// Detected levels equal those of Loki in all recorded lines of queries without a pipeline, except where colours hide the level from Loki.
 #[test]
 #[ignore = "needs the shared test data"]
 fn levels_are_those_that_loki_found() {
@@ -250,7 +291,9 @@ fn levels_are_those_that_loki_found() {
                 let line = entry[1].as_str().unwrap();
                 let level =
                     detector.level(None, detector.hints(&pairs), LevelHints::default(), line.as_bytes());
-                assert_eq!(String::from_utf8_lossy(level), want, "{line}");
+                let coloured =
+                    line.split_once("level=\x1b[").and_then(|(_, rest)| rest.split(['m', '\x1b']).nth(1));
+                assert_eq!(String::from_utf8_lossy(level), coloured.unwrap_or(want), "{line}");
                 checked += 1;
             }
         }

@@ -1,0 +1,131 @@
+//! The levels of log lines, and the words and numbers by which loggers state them.
+
+use crate::colours;
+
+/// A level of a log line, from the lowest to the highest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum LogLevel {
+    /// Finer than debug.
+    Trace,
+    /// For developers.
+    Debug,
+    /// Normal operation, with syslog's `notice`.
+    Info,
+    /// A warning.
+    Warn,
+    /// An operation has failed.
+    Error,
+    /// Worse than an error, with syslog's `alert`.
+    Critical,
+    /// The program or the system cannot continue.
+    Fatal,
+}
+
+/// How often a word for a level means something else in a text.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Ambiguity {
+    /// Many loggers use it.
+    Low,
+    /// Few loggers use it, such as `alert`.
+    Medium,
+    /// It is a level only as the value of a level's field, such as `fine`.
+    High,
+}
+
+const WORDS: [(&str, LogLevel, Ambiguity); 27] = [
+    ("info", LogLevel::Info, Ambiguity::Low),
+    ("error", LogLevel::Error, Ambiguity::Low),
+    ("warn", LogLevel::Warn, Ambiguity::Low),
+    ("debug", LogLevel::Debug, Ambiguity::Low),
+    ("warning", LogLevel::Warn, Ambiguity::Low),
+    ("trace", LogLevel::Trace, Ambiguity::Low),
+    ("fatal", LogLevel::Fatal, Ambiguity::Low),
+    ("critical", LogLevel::Critical, Ambiguity::Low),
+    ("err", LogLevel::Error, Ambiguity::Low),
+    ("inf", LogLevel::Info, Ambiguity::Low),
+    ("wrn", LogLevel::Warn, Ambiguity::Low),
+    ("dbg", LogLevel::Debug, Ambiguity::Low),
+    ("trc", LogLevel::Trace, Ambiguity::Low),
+    ("notice", LogLevel::Info, Ambiguity::Low),
+    ("severe", LogLevel::Error, Ambiguity::Low),
+    ("crit", LogLevel::Critical, Ambiguity::Low),
+    ("panic", LogLevel::Fatal, Ambiguity::Low),
+    ("information", LogLevel::Info, Ambiguity::Medium),
+    ("informational", LogLevel::Info, Ambiguity::Medium),
+    ("verbose", LogLevel::Trace, Ambiguity::Medium),
+    ("alert", LogLevel::Critical, Ambiguity::Medium),
+    ("emerg", LogLevel::Fatal, Ambiguity::Medium),
+    ("emergency", LogLevel::Fatal, Ambiguity::Medium),
+    ("dpanic", LogLevel::Critical, Ambiguity::High),
+    ("fine", LogLevel::Debug, Ambiguity::High),
+    ("finer", LogLevel::Trace, Ambiguity::High),
+    ("finest", LogLevel::Trace, Ambiguity::High),
+];
+
+/// The level that a field states.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct StatedLevel {
+    /// The level.
+    pub level: LogLevel,
+    /// Loggers disagree about numbers: 40 is a warning in pino and an error in Python. So a word in any other field takes precedence.
+    pub is_number: bool,
+}
+
+impl LogLevel {
+    /// The value of `detected_level`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Trace => "trace",
+            Self::Debug => "debug",
+            Self::Info => "info",
+            Self::Warn => "warn",
+            Self::Error => "error",
+            Self::Critical => "critical",
+            Self::Fatal => "fatal",
+        }
+    }
+
+    /// The level that `word` names, in any case, unless the word is more ambiguous than `ambiguity_max`.
+    pub fn of_word(word: &[u8], ambiguity_max: Ambiguity) -> Option<Self> {
+        let (_, level, ambiguity) =
+            WORDS.iter().find(|(name, ..)| word.eq_ignore_ascii_case(name.as_bytes()))?;
+        (*ambiguity <= ambiguity_max).then_some(*level)
+    }
+
+    /// The level that the value of a level's field names in words. It may be coloured, or numbered as OpenTelemetry's `ERROR2`.
+    pub fn of_value(value: &[u8]) -> Option<Self> {
+        Self::of_word(value, Ambiguity::High)
+            .or_else(|| Self::of_word(without_number(&colours::remove(value)), Ambiguity::High))
+    }
+
+    /// The level that the field `name` states with `value`, as a word or as a number.
+    pub fn of_field(name: &[u8], value: &[u8]) -> Option<StatedLevel> {
+        let is_number = is_number(value);
+        let level = if is_number { Self::of_number(name, value) } else { Self::of_value(value) }?;
+        Some(StatedLevel { level, is_number })
+    }
+
+    /// Reads the numbers of pino, Bunyan and Monolog in `level`, of Python in `levelno`, and of journald in `PRIORITY`.
+    fn of_number(name: &[u8], digits: &[u8]) -> Option<Self> {
+        Some(match (name, std::str::from_utf8(digits).ok()?.parse::<u16>().ok()?) {
+            (b"level", 10) => Self::Trace,
+            (b"level", 20 | 100) | (b"levelno", 10) | (b"PRIORITY", 7) => Self::Debug,
+            (b"level", 30 | 200 | 250) | (b"levelno", 20) | (b"PRIORITY", 5 | 6) => Self::Info,
+            (b"level", 40 | 300) | (b"levelno", 30) | (b"PRIORITY", 4) => Self::Warn,
+            (b"level", 50 | 400) | (b"levelno", 40) | (b"PRIORITY", 3) => Self::Error,
+            (b"level", 500 | 550) | (b"levelno", 50) | (b"PRIORITY", 1 | 2) => Self::Critical,
+            (b"level", 60 | 600) | (b"PRIORITY", 0) => Self::Fatal,
+            _ => return None,
+        })
+    }
+}
+
+/// Whether `value` has only digits, and at least one.
+pub fn is_number(value: &[u8]) -> bool {
+    !value.is_empty() && value.iter().all(u8::is_ascii_digit)
+}
+
+/// Removes the digit of OpenTelemetry's `DEBUG2`, `ERROR4` and the like.
+pub fn without_number(level: &[u8]) -> &[u8] {
+    if let [word @ .., b'2'..=b'4'] = level { word } else { level }
+}
