@@ -117,7 +117,17 @@ export function wordsToQuery(text: string): string {
   return [ALL_STREAMS, ...filters].join(' ')
 }
 
-const EXCEPTION_FIELDS = ['exception_type', 'exception_message', 'exception_stacktrace']
+/** OpenTelemetry's attributes, and the structured metadata that the stack traces of common loggers become. */
+const EXCEPTION_FIELDS = [
+  'exception_type',
+  'exception_message',
+  'exception_stacktrace',
+  'stack_trace',
+  'error_stack_trace',
+  'err_stack',
+  'exc_info',
+  'stack',
+]
 /** Label that holds the text of a line together with its exception attributes. */
 export const SEARCHED_LABEL = 'line_and_exception'
 
