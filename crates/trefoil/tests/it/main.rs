@@ -55,6 +55,7 @@ mod line_limits;
 mod load;
 mod log_patterns;
 mod log_protocols;
+mod loggers;
 mod losses;
 mod marker;
 mod metrics;
