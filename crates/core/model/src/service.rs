@@ -3,9 +3,12 @@
 //! Signals often carry different labels. The logs of a service may name its namespace, and its spans only its environment. A
 //! [`ServiceDirectory`] fills in the missing parts where only one service fits.
 
+mod directory;
+
+pub use directory::{PLACES_MAX, ServiceDirectory};
+
 use crate::LabelsRef;
 use crate::span::RESOURCE;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// Labels that name a service, the surest first. `job` comes last, because one job may report for many services.
 pub const NAME_LABELS: [&str; 5] = ["service_name", "service", "app", "app_kubernetes_io_name", "job"];
@@ -82,6 +85,10 @@ impl Place {
         self.parts().any(|(part, value)| other.get(part).is_some_and(|other_value| other_value != value))
     }
 
+    fn with_parts_of(self, other: &Self) -> Self {
+        other.parts().fold(self, |place, (part, value)| place.with(part, value))
+    }
+
     /// Whether this place has all parts of `other`, and more.
     fn extends(&self, other: &Self) -> bool {
         self != other && other.parts().all(|(part, value)| self.get(part) == Some(value))
@@ -101,80 +108,6 @@ impl ServiceId {
     /// Reads the service from the labels of a stream of any signal. Returns `None` if no label names one.
     pub fn of(labels: LabelsRef<'_>) -> Option<Self> {
         Some(Self { name: name(labels)?.to_owned(), place: Place::of(labels) })
-    }
-}
-
-/// The places in which each name of a service was seen, in any signal.
-#[derive(Clone, Debug, Default)]
-pub struct ServiceDirectory {
-    places: BTreeMap<String, BTreeSet<Place>>,
-}
-
-impl ServiceDirectory {
-    /// Records that a stream has the labels of `service`.
-    pub fn add(&mut self, service: ServiceId) {
-        self.places.entry(service.name).or_default().insert(service.place);
-    }
-
-    /// Fills in the missing parts of `service`. Returns `None` if it fits several services that contradict each other.
-    pub fn complete(&self, service: &ServiceId) -> Option<ServiceId> {
-        let seen = self.places.get(&service.name).into_iter().flatten();
-        let seen: Vec<Place> = seen.map(|other| self.with_namespace(&service.name, other)).collect();
-        let own = self.with_namespace(&service.name, &service.place);
-        let mut place = own.clone();
-        for other in &seen {
-            // A place that only lacks parts of another one is no evidence of a further service.
-            if other.contradicts(&own) || seen.iter().any(|fuller| fuller.extends(other)) {
-                continue;
-            }
-            if other.contradicts(&place) {
-                return None;
-            }
-            place = other.parts().fold(place, |place, (part, value)| place.with(part, value));
-        }
-        Some(ServiceId { name: service.name.clone(), place })
-    }
-
-    /// The service that rows with the labels of `service` belong to. Rows that fit several services form one of their own, so that
-    /// they are never shown as those of another team.
-    pub fn owner(&self, service: &ServiceId) -> ServiceId {
-        self.complete(service).unwrap_or_else(|| service.clone())
-    }
-
-    /// The distinct services that have the name `name`.
-    pub fn named(&self, name: &str) -> BTreeSet<ServiceId> {
-        let seen = self.places.get(name).into_iter().flatten();
-        seen.map(|place| self.owner(&ServiceId { name: name.to_owned(), place: place.clone() })).collect()
-    }
-
-    /// A name for people: `api` if it is the only one, and otherwise with the parts that set it apart, as in `api (staging)`.
-    pub fn display_name(&self, service: &ServiceId) -> String {
-        let (service, namesakes) = (self.owner(service), self.named(&service.name));
-        let differs = |&(part, value): &(PlacePart, &str)| {
-            namesakes.iter().any(|other| other.place.get(part) != Some(value))
-        };
-        let mut values: Vec<&str> = service.place.parts().filter(differs).map(|(_, value)| value).collect();
-        values.dedup();
-        if values.is_empty() {
-            service.name.clone()
-        } else {
-            format!("{} ({})", service.name, values.join(", "))
-        }
-    }
-
-    /// Takes the namespace of OpenTelemetry for the one in Kubernetes, if the service was seen in a namespace of that name.
-    fn with_namespace(&self, name: &str, place: &Place) -> Place {
-        let is_seen = |value: &&str| {
-            self.places
-                .get(name)
-                .into_iter()
-                .flatten()
-                .any(|seen| seen.get(PlacePart::Namespace) == Some(value))
-        };
-        match (place.get(PlacePart::Namespace), place.get(PlacePart::ServiceNamespace).filter(is_seen)) {
-            (None, Some(value)) => place.clone().with(PlacePart::Namespace, value),
-            _ => place.clone(),
-        }
     }
 }
 

@@ -4,6 +4,7 @@
 //! that a reader sees, the renamings that are possible count instead.
 
 use crate::field_name::{FieldName, is_word_byte};
+use model::log_fields::{DOCUMENTS, SPAN_ID, TRACE_ID};
 use model::{DETECTED_LEVEL, LabelsRef, Limits};
 use std::sync::LazyLock;
 
@@ -107,16 +108,11 @@ pub(crate) fn unrecorded_copies(fields: &[FieldName]) -> Vec<PossibleCopy> {
 pub(crate) fn possible_copies(fields: &[FieldName]) -> Vec<PossibleCopy> {
     // A rule for `name` or `id` would otherwise hide `namespace`, `host`, `job` or `instance` in all data.
     let fields: &[_] = &fields.iter().filter(|field| !field.is_generic()).cloned().collect::<Vec<_>>();
-    let ids = [
-        ("traceid", "trace_id"),
-        ("otelTraceID", "trace_id"),
-        ("spanid", "span_id"),
-        ("otelSpanID", "span_id"),
-    ];
+    let ids = [(TRACE_ID, "trace_id"), (SPAN_ID, "span_id")]
+        .into_iter()
+        .flat_map(|(field, stored)| field.names(DOCUMENTS).map(move |sent| Renaming { sent, stored }));
     let [service, namespace, instance] = OTLP_METRICS;
-    let renamings = label_renamings(&DEFAULTS)
-        .chain(ids.map(|(sent, stored)| Renaming { sent, stored }))
-        .chain([service, instance]);
+    let renamings = label_renamings(&DEFAULTS).chain(ids).chain([service, instance]);
     let namespace = PossibleCopy { renaming: namespace, fits: |job| job.contains('/') };
     let copies = renamings.map(with_any_value).chain([namespace]);
     copies.filter(|copy| is_named(fields, copy.renaming)).chain(unrecorded_copies(fields)).collect()

@@ -10,9 +10,7 @@ use model::span::RESOURCE;
 use model::{Labels, LabelsRef, MatchOp, PerSignal, Signal};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Most places of one name whose missing parts are filled in, which takes the square of their number.
-const COMPLETED_PLACES_MAX: usize = 200;
+use std::ops::Deref;
 
 /// All labels that hold a part of a place.
 pub fn place_label_names() -> impl Iterator<Item = &'static str> {
@@ -75,38 +73,26 @@ impl Sightings {
     }
 }
 
-/// The services that have one name. Rows that fit several of them form a group of their own, which is no service.
+/// The services that have one name, with the streams in which they were found.
 #[derive(Clone, Debug, Default)]
 pub struct Namesakes {
-    name: String,
+    directory: ServiceDirectory,
     sightings: Sightings,
-    /// The place of the service or group of each place that was seen.
-    owners: BTreeMap<Place, Place>,
-    services: BTreeSet<Place>,
-    /// Unique names of the services and groups.
-    display_names: BTreeMap<Place, String>,
+}
+
+impl Deref for Namesakes {
+    type Target = ServiceDirectory;
+
+    fn deref(&self) -> &ServiceDirectory {
+        &self.directory
+    }
 }
 
 impl Namesakes {
     /// Finds the services behind `sightings` of `name`.
     pub fn new(name: &str, sightings: Sightings) -> Self {
-        let places: BTreeSet<Place> =
-            sightings.stream_places().chain(sightings.places.iter().cloned()).collect();
-        let id = |place: &Place| ServiceId { name: name.to_owned(), place: place.clone() };
-        let mut directory = ServiceDirectory::default();
-        places.iter().for_each(|place| directory.add(id(place)));
-        let parts_max = places.iter().map(|place| place.parts().count()).max();
-        let (mut owners, mut services) = (BTreeMap::new(), BTreeSet::new());
-        for place in &places {
-            let complete = match places.len() <= COMPLETED_PLACES_MAX {
-                true => directory.complete(&id(place)).map(|service| service.place),
-                false => (Some(place.parts().count()) == parts_max).then(|| place.clone()),
-            };
-            services.extend(complete.clone());
-            owners.insert(place.clone(), complete.unwrap_or_else(|| place.clone()));
-        }
-        let display_names = display_names(name, &owners.values().collect());
-        Self { name: name.to_owned(), sightings, owners, services, display_names }
+        let places = sightings.stream_places().chain(sightings.places.iter().cloned()).collect();
+        Self { directory: ServiceDirectory::new(name, &places), sightings }
     }
 
     /// The sightings in which they were found.
@@ -114,39 +100,9 @@ impl Namesakes {
         &self.sightings
     }
 
-    /// Whether several services have the name.
-    pub fn is_shared(&self) -> bool {
-        self.display_names.len() > 1
-    }
-
-    /// The places of the services.
-    pub fn services(&self) -> impl Iterator<Item = &Place> {
-        self.services.iter()
-    }
-
-    /// The place of the service that rows from `place` belong to; `None` if they fit several services, or none.
-    pub fn service_at(&self, place: &Place) -> Option<&Place> {
-        if let Some(owner) = self.owners.get(place) {
-            return self.services.get(owner);
-        }
-        let mut fitting = self.services.iter().filter(|service| !service.contradicts(place));
-        fitting.next().filter(|_| fitting.next().is_none())
-    }
-
-    /// Whether rows from `place` belong to the service in `service`, or fit it among others.
-    pub fn may_belong(&self, place: &Place, service: &Place) -> bool {
-        !self.owners.get(place).unwrap_or(place).contradicts(service)
-    }
-
-    /// The unique name of the service or group of rows from `place`, as in `api (staging)`.
-    pub fn display_name(&self, place: &Place) -> &str {
-        let owner = self.owners.get(place).or_else(|| self.service_at(place)).unwrap_or(place);
-        self.display_names.get(owner).unwrap_or(&self.name)
-    }
-
     /// The places of the services that `display_name` may mean. It may stem from another range, in which other services were seen.
     pub fn find(&self, display_name: &str) -> Vec<&Place> {
-        if let Some((place, _)) = self.display_names.iter().find(|(_, name)| *name == display_name) {
+        if let Some((place, _)) = self.display_names().find(|(_, name)| *name == display_name) {
             return vec![place];
         }
         let Some((_, values)) = split_display_name(display_name) else { return Vec::new() };
@@ -154,22 +110,13 @@ impl Namesakes {
         self.services().filter(has_all).collect()
     }
 
-    /// The parts that `place` lacks to tell the services apart that it fits.
-    pub fn missing_parts(&self, place: &Place) -> Vec<PlacePart> {
-        let fitting = || self.display_names.keys().filter(|other| !other.contradicts(place));
-        let differs =
-            |part: &PlacePart| fitting().filter_map(|one| one.get(*part)).collect::<BTreeSet<_>>().len() > 1;
-        let parts: Vec<_> = PlacePart::ALL.into_iter().filter(differs).collect();
-        if parts.is_empty() { vec![PlacePart::Namespace] } else { parts }
-    }
-
     /// Selects the streams of the service or group of rows from `place`, among those of `signal` that have the name.
     pub fn filter(&self, signal: Signal, place: &Place) -> PlaceFilter {
-        let owner = self.owners.get(place).unwrap_or(place);
-        self.filter_by(signal, owner, |place| self.owners.get(place) == Some(owner))
+        let owner = self.owner(place).unwrap_or(place);
+        self.filter_by(signal, owner, |place| self.owner(place) == Some(owner))
     }
 
-    /// Selects the streams that [may belong](Self::may_belong) to a service in `place`.
+    /// Selects the streams that [may belong](ServiceDirectory::may_belong) to a service in `place`.
     pub fn filter_of_fitting(&self, signal: Signal, place: &Place) -> PlaceFilter {
         self.filter_by(signal, place, |other| self.may_belong(other, place))
     }
@@ -193,26 +140,6 @@ impl Namesakes {
     }
 }
 
-/// The names of [`ServiceDirectory::display_name`] for all `places` at once. One that is taken also gets the names of its parts.
-fn display_names(name: &str, places: &BTreeSet<&Place>) -> BTreeMap<Place, String> {
-    let differs = PlacePart::ALL
-        .map(|part| places.iter().map(|place| place.get(part)).collect::<BTreeSet<_>>().len() > 1);
-    let mut taken = BTreeSet::new();
-    let named = places.iter().map(|&place| {
-        let parts = || place.parts().filter(|(part, _)| differs[*part as usize]);
-        let mut values: Vec<&str> = parts().map(|(_, value)| value).collect();
-        values.dedup();
-        let mut text =
-            if values.is_empty() { name.to_owned() } else { format!("{name} ({})", values.join(", ")) };
-        if !taken.insert(text.clone()) {
-            let values: Vec<_> = parts().map(|(part, value)| format!("{} {value}", part.name())).collect();
-            text = format!("{name} ({})", values.join(", "));
-        }
-        (place.clone(), text)
-    });
-    named.collect()
-}
-
 /// The services of all names.
 #[derive(Clone, Debug, Default)]
 pub struct Services {
@@ -227,10 +154,10 @@ impl Services {
         let mut services = Self::default();
         for (name, sightings) in sightings {
             let namesakes = Namesakes::new(&name, sightings);
-            for (place, display_name) in namesakes.display_names.iter().filter(|_| namesakes.is_shared()) {
+            for (place, display_name) in namesakes.display_names().filter(|_| namesakes.is_shared()) {
                 services
                     .shared
-                    .insert(display_name.clone(), ServiceId { name: name.clone(), place: place.clone() });
+                    .insert(display_name.to_owned(), ServiceId { name: name.clone(), place: place.clone() });
             }
             services.by_name.insert(name, namesakes);
         }

@@ -3,9 +3,10 @@
 use crate::Reader;
 use crate::collector::Collector;
 use crate::scan::Scope;
-use crate::services::{PLACES_MAX, Services, Source};
+use crate::services::{Services, Source};
 use base::Result;
 use base::unit::HOUR_NS;
+use model::service::PLACES_MAX;
 use model::{Signal, StreamQuery, TimeRange};
 use std::sync::Arc;
 

@@ -6,9 +6,6 @@ use model::service::{self, Place, PlacePart, ServiceDirectory, ServiceId};
 use model::{Labels, Signal};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most places of one name whose missing parts are filled in. The work grows with the cube of their number.
-pub const PLACES_MAX: usize = 200;
-
 /// The streams of one signal that agree in all labels of the name and the place.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Source {
@@ -54,12 +51,9 @@ pub type Condition<'a> = (&'a str, BTreeSet<&'a str>);
 
 /// The sources that belong together.
 pub struct Service {
-    /// Its place has only the parts that its own sources state, so that a guess never routes an alert.
     pub id: ServiceId,
     /// The name, with the parts of the place that set it apart from its namesakes.
     pub display_name: String,
-    /// Whether its rows may be those of several other services.
-    is_ambiguous: bool,
     /// Hashes of the places that fit only this service: its own, and those with fewer parts.
     place_hashes: Vec<u64>,
 }
@@ -73,56 +67,27 @@ impl Service {
 }
 
 /// The services of one name.
-#[derive(Default)]
 struct Namesakes {
     sources: Vec<Source>,
-    /// The position in `services` of each place that was seen.
-    positions: BTreeMap<Place, usize>,
-    services: Vec<Service>,
     directory: ServiceDirectory,
+    /// Also the groups of rows that fit several services.
+    services: BTreeMap<Place, Service>,
 }
 
 impl Namesakes {
     fn new(name: &str, places: &BTreeSet<Place>, sources: Vec<Source>) -> Self {
-        let mut all = Self { sources, ..Self::default() };
-        let at = |place: &Place| ServiceId { name: name.to_owned(), place: place.clone() };
-        let is_crowded = places.len() > PLACES_MAX;
-        places.iter().filter(|_| !is_crowded).for_each(|place| all.directory.add(at(place)));
-        let mut owners = BTreeMap::new();
-        for place in places {
-            let owner = all.directory.complete(&at(place)).filter(|_| !is_crowded);
-            let is_ambiguous = owner.is_none();
-            let position = *owners.entry(owner.unwrap_or_else(|| at(place))).or_insert_with(|| {
-                let (display_name, place_hashes) = Default::default();
-                all.services.push(Service { id: at(place), display_name, is_ambiguous, place_hashes });
-                all.services.len() - 1
-            });
-            let own = &mut all.services[position].id.place;
-            *own = place.parts().fold(own.clone(), |own, (part, value)| own.with(part, value));
-            all.positions.insert(place.clone(), position);
-        }
-        let differs = |part: &PlacePart| {
-            all.services.windows(2).any(|pair| pair[0].id.place.get(*part) != pair[1].id.place.get(*part))
+        let directory = ServiceDirectory::new(name, places);
+        let service = |(own, display_name): (&Place, &str)| {
+            let fitting = reductions(own).filter(|place| directory.owner(place) == Some(own));
+            let service = Service {
+                id: ServiceId { name: name.to_owned(), place: own.clone() },
+                display_name: display_name.to_owned(),
+                place_hashes: fitting.map(|place| id::place_hash(&place)).collect(),
+            };
+            (own.clone(), service)
         };
-        let differing: Vec<PlacePart> = PlacePart::ALL.into_iter().filter(differs).collect();
-        for position in 0..all.services.len() {
-            let own = &all.services[position].id;
-            let fitting = reductions(&own.place).filter(|place| all.position(&at(place)) == Some(position));
-            let place_hashes = fitting.map(|place| id::place_hash(&place)).collect();
-            let display_name = display_name(own, &differing);
-            let own = &mut all.services[position];
-            (own.place_hashes, own.display_name) = (place_hashes, display_name);
-        }
-        all
-    }
-
-    fn position(&self, service: &ServiceId) -> Option<usize> {
-        self.positions.get(&service.place).copied().or_else(|| {
-            let complete = self.directory.complete(service)?;
-            self.services
-                .iter()
-                .position(|one| !one.is_ambiguous && !one.id.place.contradicts(&complete.place))
-        })
+        let services = directory.display_names().map(service).collect();
+        Self { sources, directory, services }
     }
 }
 
@@ -134,12 +99,6 @@ fn reductions(place: &Place) -> impl Iterator<Item = Place> {
         all.extend(with_part);
     }
     all.into_iter()
-}
-
-fn display_name(service: &ServiceId, differing: &[PlacePart]) -> String {
-    let mut values: Vec<&str> = differing.iter().filter_map(|part| service.place.get(*part)).collect();
-    values.dedup();
-    if values.is_empty() { service.name.clone() } else { format!("{} ({})", service.name, values.join(", ")) }
 }
 
 /// The services that have errors, and their namesakes.
@@ -165,25 +124,25 @@ impl Services {
         Self(named.collect())
     }
 
-    /// The first name that has more than [`PLACES_MAX`] places.
+    /// The first name that has more than [`service::PLACES_MAX`] places.
     pub fn crowded_name(&self) -> Option<&str> {
-        self.0.iter().find(|(_, all)| all.positions.len() > PLACES_MAX).map(|(name, _)| name.as_str())
+        self.0.iter().find(|(_, all)| all.directory.is_crowded()).map(|(name, _)| name.as_str())
     }
 
     /// The service that rows with the labels of `service` belong to. `None` if these were not seen, and fit none or several.
     pub fn find(&self, service: &ServiceId) -> Option<&Service> {
         let namesakes = self.0.get(&service.name)?;
-        namesakes.services.get(namesakes.position(service)?)
+        namesakes.services.get(namesakes.directory.owner(&service.place)?)
     }
 
     /// Conditions that select the streams of `service` among those of its name.
     pub fn conditions(&self, service: &ServiceId, signal: Signal) -> Vec<Condition<'_>> {
         let Some(namesakes) = self.0.get(&service.name) else { return Vec::new() };
-        let position = namesakes.position(service);
+        let owner = namesakes.directory.owner(&service.place);
         let sources =
             || namesakes.sources.iter().filter(|source| source.is_spans == (signal == Signal::Span));
         let (own, mut others): (Vec<&Source>, Vec<&Source>) =
-            sources().partition(|source| namesakes.position(&source.service) == position);
+            sources().partition(|source| namesakes.directory.owner(&source.service.place) == owner);
         let labels: BTreeSet<&str> =
             sources().flat_map(|source| &source.labels).map(|(label, _)| label.as_str()).collect();
         let mut conditions: Vec<Condition<'_>> = labels

@@ -232,7 +232,8 @@ async fn a_rule_covers_the_name_under_which_a_field_was_sent() {
     ] {
         assert_eq!(lines(&query).await.len(), 1, "{query}");
     }
-    assert!(!json!(lines(r#"{service_name=~".+"}"#).await).to_string().contains(EMAIL));
+    let all = json!(lines(r#"{service_name=~".+"}"#).await).to_string();
+    assert!(!all.contains(EMAIL) && !all.contains(model::RENAMED_FIELDS), "{all}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

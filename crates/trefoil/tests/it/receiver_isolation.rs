@@ -33,7 +33,7 @@ groups:
   interval: 15s
   rules:
   - alert: ErrorLines
-    expr: sum by (cluster, namespace, service_name) (count_over_time({service_name="api"} |= "error" |= "rejected" [30m])) > 10
+    expr: sum by (cluster, namespace, service_name) (count_over_time({service_name="api", stream="stderr"} |= "error" |= "rejected" [30m])) > 10
     annotations: {trefoil_wait_for_cause: "true"}
   - alert: FailedRequests
     expr: max by (cluster, namespace, service_name) (max_over_time(failed_requests[30m])) > 0
@@ -57,8 +57,8 @@ impl Team {
         format!("{}-{}", self.namespace, self.cluster)
     }
 
-    fn labels(self) -> Value {
-        json!({"service_name": "api", "namespace": self.namespace, "cluster": self.cluster})
+    fn labels(self, stream: &str) -> Value {
+        json!({"service_name": "api", "namespace": self.namespace, "cluster": self.cluster, "stream": stream})
     }
 
     fn trace_prefix(self) -> String {
@@ -70,10 +70,10 @@ impl Team {
     }
 
     /// Pushes `count` lines with `text`.
-    async fn log(self, server: &Server, time_ns: i64, count: i64, text: &str, metadata: Value) {
+    async fn log(self, server: &Server, stream: &str, time_ns: i64, count: i64, text: &str, metadata: Value) {
         let values: Value =
             (0..count).map(|at| json!([(time_ns - at).to_string(), text, metadata])).collect();
-        server.push(&json!({"streams": [{"stream": self.labels(), "values": values}]})).await;
+        server.push(&json!({"streams": [{"stream": self.labels(stream), "values": values}]})).await;
     }
 
     /// Pushes a span of `version`, and the number of failed requests.
@@ -108,7 +108,8 @@ impl Team {
         ];
         let point =
             json!({"timeUnixNano": time, "asDouble": u8::from(fails), "attributes": attributes(&labels)});
-        let metrics = json!([{"name": "failed_requests", "gauge": {"dataPoints": [point]}}]);
+        let metrics = ["failed_requests", "queued_requests"]
+            .map(|name| json!({"name": name, "gauge": {"dataPoints": [point]}}));
         post(
             server,
             "/otlp/v1/metrics",
@@ -120,7 +121,7 @@ impl Team {
     /// Works as usual, which includes an error that no rule counts.
     async fn work(self, server: &Server, time_ns: i64) {
         let text = format!("level=error msg=\"the {} cache is cold\"", self.word);
-        self.log(server, time_ns, 5, &text, json!({})).await;
+        self.log(server, "stdout", time_ns, 5, &text, json!({})).await;
         self.serve(server, time_ns, &format!("{}-old", self.word), false).await;
     }
 
@@ -138,10 +139,10 @@ impl Team {
         }
         let exception =
             json!({"exception_type": COMMON_EXCEPTION, "exception_message": "certificate expired"});
-        self.log(server, time_ns, 1, "level=error msg=\"no connection\"", exception).await;
+        self.log(server, "stderr", time_ns, 1, "level=error msg=\"no connection\"", exception).await;
         self.serve(server, time_ns, &version, true).await;
         let text = format!("level=error msg=\"the {} order was rejected\"", self.word);
-        self.log(server, time_ns, 20, &text, json!({})).await;
+        self.log(server, "stderr", time_ns, 20, &text, json!({})).await;
     }
 }
 
@@ -272,7 +273,8 @@ impl Installation {
         leaks
     }
 
-    /// The differences between the rows of the minute around `time_ns`, and those of `team`.
+    /// The differences between the rows of the minute around `time_ns`, and those of `team`. A pin also keeps all that
+    /// its rule reads, so only the other streams count.
     async fn wrong_rows(&self, team: Team, time_ns: i64) -> Vec<String> {
         let [start, end] = [-1, 1].map(|minutes| (time_ns + minutes * MINUTE_NS) / SECOND_NS);
         let mut wrong = Vec::new();
@@ -280,10 +282,10 @@ impl Installation {
             (
                 "log lines",
                 format!(
-                    r#"/loki/api/v1/query_range?query={{service_name="api"}}&limit=1000&start={start}&end={end}"#
+                    r#"/loki/api/v1/query_range?query={{service_name="api",stream="stdout"}}&limit=1000&start={start}&end={end}"#
                 ),
             ),
-            ("samples", format!("/prometheus/api/v1/query?query=failed_requests[2m]&time={end}")),
+            ("samples", format!("/prometheus/api/v1/query?query=queued_requests[2m]&time={end}")),
             ("spans", format!("/tempo/api/search?q={{}}&start={start}&end={end}")),
         ] {
             let found = self.server.get_as("fake", &path).await.unwrap().to_string();

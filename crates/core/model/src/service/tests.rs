@@ -8,11 +8,14 @@ fn api(labels: &str) -> ServiceId {
     ServiceId::of(labels.as_ref()).unwrap()
 }
 
+fn directory(seen: &[&str]) -> ServiceDirectory {
+    ServiceDirectory::new("api", &seen.iter().map(|labels| api(labels).place).collect())
+}
+
 /// The name of each of `seen` in a directory of all of them.
 fn display_names(seen: &[&str]) -> Vec<String> {
-    let mut directory = ServiceDirectory::default();
-    seen.iter().for_each(|labels| directory.add(api(labels)));
-    seen.iter().map(|labels| directory.display_name(&api(labels))).collect()
+    let directory = directory(seen);
+    seen.iter().map(|labels| directory.display_name(&api(labels).place).to_owned()).collect()
 }
 
 #[test]
@@ -62,4 +65,20 @@ fn the_namespace_of_opentelemetry_finds_the_one_with_its_name() {
         ]),
         ["api (shop)", "api (billing)", "api (shop)", "api (billing)"]
     );
+}
+
+#[test]
+fn a_service_gets_no_part_from_rows_that_may_be_those_of_another() {
+    let (staging, unplaced) = (api("namespace=staging").place, api("env=prod").place);
+    let directory = directory(&["namespace=staging", "namespace=prod", "env=prod"]);
+    assert_eq!([directory.service_at(&staging), directory.service_at(&unplaced)], [Some(&staging), None]);
+}
+
+#[test]
+fn of_too_many_places_none_is_completed() {
+    let mut seen: Vec<String> = (0..PLACES_MAX).map(|at| format!("namespace=n{at} cluster=eu")).collect();
+    seen.push("namespace=n0".to_owned());
+    let seen: Vec<&str> = seen.iter().map(String::as_str).collect();
+    let is_completed = |seen: &[&str]| directory(seen).service_at(&api("namespace=n0").place).is_some();
+    assert!(!is_completed(&seen) && is_completed(&[seen[0], seen[1], "namespace=n0"]));
 }

@@ -54,21 +54,18 @@ fn names_and_filters_agree_with_the_directory_for_all_sets_of_three_streams() {
     };
     let triples = (0..all.len()).flat_map(|a| (0..a).flat_map(move |b| (0..b).map(move |c| [a, b, c])));
     for streams in triples.map(|triple| triple.map(|at| all[at].clone())) {
-        let (namesakes, mut directory) = (namesakes(Signal::Line, &streams), ServiceDirectory::default());
-        streams.iter().for_each(|labels| directory.add(id(labels)));
+        let namesakes = namesakes(Signal::Line, &streams);
         for own in &streams {
-            let owner = directory.owner(&id(own));
-            let name = namesakes.display_name(&id(own).place);
-            // Only a name that is taken differs.
-            assert!(name == directory.display_name(&id(own)) || name.contains("namespace "), "{streams:?}");
+            let (owner, name) =
+                (namesakes.owner(&id(own).place).unwrap(), namesakes.display_name(&id(own).place));
             let (wanted, others): (Vec<_>, Vec<_>) =
-                streams.iter().partition(|labels| directory.owner(&id(labels)) == owner);
+                streams.iter().partition(|labels| namesakes.owner(&id(labels).place) == Some(owner));
             assert!(
                 others.iter().all(|labels| namesakes.display_name(&id(labels).place) != name),
                 "{streams:?}"
             );
             let (one, several) =
-                (namesakes.filter(Signal::Line, &owner.place), PlaceFilter::of_all(&wanted, &others));
+                (namesakes.filter(Signal::Line, owner), PlaceFilter::of_all(&wanted, &others));
             assert!(wanted.iter().any(|labels| passes(&one, labels)), "{streams:?}");
             assert!(!others.iter().any(|labels| passes(&one, labels)), "{streams:?}");
             for labels in &streams {
