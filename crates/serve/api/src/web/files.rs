@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-b0f147062c4e";
+pub const VERSION: &str = "v-d6147e05cd28";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
