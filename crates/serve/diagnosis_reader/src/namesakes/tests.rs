@@ -81,7 +81,7 @@ fn names_and_filters_agree_with_the_directory_for_all_sets_of_three_streams() {
 
 #[test]
 fn very_many_places_stay_apart() {
-    let streams = (0..=COMPLETED_PLACES_MAX).map(|number| labels(&format!("namespace=n{number}")));
+    let streams = (0..=model::service::PLACES_MAX).map(|number| labels(&format!("namespace=n{number}")));
     let namesakes = namesakes(Signal::Line, &Vec::from_iter(streams.chain([labels("")])));
     let seventh = Place::of(labels("namespace=n7").as_ref());
     assert_eq!(
