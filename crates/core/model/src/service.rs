@@ -43,7 +43,9 @@ impl PlacePart {
     /// Labels that hold the part, the surest first, as logs and metrics spell them.
     pub fn labels(self) -> &'static [&'static str] {
         match self {
-            Self::Namespace => &["k8s_namespace_name", "namespace"],
+            Self::Namespace => {
+                &["k8s_namespace_name", "namespace", "kubernetes_namespace_name", "kubernetes_namespace"]
+            }
             Self::ServiceNamespace => &["service_namespace"],
             Self::Cluster => &["k8s_cluster_name", "cluster"],
             Self::Environment => {

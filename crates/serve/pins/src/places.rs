@@ -89,7 +89,7 @@ impl PinService {
 }
 
 /// Selectors for those `streams` of `name` that may belong to the services in `places`, or else to the service `display_name`. Streams
-/// that fit several services are included, because retention cannot be undone. `None` if that leaves out no stream.
+/// that fit several services are included, because retention cannot be undone. `None` if the plain name is to be kept.
 fn selectors(name: &str, display_name: &str, places: &[&Place], streams: &NamedStreams) -> Option<Subjects> {
     let mut sightings = Sightings::default();
     let known = streams.values().flatten().map(|labels| Place::of(labels.as_ref()));
@@ -101,7 +101,12 @@ fn selectors(name: &str, display_name: &str, places: &[&Place], streams: &NamedS
     }
     let is_wanted =
         |labels: &&Labels| wanted.iter().any(|own| namesakes.may_belong(&Place::of(labels.as_ref()), own));
-    if wanted.is_empty() || streams.values().flatten().all(|labels| is_wanted(&labels)) {
+    // Labels of an alert that contradict all lines and spans, such as `production` for `prod`, must not leave the pin without them.
+    let rows =
+        || streams.iter().filter(|((signal, _), _)| *signal != Signal::Sample).flat_map(|(_, all)| all);
+    let loses_all_rows =
+        display_name == name && rows().next().is_some() && !rows().any(|labels| is_wanted(&labels));
+    if wanted.is_empty() || loses_all_rows || streams.values().flatten().all(|labels| is_wanted(&labels)) {
         return None;
     }
     let mut subjects = Subjects::default();

@@ -264,7 +264,14 @@ async fn a_pin_of_one_service_keeps_no_rows_of_its_namesakes() {
     };
     let unplaced = (Signal::Sample, [("service", "api"), ("span_kind", "server")]);
     let cart = (Signal::Line, [("service_name", "cart"), ("pod", "a")]);
-    for (signal, labels) in streams("shop").into_iter().chain(streams("billing")).chain([unplaced, cart]) {
+    // Its metrics have the namespace of their exporter.
+    let db = [
+        (Signal::Line, [("app", "db"), ("namespace", "data")]),
+        (Signal::Sample, [("job", "db"), ("namespace", "shop")]),
+    ];
+    for (signal, labels) in
+        streams("shop").into_iter().chain(streams("billing")).chain([unplaced, cart]).chain(db)
+    {
         let mut batch = BatchBuilder::new(Tenant::single(), signal, 0);
         let row = RowRef { ts_ns: NOW_MS * MS_NS, body: b"x", metadata: LabelsRef::EMPTY };
         batch.add_rows(Labels::from_pairs(labels).as_ref(), [row]);
@@ -288,5 +295,7 @@ async fn a_pin_of_one_service_keeps_no_rows_of_its_namesakes() {
         assert_eq!([kept("shop"), kept("billing")], [[true; 3], [keeps_billing; 3]], "{pin:?}");
         assert!(keeps(&pin, unplaced.0, &unplaced.1, ""), "{pin:?}");
     }
-    assert_eq!(Vec::from_iter(of_alert("cart").await.subjects.services), ["cart"]);
+    for name in ["cart", "db"] {
+        assert_eq!(Vec::from_iter(of_alert(name).await.subjects.services), [name]);
+    }
 }

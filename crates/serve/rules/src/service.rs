@@ -150,7 +150,7 @@ impl Findings {
     /// Sentences about the service for people, one in each line.
     pub fn text(&self, service: &Service, external_url: &str) -> String {
         if !service.is_single {
-            return why_nothing_is_quoted(service);
+            return why_nothing_is_described(service);
         }
         let (name, mut lines) = (&service.display_name, Vec::new());
         if let Some(share) = self.failed_share.filter(|share| *share >= 0.005) {
@@ -212,10 +212,16 @@ fn percent(share: f64) -> String {
 }
 
 /// It names none of the places, because the receiver may have no access to them.
-fn why_nothing_is_quoted(service: &Service) -> String {
+fn why_nothing_is_described(service: &Service) -> String {
+    if !service.has_rows() {
+        return format!(
+            "No logs or spans of {} have the namespace, cluster and environment of this alert, so it is not described.",
+            service.id.name
+        );
+    }
     let parts: Vec<_> = service.missing_parts().into_iter().map(model::service::PlacePart::name).collect();
     format!(
-        "The alert fits several services named {}, so none is quoted. Add the label for their {} to the \"by\" clause of the rule.",
+        "The alert fits several services named {}, so none is described. Add the label for their {} to the \"by\" clause of the rule.",
         service.id.name,
         parts.join(" and ")
     )

@@ -218,8 +218,7 @@ impl GroupEvaluator {
         data_ns: i64,
         deadline: Instant,
     ) -> Option<(String, String)> {
-        let fits_several = alert.service.as_ref().is_some_and(|service| !service.is_single);
-        let question = alert.question.as_ref().filter(|_| !fits_several)?;
+        let question = alert.question.as_ref()?;
         let range = TimeRange::new(active_ns - question.window_ns, data_ns.saturating_add(1));
         let (engines, count) = (&self.environment.engines, self.environment.evidence);
         let text = match timeout_at(deadline, question.answer(engines, &self.scope, range, count)).await {

@@ -591,7 +591,7 @@ async fn evidence_and_causes_are_those_of_the_alerts_own_service() {
     assert_eq!(Vec::from_iter(services), [("db".into(), "shop".into()), ("api".into(), "shop".into())]);
     let (billing, _) = of(Some("billing"));
     assert!(billing.contains("runs version payroll-2") && billing.contains("PayrollError"), "{billing}");
-    let expected = "The alert fits several services named api, so none is quoted. \
+    let expected = "The alert fits several services named api, so none is described. \
         Add the label for their namespace to the \"by\" clause of the rule.";
     assert_eq!(of(None), (expected, None));
 }

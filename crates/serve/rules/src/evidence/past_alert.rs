@@ -92,9 +92,7 @@ impl PastAlert {
             let mention = Mention::new(&labels, expression.as_ref());
             let service = Service::find(engines, scope, &mention, reference.end_ns).await?;
             let question = expression.and_then(|expression| reference.question(&expression, &labels));
-            if let Some(question) =
-                question.filter(|_| service.as_ref().is_none_or(|service| service.is_single))
-            {
+            if let Some(question) = question {
                 let start_ns = reference.start_ns.saturating_sub(question.window_ns);
                 let range = TimeRange::new(start_ns, reference.end_ns + 1);
                 let text = question.answer(engines, scope, range, reader.count).await?;

@@ -85,7 +85,7 @@ pub struct Service {
     pub lines: String,
     /// TraceQL condition on its spans.
     pub spans: String,
-    /// Whether it is one service.
+    /// Whether it is one service. Otherwise the labels fit several services, or contradict all that have the name.
     pub is_single: bool,
     pub(super) namesakes: Arc<Namesakes>,
     filters: PerSignal<PlaceFilter>,
@@ -119,7 +119,7 @@ impl Service {
         Ok(Self::among(Namesakes::new(name, seen), name, place, (LINES_LABEL, name)))
     }
 
-    /// The service that `mention` names, if there are rows up to `now_ns` that may belong to it.
+    /// The service that `mention` names, if rows up to `now_ns` have its name.
     ///
     /// # Errors
     /// Errors of the stores.
@@ -130,7 +130,12 @@ impl Service {
         now_ns: i64,
     ) -> BoxFuture<'a, Result<Option<Self>>> {
         Box::pin(async move {
+            let mut elsewhere = None;
             for label in name_labels().chain([NAMESPACE]) {
+                // Metrics may have the namespace of their exporter, whose logs are about something else.
+                if label == NAMESPACE && elsewhere.is_some() {
+                    break;
+                }
                 let Some(value) = mention.names.get(label) else { continue };
                 let name = name_in_label(label, value);
                 let service = Self::at(engines, scope, name, &mention.place, now_ns).await?;
@@ -151,8 +156,11 @@ impl Service {
                 if service.has_rows() {
                     return Ok(Some(service));
                 }
+                if label != NAMESPACE && service.namesakes.sightings().stream_places().next().is_some() {
+                    elsewhere.get_or_insert(Self { is_single: false, ..service });
+                }
             }
-            Ok(None)
+            Ok(elsewhere)
         })
     }
 
@@ -174,7 +182,7 @@ impl Service {
         }
     }
 
-    fn has_rows(&self) -> bool {
+    pub(super) fn has_rows(&self) -> bool {
         self.namesakes
             .sightings()
             .stream_places()

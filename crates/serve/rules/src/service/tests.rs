@@ -162,7 +162,12 @@ async fn a_missing_part_of_the_place_matches_where_that_is_unambiguous() {
             "{labels}"
         );
     }
-    assert!(find("service=api namespace=other cluster=asia", "up").await.is_none());
+    // The namespace has logs, but they are not about the service that the alert names.
+    let elsewhere = find("service=api namespace=a cluster=asia", "up").await.unwrap();
+    assert!(
+        !elsewhere.is_single
+            && Findings::default().text(&elsewhere, "").starts_with("No logs or spans of api")
+    );
     let several = find("service=api namespace=shop", "up").await.unwrap();
     assert_eq!(several.lines, r#"{service_name="api", namespace="shop"}"#);
     let text = Findings::default().text(&several, "");

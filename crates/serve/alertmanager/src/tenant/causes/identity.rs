@@ -1,14 +1,14 @@
 //! Decides whether two alerts are about the same service. In doubt they are not, so that both are notified.
 
 use crate::alert::{Alert, ServiceFailure};
-use model::service::{Place, ServiceId};
+use model::service::{Place, PlacePart, ServiceId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A service that an alert names.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct NamedService {
     pub id: ServiceId,
-    /// Whether the ruler knew other services of that name. It has then told this one from them.
+    /// Whether the ruler knew other services of that name. If so, the place identifies exactly one.
     has_namesakes: bool,
 }
 
@@ -16,12 +16,14 @@ impl NamedService {
     /// The service of `alert`, and those that make it fail.
     pub fn of(alert: &Alert, failure: &ServiceFailure) -> (Self, Vec<Self>) {
         let own = Self::read(failure, &failure.service, &Place::of(alert.labels.as_ref()));
-        let causes = failure.because_of.iter().map(|name| Self::read(failure, name, &own.id.place)).collect();
+        // Calls often cross namespaces, but rarely clusters and environments.
+        let around =
+            own.id.place.clone().with(PlacePart::Namespace, "").with(PlacePart::ServiceNamespace, "");
+        let causes = failure.because_of.iter().map(|name| Self::read(failure, name, &around)).collect();
         (own, causes)
     }
 
-    /// The parts of the place that the ruler did not know are those of `default`: most calls stay in their place. Rulers of earlier
-    /// releases send only names.
+    /// The parts of the place that the ruler did not know are those of `default`. Rulers of earlier releases send only names.
     fn read(failure: &ServiceFailure, display_name: &str, default: &Place) -> Self {
         let sent = failure.identities.get(display_name).and_then(|labels| ServiceId::of(labels.as_ref()));
         let ServiceId { name, place } =
