@@ -46,21 +46,31 @@ impl FieldName {
 
     /// Whether `path` has the words of this name one after the other.
     pub fn is_in(&self, path: &[u8]) -> bool {
-        let first = self.0[0][0];
-        (0..path.len()).any(|at| {
-            path[at].to_ascii_lowercase() == first && is_boundary(path, at) && self.begins_at(path, at)
-        })
+        self.ends_in(path).next().is_some()
     }
 
-    fn begins_at(&self, path: &[u8], mut at: usize) -> bool {
+    /// Whether `path` ends with the words.
+    pub fn is_end_of(&self, path: &[u8]) -> bool {
+        self.ends_in(path).any(|end| end == path.len())
+    }
+
+    /// The end of each place where `path` has the words.
+    fn ends_in(&self, path: &[u8]) -> impl Iterator<Item = usize> {
+        let first = self.0[0][0];
+        let starts = (0..path.len())
+            .filter(move |&at| path[at].to_ascii_lowercase() == first && is_boundary(path, at));
+        starts.filter_map(move |at| self.end_from(path, at))
+    }
+
+    fn end_from(&self, path: &[u8], mut at: usize) -> Option<usize> {
         for word in &self.0 {
             at += path[at..].iter().take_while(|byte| !is_word_byte(**byte)).count();
             if !path.get(at..at + word.len()).is_some_and(|part| part.eq_ignore_ascii_case(word)) {
-                return false;
+                return None;
             }
             at += word.len();
         }
-        is_boundary(path, at)
+        is_boundary(path, at).then_some(at)
     }
 }
 

@@ -4,7 +4,7 @@
 //! that a reader sees, the renamings that are possible count instead.
 
 use crate::field_name::{FieldName, is_word_byte};
-use model::log_fields::{DOCUMENTS, SPAN_ID, TRACE_ID};
+use model::log_fields::{DOCKER_TAG, DOCUMENTS, SPAN_ID, TRACE_ID};
 use model::{DETECTED_LEVEL, LabelsRef, Limits};
 use std::sync::LazyLock;
 
@@ -77,17 +77,21 @@ impl PossibleCopy {
 
 static DEFAULTS: LazyLock<Limits> = LazyLock::new(Limits::default);
 
-/// The stream labels that `limits` make of fields and of other labels.
+/// Fields that name a service only if nothing else does. Hiding one of them must not hide the services of all data.
+const LAST_RESORTS: [&str; 3] = ["_sourcetype", "_index", DOCKER_TAG];
+
+/// The stream labels that `limits` make of the fields of documents.
 fn label_renamings(limits: &Limits) -> impl Iterator<Item = Renaming<'_>> {
     let labels = limits.document_label_fields.iter().filter_map(|entry| entry.split_once('='));
-    let services = limits.document_service_fields.iter().chain(&limits.discover_service_name);
+    let services =
+        limits.document_service_fields.iter().filter(|sent| !LAST_RESORTS.contains(&sent.as_str()));
     labels
         .chain(services.map(|sent| ("service_name", sent.as_str())))
         .map(|(stored, sent)| Renaming { sent, stored })
 }
 
 fn is_named(fields: &[FieldName], renaming: Renaming<'_>) -> bool {
-    fields.iter().any(|field| field.is_in(renaming.sent.as_bytes()))
+    fields.iter().any(|field| field.is_end_of(renaming.sent.as_bytes()))
 }
 
 fn with_any_value(renaming: Renaming<'static>) -> PossibleCopy {

@@ -134,6 +134,21 @@ impl CompiledRule {
     /// # Errors
     /// The result cannot be stored.
     pub fn change_row(&self, context: &RowContext<'_>, row: RowRef<'_>) -> Result<Option<RowChange>> {
+        let Some(record) = row.metadata.get(renaming::RECORD).filter(|_| self.signal == Signal::Line) else {
+            return self.run_action(context, row);
+        };
+        // Later masks and hidden fields need the record of renamings, so no rule may change it or copy it.
+        let others = matches!(self.action, Action::Stages(_) | Action::Statements(_))
+            .then(|| row.metadata.filtered(|name, _| name != renaming::RECORD.as_bytes()));
+        let metadata = others.as_ref().map_or(row.metadata, Labels::as_ref);
+        let restore = |new: Labels| LabelsBuilder::from(new.as_ref()).set(renaming::RECORD, record).build();
+        Ok(self.run_action(context, RowRef { metadata, ..row })?.map(|change| RowChange {
+            metadata: change.metadata.map(restore).filter(|new| new.as_ref() != row.metadata),
+            ..change
+        }))
+    }
+
+    fn run_action(&self, context: &RowContext<'_>, row: RowRef<'_>) -> Result<Option<RowChange>> {
         let budget_bytes = 16 * (STEP_BYTES_MAX + row.body.len());
         Ok(match &self.action {
             Action::Drop | Action::Relabel(_) => Some(RowChange::default()),

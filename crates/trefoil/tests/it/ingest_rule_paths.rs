@@ -183,7 +183,10 @@ async fn a_rule_covers_the_name_under_which_a_field_was_sent() {
     let fields = ["note", "log", "hostname", "appname", "owner", "otelTraceID", "service.instance.id"];
     let rules = ["logs", "metrics"]
         .map(|signal| json!({"name": signal, "signal": signal, "selector": "{}", "action": "hash", "fields": fields}));
-    // The record of renamings must not count against this limit.
+    // An earlier rule must not remove the record of renamings.
+    let clear = json!({"name": "clear", "signal": "logs", "selector": "{}", "action": "transform", "statements": [r#"keep_keys(attributes, ["trace_id"])"#]});
+    let rules = Vec::from_iter([clear].into_iter().chain(rules));
+    // The record must not count against this limit.
     let mut server = Server::with_limits(&format!(
         "max_structured_metadata_entries_count: 1, ingest_rules: {}",
         json!(rules)
