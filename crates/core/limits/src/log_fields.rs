@@ -66,6 +66,9 @@ pub const MESSAGE: Field = Field(&[
 pub const LOG4J_SECONDS: &str = "instant.epochSecond";
 pub const LOG4J_NANOSECONDS: &str = "instant.nanoOfSecond";
 
+/// Names of [`TIME`] that also hold other dates, or local times. They count only if their value is plausible.
+pub const UNCERTAIN_TIMES: [&str; 3] = ["Timestamp", "datetime", "asctime"];
+
 pub const TIME: Field = Field(&[
     ("@timestamp", ALL),
     ("_time", ALL),
@@ -202,6 +205,8 @@ pub const ERROR: Field = Field(&[
     ("context.exception.message", ALL),
 ]);
 
+pub const MONOLOG_TYPE: &str = "context.exception.class";
+
 pub const ERROR_TYPE: Field = Field(&[
     ("exception.type", ALL),
     ("exception.class", ALL),
@@ -211,7 +216,7 @@ pub const ERROR_TYPE: Field = Field(&[
     ("error.name", ALL),
     ("err.name", ALL),
     ("thrown.name", ALL),
-    ("context.exception.class", ALL),
+    (MONOLOG_TYPE, ALL),
 ]);
 
 /// The field in which Log4j's JSON layout has an array of frames.

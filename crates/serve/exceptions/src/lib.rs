@@ -18,7 +18,7 @@ pub use pattern::{PLACEHOLDER, pattern_of};
 
 use fields::Fields;
 use model::labels::GoQuoted;
-use model::log_fields::{ERROR, ERROR_TYPE, Field, LINES, MESSAGE, STACK_TRACE, is_named};
+use model::log_fields::{ERROR, ERROR_TYPE, Field, LINES, MESSAGE, MONOLOG_TYPE, STACK_TRACE, is_named};
 use serde::Serialize;
 
 /// Longest text that is read. It is the default limit of a log line.
@@ -135,7 +135,9 @@ impl Exception {
         // A stack trace in OpenTelemetry's attribute or in the line decides the group, whatever the other metadata say.
         if stack_trace.is_empty() && found.as_ref().is_none_or(|found| found.language.is_none()) {
             let of_logger = Self::from_logger_metadata(line, metadata);
-            found = of_logger.filter(|error| error.language.is_some() || !has_attributes).or(found);
+            // Groups have stored states, which a type alone must not split. Monolog has no stack trace that could be parsed.
+            let is_monolog = !has_attributes && metadata.iter().any(|(name, _)| is_named(name, MONOLOG_TYPE));
+            found = of_logger.filter(|error| error.language.is_some() || is_monolog).or(found);
         }
         let mut exception = found.unwrap_or_default();
         if exception.message.is_empty() && exception.kind.is_empty() {

@@ -75,6 +75,8 @@ fn every_carrier_gives_the_same_fingerprint() {
         {
             assert_eq!(Exception::of_log("failed", [(name, text)]).fingerprint(), expected, "{name}");
         }
+        let without_stack = [("error_type", "Other"), ("error_name", "Other")];
+        assert_eq!(Exception::of_log("failed", without_stack).fingerprint(), of("failed").fingerprint());
         // States are stored under the fingerprints of these two, so further metadata must not change them.
         let others = [("error_type", "Other"), ("stack", "a.OtherError\n\tat a.B.c(B.java:1)")];
         assert_eq!(Exception::of_log(text, others).fingerprint(), expected);

@@ -91,7 +91,7 @@ impl<'a> Fields<'a> {
         match slot {
             MESSAGE => true,
             TIME => time::parse_ns(value)
-                .filter(|ts_ns| *ts_ns <= self.mapping.latest_ns || !time::lacks_zone(value))
+                .filter(|ts_ns| self.mapping.is_plausible_time(name, value, *ts_ns))
                 .inspect(|ts_ns| self.ts_ns = Some(*ts_ns))
                 .is_some(),
             LEVEL => LogLevel::of_field(name, value)

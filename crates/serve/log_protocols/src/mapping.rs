@@ -1,9 +1,11 @@
 //! The fields of documents that have a meaning: message, time, level, trace and labels.
 
-use crate::victoria_logs;
+use crate::{time, victoria_logs};
+use base::unit::{HOUR_NS, MINUTE_NS};
 use foldhash::HashMap;
 use model::Limits;
 use model::log_fields::{self, DOCUMENTS};
+use std::ops::RangeInclusive;
 use wire::WireError;
 use wire::label_name::normalize;
 use wire::otlp::translate::SERVICE_NAME;
@@ -15,6 +17,9 @@ pub const LEVEL: usize = 2;
 pub const TRACE_ID: usize = 3;
 pub const SPAN_ID: usize = 4;
 pub const FIRST_LABEL: usize = 5;
+
+/// Ages at which a time without a zone may be the present, west of Greenwich.
+const ZONE_OFFSETS_NS: RangeInclusive<i64> = 15 * MINUTE_NS..=13 * HOUR_NS;
 
 /// Most fields in one parameter.
 const PARAMETER_FIELDS_MAX: usize = 64;
@@ -28,8 +33,10 @@ pub struct FieldMapping {
     pub(crate) labels: Vec<String>,
     /// The slot of `service_name`, unless the user has chosen its fields.
     pub(crate) default_service_slot: Option<usize>,
-    /// A later time without a time zone cannot be in UTC.
-    pub(crate) latest_ns: i64,
+    /// Whether the user has left the choice of the time's fields to the defaults.
+    has_default_times: bool,
+    /// The time of arrival, and the times that the tenant's limits accept then.
+    arrival: Option<(i64, RangeInclusive<i64>)>,
     pub(crate) metadata_pairs_max: usize,
     pub(crate) metadata_bytes_max: usize,
 }
@@ -85,15 +92,33 @@ impl FieldMapping {
             slots,
             labels: by_label.into_keys().collect(),
             default_service_slot: service_at.filter(|_| has_default_services).map(|at| FIRST_LABEL + at),
-            latest_ns: i64::MAX,
+            has_default_times: fixed[TIME].iter().copied().eq(log_fields::TIME.names(DOCUMENTS)),
+            arrival: None,
             metadata_pairs_max: bound(limits.max_structured_metadata_entries_count),
             metadata_bytes_max: bound(limits.max_structured_metadata_size.0 as usize),
         })
     }
 
-    /// Ignores times without a time zone that `limits` would reject as too far ahead of `now_ns`. They are local times east of Greenwich.
+    /// Lets the mapping ignore times that are implausible for documents that arrive at `now_ns`.
     #[must_use]
     pub fn received_at(self, now_ns: i64, limits: &Limits) -> Self {
-        Self { latest_ns: now_ns.saturating_add(limits.creation_grace_period.0), ..self }
+        let age_max_ns =
+            if limits.reject_old_samples { limits.reject_old_samples_max_age.0 } else { i64::MAX };
+        let accepted =
+            now_ns.saturating_sub(age_max_ns)..=now_ns.saturating_add(limits.creation_grace_period.0);
+        Self { arrival: Some((now_ns, accepted)), ..self }
+    }
+
+    /// Whether `ts_ns`, which the field `name` has as `value`, can be the time of its document.
+    pub(crate) fn is_plausible_time(&self, name: &[u8], value: &[u8], ts_ns: i64) -> bool {
+        let Some((now_ns, accepted)) = &self.arrival else { return true };
+        if self.has_default_times && log_fields::UNCERTAIN_TIMES.iter().any(|known| known.as_bytes() == name)
+        {
+            let may_be_local =
+                time::lacks_zone(value) && ZONE_OFFSETS_NS.contains(&now_ns.saturating_sub(ts_ns));
+            return accepted.contains(&ts_ns) && !may_be_local;
+        }
+        // A later time without a zone is a local time east of Greenwich.
+        ts_ns <= *accepted.end() || !time::lacks_zone(value)
     }
 }

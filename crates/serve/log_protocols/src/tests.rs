@@ -132,18 +132,26 @@ fn common_senders_get_their_level_time_service_and_host() {
 }
 
 #[test]
-fn a_local_time_in_the_future_does_not_get_its_document_rejected() {
+fn local_times_and_other_dates_neither_move_a_document_nor_get_it_rejected() {
     let limits = Limits::default();
     let mapping =
         FieldMapping::new(&limits, &|_| "").unwrap().received_at(1_800_000_000_000_000_000, &limits);
     let body = br#"{"msg":"a","asctime":"2027-01-15 08:00:00,000"}
 {"msg":"b","asctime":"2027-01-15 09:00:00,000"}
-{"msg":"c","time":"2027-01-15T09:00:00Z"}"#;
+{"msg":"c","time":"2027-01-15T09:00:00Z"}
+{"msg":"d","asctime":"2027-01-15 00:00:00,000"}
+{"msg":"e","datetime":"2026-01-15T08:00:00Z"}"#;
     let mut documents = DocumentsBuilder::new(&mapping, 1 << 20);
     json_lines::decode(body, &mut documents).unwrap();
     assert_eq!(
         lines(&documents.build()),
-        ["|1800000000000000000||a", "|0|asctime=2027-01-15 09:00:00,000|b", "|1800003600000000000||c"]
+        [
+            "|1800000000000000000||a",
+            "|0|asctime=2027-01-15 09:00:00,000|b",
+            "|1800003600000000000||c",
+            "|0|asctime=2027-01-15 00:00:00,000|d",
+            "|0|datetime=2026-01-15T08:00:00Z|e"
+        ]
     );
 }
 

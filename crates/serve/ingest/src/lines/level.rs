@@ -1,5 +1,5 @@
 //! Detects the level of a line. The first of these that names one counts: `detected_level`, a label of the stream, metadata in
-//! `log_level_fields`, an OTLP severity number, other metadata, a field of a JSON or logfmt line, a word in the text. Runs for every
+//! `log_level_fields`, an OTLP severity number, a field of a JSON or logfmt line, other metadata, a word in the text. Runs for every
 //! line, so it allocates only to remove colours, and reads each byte at most once per method.
 
 mod fields;
@@ -100,8 +100,16 @@ impl LevelDetector {
         }
         match (hints.severity_number, hints.stated) {
             (Some(number), _) => severity_level(number).as_bytes(),
-            (None, Some(stated)) => stated.level.name().as_bytes(),
+            (None, Some(stated)) => self.of_fields(text).unwrap_or(stated.level.name()).as_bytes(),
             (None, None) => field.unwrap_or_else(|| self.of_text(text).as_bytes()),
+        }
+    }
+
+    /// The level in the fields of a JSON or logfmt line.
+    fn of_fields(&self, text: &[u8]) -> Option<&'static str> {
+        match json::is_object(text) {
+            true => json::find(text, &self.fields, self.json_depth_max).map(LogLevel::name),
+            false => logfmt::find(&colours::remove(text), &self.fields).and_then(canonical),
         }
     }
 

@@ -76,6 +76,10 @@ impl LevelFields {
     pub fn level(&self, name: &[u8], value: &[u8]) -> Option<RankedLevel> {
         let position =
             self.position(name).or_else(|| Some(self.names.len() + OTHER_FIELDS.position(name)?))?;
+        // journald gives this priority to everything that a service prints, also to its errors.
+        if name == b"PRIORITY" && value == b"6" {
+            return None;
+        }
         let stated = LogLevel::of_field(name, value)?;
         Some(RankedLevel { level: stated.level, rank: (stated.is_number, position) })
     }

@@ -118,6 +118,21 @@ fn a_level_in_words_precedes_a_number() {
 }
 
 #[test]
+fn the_level_of_a_line_precedes_that_of_its_shipper() {
+    let detector = detector();
+    for (pair, line) in [
+        (("PRIORITY", "6"), "ERROR no stock"),
+        (("PRIORITY", "5"), "level=error msg=a"),
+        (("log_level", "info"), r#"{"level":"error"}"#),
+    ] {
+        let metadata = set(&[pair]);
+        let found = detector.level(None, detector.hints(&metadata), LevelHints::default(), line.as_bytes());
+        assert_eq!(found, b"error", "{pair:?}");
+    }
+    assert_eq!(of_text(r#"{"log":"ERROR no stock","PRIORITY":"6"}"#), "error");
+}
+
+#[test]
 fn colours_hide_no_level() {
     for (line, level) in [
         ("10:00:00.123 \x1b[31mERROR\x1b[0;39m 1 --- no stock", "error"),
