@@ -40,7 +40,7 @@ const BANS: &[Ban] = &[
         advice: "name the server's own streams with `model::OwnStream`, which also writes them",
     },
     Ban {
-        texts: &[".auth_enabled"],
+        texts: &["config.auth_enabled", "config().auth_enabled"],
         except: &["config", "auth"],
         advice: "tokens and role bindings name tenants too; ask `auth::Tenancy` whether there are several, and \
                  `Config::tenant_source` what names the tenant of a request",

@@ -94,8 +94,9 @@ const FLAGS: &[&str] = &[
 ];
 
 /// Further spellings that people know from other programs, with what they stand for.
-const ALIASES: [(&str, &str); 8] = [
+const ALIASES: [(&str, &str); 9] = [
     (MIMIR_TENANTS, TENANTS),
+    ("limits_config.ingestion_rules", "limits_config.ingest_rules"),
     ("runtime_config.path", RUNTIME_FILE),
     ("server.grpc_listen_addr", "server.grpc_listen_address"),
     ("server.http_listen_addr", "server.http_listen_address"),

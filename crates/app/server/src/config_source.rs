@@ -61,7 +61,8 @@ impl ConfigSource {
             .and_then(|file| base::text_file::read(file).ok());
         migrate::environment::apply(config, &variables, &file.unwrap_or_default())?;
         sessions::settings::check_shared_key(config).context("invalid configuration")?;
-        if Tenancy::open(config).has_several() {
+        // Tokens come and go, so the server chooses between both sets of limits while it runs.
+        if !config.has_default_tenant() {
             loaded.share_limits();
         }
         Ok(loaded)
@@ -73,8 +74,12 @@ impl ConfigSource {
     /// # Errors
     /// The errors of [`ConfigSource::load`], a setting that needs a single tenant, and an invalid runtime file.
     pub fn verify(&self) -> Result<LoadedConfig> {
-        let loaded = self.load()?;
-        Tenancy::open(&loaded.config).check_settings(&loaded.config)?;
+        let mut loaded = self.load()?;
+        let tenancy = Tenancy::open(&loaded.config);
+        tenancy.check_settings(&loaded.config)?;
+        if tenancy.has_several() {
+            loaded.share_limits();
+        }
         // The file may exist only on the host of the server.
         if Path::new(&loaded.config.runtime_config.file).is_file() {
             RuntimeLimits::open(&loaded.config)?;

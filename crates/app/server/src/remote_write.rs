@@ -138,9 +138,10 @@ pub fn for_rules(
 }
 
 /// Lets `forwarder` send the metadata of metrics that `admission` has seen.
-pub fn send_metadata(forwarder: &Forwarder, admission: Arc<AdmissionState>) {
+pub fn send_metadata(forwarder: &Forwarder, admission: Arc<AdmissionState>, tenancy: Tenancy) {
     forwarder.describe_with(move || {
-        let metrics = admission.metric_metadata.all(&Tenant::single()).into_iter();
+        let is_sent = tenancy.is_main_tenant(&Tenant::single());
+        let metrics = admission.metric_metadata.all(&Tenant::single()).into_iter().filter(|_| is_sent);
         let description =
             |(name, CachedMetadata { kind, help, unit })| MetricDescription { name, kind, help, unit };
         metrics.map(description).collect()

@@ -144,7 +144,7 @@ pub async fn start(
     crate::access_labels::start(config.clone(), access.clone(), span_metrics.clone());
     let (ingest_rule_store, tenant_rules) = crate::stored_ingest_rules::start(&core, bucket, node)?;
     let scraper = scraper::start(&core, stores, tenant_rules.clone(), node.sources())?;
-    remote_write::send_metadata(&forwarder, core.admission.clone());
+    remote_write::send_metadata(&forwarder, core.admission.clone(), tenancy.clone());
     let reloaded = ReloadedParts { scraper: scraper.clone(), forwarder, rule_files };
     let services = Services {
         dashboards: Some(open_dashboards(foundation, &core, objects.as_ref())?),

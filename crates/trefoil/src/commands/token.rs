@@ -88,7 +88,7 @@ async fn create(options: CreateTokenOptions) -> Result<()> {
         TokenStore::Server(client) => create_at_server(client, &request).await?,
         TokenStore::File(file, config) => {
             Roles::new(config)?.policy(&request.restriction)?;
-            let warning = Tenancy::open(config).check_new_token(config, &request.tenants)?;
+            let warning = Tenancy::open(config).check_new_token(config, &request)?;
             let is_new = file.path().parent().is_some_and(|directory| !directory.exists());
             let (secret, token) = Token::create(request, now_ns)?;
             file.add(token.clone())?;

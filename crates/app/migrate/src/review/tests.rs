@@ -205,6 +205,7 @@ fn misspelt_overrides_are_refused() {
 fn a_misspelt_limit_that_protects_is_refused_in_every_place() {
     for (written, meant) in [
         ("ingest_rule: [{name: cards}]", "ingest_rules`?"),
+        ("ingestion_rules: [{name: cards}]", "ingest_rules`?"),
         ("backfil: never", "backfill`?"),
         ("label_agregation: [{selector: a}]", "label_aggregation`?"),
         ("otlp_config: {log_atributes: [{action: drop}]}", "otlp_config.log_attributes`?"),

@@ -14,7 +14,7 @@ fn load_on_host(text: &str, args: &[&str]) -> LoadedConfig {
     let sources =
         Sources { file: Some(&file), flags: &flags, available_bytes: 16 << 30, ..Sources::default() };
     let mut loaded = load(sources).unwrap();
-    if loaded.config.auth_enabled {
+    if !loaded.config.has_default_tenant() {
         loaded.share_limits();
     }
     loaded

@@ -48,7 +48,6 @@ pub async fn create(_: Administrator, State(context): State<Context>, body: Byte
     let expires_ns = request.expires.as_deref().map(parse_rfc3339).transpose()?;
     let restriction = Restriction { selectors: request.selectors, hide: request.hide };
     context.access().roles.policy(&restriction)?;
-    let warning = context.access().tenancy.check_new_token(context.config(), &request.tenants)?;
     let request = TokenRequest {
         name: request.name,
         tenants: request.tenants,
@@ -56,6 +55,7 @@ pub async fn create(_: Administrator, State(context): State<Context>, body: Byte
         restriction,
         expires_ns,
     };
+    let warning = context.access().tenancy.check_new_token(context.config(), &request)?;
     let (secret, token) = context.access().tokens.create(request).await?;
     let mut created = json!({ "name": token.name, "token": secret });
     if let Some(warning) = warning {

@@ -1,9 +1,9 @@
 //! The one answer to the question whether a server has several tenants. Every guard and default that depends on it asks here.
 //!
-//! A server has several tenants if `auth_enabled` is set, or if its tokens, passwords and role bindings together name more than one.
+//! A server has several tenants if `auth_enabled` is set, or if its writing tokens, passwords and role bindings together name more than one.
 //! The tenant `*` of a binding names none: it is how the operator of any server becomes its admin.
 
-use super::{Token, TokenFile, tenants_text};
+use super::{Permission, Permissions, Token, TokenFile, TokenRequest, tenants_text};
 use base::{Error, Result};
 use config::Config;
 use model::Tenant;
@@ -18,23 +18,30 @@ const ALL_TENANTS: &str = "*";
 const CONSEQUENCES: &str =
     "imports and old data need `backfill: always`, and the limits that follow the memory drop to a third";
 
-/// The number of tokens that name each tenant. No number is 0.
+/// The number of writing tokens that name each tenant, derived from [`tenant_state::StateKind::Tokens`]. No number is 0.
 #[derive(Debug, Default)]
 pub(super) struct TokenCounts(BTreeMap<Tenant, usize>);
 
 impl TokenCounts {
     pub fn add(&mut self, token: &Token) {
-        token.tenants.iter().for_each(|tenant| *self.0.entry(tenant.clone()).or_default() += 1);
+        written_tenants(&token.tenants, token.permissions)
+            .iter()
+            .for_each(|tenant| *self.0.entry(tenant.clone()).or_default() += 1);
     }
 
     pub fn remove(&mut self, token: &Token) {
-        for tenant in &token.tenants {
+        for tenant in written_tenants(&token.tenants, token.permissions) {
             match self.0.get_mut(tenant) {
                 Some(count) if *count > 1 => *count -= 1,
                 _ => _ = self.0.remove(tenant),
             }
         }
     }
+}
+
+/// The `tenants` to which a token with `permissions` can add rows. One that only reads, such as that for the audit log, adds no tenant.
+fn written_tenants(tenants: &[Tenant], permissions: Permissions) -> &[Tenant] {
+    if permissions.permit(Permission::Push) || permissions.permit(Permission::Rules) { tenants } else { &[] }
 }
 
 /// Whether a server has several tenants. It follows the tokens, and clones share it. The default has only the tenant `fake`.
@@ -46,7 +53,7 @@ struct State {
     is_auth_enabled: bool,
     /// The tenants of role bindings and passwords.
     configured: BTreeSet<Tenant>,
-    /// The configured tenants, and enough of the tokens' tenants for all answers: two of them, and `fake`.
+    /// The configured tenants, at most two tenants of tokens, and `fake` if a token names it.
     named: BTreeSet<Tenant>,
     /// The first tenant that this process has served as the only one.
     first: Option<Tenant>,
@@ -90,11 +97,11 @@ impl Tenancy {
         self.0.read().has_several()
     }
 
-    /// Whether the data of `tenant` may go to a place that cannot tell tenants apart. That is true for at most one tenant of callers
-    /// in the life of a process. It also holds for `fake` while no caller has it, because only the server itself writes there.
+    /// Whether the data of `tenant` may go to a place that cannot tell tenants apart. Only one tenant that clients write to qualifies
+    /// until the process ends, and none if it starts with several. `fake` also does while only the server itself writes there.
     pub fn is_main_tenant(&self, tenant: &Tenant) -> bool {
         let (state, fake) = (self.0.read(), Tenant::single());
-        state.first.as_ref().unwrap_or(&fake) == tenant || (*tenant == fake && !state.named.contains(&fake))
+        state.first.as_ref() == Some(tenant) || (*tenant == fake && !state.named.contains(&fake))
     }
 
     /// Checks that `config` has no setting that needs a single tenant, if the server has several.
@@ -105,18 +112,20 @@ impl Tenancy {
         let state = self.0.read();
         match single_tenant_setting(config).filter(|_| state.has_several()) {
             Some(setting) => Err(Error::invalid(format!(
-                "{setting} would mix the samples of all tenants, because {}; remove {setting}, or use only one tenant",
+                "{setting} would mix the samples of all tenants, because {}; remove {setting}, or use only one tenant; \
+                 a token in the token file counts until `trefoil token revoke -config.file=…` removes it",
                 state.reason()
             ))),
             None => Ok(()),
         }
     }
 
-    /// Checks a new token for `tenants`. Returns a warning for its creator if it gives the server its second tenant.
+    /// Checks the `request` for a new token. Returns a warning for its creator if it gives the server its second tenant.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] if it does, and `config` has a setting that needs a single tenant.
-    pub fn check_new_token(&self, config: &Config, tenants: &[Tenant]) -> Result<Option<String>> {
+    pub fn check_new_token(&self, config: &Config, request: &TokenRequest) -> Result<Option<String>> {
+        let tenants = written_tenants(&request.tenants, request.permissions);
         let state = self.0.read();
         let all: BTreeSet<&Tenant> = state.named.iter().chain(tenants).collect();
         if !config.trefoil.require_token || state.has_several() || all.len() <= 1 {
@@ -147,9 +156,9 @@ impl Tenancy {
         let had_several = state.has_several();
         let fake = Some(Tenant::single()).filter(|fake| tokens.contains_key(fake));
         state.named = state.configured.iter().chain(tokens.keys().take(2)).cloned().chain(fake).collect();
-        // Until the start, the stored tokens may still revoke those of the file.
-        if (state.first.is_none() || !state.has_started) && !state.has_several() {
-            state.first = state.named.first().cloned();
+        // Until the start, the stored tokens may still add tenants, or revoke the tokens of the file.
+        if state.first.is_none() || !state.has_started {
+            state.first = state.named.first().filter(|_| !state.has_several()).cloned();
         }
         match (state.has_started, had_several, state.has_several()) {
             (true, false, true) => {

@@ -1,15 +1,17 @@
 use super::*;
-use crate::token::{Permission, TokenRequest};
 
 fn tenants(ids: &[&str]) -> Vec<Tenant> {
     ids.iter().map(|id| Tenant::new(id).unwrap()).collect()
 }
 
+fn request(ids: &[&str], permission: Permission) -> TokenRequest {
+    TokenRequest { tenants: tenants(ids), permissions: [permission].into(), ..TokenRequest::default() }
+}
+
 fn token(ids: &[&str]) -> Token {
-    let permission = if ids.is_empty() { Permission::Admin } else { Permission::Push };
-    let request =
-        TokenRequest { tenants: tenants(ids), permissions: [permission].into(), ..TokenRequest::default() };
-    Token::create(request, 0).unwrap().1
+    Token::create(request(ids, if ids.is_empty() { Permission::Admin } else { Permission::Push }), 0)
+        .unwrap()
+        .1
 }
 
 fn config(text: &str) -> Config {
@@ -57,6 +59,17 @@ fn a_later_tenant_never_becomes_the_main_one() {
 }
 
 #[test]
+fn no_tenant_is_the_main_one_if_the_stored_tokens_add_a_second_before_the_start() {
+    let (tenancy, mut counts) = (Tenancy::default(), TokenCounts::default());
+    for id in ["billing", "shop"] {
+        counts.add(&token(&[id]));
+        tenancy.set_tokens(&counts);
+    }
+    tenancy.start();
+    assert!(!tenants(&["billing", "shop"]).iter().any(|tenant| tenancy.is_main_tenant(tenant)));
+}
+
+#[test]
 fn settings_for_one_tenant_and_a_second_tenant_exclude_each_other() {
     let server = "{url: 'http://127.0.0.1:9'}";
     for (text, setting) in [
@@ -74,8 +87,10 @@ fn settings_for_one_tenant_and_a_second_tenant_exclude_each_other() {
         counts.add(&token(&["a"]));
         tenancy.set_tokens(&counts);
         tenancy.check_settings(&config).unwrap();
-        assert_eq!(tenancy.check_new_token(&config, &tenants(&["a"])).unwrap(), None);
-        let error = tenancy.check_new_token(&config, &tenants(&["b"])).unwrap_err().to_string();
+        assert_eq!(tenancy.check_new_token(&config, &request(&["a"], Permission::Push)).unwrap(), None);
+        assert_eq!(tenancy.check_new_token(&config, &request(&["audit"], Permission::Read)).unwrap(), None);
+        let error =
+            tenancy.check_new_token(&config, &request(&["b"], Permission::Write)).unwrap_err().to_string();
         assert!(error.contains(&format!("the tenants a, b, whose samples {setting} would mix")), "{error}");
         counts.add(&token(&["b"]));
         tenancy.set_tokens(&counts);
