@@ -91,7 +91,7 @@ fn label_renamings(limits: &Limits) -> impl Iterator<Item = Renaming<'_>> {
 }
 
 fn is_named(fields: &[FieldName], renaming: Renaming<'_>) -> bool {
-    fields.iter().any(|field| field.is_end_of(renaming.sent.as_bytes()))
+    fields.iter().any(|field| field.is_in(renaming.sent.as_bytes()))
 }
 
 fn with_any_value(renaming: Renaming<'static>) -> PossibleCopy {
@@ -119,7 +119,10 @@ pub(crate) fn possible_copies(fields: &[FieldName]) -> Vec<PossibleCopy> {
     let renamings = label_renamings(&DEFAULTS).chain(ids).chain([service, instance]);
     let namespace = PossibleCopy { renaming: namespace, fits: |job| job.contains('/') };
     let copies = renamings.map(with_any_value).chain([namespace]);
-    copies.filter(|copy| is_named(fields, copy.renaming)).chain(unrecorded_copies(fields)).collect()
+    // A rule for `labels` or `kubernetes` is about other members of these objects.
+    let is_meant =
+        |copy: &PossibleCopy| fields.iter().any(|field| field.is_end_of(copy.renaming.sent.as_bytes()));
+    copies.filter(is_meant).chain(unrecorded_copies(fields)).collect()
 }
 
 /// The labels that `limits` make of `fields`, and the default settings do not.

@@ -135,9 +135,11 @@ impl Exception {
         // A stack trace in OpenTelemetry's attribute or in the line decides the group, whatever the other metadata say.
         if stack_trace.is_empty() && found.as_ref().is_none_or(|found| found.language.is_none()) {
             let of_logger = Self::from_logger_metadata(line, metadata);
-            // Groups have stored states, which a type alone must not split. Monolog has no stack trace that could be parsed.
-            let is_monolog = !has_attributes && metadata.iter().any(|(name, _)| is_named(name, MONOLOG_TYPE));
-            found = of_logger.filter(|error| error.language.is_some() || is_monolog).or(found);
+            // Groups have stored states, which a type without a stack trace must not split. Monolog writes none by default.
+            let signs = || STACK_TRACE.names(LINES).chain([MONOLOG_TYPE]);
+            let is_thrown =
+                !has_attributes && metadata.iter().any(|(name, _)| signs().any(|sign| is_named(name, sign)));
+            found = of_logger.filter(|error| error.language.is_some() || is_thrown).or(found);
         }
         let mut exception = found.unwrap_or_default();
         if exception.message.is_empty() && exception.kind.is_empty() {

@@ -593,5 +593,8 @@ async fn evidence_and_causes_are_those_of_the_alerts_own_service() {
     assert!(billing.contains("runs version payroll-2") && billing.contains("PayrollError"), "{billing}");
     let expected = "The alert fits several services named api, so none is described. \
         Add the label for their namespace to the \"by\" clause of the rule.";
-    assert_eq!(of(None), (expected, None));
+    // The lines that the rule has counted follow.
+    let (all, failure) = of(None);
+    assert_eq!((all.lines().next(), failure), (Some(expected), None));
+    assert!(!all.contains("runs version"), "{all}");
 }

@@ -1,7 +1,7 @@
 //! Decides whether two alerts are about the same service. In doubt they are not, so that both are notified.
 
 use crate::alert::{Alert, ServiceFailure};
-use model::service::{Place, PlacePart, ServiceId};
+use model::service::{Place, ServiceId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A service that an alert names.
@@ -16,14 +16,12 @@ impl NamedService {
     /// The service of `alert`, and those that make it fail.
     pub fn of(alert: &Alert, failure: &ServiceFailure) -> (Self, Vec<Self>) {
         let own = Self::read(failure, &failure.service, &Place::of(alert.labels.as_ref()));
-        // Calls often cross namespaces, but rarely clusters and environments.
-        let around =
-            own.id.place.clone().with(PlacePart::Namespace, "").with(PlacePart::ServiceNamespace, "");
-        let causes = failure.because_of.iter().map(|name| Self::read(failure, name, &around)).collect();
+        let causes = failure.because_of.iter().map(|name| Self::read(failure, name, &own.id.place)).collect();
         (own, causes)
     }
 
-    /// The parts of the place that the ruler did not know are those of `default`. Rulers of earlier releases send only names.
+    /// The parts of the place that the ruler did not know are those of `default`: most calls stay in their place. Rulers of earlier
+    /// releases send only names.
     fn read(failure: &ServiceFailure, display_name: &str, default: &Place) -> Self {
         let sent = failure.identities.get(display_name).and_then(|labels| ServiceId::of(labels.as_ref()));
         let ServiceId { name, place } =
