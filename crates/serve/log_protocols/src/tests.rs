@@ -117,7 +117,7 @@ fn common_senders_get_their_level_time_service_and_host() {
             "host=a service_name=sshd|0|PRIORITY=err detected_level=error",
         ),
         (r#""source":"stdout","tag":"cart""#, "service_name=cart|0|source=stdout"),
-        // None of these may become a label.
+        // Tags with ids, and the host of a request, must not become labels.
         (r#""source":"stdout","tag":"cart/0123456789ab""#, "|0|source=stdout tag=cart/0123456789ab"),
         (r#""tag":"sshd[17]:","host":"a.example""#, "|0|host=a.example tag=sshd[17]:"),
     ] {

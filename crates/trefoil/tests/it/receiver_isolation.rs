@@ -247,7 +247,7 @@ impl Installation {
             {
                 missing.push(format!("{name} gets no {rule} with {text:?}"));
             }
-            // Of two alerts about one service, one may wait for the other.
+            // One alert about a service may wait for the other.
             if !["ErrorLines", "FailedRequests"].iter().any(|rule| self.on_call.has(*team, rule, "")) {
                 missing.push(format!("on-call is not notified that {name} fails"));
             }

@@ -94,7 +94,7 @@ impl LevelDetector {
     ) -> &'s [u8] {
         let hints = own.or_shared(shared);
         let field = hints.field.map(|(_, value)| value);
-        // As in Loki, a word that is no known level is kept.
+        // A word that is no known level is kept, as in Loki.
         if let Some(word) = hints.detected.or(label).or(field.filter(|value| !log_level::is_number(value))) {
             return canonical(word).map_or(word, str::as_bytes);
         }
