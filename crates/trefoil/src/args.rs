@@ -1,20 +1,24 @@
 //! Command line: every command with its options and help texts.
 
+mod backup;
 mod cluster;
 mod diagnose;
 mod export;
 mod import;
 mod incident;
+mod restore;
 mod rules;
 mod token;
 
 pub use self::export::ExportOptions;
+pub use backup::BackupOptions;
 use base::unit::ByteSize;
 use clap::{Args as ClapArgs, Parser, Subcommand, ValueEnum};
 pub use cluster::{ClusterCommand, ClusterStatusOptions, ConfirmLossOptions};
 pub use diagnose::{DiagnoseOptions, FindingsFormat};
 pub use import::ImportOptions;
 pub use incident::{IncidentOptions, McpOptions, OpenOptions};
+pub use restore::RestoreOptions;
 pub use rules::{
     RulesBackfillOptions, RulesCommand, RulesEvalOptions, RulesImportOptions, RulesNoiseOptions,
     RulesReplayOptions, RulesTestOptions,
@@ -83,7 +87,7 @@ pub enum Command {
     /// Back up all stored data to a folder; later runs are incremental: `trefoil backup /mnt/backup`
     Backup(BackupOptions),
     /// Restore a backup to the configured storage: `trefoil restore /mnt/backup --tenant acme`
-    Restore(BackupOptions),
+    Restore(RestoreOptions),
     /// Save all log lines, samples or spans of a query as a Parquet file: `trefoil export '{app="shop"}' --since 24h`
     Export(ExportOptions),
     /// Save the logs, metrics, traces, alerts and dashboards of services as one file: `trefoil incident checkout --since 30m`
@@ -549,19 +553,6 @@ pub struct RetentionOptions {
     /// Show what would be deleted, and delete nothing
     #[arg(long)]
     pub dry_run: bool,
-    #[command(flatten)]
-    #[allow(missing_docs)]
-    pub run: RunOptions,
-}
-
-/// `trefoil backup` and `trefoil restore`
-#[derive(Clone, Debug, ClapArgs)]
-pub struct BackupOptions {
-    /// Folder of the backup
-    pub folder: PathBuf,
-    /// Copy only the data of this tenant
-    #[arg(long)]
-    pub tenant: Option<String>,
     #[command(flatten)]
     #[allow(missing_docs)]
     pub run: RunOptions,

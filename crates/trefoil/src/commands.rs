@@ -26,6 +26,7 @@ mod plot;
 pub mod print_config;
 pub mod push;
 pub mod query;
+pub mod restore;
 pub mod retention;
 pub mod rules;
 pub mod run;

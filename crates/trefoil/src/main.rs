@@ -94,7 +94,7 @@ async fn run(args: Args) -> Result<()> {
         Command::Inspect(options) => commands::inspect::run(options).await,
         Command::Retention(options) => commands::retention::run(options).await,
         Command::Backup(options) => commands::backup::backup(options).await,
-        Command::Restore(options) => commands::backup::restore(options).await,
+        Command::Restore(options) => commands::restore::restore(options).await,
         Command::Export(options) => commands::export::run(options).await,
         Command::Incident(options) => commands::incident::run(options).await,
         Command::Open(options) => commands::open::run(options).await,

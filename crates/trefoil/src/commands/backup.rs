@@ -1,17 +1,16 @@
-//! `trefoil backup` and `trefoil restore`: copy blocks and documents between the configured storage and a folder.
+//! `trefoil backup`: copies blocks and documents from the configured storage to a folder.
 
 use crate::args::BackupOptions;
-use crate::terminal::{Colors, ProgressBar, bytes_text, count_text};
+use crate::terminal::{ProgressBar, bytes_text, count_text};
 use anyhow::{Context as _, Result, bail};
 use base::Clock;
 use base::metrics::Registry;
 use bucket::Bucket;
 use cluster::disk_list::DiskList;
 use cluster::disks::Disk;
-use cluster::format_version::{copy_version, prepare_restore};
+use cluster::format_version::copy_version;
 use model::{Signal, Tenant};
 use server::document_copies::{self as documents, DocumentStats};
-use server::older_blocks;
 use std::collections::BTreeSet;
 use store::{BlockCopy, CopyStats};
 
@@ -21,7 +20,8 @@ pub async fn backup(options: BackupOptions) -> Result<()> {
     let storage = Bucket::open(&config, &Registry::default())?;
     storage.guard_mount(&config);
     storage.check_mount().await.context("nothing was copied")?;
-    let (folder, tenant) = (store::folder_bucket(&options.folder)?, tenant(&options)?);
+    let (folder, tenant) =
+        (store::folder_bucket(&options.folder)?, options.tenant.as_deref().map(Tenant::new).transpose()?);
     copy_version(&storage, &folder, false).await?;
     let (blocks, losses) = copy(&storage, &folder, tenant.as_ref(), DamagePolicy::Skip).await?;
     let documents = documents::backup(&storage, &folder, tenant.as_ref()).await?;
@@ -70,59 +70,15 @@ fn nodes_text(disks: &[Disk]) -> String {
     Vec::from_iter(nodes).join(", ")
 }
 
-/// Copies blocks and documents from a folder to the configured storage.
-pub async fn restore(options: BackupOptions) -> Result<()> {
-    if !options.folder.join("catalogue").is_dir() {
-        bail!("{} is no backup: it has no catalogue. `trefoil backup` makes one", options.folder.display());
-    }
-    // A command cannot check the clock of its host, so it lets nothing expire.
-    Clock::System.set_confirmed(None);
-    let storage = Bucket::open(&options.run.source().load()?.config, &Registry::default())?;
-    let (folder, tenant) = (store::folder_bucket(&options.folder)?, tenant(&options)?);
-    prepare_restore(&folder, &storage, env!("CARGO_PKG_VERSION")).await?;
-    // Requests to delete rows come first, so that nobody sees these rows, and again at the end, since a server may have
-    // finished them before the last block arrived.
-    documents::restore_deletes(&folder, &storage, tenant.as_ref()).await?;
-    let (blocks, losses) = copy(&folder, &storage, tenant.as_ref(), DamagePolicy::Copy).await?;
-    documents::restore_deletes(&folder, &storage, tenant.as_ref()).await?;
-    // Rules come last, and rulers read the catalogues before they start new ones. So no rule misses rows of the backup.
-    let documents = documents::restore(&folder, &storage, tenant.as_ref()).await?;
-    if tenant.is_none() && losses.is_empty() {
-        older_blocks::finish_copy(&folder, &storage).await?;
-    }
-    println!("{} to {}", summary(blocks, &documents), storage.address());
-    for name in &documents.kept {
-        println!("kept {name} as it is in {}, though the backup has another version", storage.address());
-    }
-    if let Err(error) = storage.finish_announcements().await {
-        let text = format!(
-            "Running servers could not be notified: {error}\nThey find the restored data within an hour, or after a restart."
-        );
-        eprintln!("{}", Colors::stderr().warning(&text));
-    }
-    if !losses.is_empty() {
-        bail!(
-            "not everything is restored: {}. If there is another backup, delete those of these objects that are in the storage \
-             now, and restore that backup, too",
-            losses.join("; ")
-        );
-    }
-    Ok(())
-}
-
-fn tenant(options: &BackupOptions) -> Result<Option<Tenant>> {
-    Ok(options.tenant.as_deref().map(Tenant::new).transpose()?)
-}
-
 /// The treatment of blocks whose content differs from their hash. They count as losses in both cases.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum DamagePolicy {
+pub(super) enum DamagePolicy {
     Skip,
     Copy,
 }
 
 /// Copies the blocks of all signals. Returns also the messages about blocks that the source has lost.
-async fn copy(
+pub(super) async fn copy(
     from: &Bucket,
     to: &Bucket,
     tenant: Option<&Tenant>,
@@ -159,7 +115,7 @@ async fn copy(
     Ok((sum, losses))
 }
 
-fn summary(stats: CopyStats, documents: &DocumentStats) -> String {
+pub(super) fn summary(stats: CopyStats, documents: &DocumentStats) -> String {
     let CopyStats { blocks, bytes, present } = stats;
     let (blocks, bytes) = (count_text(blocks, "block"), bytes_text(bytes));
     let documents = count_text(documents.copied, "document");
