@@ -61,8 +61,9 @@ export async function fetchMetricLabelValues(
   range: TimeRange,
   match?: string,
   signal?: AbortSignal,
+  limit?: number,
 ): Promise<string[]> {
-  const params = { ...rangeParams(range), 'match[]': match }
+  const params = { ...rangeParams(range), 'match[]': match, limit }
   const path = `${API}label/${encodeURIComponent(name)}/values`
   return (await getJson<Answer<string[]>>(path, params, { signal })).data
 }

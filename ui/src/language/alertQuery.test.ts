@@ -7,6 +7,13 @@ test('a count of spans leaves out the hints of the search', () => {
   )
 })
 
+test('a count of spans is over five minutes, whatever the step of its chart', () => {
+  expect(alertQuery('{ } | count_over_time() by (name)', 'traceql')).toEqual({
+    query: 'sum_over_time(traceql({ } | count_over_time() by (name))[5m:1m])',
+    counts: 'spans',
+  })
+})
+
 test('only the last comparison loses its bool', () => {
   expect(alertQuery('sum(up == bool 0) > bool 2', 'promql').query).toBe('sum(up == bool 0) > 2')
 })

@@ -25,6 +25,9 @@ export function alertQuery(query: string, language: Language): { query: string; 
   // A comment at the end would swallow whatever is appended.
   const text = withFixedWindow(query.slice(0, tokenize(query).at(-1)?.to))
   if (language === 'traceql') {
+    // A count has the step of a chart as its window, and a rule has no step.
+    if (/\|\s*count_over_time\(\)(\s*by\s*\([^)]*\))?$/.test(text))
+      return { query: `sum_over_time(traceql(${text})[5m:1m])`, counts: 'spans' }
     if (isSpanMetric(text)) return { query: `traceql(${text})` }
     // Hints such as `with (most_recent=true)` only steer a search, and no stage may follow them.
     const hints = tokenize(text).find((token, at, all) => token.text === 'with' && all[at + 1]?.text === '(')

@@ -4,9 +4,11 @@ import {
   exceptionProbe,
   isMetricQuery,
   isWords,
+  keptValues,
   parseLogQuery,
   selectorOf,
   sortedBy,
+  withKeptValues,
   withLineFilter,
   withoutLevels,
   withoutResultStages,
@@ -53,6 +55,15 @@ describe('values by clicks', () => {
   ])('%j in %s', (field, query, value, keep, expected) => {
     expect(withValue(query, field, value, keep)).toBe(expected)
   })
+})
+
+test('kept values are listed and released', () => {
+  expect(keptValues('{a=~"x|y", b="z"}', label)).toEqual(['x', 'y'])
+  expect(keptValues('{a=~".+", a!="x"}', label)).toEqual([])
+  expect(withKeptValues('{a=~"x|y"}', label, ['y'])).toBe('{a="y"}')
+  expect(withKeptValues('{a="x", b="z"}', label, [])).toBe('{b="z"}')
+  expect(withKeptValues('{a="x", b!="z"} |= "q"', label, [])).toBe('{service_name=~".+", b!="z"} |= "q"')
+  expect(withKeptValues('{b="z"} | json | a="x"', line, [])).toBe('{b="z"} | json')
 })
 
 test('words become a query', () => {

@@ -220,6 +220,33 @@ function removed(text: string, filter: Filter, inSelector: boolean): string {
   return text.slice(0, from) + text.slice(to)
 }
 
+function filtersOf(query: LogQuery | undefined, { name, origin }: FieldName): Filter[] {
+  const filters = origin === 'label' ? query?.matchers : query?.stages.flatMap((stage) => stageFilter(stage) ?? [])
+  return filters?.filter((filter) => filter.name === name) ?? []
+}
+
+const keepingFilter = (text: string, field: FieldName) =>
+  filtersOf(parseLogQuery(text), field).find((filter) => filter.op.startsWith('=') && valuesOf(filter))
+
+/** The values to which the query restricts a field; none if it does not list any. */
+export function keptValues(text: string, field: FieldName): string[] {
+  const filter = keepingFilter(text, field)
+  return (filter && valuesOf(filter)) ?? []
+}
+
+/** The query with other values in the place of its `keptValues`. Without values, it keeps all. */
+export function withKeptValues(text: string, field: FieldName, values: string[]): string {
+  const filter = keepingFilter(text, field)
+  if (!filter) return text
+  if (values.length > 0) return replaced(text, filter, field, true, values)
+  const rest = removed(text, filter, field.origin === 'label')
+  const query = parseLogQuery(rest)
+  // A selector needs a matcher that requires its label.
+  if (!query || query.matchers.some(({ op, value }) => op.startsWith('=') && !/^(\.\*)?$/.test(value))) return rest
+  const comma = query.matchers.length > 0 ? ', ' : ''
+  return rest.slice(0, query.open) + ALL_STREAMS.slice(0, -1) + comma + rest.slice(query.open + 1)
+}
+
 /**
  * Adds a condition on a field: `keep` shows only lines with the value, otherwise they are dropped. Further values of the
  * same field join the condition.
@@ -230,8 +257,7 @@ export function withValue(text: string, field: FieldName, value: string, keep: b
   const query = parseLogQuery(prepared)
   if (!query) return text
   const inSelector = field.origin === 'label'
-  const filters = inSelector ? query.matchers : query.stages.flatMap((stage) => stageFilter(stage) ?? [])
-  const own = filters.filter((filter) => filter.name === field.name)
+  const own = filtersOf(query, field)
   const opposite = own.find((filter) => filter.op.startsWith('!') === keep && valuesOf(filter)?.includes(value))
   if (opposite) {
     const rest = valuesOf(opposite)?.filter((one) => one !== value) ?? []
@@ -268,9 +294,11 @@ export function sortedBy(text: string, name: string): string {
   return `${base} | sort by (${name}${descending ? '' : ' desc'})`
 }
 
+export const DROP_ERRORS = ' | drop __error__, __error_details__'
+
 /** Query for the number of lines in windows, by fields. Lines that a parser cannot read count, too. */
 export function countQuery(text: string, windowMs: number, by: string[]): string {
   const base = withoutResultStages(text)
-  const errors = hasParser(base) ? ' | drop __error__, __error_details__' : ''
+  const errors = hasParser(base) && !base.endsWith(DROP_ERRORS) ? DROP_ERRORS : ''
   return `sum by (${by.join(', ')}) (count_over_time(${base}${errors} [${Math.round(windowMs)}ms]))`
 }

@@ -1,6 +1,8 @@
 // Edits of PromQL queries by clicks, and queries that suit a metric.
 
-import { quoted, tokenize } from './tokens'
+import { emptyModel, type Aggregation } from './builder/model'
+import { writePromql } from './builder/promql'
+import { tokenize } from './tokens'
 
 export type MetricKind = 'counter' | 'gauge' | 'histogram' | 'summary' | 'unknown'
 
@@ -13,19 +15,12 @@ export function metricKind(name: string, type: string | undefined): MetricKind {
   return 'unknown'
 }
 
+export const fittingAggregation = (kind: MetricKind): Aggregation =>
+  kind === 'counter' ? 'rate' : kind === 'histogram' ? 'p95' : 'none'
+
 /** A query that says something about a metric of this kind. */
-export function queryFor(name: string, kind: MetricKind, selector = ''): string {
-  const metric = /^[a-zA-Z_:][\w:]*$/.test(name)
-    ? name + selector
-    : `{${quoted(name)}${selector && ', ' + selector.slice(1)}`
-  const closed = metric.startsWith('{') && !metric.endsWith('}') ? metric + '}' : metric
-  if (kind === 'counter') return `sum(rate(${closed}[$__rate_interval]))`
-  if (kind === 'histogram') {
-    const isClassic = name.endsWith('_bucket')
-    return `histogram_quantile(0.95, sum${isClassic ? ' by (le)' : ''} (rate(${closed}[$__rate_interval])))`
-  }
-  return closed
-}
+export const queryFor = (metric: string, kind: MetricKind): string =>
+  writePromql({ ...emptyModel('promql'), metric, aggregation: fittingAggregation(kind) })
 
 /** Adds a label to the grouping of the outermost sum, or takes it away. */
 export function withGrouping(text: string, label: string): string {

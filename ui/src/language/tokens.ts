@@ -66,6 +66,9 @@ export const quoted = (value: string): string =>
 
 export const escapedRegex = (value: string): string => value.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')
 
+/** A regular expression for the values that contain the text, in upper or lower case. */
+export const containingRegex = (text: string): string => `(?is).*${escapedRegex(text)}.*`
+
 /** The texts that a regular expression such as `a|b\.c` names; undefined for other expressions. */
 export function alternatives(regex: string): string[] | undefined {
   const values: string[] = []

@@ -1,0 +1,178 @@
+// Says in words what a query shows, and how a panel should show it.
+
+import { isSpanMetric } from '../alertQuery'
+import type { Language } from '../joins'
+import { isMetricQuery, isTableQuery, selectorOf } from '../logql'
+import { unitOf } from '../promql'
+import { alternatives, tokenize } from '../tokens'
+import { spansetOf } from '../traceql'
+import { familyOf } from './choices'
+import {
+  emptyModel,
+  isQuantile,
+  needsMeasured,
+  type Aggregation,
+  type Filter,
+  type Operator,
+  type QueryModel,
+} from './model'
+import { plainValue, readQuery } from './text'
+
+export interface Description {
+  title: string
+  /** As Grafana names units and types of panels. */
+  unit: string | undefined
+  panelType: 'timeseries' | 'table' | 'logs'
+  /** Template for the names of series; undefined where their labels are unknown. */
+  legend: string | undefined
+}
+
+const OPERATOR_WORDS: Partial<Record<Operator, string>> = {
+  '=': 'is',
+  '!=': 'is not',
+  '=~': 'matches',
+  '!~': 'does not match',
+  '|>': 'has the pattern',
+  '!>': 'lacks the pattern',
+}
+const TEXT_WORDS: typeof OPERATOR_WORDS = { ...OPERATOR_WORDS, '=': 'contains', '!=': 'does not contain' }
+const STATISTIC_WORDS: Partial<Record<Aggregation, string>> = {
+  sum: 'total',
+  avg: 'average',
+  mean: 'average',
+  min: 'minimum',
+  max: 'maximum',
+}
+const SERVICE = /^(service_name|service|job|app|(resource)?\.service\.name)$/
+const LEVEL = /^(detected_level|level|severity_text)$/
+const DURATION = /^(duration|traceDuration|(span|trace):duration)$/
+const TITLE_CHARS_MAX = 120
+
+export const operatorWords = ({ origin, operator }: Pick<Filter, 'origin' | 'operator'>): string =>
+  (origin === 'text' ? TEXT_WORDS : OPERATOR_WORDS)[operator] ?? operator
+
+/** `span.http.route` and `http_route` become `route`. */
+const fieldWords = (name: string) =>
+  name
+    .replace(/^(span|resource)?\./, '')
+    .replace(/[._"]+/g, ' ')
+    .replace(/^(http( request| response)?|k8s|detected) (?=.)| name$/g, '')
+    .trim()
+
+const metricWords = (metric: string) =>
+  familyOf(metric)
+    .replace(/[._:]+/g, ' ')
+    .replace(/^(http( server)?|traces spanmetrics) (?=.)| total$/g, '')
+
+const statisticWords = (aggregation: Aggregation) =>
+  isQuantile(aggregation) ? aggregation : (STATISTIC_WORDS[aggregation] ?? '')
+
+/** Whether the model gives the observations of a histogram per second. */
+const countsObservations = ({ metric, aggregation }: QueryModel) =>
+  aggregation === 'observationRate' || (/rate$/i.test(aggregation) && /_(count|bucket)$/.test(metric))
+
+function metricSubject(model: QueryModel): string {
+  const words = metricWords(model.metric)
+  const quantity = words.replace(/ (seconds|milliseconds|bytes|ratio)$/, '')
+  if (countsObservations(model)) {
+    const observed = quantity.replace(/ ?(duration|latency)$/, '') || 'request'
+    return /(request|call|operation)s?$/.test(observed)
+      ? `${observed.replace(/s?$/, 's')} per second`
+      : `${observed} observations per second`
+  }
+  if (/rate$/i.test(model.aggregation)) return `${words} per second`
+  return model.aggregation === 'count'
+    ? `number of ${quantity} series`
+    : `${statisticWords(model.aggregation)} ${quantity}`
+}
+
+/** The filters that have become part of the subject, as in "error logs", and the subject. */
+function subjectOf(model: QueryModel): [Filter[], string] {
+  if (model.language === 'promql') return [[], metricSubject(model)]
+  if (needsMeasured(model)) return [[], `${statisticWords(model.aggregation)} ${fieldWords(model.measured)}`]
+  const kept = model.filters.filter(({ operator }) => operator === '=')
+  const only = (name: string, value: string) => kept.find((one) => one.name === name && one.values.join() === value)
+  const level = model.language === 'logql' ? kept.find(({ name }) => LEVEL.test(name)) : undefined
+  const [failed, served] = model.language === 'traceql' ? [only('status', 'error'), only('kind', 'server')] : []
+  const spans = served ? 'requests' : model.aggregation === 'none' ? 'traces' : 'spans'
+  const rows = [level?.values.join(' and '), failed && 'failed', model.language === 'logql' ? 'logs' : spans]
+  const noun = rows.filter(Boolean).join(' ')
+  const subject =
+    model.aggregation === 'none' ? noun : model.aggregation === 'rate' ? `${noun} per second` : `number of ${noun}`
+  return [[level, failed, served].filter((one) => one !== undefined), subject]
+}
+
+function filterWords(filter: Filter, language: Language): string {
+  const values = filter.values.map((value) => plainValue(value, language) || 'empty').join(' or ')
+  if (filter.origin !== 'text')
+    return filter.operator === '='
+      ? `with ${fieldWords(filter.name)} ${values}`
+      : `where ${fieldWords(filter.name)} ${operatorWords(filter)} ${values}`
+  // A search for words is a regular expression that ignores case.
+  const words = filter.operator.endsWith('~') ? alternatives(values.replace(/^\(\?i\)/, '')) : undefined
+  return `${filter.operator.startsWith('!') ? 'without' : 'with'} “${words?.join('” or “') ?? values}”`
+}
+
+function titleOf(model: QueryModel, [used, subject]: [Filter[], string]): string {
+  const { language, filters, groupBy } = model
+  const isNamed = ({ operator, values }: Filter) =>
+    operator === '=' || (operator === '=~' && /^"?\$/.test(values.join()))
+  const service = filters.find((filter) => SERVICE.test(filter.name) && isNamed(filter))
+  const others = filters.filter((filter) => filter !== service && !used.includes(filter))
+  const title = [
+    subject.trim().replace(/^(?!p\d\d )./, (first) => first.toUpperCase()),
+    service && `of ${service.values.map((value) => plainValue(value, language)).join(' and ')}`,
+    ...others.map((filter) => filterWords(filter, language)),
+    groupBy.length > 0 && `by ${groupBy.map(fieldWords).join(' and ')}`,
+  ]
+  const characters = [...title.filter(Boolean).join(' ').replace(/\s+/g, ' ')]
+  return characters.slice(0, TITLE_CHARS_MAX).join('') + (characters.length > TITLE_CHARS_MAX ? '…' : '')
+}
+
+function unitFor(model: QueryModel, text: string, subject: string): string | undefined {
+  const { language, aggregation, metric, measured } = model
+  if (/requests per second$/.test(subject)) return 'reqps'
+  // A table of traces has their durations in milliseconds.
+  if (language === 'traceql') return aggregation === 'none' ? 'ms' : DURATION.test(measured) ? 's' : undefined
+  if (language === 'logql') return /_ms$/.test(measured) ? 'ms' : unitOf(measured)
+  if (aggregation === 'count') return undefined
+  if (aggregation === 'observationRate') return 'reqps'
+  return unitOf(/rate$/i.test(aggregation) ? text : familyOf(metric).replace(/\W/g, '_'))
+}
+
+/** For a query that the builder cannot read: its metric or its selector still says what it is about. */
+function describeUnread(text: string, language: Language): Description {
+  const titled = (selector: string, subject: string) =>
+    titleOf(readQuery(selector, language) ?? emptyModel(language), [[], subject])
+  const plain = { unit: undefined, legend: undefined, panelType: 'timeseries' } as const
+  if (language === 'traceql')
+    return isSpanMetric(text)
+      ? { ...plain, title: titled(spansetOf(text), 'span metrics') }
+      : { ...plain, title: titled(spansetOf(text), 'traces'), unit: 'ms', panelType: 'table' }
+  if (language === 'logql') {
+    if (isTableQuery(text)) return { ...plain, title: titled(selectorOf(text), 'log statistics'), panelType: 'table' }
+    if (isMetricQuery(text)) return { ...plain, title: titled(selectorOf(text), 'log metrics') }
+    return { ...plain, title: titled(selectorOf(text), 'logs'), panelType: 'logs' }
+  }
+  const outsideLabels = text.replace(/\b(by|without|on|ignoring|group_\w+)\s*\([^)]*\)|\{[^}]*\}|\[[^\]]*\]/g, ' ')
+  const metric = tokenize(outsideLabels).find(
+    ({ type }, at, all) => type === 'word' && !all[at + 1]?.text.startsWith('('),
+  )
+  return { ...plain, title: titled('', metricWords(metric?.text ?? 'metrics')), unit: unitOf(text) }
+}
+
+export function describeQuery(text: string, language: Language): Description {
+  const model = readQuery(text, language)
+  if (!model) return describeUnread(text, language)
+  const { aggregation, groupBy } = model
+  const subject = subjectOf(model)
+  const isRows = aggregation === 'none' && language !== 'promql'
+  const hasOwnLabels = ['none', 'seriesRate', 'table'].includes(aggregation)
+  const labels = groupBy.map((name) => `{{${name}}}`).join(' · ')
+  return {
+    title: titleOf(model, subject),
+    unit: unitFor(model, text, subject[1]),
+    panelType: isRows && language === 'logql' ? 'logs' : isRows || aggregation === 'table' ? 'table' : 'timeseries',
+    legend: hasOwnLabels ? undefined : labels || titleOf(emptyModel(language), subject),
+  }
+}
