@@ -9,8 +9,12 @@
     align?: 'left' | 'right'
     quiet?: boolean
     small?: boolean
+    /** Places the panel within the window, so that a scrolling area around the button does not cut it off. */
+    floating?: boolean
   }
-  let { label, button, children, align = 'left', quiet = false, small = false }: Props = $props()
+  let { label, button, children, align = 'left', quiet = false, small = false, floating = false }: Props = $props()
+
+  const MARGIN_PX = 4
 
   let isOpen = $state(false)
   let root: HTMLElement
@@ -18,6 +22,19 @@
 
   function close(): void {
     isOpen = false
+    if (floating && root.contains(document.activeElement)) trigger.focus()
+  }
+
+  /** The panel stays where it opened, even if a choice in it moves the button. */
+  function float(panel: HTMLElement): () => void {
+    const { left, bottom } = trigger.getBoundingClientRect()
+    const within = (wanted: number, room: number) => `${Math.max(MARGIN_PX, Math.min(wanted, room - MARGIN_PX))}px`
+    const observer = new ResizeObserver(() => {
+      panel.style.left = within(left, innerWidth - panel.offsetWidth)
+      panel.style.top = within(bottom + MARGIN_PX, innerHeight - panel.offsetHeight)
+    })
+    observer.observe(panel)
+    return () => observer.disconnect()
   }
 
   function onkeydown(event: KeyboardEvent): void {
@@ -29,7 +46,7 @@
   }
 
   function onfocusout(event: FocusEvent): void {
-    if (event.relatedTarget instanceof Node && !root.contains(event.relatedTarget)) close()
+    if (event.relatedTarget instanceof Node && !root.contains(event.relatedTarget)) isOpen = false
   }
 
   function onpointerdown(event: PointerEvent): void {
@@ -54,7 +71,7 @@
     {@render button()}
   </button>
   {#if isOpen}
-    <div class="panel {align}">{@render children(close)}</div>
+    <div class="panel {floating ? 'floating' : align}" {@attach floating && float}>{@render children(close)}</div>
   {/if}
 </div>
 
@@ -75,6 +92,12 @@
     border: 1px solid var(--edge);
     border-radius: var(--round);
     box-shadow: var(--shadow);
+  }
+  .floating {
+    position: fixed;
+    top: 0;
+    left: 0;
+    min-width: 0;
   }
   .left {
     left: 0;

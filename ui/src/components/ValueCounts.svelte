@@ -1,43 +1,67 @@
-<!-- The most frequent values of a field with their counts. -->
-<script lang="ts" module>
-  export interface ValueCount {
-    value: string
-    count: number
-  }
-</script>
-
-<script lang="ts">
+<!-- The most frequent values of a field with their counts, and a search for the others. -->
+<script lang="ts" generics="T extends ValueCount">
+  import type { ValueCount } from '../api/logValues'
   import { query as ask } from '../api/query.svelte'
   import { fullCount, percentText, shortCount } from '../state/units'
-  import CutNote from './CutNote.svelte'
 
   interface Props {
-    /** Returns values, the most frequent first. */
-    load: (signal: AbortSignal) => Promise<ValueCount[]>
+    name: string
+    /** Returns values that contain `wanted`, the most frequent first. It may stop at `limit`. */
+    load: (search: { wanted: string; limit: number }, signal: AbortSignal) => Promise<T[]>
+    /** Values to which the query is restricted. The others are listed, too, so that they can be added. */
+    kept: string[]
     colour?: ((value: string) => string) | undefined
-    keep: (value: string, keep: boolean) => void
+    /** Keeping a value that is kept releases it. */
+    keep: (found: T, keep: boolean) => void
   }
-  let { load, colour, keep }: Props = $props()
+  let { name, load, kept, colour, keep }: Props = $props()
 
   const SHOWN_MAX = 10
+  /** So long after the last key the server is asked. */
+  const WAIT_MS = 200
 
-  const values = ask((signal) => load(signal))
-  const most = $derived(values.data?.[0]?.count ?? 1)
-  const sum = $derived(values.data?.reduce((total, one) => total + one.count, 0) ?? 1)
+  let typed = $state('')
+  let wanted = $state('')
+  $effect(() => {
+    const next = typed
+    const timer = setTimeout(() => (wanted = next), WAIT_MS)
+    return () => clearTimeout(timer)
+  })
+
+  const values = ask(async (signal) => ({
+    isSearch: wanted !== '',
+    found: await load({ wanted, limit: SHOWN_MAX + 1 }, signal),
+  }))
+  const found = $derived(values.data?.found ?? [])
+  const isCut = $derived(found.length > SHOWN_MAX)
+  const most = $derived(found[0]?.count ?? 1)
+  const sum = $derived(found.reduce((total, one) => total + one.count, 0))
+  const shareText = (count: number) => (isCut || wanted ? '' : `, ${percentText(count / sum)}`)
 </script>
 
+{#if isCut || typed || values.data?.isSearch}
+  <input
+    class="input"
+    type="search"
+    placeholder="Find a value"
+    aria-label="Find a value of {name}"
+    bind:value={typed}
+  />
+{/if}
 <ul class:waiting={values.loading}>
-  {#each values.data?.slice(0, SHOWN_MAX) ?? [] as { value, count }, at (at)}
-    <li title="{value || '(not set)'}: {fullCount(count)}, {percentText(count / sum)}">
-      <button class="value" onclick={() => keep(value, true)}>
+  {#each found.slice(0, SHOWN_MAX) as one, at (at)}
+    {@const { value, count } = one}
+    {@const isKept = kept.includes(value)}
+    <li title="{value || '(not set)'}: {fullCount(count)}{shareText(count)}">
+      <button class="value" class:kept={isKept} onclick={() => keep(one, true)}>
         <span class="fill" style:width="{(100 * count) / most}%" style:background={colour?.(value)}></span>
-        <span class="hidden">Keep only</span>
+        <span class="hidden">{isKept ? 'Stop keeping' : kept.length > 0 ? 'Also keep' : 'Keep only'}</span>
         <span class="text">{value || '(none)'}</span>
         <span class="count">{shortCount(count)}</span>
       </button>
       <button
         class="drop"
-        onclick={() => keep(value, false)}
+        onclick={() => keep(one, false)}
         title="Drop this value"
         aria-label="Drop {value || 'entries without this field'}"
       >
@@ -54,12 +78,27 @@
     {/if}
   {/each}
 </ul>
-<CutNote max={SHOWN_MAX} total={values.data?.length ?? 0} what="values" />
+{#if isCut}<p class="dim note">Only the {SHOWN_MAX} most frequent are shown.</p>{/if}
 
 <style>
   ul {
     padding: 0 0 6px 6px;
     font: var(--mono);
+  }
+  input {
+    width: calc(100% - 6px);
+    min-height: 22px;
+    margin: 2px 0 2px 6px;
+    padding-block: 0;
+    border-color: var(--line);
+  }
+  input,
+  p {
+    font-size: 12px;
+  }
+  .kept {
+    font-weight: 600;
+    box-shadow: inset 2px 0 var(--leaf);
   }
   .waiting {
     opacity: 0.6;

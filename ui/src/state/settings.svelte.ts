@@ -45,6 +45,10 @@ export function watchColourScheme(): void {
   matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => settings.apply())
 }
 
+/** Name of the dashboard to which a panel was added last. */
+export const lastDashboard = (): string => read('dashboard')
+export const rememberDashboard = (name: string): void => write('dashboard', name)
+
 const HISTORY_MAX = 50
 
 export interface PastQuery {

@@ -10,6 +10,7 @@
   import { alertQuery, withFixedWindow } from '../../language/alertQuery'
   import type { Language } from '../../language/complete'
   import { notice } from '../../state/notice.svelte'
+  import RuleBuilder from './RuleBuilder.svelte'
   import RuleChart from './RuleChart.svelte'
   import { type FoundRule } from '../../api/alertRules'
   import { commonLabels, conditionOf, isOverLogs, pairsOf, pairsText, withThreshold } from './rule'
@@ -60,8 +61,9 @@
   // svelte-ignore state_referenced_locally
   const title = changes ? 'Edit rule' : original ? 'Copy of a rule' : 'New rule'
 
-  const start: ReturnType<typeof alertQuery> = untrack(() => (language ? alertQuery(query, language) : { query }))
-  const firstText = start.counts ? withThreshold(start.query, '>', 0) : start.query
+  const first: ReturnType<typeof alertQuery> = untrack(() => (language ? alertQuery(query, language) : { query }))
+  const firstText = first.counts ? withThreshold(first.query, '>', 0) : first.query
+  let start = $state.raw(first)
 
   let text = $state(firstText)
   let charted = $state(firstText)
@@ -80,7 +82,7 @@
   let name = $state(before ? (before.alert ?? before.record ?? '') : (draft?.name ?? ''))
   let group = $state(changes?.group.name ?? 'alerts')
   // A single match leaves the window of a count before five minutes of waiting are over.
-  let forText = $state(before ? (before.for ?? '') : start.counts ? '' : '5m')
+  let forText = $state(before ? (before.for ?? '') : first.counts ? '' : '5m')
   let keepText = $state(before?.keep_firing_for ?? '')
   let severity = $state(oldSeverity)
   let summary = $state(oldSummary)
@@ -112,6 +114,15 @@
     threshold = next
     if (typeof next === 'number' && text.trim() !== '')
       charted = text = withThreshold(counted(nextOperator), nextOperator, next)
+  }
+
+  /** Takes over a query of the builder, and keeps the comparison. */
+  function build(next: typeof first, nextLanguage: Language): void {
+    const kept = [operator, threshold ?? (next.counts ? 0 : undefined)] as const
+    start = next
+    language = nextLanguage
+    charted = text = next.query
+    compare(...kept)
   }
 
   /** The rule as the form describes it. */
@@ -167,6 +178,9 @@
 <Dialog label={title} close={() => close(false)} isChanged={isTouched || text !== firstText} wide>
   <form onsubmit={save} oninput={() => (isTouched = true)}>
     <h2>{title}</h2>
+    {#if !isRecorded}
+      <RuleBuilder expression={text} {prefersPromql} isNew={!original} bind:name bind:summary change={build} />
+    {/if}
     <div class="row">
       <Editor
         bind:value={text}

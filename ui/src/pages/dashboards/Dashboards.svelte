@@ -10,6 +10,7 @@
   import { go, href, route } from '../../state/route.svelte'
   import DashboardView from './DashboardView.svelte'
   import DashboardCards from './DashboardCards.svelte'
+  import { EMPTY_DASHBOARD } from './edits'
   import { unusedName, writableFolder } from './folders'
   import { dashboardOf, type Dashboard } from './model'
   import { importNotes } from './notes'
@@ -69,18 +70,11 @@
     if (canCreate && files?.length) await importAll(await Promise.all([...files].map((file) => file.text())))
   }
 
-  const EMPTY: Dashboard = {
-    title: 'New dashboard',
-    panels: [],
-    templating: { list: [] },
-    time: { from: 'now-1h', to: 'now' },
-  }
-
   async function create(dashboard: Dashboard): Promise<void> {
     const name = nameOf(dashboard.title ?? '')
     try {
       await writeNew(name, dashboard)
-      go({ dashboard: name, edit: dashboard === EMPTY })
+      go({ dashboard: name, edit: dashboard === EMPTY_DASHBOARD })
     } catch (error) {
       fault = asApiError(error).message
     }
@@ -133,7 +127,7 @@
         <button class="button" aria-expanded={isImporting} onclick={() => (isImporting = !isImporting)}>
           Import from Grafana
         </button>
-        <button class="button primary" onclick={() => create(EMPTY)}>
+        <button class="button primary" onclick={() => create(EMPTY_DASHBOARD)}>
           <Icon name="plus" size={14} />New dashboard
         </button>
       {/if}

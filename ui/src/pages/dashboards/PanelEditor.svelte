@@ -33,6 +33,9 @@
   let text = $state('')
   let fault = $state('')
   const isText = $derived(draft.type === 'text')
+  // svelte-ignore state_referenced_locally
+  const firstJson = JSON.stringify(modernized(panel), null, 2)
+  const isChanged = $derived((tab === 'JSON' ? text : JSON.stringify(draft, null, 2)) !== firstJson)
 
   $effect(() => {
     const next = $state.snapshot(draft) as Panel
@@ -64,7 +67,7 @@
   }
 </script>
 
-<Dialog label="Panel" {close} full>
+<Dialog label="Panel" {close} {isChanged} full>
   <div class="editor">
     <div class="preview">
       <PanelBox {dashboard} panel={shown} {values} dashboards={[]} events={[]} />
@@ -94,7 +97,12 @@
                   (draft.options = { ...draft.options, content: event.currentTarget.value, mode: 'markdown' })}
               ></textarea>
             </label>
-          {:else}<QueryFields bind:panel={draft} run={() => (shown = $state.snapshot(draft) as Panel)} />{/if}
+          {:else}<QueryFields
+              bind:panel={draft}
+              {dashboard}
+              {values}
+              run={() => (shown = $state.snapshot(draft) as Panel)}
+            />{/if}
         {:else if tab === 'Display'}<LookFields bind:panel={draft} {dashboard} />
         {:else if tab === 'Values'}<ValueFields bind:panel={draft} />
         {:else if tab === 'Series'}<SeriesFields bind:panel={draft} />

@@ -41,15 +41,27 @@ export const movePanel = (dashboard: Dashboard, key: string, panel: Panel, place
 
 const placeOf = (panel: Panel): GridPlace => panel.gridPos ?? { x: 0, y: 0, w: 12, h: 8 }
 
-/** A new panel below the others of the last open section. */
+export const EMPTY_DASHBOARD: Dashboard = {
+  title: 'New dashboard',
+  panels: [],
+  templating: { list: [] },
+  time: { from: 'now-1h', to: 'now' },
+}
+
+export const NEW_PANEL_TITLE = 'New panel'
+
+/** A new panel at the end of the last open section: in the right half if that is free, or else below the others. */
 export function newPanel(dashboard: Dashboard): Panel {
   const sections = sectionsOf(dashboard)
-  const last = sections.findLast((section) => !section.collapsed) ?? sections.at(-1)
+  const panels = (sections.findLast((section) => !section.collapsed) ?? sections.at(-1))?.panels ?? []
+  const [w, h, bottom] = [12, 8, below(panels)]
+  const lowest = panels.map(placeOf).filter((place) => place.y + place.h > bottom - h)
+  const fitsBeside = lowest.length > 0 && lowest.every((place) => place.x + place.w <= w && place.h >= h)
   return {
     id: nextId(dashboard),
     type: 'timeseries',
-    title: 'New panel',
-    gridPos: { x: 0, y: below(last?.panels ?? []), w: 12, h: 8 },
+    title: NEW_PANEL_TITLE,
+    gridPos: fitsBeside ? { x: w, y: bottom - h, w, h } : { x: 0, y: bottom, w, h },
     datasource: { type: 'prometheus' },
     targets: [{ refId: 'A', expr: '', datasource: { type: 'prometheus' } }],
     fieldConfig: { defaults: {}, overrides: [] },

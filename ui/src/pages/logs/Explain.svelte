@@ -3,13 +3,14 @@
   import { explainLogQuery } from '../../api/loki'
   import Dialog from '../../components/Dialog.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
+  import { withFixedWindow } from '../../language/alertQuery'
   import { query as ask } from '../../api/query.svelte'
   import { route } from '../../state/route.svelte'
   import { bytesText, fullCount } from '../../state/units'
 
   let { query, close }: { query: string; close: () => void } = $props()
 
-  const explanation = ask((signal) => explainLogQuery(query, route.range, signal))
+  const explanation = ask((signal) => explainLogQuery(withFixedWindow(query), route.range, signal))
 
   /** Numbers of the estimate with their names as words. */
   function numbers(estimate: Record<string, unknown>, prefix = ''): [string, string][] {

@@ -1,9 +1,10 @@
 <!-- Fields of the lines with the counts of their values. A value can be kept or dropped by one click. -->
 <script lang="ts">
-  import { fetchDetectedLabels, fetchFields, fetchLogValues, levelOf } from '../../api/loki'
+  import { logFields, searchLogValues, type LogField as Field, type ValueCount } from '../../api/logValues'
+  import { fetchDetectedLabels, fetchFields, levelOf } from '../../api/loki'
   import Icon from '../../components/Icon.svelte'
-  import ValueCounts, { type ValueCount } from '../../components/ValueCounts.svelte'
-  import { countQuery, selectorOf, withParser, type FieldName } from '../../language/logql'
+  import ValueCounts from '../../components/ValueCounts.svelte'
+  import { keptValues, selectorOf, withKeptValues, type FieldName } from '../../language/logql'
   import { query as ask } from '../../api/query.svelte'
   import { route } from '../../state/route.svelte'
 
@@ -11,78 +12,76 @@
     query: string
     columns: string[]
     keep: (field: FieldName, value: string, keep: boolean) => void
+    run: (query: string) => void
     toggleColumn: (name: string) => void
   }
-  let { query, columns, keep, toggleColumn }: Props = $props()
-
-  interface Field extends FieldName {
-    distinct: number
-    type: string
-  }
+  let { query, columns, keep, run, toggleColumn }: Props = $props()
 
   /** Labels that say most about a line; they are open at first. */
   const FIRST = ['service_name', 'detected_level', 'level', 'severity']
 
-  const VALUES_MAX = 10
-
   let wanted = $state('')
   let toggled = $state.raw<Record<string, boolean>>({})
-  /** Numbers of values that open fields list. */
-  const counted = $state<Record<string, number>>({})
+  /** Numbers of values that open fields list, and whether those are all. */
+  const counted = $state<Record<string, { listed: number; isAll: boolean }>>({})
 
   const labels = ask((signal) => fetchDetectedLabels(selectorOf(query), route.range, signal))
   const fields = ask((signal) => fetchFields(query, route.range, signal))
 
+  const isKept = (field: Field) => keptValues(query, field).length > 0
+
   const groups = $derived.by(() => {
-    const fromLabels = (labels.data ?? []).map(({ label, cardinality }): Field => ({
-      name: label,
-      origin: 'label',
-      distinct: cardinality,
-      type: 'string',
-    }))
-    const known = new Set(fromLabels.map((field) => field.name))
-    // The server reads the level of every line; a field of that name would say the same again.
-    const others = (fields.data ?? []).filter(({ label }) => !known.has(label) && label !== 'level')
-    const detected = others.map(({ label, cardinality, parsers, type }): Field => {
-      const parser = parsers?.includes('logfmt') && !parsers.includes('json') ? 'logfmt' : parsers?.[0]
-      return { name: label, origin: parser ? 'line' : 'metadata', parser, distinct: cardinality, type }
-    })
-    const rank = (field: Field) => (FIRST.indexOf(field.name) + 1 || 99) + (field.distinct > 1 ? 0 : 100)
+    const all = logFields(labels.data ?? [], fields.data ?? [])
+    const isLabel = (field: Field) => field.origin === 'label' || field.name === 'detected_level'
+    // A field stays in its place when one of its values is chosen.
+    const rank = (field: Field) =>
+      (FIRST.indexOf(field.name) + 1 || 99) + (field.distinct > 1 || isKept(field) ? 0 : 100)
     const matching = (list: Field[]) =>
       list
         .filter((field) => field.name.toLowerCase().includes(wanted.toLowerCase()))
         .sort((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name))
     return [
-      {
-        title: 'Labels',
-        fields: matching([...fromLabels, ...detected.filter((field) => field.name === 'detected_level')]),
-      },
-      {
-        title: 'Metadata',
-        fields: matching(detected.filter((field) => field.origin === 'metadata' && field.name !== 'detected_level')),
-      },
-      { title: 'Parsed fields', fields: matching(detected.filter((field) => field.origin === 'line')) },
+      { title: 'Labels', fields: matching(all.filter(isLabel)) },
+      { title: 'Metadata', fields: matching(all.filter((field) => field.origin === 'metadata' && !isLabel(field))) },
+      { title: 'Parsed fields', fields: matching(all.filter((field) => field.origin === 'line' && !isLabel(field))) },
     ].filter((group) => group.fields.length > 0)
   })
 
-  /** Exact counts over the whole range. */
-  async function counts(field: Field, signal: AbortSignal): Promise<ValueCount[]> {
-    const { startMs, endMs } = route.range
-    const all = countQuery(withParser(query, field), endMs - startMs, [field.name])
-    const found = await fetchLogValues(`topk(${VALUES_MAX}, ${all})`, endMs, { signal })
-    counted[field.origin + field.name] = found.filter(({ labels }) => labels[field.name]).length
+  async function counts(
+    field: Field,
+    search: { wanted: string; limit: number },
+    signal: AbortSignal,
+  ): Promise<ValueCount[]> {
+    const found = await searchLogValues(
+      withKeptValues(query, field, []),
+      field,
+      { ...search, range: route.range },
+      signal,
+    )
+    const listed = found.filter(({ value }) => value).length
+    if (!search.wanted) counted[field.origin + field.name] = { listed, isAll: found.length < search.limit }
     return found
-      .map(({ labels, value }) => ({ value: labels[field.name] ?? '', count: value }))
-      .sort((a, b) => b.count - a.count)
+  }
+
+  function choose(field: Field, value: string, isWanted: boolean): void {
+    const kept = keptValues(query, field)
+    if (!isWanted || !kept.includes(value)) return keep(field, value, isWanted)
+    run(
+      withKeptValues(
+        query,
+        field,
+        kept.filter((one) => one !== value),
+      ),
+    )
   }
 
   const isOpen = (field: Field) =>
     toggled[field.origin + field.name] ?? (FIRST.slice(0, 2).includes(field.name) && field.distinct > 0)
   /** Only labels are counted exactly. Other fields are counted in a sample of lines, until their values are listed. */
   function countText(field: Field): string {
-    if (field.origin === 'label') return String(field.distinct)
-    const listed = isOpen(field) ? (counted[field.origin + field.name] ?? 0) : 0
-    return listed > 0 && listed < VALUES_MAX - 1 ? String(listed) : `${Math.max(listed, field.distinct)}+`
+    if (field.origin === 'label' && !isKept(field)) return String(field.distinct)
+    const { listed = 0, isAll = false } = (isOpen(field) ? counted[field.origin + field.name] : undefined) ?? {}
+    return listed > 0 && isAll ? String(listed) : `${Math.max(listed, field.distinct)}+`
   }
   const toggle = (field: Field) => (toggled = { ...toggled, [field.origin + field.name]: !isOpen(field) })
 </script>
@@ -112,9 +111,11 @@
         </div>
         {#if isOpen(field)}
           <ValueCounts
-            load={(signal) => counts(field, signal)}
+            name={field.name}
+            load={(search, signal) => counts(field, search, signal)}
+            kept={keptValues(query, field)}
             colour={field.name === 'detected_level' ? (value) => `var(--bar-${levelOf(value)})` : undefined}
-            keep={(value, kept) => keep(field, value, kept)}
+            keep={({ value }, isWanted) => choose(field, value, isWanted)}
           />
         {/if}
       {/each}

@@ -11,10 +11,9 @@
   import { fetchLines, formatLogQuery, type Line } from '../../api/loki'
   import { searchWords } from '../../api/wordSearch.svelte'
   import { exceptionOfLine } from '../../api/exceptions'
-  import AlertWhen from '../../components/AlertWhen.svelte'
+  import PageBuilder from '../../components/builder/PageBuilder.svelte'
   import Editor from '../../components/Editor.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
-  import PinButton from '../../components/PinButton.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import {
     ALL_STREAMS,
@@ -254,7 +253,12 @@
       onrun={() => run()}
     />
     <button class="button primary">Run</button>
-    {#if isMetric}<AlertWhen {query} language="logql" /><PinButton selection={{ logs: [query] }} />{/if}
+    <PageBuilder
+      isWanted={isEditorDrawn}
+      text={isWords(text) ? wordsToQuery(text) : text}
+      language="logql"
+      change={run}
+    />
   </form>
   {#if loader.first.error}
     <ErrorBox
@@ -281,7 +285,7 @@
       {/await}
     </div>
   {:else if isEditorDrawn}
-    <FieldPanel {query} {columns} {keep} {toggleColumn} />
+    <FieldPanel {query} {columns} {keep} {run} {toggleColumn} />
     <section>
       <Histogram
         {query}
@@ -386,8 +390,9 @@
   form {
     grid-column: 1 / -1;
     display: flex;
+    flex-wrap: wrap;
     align-items: flex-start;
-    gap: 8px;
+    gap: 6px 8px;
     padding: 8px 12px;
   }
   form .button {

@@ -10,6 +10,7 @@
   import { route } from '../../state/route.svelte'
   import { niceStep } from '../../state/time'
   import { shortCount } from '../../state/units'
+  import ResultHeading from './ResultHeading.svelte'
 
   let { query }: { query: string } = $props()
 
@@ -28,6 +29,7 @@
 </script>
 
 <div class="result">
+  <ResultHeading {query} />
   <Waiting query={answer} />
   {#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />{/if}
   {#if answer.data}<SeriesView label="Values over time" times={answer.data.times} {series} format={shortCount} />{/if}

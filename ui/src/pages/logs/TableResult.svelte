@@ -1,15 +1,13 @@
 <!-- Answer of a query with `| stats`. -->
 <script lang="ts">
-  import { server } from '../../api/info.svelte'
   import { fetchLogTable, type LogTable } from '../../api/logTable'
   import { query as ask } from '../../api/query.svelte'
-  import { session } from '../../api/session.svelte'
-  import AddToDashboard from '../../components/AddToDashboard.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import SaveMenu from '../../components/SaveMenu.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import { linesOfRow, tableOrder, tableSortedBy } from '../../language/logqlTable'
   import { route } from '../../state/route.svelte'
+  import ResultHeading from './ResultHeading.svelte'
 
   let { query, run }: { query: string; run: (query: string) => void } = $props()
 
@@ -26,17 +24,12 @@
 </script>
 
 <div class="result">
+  <ResultHeading {query}>
+    {#if table}<SaveMenu title="statistics" columns={() => fileColumns(table)} />{/if}
+  </ResultHeading>
   <Waiting query={answer} />
   {#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />{/if}
   {#if table}
-    <div class="row">
-      <SaveMenu title="statistics" columns={() => fileColumns(table)} />
-      {#if server.has('documents') && session.can('boards')}<AddToDashboard
-          source="loki"
-          queries={[query]}
-          type="table"
-        />{/if}
-    </div>
     {#each table.warnings as warning, at (at)}<p class="dim" role="status">{warning}</p>{/each}
     <table class="data" aria-label="Statistics">
       <thead>

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { asApiError } from '../../api/client'
   import type { Line } from '../../api/loki'
+  import AddToDashboard from '../../components/AddToDashboard.svelte'
   import AlertWhen from '../../components/AlertWhen.svelte'
   import Icon from '../../components/Icon.svelte'
   import Menu from '../../components/Menu.svelte'
@@ -175,6 +176,7 @@
   >
     Fetch debug data
   </button>
+  <AddToDashboard queries={[query]} language="logql" />
   <AlertWhen {query} language="logql" />
   <PinButton selection={{ logs: [query] }} />
   <Menu label="Download" align="right" quiet small>
@@ -198,6 +200,7 @@
 <style>
   .toolbar {
     display: flex;
+    flex-wrap: wrap;
     align-items: center;
     gap: 2px;
     min-height: 30px;
@@ -243,6 +246,7 @@
   }
   @media (max-width: 720px) {
     .toolbar {
+      flex-wrap: nowrap;
       overflow-x: auto;
     }
     .find {

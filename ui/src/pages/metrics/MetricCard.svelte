@@ -14,15 +14,14 @@
     name: string
     kind: MetricKind
     help: string
-    selector: string
   }
-  let { name, kind, help, selector }: Props = $props()
+  let { name, kind, help }: Props = $props()
 
   const POINTS = 80
   const SERIES_MAX = 20
 
   let isSeen = $state(false)
-  const query = $derived(queryFor(name, kind, selector))
+  const query = $derived(queryFor(name, kind))
   const answer = ask((signal) => {
     if (!isSeen) return undefined
     const stepS = niceStep(route.range, POINTS)

@@ -12,11 +12,10 @@
   } from '../../api/prometheus'
   import { asApiError } from '../../api/client'
   import { fetchTraceMarks } from '../../api/exemplars'
-  import { server } from '../../api/info.svelte'
   import { seriesNames, type Labels } from '../../api/series'
-  import { session } from '../../api/session.svelte'
   import AddToDashboard from '../../components/AddToDashboard.svelte'
   import AlertWhen from '../../components/AlertWhen.svelte'
+  import PageBuilder from '../../components/builder/PageBuilder.svelte'
   import CutNote from '../../components/CutNote.svelte'
   import Editor from '../../components/Editor.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
@@ -38,6 +37,7 @@
     type MetricKind,
   } from '../../language/promql'
   import { promqlSteps } from '../../language/explainPromql'
+  import { describeQuery } from '../../language/builder/describe'
   import { quoted, tokenize } from '../../language/tokens'
   import { addShortcuts } from '../../state/keys.svelte'
   import { query as ask } from '../../api/query.svelte'
@@ -128,8 +128,9 @@
     })
     return { times, series }
   })
+  const units = $derived(queries.map((query) => describeQuery(query, 'promql').unit))
   /** Queries with different units share a plain axis. */
-  const unit = $derived(new Set(queries.map(unitOf)).size === 1 ? unitOf(queries[0] ?? '') : undefined)
+  const unit = $derived(new Set(units).size === 1 ? units[0] : undefined)
   const format = $derived(unitFormat(unit))
   const marks = $derived(unitOf(queries[0] ?? '') === 's' ? (exemplars.data ?? []) : [])
 
@@ -223,6 +224,15 @@
         {/if}
         {#if at === 0}<button class="button primary">Run</button>{/if}
       </div>
+      <PageBuilder
+        text={texts[at] ?? ''}
+        language="promql"
+        label="Builder {String.fromCharCode(65 + at)}"
+        change={(next) => {
+          texts[at] = next
+          run()
+        }}
+      />
     {/each}
   </form>
   <MetricList
@@ -247,11 +257,7 @@
           Stacked
         </button>
         <button class="button small quiet" onclick={() => (isExplained = true)}>Explain</button>
-        {#if server.has('documents') && session.can('boards')}<AddToDashboard
-            source="prometheus"
-            {queries}
-            unit={unitOf(queries[0] ?? '')}
-          />{/if}
+        <AddToDashboard {queries} language="promql" />
         <AlertWhen query={queries[0] ?? ''} language="promql" />
         <PinButton
           selection={{
@@ -311,7 +317,7 @@
       <div class="cards">
         {#each cards.slice(0, CARDS_MAX) as name (name)}
           {@const info = metadata.data?.[name]?.[0] ?? metadata.data?.[name.replace(/_bucket$/, '')]?.[0]}
-          <MetricCard {name} kind={metricKind(name, info?.type)} help={info?.help ?? ''} selector="" />
+          <MetricCard {name} kind={metricKind(name, info?.type)} help={info?.help ?? ''} />
         {:else}
           {#if names.data}<p class="none" role="status">
               No metrics in this range. Send metrics with Prometheus remote write or OpenTelemetry.

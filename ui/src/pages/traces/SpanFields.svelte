@@ -1,9 +1,10 @@
 <!-- Attributes of the found spans with counts of their values. -->
 <script lang="ts">
-  import { fetchSpanValues } from '../../api/tempo'
+  import { searchSpanValues } from '../../api/spanValues'
   import { fetchTags } from '../../api/tempoTags'
-  import ValueCounts, { type ValueCount } from '../../components/ValueCounts.svelte'
-  import { traceValue } from '../../language/traceql'
+  import ValueCounts from '../../components/ValueCounts.svelte'
+  import { plainValue } from '../../language/builder/text'
+  import { attributeField, keptSpanValues } from '../../language/builder/traceql'
   import { query as ask } from '../../api/query.svelte'
   import { route } from '../../state/route.svelte'
 
@@ -26,19 +27,13 @@
       { title: 'Spans', names: matching(FIRST) },
       ...scopes.map((scope) => ({
         title: scope.name[0]?.toUpperCase() + scope.name.slice(1),
-        names: matching(scope.tags.map((tag) => `${scope.name}.${tag}`)).filter((name) => !FIRST.includes(name)),
+        names: matching(scope.tags.map((tag) => attributeField(scope.name, tag))).filter(
+          (name) => !FIRST.includes(name),
+        ),
       })),
     ].filter((group) => group.names.length > 0)
   })
   const isOpen = (name: string) => toggled[name] ?? FIRST.slice(0, 3).includes(name)
-
-  async function counts(name: string, signal: AbortSignal): Promise<ValueCount[]> {
-    const found = await fetchSpanValues(`${spanset} | count_over_time() by (${name})`, route.range, { signal })
-    return found
-      .map(({ labels, value }) => ({ value: labels[name] ?? '', count: value }))
-      .filter((one) => one.count > 0)
-      .sort((a, b) => b.count - a.count)
-  }
 </script>
 
 <aside aria-label="Fields">
@@ -57,12 +52,16 @@
             : name.replace(/^(resource|span|event|link|instrumentation)\./, '')}
         </button>
         {#if isOpen(name)}
+          {@const { kept, others } = keptSpanValues(spanset, name)}
           <ValueCounts
-            load={(signal) => counts(name, signal)}
+            {name}
+            load={({ wanted }: { wanted: string }, signal: AbortSignal) =>
+              searchSpanValues(others, name, { wanted, range: route.range }, signal)}
+            kept={kept.map((literal) => plainValue(literal, 'traceql'))}
             colour={name === 'status'
               ? (value) => (value === 'error' ? 'var(--bar-error)' : 'var(--bar-info)')
               : undefined}
-            keep={(value, kept) => keep(`${name} ${kept ? '=' : '!='} ${traceValue(name, value)}`)}
+            keep={({ literal }, isWanted) => keep(`${name} ${isWanted ? '=' : '!='} ${literal}`)}
           />
         {/if}
       {/each}

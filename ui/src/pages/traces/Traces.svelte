@@ -5,7 +5,9 @@
   import { session } from '../../api/session.svelte'
   import { fetchSearchCost, fetchSpanSeries, searchTraces, type FoundTrace } from '../../api/tempo'
   import { searchWords } from '../../api/wordSearch.svelte'
+  import AddToDashboard from '../../components/AddToDashboard.svelte'
   import AlertWhen from '../../components/AlertWhen.svelte'
+  import PageBuilder from '../../components/builder/PageBuilder.svelte'
   import Editor from '../../components/Editor.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import SaveMenu from '../../components/SaveMenu.svelte'
@@ -14,6 +16,8 @@
   import Heatmap, { type Box } from '../../components/Heatmap.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import { traceqlSteps } from '../../language/explainTraceql'
+  import { isSpanMetric } from '../../language/alertQuery'
+  import { withListedCondition } from '../../language/builder/traceql'
   import { isWords } from '../../language/logql'
   import {
     serviceSelector,
@@ -32,6 +36,7 @@
   import Differs from './Differs.svelte'
   import { withEmptyRows } from './durationRows'
   import SpanFields from './SpanFields.svelte'
+  import SpanMetrics from './SpanMetrics.svelte'
   import TraceView from './TraceView.svelte'
 
   const PAGE = 100
@@ -48,6 +53,7 @@
     return asked === '' ? '{ }' : isWords(asked) ? wordsToTraceQuery(asked) : asked
   })
   const spanset = $derived(spansetOf(query))
+  const isMetric = $derived(isSpanMetric(query))
   const limit = $derived(Number(route.get('limit')) || PAGE)
   const box = $derived.by((): Box | undefined => {
     const [startMs, endMs, low, high] = route.get('box').split('_').map(Number)
@@ -55,9 +61,9 @@
   })
 
   const traces = ask((signal) =>
-    route.get('id') ? undefined : searchTraces(query, route.range, limit, { signal, urgent: true }),
+    route.get('id') || isMetric ? undefined : searchTraces(query, route.range, limit, { signal, urgent: true }),
   )
-  const durations = ask((signal) => (route.get('id') ? undefined : loadDurations(signal)))
+  const durations = ask((signal) => (route.get('id') || isMetric ? undefined : loadDurations(signal)))
 
   async function loadDurations(signal: AbortSignal): Promise<HeatmapData> {
     const stepS = niceStep(route.range, COLUMNS)
@@ -166,9 +172,15 @@
         onrun={() => run()}
       />
       <button class="button primary">Run</button>
+      <PageBuilder
+        text={isWords(text) ? wordsToTraceQuery(text) : text}
+        language="traceql"
+        change={(next) => run(next)}
+      />
     </form>
-    <SpanFields {spanset} keep={(condition) => run(withCondition(query, condition))} />
-    <section>
+    <SpanFields {spanset} keep={(condition) => run(withListedCondition(query, condition))} />
+    {#if isMetric}<SpanMetrics {query} />{/if}
+    <section hidden={isMetric}>
       <figure>
         {#if durations.data && durations.data.bounds.length > 0}
           <Heatmap
@@ -202,6 +214,7 @@
           </button>
         {/if}
         <button class="button small quiet" onclick={() => (isExplained = true)}>Explain</button>
+        <AddToDashboard queries={[query]} language="traceql" />
         <AlertWhen {query} language="traceql" />
         <button
           class="button small quiet"
@@ -292,13 +305,14 @@
   form {
     grid-column: 1 / -1;
     display: flex;
-    gap: 8px;
+    flex-wrap: wrap;
+    gap: 6px 8px;
     padding: 8px 12px;
   }
   form .button {
     height: 32px;
   }
-  section {
+  section:not([hidden]) {
     display: flex;
     flex-direction: column;
     min-width: 0;

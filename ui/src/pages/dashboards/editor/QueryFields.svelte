@@ -1,38 +1,49 @@
 <!-- Queries of a panel with their legends. -->
 <script lang="ts">
+  import QueryBuilder from '../../../components/builder/QueryBuilder.svelte'
   import Editor from '../../../components/Editor.svelte'
-  import type { Panel, Target } from '../model'
+  import type { Language } from '../../../language/joins'
+  import type { Dashboard, Panel, Target } from '../model'
+  import { followQuery, setQueryText, SOURCES } from '../queryPanel'
+  import { interpolate, signalOf, type Values } from '../variables'
 
-  let { panel = $bindable(), run }: { panel: Panel; run: () => void } = $props()
+  interface Props {
+    panel: Panel
+    dashboard: Dashboard
+    values: Values
+    run: () => void
+  }
+  let { panel = $bindable(), dashboard, values, run }: Props = $props()
 
-  const SOURCES = { prometheus: 'Metrics', loki: 'Logs', tempo: 'Traces' } as const
-  type Source = keyof typeof SOURCES
-  const LANGUAGES = { prometheus: 'promql', loki: 'logql', tempo: 'traceql' } as const
+  const LANGUAGES = { metrics: 'promql', logs: 'logql', traces: 'traceql' } as const
   const FORMATS = { time_series: 'Time series', table: 'Table', heatmap: 'Heatmap buckets' }
 
-  const typeOf = (source: Panel['datasource']): Source | undefined =>
-    typeof source === 'object' ? (Object.keys(SOURCES) as Source[]).find((name) => source?.type === name) : undefined
-  const sourceOf = (target: Target): Source => typeOf(target.datasource) ?? typeOf(panel.datasource) ?? 'prometheus'
+  const languageOf = (target: Target) => LANGUAGES[signalOf(dashboard, target.datasource, panel.datasource)]
   const textOf = (target: Target) => target.expr ?? target.query ?? ''
+  const variables = $derived({
+    list: [...values.values()]
+      .filter(({ variable }) => !['adhoc', 'datasource', 'interval'].includes(variable.type))
+      .map(({ variable }) => ({ name: variable.name, isMulti: Boolean(variable.multi || variable.includeAll) })),
+    fill: (text: string) => interpolate(text, values),
+  })
 
-  function setSource(target: Target, type: string): void {
-    const text = textOf(target)
-    target.datasource = { type }
-    if (type === 'tempo') target.query = text
-    else target.expr = text
-    // Queries of several signals stand side by side, so each names its own.
-    panel.datasource = panel.targets?.length === 1 ? { type } : { type: 'mixed', uid: '-- Mixed --' }
-  }
-
-  function setQuery(target: Target, value: string): void {
-    if (sourceOf(target) === 'tempo') target.query = value
-    else target.expr = value
+  function build(target: Target, text: string, language: Language): void {
+    const before = { text: textOf(target), language: languageOf(target) }
+    if (language !== before.language) {
+      // Queries of several signals stand side by side, so each names its own.
+      for (const other of panel.targets ?? []) other.datasource ??= panel.datasource
+      target.datasource = { type: SOURCES[language] }
+      panel.datasource =
+        panel.targets?.length === 1 ? { type: SOURCES[language] } : { type: 'mixed', uid: '-- Mixed --' }
+    }
+    setQueryText(target, { text, language })
+    followQuery(panel, target, before, { text, language })
   }
 
   function add(): void {
     const targets = panel.targets ?? []
     const refId = Array.from('ABCDEFGHIJKLMNOPQRSTUVWXYZ').find((id) => !targets.some((one) => one.refId === id)) ?? 'Z'
-    panel.targets = [...targets, { refId, expr: '', datasource: { type: sourceOf(targets.at(-1) ?? {}) } }]
+    panel.targets = [...targets, { refId, expr: '', datasource: { type: SOURCES[languageOf(targets.at(-1) ?? {})] } }]
   }
 
   const remove = (target: Target) => (panel.targets = (panel.targets ?? []).filter((one) => one !== target))
@@ -40,27 +51,28 @@
 
 <div class="queries">
   {#each panel.targets ?? [] as target (target)}
-    {@const source = sourceOf(target)}
+    {@const language = languageOf(target)}
     <fieldset>
       <div class="row">
         <b>{target.refId}</b>
-        <select
-          class="input"
-          aria-label="Signal of {target.refId}"
-          value={source}
-          onchange={(event) => setSource(target, event.currentTarget.value)}
-        >
-          {#each Object.entries(SOURCES) as [type, title] (type)}<option value={type}>{title}</option>{/each}
-        </select>
         <span class="gap"></span>
         <button class="button small" aria-pressed={target.hide === true} onclick={() => (target.hide = !target.hide)}>
           {target.hide ? 'Hidden' : 'Hide'}
         </button>
         <button class="button small" onclick={() => remove(target)}>Remove</button>
       </div>
-      {#key source}<Editor
-          bind:value={() => textOf(target), (value) => setQuery(target, value)}
-          language={LANGUAGES[source]}
+      <QueryBuilder
+        text={textOf(target)}
+        {language}
+        label="Builder {target.refId}"
+        choosesSignal
+        {variables}
+        change={(text, next) => build(target, text, next)}
+      />
+      {#key language}<Editor
+          bind:value={() => textOf(target), (text) => setQueryText(target, { text, language })}
+          {language}
+          hint="The query appears here, and can be edited."
           label="Query {target.refId}"
           onrun={run}
         />{/key}

@@ -1,0 +1,24 @@
+<!-- The builder below the query of a page. Its code is loaded after the page is drawn, into a row that is kept free. -->
+<script lang="ts">
+  import type { ComponentProps } from 'svelte'
+  import { loadPart } from '../../state/parts'
+  import type QueryBuilder from './QueryBuilder.svelte'
+
+  let { isWanted = true, ...builder }: ComponentProps<typeof QueryBuilder> & { isWanted?: boolean } = $props()
+</script>
+
+<div>
+  {#if isWanted}
+    {#await loadPart(() => import('./QueryBuilder.svelte')) then part}{#if part}<part.default
+          {...builder}
+        />{/if}{/await}
+  {/if}
+</div>
+
+<style>
+  div {
+    width: 100%;
+    min-width: 0;
+    min-height: 24px;
+  }
+</style>

@@ -1,0 +1,42 @@
+<!-- The builder in the form of a rule. It proposes a name and a summary until the user writes others. -->
+<script lang="ts">
+  import { untrack } from 'svelte'
+  import QueryBuilder from '../../components/builder/QueryBuilder.svelte'
+  import { describeQuery } from '../../language/builder/describe'
+  import { readQuery } from '../../language/builder/text'
+  import type { Language } from '../../language/joins'
+  import { builderQuery, ruleName, ruleValues, type RuleValues } from './ruleQuery'
+
+  interface Props {
+    expression: string
+    prefersPromql: boolean
+    /** A stored rule keeps its signal, which decides its group, and its texts. */
+    isNew: boolean
+    name: string
+    summary: string
+    change: (values: RuleValues, language: Language) => void
+  }
+  let { expression, prefersPromql, isNew, name = $bindable(), summary = $bindable(), change }: Props = $props()
+
+  const { text, language } = $derived(builderQuery(expression, prefersPromql))
+  // A summary is a template, in which two braces would begin an action.
+  const title = $derived(isNew && text ? describeQuery(text, language).title.replace(/\{(?=\{)/g, '{ ') : '')
+
+  let proposed = ''
+  $effect(() => {
+    const next = title
+    untrack(() => {
+      if (name === ruleName(proposed)) name = ruleName(next)
+      if (summary === proposed) summary = next
+      proposed = next
+    })
+  })
+</script>
+
+<QueryBuilder
+  {text}
+  {language}
+  choosesSignal={isNew && readQuery(text, language) !== undefined}
+  needsSeries
+  change={(next, nextLanguage) => change(ruleValues(next, nextLanguage), nextLanguage)}
+/>

@@ -1,0 +1,79 @@
+<!-- The menu of "Add to dashboard": the title of the panel, and the dashboard that gets it, which may be a new one. -->
+<script lang="ts">
+  import { untrack } from 'svelte'
+  import { listDocuments, readDocument, writeDocument } from '../../api/documents'
+  import { Mutation } from '../../api/mutation.svelte'
+  import type { Entry } from '../../components/builder/lookups'
+  import Picker from '../../components/builder/Picker.svelte'
+  import { describeQuery } from '../../language/builder/describe'
+  import type { Language } from '../../language/joins'
+  import { href } from '../../state/route.svelte'
+  import { lastDashboard, rememberDashboard } from '../../state/settings.svelte'
+  import { addPanel, EMPTY_DASHBOARD } from './edits'
+  import { canEditIn, foldersForPermissions, unusedName, writableFolder } from './folders'
+  import { dashboardOf } from './model'
+  import { panelFor } from './queryPanel'
+
+  let { queries, language }: { queries: string[]; language: Language } = $props()
+
+  interface Destination extends Entry {
+    /** Title of a dashboard that must be created first. */
+    newTitle?: string
+  }
+
+  let title = $state(
+    untrack(() => [...new Set(queries.map((query) => describeQuery(query, language).title))].join(', ')),
+  )
+  let addedTo = $state('')
+  const adding = new Mutation()
+
+  const created = (newTitle: string): Destination => ({ value: '', label: `Create “${newTitle}”`, newTitle })
+
+  /** The dashboard that got the last panel comes first. */
+  async function destinations(signal: AbortSignal): Promise<Destination[]> {
+    const [all, folders] = await Promise.all([listDocuments('board', signal), foldersForPermissions(signal)])
+    const entries = all
+      .filter(({ readOnly, folder }) => !readOnly && canEditIn(folder, folders))
+      .map(({ name, title }) => ({ value: name, label: title, detail: name === lastDashboard() ? 'last used' : '' }))
+    const fresh = { ...created(EMPTY_DASHBOARD.title ?? ''), label: 'Create a dashboard' }
+    return [...entries.filter(({ detail }) => detail), fresh, ...entries.filter(({ detail }) => !detail)]
+  }
+
+  async function add({ value, newTitle }: Destination): Promise<void> {
+    const name = newTitle ? unusedName(newTitle, 'dashboard', await listDocuments('board')) : value
+    const stored = newTitle ? undefined : await readDocument('board', name)
+    const dashboard = stored
+      ? dashboardOf(stored.content)
+      : { ...EMPTY_DASHBOARD, title: newTitle, folder: await writableFolder(undefined) }
+    const panel = { ...panelFor(dashboard, queries, language), title }
+    await writeDocument('board', name, addPanel(dashboard, panel), stored?.version)
+    rememberDashboard(name)
+    addedTo = name
+  }
+</script>
+
+{#if addedTo}
+  <a class="button" href={href('dashboards', { dashboard: addedTo })} {@attach (link) => link.focus()}>
+    Added. Open the dashboard
+  </a>
+{:else}
+  <label>Title of the panel <input class="input" bind:value={title} /></label>
+  <Picker
+    label="Find or name a dashboard"
+    load={destinations}
+    typed={created}
+    choose={(destination) => adding.isRunning || adding.run(() => add(destination))}
+  />
+  {#if adding.error}<p class="level-error" role="alert">{adding.error}</p>{/if}
+{/if}
+
+<style>
+  label {
+    display: grid;
+    margin-bottom: 8px;
+  }
+  p {
+    max-width: 300px;
+    white-space: normal;
+  }
+</style>

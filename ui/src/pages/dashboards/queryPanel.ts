@@ -1,0 +1,55 @@
+// Panels that suit their queries: title, type, unit and legend.
+
+import { describeQuery } from '../../language/builder/describe'
+import type { Language } from '../../language/joins'
+import { NEW_PANEL_TITLE, newPanel } from './edits'
+import type { Dashboard, Panel, Target } from './model'
+
+export interface PanelQueryText {
+  text: string
+  language: Language
+}
+
+/** The types of data sources in Grafana. */
+export const SOURCES = { promql: 'prometheus', logql: 'loki', traceql: 'tempo' } as const
+
+/** Grafana reads TraceQL from `query`, and the other languages from `expr`. */
+export function setQueryText(target: Target, { text, language }: PanelQueryText): void {
+  delete target[language === 'traceql' ? 'expr' : 'query']
+  target[language === 'traceql' ? 'query' : 'expr'] = text
+}
+
+export function panelFor(dashboard: Dashboard, queries: string[], language: Language): Panel {
+  const described = queries.map((text) => describeQuery(text, language))
+  const datasource = { type: SOURCES[language] }
+  const targets = queries.map((text, at) => {
+    const legendFormat = described[at]?.legend
+    const target: Target = { refId: String.fromCharCode(65 + at), datasource, ...(legendFormat && { legendFormat }) }
+    setQueryText(target, { text, language })
+    return target
+  })
+  // Queries with different units share a plain axis.
+  const unit = described.every((one) => one.unit === described[0]?.unit) ? described[0]?.unit : undefined
+  return {
+    ...newPanel(dashboard),
+    title: described[0]?.title,
+    type: described[0]?.panelType ?? 'timeseries',
+    datasource,
+    targets,
+    fieldConfig: { defaults: unit ? { unit } : {}, overrides: [] },
+  }
+}
+
+/** Lets the settings of a panel follow a change of its query, except those that the user has chosen. */
+export function followQuery(panel: Panel, target: Target, before: PanelQueryText, after: PanelQueryText): void {
+  const [old, next] = [describeQuery(before.text, before.language), describeQuery(after.text, after.language)]
+  if ((target.legendFormat || undefined) === old.legend) target.legendFormat = next.legend
+  if (panel.targets?.length !== 1) return
+  if (panel.title === old.title || panel.title === NEW_PANEL_TITLE) panel.title = next.title || NEW_PANEL_TITLE
+  // Only a panel of logs shows lines, and it shows nothing else.
+  const cannotShow = old.panelType !== next.panelType && [panel.type, next.panelType].includes('logs')
+  if (panel.type === old.panelType || cannotShow) panel.type = next.panelType
+  const defaults = panel.fieldConfig?.defaults
+  if (defaults?.unit === old.unit && next.unit !== old.unit)
+    panel.fieldConfig = { ...panel.fieldConfig, defaults: { ...defaults, unit: next.unit } }
+}

@@ -1,0 +1,55 @@
+<!-- Answer of a TraceQL metrics query. -->
+<script lang="ts">
+  import { query as ask } from '../../api/query.svelte'
+  import { seriesNames } from '../../api/series'
+  import { fetchSpanSeries } from '../../api/tempo'
+  import AddToDashboard from '../../components/AddToDashboard.svelte'
+  import AlertWhen from '../../components/AlertWhen.svelte'
+  import ErrorBox from '../../components/ErrorBox.svelte'
+  import SeriesView from '../../components/SeriesView.svelte'
+  import Waiting from '../../components/Waiting.svelte'
+  import { describeQuery } from '../../language/builder/describe'
+  import { route } from '../../state/route.svelte'
+  import { niceStep } from '../../state/time'
+  import { unitFormat } from '../../state/units'
+
+  let { query }: { query: string } = $props()
+
+  const POINTS = 240
+
+  const answer = ask((signal) =>
+    fetchSpanSeries(query, route.range, niceStep(route.range, POINTS), { signal, urgent: true }),
+  )
+  const { title, unit } = $derived(describeQuery(query, 'traceql'))
+  const series = $derived.by(() => {
+    const all = answer.data?.series ?? []
+    const names = seriesNames(all.map((one) => one.labels))
+    return all.map((one, at) => ({ ...one, name: all.length > 1 ? (names[at] ?? '') : title }))
+  })
+</script>
+
+<section>
+  <div class="row wrap">
+    <h2>{title}</h2>
+    <AddToDashboard queries={[query]} language="traceql" />
+    <AlertWhen {query} language="traceql" />
+  </div>
+  <Waiting query={answer} />
+  {#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />
+  {:else if answer.data && series.length > 0}
+    <SeriesView label="Values over time" times={answer.data.times} {series} format={unitFormat(unit)} />
+  {:else if answer.data}<p class="dim" role="status">No spans in this range.</p>{/if}
+</section>
+
+<style>
+  section {
+    display: flex;
+    flex-direction: column;
+    min-width: 0;
+    min-height: 0;
+  }
+  .row,
+  p {
+    padding: 0 12px 4px;
+  }
+</style>
