@@ -21,8 +21,12 @@ export interface TestServer {
   stop(): Promise<void>
 }
 
-/** Starts an empty server with settings such as `pattern_ingester.enabled=false`. */
-export async function launchServer(settings: string[] = [], flags: string[] = []): Promise<TestServer> {
+/** Starts an empty server with settings such as `pattern_ingester.enabled=false`. A plain one keeps the default limits. */
+export async function launchServer(
+  settings: string[] = [],
+  flags: string[] = [],
+  isPlain = false,
+): Promise<TestServer> {
   const [port, data] = [await freePort(), mkdtempSync(join(tmpdir(), 'trefoil-ui-'))]
   const own = [
     'server.http_listen_address=127.0.0.1',
@@ -31,6 +35,8 @@ export async function launchServer(settings: string[] = [], flags: string[] = []
     'server.otlp_http_port=0',
     'server.otlp_grpc_port=0',
     'server.log_level=error',
+  ]
+  const limits = [
     // Scenes push their whole past at once.
     'limits_config.metrics_generator_ingestion_time_range_slack=0s',
     'limits_config.ingestion_rate_mb=1000',
@@ -38,7 +44,12 @@ export async function launchServer(settings: string[] = [], flags: string[] = []
     'limits_config.per_stream_rate_limit=1GB',
     'limits_config.per_stream_rate_limit_burst=1GB',
   ]
-  const args = [...flags, '--data', data, ...[...own, ...settings].flatMap((setting) => ['--set', setting])]
+  const args = [
+    ...flags,
+    '--data',
+    data,
+    ...[...own, ...(isPlain ? [] : limits), ...settings].flatMap((setting) => ['--set', setting]),
+  ]
   const url = `http://127.0.0.1:${port}`
   let server: ChildProcess | undefined
 
