@@ -15,7 +15,8 @@ export const SOURCES = { promql: 'prometheus', logql: 'loki', traceql: 'tempo' }
 
 /** Grafana reads TraceQL from `query`, and the other languages from `expr`. */
 export function setQueryText(target: Target, { text, language }: PanelQueryText): void {
-  delete target[language === 'traceql' ? 'expr' : 'query']
+  if (language === 'traceql') delete target.expr
+  else delete target.query
   target[language === 'traceql' ? 'query' : 'expr'] = text
 }
 
