@@ -16,6 +16,10 @@ export interface UsageRow extends Volume {
   name: string
   /** The service of a pattern. */
   service?: string
+  /** The least and the most rows, if the estimate may be far off. */
+  rowsBetween?: [number, number]
+  /** Whether nobody has asked for the data. Rules over all services may still read it. */
+  unread: boolean
   /** The period of equal length before this one. */
   previous: Volume
   points: number[]
@@ -35,6 +39,7 @@ export interface Usage {
   /** Null if the server does not record reads. */
   readsSinceMs: number | null
   total: Volume
+  totalRowsBetween?: [number, number]
   previousTotal: Volume
   /** Bytes in each step. */
   points: number[]

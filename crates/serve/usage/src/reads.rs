@@ -8,6 +8,7 @@ pub(crate) use matching::GroupReads;
 use crate::attribution::{METRIC_LABEL, names_owner};
 use crate::document::pairs;
 use base::{Error, Result};
+use model::log_fields::LEVEL_LABELS;
 use model::{MatchOp, Matcher, Signal};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -71,6 +72,11 @@ impl Selector {
     /// Approximate memory of the selector with its entry in a log.
     fn held_bytes(&self) -> usize {
         160 + self.matchers.iter().flatten().chain(&self.policy).map(|text| 32 + text.len()).sum::<usize>()
+    }
+
+    /// Whether `matchers` ask for particular streams, unlike a rule over all logs or over all errors.
+    fn names_streams(matchers: &[Matcher]) -> bool {
+        matchers.iter().any(|matcher| is_specific(matcher) && !LEVEL_LABELS.contains(&matcher.name.as_str()))
     }
 
     fn is_covered_by(&self, erasure: &Erasure) -> bool {

@@ -88,10 +88,16 @@ pub struct Row {
     pub service: Option<String>,
     #[serde(flatten)]
     pub volume: Volume,
+    /// The least and the most rows, if the estimate may be wrong by more than a factor of two.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rows_between: Option<[u64; 2]>,
     pub previous: Volume,
     /// Bytes in each step.
     pub points: [u64; STEPS],
     pub last_read: Reads,
+    /// Whether nobody has asked for this data. Rules over all services may still read it.
+    #[serde(rename = "unread")]
+    pub is_unread: bool,
     /// Queries that together select the data.
     pub queries: Vec<String>,
     pub proposals: Proposals,
@@ -120,6 +126,9 @@ pub struct Report {
     pub step_ms: i64,
     pub reads_since_ms: Option<i64>,
     pub total: Volume,
+    /// See [`Row::rows_between`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub total_rows_between: Option<[u64; 2]>,
     pub previous_total: Volume,
     pub points: [u64; STEPS],
     /// Number of rows without the limit.
@@ -178,6 +187,7 @@ fn finish(tally: &Tally, mut rows: Vec<Row>, warnings: Vec<String>) -> Report {
         step_ms: request.range.length_ns() / STEPS as i64 / MS_NS,
         reads_since_ms: request.reads.as_ref().map(|log| log.since_ms),
         total: total.volume,
+        total_rows_between: total.rows_between,
         previous_total: total.previous,
         points: total.points,
         row_count,

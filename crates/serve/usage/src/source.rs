@@ -37,6 +37,40 @@ impl Volume {
     }
 }
 
+/// How far an estimated number of rows can be from the truth. The index does not say where in a run its rows lie, so a run that
+/// crosses an end of the range may have all of them inside, or none.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Uncertainty {
+    fewer_rows: u64,
+    more_rows: u64,
+}
+
+impl Uncertainty {
+    /// Factor between an estimate and a bound from which a report states the bounds.
+    const NOTABLE_FACTOR: u64 = 2;
+
+    pub(crate) fn of_run(run: &RunStats, range: TimeRange) -> Self {
+        if range.covers(run.min_ns, run.max_ns) {
+            return Self::default();
+        }
+        let counted = Volume::of_run(run, range).rows;
+        Self { fewer_rows: counted, more_rows: run.rows.saturating_sub(counted) }
+    }
+
+    pub(crate) fn add(&mut self, other: Self) {
+        self.fewer_rows += other.fewer_rows;
+        self.more_rows += other.more_rows;
+    }
+
+    /// The least and the most rows, if one of them is far from the estimate `rows`.
+    pub(crate) fn notable_bounds(self, rows: u64) -> Option<[u64; 2]> {
+        let (least, most) = (rows.saturating_sub(self.fewer_rows), rows.saturating_add(self.more_rows));
+        (least.saturating_mul(Self::NOTABLE_FACTOR) < rows
+            || most > rows.saturating_mul(Self::NOTABLE_FACTOR))
+        .then_some([least, most])
+    }
+}
+
 /// One signal of a tenant as a reader sees it.
 #[derive(Clone)]
 pub struct Source {

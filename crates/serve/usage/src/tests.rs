@@ -142,6 +142,41 @@ async fn a_report_equals_a_count_of_the_lines() {
     }
 }
 
+#[tokio::test]
+async fn an_uncertain_estimate_has_bounds_around_the_truth() {
+    let fixture = Fixture::new();
+    let burst = (0..1000).map(|at| (MARCH_NS + HOUR_NS + at, "x".to_owned()));
+    let lines = Vec::from_iter([(MARCH_NS - 2 * DAY_NS, "x".to_owned())].into_iter().chain(burst));
+    fixture.push(&[("app", "host")], &lines).await;
+    fixture.push(&[("app", "shop")], &lines[1..]).await;
+    let report = fixture.report(Dimension::Service).await;
+    let rows =
+        Vec::from_iter(report.rows.iter().map(|row| (row.name.as_str(), row.volume.rows, row.rows_between)));
+    assert_eq!(rows, [("shop", 1000, None), ("host", 20, Some([0, 1001]))]);
+    assert_eq!(report.total_rows_between, None);
+}
+
+#[tokio::test]
+async fn a_rule_over_all_services_leaves_them_unread() {
+    let (fixture, mut log) = (Fixture::new(), reads::ReadLog::default());
+    for app in ["named", "other"] {
+        fixture.push(&[("app", app)], &[(MARCH_NS, "x".to_owned())]).await;
+    }
+    for matcher in [["app", "=~", ".+"], ["app", "=", "named"]] {
+        let matchers = vec![matcher.map(str::to_owned)];
+        let selector = reads::Selector { signal: Signal::Line, matchers, policy: Vec::new() };
+        log.add(selector, reads::Reads::one(reads::Reader::Rule, 1));
+    }
+    let all = ReportRequest::new(
+        Dimension::Service,
+        TimeRange::new(MARCH_NS, MARCH_NS + DAY_NS),
+        Some(Arc::new(log)),
+    );
+    let report = report(fixture.source(&[]), ReportRequest { only_unread: true, ..all }).await.unwrap();
+    let rows = Vec::from_iter(report.rows.iter().map(|row| (row.name.as_str(), row.last_read.rule_ms)));
+    assert_eq!(rows, [("other", Some(1))]);
+}
+
 /// Pushes a line of ten bytes at noon of each of the 60 days before the fixture's time, from `pods` pods that live for that day.
 async fn push_months_of_pods(fixture: &Fixture, pods: usize) -> ReportRequest {
     for (day, pod) in (0..60).flat_map(|day| (0..pods).map(move |pod| (day, pod))) {

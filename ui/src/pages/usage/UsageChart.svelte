@@ -35,6 +35,7 @@
     <span>
       in {shortCount(total.rows)}
       {NOUNS[usage.signal].rows.toLowerCase()}
+      {#if usage.totalRowsBetween}(may be {usage.totalRowsBetween.map(shortCount).join(' to ')}){/if}
       {#if previousTotal.bytes > 0}· {growthText(total.bytes, previousTotal.bytes)} compared with the previous period{/if}
     </span>
     <span class="gap"></span>

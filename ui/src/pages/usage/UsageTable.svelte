@@ -56,13 +56,19 @@
         </td>
         <td class="number">{bytesText(row.bytes)}</td>
         <td class="number optional">{percentText(row.bytes / (usage.total.bytes || 1))}</td>
-        <td class="number optional">{shortCount(row.rows)}</td>
+        <td class="number optional">
+          {shortCount(row.rows)}
+          {#if row.rowsBetween}<div class="dim">may be {row.rowsBetween.map(shortCount).join(' to ')}</div>{/if}
+        </td>
         <td class="number optional">{shortCount(row.series)}</td>
         <td class="number">{growthText(row.bytes, row.previous.bytes)}</td>
         <td class="optional"><Spark values={row.points} {colour} label="Volume over time" /></td>
         <td class="reads">
           {#each readsOf(row) as { reader, ms } (reader)}
-            <div>{agoText(ms, Date.now())} <span class="dim">by a {reader}</span></div>
+            <div>
+              {agoText(ms, Date.now())}
+              <span class="dim">{row.unread ? 'only by a rule over all services' : `by a ${reader}`}</span>
+            </div>
           {:else}
             {#if usage.readsSinceMs === null}<span class="dim">Unknown</span>{:else}<span class="level-warn">
                 Unread

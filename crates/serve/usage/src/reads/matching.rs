@@ -1,6 +1,6 @@
 //! Matches recorded selectors with streams.
 
-use super::{ReadLog, Reads, compile};
+use super::{ReadLog, Reads, Selector, compile};
 use crate::attribution::METRIC_LABEL;
 use base::{Lease, Result};
 use model::{Labels, MatchOp, Signal};
@@ -15,6 +15,8 @@ type Postings<'a> = HashMap<&'a str, Vec<usize>>;
 #[derive(Default)]
 pub(crate) struct GroupReads {
     reads: Vec<Reads>,
+    /// For each group, whether anything but a rule over all services has read it.
+    is_asked_for: Vec<bool>,
     /// For each selector, a bit for each group for which it has counted.
     counted: Vec<Vec<u64>>,
 }
@@ -24,16 +26,22 @@ impl GroupReads {
         self.reads.get(group).copied().unwrap_or_default()
     }
 
+    pub(crate) fn is_asked_for(&self, group: usize) -> bool {
+        self.is_asked_for.get(group).copied().unwrap_or(false)
+    }
+
     fn has_counted(&self, selector: usize, group: usize) -> bool {
         let word = self.counted.get(selector).and_then(|words| words.get(group / 64));
         word.is_some_and(|word| word & (1 << (group % 64)) != 0)
     }
 
     /// Returns the bytes that this takes.
-    fn count(&mut self, selector: usize, group: usize, reads: Reads) -> u64 {
+    fn count(&mut self, selector: usize, group: usize, reads: Reads, is_asked_for: bool) -> u64 {
         let bytes = extend_to(&mut self.counted, selector)
             + extend_to(&mut self.counted[selector], group / 64)
-            + extend_to(&mut self.reads, group);
+            + extend_to(&mut self.reads, group)
+            + extend_to(&mut self.is_asked_for, group);
+        self.is_asked_for[group] |= is_asked_for;
         self.counted[selector][group / 64] |= 1 << (group % 64);
         self.reads[group].merge(reads);
         bytes as u64
@@ -66,6 +74,8 @@ impl ReadLog {
         {
             base::pool::check_cancelled()?;
             let matchers = compile(&selector.matchers)?;
+            let is_asked_for =
+                reads.query_ms.or(reads.dashboard_ms).is_some() || Selector::names_streams(&matchers);
             let policy = match policies.entry(&selector.policy) {
                 Entry::Occupied(entry) => entry.into_mut(),
                 // A policy that a query could not apply has shown nothing.
@@ -94,7 +104,7 @@ impl ReadLog {
                     && matchers.iter().all(|matcher| matcher.matches_labels(labels.as_ref()))
                     && policy.permits(signal, labels.as_ref())
                 {
-                    lease.grow(found.count(number, *group, *reads))?;
+                    lease.grow(found.count(number, *group, *reads, is_asked_for))?;
                 }
             }
         }

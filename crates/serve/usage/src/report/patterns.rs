@@ -109,8 +109,9 @@ fn sums(lines: &[&Line<'_>]) -> [Weight; SLICES + 1] {
 fn apportion(service: &Row, steps: &[Volume], lines: &[Line<'_>]) -> Vec<Row> {
     let all = sums(&Vec::from_iter(lines));
     let row = |(name, members): (String, Vec<&Line<'_>>)| {
-        let Row { group, last_read, .. } = *service;
-        let mut row = Row { name, service: Some(service.name.clone()), group, last_read, ..Row::default() };
+        let Row { group, last_read, is_unread, .. } = *service;
+        let mut row =
+            Row { name, service: Some(service.name.clone()), group, last_read, is_unread, ..Row::default() };
         let (own, mut remainders) = (sums(&members), [0.0; 2]);
         for (step, volume) in steps.iter().enumerate() {
             // Runs are spread evenly over their time, so a step can have volume without any line.

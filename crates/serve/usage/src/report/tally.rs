@@ -3,7 +3,7 @@
 use super::{ReportRequest, Row, STEPS, proposals};
 use crate::attribution::Attribution;
 use crate::reads::{GroupReads, ReadLog, Reads};
-use crate::source::{Source, Volume};
+use crate::source::{Source, Uncertainty, Volume};
 use base::unit::DAY_NS;
 use base::{Lease, Result};
 use model::{Labels, Matcher, RunStats, Signal, StreamStats, TimeRange};
@@ -23,6 +23,8 @@ pub struct Group {
     pub streams: BTreeSet<Labels>,
     /// A stream counts as a series in one step of each period.
     pub steps: [Volume; 2 * STEPS],
+    /// Of the rows in the range of the request.
+    uncertainty: Uncertainty,
 }
 
 #[derive(Default)]
@@ -124,7 +126,8 @@ impl Tally {
         if position == self.groups.len() {
             self.lease.grow((size_of::<Group>() + size_of::<Row>() + 2 * name.len()) as u64)?;
             self.positions.insert(name.to_owned(), position);
-            self.groups.push(Group { streams: BTreeSet::new(), steps: [Volume::default(); 2 * STEPS] });
+            let steps = [Volume::default(); 2 * STEPS];
+            self.groups.push(Group { streams: BTreeSet::new(), steps, uncertainty: Uncertainty::default() });
         }
         if !self.series.contains_key(&stats.stream.fingerprint) {
             self.add_new_stream(labels, position)?;
@@ -133,6 +136,14 @@ impl Tally {
         series.day = self.day;
         let (group, starts_ns) = (&mut self.groups[position], &self.step_starts_ns);
         let step_of = |time_ns: i64| starts_ns[1..2 * STEPS].partition_point(|start_ns| *start_ns <= time_ns);
+        // Samples are evenly spread. Any other run counts in the one slice that has its last moment within the range.
+        if self.source.signal != Signal::Sample {
+            let range = self.request.range;
+            let runs = stats.runs.iter().filter(|run| range.overlaps(run.min_ns, run.max_ns));
+            for run in runs.filter(|run| slice.contains(run.max_ns.min(range.end_ns - 1))) {
+                group.uncertainty.add(Uncertainty::of_run(run, range));
+            }
+        }
         for shift_ns in (0..self.day_weight).map(|days| days * DAY_NS) {
             let (start_ns, end_ns) =
                 ((slice.start_ns - shift_ns).max(self.range.start_ns), slice.end_ns - shift_ns);
@@ -191,10 +202,13 @@ impl Tally {
         let row = |(name, group): (String, usize)| {
             let mut row = Row { name, group, last_read: self.reads_of(group), ..Row::default() };
             (0..).zip(self.groups[group].steps).for_each(|(step, volume)| row.add(step, volume));
+            row.rows_between = self.groups[group].uncertainty.notable_bounds(row.volume.rows);
+            row.is_unread =
+                self.request.reads.is_some() && !self.reads.iter().any(|found| found.is_asked_for(group));
             row
         };
         let rows = positions.into_iter().map(row);
-        Ok(rows.filter(|row| !self.request.only_unread || row.last_read.count == 0).collect())
+        Ok(rows.filter(|row| !self.request.only_unread || row.is_unread).collect())
     }
 
     /// The labels that the filters and the reader's policy test.
@@ -209,6 +223,9 @@ impl Tally {
             .iter()
             .flat_map(|group| (0..).zip(group.steps))
             .for_each(|(step, volume)| total.add(step, volume));
+        let mut uncertainty = Uncertainty::default();
+        self.groups.iter().for_each(|group| uncertainty.add(group.uncertainty));
+        total.rows_between = uncertainty.notable_bounds(total.volume.rows);
         total
     }
 
