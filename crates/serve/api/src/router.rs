@@ -408,6 +408,7 @@ fn trefoil_queries() -> Table {
         .route("/trefoil/api/v1/service-map", get(trefoil::service_map::service_map))
         .route("/trefoil/api/v1/deployments", get(trefoil::deployments::list))
         .route("/trefoil/api/v1/blind_selectors", get(trefoil::blind_selectors::list))
+        .route("/trefoil/api/v1/newest", get(trefoil::newest::newest))
         .route("/trefoil/api/v1/evidence", get(trefoil::evidence::evidence))
         .route("/trefoil/api/v1/findings", get(trefoil::findings::findings))
         .route("/trefoil/api/v1/errors", get(trefoil::errors::list))

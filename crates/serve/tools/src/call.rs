@@ -122,7 +122,7 @@ impl<'a> Call<'a> {
 
     /// Language of the argument `query`.
     pub fn language(&self) -> ToolResult<Language> {
-        let query = self.text("query");
+        let query = &crate::variables::with_placeholders(self.text("query"));
         match self.text("language") {
             "logql" => return Ok(Language::Logql),
             "promql" => return Ok(Language::Promql),

@@ -12,6 +12,7 @@ mod parameter;
 mod range_query;
 mod schema;
 mod tool;
+pub mod variables;
 
 pub use call::{Api, ApiAnswer, ToolError};
 pub use tool::{TOOLS, Tool};

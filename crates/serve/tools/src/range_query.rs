@@ -2,6 +2,7 @@
 
 use crate::answer::series::{self, Series};
 use crate::call::{Call, Language, ToolResult};
+use crate::variables;
 use base::unit::SECOND_NS;
 use model::TimeRange;
 use serde_json::Value;
@@ -33,7 +34,12 @@ async fn at_step(
         Language::Promql => ("/prometheus/api/v1/query_range", "query"),
         Language::Traceql => ("/tempo/api/metrics/query_range", "q"),
     };
-    let mut params = vec![(name, query.to_owned()), ("step", format!("{step_seconds}s"))];
+    // The API expands the variables of PromQL, whose windows depend on the samples.
+    let query = match language {
+        Language::Promql => query.to_owned(),
+        Language::Logql | Language::Traceql => variables::expand(query, |_| step_seconds * SECOND_NS),
+    };
+    let mut params = vec![(name, query), ("step", format!("{step_seconds}s"))];
     if language == Language::Logql {
         params.push(("limit", call.limit().to_string()));
     }

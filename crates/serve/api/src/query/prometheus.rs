@@ -12,6 +12,7 @@ pub(crate) mod params;
 pub mod parse_query;
 pub mod query;
 pub mod remote_read;
+mod sample_interval;
 pub mod series;
 pub mod snapshot;
 pub mod status;
@@ -19,6 +20,7 @@ mod stored_series;
 pub mod targets;
 pub mod tsdb_status;
 pub mod usage;
+mod windows;
 
 use crate::error::HttpResult;
 use crate::query::{QueryRequest, envelope, json_response};

@@ -15,8 +15,8 @@ use bytes::Bytes;
 use hashbrown::HashSet;
 use http::{HeaderMap, Uri};
 use model::{
-    LabelsBuilder, Limits, Matcher, PerSignal, Select, Signal, Stream, StreamQuery, StreamStats, Tenant,
-    TimeRange,
+    LabelsBuilder, Limits, Matcher, PerSignal, Select, Selection, Signal, Stream, StreamQuery, StreamStats,
+    Tenant, TimeRange,
 };
 use policy::{Policy, TenantViews};
 use query::join::Stores;
@@ -163,11 +163,24 @@ impl QueryRequest {
         self.view(&|policy| store.select_with_own_streams(policy, &self.resources.pool))
     }
 
+    /// The same as [`QueryRequest::store`] for reads that only prepare the query, and do not count in usage reports.
+    pub fn unrecorded_store(&self, signal: Signal) -> Arc<dyn Select> {
+        self.view_as(None, &|policy| self.context.stores()[signal].select(policy, &self.resources.pool))
+    }
+
     /// Joins the views that `under` makes for the policies of the tenants.
     pub(super) fn view(&self, under: &dyn Fn(&Policy) -> Arc<dyn Select>) -> Arc<dyn Select> {
+        self.view_as(self.reader, under)
+    }
+
+    fn view_as(
+        &self,
+        reader: Option<usage::Reader>,
+        under: &dyn Fn(&Policy) -> Arc<dyn Select>,
+    ) -> Arc<dyn Select> {
         let of_tenant = |tenant: &Tenant| {
             let policy = self.tenants.policy(tenant);
-            reader::recording(&self.context, under(policy), self.reader, policy)
+            reader::recording(&self.context, under(policy), reader, policy)
         };
         let view = match self.tenants.all() {
             [tenant] => of_tenant(tenant),
@@ -226,6 +239,20 @@ impl QueryRequest {
         self.encode(streams.lease.bytes(), move || encode(&streams)).await
     }
 
+    /// A selection for each tenant of the request. With several tenants, matchers on the label of the tenant choose among them.
+    pub fn selections(&self, signal: Signal, range: TimeRange, matchers: &[Matcher]) -> Vec<Selection> {
+        let is_multi_tenant = self.tenants.all().len() > 1;
+        let (tenant_matchers, matchers): (Vec<_>, Vec<_>) =
+            matchers.iter().cloned().partition(|matcher| is_multi_tenant && matcher.name == TENANT_LABEL);
+        let is_chosen =
+            |tenant: &&Tenant| tenant_matchers.iter().all(|matcher| matcher.matches(tenant.as_str()));
+        let selection = |tenant: &Tenant| Selection {
+            matchers: matchers.clone(),
+            ..Selection::new(tenant.clone(), signal, range, self.resources.memory.clone())
+        };
+        self.tenants.all().iter().filter(is_chosen).map(selection).collect()
+    }
+
     /// Statistics of the streams of `signal` that match, for all tenants of the request. The end of `range` is part
     /// of it. With several tenants each stream has a label with its tenant, which matchers can select.
     ///
@@ -239,15 +266,10 @@ impl QueryRequest {
     ) -> HttpResult<StreamList> {
         let range = TimeRange::new(range.start_ns, range.end_ns.saturating_add(1));
         let is_multi_tenant = self.tenants.all().len() > 1;
-        let (tenant_matchers, matchers): (Vec<_>, Vec<_>) =
-            matchers.iter().cloned().partition(|matcher| is_multi_tenant && matcher.name == TENANT_LABEL);
         let (store, mut streams) = (self.store(signal), Vec::new());
         let mut lease = self.resources.memory.lease(0)?;
-        for tenant in self.tenants.all() {
-            if !tenant_matchers.iter().all(|matcher| matcher.matches(tenant.as_str())) {
-                continue;
-            }
-            let query = self.stream_query(tenant, signal, range, &matchers);
+        for Selection { tenant, matchers, .. } in self.selections(signal, range, matchers) {
+            let query = self.stream_query(&tenant, signal, range, &matchers);
             let mut tenant_streams = store.streams(query).await?;
             lease.grow(tenant_streams.iter().map(StreamStats::held_bytes).sum())?;
             if is_multi_tenant {

@@ -13,6 +13,7 @@ pub mod fields;
 pub mod findings;
 pub mod marks;
 mod name_pattern;
+pub mod newest;
 mod notes;
 pub mod pins;
 pub mod service_map;

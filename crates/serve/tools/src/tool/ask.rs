@@ -15,7 +15,7 @@ const STATISTIC: &str = "__statistic__";
 pub const TOOL: Tool = Tool {
     name: "ask",
     description: "Runs a query. LogQL: {service_name=\"cart\"} | json | status >= 500. PromQL: sum by (job) \
-        (rate(http_requests_total[5m])). TraceQL: { status = error && duration > 1s }. Returns the newest lines, traces, \
+        (rate(http_requests_total[$__rate_interval])). TraceQL: { status = error && duration > 1s }. Returns the newest lines, traces, \
         the rows of a table, or a summary of each series.",
     parameters: &[
         required("query", "The query in LogQL, PromQL or TraceQL."),

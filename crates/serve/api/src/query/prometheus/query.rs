@@ -3,9 +3,10 @@
 use crate::error::{HttpError, HttpResult, status_of};
 use crate::params::Params;
 use crate::query::limits::check_expression_size;
+use crate::query::prometheus::windows::Windows;
 use crate::query::prometheus::{TRUNCATED_WARNING, engine, params};
 use crate::query::tempo::params::check_length;
-use crate::query::{QueryRequest, json_response};
+use crate::query::{QueryRequest, json_response, json_text};
 use base::ErrorKind;
 use base::unit::MS_NS;
 use http::StatusCode;
@@ -29,8 +30,13 @@ const POINTS_MAX: i64 = 11_000;
 pub async fn instant(request: QueryRequest) -> HttpResult {
     let now_ns = request.now_ns / MS_NS * MS_NS;
     let steps = Steps::instant(params::time(&request.params, "time", now_ns)?);
-    let expr = parse_within_limit(&request)?;
-    run(&request, expr, steps, true).await
+    // Without variables the step has no meaning, and clients of Prometheus send any.
+    let step_ns = params::step(&request.params).ok();
+    let parsed = parse_within_limit(&request, steps, step_ns).await?;
+    if is_dry_run(&request) {
+        return dry_run(&request, &parsed);
+    }
+    run(&request, parsed, steps, true).await
 }
 
 /// Runs a query over a range of time.
@@ -44,29 +50,59 @@ pub async fn range(request: QueryRequest) -> HttpResult {
         return Err(params::invalid("end", "end timestamp must not be before start time"));
     }
     let steps = Steps { start_ns, end_ns, step_ns: params::step(&request.params)? };
-    check_points(&steps)?;
+    if !is_dry_run(&request) {
+        check_points(&steps)?;
+    }
     let length_max = request.limits().max_total_query_length;
     check_length(TimeRange::new(start_ns, end_ns), length_max, "max_total_query_length")?;
-    let expr = parse_within_limit(&request)?;
-    check_type(&expr)?;
-    run(&request, expr, steps, false).await
+    let parsed = parse_within_limit(&request, steps, Some(steps.step_ns)).await?;
+    check_type(&parsed.expr)?;
+    if is_dry_run(&request) {
+        return dry_run(&request, &parsed);
+    }
+    run(&request, parsed, steps, false).await
 }
 
 /// Returns the query with line breaks and indentation.
 pub async fn format(params: Params) -> HttpResult {
-    let text = query::promql::pretty(&parse(&params)?);
+    let text = query::promql::pretty(&parse(params.get("query"))?);
     Ok(json_response(success(&Annotations::default(), |out| {
         wire::json_text::put_string(out, text.as_bytes())
     })))
 }
 
-fn parse_within_limit(request: &QueryRequest) -> HttpResult<Expr> {
-    check_expression_size(request.params.get("query"), &request.limits())?;
-    parse(&request.params)
+/// The parameter `query` after its variables are expanded.
+struct ParsedQuery {
+    text: String,
+    expr: Expr,
+    /// Values of the variables for the response; `None` without any.
+    windows: Option<serde_json::Value>,
 }
 
-fn parse(params: &Params) -> HttpResult<Expr> {
-    query::promql::parse(params.get("query")).map_err(|error| params::invalid("query", error))
+async fn parse_within_limit(
+    request: &QueryRequest,
+    steps: Steps,
+    step_ns: Option<i64>,
+) -> HttpResult<ParsedQuery> {
+    let given = request.params.get("query");
+    check_expression_size(given, &request.limits())?;
+    let windows = Windows::choose(request, steps, step_ns).await?;
+    let text = windows.map_or_else(|| given.to_owned(), |windows| windows.expand(given));
+    Ok(ParsedQuery { expr: parse(&text)?, text, windows: windows.map(|windows| windows.to_json(given)) })
+}
+
+fn is_dry_run(request: &QueryRequest) -> bool {
+    request.params.get("dry_run") == "true"
+}
+
+/// Returns the values of the variables without a result.
+fn dry_run(request: &QueryRequest, parsed: &ParsedQuery) -> HttpResult {
+    let answer = serde_json::json!({"status": "success", "data": {"windows": parsed.windows}});
+    request.json_with_warnings(json_text(&answer)?)
+}
+
+fn parse(text: &str) -> HttpResult<Expr> {
+    query::promql::parse(text).map_err(|error| params::invalid("query", error))
 }
 
 /// Checks the number of steps of a range query.
@@ -100,21 +136,16 @@ fn check_type(expr: &Expr) -> HttpResult<()> {
     }
 }
 
-async fn run(request: &QueryRequest, expr: Expr, steps: Steps, instant: bool) -> HttpResult {
+async fn run(request: &QueryRequest, parsed: ParsedQuery, steps: Steps, instant: bool) -> HttpResult {
+    let ParsedQuery { text, expr, windows } = parsed;
     let limit = params::limit(&request.params)?;
     let lookback_ns = match params::duration(&request.params, "lookback_delta")? {
         Some(ns) if ns > 0 => ns,
         _ => request.context.config().querier.lookback_delta.ns(),
     };
     let timeout_ns = params::duration(&request.params, "timeout")?;
-    let query = MetricQuery {
-        tenants: request.tenants.all().to_vec(),
-        text: request.params.get("query").to_owned(),
-        expr,
-        steps,
-        instant,
-        lookback_ns,
-    };
+    let query =
+        MetricQuery { tenants: request.tenants.all().to_vec(), text, expr, steps, instant, lookback_ns };
     let (engine, limits) = (engine(request), request.limits());
     let evaluation = engine.metrics(query, &limits);
     let result = match timeout_ns.and_then(|ns| u64::try_from(ns).ok()) {
@@ -136,7 +167,7 @@ async fn run(request: &QueryRequest, expr: Expr, steps: Steps, instant: bool) ->
         _ => Some(None),
     };
     let answer_bytes = outcome.memory.bytes();
-    let reply = request.encode(answer_bytes, move || encode(outcome, limit, stats)).await;
+    let reply = request.encode(answer_bytes, move || encode(outcome, limit, stats, windows)).await;
     Ok(json_response(reply.map_err(evaluation_error)?))
 }
 
@@ -170,7 +201,12 @@ fn log(request: &QueryRequest, outcome: &MetricOutcome, steps: Steps) {
 }
 
 /// Encodes a result, with at most `limit` series. `stats` says whether it has statistics; if it has steps, also for each step.
-fn encode(mut outcome: MetricOutcome, limit: Option<usize>, stats: Option<Option<Steps>>) -> Vec<u8> {
+fn encode(
+    mut outcome: MetricOutcome,
+    limit: Option<usize>,
+    stats: Option<Option<Steps>>,
+    windows: Option<serde_json::Value>,
+) -> Vec<u8> {
     let annotations = std::mem::take(&mut outcome.annotations);
     let mut annotations = Annotations {
         warnings: annotations.warnings.into_iter().collect(),
@@ -187,6 +223,10 @@ fn encode(mut outcome: MetricOutcome, limit: Option<usize>, stats: Option<Option
         put_answer(out, &outcome.answer);
         if let Some(steps) = stats {
             put_stats(out, &outcome, steps);
+        }
+        if let Some(windows) = windows {
+            put_key(out, "windows");
+            out.extend_from_slice(windows.to_string().as_bytes());
         }
         end_result(out);
     })

@@ -92,6 +92,7 @@ const PARAMS: &[(&str, &str)] = &[
     ("/api/v2/spans", "serviceName=shop"),
     ("/incident", ""),
     ("/v1/export", r#"query={app="shop"}"#),
+    ("/newest", "signal=logs"),
     ("/blind_selectors", "language=promql&query=up"),
     ("", "query=up&match[]=up&label_names[]=job&service=shop"),
 ];

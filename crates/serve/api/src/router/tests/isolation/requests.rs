@@ -20,6 +20,7 @@ const LOGQL: &[&str] = &[
 
 const PROMQL: &[&str] = &[
     "query=up",
+    "query=count_over_time(up[$__rate_interval])&step=15",
     r#"query=count(up{card=~"k1.*"}) or absent(only_bank)"#,
     "query=sum by (service) (traces_spanmetrics_calls_total)",
     r#"query=logql(sum(count_over_time({app=~".+"}[5m])))"#,
@@ -72,6 +73,10 @@ const PARAMS: &[(&str, &[&str])] = &[
     ),
     ("/usage/", &["", "by=metric"]),
     ("/usage", &["", "by=metric", "by=pattern", "signal=traces", "service=bank"]),
+    (
+        "/newest",
+        &["signal=logs", r#"signal=logs&selector={app="bank"}"#, "signal=metrics&selector=only_bank"],
+    ),
     ("/findings", &["since=8m"]),
     ("/errors", &["", "search=first.test"]),
     ("/targets", &["", "search=bank", "search=k1", "limit=2"]),

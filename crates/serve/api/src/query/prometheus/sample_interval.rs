@@ -1,0 +1,119 @@
+//! Measures the time between the samples of the slowest series of a selector. `docs/design/rate-window.md` has the reasons.
+
+use base::unit::{DAY_NS, MINUTE_NS, SECOND_NS};
+use base::{ErrorKind, Result};
+use futures_util::StreamExt as _;
+use hashbrown::HashMap;
+use model::sample::Sample;
+use model::{Projection, RunStats, Select, Selection, StreamStats, TimeRange};
+
+/// Longest interval that is reported. Longer pauses are gaps, as they are for instant selectors.
+pub const SAMPLE_INTERVAL_MAX_NS: i64 = 5 * MINUTE_NS;
+
+/// Longest part of a range whose index is read.
+const LISTED_NS: i64 = 4 * DAY_NS;
+
+/// Length of a probe, a part of the range whose samples are read. It holds three samples of the slowest series.
+const PROBE_NS: i64 = 2 * SAMPLE_INTERVAL_MAX_NS + MINUTE_NS;
+
+const PROBES_MAX: usize = 3;
+
+/// Samples of a series from which its interval is taken.
+const SAMPLES_MAX: usize = 8;
+
+/// Approximate memory of a series in a probe.
+const SERIES_BYTES: u64 = 192;
+
+/// Returns the interval in nanoseconds, rounded to seconds; 0 if no series has two samples.
+///
+/// The index has the mean interval of each run, which gaps lengthen and exemplars shorten. So it only says where to probe.
+///
+/// # Errors
+/// Errors of the store and of the memory.
+pub async fn measure(store: &dyn Select, mut selection: Selection) -> Result<i64> {
+    let TimeRange { start_ns, end_ns } = selection.range;
+    selection.range.start_ns = start_ns.max(end_ns.saturating_sub(LISTED_NS));
+    let mut probes = match store.streams(selection.stream_query()).await {
+        Ok(streams) => probes(&streams, selection.range),
+        // Queries read long ranges in batches, so they can succeed where the list of all their series is too large.
+        Err(error) if error.kind() == ErrorKind::Limit => vec![Probe::ending_at(end_ns, 0)],
+        Err(error) => return Err(error),
+    }
+    .into_iter();
+    let mut interval_ns = 0;
+    while let Some(probe) = probes.next().filter(|probe| probe.may_exceed(interval_ns)) {
+        let part = Selection { range: probe.range, ..selection.clone() };
+        interval_ns = interval_ns.max(longest_interval_ns(store, part).await?);
+    }
+    Ok((interval_ns.min(SAMPLE_INTERVAL_MAX_NS) + SECOND_NS / 2) / SECOND_NS * SECOND_NS)
+}
+
+struct Probe {
+    range: TimeRange,
+    /// Mean interval of the run for which the probe was chosen.
+    mean_ns: i64,
+}
+
+impl Probe {
+    fn ending_at(end_ns: i64, mean_ns: i64) -> Self {
+        Self { range: TimeRange::new(end_ns.saturating_sub(PROBE_NS), end_ns), mean_ns }
+    }
+
+    /// Whether the index promises a clearly longer interval than the one that was measured.
+    fn may_exceed(&self, interval_ns: i64) -> bool {
+        interval_ns == 0 || self.mean_ns > interval_ns.saturating_add(interval_ns / 4)
+    }
+}
+
+/// Chooses the ends and starts of the runs that look slowest, as far as they lie in `range`.
+fn probes(streams: &[StreamStats], range: TimeRange) -> Vec<Probe> {
+    let mean_ns = |run: &RunStats| {
+        run.max_ns.saturating_sub(run.min_ns).checked_div(run.rows.saturating_sub(1) as i64).unwrap_or(0)
+    };
+    let candidates = |run: &RunStats| {
+        let last_end_ns = run.max_ns.saturating_add(1).min(range.end_ns);
+        let first_end_ns = run.min_ns.max(range.start_ns).saturating_add(PROBE_NS).min(last_end_ns);
+        [last_end_ns, first_end_ns].map(|end_ns| Probe::ending_at(end_ns, mean_ns(run)))
+    };
+    let mut chosen: Vec<Probe> = Vec::new();
+    while chosen.len() < PROBES_MAX {
+        let is_new = |probe: &Probe| {
+            let distance_ns =
+                |other: &Probe| other.range.end_ns.saturating_sub(probe.range.end_ns).saturating_abs();
+            chosen.iter().all(|other| distance_ns(other) > PROBE_NS / 2)
+        };
+        let all = streams.iter().flat_map(|stream| &stream.runs).flat_map(candidates);
+        let Some(probe) = all.filter(is_new).max_by_key(|probe| (probe.mean_ns, probe.range.end_ns)) else {
+            break;
+        };
+        chosen.push(probe);
+    }
+    chosen
+}
+
+/// The longest of the series' median intervals. A median ignores a missed scrape, and the last export of a program that ends.
+async fn longest_interval_ns(store: &dyn Select, selection: Selection) -> Result<i64> {
+    let mut lease = selection.budget.lease(0)?;
+    let mut runs =
+        store.select(Selection { projection: Projection { body: true, metadata: false }, ..selection });
+    let mut newest = HashMap::<u64, Vec<i64>>::new();
+    while let Some(run) = runs.next().await.transpose()? {
+        let times_ns = newest.entry(run.stream.fingerprint).or_default();
+        let rows = run.rows.rows().rev();
+        let samples = rows.filter(|row| !matches!(Sample::decode(row.body), Some(Sample::Exemplar(_))));
+        times_ns.extend(samples.take(SAMPLES_MAX).map(|row| row.ts_ns));
+        times_ns.sort_unstable_by(|a, b| b.cmp(a));
+        times_ns.dedup();
+        times_ns.truncate(SAMPLES_MAX);
+        lease.resize(newest.len() as u64 * SERIES_BYTES)?;
+    }
+    let median_ns = |times_ns: &Vec<i64>| {
+        let mut intervals_ns: Vec<i64> = times_ns.windows(2).map(|pair| pair[0] - pair[1]).collect();
+        intervals_ns.sort_unstable();
+        intervals_ns.get(intervals_ns.len() / 2).copied()
+    };
+    Ok(newest.values().filter_map(median_ns).max().unwrap_or(0))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,94 @@
+//! Grafana's variables for windows, such as `$__rate_interval`, in the text of a query.
+
+use base::unit::MS_NS;
+use std::ops::Range;
+
+/// A length of time that a query leaves to whoever runs it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Variable {
+    /// `$__interval`: the time that one point stands for.
+    Interval,
+    /// `$__rate_interval`: a window with enough samples for a rate.
+    RateInterval,
+}
+
+/// Names without `$`, and whether they stand for a number of milliseconds instead of a duration.
+const NAMES: [(&str, Variable, bool); 5] = [
+    ("__interval", Variable::Interval, false),
+    ("__auto", Variable::Interval, false),
+    ("__interval_ms", Variable::Interval, true),
+    ("__rate_interval", Variable::RateInterval, false),
+    ("__rate_interval_ms", Variable::RateInterval, true),
+];
+
+struct Occurrence {
+    bytes: Range<usize>,
+    variable: Variable,
+    is_number: bool,
+}
+
+/// Finds the variables outside of strings and comments, so that no valid query has one.
+fn occurrences(text: &str) -> Vec<Occurrence> {
+    let (mut found, mut closing) = (Vec::new(), None);
+    let mut bytes = text.bytes().enumerate();
+    while let Some((at, byte)) = bytes.next() {
+        match (closing, byte) {
+            (Some(b'"' | b'\''), b'\\') => _ = bytes.next(),
+            (Some(end), _) if end == byte => closing = None,
+            (None, b'"' | b'\'' | b'`') => closing = Some(byte),
+            (None, b'#') => closing = Some(b'\n'),
+            (None, b'$') => found.extend(occurrence_at(text, at)),
+            _ => {}
+        }
+    }
+    found
+}
+
+fn occurrence_at(text: &str, dollar_at: usize) -> Option<Occurrence> {
+    let rest = text.get(dollar_at + 1..)?;
+    NAMES.iter().find_map(|&(name, variable, is_number)| {
+        let after = match rest.strip_prefix('{') {
+            Some(braced) => braced.strip_prefix(name)?.strip_prefix('}')?,
+            None => rest.strip_prefix(name).filter(|after| {
+                !after.starts_with(|next: char| next.is_ascii_alphanumeric() || next == '_')
+            })?,
+        };
+        Some(Occurrence { bytes: dollar_at..text.len() - after.len(), variable, is_number })
+    })
+}
+
+fn replace(text: &str, value: impl Fn(&Occurrence) -> String) -> String {
+    let (mut result, mut copied) = (String::new(), 0);
+    for occurrence in occurrences(text) {
+        result.push_str(text.get(copied..occurrence.bytes.start).unwrap_or_default());
+        result.push_str(&value(&occurrence));
+        copied = occurrence.bytes.end;
+    }
+    result + text.get(copied..).unwrap_or_default()
+}
+
+/// The variables of a query, in their order.
+pub fn used(text: &str) -> Vec<Variable> {
+    occurrences(text).iter().map(|occurrence| occurrence.variable).collect()
+}
+
+/// Replaces each variable by the nanoseconds that `length_ns` gives it.
+pub fn expand(text: &str, length_ns: impl Fn(Variable) -> i64) -> String {
+    replace(text, |occurrence| match length_ns(occurrence.variable) / MS_NS {
+        ms if occurrence.is_number => ms.to_string(),
+        ms if ms % 1000 == 0 => format!("{}s", ms / 1000),
+        ms => format!("{ms}ms"),
+    })
+}
+
+/// Makes a query readable for parsers. The placeholders are as long as the variables, so errors and syntax trees have the positions of
+/// `text`.
+pub fn with_placeholders(text: &str) -> String {
+    replace(text, |occurrence| {
+        let placeholder = if occurrence.is_number { "1" } else { "1m" };
+        format!("{placeholder:0>width$}", width = occurrence.bytes.len())
+    })
+}
+
+#[cfg(test)]
+mod tests;
