@@ -8,6 +8,7 @@ mod import;
 mod incident;
 mod restore;
 mod rules;
+mod status;
 mod token;
 
 pub use self::export::ExportOptions;
@@ -23,6 +24,7 @@ pub use rules::{
     RulesBackfillOptions, RulesCommand, RulesEvalOptions, RulesImportOptions, RulesNoiseOptions,
     RulesReplayOptions, RulesTestOptions,
 };
+pub use status::{ErrorsOptions, ListOptions, UsageOptions};
 use std::path::PathBuf;
 pub use token::{CreateTokenOptions, TokenCommand, TokenStoreOptions};
 
@@ -70,6 +72,14 @@ pub enum Command {
     Query(QueryOptions),
     /// Find the root cause of failures, with evidence: `trefoil diagnose --since 30m`
     Diagnose(DiagnoseOptions),
+    /// List the alerts that are firing
+    Alerts(ListOptions),
+    /// List the silences that are active or pending
+    Silences(ListOptions),
+    /// List exceptions and error lines in groups: `trefoil errors --service checkout`
+    Errors(ErrorsOptions),
+    /// Show how much data each service sends, and when it was last read: `trefoil usage --since 24h`
+    Usage(UsageOptions),
     /// Draw a trace as a waterfall: `trefoil trace 4bf92f3577b34da6a3ce929d0e0e4736`
     Trace(TraceOptions),
     /// List traces that a TraceQL query finds: `trefoil traces '{ status = error }'`
@@ -393,7 +403,7 @@ pub enum TraceFormat {
 /// `trefoil query`
 #[derive(Clone, Debug, ClapArgs)]
 pub struct QueryOptions {
-    /// Query in LogQL, PromQL or TraceQL
+    /// Query in LogQL, PromQL or TraceQL, or words to find in log lines
     pub query: String,
     #[command(flatten)]
     #[allow(missing_docs)]

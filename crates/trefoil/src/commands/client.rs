@@ -315,6 +315,12 @@ fn cause(error: &dyn std::error::Error) -> String {
 
 /// The text of a rejected request, with the way out where there is one.
 pub fn refusal(status: u16, text: &str, path: &str) -> String {
+    // Prometheus' API and that of Grafana put their errors into JSON.
+    let json: serde_json::Value = serde_json::from_str(text).unwrap_or_default();
+    let text = [&json["error"], &json["message"], &json]
+        .into_iter()
+        .find_map(serde_json::Value::as_str)
+        .unwrap_or(text);
     match (status, text.trim()) {
         (401, "no org id") => {
             "the server is multi-tenant and requires a tenant: add --org-id NAME, or set LOKI_ORG_ID, \

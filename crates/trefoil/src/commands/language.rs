@@ -3,9 +3,11 @@
 use crate::args::Language;
 use anyhow::anyhow;
 use query::{logql, promql, traceql};
+use tools::variables::with_placeholders;
 
 /// The language of `text`. What is valid in several, such as `{app="shop"}`, is LogQL.
 pub fn recognize(text: &str) -> Language {
+    let text = &with_placeholders(text);
     if logql::parse(text).is_ok() {
         return Language::Logql;
     }
@@ -38,6 +40,7 @@ pub fn is_word(text: &str) -> bool {
 
 /// Whether the result of a query has series instead of lines or traces.
 pub fn is_metric_query(language: Language, text: &str) -> bool {
+    let text = &with_placeholders(text);
     match language {
         Language::Logql => {
             matches!(logql::parse(text), Ok(expr) if !matches!(expr, logql::parse::ast::Expr::Log(_)))
@@ -51,6 +54,7 @@ pub fn is_metric_query(language: Language, text: &str) -> bool {
 
 /// Whether `text` can be parsed.
 pub fn is_valid(language: Language, text: &str) -> bool {
+    let text = &with_placeholders(text);
     match language {
         Language::Logql => logql::parse(text).is_ok(),
         Language::Promql => promql::parse(text).is_ok(),

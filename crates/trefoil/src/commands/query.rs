@@ -8,19 +8,30 @@ use super::pager::Pager;
 use super::table;
 use super::time::{REQUEST_RANGE_NS, parse_duration, parse_time};
 use super::traces::TraceSearch;
+use super::words;
 use crate::args::{ContextOptions, InstantOptions, Language, OutputFormat, QueryOptions};
 use crate::terminal::{Colors, ProgressBar, bytes_text};
 use anyhow::{Result, bail};
-use base::unit::{DAY_NS, Period, SECOND_NS};
+use base::unit::{DAY_NS, MINUTE_NS, Period, SECOND_NS};
 use serde_json::Value;
+use tools::variables;
 
 /// Points of a plot whose step is not given.
 const POINTS: i64 = 240;
 
+/// Value of `$__interval` and its like in `trefoil instant`. The server gives PromQL at least the same.
+const INSTANT_WINDOW_NS: i64 = 5 * MINUTE_NS;
+
 /// Runs `trefoil query`.
-pub async fn query(options: QueryOptions) -> Result<()> {
+pub async fn query(mut options: QueryOptions) -> Result<()> {
     let client = Client::new(&options.connection)?;
     let range_ns = options.time_range.resolve(base::Clock::System.now_ns())?;
+    if is_search(&client, &options, range_ns).await {
+        options.query = words::to_query(&options.query);
+        if !options.quiet {
+            eprintln!("{}", Colors::stderr().dim(&format!("searching {}", options.query)));
+        }
+    }
     let language = options.lang.unwrap_or_else(|| language::recognize(&options.query));
     let result = match (language, language::is_metric_query(language, &options.query)) {
         (Language::Logql, _) if table::is_table(&options.query) => {
@@ -39,6 +50,38 @@ pub async fn query(options: QueryOptions) -> Result<()> {
         client.require_complete("the output may be incomplete; --partial accepts that")?;
     }
     Ok(())
+}
+
+/// Whether the query is words to find in log lines. Words that are valid PromQL, such as `up`, are so only if they name no metric.
+async fn is_search(client: &Client, options: &QueryOptions, (start_ns, end_ns): (i64, i64)) -> bool {
+    let text = &options.query;
+    match options.lang {
+        None if words::is_only_words(text) => true,
+        None if words::is_words(text) => {
+            let names = words::metric_names(text);
+            if names.is_empty() {
+                return false;
+            }
+            let mut params: Vec<_> = names.into_iter().map(|name| ("match[]", name.to_owned())).collect();
+            let start_ns = start_ns.saturating_sub(query::promql::query::LOOKBACK_NS);
+            params.extend([("start", seconds_text(start_ns)), ("end", seconds_text(end_ns))]);
+            match client.get("/api/v1/label/__name__/values", &params).await {
+                Ok(answer) => answer["data"].as_array().is_none_or(Vec::is_empty),
+                // Loki has no metrics. Any other failure recurs in the search.
+                Err(_) => true,
+            }
+        }
+        Some(Language::Logql) => words::is_words(text) && !language::is_valid(Language::Logql, text),
+        _ => false,
+    }
+}
+
+/// Expands `$__interval` and its like, except in PromQL: there the server chooses windows that suit the samples.
+fn with_step(language: Language, query: &str, step_ns: i64) -> String {
+    match language {
+        Language::Promql => query.to_owned(),
+        Language::Logql | Language::Traceql => variables::expand(query, |_| step_ns),
+    }
 }
 
 async fn lines(client: &Client, options: &QueryOptions, (start_ns, end_ns): (i64, i64)) -> Result<()> {
@@ -112,7 +155,6 @@ async fn metrics(
         }
     };
     let series = range_series(client, language, &options.query, range_ns, step_ns, observe).await?;
-    check_word(options.lang, &options.query, &series)?;
     match options.output {
         OutputFormat::Jsonl => metric_result::print_json(&series),
         _ => metric_result::print_plot(&series, range_ns, step_ns),
@@ -137,7 +179,7 @@ pub async fn range_series(
             Language::Traceql => ("/tempo/api/metrics/query_range", "q"),
         };
         let mut params = vec![
-            (name, query.to_owned()),
+            (name, with_step(language, query, step_ns)),
             ("start", seconds_text(start_ns)),
             ("end", seconds_text(end_ns)),
             ("step", seconds_text(step_ns)),
@@ -226,7 +268,7 @@ pub async fn instant(options: InstantOptions) -> Result<()> {
         Language::Promql => ("/api/v1/query", "query", "time"),
         Language::Traceql => ("/tempo/api/metrics/query", "q", "end"),
     };
-    let mut params = vec![(query, options.query.clone())];
+    let mut params = vec![(query, with_step(language, &options.query, INSTANT_WINDOW_NS))];
     // Without a time the server's clock counts.
     params.extend(time_ns.map(|time_ns| (time, seconds_text(time_ns))));
     let response = client.get(path, &params).await;

@@ -1,6 +1,8 @@
-//! Commands that are printed for the user to copy.
+//! Commands and links that are printed for the user to copy.
 
+use super::client::base_url;
 use crate::args::ConnectionOptions;
+use crate::terminal::time_text;
 
 /// Address that commands use by default.
 pub const DEFAULT_URL: &str = "http://127.0.0.1:3100";
@@ -30,6 +32,25 @@ pub fn query(connection: &ConnectionOptions, query: &str, range: Option<(String,
         command.push_str(&format!(" --org-id {}", quoted(tenant)));
     }
     command
+}
+
+/// The address of the page *Logs* with `query`, on the same server and for the same tenant as this command.
+pub fn logs_link(
+    connection: &ConnectionOptions,
+    query: &str,
+    (start_ns, end_ns): (i64, i64),
+) -> Option<String> {
+    let mut url = reqwest::Url::parse(&format!("{}/ui/logs", base_url(&connection.addr).ok()?)).ok()?;
+    // People pass links on.
+    url.set_username("").and(url.set_password(None)).ok()?;
+    url.query_pairs_mut()
+        .extend_pairs([
+            ("q", query),
+            ("from", time_text(start_ns).as_str()),
+            ("to", time_text(end_ns).as_str()),
+        ])
+        .extend_pairs(connection.org_id.iter().map(|tenant| ("tenant", tenant)));
+    Some(url.into())
 }
 
 #[cfg(test)]

@@ -126,6 +126,45 @@ async fn commands_print_lists_and_tables() {
     let err = String::from_utf8(refused.stderr).unwrap();
     assert_eq!(refused.status.code(), Some(1));
     assert!(err.starts_with("trefoil: parse error"), "{err}");
+    check_words_and_variables(&server);
+    check_status_lists(&server, dir.path()).await;
+}
+
+fn check_words_and_variables(server: &Server) {
+    assert_eq!(run_on(server, &["query", "\"NO 7\" -shop", "-o", "raw"]), "till no 7\n");
+    assert_eq!(run_on(server, &["query", "till", "-o", "raw", "-n", "1"]), "till no 9\n");
+    assert_eq!(run_on(server, &["instant", "$__rate_interval"]), "300\n");
+    let count = run_on(server, &["instant", "sum(count_over_time({app=\"shop\"}[$__auto]))"]);
+    assert!(count.ends_with("10\n"), "{count}");
+}
+
+async fn check_status_lists(server: &Server, dir: &Path) {
+    let post = async |path: &str, body: serde_json::Value| {
+        let request = http_client().post(format!("{}/alertmanager/api/v2/{path}", server.url()));
+        let request = request.header("content-type", "application/json").body(body.to_string());
+        assert_eq!(request.send().await.unwrap().status(), 200);
+    };
+    let has_row = |command: &str, cells: &[&str]| {
+        let table = run_on(server, &[command]);
+        assert!(table.lines().any(|row| cells.iter().all(|cell| row.contains(cell))), "{table}");
+    };
+    let alert = |name| serde_json::json!({"labels": {"alertname": name, "app": "shop"}, "annotations": {"summary": "No orders"}});
+    post("alerts", serde_json::json!([alert("Down"), alert("Slow")])).await;
+    let silence = serde_json::json!({
+        "matchers": [{"name": "alertname", "value": "Sl.*", "isRegex": true}],
+        "startsAt": "2020-01-01T00:00:00Z",
+        "endsAt": model::time::rfc3339(base::Clock::System.now_ns() + base::unit::HOUR_NS),
+        "createdBy": "ann",
+        "comment": "known",
+    });
+    post("silences", silence).await;
+    has_row("alerts", &["Down", "firing", "app=\"shop\"", "No orders"]);
+    has_row("alerts", &["Slow", "silenced"]);
+    has_row("silences", &["active", "alertname=~\"Sl.*\"", "ann", "known"]);
+    std::fs::write(dir.join("failures"), "ERROR the card was refused\n").unwrap();
+    run(trefoil(&["push", "-q", "--label", "app=bank", "--addr", &server.url()]).arg(dir.join("failures")));
+    has_row("errors", &["1  ", "bank", "the card was refused"]);
+    has_row("usage", &["till", "300 B", " 10 "]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -179,8 +218,12 @@ async fn errors_name_the_cause_once_with_an_example() {
     let (server, _dir) = start_small_server().await;
     for (args, expected) in [
         (
-            &["query", "hello"][..],
+            &["instant", "hello"][..],
             "there is no metric hello in this time range. To search lines: trefoil query '{",
+        ),
+        (
+            &["query", "rate(a[$__rate_interval]) +"],
+            "trefoil: invalid parameter \"query\": 1:28: parse error",
         ),
         (&["query", "{app="], "An example: trefoil query '{app=\"shop\"} |= \"error\"'"),
         (&["query", "{ span.x = "], "An example: trefoil query '{ resource.service.name = \"shop\""),

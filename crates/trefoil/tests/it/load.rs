@@ -56,6 +56,9 @@ async fn lines_keep_their_own_times() {
     let load = || run(trefoil(&["load", "--timezone", "UTC", "--addr", &server.url()]).arg(dir.path()));
     let printed = load();
     assert!(printed.err.starts_with("32 lines from 16 files in "), "{}", printed.err);
+    let link =
+        format!("or open their last 30 days at: {}/ui/logs?q=%7Bjob%3D%22load%22%7D&from=", server.url());
+    assert!(printed.err.contains(&link), "{}", printed.err);
     // Reading decades in parts takes a while, so all files are read at once.
     let all = rows(&server, "{job=\"load\"}");
     for (name, line, expected) in LINES {

@@ -19,5 +19,6 @@ fn refusals_say_what_to_do() {
     assert!(refusal(404, "404 page not found", "/x").contains("--addr"));
     assert!(refusal(302, "<a href=/login>Found</a>", "/x").contains("perhaps a login"));
     assert_eq!(refusal(400, "parse error: x\n", "/x"), "parse error: x");
+    assert_eq!(refusal(400, r#"{"status":"error","error":"no \"x\""}"#, "/x"), "no \"x\"");
     assert_eq!(refusal(502, "", "/x"), "the server answered /x with status 502");
 }

@@ -7,6 +7,8 @@ fn languages_are_recognized() {
         (r#"{app="shop"} |= "error" | json"#, Language::Logql),
         (r#"sum by (app) (rate({app=~".+"}[5m]))"#, Language::Logql),
         ("up", Language::Promql),
+        (r#"rate({"http.requests"}[$__rate_interval])"#, Language::Promql),
+        (r#"rate({app="shop"}[$__auto])"#, Language::Logql),
         ("sum by (job) (rate(http_requests_total[5m]))", Language::Promql),
         (r#"up{job="shop"} == 0"#, Language::Promql),
         ("{ status = error }", Language::Traceql),

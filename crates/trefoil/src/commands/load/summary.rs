@@ -3,6 +3,7 @@
 use super::source::ReadSummary;
 use crate::args::LoadOptions;
 use crate::commands::shell;
+use crate::commands::time::REQUEST_RANGE_NS;
 use crate::commands::upload::UploadSummary;
 use crate::terminal::{Colors, bytes_text, count_text, grouped, time_text};
 use base::unit::SECOND_NS;
@@ -33,7 +34,7 @@ pub fn print(options: &LoadOptions, read: &ReadSummary, sent: &UploadSummary, ti
     }
 }
 
-/// Prints the time range and a query for it.
+/// Prints the time range and a query and a link for it.
 fn print_range(options: &LoadOptions, read: &ReadSummary) {
     let Some((first_ns, last_ns)) = read.range_ns else { return };
     let (first, last) = (time_text(first_ns), time_text(last_ns));
@@ -42,6 +43,13 @@ fn print_range(options: &LoadOptions, read: &ReadSummary) {
     eprintln!("from {first} to {last}");
     let query = shell::query(&options.connection, &read.labels.to_string(), Some((first, end)));
     eprintln!("find them with: {}", Colors::stderr().bold(&query));
+    // The UI sends one request for its whole range.
+    let end_ns = last_ns.saturating_add(SECOND_NS);
+    let start_ns = first_ns.max(end_ns.saturating_sub(REQUEST_RANGE_NS));
+    if let Some(link) = shell::logs_link(&options.connection, &read.labels.to_string(), (start_ns, end_ns)) {
+        let part = if start_ns > first_ns { "their last 30 days" } else { "them" };
+        eprintln!("or open {part} at: {link}");
+    }
 }
 
 fn print_notes(read: &ReadSummary) {

@@ -1,0 +1,21 @@
+use super::*;
+
+#[test]
+fn words_become_line_filters() {
+    assert_eq!(
+        to_query(r#" a.b -health "card refused" -"5 0" - "#),
+        r#"{service_name=~".+"} |~ "(?i)a\\.b" !~ "(?i)health" |~ "(?i)card refused" != "5 0" |= "-""#
+    );
+}
+
+#[test]
+fn queries_are_no_words() {
+    for text in ["connection refused", r#""card refused""#, "/api/cart", "(timeout"] {
+        assert!(is_only_words(text), "{text}");
+    }
+    for text in ["", "up", "up == 0", "1 + 1", "rate(a[5m]", "sum (a", "{app=", "a[$__interval]"] {
+        assert!(!is_only_words(text), "{text}");
+    }
+    assert_eq!(metric_names("timeout -health"), ["timeout", "health"]);
+    assert!(metric_names("up == 0").is_empty() && metric_names("1 - 1").is_empty());
+}
