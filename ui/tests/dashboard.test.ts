@@ -171,10 +171,8 @@ test('the minimum step of a query widens $__rate_interval', async () => {
   const body = JSON.stringify({ title: 'Rare samples', panels: [panel] })
   await fetch(`${server.url}/trefoil/api/v1/documents/board/rare`, { method: 'PUT', body })
   const page = await openPage('about:blank')
-  const asked: string[] = []
-  page.on('request', (request) => asked.push(decodeURIComponent(request.url() + (request.postData() ?? ''))))
+  const answer = page.waitForResponse(/query_range/).then((response) => response.text())
   await page.goto(`${server.url}/ui/dashboards?dashboard=rare&from=${Date.now() - 600_000}&to=${Date.now()}`)
-  const sent = () => asked.find((text) => text.includes('query_range') && text.includes('rate(a['))
-  await expect.poll(sent).toContain('rate(a[120s])')
+  expect(await answer).toContain('rate(a[120s])')
   expectNoErrors(page)
 })

@@ -1,7 +1,8 @@
 // Reading of a single line: its fields, and its trace.
 
 import type { FieldName } from '../language/logql'
-import { unquoted } from '../language/tokens'
+import { quoted, unquoted } from '../language/tokens'
+import { isJson, jsonMembers, jsonValue } from './jsonText'
 import type { Line } from './loki'
 
 export interface LineField extends FieldName {
@@ -11,18 +12,38 @@ export interface LineField extends FieldName {
 const FIELDS_MAX = 200
 const cache = new WeakMap<Line, LineField[]>()
 
-/** Adds the fields of an object under the names that `| json` gives them. */
-function flatten(value: unknown, name: string, fields: LineField[]): void {
-  if (fields.length >= FIELDS_MAX) return
-  if (value !== null && typeof value === 'object' && !Array.isArray(value)) {
-    for (const [key, inner] of Object.entries(value)) {
-      const safe = key.replace(/\W/g, '_')
-      flatten(inner, name ? `${name}_${safe}` : safe, fields)
+/** Deepest level of objects that `| json` reads. */
+const DEPTH_MAX = 128
+
+/** The name that the parsers give a key below `prefix`. */
+function labelName(prefix: string, key: string): string {
+  const safe = key.trim().replace(/\W/gu, '_')
+  return prefix ? `${prefix}_${safe}` : safe.replace(/^\d/, '_$&')
+}
+
+/** Adds the fields of an object under the names that `| json` gives them. Of equal names, a filter sees the first. */
+function flatten(source: string, prefix: string, path: string[], fields: LineField[]): void {
+  for (const [key, inner] of jsonMembers(source)) {
+    if (fields.length >= FIELDS_MAX) return
+    const name = labelName(prefix, key)
+    if (inner.startsWith('{')) {
+      if (path.length < DEPTH_MAX) flatten(inner, name, [...path, key], fields)
+    } else if (name && inner !== 'null' && !fields.some((field) => field.name === name)) {
+      // `| json` skips an array unless it is given its path.
+      const parser = inner.startsWith('[') ? `json ${name}=${quoted(pathText([...path, key]))}` : 'json'
+      fields.push({ name, value: jsonValue(inner), origin: 'line', parser })
     }
-  } else if (name && value !== null) {
-    const text = typeof value === 'object' ? JSON.stringify(value) : String(value)
-    fields.push({ name, value: text, origin: 'line', parser: 'json' })
   }
+}
+
+const pathText = (keys: string[]): string =>
+  keys.every((key) => /^[a-z_]\w*$/i.test(key)) ? keys.join('.') : keys.map((key) => `["${key}"]`).join('')
+
+/** The value with which a filter finds the field. The server resolves the escapes within an array, and blanks undecodable characters. */
+export function filterValue({ parser }: FieldName, value: string): string {
+  if (!parser?.startsWith('json')) return value
+  const resolved = parser === 'json' ? value : value.replace(/\\(u\w{4}|.)/g, (escape) => jsonValue(`"${escape}"`))
+  return resolved.replaceAll('\ufffd', ' ')
 }
 
 const LOGFMT_PAIR = /([\w.\-/]+)=("(?:\\.|[^"\\])*"|[^\s"]*)(?=\s|$)/g
@@ -34,15 +55,11 @@ export function textFields(line: Line): LineField[] {
   const fields: LineField[] = []
   const text = line.text.trim()
   if (text.startsWith('{')) {
-    try {
-      flatten(JSON.parse(text), '', fields)
-    } catch {
-      // A line that only begins like JSON has no fields.
-    }
+    if (isJson(text)) flatten(text, '', [], fields)
   } else {
     for (const [, key = '', value = ''] of text.slice(0, 20_000).matchAll(LOGFMT_PAIR)) {
       if (fields.length >= FIELDS_MAX) break
-      const name = key.replace(/\W/g, '_')
+      const name = labelName('', key)
       fields.push({ name, value: value.startsWith('"') ? unquoted(value) : value, origin: 'line', parser: 'logfmt' })
     }
   }

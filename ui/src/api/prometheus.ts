@@ -1,11 +1,14 @@
 // Calls of the metrics API.
 
 import type { PromNode } from '../language/explainPromql'
+import { withRange } from '../language/promql'
 import type { TimeRange } from '../state/time'
-import { getJson, type RequestOptions } from './client'
+import { getJson, type Params, type RequestOptions } from './client'
 import { frameOf, numberOf, type Frame, type Labels, type MatrixEntry } from './series'
 
 const API = 'prometheus/api/v1/'
+/** `$__range` in a rule, which has no time range. */
+const RULE_RANGE_S = 300
 
 interface Answer<T> {
   data: T
@@ -15,16 +18,71 @@ interface Answer<T> {
 
 const rangeParams = ({ startMs, endMs }: TimeRange) => ({ start: startMs / 1000, end: endMs / 1000 })
 
-/** Points of a query over a range. Times are multiples of the step, so that repeated queries agree. */
+/** The windows that the server has chosen for the variables of a query. */
+export interface Windows {
+  /** The query without variables. */
+  query: string
+  /** `$__interval`: the step, or a multiple of it that holds enough samples. */
+  intervalSeconds: number
+  rateIntervalSeconds: number
+}
+
+export interface MetricOptions extends RequestOptions {
+  /** Sample interval that the windows are at least made for. */
+  scrapeS?: number | undefined
+  /** Called with the windows of a query that has variables. */
+  onwindows?: (windows: Windows) => void
+}
+
+/** Sends a query. `$__rate_interval` and `$__interval` stay in it: the server knows how far apart the selected samples are. */
+async function evaluate<T>(
+  path: string,
+  params: Params,
+  { scrapeS, onwindows, ...options }: MetricOptions,
+): Promise<T> {
+  const all = { ...params, scrape_interval: scrapeS || undefined }
+  const { data } = await getJson<Answer<T & { windows?: Windows | null }>>(API + path, all, options)
+  if (data.windows) onwindows?.(data.windows)
+  return data
+}
+
+/** Times are multiples of the step, so that repeated queries agree. */
+function stepParams(query: string, range: TimeRange, stepS: number) {
+  const { start, end } = rangeParams(range)
+  return {
+    query: withRange(query, end - start),
+    start: Math.min(end, Math.ceil(start / stepS) * stepS),
+    end,
+    step: stepS,
+  }
+}
+
+/**
+ * The query with fixed windows that suit its samples, for whatever cannot take variables. With `stepS` they are those of a chart over
+ * `range`. Without it they are those of a rule at the end of `range`: five minutes, or longer if the samples need it.
+ */
+export async function expandRateInterval(
+  query: string,
+  range: TimeRange,
+  stepS?: number,
+  signal?: AbortSignal,
+): Promise<string> {
+  if (!/\$\{?__/.test(query)) return query
+  const [path, params] = stepS
+    ? ['query_range', stepParams(query, range, stepS)]
+    : ['query', { query: withRange(query, RULE_RANGE_S), time: range.endMs / 1000 }]
+  const { windows } = await evaluate<{ windows: Windows | null }>(path, { ...params, dry_run: 'true' }, { signal })
+  return (windows?.query ?? params.query).replaceAll(`[${RULE_RANGE_S}s]`, '[5m]')
+}
+
+/** Points of a query over a range. */
 export async function fetchMatrix(
   query: string,
   range: TimeRange,
   stepS: number,
-  options: RequestOptions = {},
+  options: MetricOptions = {},
 ): Promise<MatrixEntry[]> {
-  const end = range.endMs / 1000
-  const params = { query, start: Math.min(end, Math.ceil(range.startMs / 1000 / stepS) * stepS), end, step: stepS }
-  return (await getJson<Answer<{ result: MatrixEntry[] }>>(`${API}query_range`, params, options)).data.result
+  return (await evaluate<{ result: MatrixEntry[] }>('query_range', stepParams(query, range, stepS), options)).result
 }
 
 /** The same points on one axis. */
@@ -42,9 +100,14 @@ export interface InstantValue {
   value: number
 }
 
-export async function fetchValues(query: string, atMs: number, options: RequestOptions = {}): Promise<InstantValue[]> {
+/** Values at one time. Without `stepS`, windows that are variables have at least five minutes. */
+export async function fetchValues(
+  query: string,
+  atMs: number,
+  { stepS, ...options }: MetricOptions & { stepS?: number } = {},
+): Promise<InstantValue[]> {
   type Result = { resultType: string; result: { metric: Labels; value: [number, string] }[] | [number, string] }
-  const { data } = await getJson<Answer<Result>>(`${API}query`, { query, time: atMs / 1000 }, options)
+  const data = await evaluate<Result>('query', { query, time: atMs / 1000, step: stepS }, options)
   if (data.resultType === 'scalar') return [{ labels: {}, value: numberOf((data.result as [number, string])[1]) }]
   if (data.resultType !== 'vector') return []
   const result = data.result as { metric: Labels; value?: [number, string] }[]

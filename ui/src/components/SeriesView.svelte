@@ -82,7 +82,15 @@
       const colour = seriesColour(at)
       const shared = { colour, hidden: hidden.has(key) }
       lines.push({ ...shared, name: one.name, values: one.values, dashed: isDashed(at) })
-      if (one.before) lines.push({ ...shared, name: `${one.name}, before`, values: one.before, dashed: true, width: 1 })
+      if (one.before)
+        lines.push({
+          ...shared,
+          name: `${one.name}, before`,
+          values: one.before,
+          dashed: true,
+          width: 1,
+          isApart: true,
+        })
     }
     return lines
   })

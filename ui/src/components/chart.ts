@@ -4,6 +4,7 @@ import uPlot from 'uplot'
 import 'uplot/dist/uPlot.min.css'
 import { dateTimeText, tickText, type TimeRange } from '../state/time'
 import type { ChartEvent, ChartMark, ChartOptions, ChartSeries } from './chartOptions'
+import { isolatedPoints, stackedValues, tickLabels } from './chartValues'
 
 const HEIGHT_MIN = 40
 /** Least width in pixels of a drag that selects a range. */
@@ -12,6 +13,8 @@ const TOOLTIP_ROWS_MAX = 12
 /** Distance in pixels from which the pointer means an event. */
 const EVENT_REACH = 6
 const EVENT_ROWS_MAX = 5
+/** Relative difference below which two values count as equal. */
+const ROUNDING_ERROR = 1e-11
 
 /** Resolves `--name` and colours that depend on the scheme; a canvas knows neither. */
 function colour(element: HTMLElement, name: string): string {
@@ -53,20 +56,6 @@ function onCard(host: HTMLElement, value: string, alpha: number): string {
   return `rgb(${red}, ${green}, ${blue})`
 }
 
-/** Adds up the values of stacked series from zero, upwards and downwards; the first series lies next to zero. */
-function stacked(series: ChartSeries[], isStacked: boolean): (number | null)[][] {
-  if (!isStacked) return series.map((one) => one.values)
-  const [above, below]: [number[], number[]] = [[], []]
-  return series.map((one) => {
-    if (one.isApart) return one.values
-    const sums = one.isNegative ? below : above
-    return one.values.map((value, at) => {
-      sums[at] = (sums[at] ?? 0) + (value ?? 0)
-      return sums[at]
-    })
-  })
-}
-
 /** Areas between two lines, such as the least and the largest value. `order` has the positions of the series. */
 function bands(host: HTMLElement, { series, stacked: isStacked }: ChartOptions, order: number[]): uPlot.Band[] {
   if (isStacked) return []
@@ -88,7 +77,11 @@ function uplotSeries(host: HTMLElement, one: ChartSeries, options: ChartOptions)
     stroke,
     width: isBars ? Number(isPale) : (one.width ?? 1.5),
     show: !one.hidden,
-    points: { show: one.kind === 'points' || undefined, size: 4 },
+    points: {
+      show: one.kind === 'points' || undefined,
+      size: 4,
+      filter: (plot, at, showsAll) => (showsAll ? null : isolatedPoints(plot.data[at] ?? [])),
+    },
     spanGaps: false,
     scale: one.format ? 'right' : 'y',
   }
@@ -289,8 +282,12 @@ function powersOfTen(low: number, high: number): number[] {
   return powers.map((power) => 10 ** power)
 }
 
-/** `1.50 s` as `1.5 s`: ticks are round. */
-const tickValue = (text: string) => text.replace(/(\.\d*?)0+(?!\d)/, '$1').replace(/\.(?!\d)/, '')
+/** A logarithmic axis has null for the ticks without a label. */
+function axisLabels(splits: (number | null)[], format: (value: number) => string): string[] {
+  const ticks = splits.filter((value) => value !== null)
+  const labels = tickLabels(ticks, format)
+  return splits.map((value) => (value === null ? '' : (labels[ticks.indexOf(value)] ?? '')))
+}
 
 function axes(host: HTMLElement, options: ChartOptions): uPlot.Axis[] {
   const base: uPlot.Axis = {
@@ -316,7 +313,7 @@ function axes(host: HTMLElement, options: ChartOptions): uPlot.Axis[] {
     gap: 6,
     space: 32,
     size: (_plot, texts) => Math.max(36, longest(texts) * 6.4 + 12),
-    values: (_plot, splits) => splits.map((value) => (value === null ? '' : tickValue(options.format(value)))),
+    values: (_plot, splits) => axisLabels(splits, options.format),
   }
   if (options.binary) values.incrs = BINARY_STEPS
   if (options.log) values.splits = (_plot, _axis, low, high) => powersOfTen(low, high)
@@ -327,7 +324,7 @@ function axes(host: HTMLElement, options: ChartOptions): uPlot.Axis[] {
     scale: 'right',
     side: 1,
     grid: { show: false },
-    values: (_plot, splits) => splits.map((value) => (value === null ? '' : tickValue(rightFormat(value)))),
+    values: (_plot, splits) => axisLabels(splits, rightFormat),
   }
   return [times, values, right]
 }
@@ -338,7 +335,8 @@ function valueRange(options: ChartOptions): uPlot.Scale.Range {
     const { softMin = Infinity, softMax = -Infinity } = options
     const all = [softMin, softMax, ...(options.thresholds ?? []).map((one) => one.value)].filter(Number.isFinite)
     const [least, most] = [Math.min(low, ...all), Math.max(high, ...all)]
-    const space = (most - least || Math.abs(most) || 1) * 0.08
+    const isConstant = most - least <= Math.abs(most) * ROUNDING_ERROR
+    const space = (isConstant ? Math.abs(most) || 1 : most - least) * 0.08
     const start = options.min ?? (least >= 0 && least < most * 0.6 ? 0 : least - space)
     return [start, options.max ?? (most === start ? start + 1 : most + space)]
   }
@@ -349,7 +347,7 @@ export interface ChartHandle {
 }
 
 export function createChart(host: HTMLElement, range: TimeRange, options: ChartOptions): ChartHandle {
-  const values = stacked(options.series, options.stacked ?? false)
+  const values = options.stacked ? stackedValues(options.series) : options.series.map((one) => one.values)
   // Stacked series are painted from the top, so that each covers the part below it.
   const order = options.series.map((_, at) => at)
   if (options.stacked) {

@@ -23,7 +23,9 @@ export const withFixedWindow = (text: string): string =>
 /** A search becomes the number of its log lines or spans in five minutes. So does a table, for each of its groups. */
 export function alertQuery(query: string, language: Language): { query: string; counts?: string } {
   // A comment at the end would swallow whatever is appended.
-  const text = withFixedWindow(query.slice(0, tokenize(query).at(-1)?.to))
+  const plain = query.slice(0, tokenize(query).at(-1)?.to)
+  // The windows of PromQL depend on the samples, and are fixed when the rule is saved.
+  const text = language === 'promql' ? plain : withFixedWindow(plain)
   if (language === 'traceql') {
     // A count has the step of a chart as its window, and a rule has no step.
     if (/\|\s*count_over_time\(\)(\s*by\s*\([^)]*\))?$/.test(text))

@@ -186,7 +186,8 @@ function appended(text: string, stage: string): string {
 export function withParser(text: string, field: FieldName): string {
   if (field.origin !== 'line' || !field.parser) return text
   const parsers = parseLogQuery(text)?.stages.map((stage) => stage.text) ?? []
-  const has = parsers.some((stage) => new RegExp(`^\\|\\s*${field.parser}\\b`).test(stage))
+  // A parser with a list of fields extracts no others.
+  const has = parsers.some((stage) => stage.replace(/^\|\s*|\s+--[\w-]+/g, '') === field.parser)
   return has ? text : appended(text, `| ${field.parser}`)
 }
 

@@ -1,5 +1,14 @@
 import { expect, test } from 'vitest'
-import { metricKind, queryFor, unitOf, withGrouping, withIntervals, withMatcher, withStreamMatcher } from './promql'
+import {
+  firstSelector,
+  metricKind,
+  queryFor,
+  unitOf,
+  withGrouping,
+  withIntervals,
+  withMatcher,
+  withStreamMatcher,
+} from './promql'
 
 test('queries suit the kind of the metric', () => {
   expect(queryFor('requests_total', metricKind('requests_total', undefined))).toBe(
@@ -32,9 +41,13 @@ test('matchers are added to every selector', () => {
 test('intervals and units', () => {
   expect(withIntervals('rate(a[$__rate_interval]) + ${__range_s}', 30, 3600)).toBe('rate(a[60s]) + 3600')
   expect(withIntervals('rate(a[$__rate_interval])', 300, 86_400)).toBe('rate(a[315s])')
-  expect(withIntervals('rate(a[$__rate_interval])', 60, 3600, 60)).toBe('rate(a[240s])')
   expect(unitOf('histogram_quantile(0.95, sum by (le) (rate(took_seconds_bucket[5m])))')).toBe('s')
   expect(unitOf('rate(sent_bytes_total[5m])')).toBe('Bps')
   expect(unitOf('memory_bytes')).toBe('bytes')
   expect(unitOf('a_seconds / b_seconds')).toBeUndefined()
+})
+
+test('the first selector of a query', () => {
+  const texts = ['sum by (a) (rate(b{c="d",e=~"f"}[$__rate_interval])) / g', '1 + up', 'vector(1) or {"a.b"}', 'time()']
+  expect(texts.map(firstSelector)).toEqual(['b{c="d", e=~"f"}', 'up', '{"a.b"}', ''])
 })

@@ -72,6 +72,19 @@ export function withMatcher(text: string, matcher: string): string {
   return result + text.slice(copied)
 }
 
+/** The first selector of a query; empty if it has none. */
+export function firstSelector(text: string): string {
+  const mark = '__first__=""'
+  const tokens = tokenize(withMatcher(withIntervals(text, 1, 1), mark))
+  const open = tokens.findIndex((token) => token.text === '__first__') - 1
+  if (open < 0) return ''
+  const close = tokens.findIndex((token, at) => at > open && token.text === '}')
+  const before = tokens[open - 1]
+  const name = before?.type === 'word' && !OTHER_WORDS.has(before.text) ? before.text : ''
+  const matchers = tokens.slice(open + 5, close).map((token) => (token.text === ',' ? ', ' : token.text))
+  return matchers.length > 0 ? `${name}{${matchers.join('')}}` : name
+}
+
 /** Adds a matcher to every selector in braces, as logs have them. */
 export function withStreamMatcher(text: string, matcher: string): string {
   const tokens = tokenize(text)
@@ -82,20 +95,25 @@ export function withStreamMatcher(text: string, matcher: string): string {
   }, text)
 }
 
-/** Time between two samples that is assumed, as in Grafana. */
+/** The shortest step of a chart of metrics that is assumed to show anything new, as in Grafana. */
 export const SCRAPE_S = 15
 
-/** Fills in `$__rate_interval` and its like for a step, as Grafana does: short peaks survive long ranges. */
-export function withIntervals(text: string, stepS: number, rangeS: number, scrapeS = SCRAPE_S): string {
-  const range = `${Math.max(1, Math.round(rangeS))}s`
-  return text
-    .replace(/\$(__rate_interval\b|\{__rate_interval\})/g, `${Math.max(stepS + scrapeS, 4 * scrapeS)}s`)
-    .replace(/\$(__interval_ms\b|\{__interval_ms\})/g, String(stepS * 1000))
-    .replace(/\$(__interval\b|\{__interval\}|__auto\b)/g, `${stepS}s`)
+/** Fills in `$__range` and its like. */
+export const withRange = (text: string, rangeS: number): string =>
+  text
     .replace(/\$(__range_ms\b|\{__range_ms\})/g, String(Math.round(rangeS * 1000)))
     .replace(/\$(__range_s\b|\{__range_s\})/g, String(Math.round(rangeS)))
-    .replace(/\$(__range\b|\{__range\})/g, range)
-}
+    .replace(/\$(__range\b|\{__range\})/g, `${Math.max(1, Math.round(rangeS))}s`)
+
+/**
+ * Fills in all variables of time by the step alone, for LogQL, TraceQL and titles. Do not use it for PromQL that is evaluated: the calls
+ * in `api/prometheus` let the server choose windows that suit the samples.
+ */
+export const withIntervals = (text: string, stepS: number, rangeS: number): string =>
+  withRange(text, rangeS)
+    .replace(/\$(__rate_interval\b|\{__rate_interval\})/g, `${Math.max(stepS + SCRAPE_S, 4 * SCRAPE_S)}s`)
+    .replace(/\$(__interval_ms\b|\{__interval_ms\})/g, String(stepS * 1000))
+    .replace(/\$(__interval\b|\{__interval\}|__auto\b)/g, `${stepS}s`)
 
 /** Most evaluations within one step of a chart of peaks. */
 const PEAK_POINTS_MAX = 40
@@ -103,11 +121,10 @@ const PEAK_POINTS_MAX = 40
 /** Seconds between the evaluations from which `peakQuery` takes the highest. */
 export const peakResolutionS = (stepS: number): number => Math.max(SCRAPE_S, Math.ceil(stepS / PEAK_POINTS_MAX))
 
-/** Makes a query give the highest value within each step. A rate over a whole step would flatten short peaks. */
-export function peakQuery(text: string, stepS: number, rangeS: number): string {
-  const fineS = peakResolutionS(stepS)
+/** Makes a query give the highest value within each step. Its windows must be those of `peakResolutionS`: longer ones flatten peaks. */
+export function peakQuery(text: string, stepS: number): string {
   // The line break ends a comment.
-  return `max_over_time((${withIntervals(text, fineS, rangeS)}\n)[${stepS}s:${fineS}s])`
+  return `max_over_time((${text}\n)[${stepS}s:${peakResolutionS(stepS)}s])`
 }
 
 /** Unit of a query's values, as far as names of metrics tell it. */

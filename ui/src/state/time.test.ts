@@ -36,7 +36,8 @@ test('texts of times', () => {
   const range = { startMs: NOW - 3_600_000, endMs: NOW }
   expect(rangeText('now-1h', 'now', range, true)).toBe('Last hour')
   expect(rangeText('now-6h', 'now', range, true)).toBe('Last 6 hours')
-  expect(rangeText('1', '2', range, true)).toBe('20 Dec 13:05 to 14:05')
+  expect(rangeText('1', '2', range, true, range.endMs)).toBe('20 Dec 13:05 to 14:05')
+  expect(rangeText('1', '2', range, true, Date.UTC(2030, 0))).toBe('20 Dec 2026 13:05 to 14:05')
   expect(tickText(NOW, 1000, true)).toBe('14:05:30')
   expect(niceStep(range, 90)).toBe(60)
 })

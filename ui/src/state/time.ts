@@ -146,8 +146,8 @@ const UNIT_NAMES: Record<string, string> = {
   y: 'year',
 }
 
-/** Text of the range in the bar: `Last 6 hours` or `20 Dec 14:00 to 15:30`. */
-export function rangeText(from: string, to: string, range: TimeRange, utc: boolean): string {
+/** Text of the range in the bar: `Last 6 hours` or `20 Dec 14:00 to 15:30`, with years unless it lies within this one. */
+export function rangeText(from: string, to: string, range: TimeRange, utc: boolean, nowMs = Date.now()): string {
   const relative = /^now-(\d+)([smhdwy])$/.exec(from)
   if (relative && to === 'now') {
     const unit = UNIT_NAMES[relative[2] ?? 's']
@@ -157,7 +157,8 @@ export function rangeText(from: string, to: string, range: TimeRange, utc: boole
   const sameDay = start.day === end.day && range.endMs - range.startMs < 86_400_000
   const withSeconds = range.endMs - range.startMs < 600_000
   const time = (t: Clock) => `${two(t.hour)}:${two(t.minute)}${withSeconds ? ':' + two(t.second) : ''}`
-  const day = (t: Clock) => `${t.day} ${MONTHS[t.month]}`
+  const withYears = [start, end].some(({ year }) => year !== fields(nowMs, utc).year)
+  const day = (t: Clock) => `${t.day} ${MONTHS[t.month]}${withYears ? ` ${t.year}` : ''}`
   return `${day(start)} ${time(start)} to ${sameDay ? '' : day(end) + ' '}${time(end)}`
 }
 
@@ -175,5 +176,6 @@ export function agoText(ms: number, nowMs: number): string {
   if (seconds < 60) return `${seconds} s ago`
   if (seconds < 3600) return `${Math.round(seconds / 60)} min ago`
   if (seconds < 172_800) return `${Math.round(seconds / 3600)} h ago`
-  return `${Math.round(seconds / 86_400)} days ago`
+  const days = Math.round(seconds / 86_400)
+  return days < 730 ? `${days} days ago` : `${Math.round(days / 365.25)} years ago`
 }

@@ -1,7 +1,7 @@
 <!-- The values of a rule with its threshold. -->
 <script lang="ts">
   import { fetchLogSeries } from '../../api/loki'
-  import { fetchSeries } from '../../api/prometheus'
+  import { expandRateInterval, fetchSeries } from '../../api/prometheus'
   import { seriesNames } from '../../api/series'
   import Chart from '../../components/Chart.svelte'
   import { isDashed, seriesColour } from '../../components/chartOptions'
@@ -21,9 +21,7 @@
 
   const condition = $derived(conditionOf(query))
   const stepS = $derived(niceStep(route.range, POINTS))
-  const values = $derived(
-    withFixedWindow(isSpanMetric(condition.query) ? `traceql(${condition.query})` : condition.query),
-  )
+  const values = $derived(isSpanMetric(condition.query) ? `traceql(${condition.query})` : condition.query)
   const isLowerBound = $derived(
     condition.operator.startsWith('<') || (condition.operator === '==' && condition.threshold === 0),
   )
@@ -32,8 +30,11 @@
   const answer = ask((signal) => {
     if (values.trim() === '') return undefined
     if (isOverLogs(values, prefersPromql))
-      return fetchLogSeries(text, route.range, stepS * 1000, { signal }).then((found) => found.frame)
-    return fetchSeries(text, route.range, stepS, { signal })
+      return fetchLogSeries(withFixedWindow(text), route.range, stepS * 1000, { signal }).then((found) => found.frame)
+    const { range } = route
+    return expandRateInterval(text, range, undefined, signal).then((fixed) =>
+      fetchSeries(fixed, range, stepS, { signal }),
+    )
   })
   const names = $derived(seriesNames(answer.data?.series.map((one) => one.labels) ?? []))
 </script>

@@ -3,6 +3,7 @@
   import { untrack } from 'svelte'
   import { changeRule, type GroupAddress, type RuleDefinition, WAIT_FOR_CAUSE } from '../../api/alerts'
   import { asApiError } from '../../api/client'
+  import { expandRateInterval } from '../../api/prometheus'
   import type { ManagerConfig } from '../../api/routing'
   import { ruleNamespace } from '../../api/ruleNamespace'
   import Dialog from '../../components/Dialog.svelte'
@@ -11,6 +12,7 @@
   import type { Language } from '../../language/complete'
   import { notice } from '../../state/notice.svelte'
   import RuleBuilder from './RuleBuilder.svelte'
+  import { route } from '../../state/route.svelte'
   import RuleChart from './RuleChart.svelte'
   import { type FoundRule } from '../../api/alertRules'
   import { commonLabels, conditionOf, isOverLogs, pairsOf, pairsText, withThreshold } from './rule'
@@ -162,6 +164,7 @@
     }
     try {
       const [address, rule] = [target(), written()]
+      if (address.source !== 'loki') rule.expr = await expandRateInterval(text, route.range)
       if (changes && changes.group.name !== group) {
         // The rule is in both groups for a moment, and never in none.
         await changeRule(address, undefined, rule)

@@ -26,11 +26,8 @@ async function eventsOf(
 ): Promise<ChartEvent[]> {
   const colour = colourOf(annotation.iconColor) ?? 'var(--leaf)'
   const stepS = Math.max(niceStep(range, POINTS), (parseDuration(annotation.step ?? '') ?? 0) / 1000)
-  const query = withIntervals(
-    interpolate(annotationQuery(annotation), values),
-    stepS,
-    (range.endMs - range.startMs) / 1000,
-  )
+  const asked = interpolate(annotationQuery(annotation), values)
+  const query = withIntervals(asked, stepS, (range.endMs - range.startMs) / 1000)
   const kind = signalOf(dashboard, annotation.datasource)
   const textOf = (labels: Labels, fallback = '') =>
     [
@@ -48,7 +45,7 @@ async function eventsOf(
     }))
   }
   if (kind !== 'metrics') return []
-  const entries = await fetchMatrix(query, range, stepS, { signal })
+  const entries = await fetchMatrix(asked, range, stepS, { signal })
   return entries.flatMap(({ metric, values: points = [] }) => {
     const events: ChartEvent[] = []
     for (const [time, text] of points) {

@@ -78,7 +78,6 @@ async function ask(
     (parseDuration(interpolate(text ?? '', values).replace('>', '')) ?? 0) / 1000
   const niceS = niceStep(range, Math.min(POINTS, panel.maxDataPoints || POINTS))
   const stepOf = (target: Target) => {
-    // Windows of `$__interval` below the scrape interval would be empty.
     const floorS = signalOf(dashboard, target.datasource, panel.datasource) === 'metrics' ? SCRAPE_S : 0
     const minS = seconds(target.interval) || seconds(panel.interval)
     return Math.max(niceS, minS || floorS * (target.intervalFactor || 1))
@@ -93,20 +92,22 @@ async function ask(
         range,
         stepS: stepOf(target),
         // Grafana takes the minimum step of a query for its scrape interval.
-        scrapeS: Math.max(SCRAPE_S, seconds(target.interval)),
+        scrapeS: seconds(target.interval),
         isNumbered: tables > 1,
       }
       const answer = await answerOf(question, signal)
+      const { text, stepS } = answer.evaluated ?? question
       const silent: SilentQuery = {
         language: question.signal === 'logs' ? 'logql' : 'promql',
-        query: withIntervals(question.text, question.stepS, (range.endMs - range.startMs) / 1000, question.scrapeS),
+        query: withIntervals(text, stepS, (range.endMs - range.startMs) / 1000),
       }
       const isSilent =
-        question.signal !== 'traces' && endsEarly(answer.frames, Math.min(range.endMs, Date.now()), question.stepS)
+        question.signal !== 'traces' && endsEarly(answer.frames, Math.min(range.endMs, Date.now()), stepS)
       return { ...answer, silent: isSilent ? [silent] : [] }
     }),
   )
-  return { answers, stepS: Math.max(niceS, ...targets.map(stepOf)) }
+  const evaluatedS = answers.map((answer) => answer.evaluated?.stepS ?? 0)
+  return { answers, stepS: Math.max(niceS, ...targets.map(stepOf), ...evaluatedS) }
 }
 
 export async function fetchPanel(

@@ -2,11 +2,11 @@
 
 import { fetchLogTable, type LogTable } from '../../api/logTable'
 import { fetchLines, fetchLogSeries, fetchLogValues, type Line } from '../../api/loki'
-import { fetchMatrix, fetchValues } from '../../api/prometheus'
+import { fetchMatrix, fetchValues, type Windows } from '../../api/prometheus'
 import { labelsText, numberOf, type Labels, type MatrixEntry } from '../../api/series'
 import { fetchSpanSeries, searchTraces } from '../../api/tempo'
 import { isMetricQuery, isTableQuery } from '../../language/logql'
-import { withIntervals } from '../../language/promql'
+import { withIntervals, withRange } from '../../language/promql'
 import type { TimeRange } from '../../state/time'
 import { columnOf, type Cell, type DataFrame } from './frames'
 import type { Target } from './model'
@@ -14,13 +14,13 @@ import type { SignalKind } from './variables'
 
 export interface Question {
   signal: SignalKind
-  /** The query without variables. */
+  /** The query without the variables of the dashboard. */
   text: string
   target: Target
   legend: string
   range: TimeRange
   stepS: number
-  /** Time between two samples, from which `$__rate_interval` follows. */
+  /** Sample interval that `$__rate_interval` is at least made for. */
   scrapeS?: number
   /** Whether tables name their values by the query, because there are several. */
   isNumbered: boolean
@@ -29,6 +29,8 @@ export interface Question {
 export interface Answer {
   frames: DataFrame[]
   lines: Line[]
+  /** The query as it was evaluated and the step of its points; only for series. */
+  evaluated?: { text: string; stepS: number }
 }
 
 interface Series {
@@ -47,6 +49,10 @@ const seriesOf = (entries: MatrixEntry[]): Series[] =>
     timesMs: values.map(([time]) => time * 1000),
     values: values.map(([, text]) => numberOf(text)),
   }))
+
+/** Keeps the points that are `stepS` apart. If `$__interval` is longer than the step, sums over all points would count samples twice. */
+const thinned = (entries: MatrixEntry[], stepS: number): MatrixEntry[] =>
+  entries.map((entry) => ({ ...entry, values: entry.values?.filter(([time]) => time % stepS === 0) ?? [] }))
 
 /** Name of a series by the legend of its query. An automatic one is left to the panel, which knows the others. */
 function legendOf(labels: Labels, legend: string, query: string): string {
@@ -147,8 +153,12 @@ export function linesFrame(lines: Line[], refId: string): DataFrame {
   }
 }
 
-async function askMetrics(question: Question, query: string, signal: AbortSignal): Promise<Series[]> {
-  const { target, range, stepS } = question
+/** Returns the series, and the question with the windows and the step that they have. */
+async function askMetrics(question: Question, signal: AbortSignal): Promise<[Series[], Question]> {
+  const { target, range, stepS, scrapeS, text: query } = question
+  let answered = question
+  const onwindows = ({ query: text, intervalSeconds }: Windows) =>
+    (answered = { ...question, text, stepS: intervalSeconds })
   const isLogs = question.signal === 'logs'
   const series: Series[] = []
   const isInstant = target.instant === true || (isLogs && target.queryType === 'instant')
@@ -156,17 +166,17 @@ async function askMetrics(question: Question, query: string, signal: AbortSignal
   if (isRange) {
     const entries = isLogs
       ? (await fetchLogSeries(query, range, stepS * 1000, { signal })).entries
-      : await fetchMatrix(query, range, stepS, { signal })
-    series.push(...seriesOf(entries))
+      : await fetchMatrix(query, range, stepS, { signal, scrapeS, onwindows })
+    series.push(...seriesOf(answered.stepS > stepS ? thinned(entries, answered.stepS) : entries))
   }
   // Heat maps show buckets over time; a single moment beside them would be a second histogram.
   if (isInstant && !(isRange && target.format === 'heatmap')) {
     const found = isLogs
       ? await fetchLogValues(query, range.endMs, { signal })
-      : await fetchValues(query, range.endMs, { signal })
+      : await fetchValues(query, range.endMs, { signal, stepS, scrapeS, ...(!isRange && { onwindows }) })
     series.push(...found.map(({ labels, value }) => ({ labels, timesMs: [range.endMs], values: [value] })))
   }
-  return series
+  return [series, answered]
 }
 
 async function askSpans(question: Question, query: string, signal: AbortSignal): Promise<DataFrame[]> {
@@ -187,8 +197,8 @@ async function askSpans(question: Question, query: string, signal: AbortSignal):
 
 export async function answerOf(asked: Question, signal: AbortSignal): Promise<Answer> {
   const { target, range, stepS } = asked
-  const query = withIntervals(asked.text, stepS, (range.endMs - range.startMs) / 1000, asked.scrapeS)
-  // Series without labels are named by their query as it was sent.
+  const rangeS = (range.endMs - range.startMs) / 1000
+  const query = asked.signal === 'metrics' ? withRange(asked.text, rangeS) : withIntervals(asked.text, stepS, rangeS)
   const question = { ...asked, text: query }
   if (question.signal === 'traces') return { frames: await askSpans(question, query, signal), lines: [] }
   if (question.signal === 'logs' && isTableQuery(query)) {
@@ -200,8 +210,10 @@ export async function answerOf(asked: Question, signal: AbortSignal): Promise<An
     const { lines } = await fetchLines(query, range, { limit, signal })
     return { frames: lines.length > 0 ? [linesFrame(lines, target.refId ?? 'A')] : [], lines }
   }
-  const series = await askMetrics(question, query, signal)
-  if (target.format === 'heatmap') return { frames: bucketFrames(series, question), lines: [] }
-  if (target.format !== 'table') return { frames: series.map((one) => seriesFrame(one, question)), lines: [] }
-  return { frames: series.length > 0 ? [tableFrame(series, question)] : [], lines: [] }
+  // Series without labels are named by their query as it was evaluated.
+  const [series, evaluated] = await askMetrics(question, signal)
+  const answer = (frames: DataFrame[]) => ({ frames, lines: [], evaluated })
+  if (target.format === 'heatmap') return answer(bucketFrames(series, evaluated))
+  if (target.format !== 'table') return answer(series.map((one) => seriesFrame(one, evaluated)))
+  return answer(series.length > 0 ? [tableFrame(series, evaluated)] : [])
 }

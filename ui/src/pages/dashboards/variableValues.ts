@@ -3,7 +3,7 @@
 import { fetchLabelNames, fetchLabelValues } from '../../api/loki'
 import { fetchMetricLabels, fetchMetricLabelValues, fetchValues } from '../../api/prometheus'
 import { labelsText } from '../../api/series'
-import { withIntervals } from '../../language/promql'
+import { withRange } from '../../language/promql'
 import type { TimeRange } from '../../state/time'
 import { variablesOf, type Dashboard, type Variable } from './model'
 import {
@@ -47,7 +47,7 @@ async function queried(query: string, signal: SignalKind, range: TimeRange, abor
   if (metrics) return filtered(await fetchMetricLabelValues('__name__', range, undefined, abort), metrics[1])
   const result = /^\s*query_result\((.*)\)\s*$/s.exec(query)?.[1] ?? query
   if (result.trim() === '') return []
-  const found = await fetchValues(result, range.endMs, { signal: abort })
+  const found = await fetchValues(result, range.endMs, { signal: abort, stepS: 60 })
   return found.map(({ labels, value }) => `${labelsText(labels)} ${value} ${range.endMs}`)
 }
 
@@ -100,7 +100,7 @@ async function optionsOf(
     case 'query': {
       const type = sourceTypeOf(dashboard, variable.datasource)
       if (type && !isOwnSource(type)) return { values: storedOf(variable) }
-      const text = withIntervals(interpolate(queryText(variable), values), 60, (range.endMs - range.startMs) / 1000)
+      const text = withRange(interpolate(queryText(variable), values), (range.endMs - range.startMs) / 1000)
       const found = await queried(text, signalOf(dashboard, variable.datasource), range, abort)
       const texts = extracted(found, interpolate(variable.regex ?? '', values, 'pattern'))
       return { values: sorted([...texts.keys()], variable.sort), texts }

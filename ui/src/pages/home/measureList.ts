@@ -15,13 +15,13 @@ const KNOWN: Measure[] = [
   {
     title: 'CPU',
     needs: ['node_cpu_seconds_total'],
-    query: `1 - avg without (cpu, mode) (rate(node_cpu_seconds_total{mode="idle"}[5m]))`,
+    query: `1 - avg without (cpu, mode) (rate(node_cpu_seconds_total{mode="idle"}[$__rate_interval]))`,
     isShare: true,
   },
   {
     title: 'CPU',
     needs: ['system_cpu_time_seconds_total'],
-    query: `1 - avg without (cpu, state) (rate(system_cpu_time_seconds_total{state="idle"}[5m]))`,
+    query: `1 - avg without (cpu, state) (rate(system_cpu_time_seconds_total{state="idle"}[$__rate_interval]))`,
     isShare: true,
   },
   {
@@ -39,7 +39,7 @@ const KNOWN: Measure[] = [
   {
     title: 'CPU of pods',
     needs: ['container_cpu_usage_seconds_total'],
-    query: `sum by (namespace, pod) (rate(container_cpu_usage_seconds_total{pod!=""}[5m]))`,
+    query: `sum by (namespace, pod) (rate(container_cpu_usage_seconds_total{pod!=""}[$__rate_interval]))`,
   },
   {
     title: 'memory of pods',

@@ -39,7 +39,7 @@ export function used(resource: Resource, of: string): string {
   const selector = `{${both('container!~"POD|"', of)}}`
   const value =
     resource === 'cpu'
-      ? `rate(container_cpu_usage_seconds_total${selector}[5m])`
+      ? `rate(container_cpu_usage_seconds_total${selector}[$__rate_interval])`
       : `container_memory_working_set_bytes${selector}`
   return `max by (${CONTAINER}) (${value})`
 }
@@ -52,8 +52,8 @@ export const granted = (what: 'requests' | 'limits', resource: Resource, of: str
 export const byPod = (query: string): string => `sum by (${POD}) (${query})`
 
 export const throttled = (of: string): string =>
-  `max by (${POD}) (rate(container_cpu_cfs_throttled_periods_total{${of}}[5m])
-    / (rate(container_cpu_cfs_periods_total{${of}}[5m]) > 0))`
+  `max by (${POD}) (rate(container_cpu_cfs_throttled_periods_total{${of}}[$__rate_interval])
+    / (rate(container_cpu_cfs_periods_total{${of}}[$__rate_interval]) > 0))`
 
 const REPLICAS = {
   Deployment: { wanted: 'spec_replicas', ready: 'status_replicas_available' },

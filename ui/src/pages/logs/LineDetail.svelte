@@ -1,7 +1,7 @@
 <!-- A line in full: text, resource, metadata and fields, with the ways that lead on from it. -->
 <script lang="ts">
   import { exceptionOfLine } from '../../api/exceptions'
-  import { textFields, traceOf } from '../../api/lineFields'
+  import { filterValue, textFields, traceOf } from '../../api/lineFields'
   import { fetchContext, type Line } from '../../api/loki'
   import ExceptionBox from '../../components/ExceptionBox.svelte'
   import FieldTable, { type FieldRow } from '../../components/FieldTable.svelte'
@@ -119,7 +119,12 @@
   <pre>{text}</pre>
   {#if exception}<ExceptionBox {exception} service={line.labels.service_name ?? ''} />{/if}
   {#each groups as { title, rows } (title)}
-    <FieldTable {title} {rows} {keep} {toggleColumn} />
+    <FieldTable
+      {title}
+      {rows}
+      keep={(field, value, kept) => keep(field, filterValue(field, value), kept)}
+      {toggleColumn}
+    />
   {/each}
 </aside>
 

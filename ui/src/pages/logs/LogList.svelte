@@ -74,6 +74,13 @@
     pick(line, event.shiftKey)
   }
 
+  // A link can open a line that is out of view. Heights are known once the list has its width.
+  $effect(() => {
+    const line = opened
+    const frame = requestAnimationFrame(() => line && reveal(line))
+    return () => cancelAnimationFrame(frame)
+  })
+
   export function reveal(line: Line): void {
     const at = lines.indexOf(line)
     if (at >= 0) list.reveal(at)

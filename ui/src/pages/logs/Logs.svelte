@@ -39,6 +39,7 @@
   import Histogram from './Histogram.svelte'
   import { searchedTexts } from './line'
   import { LineLoader } from './lines.svelte'
+  import { followLinkedLine } from './linkedLine.svelte'
   import LogList from './LogList.svelte'
   import { Tail } from './tail.svelte'
   import Toolbar from './Toolbar.svelte'
@@ -69,6 +70,7 @@
   const loader = new LineLoader(() =>
     isMetric || isLive ? undefined : { query, range: route.range, forward: route.get('order') === 'oldest', partial },
   )
+  followLinkedLine(loader, (line) => (cursor = line))
   const lines = $derived(tail ? tail.lines : loader.lines)
   const hasSeveralServices = $derived(lines.some((line) => line.labels.service_name !== lines[0]?.labels.service_name))
   const columns = $derived((route.get('cols') || (hasSeveralServices ? 'service_name' : '')).split(',').filter(Boolean))

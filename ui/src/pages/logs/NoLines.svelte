@@ -1,15 +1,13 @@
 <!-- Says what would help when a query finds nothing. -->
 <script lang="ts">
-  import { fetchLines, fetchLogValues } from '../../api/loki'
+  import { fetchLogValues } from '../../api/loki'
+  import NewestData from '../../components/NewestData.svelte'
   import { countQuery, parseLogQuery, selectorOf } from '../../language/logql'
   import { query as ask } from '../../api/query.svelte'
-  import { go, route } from '../../state/route.svelte'
-  import { agoText, dateTimeText } from '../../state/time'
+  import { route } from '../../state/route.svelte'
   import { fullCount } from '../../state/units'
 
   let { query, run }: { query: string; run: (query: string) => void } = $props()
-
-  const LOOKBACK_MS = 30 * 86_400_000
 
   /** Lines without each of the stages, so that one sees which stage drops them. */
   const without = ask(async (signal) => {
@@ -25,15 +23,6 @@
     )
     return found.filter((one) => one.count > 0)
   })
-  const newest = ask(async (signal) => {
-    const range = { startMs: Date.now() - LOOKBACK_MS, endMs: Date.now() }
-    return (await fetchLines(selectorOf(query), range, { limit: 1, signal })).lines[0]
-  })
-
-  function goTo(ms: number): void {
-    const half = (route.range.endMs - route.range.startMs) / 2
-    go({ from: Math.round(ms - half), to: Math.round(ms + half) })
-  }
 </script>
 
 <div class="none" role="status">
@@ -45,20 +34,7 @@
       <button class="button small" onclick={() => run(text)}>Remove this filter</button>
     </p>
   {/each}
-  {#if newest.data}
-    {@const ms = newest.data.ms}
-    {#if ms < route.range.startMs || ms > route.range.endMs}
-      <p>
-        The newest log line of <code>{selectorOf(query)}</code> is from {dateTimeText(ms, route.utc)}, {agoText(
-          ms,
-          Date.now(),
-        )}.
-        <button class="button small" onclick={() => goTo(ms)}>Go to that time</button>
-      </p>
-    {/if}
-  {:else if !newest.loading}
-    <p>Nothing matches <code>{selectorOf(query)}</code> in the last 30 days.</p>
-  {/if}
+  <NewestData kind="logs" selector={selectorOf(query)} />
 </div>
 
 <style>

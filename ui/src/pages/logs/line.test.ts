@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { textFields, traceOf } from '../../api/lineFields'
+import { filterValue, textFields, traceOf } from '../../api/lineFields'
 import type { Line } from '../../api/loki'
+import { withValue } from '../../language/logql'
 import { templateOf } from '../../language/template'
 import { csvCell } from '../../state/files'
 import { fileOf } from './download'
@@ -27,6 +28,15 @@ test('fields have the names that the parsers give them', () => {
     ['level', 'info'],
     ['msg', 'a "b"'],
     ['took', '1.5ms'],
+  ])
+})
+
+test('filters have the source text of values', () => {
+  const fields = textFields(line('{"id":1823456789012345675,"id":2,"5xx":10.50,"a-b":{"c":["\\u00e4", 1.0]}}'))
+  expect(fields.map((field) => withValue('{a="b"}', field, filterValue(field, field.value), true))).toEqual([
+    '{a="b"} | json | id="1823456789012345675"',
+    '{a="b"} | json | _5xx="10.50"',
+    '{a="b"} | json a_b_c=`["a-b"]["c"]` | a_b_c=`["ä", 1.0]`',
   ])
 })
 

@@ -1,5 +1,6 @@
 // How rows and details show a line.
 
+import { indentedJson, isJson } from '../../api/jsonText'
 import { parseLogQuery, SEARCHED_LABEL } from '../../language/logql'
 import { tokenize, unquoted } from '../../language/tokens'
 
@@ -73,10 +74,5 @@ export function wrappedRows(text: string, width: number): number {
 /** JSON laid out over several lines; other texts as they are. */
 export function prettyText(text: string): string {
   const trimmed = text.trim()
-  if (!/^[{[]/.test(trimmed) || trimmed.length > 200_000) return text
-  try {
-    return JSON.stringify(JSON.parse(trimmed), null, 2)
-  } catch {
-    return text
-  }
+  return /^[{[]/.test(trimmed) && trimmed.length <= 200_000 && isJson(trimmed) ? indentedJson(trimmed) : text
 }

@@ -26,6 +26,7 @@ export class LineLoader {
   isLoadingMore = $state(false)
   moreError = $state.raw<ApiError | undefined>()
   readonly first: Query<LinePage>
+  #shownPage = $state.raw<LinePage | undefined>()
   #cursor = $state<string | undefined>()
   /** The query with the signal of its first page, which ends the later pages, too. */
   #question: (LineQuestion & { signal: AbortSignal }) | undefined
@@ -48,9 +49,21 @@ export class LineLoader {
         this.#counts = new Map()
         this.lines = withIds(page?.lines ?? [], this.#counts)
         this.#cursor = page?.cursor
+        this.#shownPage = page
         this.moreError = undefined
       })
     })
+  }
+
+  /** The question of the present lines. */
+  get question(): (LineQuestion & { signal: AbortSignal }) | undefined {
+    return this.#question
+  }
+
+  /** Whether `lines` answers the present question. */
+  get isCurrent(): boolean {
+    const { data, loading, error } = this.first
+    return data !== undefined && data === this.#shownPage && !loading && !error
   }
 
   get hasMore(): boolean {

@@ -4,7 +4,7 @@
   import { seriesNames } from '../../api/series'
   import Chart from '../../components/Chart.svelte'
   import { isDashed, seriesColour } from '../../components/chartOptions'
-  import { queryFor, unitOf, withIntervals, type MetricKind } from '../../language/promql'
+  import { queryFor, unitOf, type MetricKind } from '../../language/promql'
   import { query as ask } from '../../api/query.svelte'
   import { hrefHere, route } from '../../state/route.svelte'
   import { niceStep } from '../../state/time'
@@ -24,13 +24,7 @@
   const query = $derived(queryFor(name, kind))
   const answer = ask((signal) => {
     if (!isSeen) return undefined
-    const stepS = niceStep(route.range, POINTS)
-    return fetchSeries(
-      withIntervals(query, stepS, (route.range.endMs - route.range.startMs) / 1000),
-      route.range,
-      stepS,
-      { signal },
-    )
+    return fetchSeries(query, route.range, niceStep(route.range, POINTS), { signal })
   })
   const count = $derived(answer.data?.series.length ?? 0)
   const names = $derived(seriesNames(answer.data?.series.map((one) => one.labels) ?? []))

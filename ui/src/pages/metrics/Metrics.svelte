@@ -2,6 +2,7 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import {
+    expandRateInterval,
     fetchMetadata,
     fetchMetricCost,
     fetchMetricLabelValues,
@@ -21,11 +22,13 @@
   import ErrorBox from '../../components/ErrorBox.svelte'
   import ExplainSteps from '../../components/ExplainSteps.svelte'
   import Icon from '../../components/Icon.svelte'
+  import NewestData from '../../components/NewestData.svelte'
   import PinButton from '../../components/PinButton.svelte'
   import SeriesView, { type ShownSeries } from '../../components/SeriesView.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import {
     byInterest,
+    firstSelector,
     metricKind,
     queryFor,
     unitOf,
@@ -64,7 +67,10 @@
   const pointS = $derived(niceStep(route.range, POINTS))
   const canHidePeaks = $derived(pointS >= 60)
   const showsPeaks = $derived(canHidePeaks && route.get('peaks') === '1')
-  const withStep = $derived(showsPeaks ? peakQuery : withIntervals)
+  const asDrawn = async (query: string, signal: AbortSignal) =>
+    showsPeaks
+      ? peakQuery(await expandRateInterval(query, route.range, peakResolutionS(pointS), signal), pointS)
+      : query
 
   const names = ask(async (signal) =>
     byInterest(await fetchMetricLabelValues('__name__', route.range, undefined, signal)),
@@ -79,11 +85,10 @@
   async function load(signal: AbortSignal) {
     const { range } = route
     const stepS = niceStep(range, POINTS)
-    const lengthS = (range.endMs - range.startMs) / 1000
     const shiftMs = parseDuration(vs.slice(1)) ?? 0
     const frames = await Promise.all(
       queries.map(async (query) => {
-        const text = withStep(query, stepS, lengthS)
+        const text = await asDrawn(query, signal)
         const earlier = { startMs: range.startMs - shiftMs, endMs: range.endMs - shiftMs }
         const [now, before] = await Promise.all([
           fetchSeries(text, range, stepS, { signal, urgent: true }),
@@ -159,15 +164,17 @@
     }
   }
 
-  /** The first query as it is evaluated, with its step in seconds. */
-  const evaluated = $derived.by(() => {
-    const { startMs, endMs } = route.range
-    const stepS = niceStep(route.range, POINTS)
-    return { text: withStep(queries[0] ?? '', stepS, (endMs - startMs) / 1000), stepS }
-  })
+  /** The first query as it is evaluated. The explanation reports the error of an invalid one. */
+  const evaluated = ask((signal) =>
+    isExplained
+      ? asDrawn(queries[0] ?? '', signal)
+          .then((text) => expandRateInterval(text, route.range, pointS, signal))
+          .catch(() => withIntervals(queries[0] ?? '', pointS, pointS * POINTS))
+      : undefined,
+  )
 
   async function costText(signal: AbortSignal): Promise<string> {
-    const { text, stepS } = evaluated
+    const [text, stepS] = [evaluated.data ?? '', pointS]
     const { series, samples, seconds } = await fetchMetricCost(text, route.range, stepS, signal)
     const times = Math.floor((route.range.endMs - route.range.startMs) / 1000 / stepS) + 1
     return `The query is evaluated ${fullCount(times)} times, every ${secondsText(stepS)}: ${fullCount(samples)} samples read, ${fullCount(series)} series in the result, ${secondsText(seconds)} of evaluation.`
@@ -307,7 +314,10 @@
             onkeep={keep}
           />
         {:else if answer.data && !answer.loading}
-          <p class="none" role="status">No samples in this range.</p>
+          <div class="none" role="status">
+            <p>No samples in this range.</p>
+            <NewestData kind="metrics" selector={firstSelector(queries[0] ?? '')} />
+          </div>
         {/if}
       </div>
     {:else}
@@ -319,19 +329,20 @@
           {@const info = metadata.data?.[name]?.[0] ?? metadata.data?.[name.replace(/_bucket$/, '')]?.[0]}
           <MetricCard {name} kind={metricKind(name, info?.type)} help={info?.help ?? ''} />
         {:else}
-          {#if names.data}<p class="none" role="status">
-              No metrics in this range. Send metrics with Prometheus remote write or OpenTelemetry.
-            </p>{/if}
+          {#if names.data}<div class="none" role="status">
+              <p>No metrics in this range. Send metrics with Prometheus remote write or OpenTelemetry.</p>
+              <NewestData kind="metrics" />
+            </div>{/if}
         {/each}
         <CutNote max={CARDS_MAX} total={cards.length} what="metrics" hint="Use the search to find the others." />
       </div>
     {/if}
   </section>
 </div>
-{#if isExplained}
+{#if isExplained && evaluated.data}
   <ExplainSteps
-    query={evaluated.text}
-    steps={async (signal) => promqlSteps(await parseMetricQuery(evaluated.text, signal))}
+    query={evaluated.data}
+    steps={async (signal) => promqlSteps(await parseMetricQuery(evaluated.data ?? '', signal))}
     cost={costText}
     count={async (selector, signal) =>
       (await fetchValues(`count(${selector})`, route.range.endMs, { signal }))[0]?.value ?? 0}

@@ -97,7 +97,7 @@ export async function fetchPods({ service, range, namespace }: Scope, signal: Ab
     fetchValues(`sum by (namespace, pod) (max by (namespace, pod, container) (${query}))`, range.endMs, { signal })
   const restartCount = `kube_pod_container_status_restarts_total{${of}}`
   const [cores, bytes, restarts] = await Promise.all([
-    byPod(`rate(container_cpu_usage_seconds_total{${of}, container!~"POD|"}[5m])`),
+    byPod(`rate(container_cpu_usage_seconds_total{${of}, container!~"POD|"}[$__rate_interval])`),
     byPod(`container_memory_working_set_bytes{${of}, container!~"POD|"}`),
     byPod(`${restartCount} - min_over_time(${restartCount}[${lengthS(range)}s])`),
   ])

@@ -117,10 +117,11 @@ const spanQueries = (service: string, condition: string, by: string): Queries =>
   latency: `${spansQuery(service, REQUESTS, condition)} | quantile_over_time(duration, ${QUANTILES.join(', ')})${by}`,
 })
 
-/** PromQL. The latency is given as buckets with the label `le`. */
-function metricQueries(family: Family, service: string, condition: string, by: string, windowS: number): Queries {
+/** PromQL. The latency is given as buckets with the label `le`. Without `windowS`, the window follows the step and the samples. */
+function metricQueries(family: Family, service: string, condition: string, by: string, windowS?: number): Queries {
+  const window = windowS === undefined ? '$__rate_interval' : `${Math.max(WINDOW_S_MIN, windowS)}s`
   const rate = (metric: string, more = '') =>
-    `rate(${metric}{${[family.selector(service), condition, more].filter(Boolean).join(', ')}}[${Math.max(WINDOW_S_MIN, windowS)}s])`
+    `rate(${metric}{${[family.selector(service), condition, more].filter(Boolean).join(', ')}}[${window}])`
   return {
     rates: [
       `sum by (${by}) (${rate(family.counter)})`,
@@ -185,9 +186,9 @@ export async function fetchRouteLatencies(
 }
 
 /** The queries of the charts, of one route or, if `route` is empty, of all. */
-function chartQueries({ scope: { service, range }, family }: Requests, route: string): Queries {
+function chartQueries({ scope: { service }, family }: Requests, route: string): Queries {
   return family
-    ? metricQueries(family, service, route && `${family.route}=${quoted(route)}`, '', niceStep(range, POINTS))
+    ? metricQueries(family, service, route && `${family.route}=${quoted(route)}`, '')
     : spanQueries(service, route && `name = ${JSON.stringify(route)}`, '')
 }
 

@@ -10,6 +10,7 @@
   import PageBuilder from '../../components/builder/PageBuilder.svelte'
   import Editor from '../../components/Editor.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
+  import NewestData from '../../components/NewestData.svelte'
   import SaveMenu from '../../components/SaveMenu.svelte'
   import ExplainSteps from '../../components/ExplainSteps.svelte'
   import type { HeatmapData } from '../../components/chartOptions'
@@ -280,6 +281,7 @@
           <div class="none" role="status">
             <h2>No traces</h2>
             <p>Nothing matches <code>{query}</code> in this range.</p>
+            <NewestData kind="traces" />
             {#if spanset !== '{ }'}<button class="button" onclick={() => run('')}>Show all traces</button>{/if}
           </div>
         {/if}

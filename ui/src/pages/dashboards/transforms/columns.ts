@@ -1,5 +1,6 @@
 // Transformations of columns: which there are, their order, names, types and calculated ones.
 
+import { isJson, jsonMembers, jsonValue } from '../../../api/jsonText'
 import { calculationTitle, reduced } from '../calculations'
 import {
   columnOf,
@@ -299,33 +300,31 @@ export function formatTime(frames: DataFrame[], options: Options, { utc }: Conte
   }))
 }
 
-const cellOf = (value: unknown): Cell =>
-  typeof value === 'number' || typeof value === 'string'
-    ? value
-    : value === undefined || value === null
-      ? null
-      : JSON.stringify(value)
+/** A JSON value as a cell. A number with more digits than a cell can hold, such as a 64-bit id, stays a text. */
+function cellOf(source: string | undefined): Cell {
+  if (source === undefined || source === 'null') return null
+  const isExact = /^-?\d/.test(source) && (!/^-?\d+$/.test(source) || Number.isSafeInteger(Number(source)))
+  return isExact ? Number(source) : jsonValue(source)
+}
 
-/** The part of an object at a path such as `a.b[0]`. */
-const partAt = (whole: unknown, path: string): unknown =>
+/** The source text of the part of a JSON value at a path such as `a.b[0]`. */
+const partAt = (whole: string, path: string): string | undefined =>
   path
     .split(/[.[\]]+/)
     .filter(Boolean)
-    .reduce((part, name) => (part as Record<string, unknown> | null | undefined)?.[name], whole)
+    .reduce<string | undefined>((part, name) => new Map(jsonMembers(part ?? '')).get(name), whole)
 
 /** Parts of a text: those that an expression names, JSON, or pairs such as `a="1", b=2`. */
 function partsOf(cell: Cell, { format, regExp, jsonPaths }: Options): Record<string, Cell> {
   const text = String(cell ?? '')
   if (format === 'regexp') return { ...patternOf(String(regExp))?.exec(text)?.groups }
-  try {
-    const found: unknown = JSON.parse(text)
+  if (/^\s*[{[]/.test(text) && isJson(text)) {
     const paths = ((jsonPaths ?? []) as { path?: string; alias?: string }[]).filter(({ path }) => path)
-    if (paths.length > 0)
-      return Object.fromEntries(paths.map(({ path = '', alias }) => [alias || path, cellOf(partAt(found, path))]))
-    if (found && typeof found === 'object')
-      return Object.fromEntries(Object.entries(found).map(([name, value]) => [name, cellOf(value)]))
-  } catch {
-    // Not JSON: pairs.
+    return Object.fromEntries(
+      paths.length > 0
+        ? paths.map(({ path = '', alias }) => [alias || path, cellOf(partAt(text, path))])
+        : jsonMembers(text).map(([name, source]) => [name, cellOf(source)]),
+    )
   }
   const pairs = text.matchAll(/([\w.:-]+)\s*[=:]\s*(?:"([^"]*)"|'([^']*)'|([^,;\s}]+))/g)
   return Object.fromEntries([...pairs].map(([, name = '', ...values]) => [name, values.find(Boolean) ?? '']))
