@@ -28,7 +28,7 @@ pub struct ErrorsOptions {
 /// `trefoil usage`
 #[derive(Clone, Debug, ClapArgs)]
 pub struct UsageOptions {
-    /// What each row stands for
+    /// Grouping of the rows
     #[arg(long, default_value = "service", value_parser = ["service", "team", "metric", "pattern"])]
     pub by: String,
     /// Kind of data [default: logs, or metrics with --by metric]
