@@ -1,4 +1,4 @@
-# `trefoil demo` writes this file at each start. The webhooks go to the demo itself.
+# The webhooks go to the demo itself.
 route: {receiver: shop, group_by: [alertname], group_wait: 10s, group_interval: 1m}
 receivers:
   - name: shop

@@ -73,11 +73,14 @@ fn add_receiver(config: &mut Config) -> Result<()> {
     let settings = &mut config.alertmanager;
     if settings.webhook_url.reveal().is_empty() && settings.fallback_config_file.is_empty() {
         let data = Path::new(&config.common.path_prefix);
-        let (file, text) = (data.join("demo-alertmanager.yaml"), receiver::start()?);
+        // A configuration that was changed in the UI has the address of an earlier start.
+        let file = data.join("demo-receiver-port");
+        let last_port = std::fs::read_to_string(&file).ok().and_then(|text| text.parse().ok());
+        let port = receiver::start(last_port)?;
         std::fs::create_dir_all(data)
-            .and_then(|()| std::fs::write(&file, text))
+            .and_then(|()| std::fs::write(&file, port.to_string()))
             .with_context(|| format!("cannot write {} in the data directory", file.display()))?;
-        settings.fallback_config_file = file.to_string_lossy().into_owned();
+        settings.example = receiver::config(port);
     }
     Ok(())
 }

@@ -10,15 +10,21 @@ const CONFIG: &str = include_str!("alertmanager.yaml");
 const REQUEST_BYTES_MAX: u64 = 16 << 20;
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Starts to accept webhooks on the loopback interface, and returns a configuration of the Alertmanager that sends them there.
+/// A configuration of the Alertmanager that sends webhooks to `port`.
+pub fn config(port: u16) -> String {
+    CONFIG.replace("ADDRESS", &format!("{}:{port}", Ipv4Addr::LOCALHOST))
+}
+
+/// Starts to accept webhooks on the loopback interface, and returns the port: `preferred_port` if it is free.
 ///
 /// # Errors
 /// No port is free.
-pub fn start() -> Result<String> {
-    let listener = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+pub fn start(preferred_port: Option<u16>) -> Result<u16> {
+    let bind = |port| std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, port));
+    let listener = bind(preferred_port.unwrap_or(0)).or_else(|_| bind(0))?;
     listener.set_nonblocking(true)?;
     let listener = TcpListener::from_std(listener)?;
-    let config = CONFIG.replace("ADDRESS", &listener.local_addr()?.to_string());
+    let port = listener.local_addr()?.port();
     task::spawn("demo_receiver", async move {
         loop {
             match listener.accept().await {
@@ -29,7 +35,7 @@ pub fn start() -> Result<String> {
             }
         }
     });
-    Ok(config)
+    Ok(port)
 }
 
 /// Reads the whole request first, because closing a socket with unread bytes resets the connection.

@@ -59,7 +59,9 @@ pub fn start(
         quotas: quotas.clone(),
         is_owner: owners.is_owner(),
     };
-    let setup = files.setup().context("cannot configure the Alertmanager")?;
+    let is_built_in = settings.webhook_url.is_empty() && settings.fallback_config_file.is_empty();
+    let setup = if is_built_in { files.built_in_setup() } else { files.setup() };
+    let setup = setup.context("cannot configure the Alertmanager")?;
     let service = Arc::new(AlertmanagerService::new(environment, setup));
     if let Some(objects) = objects {
         objects.provision_routes(&service)?;
@@ -81,7 +83,8 @@ pub fn start(
 /// The configuration that the settings name.
 fn config_files(settings: &AlertmanagerConfig) -> Result<ConfigFiles> {
     Ok(match (settings.webhook_url.reveal(), settings.fallback_config_file.as_str()) {
-        ("", "") => ConfigFiles::without_receiver(),
+        ("", "") if settings.example.is_empty() => ConfigFiles::without_receiver(),
+        ("", "") => ConfigFiles { alertmanager_config: settings.example.clone(), ..ConfigFiles::default() },
         (url, "") => ConfigFiles::for_webhook(url),
         ("", file) => ConfigFiles::read(Path::new(file))?,
         _ => bail!("set either alertmanager.webhook_url or alertmanager.fallback_config_file"),
@@ -143,7 +146,7 @@ impl AlertDistributor {
             self.notifier.is_some() || self.service.for_tenant(tenant).setup().has_integrations();
         if !has_receiver && !self.has_warned.swap(true, Ordering::Relaxed) {
             tracing::warn!(
-                "alerts fire, but nobody is notified; set alertmanager.webhook_url or alertmanager.fallback_config_file"
+                "alerts fire, but nobody is notified; add a receiver on the page Alerts, or set alertmanager.webhook_url or alertmanager.fallback_config_file"
             );
         }
     }
@@ -226,6 +229,7 @@ fn to_message(alert: PostedAlert) -> Option<AlertMessage> {
         starts_ns: alert.starts_ns?,
         ends_ns: alert.ends_ns?,
         generator_url: alert.generator_url,
+        value: alert.value,
         failure: None,
         provenance: alert.provenance,
         reading: alert.reading,
@@ -241,6 +245,7 @@ pub fn to_posted_alert(message: AlertMessage) -> PostedAlert {
         starts_ns: Some(message.starts_ns),
         ends_ns: Some(message.ends_ns),
         generator_url: message.generator_url,
+        value: message.value,
         provenance: message.provenance,
         reading: message.reading,
         failure: message.failure.map(|failure| ServiceFailure {

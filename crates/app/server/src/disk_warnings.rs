@@ -166,6 +166,7 @@ impl DiskWarnings {
             starts_ns: alert.starts_ns.min(ends_ns),
             ends_ns,
             generator_url: self.page_url.clone(),
+            value: None,
             // Readers who may see only some streams do not get the alert.
             provenance: Some(Provenance::opaque(Policy::unrestricted()).into()),
             failure: None,

@@ -6,7 +6,10 @@ use config::Config;
 pub fn external_url(config: &Config) -> String {
     let server = &config.server;
     let url = match (config.ruler.external_url.as_str(), server.http_listen_address.as_str()) {
-        ("", "" | "0.0.0.0" | "::") => format!("http://localhost:{}", server.http_listen_port),
+        ("", "" | "0.0.0.0" | "::" | "[::]") => format!("http://localhost:{}", server.http_listen_port),
+        ("", address) if address.parse::<std::net::Ipv6Addr>().is_ok() => {
+            format!("http://[{address}]:{}", server.http_listen_port)
+        }
         ("", address) => format!("http://{address}:{}", server.http_listen_port),
         (url, _) => return url.trim_end_matches('/').to_owned(),
     };

@@ -52,6 +52,7 @@ fn message(limit: &ReachedLimit, url: &str, now_ns: i64) -> AlertMessage {
         starts_ns: limit.since_ns,
         ends_ns: now_ns.saturating_add(VALID_NS),
         generator_url: url.to_owned(),
+        value: None,
         provenance: Some(Provenance::opaque(Policy::unrestricted()).into()),
         failure: None,
         reading: None,

@@ -25,14 +25,18 @@ settings! {
         /// Configuration file of Alertmanager with routes and receivers, instead of `webhook_url`. It is read again within 10 seconds
         /// after a change.
         fallback_config_file: String = String::new(),
-        /// Let tenants set a configuration of their own over Mimir's API. This server then sends requests to any URL that a tenant
-        /// names.
-        enable_api: bool = false,
+        /// Who may store routes and receivers in the UI and over Mimir's API. This server then sends requests to any URL that they
+        /// name. `true`: every tenant. `false`: nobody. Empty: authenticated admins, and callers on this host if the server listens only
+        /// on loopback, unless `webhook_url` or `fallback_config_file` is set.
+        enable_api: Option<bool> = None,
         /// URL under which users reach the Alertmanager, for links in notifications. Empty: `ruler.external_url` with
         /// `/alertmanager`.
         external_url: String = String::new(),
         /// Accepted for compatibility and without effect: servers learn of each other's silences and configurations within seconds.
         poll_interval: Period = Period::seconds(15),
+        /// Routes and receivers with which the demo begins, as YAML. They have no secrets, so a tenant may change a copy of them.
+        #[serde(skip)]
+        example: String = String::new(),
     }
 }
 

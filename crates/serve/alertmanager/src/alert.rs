@@ -13,7 +13,7 @@ use std::sync::Arc;
 use tenant_state::Reading;
 
 /// Memory of a stored alert besides its texts.
-const ALERT_BYTES: u64 = 360;
+const ALERT_BYTES: u64 = 376;
 
 /// Alert as receivers and clients see it. Times are Unix nanoseconds.
 #[derive(Clone, Debug, PartialEq)]
@@ -32,6 +32,8 @@ pub struct Alert {
     pub has_timeout: bool,
     /// Link to the rule.
     pub generator_url: String,
+    /// Value of its series in the newest evaluation that was reported; `None` for an alert of another program.
+    pub value: Option<f64>,
     /// Service that fails, if the sender says so.
     pub failure: Option<ServiceFailure>,
     /// Facts about its rule; `None` for an alert of another program.

@@ -174,6 +174,7 @@ impl KnownAlert {
             updated_ns: now_ns,
             has_timeout: true,
             generator_url: self.generator_url.clone(),
+            value: None,
             failure: self.failure.clone(),
             provenance: self.provenance.clone(),
             reading: self.reading.clone(),

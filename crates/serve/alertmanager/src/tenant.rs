@@ -98,6 +98,9 @@ pub struct PostedAlert {
     pub ends_ns: Option<i64>,
     /// Link to the rule.
     pub generator_url: String,
+    /// Value of the series of a rule's alert. Clients cannot set it, and rulers of earlier releases send none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value: Option<f64>,
     /// Service that fails, if the sender says so.
     #[serde(default)]
     pub failure: Option<ServiceFailure>,
@@ -286,6 +289,7 @@ impl PostedAlert {
             updated_ns: now_ns,
             has_timeout: self.ends_ns.is_none(),
             generator_url: self.generator_url,
+            value: self.value,
             failure: self.failure,
             provenance: self.provenance,
             reading: self.reading,

@@ -4,6 +4,7 @@
 pub mod acknowledgements;
 pub mod active;
 pub mod config;
+mod config_access;
 pub mod history;
 pub mod on_call;
 pub mod routing;

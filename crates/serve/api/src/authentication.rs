@@ -5,6 +5,7 @@ use crate::context::{Access, Context};
 use crate::cookies::Cookie;
 use crate::error::HttpError;
 use crate::guard::{Dialect, Guard};
+use crate::local_caller::is_loopback;
 use crate::params::Params;
 use auth::Principal;
 use auth::token::{Rejection, Token, credentials};
@@ -13,7 +14,6 @@ use config::Config;
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, header};
 use sessions::{Proof, SignIn};
-use std::net::IpAddr;
 use std::sync::Arc;
 
 /// Begins an `Authorization` header in which one node tells another who has sent a request. Older nodes reject it.
@@ -151,9 +151,7 @@ pub fn set_authorization(headers: &mut HeaderMap, text: String) {
 
 /// Whether other hosts can use the main port without a token or a client certificate.
 pub fn is_open_to_network(config: &Config) -> bool {
-    let host = config.server.http_listen_address.trim_matches(['[', ']']);
-    let is_local = host == "localhost"
-        || host.parse::<IpAddr>().is_ok_and(|address| address.to_canonical().is_loopback());
+    let is_local = is_loopback(&config.server.http_listen_address);
     let needs_certificate = config.server.http_tls_config.client_auth_type == "RequireAndVerifyClientCert";
     !(is_local || needs_certificate || config.trefoil.require_token)
 }

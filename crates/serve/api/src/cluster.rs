@@ -353,6 +353,7 @@ async fn forward(
 
 /// Lets the node that answers know who has sent the request.
 fn keep_client(request: &mut Request) {
+    crate::local_caller::keep_version(request);
     let extensions = std::mem::take(request.extensions_mut());
     client_address::pass_on(&extensions, request.headers_mut());
     *request.extensions_mut() = extensions;

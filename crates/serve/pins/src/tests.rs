@@ -93,6 +93,7 @@ fn alert(service: &str, starts_ns: i64, annotations: &[(&str, &str)]) -> AlertMe
         starts_ns,
         ends_ns: i64::MAX,
         generator_url: rules::expand::result_url("http://host", "up == 0"),
+        value: None,
         provenance: None,
         failure: None,
         reading: None,

@@ -121,6 +121,8 @@ pub struct AlertMessage {
     pub ends_ns: i64,
     /// Link to the expression and its result.
     pub generator_url: String,
+    /// Value of its series, for the messages of the built-in Alertmanager.
+    pub value: Option<f64>,
     /// Facts about the rule, for the built-in Alertmanager.
     pub provenance: Option<Arc<Provenance>>,
     /// Service that fails, if the alert says so.
@@ -453,6 +455,7 @@ impl Alert {
             starts_ns: self.fired_ns.unwrap_or(self.active_ns),
             ends_ns: self.resolved_ns.unwrap_or(valid_until_ns),
             generator_url: generator_url.to_owned(),
+            value: Some(self.value),
             provenance: Some(provenance.clone()),
             failure: self.failure.clone(),
             reading: self.reading.clone(),

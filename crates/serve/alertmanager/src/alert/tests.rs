@@ -11,6 +11,7 @@ pub fn alert(name: &str, host: &str, starts: i64, ends: i64, updated: i64) -> Al
         updated_ns: updated * S,
         has_timeout: false,
         generator_url: "http://trefoil/graph".to_owned(),
+        value: None,
         failure: None,
         provenance: None,
         reading: None,

@@ -67,6 +67,58 @@ fn the_default_texts_name_the_alerts() {
     assert!(html.contains("Disk&lt;1&gt;") && !html.contains("<1>"), "{html}");
 }
 
+/// A message about alerts of different rules, which have these values.
+fn message_with_values(values: &[f64]) -> Message {
+    let alerts = values.iter().enumerate().map(|(at, value)| Alert {
+        value: Some(*value),
+        annotations: Labels::from_pairs([("summary", format!("Summary {at}").as_str())]),
+        generator_url: format!("http://trefoil/graph/{at}"),
+        ..alert(&format!("Rule{at}"), "a", 10, 500, 90)
+    });
+    Message { alerts: alerts.collect(), group_labels: Labels::default(), ..message() }
+}
+
+#[test]
+fn each_default_text_has_the_name_summary_value_and_link_of_each_alert() {
+    let (templates, message) =
+        (Templates::parse(&BTreeMap::new()).unwrap(), message_with_values(&[0.64812, 1_234_567.0]));
+    let chats = ["slack", "mattermost", "rocketchat", "msteams", "msteamsv2"]
+        .map(|name| format!("{name}.default.text"));
+    let others = ["discord", "telegram", "webex", "wechat", "pushover", "sns"]
+        .map(|name| format!("{name}.default.message"));
+    for name in chats.iter().chain(&others).map(String::as_str).chain(["email.default.html"]) {
+        let text =
+            templates.format(&format!("{{{{ template {name:?} . }}}}"), &message, Markup::Plain).unwrap();
+        for part in ["Rule0", "Summary 0", "0.6481", "graph/0", "Rule1", "Summary 1", "1.235M", "graph/1"] {
+            assert!(text.contains(part), "{name} lacks {part}: {text}");
+        }
+    }
+}
+
+#[test]
+fn values_are_short_and_a_long_list_says_that_it_is_cut() {
+    let templates = Templates::parse(&BTreeMap::new()).unwrap();
+    let format = |text: &str, values: &[f64]| {
+        templates.format(text, &message_with_values(values), Markup::Slack).unwrap()
+    };
+    let values = [0.0, 3.0, -0.5, 9999.0, 12_340.0, f64::INFINITY];
+    assert_eq!(format("{{ range .Alerts }}{{ .Value }} {{ end }}", &values), "0 3 -0.5 9999 12.34k +Inf ");
+    let slack = "{{ template \"slack.default.text\" . }}";
+    assert_eq!(format(slack, &[0.0]), "*Rule0* · host=a\nSummary 0\nValue: 0\nhttp://trefoil/graph/0\n");
+    assert!(!format(slack, &[1.0; 10]).contains("Not all"));
+    let text = format(slack, &[1.0; 11]);
+    assert!(text.ends_with("graph/9\n\nNot all alerts are listed: 11 firing, 0 resolved\n"), "{text}");
+}
+
+#[test]
+fn an_own_definition_replaces_a_default_text() {
+    let own = "{{ define \"slack.default.text\" }}own{{ end }}{{ define \"__text_alert_list_markdown\" }}list {{ end }}";
+    let templates = Templates::parse(&BTreeMap::from([("own.tmpl".to_owned(), own.to_owned())])).unwrap();
+    let format = |text| templates.format(text, &message_with_values(&[1.0]), Markup::Plain).unwrap();
+    assert_eq!(format("{{ template \"slack.default.text\" . }}"), "own");
+    assert!(format("{{ template \"mattermost.default.text\" . }}").contains("list Value: 1"));
+}
+
 #[test]
 fn errors_of_templates_are_named() {
     let templates = Templates::parse(&BTreeMap::new()).unwrap();

@@ -11,6 +11,9 @@ const DATA_ANNOTATIONS: [&str; 3] = ["evidence", "affected", ERROR_TITLE];
 /// Annotation with the title of a new error. The summary quotes it, as it may quote a label.
 const ERROR_TITLE: &str = "error_title";
 
+/// The smallest value that rounds to five digits, and so is written with a prefix such as `k`.
+const PREFIX_FROM: f64 = 9999.5;
+
 /// The dot of templates.
 pub fn data(message: &Message, markup: Markup) -> Value<'static> {
     let alerts = message.alerts.iter().map(|alert| alert_value(alert, message.now_ns, markup));
@@ -53,9 +56,18 @@ fn alert_value(alert: &Alert, now_ns: i64, markup: Markup) -> Value<'static> {
             ("StartsAt", time_value(alert.starts_ns)),
             ("EndsAt", ends),
             ("GeneratorURL", Value::text(markup.of_field(&alert.generator_url))),
+            ("Value", Value::text(alert.value.filter(|_| !is_resolved).map(readable).unwrap_or_default())),
             ("Fingerprint", Value::text(format!("{:016x}", alert.fingerprint()))),
         ],
     )
+}
+
+/// Four significant digits. Small numbers get no prefix, because `648m` hides a share of 0.648.
+fn readable(value: f64) -> String {
+    match value.abs() < PREFIX_FROM {
+        true => template::go::format_float(value, b'g', 4),
+        false => template::humanize::number(value),
+    }
 }
 
 fn pairs(labels: &Labels, markup: Markup) -> Value<'static> {

@@ -137,6 +137,7 @@ impl Alertmanager {
             starts_ns: Some(alert.starts_ns),
             ends_ns: Some(now_ns.saturating_add(valid_ns(alert))),
             generator_url: alert.generator_url.clone(),
+            value: alert.value,
             failure: alert.failure.clone(),
             provenance: alert.provenance.clone(),
             reading: Some(alert.reading()),

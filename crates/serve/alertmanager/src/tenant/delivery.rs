@@ -489,6 +489,7 @@ impl Alertmanager {
                 updated_ns: now_ns,
                 has_timeout: false,
                 generator_url: self.shared.environment.external_url.clone(),
+                value: None,
                 failure: None,
                 provenance: None,
                 reading: None,

@@ -1,6 +1,6 @@
 //! Configuration as people read and change it: without its secrets, which stay when it is changed.
 
-use super::{Alertmanager, ConfigFiles, Setup};
+use super::{Alertmanager, ConfigFiles, Setup, State};
 use crate::author::{Author, SecretAccess};
 use crate::config::EditableText;
 use base::{Error, ErrorKind, Result};
@@ -21,7 +21,19 @@ pub struct EditableConfig {
     pub setup: Arc<Setup>,
 }
 
+impl State {
+    /// The configuration whose secrets the tenant may keep in a changed one.
+    fn changeable_setup(&self) -> Option<Arc<Setup>> {
+        self.own.value.clone().or_else(|| self.fallback.is_built_in.then(|| self.fallback.clone()))
+    }
+}
+
 impl Alertmanager {
+    /// Whether the operator's configuration is in force, which one of the tenant would replace.
+    pub fn uses_operator_config(&self) -> bool {
+        self.shared.state.lock().changeable_setup().is_none()
+    }
+
     /// Configuration in force.
     ///
     /// # Errors
@@ -29,12 +41,13 @@ impl Alertmanager {
     pub fn editable_config(&self, access: SecretAccess) -> BoxFuture<'_, Result<EditableConfig>> {
         Box::pin(async move {
             self.shared.check_ready()?;
-            let (is_own, version, setup) = {
+            let (is_own, is_changeable, version, setup) = {
                 let state = self.shared.state.lock();
-                (state.own.value.is_some(), state.own.version, state.setup().clone())
+                let is_changeable = state.changeable_setup().is_some();
+                (state.own.value.is_some(), is_changeable, state.own.version, state.setup().clone())
             };
             let alertmanager_config =
-                editable_text(setup.clone(), is_own && access == SecretAccess::Granted).await.text;
+                editable_text(setup.clone(), is_changeable && access == SecretAccess::Granted).await.text;
             let files =
                 ConfigFiles { alertmanager_config, template_files: setup.files.template_files.clone() };
             Ok(EditableConfig { is_own, version, files, setup })
@@ -67,11 +80,11 @@ impl Alertmanager {
         })
     }
 
-    /// The configuration that the tenant has set, which must have this `version`.
+    /// The configuration whose secrets the tenant may keep. The tenant's must have this `version`.
     fn own_setup(&self, version: u64) -> Result<Option<Arc<Setup>>> {
         self.shared.check_ready()?;
         let state = self.shared.state.lock();
-        if state.own.version == version { Ok(state.own.value.clone()) } else { Err(changed_meanwhile()) }
+        if state.own.version == version { Ok(state.changeable_setup()) } else { Err(changed_meanwhile()) }
     }
 
     /// Sets the configuration of the tenant to `files`, a changed form of [`EditableConfig::files`] in this `version`.

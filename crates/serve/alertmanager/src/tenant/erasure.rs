@@ -25,6 +25,7 @@ impl Alert {
             labels: eraser.labels(),
             annotations: eraser.annotations(&self.annotations, plain),
             generator_url: eraser.url(&self.generator_url),
+            value: None,
             failure: self.failure.clone().filter(|_| eraser.deleted_labels().is_empty()),
             original_fingerprint: Some(self.fingerprint()),
             ..self.clone()

@@ -111,6 +111,13 @@ impl AlertmanagerState {
     fn apply_config(&self, config: DocumentState<Option<Arc<Setup>>>) {
         let mut state = self.state.lock();
         if config.version > state.own.version {
+            if config.value.is_some() && state.own.value.is_none() && !state.fallback.is_built_in {
+                tracing::warn!(
+                    tenant = %self.tenant,
+                    "the tenant's stored configuration of the Alertmanager is used instead of the server's; to use the server's, \
+                     delete it on the page Alerts → Delivery"
+                );
+            }
             state.own = config;
             state.reconfigure(self.environment.clock.now_ns());
             self.has_changed.notify_one();

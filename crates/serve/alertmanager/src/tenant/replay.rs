@@ -142,6 +142,7 @@ fn events(alerts: &[PastAlert]) -> Vec<(i64, Alert)> {
             updated_ns: time_ns,
             has_timeout: false,
             generator_url: String::new(),
+            value: None,
             failure: None,
             provenance: None,
             reading: None,

@@ -16,8 +16,17 @@ use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Configuration that notifies nobody. Its alerts are listed.
-const NO_RECEIVER: &str = "route: {receiver: none}\nreceivers: [{name: none}]\n";
+/// Configuration that notifies nobody. Its alerts are listed. The forms of the UI add the first receiver to it, so its route gives each
+/// rule a group of its own, in which a further alert waits a minute at most.
+const NO_RECEIVER: &str = "\
+route:
+  receiver: none
+  group_by: [alertname]
+  group_wait: 10s
+  group_interval: 1m
+receivers:
+  - name: none
+";
 
 /// Most named templates of a tenant. Each text of a notification is formatted with all of them.
 const DEFINITIONS_MAX: u64 = 2000;
@@ -167,11 +176,20 @@ impl ConfigFiles {
         Ok(setup)
     }
 
+    /// Prepares a configuration that comes with the program. A tenant may store a changed copy of it, with its addresses.
+    ///
+    /// # Errors
+    /// Errors of [`ConfigFiles::setup`].
+    pub fn built_in_setup(&self) -> Result<Setup> {
+        Ok(Setup { is_built_in: true, ..self.setup()? })
+    }
+
     fn setup_as(&self, author: Author, reserve: &mut dyn FnMut(usize) -> Result<()>) -> Result<Setup> {
         reserve(self.alertmanager_config.len() + size::of_templates(&self.template_files))?;
         let config = Config::parse_as(&self.alertmanager_config, author, reserve)?;
         let (templates, receivers) = (Templates::parse(&self.template_files)?, config.integrations()?);
-        let mut setup = Setup { files: self.clone(), config, templates, receivers, charge: None };
+        let mut setup =
+            Setup { files: self.clone(), config, templates, receivers, charge: None, is_built_in: false };
         let comments = setup.problems_as_comments();
         setup.config.masked_text.insert_str(0, &comments);
         Ok(setup)
@@ -207,6 +225,8 @@ pub struct Setup {
     pub(super) receivers: BTreeMap<String, Vec<Integration>>,
     /// Its memory, if it is a tenant's.
     pub(super) charge: Option<Arc<Charge>>,
+    /// Whether it comes with the program, so that nothing of the operator is lost or revealed if a tenant stores a copy.
+    pub(super) is_built_in: bool,
 }
 
 impl Setup {

@@ -61,6 +61,7 @@ impl AlertBody {
             starts_ns: time(&self.starts_at)?,
             ends_ns: time(&self.ends_at)?,
             generator_url: self.generator_url,
+            value: None,
             failure: None,
             provenance: None,
             reading: None,

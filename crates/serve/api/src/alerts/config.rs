@@ -1,6 +1,7 @@
 //! Configuration of a tenant's Alertmanager as YAML, in the API of Mimir. `mimirtool` and Grafana use it.
 
 use super::alertmanager;
+use super::config_access::ConfigAccess;
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::tenant::{Tenants, may_configure_alertmanager};
@@ -84,12 +85,12 @@ pub async fn get(
 pub async fn set(
     State(context): State<Context>,
     tenants: Tenants,
+    access: ConfigAccess,
     headers: HeaderMap,
     body: String,
 ) -> HttpResult {
-    check_enabled(&context)?;
+    let alertmanager = access.open(&context, &tenants).await?;
     let files = task::run_blocking(move || ConfigFiles::parse(&body)).await?;
-    let alertmanager = alertmanager(&context, &tenants).await?;
     if is_from_grafana(&headers) {
         check_grafana_drops_nothing(&alertmanager.setup().config.own_keys)?;
     }
@@ -107,22 +108,7 @@ fn check_grafana_drops_nothing(own_keys: &[String]) -> HttpResult<()> {
 }
 
 /// Deletes the configuration, so that the one of the server is used again.
-pub async fn delete(State(context): State<Context>, tenants: Tenants) -> HttpResult {
-    check_enabled(&context)?;
-    alertmanager(&context, &tenants).await?.set_config_files(None).await?;
+pub async fn delete(State(context): State<Context>, tenants: Tenants, access: ConfigAccess) -> HttpResult {
+    access.open(&context, &tenants).await?.set_config_files(None).await?;
     Ok(StatusCode::OK.into_response())
-}
-
-/// Checks that tenants may set a configuration.
-///
-/// # Errors
-/// 403 if they may not.
-pub fn check_enabled(context: &Context) -> HttpResult<()> {
-    match context.config().alertmanager.enable_api {
-        true => Ok(()),
-        false => Err(HttpError::new(
-            StatusCode::FORBIDDEN,
-            "the configuration of the Alertmanager cannot be changed over the API; set alertmanager.enable_api to allow it",
-        )),
-    }
 }

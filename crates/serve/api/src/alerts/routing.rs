@@ -2,6 +2,7 @@
 //! configuration that they come from. Secrets in it have placeholders, which keep their value when the text is saved.
 
 use super::config::Secrets;
+use super::config_access::{ConfigAccess, operator_source};
 use super::{alertmanager, json_response, object};
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
@@ -53,17 +54,25 @@ async fn parsed<T: DeserializeOwned + Send + 'static>(body: Bytes) -> HttpResult
 }
 
 /// `GET /trefoil/api/v1/alertmanager`: the configuration in force.
-pub async fn get(State(context): State<Context>, tenants: Tenants, Secrets(access): Secrets) -> HttpResult {
+pub async fn get(
+    State(context): State<Context>,
+    tenants: Tenants,
+    Secrets(access): Secrets,
+    changes: ConfigAccess,
+) -> HttpResult {
     let alertmanager = alertmanager(&context, &tenants).await?;
     let config = alertmanager.editable_config(access).await?;
     let answer = move || {
         let (ruler, alerting) = (&context.config().ruler, &context.config().alerting);
+        let refusal = changes.refusal(context.config(), &alertmanager);
         json_response(&json!({
             "text": config.files.alertmanager_config,
             "templates": config.files.template_files,
             "version": config.version,
             "isOwn": config.is_own,
-            "canChange": context.config().alertmanager.enable_api,
+            "canChange": refusal.is_none(),
+            "refusal": refusal.unwrap_or_default(),
+            "serverSource": operator_source(context.config()),
             "file": context.config().alertmanager.fallback_config_file,
             "problems": config.setup.problems(),
             "onCallProblems": alertmanager.on_call_problems(),
@@ -76,10 +85,15 @@ pub async fn get(State(context): State<Context>, tenants: Tenants, Secrets(acces
 }
 
 /// `PUT /trefoil/api/v1/alertmanager`: replaces the configuration of the tenant.
-pub async fn set(State(context): State<Context>, tenants: Tenants, body: Bytes) -> HttpResult {
-    super::config::check_enabled(&context)?;
+pub async fn set(
+    State(context): State<Context>,
+    tenants: Tenants,
+    access: ConfigAccess,
+    body: Bytes,
+) -> HttpResult {
+    let alertmanager = access.open(&context, &tenants).await?;
     let (files, version) = parsed::<EditedConfig>(body).await?.files();
-    alertmanager(&context, &tenants).await?.change_config(files, version).await?;
+    alertmanager.change_config(files, version).await?;
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 

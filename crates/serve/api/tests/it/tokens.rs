@@ -61,7 +61,7 @@ impl Server {
             parts.access.audit = Some(Arc::new(AuditLog::new(store, Tenant::new("a").unwrap(), clock, None)))
         });
         config.querier.multi_tenant_queries_enabled = true;
-        config.alertmanager.enable_api = true;
+        config.alertmanager.enable_api = Some(true);
         let tokens = TokenRegistry::open(&config, None, Clock::System).unwrap();
         context = context.with(|parts| {
             parts.access.tokens = Arc::new(tokens.with_audit(context.access().audit.clone()));

@@ -49,6 +49,7 @@ fn message(name: &str) -> AlertMessage {
         starts_ns: 0,
         ends_ns: 1_500_000_000,
         generator_url: "http://x/graph".to_owned(),
+        value: None,
         failure: None,
         provenance: None,
         reading: None,

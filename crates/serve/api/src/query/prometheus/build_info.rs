@@ -26,7 +26,7 @@ pub async fn build_info(State(context): State<Context>) -> Response {
         // Features under Mimir's names. Without the first one, Grafana offers no rule editor.
         "features": {
             "ruler_config_api": has_rule_store.to_string(),
-            "alertmanager_config_api": context.config().alertmanager.enable_api.to_string(),
+            "alertmanager_config_api": context.config().alertmanager.enable_api.unwrap_or(false).to_string(),
         },
     });
     json_response(success(&Annotations::default(), |out| out.extend_from_slice(info.to_string().as_bytes())))

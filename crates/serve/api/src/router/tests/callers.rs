@@ -83,7 +83,7 @@ impl Server {
     pub async fn start(change: impl FnOnce(&mut Config)) -> Self {
         let mut config = Config::for_tests();
         config.trefoil = config::yaml::read(config::yaml::parse(SETTINGS).unwrap()).unwrap();
-        (config.lbac.enabled, config.alertmanager.enable_api) = (true, true);
+        (config.lbac.enabled, config.alertmanager.enable_api) = (true, Some(true));
         let directory = tempfile::tempdir().unwrap();
         config.common.path_prefix = directory.path().display().to_string();
         change(&mut config);

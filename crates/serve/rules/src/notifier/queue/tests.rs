@@ -8,6 +8,7 @@ fn alert(tenant: &str, name: &str, ends_ns: i64) -> Arc<QueuedAlert> {
         starts_ns: 0,
         ends_ns,
         generator_url: String::new(),
+        value: None,
         failure: None,
         provenance: None,
         reading: None,
