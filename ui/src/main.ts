@@ -1,5 +1,6 @@
 import './styles/colours.css'
 import './styles/base.css'
+import './styles/forms.css'
 import { mount } from 'svelte'
 import Root from './shell/Root.svelte'
 import { startRouting } from './state/route.svelte'

@@ -37,7 +37,10 @@ const VIEWS: Record<PageName, View[]> = {
   timeline: [{ parameters: 'q=PoolTimeoutError' }],
   server: [{ parameters: 'view=space' }, { ignoresRange: true }],
   alerts: [{ ignoresRange: true }],
-  slos: [{ shows: 'checkout-api', ignoresRange: true }],
+  slos: [
+    { shows: 'checkout-api', ignoresRange: true },
+    { parameters: 'name=checkout-api', shows: 'Error budget left' },
+  ],
   targets: [{ ignoresRange: true }],
   account: [{ ignoresRange: true }],
   device: [{ ignoresRange: true }],

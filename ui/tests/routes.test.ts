@@ -95,6 +95,30 @@ test('routes and receivers are shown, tested and changed, and their secrets stay
   for (const kept of ['hidden-team', 'hidden-pager', 'Who is told at night', 'page|warning'])
     expect(stored).toContain(kept)
 
+  // The form adds a route before the other one, and changes that one without touching the rest.
+  const dialog = page.getByRole('dialog')
+  await page.getByRole('button', { name: 'Add a route below all alerts' }).click()
+  await dialog.getByLabel('Name in condition 1').fill('severity')
+  await dialog.getByLabel('Value in condition 1').fill('warning')
+  await dialog.getByLabel('Receiver').selectOption('team')
+  await dialog.getByRole('button', { name: 'Save' }).click()
+  await expect.poll(() => way.innerText()).toContain('team')
+  await page.getByRole('button', { name: 'Edit the route of severity=~' }).click()
+  await dialog.getByLabel('Position').selectOption('1 of 2')
+  await dialog.getByLabel('Repeat interval').fill('1h')
+  await dialog.getByRole('button', { name: 'Save' }).click()
+  await expect.poll(() => way.innerText()).toContain('pager')
+  await page.getByText(/repeat interval 1h\s+· muted during never/).waitFor()
+  expect(await (await fetch(`${server.url}/api/v1/alerts`, { headers })).text()).toMatch(/at night[^]*hidden-pager/)
+
+  // A rule that names a receiver gets a route to it, before all others.
+  await page.goto(`${server.url}/ui/alerts?view=all&new=1&q=vector(1)`)
+  await dialog.getByLabel('Name', { exact: true }).fill('Chosen')
+  await dialog.getByLabel('Receiver', { exact: true }).selectOption('team')
+  await dialog.getByRole('button', { name: 'Save' }).click()
+  await page.getByRole('region', { name: 'Rule Chosen' }).getByText('Sent to team.').waitFor()
+  await page.goto(`${server.url}/ui/alerts?view=routes`)
+
   await page.getByRole('button', { name: 'Reset to default' }).click()
   await page.getByText('This configuration comes from the server’s settings.').waitFor()
   expectNoErrors(page)
@@ -113,5 +137,11 @@ test('a configuration from a file can be read and copied, without its secrets', 
   await page.getByRole('button', { name: 'Copy', exact: true }).click()
   await page.getByText('Copied.').waitFor()
   expect(await page.getByRole('button', { name: 'Edit a copy' }).count()).toBe(0)
+  await page.getByRole('button', { name: 'Edit the route of all alerts' }).click()
+  await page
+    .getByRole('dialog')
+    .getByText(/alertmanager\.enable_api/)
+    .waitFor()
+  expect(await page.getByRole('button', { name: 'Save', exact: true }).isDisabled()).toBe(true)
   expectNoErrors(page)
 })

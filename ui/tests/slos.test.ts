@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { violations } from './axe.ts'
 import { expectNoErrors, openPage, startServer } from './harness.ts'
 
 test('an SLO is one line, and gets a budget and alerts', async () => {
@@ -21,7 +22,7 @@ test('an SLO is one line, and gets a budget and alerts', async () => {
   })
   expect(pushed.ok).toBe(true)
 
-  const page = await openPage(`${server.url}/ui/alerts?view=objectives&refresh=5s`)
+  const page = await openPage(`${server.url}/ui/alerts?view=objectives&refresh=5s`, { bypassCSP: true })
   page.on('dialog', (dialog) => void dialog.accept())
   await page.getByLabel('Target in percent').fill('99')
   await page.getByLabel('Service').fill('payment')
@@ -47,5 +48,36 @@ test('an SLO is one line, and gets a budget and alerts', async () => {
   await page.getByRole('button', { name: 'Add SLO' }).click()
   expect((await warning).message()).toContain('No service named paymnet')
   await page.getByText('No data from paymnet.').waitFor()
+
+  // The page of an SLO charts and edits it, and keeps its other keys and the other rules of its group.
+  const [requests, errors] = ['', 'status_code="STATUS_CODE_ERROR"'].map((more) => `{"${metrics[0]?.name}",${more}}`)
+  const own = { name: 'own', service: 'payment', requests, errors, labels: { team: 'pay', severity: 'page' } }
+  const rulesAfter = async (target?: number) => {
+    const slos = [
+      { service: 'other', target: 90, latency: '250ms' },
+      { ...own, target },
+    ]
+    const body = JSON.stringify({ name: 'g', rules: [{ record: 'one', expr: 'vector(1)' }], slos })
+    const url = `${server.url}/prometheus/config/v1/rules/team`
+    if (target) expect((await fetch(url, { method: 'POST', body })).status).toBe(202)
+    return (await fetch(`${url}/g`)).text()
+  }
+  const [expected] = [await rulesAfter(99.5), await rulesAfter(99)]
+  await page.goto(`${server.url}/ui/slos?refresh=5s&from=now-5m`)
+  await page.getByRole('link', { name: 'own', exact: true }).click()
+  await page.getByRole('img', { name: /^Error budget left over time/ }).waitFor()
+  expect(await violations(page)).toEqual([])
+  await page.getByRole('button', { name: 'Edit' }).click()
+  await page.getByText('The form cannot show the labels and annotations team, severity').waitFor()
+  await page.getByLabel('Target in percent').fill('99.5')
+  await page.getByRole('button', { name: 'Save', exact: true }).click()
+  await page.getByText('99.5 % of the requests to payment must succeed').waitFor()
+  expect(await rulesAfter()).toBe(expected)
+
+  await page.getByRole('link', { name: 'Alerting rules' }).click()
+  const cards = page.locator('section[aria-label^="Rule "]')
+  await cards.first().waitFor()
+  const names = await cards.evaluateAll((all) => all.map((one) => one.ariaLabel))
+  expect(new Set(names).size, 'rules of one name are different landmarks').toBe(names.length)
   expectNoErrors(page)
 })

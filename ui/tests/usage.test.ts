@@ -111,6 +111,7 @@ test('a preview names what a rule breaks, and rules are edited, reordered and de
   page.on('dialog', (dialog) => dialog.accept())
   const box = page.getByLabel('Rule as YAML')
   async function preview(from: string, to: string): Promise<void> {
+    await button(page, 'YAML').click()
     await box.fill((await box.inputValue()).replace(from, to))
     expect(await page.getByRole('dialog').getByRole('button', { name: 'Save' }).count()).toBe(0)
     await button(page, 'Preview').click()
@@ -145,6 +146,26 @@ test('a preview names what a rule breaks, and rules are edited, reordered and de
   expect(await violations(page)).toEqual([])
   await button(first, 'Delete').click()
   await expect.poll(stored).toEqual(others)
+
+  // The form changes only its own keys, and names the others.
+  const masks = { name: 'masks', signal: 'logs', selector: '{}', action: 'mask', patterns: ['step \\d+'] }
+  expect((await fetch(api, { method: 'POST', body: JSON.stringify(masks) })).ok).toBe(true)
+  await page.reload()
+  await button(page.getByRole('group', { name: 'masks' }), 'Edit').click()
+  await page.getByText('The form cannot show patterns, and keeps that unchanged.').waitFor()
+  const labels = page.getByRole('group', { name: /whose labels/ })
+  await button(labels, 'Add a condition').click()
+  await labels.getByLabel('Name in condition 1').fill('service_name')
+  await labels.getByLabel('Value in condition 1').fill('chatty')
+  await page.getByLabel('Fields').fill('password, token')
+  await page.getByLabel('email addresses').check()
+  expect(await violations(page)).toEqual([])
+  await button(page, 'Preview').click()
+  await page.getByRole('dialog').getByRole('button', { name: /^Save/ }).click()
+  await page.getByRole('dialog').waitFor({ state: 'detached' })
+  const { rules } = (await (await fetch(api)).json()) as { rules: object[] }
+  const changes = { selector: '{service_name="chatty"}', fields: ['password', 'token'], values: ['email'] }
+  expect(rules.at(-1)).toMatchObject({ ...masks, ...changes })
   expectNoErrors(page)
 })
 

@@ -64,8 +64,12 @@ export interface ManagerText {
 export interface ManagerConfig extends ManagerText {
   /** Whether the tenant has set it; otherwise it is that of the server. */
   isOwn: boolean
-  /** Whether the server lets tenants set one. */
+  /** Whether the server lets this caller set one. */
   canChange: boolean
+  /** Why it does not, with the setting that decides; empty if it does. */
+  refusal: string
+  /** The file or setting with the operator's configuration, which one of the tenant replaces; empty without one. */
+  serverSource: string
   /** File of the server's configuration; empty without one. */
   file: string
   /** Parts of the configuration that do not work as they are written. */

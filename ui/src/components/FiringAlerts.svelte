@@ -3,6 +3,7 @@
   import { fetchRules, fetchSilences, type Silence } from '../api/alerts'
   import { query as ask } from '../api/query.svelte'
   import { fetchManagedAlerts, type ManagedAlert } from '../api/routing'
+  import { loadPart } from '../state/parts'
   import { href, route } from '../state/route.svelte'
   import { agoText } from '../state/time'
   import { rulesOf, unsilenced, withPostedAlerts } from '../api/alertRules'
@@ -18,11 +19,11 @@
   const silences = ask((signal) => (void route.nowMs, fetchSilences(signal).catch((): Silence[] => [])))
   const managed = ask((signal) => (void route.nowMs, fetchManagedAlerts(signal).catch((): ManagedAlert[] => [])))
   const firing = $derived(
-    withPostedAlerts(rulesOf(groups.data ?? []), managed.data ?? []).flatMap(({ rule, key }) => {
+    withPostedAlerts(rulesOf(groups.data ?? []), managed.data ?? []).flatMap(({ rule, key, group }) => {
       const alerts = unsilenced(rule, silences.data ?? [], 'firing').filter(
         ({ labels }) => !service || SERVICE_LABELS.some((name) => labels[name]?.split('/').at(-1) === service),
       )
-      return alerts.length > 0 ? [{ rule, key, count: alerts.length, activeAt: alerts[0]?.activeAt }] : []
+      return alerts[0] ? [{ rule, key, group, count: alerts.length, alert: alerts[0] }] : []
     }),
   )
   const count = $derived(firing.reduce((sum, one) => sum + one.count, 0))
@@ -33,9 +34,21 @@
 {:else if silences.data && count > 0}
   <div class="firing" role="status">
     <strong>{count} {count === 1 ? 'alert is firing' : 'alerts are firing'}</strong>
-    {#each firing.slice(0, SHOWN_MAX) as { rule, key, count, activeAt } (key)}
-      <a href={href('alerts', { alert: key })}>{rule.name || 'Unnamed'}{count > 1 ? ` (${count})` : ''}</a>
-      {#if activeAt}<span class="dim">{agoText(Date.parse(activeAt), route.nowMs)}</span>{/if}
+    {#each firing.slice(0, SHOWN_MAX) as { rule, key, group, count, alert } (key)}
+      <span class="row wrap one">
+        <a href={href('alerts', { alert: key })}>{rule.name || 'Unnamed'}{count > 1 ? ` (${count})` : ''}</a>
+        {#if alert.value}
+          {#await loadPart(() => import('../pages/alerts/AlertValue.svelte')) then part}
+            {#if part}<part.default
+                query={rule.query}
+                {alert}
+                prefersPromql={group?.source === 'prometheus'}
+                readsRows={false}
+              />{/if}
+          {/await}
+        {/if}
+        {#if alert.activeAt}<span class="dim">{agoText(Date.parse(alert.activeAt), route.nowMs)}</span>{/if}
+      </span>
     {/each}
     {#if firing.length > SHOWN_MAX}<a href={href('alerts')}>all</a>{/if}
   </div>
@@ -45,11 +58,14 @@
   .firing {
     display: flex;
     flex-wrap: wrap;
-    align-items: baseline;
-    gap: 10px;
+    align-items: center;
+    gap: 4px 24px;
     margin-bottom: 8px;
     padding: 6px 12px;
     border-left: 3px solid var(--error);
     background: color-mix(in srgb, var(--error) 8%, var(--card));
+  }
+  .one {
+    row-gap: 0;
   }
 </style>

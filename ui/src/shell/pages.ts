@@ -64,7 +64,7 @@ export const PAGE_LIST: Page[] = [
     title: 'SLOs',
     icon: 'slos',
     key: 'o',
-    usesRange: () => false,
+    usesRange: () => Boolean(route.get('name')),
     load: () => import('../pages/slos/Slos.svelte'),
   },
   {

@@ -19,7 +19,7 @@
   import RuleCard from './RuleCard.svelte'
   import RuleEditor from './RuleEditor.svelte'
   import { rulesOf, unsilenced, withPostedAlerts, type FoundRule } from '../../api/alertRules'
-  import { stateRank } from './rule'
+  import { stateRank, titlesOf } from './rule'
   import SilenceEditor from './SilenceEditor.svelte'
   import SilenceList from './SilenceList.svelte'
   import { SUGGESTIONS, type RuleDraft } from './suggestions'
@@ -36,6 +36,7 @@
   const managed = ask((signal) => (void route.nowMs, fetchManagedAlerts(signal).catch((): ManagedAlert[] => [])))
   const rules = $derived(rulesOf(groups.data ?? []))
   const listed = $derived(withPostedAlerts(rules, groups.data || groups.error ? (managed.data ?? []) : []))
+  const titles = $derived(titlesOf(listed))
   const alerting = $derived(listed.filter(({ rule }) => rule.type === 'alerting' && rule.state !== 'inactive'))
   const active = $derived((silences.data ?? []).filter((silence) => silence.status.state !== 'expired'))
   const counts = $derived({
@@ -99,13 +100,14 @@
     <p class="none">Routes and receivers are shared by all teams. You need access to all data to see them.</p>
   {:else if view === 'routes' || view === 'receivers'}<Manager {view} saved={() => config.again()} />
   {:else if view === 'notifications'}<Notifications />
-  {:else if view === 'on-call'}<OnCall receivers={config.data?.routing.receivers} />
+  {:else if view === 'on-call'}<OnCall config={config.data} changed={() => config.again()} />
   {:else if view === 'acknowledge'}<Acknowledge />
   {:else if view === 'noise'}<Noise groups={groups.data ?? []} changed={() => groups.again()} />
   {:else}
     {#each withCausesFirst(shown, managed.data ?? []) as { found, isEffect } (found.key)}
       <RuleCard
         {found}
+        title={titles.get(found.key) ?? ''}
         {isEffect}
         silences={active}
         managed={managed.data ?? []}
@@ -134,7 +136,7 @@
                 class="card"
                 onclick={() => {
                   draft = one
-                  go({ new: true, q: one.query })
+                  go({ new: one.searches ?? true, q: one.query })
                 }}
               >
                 <strong>{one.name}</strong><span class="dim">{one.help}</span>
@@ -163,6 +165,7 @@
     copy={editedRule.copy}
     close={(saved) => {
       editedRule = undefined
+      config.again()
       if (saved) groups.again()
     }}
   />
@@ -175,6 +178,7 @@
     close={(saved) => {
       draft = undefined
       go({ new: null, q: null }, { replace: true })
+      config.again()
       if (saved) groups.again()
     }}
   />

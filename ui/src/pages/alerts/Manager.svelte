@@ -2,8 +2,10 @@
 <script lang="ts">
   import { fetchManagerConfig, previewRouting } from '../../api/routing'
   import { query as ask } from '../../api/query.svelte'
+  import { session } from '../../api/session.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import Waiting from '../../components/Waiting.svelte'
+  import { loadPart } from '../../state/parts'
   import { route } from '../../state/route.svelte'
   import { unsaved } from './managerDraft.svelte'
   import ManagerText from './ManagerText.svelte'
@@ -36,6 +38,13 @@
     return previewRouting(changed, labels, signal)
   })
   const routing = $derived(preview.data ?? config.data?.routing)
+  let edited = $state.raw<{ shownPath: number[]; isNew: boolean }>()
+  /** A form changes the stored text, so it waits until a changed one is saved or discarded. */
+  const edit = $derived(
+    session.canConfigureAlertmanager && !draft
+      ? (shownPath: number[], isNew: boolean) => (edited = { shownPath, isNew })
+      : undefined,
+  )
 
   function changed(): void {
     config.again()
@@ -48,11 +57,23 @@
 {#if config.data && routing}
   <div class="columns">
     <div class="shown">
-      {#if view === 'routes'}<Routes {routing} fault={typed.fault} />
+      {#if view === 'routes'}<Routes {routing} fault={typed.fault} {edit} />
       {:else}<Receivers config={config.data} {changed} {routing} isSaved={draft === undefined} />{/if}
     </div>
     <ManagerText config={config.data} error={preview.error} {changed} />
   </div>
+  {#if edited}
+    {#await loadPart(() => import('./RouteEditor.svelte')) then part}
+      {#if part}<part.default
+          config={config.data}
+          {...edited}
+          close={(isSaved) => {
+            edited = undefined
+            if (isSaved) changed()
+          }}
+        />{/if}
+    {/await}
+  {/if}
 {/if}
 
 <style>

@@ -5,6 +5,7 @@
   import { session } from '../../api/session.svelte'
   import { copyText, notice } from '../../state/notice.svelte'
   import { route } from '../../state/route.svelte'
+  import { refusalText } from './changes'
   import { unsaved } from './managerDraft.svelte'
 
   interface Props {
@@ -78,18 +79,22 @@
     {:else if !session.canConfigureAlertmanager}<span class="dim">Only an admin can edit it.</span>
     {:else if config.canChange && !config.isOwn}
       <button class="button small" onclick={() => edit(config.text)}>Edit a copy</button>
-    {:else if config.isOwn}<button class="button small" onclick={reset}>Reset to default</button>{/if}
+    {:else if config.canChange}<button class="button small" onclick={reset}>Reset to default</button>{/if}
   </div>
   <p class="dim">
     {#if config.isOwn}This tenant has its own configuration.
     {:else if config.file}This configuration comes from the file {config.file} on the server.
     {:else}This configuration comes from the server’s settings.{/if}
-    {#if !config.canChange}
-      Set <code>alertmanager.enable_api: true</code> to edit it here.
-    {:else if !config.isOwn && draft}
+    {#if !config.canChange}{refusalText(config)}
+    {:else if !config.isOwn && config.serverSource && draft}
       Once saved, this copy replaces the server’s configuration. The server’s secrets are not copied, so enter your own.
     {/if}
   </p>
+  {#if config.isOwn && config.serverSource}
+    <p class="level-warn">
+      It is in force instead of the server’s configuration from {config.serverSource}, until it is reset.
+    </p>
+  {/if}
   <textarea
     class="input mono"
     aria-label="Configuration as YAML"

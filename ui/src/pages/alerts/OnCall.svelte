@@ -3,20 +3,25 @@
   import { asApiError } from '../../api/client'
   import { addCover, calendarUrl, deleteCover, fetchOnCall, importCalendar, type Schedule } from '../../api/onCall'
   import { query as ask } from '../../api/query.svelte'
-  import type { Receiver } from '../../api/routing'
+  import type { ManagerConfig } from '../../api/routing'
   import { session } from '../../api/session.svelte'
   import Dialog from '../../components/Dialog.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import { copyText, notice } from '../../state/notice.svelte'
-  import { href, route } from '../../state/route.svelte'
+  import { loadPart } from '../../state/parts'
+  import { route } from '../../state/route.svelte'
   import { dateTimeText } from '../../state/time'
   import { HOUR_MS } from './lengths'
   import ShiftCalendar from './ShiftCalendar.svelte'
 
-  /** Users with a restricted role cannot read the receivers. */
-  let { receivers }: { receivers: Receiver[] | undefined } = $props()
+  /** Users with a restricted role cannot read the configuration. */
+  let { config, changed }: { config: ManagerConfig | undefined; changed: () => void } = $props()
 
+  const receivers = $derived(config?.routing.receivers)
+  const hasForm = $derived(config !== undefined && session.canConfigureAlertmanager)
+  /** The receiver whose rotation is in the form; empty for a new one. */
+  let edited = $state<string>()
   const schedules = ask((signal) => (void route.nowMs, fetchOnCall(signal)))
   let covered = $state.raw<Schedule | undefined>()
   let person = $state('')
@@ -83,6 +88,7 @@
 <Waiting query={schedules} />
 {#if schedules.error}<ErrorBox error={schedules.error} retry={() => schedules.again()} />{/if}
 {#if refusal}<p class="level-error" role="alert">{refusal}</p>{/if}
+{#if hasForm}<p class="new"><button class="button primary" onclick={() => (edited = '')}>New rotation</button></p>{/if}
 {#each schedules.data ?? [] as schedule (schedule.name)}
   {@const current = schedule.shifts.filter((shift, at) => at === 0 || Date.parse(shift.start) <= Date.now())}
   {@const steps = receivers?.find(({ name }) => name === schedule.name)?.escalation ?? []}
@@ -106,6 +112,7 @@
         </label>
         <button class="button small" onclick={() => open(schedule)}>Add override</button>
       {/if}
+      {#if hasForm}<button class="button small" onclick={() => (edited = schedule.name)}>Edit</button>{/if}
     </div>
     {#if receivers}
       <p>
@@ -142,24 +149,28 @@
     </p>
   {:else if schedules.data}
     <div class="none">
-      <p>Nobody is on call: no receiver has a schedule.</p>
-      <p class="dim">
-        A schedule rotates the notifications of a receiver among people. Add a schedule in the
-        <a href={href('alerts', { view: 'receivers' })}>configuration</a>:
-      </p>
-      <pre>{`receivers:
-  - name: shop
-    schedule: {people: [anna, ben], starts: 2026-01-05 09:00, shift: 1w, location: Europe/Berlin}
-  - name: anna
-    email_configs: [{to: anna@example.org}]
-  - name: ben
-    email_configs: [{to: ben@example.org}]`}</pre>
+      <p>Nobody is on call.</p>
+      <p class="dim">A rotation sends alerts to people in turns, and can escalate those that nobody acknowledges.</p>
     </div>
   {/if}
 {/each}
+{#if config && edited !== undefined}
+  {#await loadPart(() => import('./RotationEditor.svelte')) then part}
+    {#if part}<part.default
+        {config}
+        receiver={edited}
+        close={(saved) => {
+          edited = undefined
+          if (!saved) return
+          schedules.again()
+          changed()
+        }}
+      />{/if}
+  {/await}
+{/if}
 {#if covered}
   <Dialog label="Override" close={() => (covered = undefined)}>
-    <form onsubmit={save}>
+    <form class="vstack fields" onsubmit={save}>
       <h2>Override in {covered.name}</h2>
       <label>
         Person <select class="input" bind:value={person}>
@@ -193,28 +204,14 @@
   .time {
     font-variant-numeric: tabular-nums;
   }
+  .new {
+    margin-bottom: 8px;
+  }
   .none {
-    max-width: 800px;
     margin: 48px auto;
-  }
-  .none a {
-    text-decoration: underline;
-  }
-  pre {
-    margin-top: 8px;
-    padding: 12px;
-    overflow: auto;
-    border-radius: var(--round);
-    background: var(--sunk);
-    font: var(--mono);
+    text-align: center;
   }
   form {
-    display: grid;
-    gap: 12px;
     padding: 16px 20px;
-  }
-  form label {
-    display: grid;
-    gap: 2px;
   }
 </style>

@@ -2,11 +2,14 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import { asApiError } from '../../api/client'
-  import { saveManagerConfig, type ManagerConfig, type Receiver } from '../../api/routing'
+  import type { ManagerConfig, Receiver } from '../../api/routing'
   import Dialog from '../../components/Dialog.svelte'
   import { copyText, notice } from '../../state/notice.svelte'
   import { route } from '../../state/route.svelte'
+  import ChangeNote from './ChangeNote.svelte'
+  import { checkNewName, hasServerSecrets, storeText } from './changes'
   import { notifies } from './destination'
+  import IntegrationFields from './IntegrationFields.svelte'
   import { FORMS } from './integrations'
   import { unsaved } from './managerDraft.svelte'
   import { readIntegration, withIntegration, withoutIntegration, withRoute } from './receiverForm'
@@ -29,8 +32,8 @@
   const oldValues = oldKind ? readIntegration(config.text, { receiver, kind: oldKind, at }) : {}
 
   let name = $state(receiver)
-  let kind = $state(oldKind ?? 'slack')
-  let values = $state({ ...oldValues })
+  let form = $state({ kind: oldKind ?? 'slack', values: { ...oldValues } })
+  const { kind, values } = $derived(form)
   let sendsResolved = $state(integration?.sendsResolved ?? true)
   let gets = $state(receiver ? 'none' : notifies(config.routing, config.routing.route.receiver) ? 'some' : 'rest')
   let labels = $state('')
@@ -44,8 +47,7 @@
   )
 
   function changedText(): string {
-    if (!receiver && config.routing.receivers.some((one) => one.name === name))
-      throw new Error(`The receiver “${name}” exists already. Choose another name.`)
+    if (!receiver) checkNewName(config, name)
     const text = withIntegration(
       config.text,
       { receiver: name, kind, at },
@@ -65,12 +67,12 @@
     try {
       const changed = { text: change(), templates: config.templates, version: config.version }
       if (!config.canChange) forFile = changed.text
-      else if (!config.isOwn && /<secret \d/.test(changed.text)) {
+      else if (hasServerSecrets(config, changed.text)) {
         unsaved.draft = { ...changed, tenant: route.tenant }
         notice.show('Not saved yet: replace the server’s secrets in the YAML with your own.')
         close(false)
       } else {
-        await saveManagerConfig(changed)
+        await storeText(config, changed.text)
         notice.show('Saved.')
         close(true)
       }
@@ -87,43 +89,22 @@
 
 <Dialog label={title} close={() => close(false)} isChanged={changes.length > 0}>
   <form
+    class="vstack fields"
     onsubmit={(event) => {
       event.preventDefault()
       void save(changedText)
     }}
   >
     <h2>{title}</h2>
+    <ChangeNote {config} />
     {#if !config.canChange}
-      <p class="level-warn">
-        To save here, start the server with <code>alertmanager.enable_api: true</code>. Otherwise the form writes the
-        YAML for <code>{config.file || 'alertmanager.fallback_config_file'}</code>, without its current secrets.
-      </p>
-    {:else if !config.isOwn && config.file}
-      <p class="level-warn">
-        This saves a copy of {config.file}. Later changes of that file no longer apply to this tenant.
+      <p class="dim">
+        The form can still write the YAML for <code>{config.file || 'alertmanager.fallback_config_file'}</code>, without
+        its current secrets.
       </p>
     {/if}
     {#if !receiver}<label>Name <input class="input" placeholder="payments" bind:value={name} required /></label>{/if}
-    <label>
-      Integration
-      <select class="input" bind:value={kind} disabled={at !== undefined}>
-        {#each Object.entries(FORMS) as [value, form] (value)}<option {value}>{form.title}</option>{/each}
-      </select>
-    </label>
-    {#each fields as field (field.key)}
-      <label>
-        {field.title}
-        <input
-          class="input"
-          type={field.isSecret ? 'password' : 'text'}
-          autocomplete={field.isSecret ? 'new-password' : 'off'}
-          autocapitalize="off"
-          spellcheck="false"
-          placeholder={field.example}
-          bind:value={values[field.key]}
-        />
-      </label>
-    {/each}
+    <IntegrationFields bind:integration={form} isKindFixed={at !== undefined} />
     <label class="row"><input type="checkbox" bind:checked={sendsResolved} /> Notify when an alert is resolved</label>
     {#if !receiver}
       <label>
@@ -159,14 +140,7 @@
 
 <style>
   form {
-    display: grid;
-    gap: 12px;
     padding: 16px 20px;
-    overflow-wrap: anywhere;
-  }
-  label:not(.row) {
-    display: grid;
-    gap: 2px;
   }
   pre {
     font: var(--mono);

@@ -9,21 +9,34 @@
     route: RouteNode
     above?: RouteNode
     intervals: NamedIntervals[]
+    /** Position of the route below each of its ancestors. */
+    path: number[]
+    edit: ((path: number[], isNew: boolean) => void) | undefined
   }
-  let { route, above, intervals }: Props = $props()
+  let { route, above, intervals, path, edit }: Props = $props()
 
   const isOnWay = $derived(nodesOf(route).some((one) => one.isChosen))
+  const title = $derived(route.matchers.join(', ') || (above ? 'all others' : 'all alerts'))
   const timing = $derived(timingText(route, above))
 </script>
 
 <div class="node card" class:way={isOnWay} class:chosen={route.isChosen}>
   <div class="row wrap">
-    <span class="mono matchers">{route.matchers.join(', ') || (above ? 'all others' : 'all alerts')}</span>
+    <span class="mono matchers">{title}</span>
     <span aria-hidden="true">→</span>
     <a href={href('alerts', { view: 'receivers' })}>{route.receiver}</a>
     {#if route.isChosen}<strong class="gets">receives the alert</strong>{/if}
     {#if route.continue}<span class="dim">and continues</span>{/if}
     {#if isMuted(route, intervals)}<span class="level-warn">muted now</span>{/if}
+    {#if edit}
+      <span class="gap"></span>
+      <button class="button small" aria-label="Edit the route of {title}" onclick={() => edit(path, false)}>
+        Edit
+      </button>
+      <button class="button small" aria-label="Add a route below {title}" onclick={() => edit(path, true)}>
+        Add a route
+      </button>
+    {/if}
   </div>
   {#if timing || route.muteTimeIntervals.length > 0 || route.activeTimeIntervals.length > 0}
     <p class="dim">
@@ -40,7 +53,9 @@
 </div>
 {#if route.routes.length > 0}
   <ul>
-    {#each route.routes as child, at (at)}<li><RouteTree route={child} above={route} {intervals} /></li>{/each}
+    {#each route.routes as child, at (at)}<li>
+        <RouteTree route={child} above={route} {intervals} path={[...path, at]} {edit} />
+      </li>{/each}
   </ul>
 {/if}
 

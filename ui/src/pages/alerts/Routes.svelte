@@ -13,8 +13,10 @@
     routing: Routing
     /** A mistake in the typed labels. */
     fault: string
+    /** Opens the form for the route at `path`, or for a new one below it. */
+    edit: ((path: number[], isNew: boolean) => void) | undefined
   }
-  let { routing, fault }: Props = $props()
+  let { routing, fault, edit }: Props = $props()
 
   /** Alerts that the menu offers. */
   const OFFERED_MAX = 50
@@ -76,7 +78,7 @@
     {#if muted.length > 0}{muted.join(' and ')} will be notified later, because the route is muted now.{/if}
   {/if}
 </p>
-<RouteTree route={routing.route} intervals={routing.timeIntervals} />
+<RouteTree route={routing.route} intervals={routing.timeIntervals} path={[]} {edit} />
 
 {#if routing.timeIntervals.length > 0}
   <h2>Time intervals</h2>

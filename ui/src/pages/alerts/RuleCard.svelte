@@ -13,7 +13,7 @@
   import { notice } from '../../state/notice.svelte'
   import { go, href, route } from '../../state/route.svelte'
   import { agoText, dateTimeText } from '../../state/time'
-  import { threeDigits } from '../../state/units'
+  import AlertValue from './AlertValue.svelte'
   import Annotations from './Annotations.svelte'
   import { HOUR_MS } from './lengths'
   import RuleChart from './RuleChart.svelte'
@@ -32,9 +32,12 @@
     matchersText,
     withPause,
   } from './rule'
+  import { valueFormat } from './value'
 
   interface Props {
     found: ListedRule
+    /** Name of the rule, made unique on the page. */
+    title: string
     /** Whether the card stands below that of the alert which inhibits it. */
     isEffect: boolean
     config: ManagerConfig | undefined
@@ -47,7 +50,7 @@
     changed: () => void
     silenced: () => void
   }
-  let { found, isEffect, config, silences, managed, edit, unsilence, changed, silenced }: Props = $props()
+  let { found, title, isEffect, config, silences, managed, edit, unsilence, changed, silenced }: Props = $props()
 
   /** Alerts that are shown of a rule that is not open. */
   const SHOWN_MAX = 5
@@ -58,6 +61,7 @@
   /** The expression for new errors has no stored samples that a chart could show. */
   const isAboutErrors = $derived(rule.query.startsWith(NEW_ERRORS))
   const condition = $derived(conditionOf(rule.query))
+  const format = $derived(valueFormat(condition, prefersPromql))
   /** Alerts that notify stand above those that they inhibit. */
   const rank = ({ alert, silence }: JudgedAlert) => (silence ? 2 : Number(heldBackBy(alert.labels, managed) !== ''))
   const alerts = $derived(judged(rule, silences).toSorted((a, b) => rank(a) - rank(b)))
@@ -143,7 +147,7 @@
   class:firing={isFiring && !isEffect}
   class:effect={isEffect}
   bind:this={card}
-  aria-label="Rule {rule.name}"
+  aria-label="Rule {title}"
 >
   <header>
     <button class="name" aria-expanded={isOpen} onclick={() => go({ alert: isOpen ? null : key }, { replace: true })}>
@@ -155,17 +159,11 @@
         {state}{group ? '' : ' · posted to the Alertmanager'}
         {#if alerts[0]?.alert.activeAt}· {agoText(Date.parse(alerts[0].alert.activeAt), Date.now())}{/if}
       </span>
-      {#if alerts[0] && condition.threshold !== undefined}
-        <span class="mono">
-          {threeDigits(Number(alerts[0].alert.value))}
-          {condition.operator}
-          {threeDigits(condition.threshold)}
-        </span>
-      {/if}
       {#if rule.health === 'err'}<span class="level-error cut" title={rule.lastError}>
           cannot be evaluated: {rule.lastError}
         </span>{/if}
     </button>
+    {#if main?.value}<AlertValue query={rule.query} alert={main} {prefersPromql} />{/if}
     {#if group}<a class="button small" href={exploreUrl(alerts[0]?.alert)}>Explore</a>{/if}
     {#if isFiring && (canSilence || takers.every(Boolean))}
       <a class="button small" href={acknowledgeUrl(commonLabels(rule))}>
@@ -247,7 +245,7 @@
         <li>
           <b class:level-error={alert.state === 'firing' && !silence}>{silence ? 'silenced' : alert.state}</b>
           {#if heldBack[at]}<span>inhibited by {heldBack[at]}</span>{/if}
-          {#if alert.value}<span class="mono">{threeDigits(Number(alert.value))}</span>{/if}
+          {#if alert.value}<strong>{format(Number(alert.value))}</strong>{/if}
           <span class="mono labels">{labelsText(alert)}</span>
           {#if alert.activeAt}<span class="dim">{agoText(Date.parse(alert.activeAt), Date.now())}</span>{/if}
           <a
@@ -346,7 +344,6 @@
   }
   .evidence {
     padding: 0 12px 6px var(--indent);
-    color: var(--dim);
   }
   ul {
     padding: 0 10px 6px var(--indent);

@@ -7,12 +7,12 @@
   import { isDashed, seriesColour } from '../../components/chartOptions'
   import CutNote from '../../components/CutNote.svelte'
   import { isSpanMetric, withFixedWindow } from '../../language/alertQuery'
-  import { unitOf } from '../../language/promql'
   import { query as ask } from '../../api/query.svelte'
   import { route } from '../../state/route.svelte'
   import { niceStep } from '../../state/time'
-  import { secondsText, unitFormat } from '../../state/units'
+  import { secondsText } from '../../state/units'
   import { conditionOf, isOverLogs } from './rule'
+  import { valueFormat } from './value'
 
   let { query, prefersPromql }: { query: string; prefersPromql: boolean } = $props()
 
@@ -51,7 +51,7 @@
         dashed: isDashed(at),
         values: one.values,
       }))}
-      format={unitFormat(unitOf(condition.query))}
+      format={valueFormat(condition, prefersPromql)}
       thresholds={condition.threshold === undefined ? undefined : [{ value: condition.threshold, colour: '--error' }]}
     />
   {/if}

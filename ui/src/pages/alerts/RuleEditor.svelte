@@ -16,8 +16,11 @@
   import RuleChart from './RuleChart.svelte'
   import { type FoundRule } from '../../api/alertRules'
   import { commonLabels, conditionOf, isOverLogs, pairsOf, pairsText, withThreshold } from './rule'
-  import SentTo from './SentTo.svelte'
+  import { RECEIVER_LABEL } from './destination'
+  import ReceiverChoice from './ReceiverChoice.svelte'
+  import { DURATION } from './routing'
   import type { RuleDraft } from './suggestions'
+  import { COMPARISONS } from './value'
 
   interface Props {
     query: string
@@ -35,15 +38,6 @@
   /** Namespace of rules that are made here. */
   const NAMESPACE = ruleNamespace('web')
   const SEVERITIES = ['critical', 'warning', 'info']
-  const OPERATORS = {
-    '>': 'above',
-    '>=': 'at least',
-    '<': 'below',
-    '<=': 'at most',
-    '==': 'equal to',
-    '!=': 'not equal to',
-  }
-  const DURATION = String.raw`(\d+(ms|[smhdwy]))*`
 
   // The dialog is made anew for each rule.
   // svelte-ignore state_referenced_locally
@@ -51,7 +45,11 @@
   // svelte-ignore state_referenced_locally
   const changes = original && !copy && original.group.source !== 'file' ? original : undefined
   const isRecorded = before?.record !== undefined
-  const { severity: oldSeverity = before ? '' : 'warning', ...otherLabels } = before?.labels ?? {}
+  const {
+    severity: oldSeverity = before ? '' : 'warning',
+    [RECEIVER_LABEL]: oldReceiver = '',
+    ...otherLabels
+  } = before?.labels ?? {}
   // svelte-ignore state_referenced_locally
   const {
     summary: oldSummary = draft?.summary ?? '',
@@ -87,6 +85,8 @@
   let forText = $state(before ? (before.for ?? '') : first.counts ? '' : '5m')
   let keepText = $state(before?.keep_firing_for ?? '')
   let severity = $state(oldSeverity)
+  let receiver = $state(oldReceiver)
+  let receiverChoice = $state<ReturnType<typeof ReceiverChoice>>()
   let summary = $state(oldSummary)
   let description = $state(oldDescription)
   let runbook = $state(oldRunbook)
@@ -129,7 +129,11 @@
 
   /** The rule as the form describes it. */
   function written(): RuleDefinition {
-    const labels = { ...(severity && { severity }), ...pairsOf(labelsText) }
+    const labels = {
+      ...(severity && { severity }),
+      ...(receiver && { [RECEIVER_LABEL]: receiver }),
+      ...pairsOf(labelsText),
+    }
     if (isRecorded) return { ...before, record: name, expr: withFixedWindow(text), labels }
     const { for: _for, keep_firing_for: _keep, ...kept } = before ?? { expr: text }
     return {
@@ -163,6 +167,7 @@
       return
     }
     try {
+      await receiverChoice?.store()
       const [address, rule] = [target(), written()]
       if (address.source !== 'loki') rule.expr = await expandRateInterval(text, route.range)
       if (changes && changes.group.name !== group) {
@@ -198,7 +203,7 @@
       <div class="row wrap">
         Fire when the {start.counts && text.includes(start.query) ? `number of ${start.counts} in 5 minutes` : 'value'} is
         <select class="input" aria-label="Comparison" bind:value={() => operator, (next) => compare(next, threshold)}>
-          {#each Object.entries(OPERATORS) as [value, words] (value)}<option {value}>{words}</option>{/each}
+          {#each Object.entries(COMPARISONS) as [value, words] (value)}<option {value}>{words}</option>{/each}
         </select>
         <input
           class="input"
@@ -262,9 +267,11 @@
         {/if}
       </div>
     </details>
-    {#if config && fixedLabels && !isRecorded}<SentTo {config} alerts={[fixedLabels]} isPrediction />{/if}
+    {#if config && !isRecorded}
+      <ReceiverChoice {config} labels={fixedLabels} bind:receiver bind:this={receiverChoice} />
+    {/if}
     {#if fault}<p class="level-error" role="alert">{fault}</p>{/if}
-    <div class="row">
+    <div class="row actions">
       <span class="gap"></span>
       <button type="button" class="button quiet" onclick={() => close(false)}>Cancel</button>
       <button class="button primary">Save</button>
@@ -288,6 +295,13 @@
     display: grid;
     align-content: start;
     gap: 2px;
+  }
+  .actions {
+    position: sticky;
+    bottom: 0;
+    margin-bottom: -16px;
+    padding: 8px 0 16px;
+    background: var(--card);
   }
   textarea {
     height: auto;

@@ -53,3 +53,14 @@ export function isDiscardedOnPurpose(routing: Routing, labels: Labels): boolean 
   const { receivers } = destinationOf({ ...routing.route, receiver: '' }, labels)
   return receivers.every((name) => routing.receivers.some((one) => one.name === name && one.discards))
 }
+
+/** Label by which a rule names its receiver. `receiver` is taken: it says whose alerts are undelivered. */
+export const RECEIVER_LABEL = 'notify'
+
+/** Whether a route below the root sends all alerts whose label names `receiver` there. */
+export const hasRouteByLabel = (routing: Routing, receiver: string): boolean =>
+  routing.route.routes.some((route) => {
+    const [only, ...others] = route.matchers.map(parseMatcher)
+    const isExact = only?.name === RECEIVER_LABEL && only.value === receiver && only.isEqual && !only.isRegex
+    return isExact && others.length === 0 && route.receiver === receiver
+  })

@@ -36,3 +36,17 @@ export const FORMS: Record<string, { title: string; fields: Field[] }> = {
   },
   webhook: { title: 'Webhook', fields: [{ key: 'url', title: 'URL', example: 'https://…' }] },
 }
+
+/** What a form has for one integration. `values` also keeps those of kinds that were chosen before. */
+export interface IntegrationValues {
+  kind: string
+  values: Record<string, string>
+}
+
+export const newIntegration = (): IntegrationValues => ({ kind: 'slack', values: {} })
+
+/** The keys of a new integration in the configuration. */
+export const keysOf = ({ kind, values }: IntegrationValues): Record<string, string | boolean> => ({
+  ...Object.fromEntries((FORMS[kind]?.fields ?? []).map(({ key }) => [key, values[key] ?? ''])),
+  send_resolved: true,
+})

@@ -1,4 +1,4 @@
-// Edits of the configuration by the form for receivers. Comments and other keys stay.
+// Edits of the configuration by the form for receivers, and the steps that all forms share. Comments and other keys stay.
 
 import { isMap, isSeq, parseDocument, YAMLSeq, type Document, type YAMLMap } from 'yaml'
 import { FORMS } from './integrations'
@@ -11,36 +11,55 @@ export interface IntegrationAddress {
 }
 
 /** Long lines stay whole, because a placeholder such as `<secret 1>` must not be folded. */
-const textOf = (document: Document) => document.toString({ lineWidth: 0, flowCollectionPadding: false })
+export const textOf = (document: Document) => document.toString({ lineWidth: 0, flowCollectionPadding: false })
 
-function asMap(node: unknown): YAMLMap {
+export function asMap(node: unknown): YAMLMap {
   if (!isMap(node)) throw new Error('The form cannot change this part of the configuration. Change it in the YAML.')
   return node
 }
 
 /** The list at `key`, which is made if it is missing. */
-function listAt(parent: YAMLMap, key: string): YAMLSeq {
+export function listAt(parent: YAMLMap, key: string): YAMLSeq {
   const list = parent.get(key) ?? (parent.has('<<') ? undefined : new YAMLSeq())
   if (!isSeq(list)) throw new Error(`${key} comes from a YAML anchor. Change it in the YAML.`)
   parent.set(key, list)
   return list
 }
 
-function integrationsOf(document: Document, { receiver, kind }: IntegrationAddress): YAMLSeq {
+type Keys = Record<string, unknown>
+
+/** Writes the keys whose value differs from `before`. An empty text or list removes its key, and undefined leaves it. */
+export function setKeys(document: Document, map: YAMLMap, before: Keys, after: Keys): void {
+  for (const [key, value] of Object.entries(after)) {
+    if (value === undefined || JSON.stringify(value) === JSON.stringify(before[key])) continue
+    if (value === '' || (Array.isArray(value) && value.length === 0)) map.delete(key)
+    else map.set(key, Array.isArray(value) ? document.createNode(value, { flow: true }) : value)
+  }
+}
+
+/** The configuration as plain values, with what anchors and merge keys stand for. */
+export const plainOf = (text: string) => parseDocument(text, { merge: true }).toJS() as Keys
+
+export const plainReceiver = (text: string, name: string): Keys | undefined =>
+  (plainOf(text).receivers as Keys[] | undefined)?.find((one) => String(one.name) === name)
+
+/** The receiver `name`, which is made if it is missing. */
+export function receiverAt(document: Document, name: string): YAMLMap {
   const receivers = listAt(asMap(document.contents), 'receivers')
-  const known = receivers.items.find((one) => isMap(one) && String(one.get('name')) === receiver)
+  const known = receivers.items.find((one) => isMap(one) && String(one.get('name')) === name)
   if (!known) {
-    receivers.add(document.createNode({ name: receiver }))
+    receivers.add(document.createNode({ name }))
     receivers.flow = false
   }
-  return listAt(asMap(known ?? receivers.items.at(-1)), `${kind}_configs`)
+  return asMap(known ?? receivers.items.at(-1))
 }
+
+const integrationsOf = (document: Document, { receiver, kind }: IntegrationAddress): YAMLSeq =>
+  listAt(receiverAt(document, receiver), `${kind}_configs`)
 
 /** The values of the form's fields. */
 export function readIntegration(text: string, { receiver, kind, at = 0 }: IntegrationAddress): Record<string, string> {
-  const { receivers } = parseDocument(text, { merge: true }).toJS() as { receivers: Record<string, unknown>[] }
-  const list = receivers.find((one) => String(one.name) === receiver)?.[`${kind}_configs`] as
-    Record<string, unknown>[] | undefined
+  const list = plainReceiver(text, receiver)?.[`${kind}_configs`] as Keys[] | undefined
   return Object.fromEntries((FORMS[kind]?.fields ?? []).map(({ key }) => [key, String(list?.[at]?.[key] ?? '')]))
 }
 
@@ -53,11 +72,7 @@ export function withIntegration(
   const document = parseDocument(text)
   const list = integrationsOf(document, address)
   if (address.at === undefined) list.add(document.createNode({}))
-  const integration = asMap(list.items.at(address.at ?? -1))
-  for (const [key, value] of Object.entries(values)) {
-    if (value === '') integration.delete(key)
-    else integration.set(key, value)
-  }
+  setKeys(document, asMap(list.items.at(address.at ?? -1)), {}, values)
   return textOf(document)
 }
 
@@ -67,14 +82,18 @@ export function withoutIntegration(text: string, address: IntegrationAddress): s
   return textOf(document)
 }
 
-/** Sends the alerts that `matchers` choose to `receiver`. Without matchers it becomes the default receiver. */
-export function withRoute(text: string, receiver: string, matchers: string[]): string {
+/**
+ * Sends the alerts that `matchers` choose to `receiver`. Without matchers it becomes the default receiver. The route comes first, so
+ * that no other hides it. If it `continues`, no other route loses alerts to it.
+ */
+export function withRoute(text: string, receiver: string, matchers: string[], continues = true): string {
   const document = parseDocument(text)
   const root = asMap(document.get('route'))
   if (matchers.length === 0) root.set('receiver', receiver)
   else {
-    // It comes first and continues, so that no other route hides it or loses alerts to it.
-    listAt(root, 'routes').items.unshift(document.createNode({ receiver, matchers, continue: true }))
+    listAt(root, 'routes').items.unshift(
+      document.createNode({ receiver, matchers, ...(continues && { continue: true }) }),
+    )
     root.flow = false
   }
   return textOf(document)

@@ -3,6 +3,9 @@
 import type { Interval, NamedIntervals, RouteNode } from '../../api/routing'
 import type { Labels } from '../../api/series'
 
+/** Pattern of a field for a duration such as `1h30m`. */
+export const DURATION = String.raw`(\d+(ms|[smhdwy]))*`
+
 const LABEL = String.raw`([a-zA-Z_]\w*)\s*=\s*("(?:[^"\\]|\\.)*"|[^\s,"]+)`
 
 /** Reads labels such as `severity=page, team="db"`. Throws an error with an example for another text. */

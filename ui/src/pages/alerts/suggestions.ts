@@ -4,6 +4,8 @@ export interface RuleDraft {
   name: string
   query: string
   summary: string
+  /** Language of a query that is a search, whose matches the rule counts. */
+  searches?: 'logql'
   /** Why one wants it. */
   help: string
 }
@@ -17,6 +19,13 @@ export const SUGGESTIONS: RuleDraft[] = [
     query: `${failed(', status_code="STATUS_CODE_ERROR"')} / ${failed('')} > 0.05`,
     summary: '{{ $labels.service }} fails in more than 5 % of its requests',
     help: 'More than 5 % of the requests to a service fail. This rule needs traces.',
+  },
+  {
+    name: 'ErrorLogged',
+    query: '{service_name=~".+"} | detected_level=~"error|critical|fatal" | stats count() by (service_name)',
+    summary: '{{ $labels.service_name }} has logged an error',
+    searches: 'logql',
+    help: 'A service logs any error. This rule needs logs.',
   },
   {
     name: 'ErrorsInLogs',

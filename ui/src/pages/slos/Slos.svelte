@@ -1,4 +1,4 @@
-<!-- Service level objectives with their error budgets, and a line for a new one. -->
+<!-- Service level objectives with their error budgets, and a line for a new one. With a name, the page of that SLO. -->
 <script lang="ts">
   import { deleteGroup, fetchRules, saveGroup, WAIT_FOR_CAUSE } from '../../api/alerts'
   import { asApiError } from '../../api/client'
@@ -10,7 +10,8 @@
   import { notice } from '../../state/notice.svelte'
   import { href, route } from '../../state/route.svelte'
   import { secondsText } from '../../state/units'
-  import { BUDGET, budgetText, burnText, dataWarning, fetchStates, slosOf } from './slo'
+  import { budgetText, burnText, dataWarning, fetchStates, slosOf } from './slo'
+  import SloPage from './SloPage.svelte'
 
   /** Namespace of SLOs that are made here. Each is a group of its own. */
   const NAMESPACE = ruleNamespace('web-slos')
@@ -19,6 +20,7 @@
 
   const groups = ask((signal) => (void route.nowMs, fetchRules(signal)))
   const slos = $derived(slosOf(groups.data ?? []))
+  const opened = $derived(slos.find(({ name }) => name === route.get('name')))
   const states = ask((signal) => fetchStates(slos, signal))
   const services = ask((signal) =>
     fetchMetricLabelValues('service', { startMs: route.nowMs - HOUR_MS, endMs: route.nowMs }, REQUESTS, signal),
@@ -66,7 +68,7 @@
 </script>
 
 <div class="slos">
-  {#if session.can('rules')}
+  {#if !opened && session.can('rules')}
     <form class="row wrap" onsubmit={add}>
       <input
         class="input"
@@ -91,55 +93,58 @@
   {#if fault}<p class="level-error" role="alert">{fault}</p>{/if}
   {#if groups.error}<ErrorBox error={groups.error} retry={() => groups.again()} />{/if}
   {#if states.error}<ErrorBox error={states.error} retry={() => states.again()} />{/if}
-  <table class="data">
-    <thead>
-      <tr>
-        <th>SLO</th>
-        <th>Target</th>
-        <th>Error budget left</th>
-        <th>Alerts</th>
-        <th><span class="hidden">Actions</span></th>
-      </tr>
-    </thead>
-    <tbody>
-      {#each slos as slo, at (at)}
-        {@const { name, group } = slo}
-        {@const now = states.data?.get(name)}
+  {#if opened}<SloPage slo={opened} now={states.data?.get(opened.name)} changed={() => groups.again()} />
+  {:else}
+    {#if route.get('name') && groups.data}<p class="level-warn">There is no SLO named {route.get('name')}.</p>{/if}
+    <table class="data">
+      <thead>
         <tr>
-          <td><strong>{name}</strong></td>
-          <td>{slo.percent} % {slo.latency ? `within ${secondsText(Number(slo.latency))}` : ''} in {slo.window}</td>
-          <td>
-            {#if now?.budgetLeft === undefined}<span class="dim">no requests yet</span>
-            {:else}
-              <meter value={now.budgetLeft} low="0.1" high="0.3" optimum="1" aria-label="Budget of {name}"></meter>
-              <a
-                class:level-error={now.budgetLeft < 0}
-                href={href('metrics', { q: `${BUDGET}{slo=${JSON.stringify(name)}}` })}
-              >
-                {budgetText(now.budgetLeft, now.ageS !== undefined)}
-              </a>
-              {#if now.ageS}<div class="dim">measured for {secondsText(now.ageS)}</div>{/if}
-            {/if}
-          </td>
-          <td>
-            <span class={burnText(slo) ? 'level-error' : 'dim'}>{burnText(slo) || 'Not firing.'}</span>
-            <span class="level-warn">{dataWarning(slo, now)}</span>
-          </td>
-          <td>
-            {#if group.file === NAMESPACE && session.can('rules')}
-              <button class="button small" aria-label="Delete {name}" onclick={() => remove(group.name)}>Delete</button>
-            {/if}
-          </td>
+          <th>SLO</th>
+          <th>Target</th>
+          <th>Error budget left</th>
+          <th>Alerts</th>
+          <th><span class="hidden">Actions</span></th>
         </tr>
-      {:else}
-        <tr>
-          <td colspan="5" class="dim">
-            {#if groups.data}There are no SLOs yet. Each SLO gets an error budget and burn rate alerts.{/if}
-          </td>
-        </tr>
-      {/each}
-    </tbody>
-  </table>
+      </thead>
+      <tbody>
+        {#each slos as slo, at (at)}
+          {@const { name, group } = slo}
+          {@const now = states.data?.get(name)}
+          <tr>
+            <td><a href={href('slos', { name })}><strong>{name}</strong></a></td>
+            <td>{slo.percent} % {slo.latency ? `within ${secondsText(Number(slo.latency))}` : ''} in {slo.window}</td>
+            <td>
+              {#if now?.budgetLeft === undefined}<span class="dim">no requests yet</span>
+              {:else}
+                <meter value={now.budgetLeft} low="0.1" high="0.3" optimum="1" aria-label="Budget of {name}"></meter>
+                <a class:level-error={now.budgetLeft < 0} href={href('slos', { name })}>
+                  {budgetText(now.budgetLeft, now.ageS !== undefined)}
+                </a>
+                {#if now.ageS}<div class="dim">measured for {secondsText(now.ageS)}</div>{/if}
+              {/if}
+            </td>
+            <td>
+              <span class={burnText(slo) ? 'level-error' : 'dim'}>{burnText(slo) || 'Not firing.'}</span>
+              <span class="level-warn">{dataWarning(slo, now)}</span>
+            </td>
+            <td>
+              {#if group.file === NAMESPACE && session.can('rules')}
+                <button class="button small" aria-label="Delete {name}" onclick={() => remove(group.name)}>
+                  Delete
+                </button>
+              {/if}
+            </td>
+          </tr>
+        {:else}
+          <tr>
+            <td colspan="5" class="dim">
+              {#if groups.data}There are no SLOs yet. Each SLO gets an error budget and burn rate alerts.{/if}
+            </td>
+          </tr>
+        {/each}
+      </tbody>
+    </table>
+  {/if}
 </div>
 
 <style>

@@ -6,8 +6,11 @@ import { parseDuration } from '../../state/time'
 import { threeDigits } from '../../state/units'
 
 export const BUDGET = 'slo:budget_left:ratio'
-const TARGET = 'slo:target:ratio'
-const REQUESTS = 'slo:requests:rate5m'
+export const TARGET = 'slo:target:ratio'
+export const REQUESTS = 'slo:requests:rate5m'
+export const ERRORS = 'slo:errors:rate5m'
+export const FAST_BURN = 'ErrorBudgetBurnsFast'
+export const SLOW_BURN = 'ErrorBudgetBurnsSlowly'
 
 export interface Slo {
   group: RuleGroup
@@ -37,7 +40,7 @@ export function slosOf(groups: RuleGroup[]): Slo[] {
   return targets.map(({ rule, group }) => {
     const { slo: name = '', service = '', window = '' } = rule.labels ?? {}
     const own = group.rules.filter(({ labels }) => labels?.slo === name)
-    const errors = own.find((one) => one.name === 'slo:errors:rate5m')?.query ?? ''
+    const errors = own.find((one) => one.name === ERRORS)?.query ?? ''
     const percent = Number((Number(/[\d.]+/.exec(rule.query)) * 100).toFixed(6))
     const latency = /traces_slo_.*?latency="([\d.]+)"/.exec(errors)?.[1]
     const isInterpolated = errors.includes('histogram_fraction')
@@ -77,8 +80,8 @@ export function budgetText(left: number, isYoung: boolean): string {
 }
 
 export function burnText({ firing }: Slo): string {
-  if (firing.includes('ErrorBudgetBurnsFast')) return 'Fast burn.'
-  return firing.includes('ErrorBudgetBurnsSlowly') ? 'Slow burn.' : ''
+  if (firing.includes(FAST_BURN)) return 'Fast burn.'
+  return firing.includes(SLOW_BURN) ? 'Slow burn.' : ''
 }
 
 /** The reason why the budget is missing or not exact. */

@@ -1,4 +1,4 @@
-<!-- Edits an ingest rule as YAML. Dropped data cannot be restored, so Save appears only after a preview of the same text. -->
+<!-- Edits an ingest rule in a form or as YAML. Dropped data cannot be restored, so Save appears only after a preview of the same text. -->
 <script lang="ts">
   import { addIngestRule, previewIngestRule, replaceIngestRule } from '../../api/ingestRules'
   import { Mutation } from '../../api/mutation.svelte'
@@ -8,6 +8,7 @@
   import ErrorBox from '../../components/ErrorBox.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import { notice } from '../../state/notice.svelte'
+  import { loadPart } from '../../state/parts'
   import { noteUnsaved } from '../../state/unsaved'
   import RulePreview from './RulePreview.svelte'
 
@@ -24,6 +25,7 @@
   let text = $state(initial)
   // svelte-ignore state_referenced_locally
   let isPreviewed = $state(previewsAtOnce)
+  let isYaml = $state(false)
 
   const title = $derived(stored ? `Edit ingest rule ${stored.name}` : 'New ingest rule')
   const preview = ask((signal) => (isPreviewed ? previewIngestRule(text, signal) : undefined))
@@ -57,14 +59,24 @@
 
 <Dialog label={title} wide top isChanged={text !== initial} close={() => close(false)}>
   <div class="vstack">
-    <h2>{title}</h2>
-    <textarea
-      class="input mono"
-      aria-label="Rule as YAML"
-      rows="8"
-      spellcheck="false"
-      autocapitalize="off"
-      bind:value={() => text, edit}></textarea>
+    <div class="row">
+      <h2 class="gap">{title}</h2>
+      <button class="button quiet" aria-pressed={!isYaml} onclick={() => (isYaml = false)}>Form</button>
+      <button class="button quiet" aria-pressed={isYaml} onclick={() => (isYaml = true)}>YAML</button>
+    </div>
+    {#if isYaml}
+      <textarea
+        class="input mono"
+        aria-label="Rule as YAML"
+        rows="8"
+        spellcheck="false"
+        autocapitalize="off"
+        bind:value={() => text, edit}></textarea>
+    {:else}
+      {#await loadPart(() => import('./IngestRuleForm.svelte')) then part}
+        {#if part}<part.default {text} {edit} />{/if}
+      {/await}
+    {/if}
     <p class="dim">
       The rule applies only to new data. Data that the rule removes cannot be restored.
       {#if stored}The preview reads stored data, so it does not include data that this rule has already removed.{/if}
