@@ -25,7 +25,7 @@ settings! {
         /// Configuration file of Alertmanager with routes and receivers, instead of `webhook_url`. It is read again within 10 seconds
         /// after a change.
         fallback_config_file: String = String::new(),
-        /// Who may store routes and receivers in the UI and over Mimir's API. This server then sends requests to any URL that they
+        /// Callers who may store routes and receivers in the UI and over Mimir's API. This server then sends requests to any URL that they
         /// name. `true`: every tenant. `false`: nobody. Empty: authenticated admins, and callers on this host if the server listens only
         /// on loopback, unless `webhook_url` or `fallback_config_file` is set.
         enable_api: Option<bool> = None,

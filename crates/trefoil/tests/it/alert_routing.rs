@@ -94,7 +94,7 @@ async fn a_caller_on_the_host_stores_receivers_unless_the_operator_has_decided()
     assert_refused(&server, ("host", "logs.example"), "anonymous callers").await;
     assert_eq!(try_change(&server, DIRECT).await.1, 204);
 
-    // What is stored outlives a restart, and stays in force beside a later setting, which the answer names.
+    // The stored configuration outlives a restart, and stays in force beside a later setting, which the answer names.
     server.kill();
     let plain = std::fs::read_to_string(server.config()).unwrap();
     server.add_config("alertmanager: {webhook_url: 'http://127.0.0.1:9/'}\n");

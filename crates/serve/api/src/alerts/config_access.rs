@@ -1,4 +1,4 @@
-//! Who may store routes and receivers. A receiver makes the server send requests to any address, so without
+//! The permission to store routes and receivers. A receiver makes the server send requests to any address, so without
 //! `alertmanager.enable_api` only those may who stand for the operator.
 
 use super::alertmanager;
