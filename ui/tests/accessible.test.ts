@@ -1,5 +1,6 @@
 // People who use a screen reader, a keyboard, or see little: every page passes the rules of WCAG AA in both colour schemes.
 
+import type { Locator } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { violations } from './axe.ts'
 import { expectNoErrors, firstErrorId, openPage, openShop, type Shop } from './harness.ts'
@@ -18,7 +19,7 @@ const VIEWS: Record<string, (shop: Shop, times: string) => string[] | Promise<st
   metrics: (_, times) => [times, `${times}&q=sum by (job) (rate(http_server_request_duration_seconds_count[1m]))`],
   traces: ({ data }, times) => {
     const failed = data.spans.find((span) => span.service === 'payment' && span.error !== '')
-    return [times, `${times}&id=${failed?.traceId}&span=${failed?.id}`]
+    return [times, `${times}&id=${failed?.traceId}&span=${failed?.id}&find=payment`]
   },
   timeline: (shop, times) => [`${times}&q=${/"order":(\d+)/.exec(failedCharge(shop)?.text ?? '')?.[1]}`],
   kubernetes: () => [''],
@@ -59,14 +60,17 @@ test.each(Object.entries(VIEWS))('the page %s is accessible in both colour schem
 test('the keyboard alone leads from the first page to a line and its trace', async () => {
   const { url, startMs, endMs } = openShop()
   const page = await openPage(`${url}/ui/home?from=${startMs}&to=${endMs}`)
-  const link = page.getByRole('link', { name: 'Errors of payment' }).first()
-  await link.waitFor()
-  await page.keyboard.press('Tab')
-  await page.keyboard.press('Enter')
-  for (let steps = 0; steps < 5 && !(await link.evaluate((one) => one === document.activeElement)); steps += 1) {
-    await page.keyboard.press('Tab')
+  const more = page.getByRole('button', { name: 'More actions' }).first()
+  const pressByKeyboard = async (control: Locator) => {
+    const hasFocus = () => control.evaluate((one) => one === document.activeElement)
+    for (let steps = 0; steps < 5 && !(await hasFocus()); steps += 1) await page.keyboard.press('Tab')
+    expect(await hasFocus()).toBe(true)
+    await page.keyboard.press('Enter')
   }
-  await page.keyboard.press('Enter')
+  await more.waitFor()
+  await pressByKeyboard(page.getByRole('button', { name: 'Skip to content' }))
+  await pressByKeyboard(more)
+  await pressByKeyboard(page.getByRole('link', { name: 'Error logs of payment' }).first())
   const row = page.locator('.line').first()
   await row.waitFor()
   await page.keyboard.press('j')

@@ -16,13 +16,16 @@ test('a finding leads to its traces, is filtered and marked as expected, and a f
 
   await section('Service map').locator('.cause', { hasText: 'catalog' }).waitFor()
   await section('Service map').locator('.peer', { hasText: 'postgresql' }).waitFor()
-  await section('Now').getByRole('link', { name: 'Example trace' }).first().click()
+  expect(await section('Now').locator('.actions .button').allInnerTexts()).toEqual(['Open a failed trace', 'More'])
+  await section('Now').getByRole('link', { name: 'Open a failed trace' }).click()
   await page.getByText('list items').first().waitFor()
   await page.goBack()
 
+  await section('Now').getByRole('button', { name: 'More actions' }).click()
   await section('Now').getByRole('button', { name: 'Mark as expected' }).click()
   await calm.waitFor()
   await page.reload()
+  await section('Worth a look').getByRole('button', { name: 'More actions' }).click()
   await section('Worth a look').getByRole('button', { name: 'Undo' }).click()
   await section('Now').locator('.finding').waitFor()
 

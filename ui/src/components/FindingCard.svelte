@@ -1,4 +1,4 @@
-<!-- One finding: its cause, times, evidence and chart. Only an ongoing incident is red. -->
+<!-- One finding: its cause, times, main action, evidence and chart. Only an ongoing incident is red. -->
 <script lang="ts">
   import { asApiError } from '../api/client'
   import { displayNameOf, setExpected, withDisplayNames, type Finding, type Report } from '../api/findings'
@@ -7,21 +7,29 @@
   import { notice } from '../state/notice.svelte'
   import Chart from './Chart.svelte'
   import { momentText } from './figures'
-  import { CHART_FORMATS, chartPoints, evidenceLinks, findingLinks, KIND_TITLES, timesText } from './findingView'
+  import { viewOf } from './findingActions'
+  import { CHART_FORMATS, chartPoints, chartRangeOf, KIND_TITLES, timesText } from './findingView'
+  import Icon from './Icon.svelte'
+  import Menu from './Menu.svelte'
   import { serviceUrl } from './serviceLinks'
 
   interface Props {
     finding: Finding
     report: Report
+    /** Whether only the summary is shown at first. */
+    isFoldable: boolean
     /** Called after the finding was marked as expected, or the mark was removed. */
     changed: () => void
   }
-  let { finding, report, changed }: Props = $props()
+  let { finding, report, isFoldable, changed }: Props = $props()
 
   const NAMES_MAX = 8
   /** Facts that are shown at first, unless the incident is ongoing. */
   const FACTS_MAX = 2
+  /** Room for the longest values, so that a time has the same place in the charts of all findings. */
+  const AXIS_PX = 64
 
+  let isUnfolded = $state(false)
   let showsAllNames = $state(false)
   let showsAllFacts = $state(false)
   let isSaving = $state(false)
@@ -32,18 +40,13 @@
   const urlOf = (displayName: string, name = displayName) =>
     serviceUrl(report.services.find((one) => displayNameOf(one) === displayName) ?? name)
   const { range } = $derived(report.scope)
-  // A fact that repeats the summary adds only its links.
-  const headline = $derived(
-    finding.evidence.find(({ text, timeMs }) => !timeMs && finding.summary.startsWith(text.replace(/\.$/, ''))),
-  )
-  const facts = $derived(finding.evidence.filter((fact) => fact !== headline))
+  const { main, others, facts } = $derived(viewOf(finding, report))
   const shownFacts = $derived(showsAllFacts || finding.section === 'now' ? facts : facts.slice(0, FACTS_MAX))
-  const links = $derived([...findingLinks(finding, report), ...(headline ? evidenceLinks(headline) : [])])
+  const isOpen = $derived(!isFoldable || isUnfolded)
+  const canMark = $derived(!server.start?.incident && session.can('silences'))
   const format = $derived(CHART_FORMATS[chart.unit])
   const colour = $derived({ now: '--bar-error', earlier: '--dim', worth_a_look: '--bar-info' }[finding.section])
   const { times, values } = $derived(chartPoints(chart))
-  // The chart may begin before the range, where it shows the baseline.
-  const chartRange = $derived({ startMs: Math.min(1000 * (times[0] ?? Infinity), range.startMs), endMs: range.endMs })
 
   async function toggleExpected(): Promise<void> {
     const isExpected = !finding.isExpected
@@ -75,6 +78,46 @@
   {/if}
 {/snippet}
 
+{#snippet details()}
+  <div class="row wrap actions">
+    {#if main}<a class="button" class:primary={finding.section === 'now'} href={main.url}>{main.text}</a>{/if}
+    {#if others.length > 0 || canMark}
+      <Menu label="More actions" quiet>
+        {#snippet button()}More<Icon name="down" size={12} />{/snippet}
+        {#snippet children(close)}
+          {#each others as { text, url } (text)}<a class="button quiet" href={url}>{text}</a>{/each}
+          {#if canMark}
+            <button class="button quiet" disabled={isSaving} onclick={() => (close(), toggleExpected())}>
+              {finding.isExpected ? 'Undo “expected”' : 'Mark as expected'}
+            </button>
+          {/if}
+        {/snippet}
+      </Menu>
+    {/if}
+  </div>
+  {#if failure}<p class="level-error" role="alert">{failure}</p>{/if}
+  {#if facts.length > 0}
+    <ul aria-label="Evidence">
+      {#each shownFacts as fact, at (at)}
+        <li>
+          {#if fact.timeMs}<span class="dim">{momentText(fact.timeMs)}</span>{/if}
+          {fact.text}
+          {#each fact.links as { text, url } (url)}<a href={url}>{text}</a>{/each}
+        </li>
+      {/each}
+    </ul>
+  {/if}
+  {#if shownFacts.length < facts.length}
+    <p>
+      <button class="button small quiet" onclick={() => (showsAllFacts = true)}>
+        Show all evidence ({facts.length - shownFacts.length} more)
+      </button>
+    </p>
+  {/if}
+  {@render names('Other possible causes:', candidates, finding.candidates)}
+  {@render names('Affected:', affected, finding.affected)}
+{/snippet}
+
 <article class="finding card {finding.section}" style:--accent="var({colour})">
   <div class="text">
     <p class="row wrap">
@@ -85,41 +128,16 @@
       {#if finding.confidence === 'weak'}<span class="tag level-warn">Weak evidence</span>{/if}
       {#if finding.isExpected}<span class="tag">Expected</span>{/if}
       <span class="times">{timesText(finding, range)}</span>
-    </p>
-    <h3>{finding.summary}</h3>
-    <p class="row wrap actions">
-      {#each links as { text, url } (text)}
-        <a class="button small" href={url}>{text}</a>
-      {/each}
-      {#if !server.start?.incident && session.can('silences')}
-        <button class="button small" disabled={isSaving} onclick={toggleExpected}>
-          {finding.isExpected ? 'Undo “expected”' : 'Mark as expected'}
+      {#if isFoldable}
+        <button class="button small quiet" aria-expanded={isOpen} onclick={() => (isUnfolded = !isUnfolded)}>
+          Details<Icon name={isOpen ? 'down' : 'right'} size={12} />
         </button>
       {/if}
     </p>
-    {#if failure}<p class="level-error" role="alert">{failure}</p>{/if}
-    {#if facts.length > 0}
-      <ul aria-label="Evidence">
-        {#each shownFacts as fact, at (at)}
-          <li>
-            {#if fact.timeMs}<span class="dim">{momentText(fact.timeMs)}</span>{/if}
-            {fact.text}
-            {#each evidenceLinks(fact) as { text, url } (text)}<a href={url}>{text}</a>{/each}
-          </li>
-        {/each}
-      </ul>
-    {/if}
-    {#if shownFacts.length < facts.length}
-      <p>
-        <button class="button small quiet" onclick={() => (showsAllFacts = true)}>
-          Show all evidence ({facts.length - shownFacts.length} more)
-        </button>
-      </p>
-    {/if}
-    {@render names('Other possible causes:', candidates, finding.candidates)}
-    {@render names('Affected:', affected, finding.affected)}
+    <h3>{finding.summary}</h3>
+    {#if isOpen}{@render details()}{/if}
   </div>
-  {#if values.length > 0}
+  {#if isOpen && values.length > 0}
     <figure>
       <figcaption class="row dim">
         <span class="cut gap" title={chart.title}>{chart.title}</span>
@@ -128,7 +146,8 @@
       <div class="plot">
         <Chart
           label={chart.title}
-          range={chartRange}
+          range={chartRangeOf(report)}
+          axisPxMin={AXIS_PX}
           {service}
           {times}
           series={[{ name: chart.title, colour, values, fill: 0.12 }]}
@@ -192,7 +211,26 @@
   li a {
     display: inline-block;
     margin-right: 8px;
+    color: var(--dim);
     text-decoration: underline;
+  }
+  li a:hover {
+    color: var(--leaf);
+  }
+  .actions {
+    position: relative;
+  }
+  .actions a {
+    white-space: normal;
+  }
+  /* The menu opens below the main action, where it fits on a phone, too. */
+  .actions :global(.menu) {
+    position: static;
+  }
+  .actions :global(.menu .panel) {
+    display: grid;
+    min-width: 220px;
+    max-width: 100%;
   }
   .names {
     display: flex;

@@ -19,6 +19,10 @@
 
   const isStopped = $derived(!report.loading && !report.error && report.data?.scope !== scope)
 
+  /** The page of a service shows in full only the ongoing incidents that this service causes. */
+  const isFoldable = ({ section, service, displayNames }: Finding): boolean =>
+    scope.service !== '' && (section !== 'now' || ![service, displayNames?.service].includes(scope.service))
+
   function emptyText({ findings, services, notes }: Report): string {
     if (findings.length + services.length === 0) {
       return scope.service
@@ -59,7 +63,7 @@
             {#if all.length > 0}<span class="dim">{all.length}</span>{/if}
           </h2>
           {#each shown as finding, at (`${finding.id} ${at}`)}
-            <FindingCard {finding} report={data} changed={() => report.again()} />
+            <FindingCard {finding} report={data} isFoldable={isFoldable(finding)} changed={() => report.again()} />
           {:else}
             <p class="card empty" role="status">{emptyText(data)}</p>
           {/each}

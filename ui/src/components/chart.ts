@@ -312,7 +312,7 @@ function axes(host: HTMLElement, options: ChartOptions): uPlot.Axis[] {
     ...base,
     gap: 6,
     space: 32,
-    size: (_plot, texts) => Math.max(36, longest(texts) * 6.4 + 12),
+    size: (_plot, texts) => Math.max(options.axisPxMin ?? 36, longest(texts) * 6.4 + 12),
     values: (_plot, splits) => axisLabels(splits, options.format),
   }
   if (options.binary) values.incrs = BINARY_STEPS

@@ -52,6 +52,8 @@ export interface ChartOptions {
   log?: boolean | undefined
   /** Whether the axis has steps of powers of two, as bytes need them. */
   binary?: boolean | undefined
+  /** Least width of the value axis. */
+  axisPxMin?: number | undefined
   thresholds?: { value: number; colour: string }[] | undefined
   marks?: ChartMark[] | undefined
   onmark?: ((mark: ChartMark) => void) | undefined

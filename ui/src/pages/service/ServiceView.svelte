@@ -20,6 +20,8 @@
 
   let { service }: { service: string } = $props()
 
+  let overview = $state<HTMLElement>()
+
   const environment = $derived(route.get('environment'))
   const namespace = $derived(route.get('namespace'))
   const scope = $derived({ range: route.range, service, environment, namespace })
@@ -40,6 +42,11 @@
   const isPeer = $derived(
     requests.data?.routes.length === 0 && calls.data?.some(({ to, kind }) => to === service && kind !== 'service'),
   )
+
+  // Routes are chosen further down the page than their charts.
+  $effect(() => {
+    if (routeName) overview?.scrollIntoView({ block: 'nearest' })
+  })
 </script>
 
 <div class="service">
@@ -60,13 +67,22 @@
     </p>
   {/if}
   {#if server.has('alerts')}<FiringAlerts {service} />{/if}
+  {#if !isPeer}
+    <section
+      class="overview"
+      class:waiting={!requests.data && requests.loading}
+      aria-label="Overview"
+      bind:this={overview}
+    >
+      <div class="row heading">
+        <h2 class="cut">{routeName ? `Route ${routeName}` : 'Overview'}</h2>
+        {#if routeName}<button class="button small" onclick={() => go({ route: null })}>All routes</button>{/if}
+      </div>
+      {#if requests.data}<ServiceCharts requests={requests.data} {routeName} />{/if}
+    </section>
+  {/if}
   <FindingList {report} {scope} />
   {#if !isPeer}
-    <div class="row heading">
-      <h2 class="cut">{routeName ? `Route ${routeName}` : 'Overview'}</h2>
-      {#if routeName}<button class="button small" onclick={() => go({ route: null })}>All routes</button>{/if}
-    </div>
-    {#if requests.data}<ServiceCharts requests={requests.data} {routeName} />{/if}
     <RouteTable {requests} />
     <ErrorGroupTable {scope} />
   {/if}
@@ -96,8 +112,16 @@
     font-size: 20px;
     line-height: 28px;
   }
+  .overview {
+    margin-bottom: 20px;
+  }
+  /* Keeps the room for a row of charts, so that the findings stay in place when it arrives. */
+  .waiting {
+    min-height: 222px;
+  }
   .heading {
-    margin: 20px 0 6px;
+    min-height: 22px;
+    margin-bottom: 6px;
   }
   .columns {
     display: grid;
