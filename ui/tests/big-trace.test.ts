@@ -22,7 +22,7 @@ function bigTrace(startMs: number): ShopSpan[] {
       ...base,
       id: id(at),
       parentId: at === 0 ? '' : id(parent),
-      name: isSlow ? 'slow leaf' : `work ${at}`,
+      name: isSlow ? 'slow leaf: SELECT amount' : `work ${at}`,
       startMs: from,
       endMs,
     }
@@ -56,5 +56,29 @@ test('ten thousand spans open quickly and are read by keyboard', async () => {
   await expect.poll(async () => (await bar.boundingBox())?.width ?? 0).toBeGreaterThan(300)
   await page.keyboard.press('Escape')
   await expect.poll(() => page.url()).not.toContain('span=')
+
+  // The search opens a parent that was closed by hand.
+  await page.goto(`${server.url}/ui/traces?id=${TRACE}`)
+  await grid.getByRole('button', { name: 'Collapse' }).first().click()
+  await expect.poll(() => grid.getAttribute('aria-rowcount')).toBe('1')
+  const count = page.getByRole('search').getByRole('status')
+  const chosen = grid.locator('.chosen.match .name .cut')
+  await page.keyboard.press('/')
+  const expectSearchWithin = await startStopwatch(server.url)
+  await page.keyboard.type('Work 999')
+  await expect.poll(() => count.innerText()).toMatch(/^\d+ of 11$/)
+  await expectSearchWithin(page, 30_000)
+  const position = parseInt(await count.innerText())
+  await page.keyboard.press('Enter')
+  await expect.poll(() => count.innerText()).toBe(`${(position % 11) + 1} of 11`)
+  await page.getByRole('button', { name: 'Previous match' }).click()
+  await expect.poll(() => count.innerText()).toBe(`${position} of 11`)
+  expect(await chosen.innerText()).toMatch(/^work 999\d?$/)
+  expect(page.url()).toContain('find=Work+999')
+
+  // A link with a search opens on its first match, whose name is whole at the deepest level.
+  await page.goto(`${server.url}/ui/traces?id=${TRACE}&find=slow`)
+  await expect.poll(() => count.innerText()).toBe('1 of 1')
+  expect(await chosen.evaluate((name) => name.scrollWidth - name.clientWidth)).toBe(0)
   expectNoErrors(page)
 })

@@ -1,6 +1,6 @@
-<!-- An open trace: summary, waterfall, and the chosen span. -->
+<!-- An open trace: summary, search, waterfall, and the chosen span. -->
 <script lang="ts">
-  import { untrack } from 'svelte'
+  import { tick, untrack } from 'svelte'
   import { exceptionOfSpan } from '../../api/exceptions'
   import { fetchLines, type Line } from '../../api/loki'
   import { fetchTrace, isPlaceholder } from '../../api/tempo'
@@ -19,7 +19,9 @@
   import { dateTimeText } from '../../state/time'
   import { fullCount, percentText, secondsText } from '../../state/units'
   import SpanDetail from './SpanDetail.svelte'
-  import { deepestError, treeOf } from './trace'
+  import { findSpans, nextMatch } from './spanSearch'
+  import SpanSearch from './SpanSearch.svelte'
+  import { deepestError, treeOf, type SpanNode } from './trace'
   import Waterfall from './Waterfall.svelte'
 
   let { id }: { id: string } = $props()
@@ -27,7 +29,10 @@
   const LINES_MAX = 500
   const MARGIN_MS = 60_000
   const NARROW_PX = 720
+  /** Parameters that end with the trace. */
+  const CLOSED = { id: null, span: null, find: null }
 
+  let waterfall = $state<Waterfall>()
   let showCritical = $state(true)
   let onlyErrors = $state(false)
 
@@ -55,12 +60,34 @@
   const chosen = $derived(tree?.nodes.find((node) => node.span.id === route.get('span')))
   const total = $derived(tree ? tree.spent.reduce((sum, one) => sum + one.ms, 0) : 1)
 
+  const wanted = $derived(route.get('find'))
+  const found = $derived(tree ? findSpans(tree, wanted) : [])
+  const matches = $derived(new Set(found))
+
   const choose = (span: string | null) => go({ span }, { replace: true })
 
-  // A trace opens on its deepest error, except in a narrow window, where the span would hide the waterfall.
+  /** In a narrow window the chosen span hides the waterfall, so only the user chooses one. */
+  const isWide = () => innerWidth > NARROW_PX
+
+  function showMatch(match: SpanNode | undefined): void {
+    if (!match) return
+    onlyErrors = false
+    choose(match.span.id)
+    // The match may be chosen already, and yet be folded or scrolled away.
+    void tick().then(() => waterfall?.revealChosen())
+  }
+
+  function search(text: string): void {
+    go({ find: text }, { replace: true })
+    if (isWide() && !(chosen && matches.has(chosen))) showMatch(found[0])
+  }
+
+  const step = (direction: 1 | -1) => showMatch(tree && nextMatch(tree, matches, chosen, direction))
+
+  // A trace opens on the first match of its search, or else on its deepest error.
   $effect(() => {
-    const failed = tree && deepestError(tree)
-    untrack(() => failed && !route.get('span') && innerWidth > NARROW_PX && choose(failed.span.id))
+    const first = tree && (untrack(() => found[0]) ?? deepestError(tree))
+    untrack(() => first && !route.get('span') && isWide() && choose(first.span.id))
   })
 
   $effect(() =>
@@ -68,7 +95,7 @@
       {
         keys: 'Escape',
         label: 'close the span, then the trace',
-        run: () => (chosen ? choose(null) : go({ id: null, span: null })),
+        run: () => (chosen ? choose(null) : go(CLOSED)),
       },
       { keys: 'c', label: 'critical path', run: () => (showCritical = !showCritical) },
       { keys: 'e', label: 'only errors', run: () => (onlyErrors = !onlyErrors) },
@@ -78,12 +105,7 @@
 
 <div class="trace" class:chosen class:stack={chosen && exceptionOfSpan(chosen.span)?.stackTrace}>
   <header>
-    <a
-      class="button quiet icon"
-      href={hrefHere({ id: null, span: null })}
-      aria-label="Back to the search"
-      title="Back to the search"
-    >
+    <a class="button quiet icon" href={hrefHere(CLOSED)} aria-label="Back to the search" title="Back to the search">
       <Icon name="left" />
     </a>
     <h2>
@@ -151,8 +173,19 @@
         </span>
       {/each}
     </div>
+    <SpanSearch text={wanted} count={found.length} position={chosen ? found.indexOf(chosen) : -1} {search} {step} />
     <div class="body">
-      <Waterfall {tree} chosen={route.get('span')} {colourOf} {showCritical} {onlyErrors} {linesBySpan} {choose} />
+      <Waterfall
+        bind:this={waterfall}
+        {tree}
+        chosen={route.get('span')}
+        {matches}
+        {colourOf}
+        {showCritical}
+        {onlyErrors}
+        {linesBySpan}
+        {choose}
+      />
       {#if chosen}
         <SpanDetail
           span={chosen.span}

@@ -1,5 +1,6 @@
 <!-- Spans of a trace as rows: the tree on the left, their times on the right. -->
 <script lang="ts">
+  import { tick, untrack } from 'svelte'
   import { exceptionOfSpan, exceptionText } from '../../api/exceptions'
   import type { Line } from '../../api/loki'
   import { isPlaceholder } from '../../api/tempo'
@@ -7,24 +8,33 @@
   import { addShortcuts } from '../../state/keys.svelte'
   import { secondsText } from '../../state/units'
   import { roundTicks } from './ticks'
-  import { foldsAbove, rowsOf, targetOf, type SpanNode, type SpanRow, type TraceTree } from './trace'
+  import { opened, rowsOf, targetOf, type SpanNode, type SpanRow, type TraceTree } from './trace'
 
   interface Props {
     tree: TraceTree
     chosen: string
+    /** The spans that the search has found. */
+    matches: Set<SpanNode>
     colourOf: (service: string) => string
     showCritical: boolean
     onlyErrors: boolean
     linesBySpan: Map<string, Line[]>
     choose: (id: string) => void
   }
-  let { tree, chosen, colourOf, showCritical, onlyErrors, linesBySpan, choose }: Props = $props()
+  let { tree, chosen, matches, colourOf, showCritical, onlyErrors, linesBySpan, choose }: Props = $props()
 
   const ROW_PX = 24
+  const INDENT_PX = 14
+  /** Share of the column of names that the deepest row is indented by at most. */
+  const INDENT_PERCENT_MAX = 28
+  /** Deeper rows are not indented further, and show their depth as a number. */
+  const INDENTED_DEPTH_MAX = 32
+  /** A deeper trace has a wider column of names, and names a service only where it changes. */
+  const SHALLOW_DEPTH_MAX = 8
   /** Least length of a drag that zooms, as a share of the width. */
   const DRAG_MIN = 0.005
 
-  let list: VirtualList
+  let list = $state<VirtualList>()
   let toggled = $state.raw(new Set<string>())
   let zoom = $state.raw<[number, number] | undefined>()
   let dragFrom = $state<number | undefined>()
@@ -43,14 +53,31 @@
   })
   const ticks = $derived(roundTicks(shown[0] - tree.startMs, shown[1] - tree.startMs))
 
-  // A span that the address names must be visible, also inside a fold.
+  const deepest = $derived(rows.reduce((most, { node }) => Math.max(most, node.depth), 1))
+  const isDeep = $derived(deepest > SHALLOW_DEPTH_MAX)
+
+  /** Levels move closer together in a deep trace, so that the indentation leaves most of the column to the names. */
+  function indentOf({ depth }: SpanNode): string {
+    const level = Math.min(depth, INDENTED_DEPTH_MAX)
+    const percent = (INDENT_PERCENT_MAX * level) / Math.min(deepest, INDENTED_DEPTH_MAX)
+    return `calc(8px + min(${level * INDENT_PX}px, ${percent}%))`
+  }
+
+  /** Opens what hides the chosen span, and scrolls to it. With only errors, all rows are open from the start. */
+  export function revealChosen(): void {
+    if (!onlyErrors) toggled = opened(tree, toggled, chosen)
+    else if (rows.some((row) => row.folded && row.node.span.id === chosen))
+      toggled = new Set([...toggled, `fold ${chosen}`])
+    // The list can scroll only as far as its new rows reach.
+    void tick().then(() => {
+      const at = rows.findIndex((row) => row.node.span.id === chosen && !row.folded)
+      if (at >= 0) list?.reveal(at)
+    })
+  }
+
   $effect(() => {
-    const missing = foldsAbove(tree, chosen).filter((key) => !toggled.has(key))
-    if (missing.length > 0) toggled = new Set([...toggled, ...missing])
-  })
-  $effect(() => {
-    const at = rows.findIndex((row) => row.node.span.id === chosen && !row.folded)
-    if (at >= 0) list.reveal(at)
+    void [tree, chosen, onlyErrors]
+    untrack(revealChosen)
   })
 
   function toggle(row: SpanRow): void {
@@ -123,7 +150,7 @@
   const depthMax = $derived(Math.max(1, ...overview.map(({ node }) => node.depth + 1)))
 </script>
 
-<div class="waterfall">
+<div class="waterfall" class:deep={isDeep}>
   <!-- svelte-ignore a11y_no_static_element_interactions -->
   <div
     class="overview"
@@ -175,13 +202,14 @@
           <div
             class="row"
             class:chosen={span.id === chosen}
+            class:match={(one.folded ?? [one.node]).some((node) => matches.has(node))}
             class:explained={message}
             role="row"
             tabindex="-1"
             aria-rowindex={index + 1}
             onclick={() => (one.folded ? toggle(one) : choose(span.id))}
           >
-            <div class="name" role="gridcell" style:padding-left="{8 + Math.min(one.node.depth, 20) * 14}px">
+            <div class="name" role="gridcell" style:padding-left={indentOf(one.node)}>
               {#if one.folded || one.node.children.length > 0}
                 <button
                   class="fold"
@@ -196,11 +224,14 @@
                 </button>
               {:else}<span class="fold"></span>{/if}
               <i style:background={colourOf(span.service)}></i>
+              {#if one.node.depth > INDENTED_DEPTH_MAX}<span class="dim" title="Depth">{one.node.depth}</span>{/if}
               {#if span.isError}<b class="level-error" title="Error">E</b>{/if}
               {#if one.folded}<span class="many">{one.folded.length} ×</span>{/if}
               {#if isPlaceholder(span)}<em class="dim">Restricted span</em>{:else}
-                <span class="service">{span.service}</span>
-                <span class="cut" title={target ? `${span.name} → ${target}` : span.name}>
+                <span class="service" class:hidden={isDeep && one.node.parent?.span.service === span.service}>
+                  {span.service}
+                </span>
+                <span class="cut" title="{span.service} {span.name}{target && ` → ${target}`}">
                   {span.name}{#if target}<span class="dim">&nbsp;→ {target}</span>{/if}
                 </span>
               {/if}
@@ -267,6 +298,9 @@
     height: 100%;
     min-width: 0;
   }
+  .deep {
+    --name: minmax(250px, 48%);
+  }
   .overview {
     position: relative;
     margin: 4px 12px;
@@ -306,8 +340,15 @@
   .ticks {
     position: relative;
     margin-right: var(--label);
+    container-type: inline-size;
+  }
+  @container (width < 200px) {
+    .ticks span:not(:first-child, :last-child) {
+      display: none;
+    }
   }
   .ticks span {
+    white-space: nowrap;
     position: absolute;
     border-left: 1px solid var(--line);
     padding-left: 4px;
@@ -360,6 +401,21 @@
   }
   .service {
     font-weight: 600;
+  }
+  @media (max-width: 720px) {
+    .deep .service {
+      flex: none;
+      max-width: 8ch;
+      overflow: hidden;
+      text-overflow: ellipsis;
+    }
+  }
+  .match .name .cut {
+    border-radius: 3px;
+    background: color-mix(in srgb, var(--bar-warn) 30%, transparent);
+  }
+  .match .name .cut .dim {
+    color: inherit;
   }
   .many {
     padding: 0 5px;

@@ -1,6 +1,10 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { Span } from '../../api/tempo'
-import { foldsAbove, rowsOf, treeOf } from './trace'
+import { findSpans, nextMatch } from './spanSearch'
+import { opened, rowsOf, treeOf } from './trace'
+
+// The client needs a browser, and these tests send no requests.
+vi.mock('../../api/client', () => ({}))
 
 const span = (id: string, parentId: string, startMs: number, endMs: number, service = 's'): Span => ({
   id,
@@ -58,8 +62,9 @@ test('many identical siblings are one row until it is opened', () => {
   const children = Array.from({ length: 30 }, (_, at) => span(`c${at}`, 'a', at, at + 1))
   const tree = treeOf([span('a', '', 0, 100), ...children])
   expect(rowsOf(tree, new Set()).map((row) => row.folded?.length)).toEqual([undefined, 30])
-  const opened = new Set(foldsAbove(tree, 'c7'))
-  expect(rowsOf(tree, opened)).toHaveLength(31)
+  expect(rowsOf(tree, opened(tree, new Set(), 'c7'))).toHaveLength(31)
+  // A parent that the user has closed opens, too.
+  expect(rowsOf(tree, opened(tree, new Set(['a']), 'c7'))).toHaveLength(31)
 })
 
 test('ten thousand nested spans need no deep recursion', () => {
@@ -86,7 +91,42 @@ test('a very large trace opens with its upper levels', () => {
   const tree = treeOf([span('root', '', 0, 40_000), ...spans])
   expect(rowsOf(tree, new Set())).toHaveLength(901)
   // The address may name a span far below, and errors are shown with all spans above them.
-  expect(rowsOf(tree, new Set(foldsAbove(tree, 's29999'))).at(-1)?.node.span.id).toBe('s29999')
+  expect(rowsOf(tree, opened(tree, new Set(), 's29999')).at(-1)?.node.span.id).toBe('s29999')
   const kept = new Set(tree.nodes.filter(({ span: { id } }) => id === 'root' || id.endsWith('99')))
   expect(rowsOf(tree, new Set(), kept)).toHaveLength(301)
+})
+
+test('a search finds names, services, attributes and events in any case, but nothing of restricted spans', () => {
+  const tree = treeOf([
+    span('a', '', 0, 9, 'Gateway'),
+    { ...span('b', 'a', 1, 2), attributes: { 'http.route': '/Cart' } },
+    { ...span('c', 'a', 2, 3), events: [{ name: 'retry', ms: 2, attributes: { reason: 'cart is locked' } }] },
+    { ...span('d', 'a', 3, 4), resource: { pod: 'web-7' }, statusMessage: 'refused' },
+    { ...span('e', 'a', 4, 5), resource: { 'trefoil.placeholder': 'true' } },
+  ])
+  const found = (text: string) =>
+    findSpans(tree, text)
+      .map((node) => node.span.id)
+      .join('')
+  const expected = {
+    'gateway span': 'a',
+    ' CART ': 'bc',
+    'http.route=/cart': 'b',
+    retry: 'c',
+    'web-7': 'd',
+    refused: 'd',
+    span: 'abcd',
+    true: '',
+    ' ': '',
+  }
+  expect(Object.fromEntries(Object.keys(expected).map((text) => [text, found(text)]))).toEqual(expected)
+})
+
+test('the next match is the nearest in its direction, and the search wraps around', () => {
+  const tree = treeOf([...'abcde'].map((id, at) => span(id, '', at, 9)))
+  const matches = new Set(tree.nodes.filter((node) => 'bd'.includes(node.span.id)))
+  const from = (direction: 1 | -1) =>
+    [undefined, ...tree.nodes].map((node) => nextMatch(tree, matches, node, direction)?.span.id).join('')
+  expect([from(1), from(-1)]).toEqual(['bbddbb', 'dddbbd'])
+  expect(nextMatch(tree, new Set(), undefined, 1)).toBeUndefined()
 })

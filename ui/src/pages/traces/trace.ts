@@ -164,19 +164,22 @@ export function rowsOf(tree: TraceTree, toggled: Set<string>, kept?: Set<SpanNod
   return rows
 }
 
-/** Rows that must be opened so that a span can be seen. */
-export function foldsAbove(tree: TraceTree, id: string): string[] {
-  const keys: string[] = []
+/** `toggled` with all folds and parents above a span opened, also those that the user has closed. The same set if none is closed. */
+export function opened(tree: TraceTree, toggled: Set<string>, id: string): Set<string> {
+  const closed: string[] = []
   for (let node = tree.nodes.find((one) => one.span.id === id); node; node = node.parent) {
-    const { span } = node
-    const siblings = node.parent?.children ?? tree.roots
-    const same = siblings.filter(
+    const { span, parent } = node
+    const same = (parent?.children ?? tree.roots).filter(
       (one) => one.span.name === span.name && one.span.service === span.service && one.span.isError === span.isError,
     )
-    if (same.length >= FOLDED_MIN && same[0]) keys.push(`fold ${same[0].span.id}`)
-    if (node.parent && node.parent.depth >= tree.openDepth) keys.push(node.parent.span.id)
+    const fold = `fold ${same[0]?.span.id}`
+    if (same.length >= FOLDED_MIN && !toggled.has(fold)) closed.push(fold)
+    if (parent && parent.depth < tree.openDepth === toggled.has(parent.span.id)) closed.push(parent.span.id)
   }
-  return keys
+  if (closed.length === 0) return toggled
+  const next = new Set(toggled)
+  for (const key of closed) if (!next.delete(key)) next.add(key)
+  return next
 }
 
 /** The failed span that lies deepest, where a failure usually begins. Of equally deep ones it is the first in the tree. */
