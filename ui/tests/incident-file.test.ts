@@ -57,6 +57,7 @@ test('a range is saved from the page, and opens at its time without the server',
   await opened.getByRole('button', { name: '<b>Refused</b>' }).click()
   expect(await opened.getByRole('dialog').innerText()).toContain('lines: 1')
   await opened.keyboard.press('Escape')
+  expect(await opened.getByRole('link', { name: /^(Pods|Targets|Usage)$/ }).count()).toBe(0)
   await opened.getByRole('link', { name: 'Alerts' }).click()
   await expect.poll(text).toContain('No alert fired.')
   await opened.getByRole('link', { name: 'Home' }).last().click()

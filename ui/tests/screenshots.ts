@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import { expectNoErrors, firstErrorId, openPage, openShop, VIEW } from './harness.ts'
 
 /** Pages that are shown at the width of a phone, too. */
-const PHONE = ['home', 'service', 'errors', 'error', 'logs', 'trace', 'metrics', 'alerts', 'server']
+const PHONE = ['home', 'service', 'errors', 'error', 'logs', 'traces', 'trace', 'metrics', 'alerts', 'server']
 const FOLDER = join(import.meta.dirname, '../out/screenshots')
 
 test('every page', async () => {

@@ -23,6 +23,7 @@
     ...PAGE_LIST.map((one) => one.load),
     () => import('./paletteEntries'),
     () => import('./ShortcutList.svelte'),
+    () => import('./SavedViews.svelte'),
     () => import('../components/PinDialog.svelte'),
     () => import('../components/chart'),
     () => import('../components/codemirror'),
@@ -51,7 +52,7 @@
     name === 'usage'
       ? !server.start?.incident
       : NEEDED[name] === undefined || server.has(NEEDED[name]) || (name === 'alerts' && Boolean(server.start?.incident))
-  const pages = $derived(PAGE_LIST.filter(({ name, isHidden }) => !isHidden && isAvailable(name)))
+  const pages = $derived(PAGE_LIST.filter(({ name, group }) => group && isAvailable(name)))
   const page = $derived(PAGE_LIST.find((one) => one.name === route.page))
   const needsTenant = $derived.by(() => {
     if (!session.isEnabled) return (server.start?.tenantRequired ?? false) && route.tenant === ''
@@ -117,12 +118,12 @@
 </script>
 
 <svelte:window onkeydown={handleKey} />
-<div class={route.isPrint ? 'print' : 'window'}>
-  {#if !route.isPrint}
+<div class={route.isPrint ? 'print' : route.isKiosk ? 'kiosk' : 'window'}>
+  {#if !route.isPrint && !route.isKiosk}
     <nav class="skip" aria-label="Skip">
       <button class="button primary" onclick={skipToContent}>Skip to content</button>
     </nav>
-    <Rail {pages} />
+    <Rail {pages} {access} />
     <Bar
       title={page?.title ?? ''}
       hasRange={!needsTenant && (page?.usesRange?.() ?? true)}
@@ -177,6 +178,11 @@
     height: 100%;
     display: grid;
     grid-template: auto minmax(0, 1fr) / 78px minmax(0, 1fr);
+  }
+  .kiosk {
+    height: 100%;
+    display: grid;
+    grid-template: minmax(0, 1fr) / minmax(0, 1fr);
   }
   /* Charts keep their width on paper, so it is one that fits there. */
   .print {

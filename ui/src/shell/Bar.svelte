@@ -1,4 +1,4 @@
-<!-- Bar above every page: palette, tenant, time range, refresh, link. -->
+<!-- Bar above every page: palette, tenant, time range, refresh, saved views, link. -->
 <script lang="ts">
   import { server } from '../api/info.svelte'
   import { session } from '../api/session.svelte'
@@ -6,6 +6,7 @@
   import Menu from '../components/Menu.svelte'
   import Part from '../components/Part.svelte'
   import { copyText } from '../state/notice.svelte'
+  import { loadPart } from '../state/parts'
   import { go, permanentAddress, route } from '../state/route.svelte'
   import { settings, THEMES } from '../state/settings.svelte'
   import RangePicker from './RangePicker.svelte'
@@ -65,9 +66,18 @@
       {/snippet}
     </Menu>
   </span>
-  {#if server.has('documents') && session.can('boards')}<span class="wide">
-      <Part load={() => import('./SaveView.svelte')} />
-    </span>{/if}
+  {#if server.has('documents') && session.can('read')}
+    <span class="wide">
+      <Menu label="" align="right">
+        {#snippet button()}Views<Icon name="down" size={12} />{/snippet}
+        {#snippet children(close)}
+          {#await loadPart(() => import('./SavedViews.svelte')) then part}{#if part}<part.default
+                {close}
+              />{/if}{/await}
+        {/snippet}
+      </Menu>
+    </span>
+  {/if}
   <button
     class="button wide"
     title="Copies the URL with an absolute time range"

@@ -4,25 +4,49 @@ import type { Component } from 'svelte'
 import type { IconName } from '../components/Icon.svelte'
 import { route, type PageName } from '../state/route.svelte'
 
+export const PAGE_GROUPS = ['Monitor', 'Explore', 'Respond', 'Manage'] as const
+
 export interface Page {
   name: PageName
   title: string
+  /** Its place in the navigation. A page without one is opened by what is searched for, not by its name. */
+  group?: (typeof PAGE_GROUPS)[number]
   icon: IconName
   key: string
-  /** Opened by what is searched for, not by its name. */
-  isHidden?: boolean
   /** Whether the time range affects what the page shows now. Without this function it always does. */
   usesRange?: () => boolean
   load: () => Promise<{ default: Component }>
 }
 
 export const PAGE_LIST: Page[] = [
-  { name: 'home', title: 'Home', icon: 'home', key: 'h', load: () => import('../pages/home/Home.svelte') },
-  { name: 'errors', title: 'Errors', icon: 'errors', key: 'e', load: () => import('../pages/errors/Errors.svelte') },
-  { name: 'logs', title: 'Logs', icon: 'logs', key: 'l', load: () => import('../pages/logs/Logs.svelte') },
+  {
+    name: 'home',
+    title: 'Home',
+    group: 'Monitor',
+    icon: 'home',
+    key: 'h',
+    load: () => import('../pages/home/Home.svelte'),
+  },
+  {
+    name: 'errors',
+    title: 'Errors',
+    group: 'Monitor',
+    icon: 'errors',
+    key: 'e',
+    load: () => import('../pages/errors/Errors.svelte'),
+  },
+  {
+    name: 'logs',
+    title: 'Logs',
+    group: 'Explore',
+    icon: 'logs',
+    key: 'l',
+    load: () => import('../pages/logs/Logs.svelte'),
+  },
   {
     name: 'metrics',
     title: 'Metrics',
+    group: 'Explore',
     icon: 'metrics',
     key: 'm',
     load: () => import('../pages/metrics/Metrics.svelte'),
@@ -30,6 +54,7 @@ export const PAGE_LIST: Page[] = [
   {
     name: 'traces',
     title: 'Traces',
+    group: 'Explore',
     icon: 'traces',
     key: 't',
     usesRange: () => !route.get('id'),
@@ -38,6 +63,7 @@ export const PAGE_LIST: Page[] = [
   {
     name: 'kubernetes',
     title: 'Pods',
+    group: 'Monitor',
     icon: 'pod',
     key: 'k',
     load: () => import('../pages/kubernetes/Kubernetes.svelte'),
@@ -45,6 +71,7 @@ export const PAGE_LIST: Page[] = [
   {
     name: 'dashboards',
     title: 'Dashboards',
+    group: 'Explore',
     icon: 'dashboards',
     key: 'b',
     usesRange: () => Boolean(route.get('dashboard')),
@@ -53,6 +80,7 @@ export const PAGE_LIST: Page[] = [
   {
     name: 'alerts',
     title: 'Alerts',
+    group: 'Respond',
     icon: 'alerts',
     key: 'a',
     usesRange: () =>
@@ -62,6 +90,7 @@ export const PAGE_LIST: Page[] = [
   {
     name: 'slos',
     title: 'SLOs',
+    group: 'Respond',
     icon: 'slos',
     key: 'o',
     usesRange: () => Boolean(route.get('name')),
@@ -70,6 +99,7 @@ export const PAGE_LIST: Page[] = [
   {
     name: 'targets',
     title: 'Targets',
+    group: 'Manage',
     icon: 'target',
     key: 'u',
     usesRange: () => false,
@@ -78,6 +108,7 @@ export const PAGE_LIST: Page[] = [
   {
     name: 'usage',
     title: 'Usage',
+    group: 'Manage',
     icon: 'usage',
     key: 'c',
     usesRange: () => !route.get('view'),
@@ -86,6 +117,7 @@ export const PAGE_LIST: Page[] = [
   {
     name: 'server',
     title: 'Server',
+    group: 'Manage',
     icon: 'server',
     key: 's',
     usesRange: () => route.get('view') === 'space',
@@ -96,7 +128,6 @@ export const PAGE_LIST: Page[] = [
     title: 'Service',
     icon: 'home',
     key: '',
-    isHidden: true,
     load: () => import('../pages/service/Service.svelte'),
   },
   {
@@ -104,7 +135,6 @@ export const PAGE_LIST: Page[] = [
     title: 'Timeline',
     icon: 'search',
     key: '',
-    isHidden: true,
     load: () => import('../pages/timeline/Timeline.svelte'),
   },
   {
@@ -112,7 +142,6 @@ export const PAGE_LIST: Page[] = [
     title: 'Account',
     icon: 'user',
     key: '',
-    isHidden: true,
     usesRange: () => false,
     load: () => import('../pages/account/Account.svelte'),
   },
@@ -121,7 +150,6 @@ export const PAGE_LIST: Page[] = [
     title: 'Device',
     icon: 'user',
     key: '',
-    isHidden: true,
     usesRange: () => false,
     load: () => import('../pages/account/Device.svelte'),
   },

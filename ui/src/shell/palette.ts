@@ -15,12 +15,6 @@ export interface PaletteEntry {
 
 const SHOWN_MAX = 40
 
-/** A saved view is an address below `ui/`. */
-export interface SavedView {
-  title: string
-  address: string
-}
-
 /** Entries for a text that is itself an id, a time or an address. */
 function pasted(text: string): PaletteEntry[] {
   if (/^[0-9a-f]{16}([0-9a-f]{16})?$/i.test(text)) {

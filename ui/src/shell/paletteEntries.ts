@@ -3,16 +3,17 @@
 import { fetchRules } from '../api/alerts'
 import { fetchLabelValues } from '../api/loki'
 import { fetchMetricLabelValues } from '../api/prometheus'
-import { listDocuments, readDocument } from '../api/documents'
+import { listDocuments } from '../api/documents'
 import { session } from '../api/session.svelte'
 import { fetchTagValues } from '../api/tempoTags'
 import { rulesOf } from '../api/alertRules'
 import { queryFor, metricKind } from '../language/promql'
 import { quoted } from '../language/tokens'
-import { go, href, lastHref, open, route, serverPath, type Changes, type PageName } from '../state/route.svelte'
+import { go, href, lastHref, route, type Changes, type PageName } from '../state/route.svelte'
 import { pastQueries, settings } from '../state/settings.svelte'
-import type { PaletteEntry, SavedView } from './palette'
+import type { PaletteEntry } from './palette'
 import type { Page } from './pages'
+import { openView } from './savedView'
 
 const SYNONYMS: Partial<Record<PageName, string>> = {
   home: 'findings diagnosis services map',
@@ -38,7 +39,7 @@ const VIEWS: [string, PageName, Changes, string?][] = [
   ['Pins', 'usage', { view: 'pins' }, 'keep retention'],
   ['Agents', 'server', { view: 'agents' }],
   ['Slow queries', 'server', { view: 'queries' }],
-  ['Storage and cardinality', 'server', { view: 'space' }],
+  ['Storage and cardinality', 'server', { view: 'space' }, 'series volume'],
   ['Limits', 'server', { view: 'limits' }],
   ['Configuration', 'server', { view: 'config' }, 'settings'],
 ]
@@ -136,9 +137,4 @@ export function loadEntries(pages: Page[], update: (entries: PaletteEntry[]) => 
     ),
   )
   return () => controller.abort()
-}
-
-async function openView(name: string): Promise<void> {
-  const { content } = await readDocument<SavedView>('view', name)
-  open(`${serverPath}ui/${content.address}`)
 }

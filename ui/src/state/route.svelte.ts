@@ -73,6 +73,10 @@ class Route {
   readonly utc = $derived(this.get('tz') === 'utc')
   /** Whether a dashboard is shown whole and alone, as on paper. */
   readonly isPrint = $derived(this.page === 'dashboards' && this.get('mode') === 'print')
+  /** Whether a dashboard fills the window. Links of Grafana have `kiosk` with and without a value. */
+  readonly isKiosk = $derived(
+    this.page === 'dashboards' && this.get('dashboard') !== '' && !/^(0|false)$/.test(this.all('kiosk')[0] ?? '0'),
+  )
   readonly tenant = $derived(this.get('tenant'))
   readonly range = $derived.by((): TimeRange => {
     const endMs = parseTime(this.to, this.nowMs, true, this.utc) ?? this.nowMs
@@ -167,7 +171,9 @@ export const hasQuery = (page: PageName): boolean => lastParams.get(page)?.has('
 /** Address of a page as it was left, with the present time range. */
 export function lastHref(page: PageName): string {
   const last = lastParams.get(page)
-  const own = [...new Set(last?.keys() ?? [])].filter((name) => !SHARED.includes(name) && name !== 'open')
+  const own = [...new Set(last?.keys() ?? [])].filter(
+    (name) => !SHARED.includes(name) && name !== 'open' && name !== 'kiosk',
+  )
   return href(page, Object.fromEntries(own.map((name) => [name, last?.getAll(name) ?? null])))
 }
 

@@ -1,6 +1,6 @@
-// Choices of this browser that change no answer: colour scheme and the history of queries.
+// Choices of this browser that change no answer: colour scheme, the history of queries, and the entries of the navigation.
 
-const read = (name: string): string => {
+export const read = (name: string): string => {
   try {
     return localStorage.getItem(`trefoil.${name}`) ?? ''
   } catch {
@@ -9,7 +9,7 @@ const read = (name: string): string => {
   }
 }
 
-const write = (name: string, value: string): void => {
+export const write = (name: string, value: string): void => {
   try {
     localStorage.setItem(`trefoil.${name}`, value)
   } catch {

@@ -21,6 +21,7 @@
   import { fetchEvents } from './events'
   import { canEditIn, foldersForPermissions } from './folders'
   import { History } from './history.svelte'
+  import KioskControls from './KioskControls.svelte'
   import {
     annotationsOf,
     dashboardOf,
@@ -209,7 +210,7 @@
 
 <div class="dashboard">
   <div class="toolbar">
-    {#if !route.isPrint}<a
+    {#if !route.isPrint && !route.isKiosk}<a
         class="button quiet icon"
         href={hrefHere({ dashboard: null, edit: null })}
         aria-label="All dashboards"
@@ -247,6 +248,7 @@
     <span class="gap"></span>
     {#if route.isPrint}
       {dateTimeText(route.range.startMs, route.utc)} to {dateTimeText(route.range.endMs, route.utc)}
+    {:else if route.isKiosk}<KioskControls />
     {:else if isEditing && dashboard}
       <button
         class="button quiet icon"
@@ -296,6 +298,7 @@
     {:else if dashboard}
       <DashboardLinks {dashboard} dashboards={dashboards.data ?? []} {values} />
       <button class="button quiet" onclick={print}>Print or PDF</button>
+      <button class="button quiet" title="Hides the navigation" onclick={() => go({ kiosk: true })}>Kiosk</button>
       {#if !isReadOnly}<button class="button quiet" onclick={() => (dialog = 'versions')}>Versions</button>{/if}
       <button
         class="button quiet icon"

@@ -4,6 +4,7 @@
   import NewestData from '../../components/NewestData.svelte'
   import { countQuery, parseLogQuery, selectorOf } from '../../language/logql'
   import { query as ask } from '../../api/query.svelte'
+  import NoData from '../../components/NoData.svelte'
   import { route } from '../../state/route.svelte'
   import { fullCount } from '../../state/units'
 
@@ -27,6 +28,7 @@
 
 <div class="none" role="status">
   <h2>No logs</h2>
+  <NoData />
   {#each without.data ?? [] as { stage, text, count }, at (at)}
     <p>
       {fullCount(count)}

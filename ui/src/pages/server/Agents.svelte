@@ -17,7 +17,8 @@
 
 {#if agents.error}<ErrorBox error={agents.error} retry={() => agents.again()} />{/if}
 {#if sorted.length > 0}
-  <div class="scroll">
+  <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
+  <div class="scroll" role="region" aria-label="Agents" tabindex="0">
     <table class="data">
       <thead>
         <tr>

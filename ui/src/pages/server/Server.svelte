@@ -27,10 +27,11 @@
   const hasTenant = session.can('read')
   const VIEWS = {
     ...(isServerAdmin && { '': 'Overview' }),
-    ...(session.readsAllData && { agents: 'Agents' }),
     ...(hasTenant && { queries: 'Slow queries', space: 'Storage and cardinality' }),
     ...(session.readsAllData && { limits: 'Limits' }),
     ...(isServerAdmin && { config: 'Configuration' }),
+    // It comes last, so that the others stay in place when it appears.
+    ...(session.readsAllData && { agents: 'Agents' }),
   }
   const LEVELS = ['debug', 'info', 'warn', 'error']
 
@@ -43,6 +44,8 @@
   const agents = ask((signal) => (void route.nowMs, 'agents' in VIEWS ? fetchAgents(signal) : undefined))
   const cluster = ask((signal) => (void route.nowMs, isServerAdmin ? fetchClusterStatus(signal) : undefined))
   const disks = ask((signal) => (void route.nowMs, isServerAdmin ? fetchDisks(signal) : undefined))
+  const hasAgents = $derived(Boolean(agents.data?.length) || agents.error !== undefined)
+  const tabs = $derived(Object.entries(VIEWS).filter(([name]) => name !== 'agents' || hasAgents || view === name))
   const text = ask((signal) => {
     if (view === 'limits') return fetchTenantLimits(signal)
     return view === 'config' ? fetchConfig(route.get('mode'), signal) : undefined
@@ -106,7 +109,7 @@
         {problems.length > 0 ? 'Needs attention' : readings.length > 0 ? 'Healthy' : '…'}
       </span>
     {/if}
-    {#each Object.entries(VIEWS) as [name, title] (name)}
+    {#each tabs as [name, title] (name)}
       <button class="button small" aria-pressed={view === name} onclick={() => go({ view: name || null })}>
         {title}{name === 'agents' && agents.data ? ` ${agents.data.length}` : ''}
       </button>

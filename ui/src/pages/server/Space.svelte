@@ -1,5 +1,6 @@
 <!-- Storage and cardinality: log lines by a label, and metrics and labels with the most series. -->
 <script lang="ts">
+  import { server } from '../../api/info.svelte'
   import { fetchVolume } from '../../api/loki'
   import { fetchCardinality } from '../../api/prometheus'
   import { query as ask } from '../../api/query.svelte'
@@ -55,6 +56,11 @@
   </table>
 {/snippet}
 
+{#if !server.start?.incident}
+  <p class="dim">
+    <a href={href('usage')}>Usage</a> has the volume of all signals by service and team, with its growth and its last reads.
+  </p>
+{/if}
 <div class="columns">
   <section>
     <div class="row title">
@@ -76,6 +82,9 @@
 </div>
 
 <style>
+  p a {
+    text-decoration: underline;
+  }
   .columns {
     display: grid;
     grid-template-columns: repeat(auto-fit, minmax(min(420px, 100%), 1fr));

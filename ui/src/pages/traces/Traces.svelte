@@ -15,6 +15,7 @@
   import ExplainSteps from '../../components/ExplainSteps.svelte'
   import type { HeatmapData } from '../../components/chartOptions'
   import Heatmap, { type Box } from '../../components/Heatmap.svelte'
+  import NoData from '../../components/NoData.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import { traceqlSteps } from '../../language/explainTraceql'
   import { isSpanMetric } from '../../language/alertQuery'
@@ -280,6 +281,7 @@
         {:else if traces.data && !traces.loading}
           <div class="none" role="status">
             <h2>No traces</h2>
+            <NoData />
             <p>Nothing matches <code>{query}</code> in this range.</p>
             <NewestData kind="traces" />
             {#if spanset !== '{ }'}<button class="button" onclick={() => run('')}>Show all traces</button>{/if}
@@ -326,6 +328,7 @@
   }
   .toolbar {
     display: flex;
+    flex-wrap: wrap;
     align-items: center;
     gap: 6px;
     min-height: 30px;

@@ -1,7 +1,7 @@
 <!-- The page Usage: what is stored, the rules that reduce it, and the pins that keep it. -->
 <script lang="ts">
   import { session } from '../../api/session.svelte'
-  import { go, route } from '../../state/route.svelte'
+  import { go, href, route } from '../../state/route.svelte'
   import IngestRules from './IngestRules.svelte'
   import Pins from './Pins.svelte'
   import UsageReport from './UsageReport.svelte'
@@ -19,11 +19,17 @@
     {#each VIEWS as { name, title, View } (name)}
       <button aria-pressed={View === Shown} onclick={() => go({ view: name })}>{title}</button>
     {/each}
+    <a href={href('server', { view: 'space' })}>Cardinality →</a>
   </div>
   <Shown />
 </div>
 
 <style>
+  a {
+    flex: none;
+    margin-left: auto;
+    padding: 10px 0 8px 8px;
+  }
   .cost {
     position: relative;
     grid-template-columns: minmax(0, 1fr);
