@@ -7,7 +7,7 @@ import { expectNoErrors, openPage, savedText } from './harness.ts'
 import { launchServer } from './server.ts'
 
 /** Time between two exports of metrics. */
-const SPACING_S = 15
+const SPACING_S = 60
 const CLICKS_MAX = 20
 const PAST_S = 900
 const REQUESTS_PER_S = { '/cart': 6, '/pay': 2 }
