@@ -34,6 +34,11 @@ impl Coverage {
         self.stretches
     }
 
+    /// The fingerprints of the series, with their stretches.
+    pub fn members(&self) -> impl Iterator<Item = (u64, &[Stretch])> {
+        self.series.iter().map(|(fingerprint, stretches)| (*fingerprint, stretches.as_slice()))
+    }
+
     /// Whether a part of the stretch is covered.
     pub fn overlaps(&self, fingerprint: u64, (from_ns, to_ns): Stretch) -> bool {
         let Some(known) = self.series.get(&fingerprint) else { return false };

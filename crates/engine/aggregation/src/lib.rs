@@ -13,7 +13,7 @@ mod skip;
 mod sum;
 mod value;
 
-pub use coverage::decode_untrusted;
+pub use coverage::{Coverage, RECORD_NAME, Record, Stretch, decode_untrusted};
 pub use day::Day;
 pub use metric_type::{DeclaredTypes, MetricType, evident_type};
 pub use rules::{Rules, Target};

@@ -12,4 +12,4 @@ mod references;
 mod sampler;
 mod survey;
 
-pub use sampler::{Sampler, SamplerParts};
+pub use sampler::{SAMPLED_ENTRY, Sampler, SamplerParts, WINDOW_NS};

@@ -30,6 +30,7 @@ pub use order::compare_streams;
 pub(crate) use order::sort_key;
 pub use scan::{PagePlan, PlannedRun, ScanPlan, SearchRegions};
 pub(crate) use slices::SlicePlanner;
+pub(crate) use tail::with_received_min;
 pub use tail::{FOOTER_BYTES, Layout, tail_len, tail_parts};
 
 /// Maximum bytes of labels in a block, far below the limit of its index.

@@ -21,8 +21,7 @@ use crate::sync_points::SyncPoint;
 use base::{Error, ErrorKind, Result};
 pub use block_cursor::BlockCursor;
 use hashbrown::HashSet;
-pub use merger::MergeError;
-use merger::{MergeStep, MergeTarget, MergedBlock, Merger};
+pub use merger::{MergeError, MergeStep, MergeTarget, MergedBlock, Merger};
 use model::{BoxFuture, Deletion, ScanStats, Tenant};
 use plan::CompactionPolicy;
 use std::sync::Arc;
@@ -81,6 +80,14 @@ impl Engine {
             for tenant in tenants {
                 while let Some(inputs) = self.next_merge(&tenant, &unmergeable, mode).await? {
                     self.merge(&inputs, mode, &mut unmergeable, &mut done).await?;
+                    // Restored blocks can add up to one that has a tombstone. They wait until that is deleted.
+                    let state = self.catalogue.state();
+                    if inputs
+                        .iter()
+                        .all(|meta| state.has(&tenant, &meta.name) && !unmergeable.contains(&meta.name))
+                    {
+                        break;
+                    }
                 }
             }
             Ok(done)

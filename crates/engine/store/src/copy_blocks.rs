@@ -1,7 +1,23 @@
-//! Copies blocks from one bucket to another, for backups and moves.
+//! Copies blocks from one bucket to another. Blocks that the target has are left out, so an interrupted copy goes on where it ended.
 //!
-//! The copy is a complete bucket with a catalogue of its own. Blocks that the target has are left out, so an interrupted
-//! copy goes on where it ended, and a repeated one copies what is new.
+//! | copy | source | target |
+//! |---|---|---|
+//! | [`BlockBackup`] | a storage whose server rewrites blocks meanwhile | objects without a catalogue |
+//! | [`BlockRestore`] | a fixed list of blocks | a storage that may have the same rows in another form |
+//! | [`BlockCopy`] | the disk that a server has left | its new storage |
+
+mod backup;
+mod content;
+mod overlap;
+mod restore;
+mod summed_series;
+mod weighted_rows;
+
+pub(crate) use backup::snapshot_blocks;
+pub use backup::{BlockBackup, LiveBlocks, read_block_list, write_block_list};
+pub use overlap::{Conflict, LeftOutRows, StoredForm};
+pub use restore::{BlockRestore, RestoreOutcome};
+pub use weighted_rows::{SamplingMarks, TracedRow};
 
 use crate::block::{BlockMeta, object_name};
 use crate::catalogue::{Catalogue, Change, unless_missing};
@@ -37,26 +53,12 @@ pub struct CopyStats {
     pub present: u64,
 }
 
-/// Copies all blocks of `signal`, or only those of `tenant`, from one bucket to another. `on_progress` receives the copied
-/// and the total bytes.
-///
-/// Rows that are not in blocks yet are not copied.
-///
-/// # Errors
-/// [`ErrorKind::Unavailable`]. What was committed until then stays. [`ErrorKind::Corrupt`] with the names of blocks that the source
-/// has lost, after all others are copied.
-pub async fn copy_blocks(
-    from: &Bucket,
-    to: &Bucket,
-    signal: Signal,
-    tenant: Option<&Tenant>,
-    mut on_progress: impl FnMut(u64, u64) + Send,
-) -> Result<CopyStats> {
-    let mut copy = BlockCopy::new(from, to, signal, tenant).await?;
-    while copy.missing_range().is_some() {
-        copy.copy_next(&mut on_progress).await?;
+impl std::ops::AddAssign for CopyStats {
+    fn add_assign(&mut self, other: Self) {
+        self.blocks += other.blocks;
+        self.bytes += other.bytes;
+        self.present += other.present;
     }
-    copy.check_complete().map(|()| copy.stats)
 }
 
 /// A copy that advances step by step. Rows of the newest day come first, because most queries read them.
@@ -90,20 +92,11 @@ impl BlockCopy {
         tenant: Option<&'a Tenant>,
     ) -> BoxFuture<'a, Result<Self>> {
         Box::pin(async move {
-            let catalogue = |bucket: &Bucket| {
-                let writer = format!("{:032x}", rand::random::<u128>());
-                Catalogue::new(bucket.clone(), signal, writer, bucket.clock().clone())
-            };
-            let (source, target) = (catalogue(from), catalogue(to));
+            let (source, target) = (catalogue(from, signal), catalogue(to, signal));
             source.open().await?;
             target.open().await?;
-            let listed = target.state();
-            let objects = target.listed_blocks().await?;
-            let sizes: HashMap<&str, u64> =
-                objects.iter().map(|object| (&*object.name, object.bytes)).collect();
-            let lost = listed.all_blocks().filter(|meta| sizes.get(&*meta.name) != Some(&meta.size_bytes));
             let mut copy = Self {
-                lost_in_target: lost.map(|meta| meta.name.clone()).collect(),
+                lost_in_target: lost_names(&target).await?,
                 from: from.clone(),
                 to: to.clone(),
                 tenant: tenant.cloned(),
@@ -172,26 +165,11 @@ impl BlockCopy {
     /// # Errors
     /// [`ErrorKind::Corrupt`] with the names.
     pub fn check_complete(&self) -> Result<()> {
-        let lost = self.lost();
-        let names: Vec<&str> = lost.iter().take(NAMES_MAX).map(|meta| meta.name.as_str()).collect();
-        let others = match lost.len() - names.len() {
-            0 if lost.is_empty() => return Ok(()),
-            0 => String::new(),
-            others => format!(" and {others} others"),
-        };
-        Err(Error::corrupt(format!(
-            "{} lists blocks whose objects are missing or damaged, so the copy is incomplete: {}{others}",
-            self.from.address(),
-            names.join(", ")
-        )))
+        check_none_lost(&self.from, &self.lost())
     }
 
-    /// Copies the damaged blocks, whose other pages can still be read. For the end of a restore or a move. A backup leaves them out,
-    /// because its next run would take them for intact.
-    ///
-    /// # Errors
-    /// [`ErrorKind::Unavailable`].
-    pub fn copy_damaged(&self) -> BoxFuture<'_, Result<()>> {
+    /// Copies the damaged blocks, whose other pages can still be read.
+    fn copy_damaged(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
             for meta in self.lost() {
                 let Some(bytes) = read_whole(&self.from, &meta).await? else { continue };
@@ -233,13 +211,7 @@ impl BlockCopy {
         on_progress: &'a mut (dyn FnMut(u64, u64) + Send),
     ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let mut group_bytes = 0;
-            let fits = |meta: &&Arc<BlockMeta>| {
-                let is_first = group_bytes == 0;
-                group_bytes += meta.size_bytes;
-                is_first || group_bytes <= COMMIT_BYTES
-            };
-            let group: Vec<_> = self.missing.iter().take(COMMIT_BLOCKS).take_while(fits).cloned().collect();
+            let group = next_group(&self.missing);
             let copies =
                 futures_util::stream::iter(group.clone()).map(|meta| copy_block(&self.from, &self.to, meta));
             let mut copies = copies.buffered(PARALLEL_BLOCKS);
@@ -290,12 +262,64 @@ pub fn folder_bucket(folder: &Path) -> Result<Bucket> {
     Bucket::open(&config, &Registry::default())
 }
 
+/// Names some of `blocks`, for a message.
+pub fn block_names_text(blocks: &[BlockMeta]) -> String {
+    let names: Vec<&str> = blocks.iter().take(NAMES_MAX).map(|meta| meta.name.as_str()).collect();
+    match blocks.len() - names.len() {
+        0 => names.join(", "),
+        others => format!("{} and {others} others", names.join(", ")),
+    }
+}
+
+/// Fails with the names of the blocks that `source` has `lost`, if there are any.
+fn check_none_lost(source: &Bucket, lost: &[BlockMeta]) -> Result<()> {
+    if lost.is_empty() {
+        return Ok(());
+    }
+    Err(Error::corrupt(format!(
+        "{} lists blocks whose objects are missing or damaged, so the copy is incomplete: {}",
+        source.address(),
+        block_names_text(lost)
+    )))
+}
+
+/// The unread catalogue of `bucket`, for a process without a write-ahead log.
+fn catalogue(bucket: &Bucket, signal: Signal) -> Catalogue {
+    let writer = format!("{:032x}", rand::random::<u128>());
+    Catalogue::new(bucket.clone(), signal, writer, bucket.clock().clone())
+}
+
+/// Sizes in bytes of the objects of all blocks beside `catalogue`, by name.
+async fn object_sizes(catalogue: &Catalogue) -> Result<HashMap<String, u64>> {
+    Ok(catalogue.listed_blocks().await?.into_iter().map(|object| (object.name, object.bytes)).collect())
+}
+
+/// Names of the blocks that `catalogue` lists, but whose objects are missing or truncated.
+async fn lost_names(catalogue: &Catalogue) -> Result<HashSet<String>> {
+    let (state, sizes) = (catalogue.state(), object_sizes(catalogue).await?);
+    let lost = state.all_blocks().filter(|meta| sizes.get(&meta.name) != Some(&meta.size_bytes));
+    Ok(lost.map(|meta| meta.name.clone()).collect())
+}
+
+/// The first of `blocks`, as many as are committed together.
+fn next_group<'b>(blocks: impl IntoIterator<Item = &'b Arc<BlockMeta>>) -> Vec<Arc<BlockMeta>> {
+    let mut group_bytes = 0;
+    let fits = |meta: &&Arc<BlockMeta>| {
+        let is_first = group_bytes == 0;
+        group_bytes += meta.size_bytes;
+        is_first || group_bytes <= COMMIT_BYTES
+    };
+    blocks.into_iter().take(COMMIT_BLOCKS).take_while(fits).cloned().collect()
+}
+
+fn has_its_hash(meta: &BlockMeta, bytes: &Bytes) -> bool {
+    object_name(&meta.tenant, meta.signal, meta.min_ns, bytes) == meta.name
+}
+
 /// Copies one block if it is intact, and returns whether it was. The source may also have deleted it meanwhile, because it
 /// was compacted into another one or too old.
 async fn copy_block(from: &Bucket, to: &Bucket, meta: Arc<BlockMeta>) -> Result<(Arc<BlockMeta>, bool)> {
-    let has_its_hash =
-        |bytes: &Bytes| object_name(&meta.tenant, meta.signal, meta.min_ns, bytes) == meta.name;
-    let Some(bytes) = read_whole(from, &meta).await?.filter(has_its_hash) else {
+    let Some(bytes) = read_whole(from, &meta).await?.filter(|bytes| has_its_hash(&meta, bytes)) else {
         return Ok((meta, false));
     };
     write_block(to, &meta.name, bytes).await?;

@@ -96,7 +96,10 @@ mod writer_name;
 pub use aggregation::MetricType;
 pub use aggregation_state::{PolicyLabels, ReadMetricTypes};
 pub use compact::{CompactionMode, CompactionStats};
-pub use copy_blocks::{BlockCopy, CopyStats, copy_blocks, folder_bucket};
+pub use copy_blocks::{
+    BlockBackup, BlockCopy, BlockRestore, Conflict, CopyStats, LeftOutRows, LiveBlocks, RestoreOutcome,
+    SamplingMarks, StoredForm, TracedRow, block_names_text, folder_bucket, read_block_list, write_block_list,
+};
 pub use disk_space::{Disk, DiskKind};
 pub use engine::Phase;
 pub use import_blocks::import_blocks;

@@ -2,7 +2,7 @@
 
 use crate::background;
 use crate::compact::{CompactionMode, CompactionStats};
-use crate::copy_blocks::{copy_blocks, folder_bucket};
+use crate::copy_blocks::{folder_bucket, snapshot_blocks};
 use crate::engine::{Engine, EngineParts, Phase};
 use crate::flush::FlushReason;
 use crate::label_set::LabelPart;
@@ -502,7 +502,7 @@ impl Operate for Store {
             engine.check_ready()?;
             let copying = task::spawn_job("snapshot", async move {
                 let target = folder_bucket(&folder)?;
-                copy_blocks(&engine.bucket, &target, engine.signal, Some(&tenant), |_, _| {}).await.map(drop)
+                snapshot_blocks(&engine.bucket, &target, engine.signal, &tenant).await
             });
             copying.await.map_err(|e| Error::bug("a copy panicked").with_source(e))?
         })

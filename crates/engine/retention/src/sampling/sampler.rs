@@ -24,7 +24,7 @@ use tenant_state::{Document, Documents, Edit};
 const INTERVAL: Duration = Duration::from_secs(600);
 
 /// Length of a window. Each rewrites the blocks of its time.
-const WINDOW_NS: i64 = 4 * HOUR_NS;
+pub const WINDOW_NS: i64 = 4 * HOUR_NS;
 
 /// Time beside a window. Traces that also have spans there are kept, because the next window could decide otherwise.
 const MARGIN_NS: i64 = 15 * MINUTE_NS;
@@ -36,7 +36,7 @@ const AGE_MIN_NS: i64 = HOUR_NS;
 const BUDGET_BYTES: u64 = 256 << 20;
 
 /// Entry in the trace state of a span whose probability includes this sampler's. An interrupted window is sampled again.
-const SAMPLED_ENTRY: &str = "trefoil=sampled";
+pub const SAMPLED_ENTRY: &str = "trefoil=sampled";
 
 /// Stores of spans, and the nodes that decide about their traces.
 pub struct SamplerParts {

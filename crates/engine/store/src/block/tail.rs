@@ -134,6 +134,25 @@ pub fn tail_len(footer: &[u8]) -> Result<u64> {
     sum_of(&decode_footer(footer, true)?.1)
 }
 
+/// The object of a block with another time at which its first rows were received.
+///
+/// # Errors
+/// [`base::ErrorKind::Corrupt`].
+pub fn with_received_min(object: &[u8], received_min_ns: i64) -> Result<Vec<u8>> {
+    let (_, [.., (facts_bytes, _)]) = decode_footer(object, true)?;
+    let mut object = object.to_vec();
+    let (before, footer) =
+        object.split_last_chunk_mut::<FOOTER_BYTES>().ok_or_else(|| corrupt("no footer"))?;
+    let invalid = || corrupt("invalid facts");
+    let start = (before.len() as u64).checked_sub(facts_bytes).ok_or_else(invalid)?;
+    let facts = &mut before[start as usize..];
+    facts.get_mut(1..9).ok_or_else(invalid)?.copy_from_slice(&received_min_ns.to_le_bytes());
+    footer[16 * PARTS - 8..16 * PARTS].copy_from_slice(&xxhash_rust::xxh3::xxh3_64(facts).to_le_bytes());
+    let (checked, rest) = footer.split_at_mut(16 * PARTS + 8);
+    rest[..8].copy_from_slice(&xxhash_rust::xxh3::xxh3_64(checked).to_le_bytes());
+    Ok(object)
+}
+
 /// Sizes of index, run table, page directory and facts in bytes.
 ///
 /// # Errors

@@ -25,6 +25,21 @@ async fn names(bucket: &Bucket, tenant: &Tenant) -> BTreeSet<String> {
     blocks.iter().map(|meta| meta.name.clone()).collect()
 }
 
+/// Runs a [`BlockCopy`] to its end.
+async fn copy_blocks(
+    from: &Bucket,
+    to: &Bucket,
+    signal: Signal,
+    tenant: Option<&Tenant>,
+    mut on_progress: impl FnMut(u64, u64) + Send,
+) -> Result<CopyStats> {
+    let mut copy = BlockCopy::new(from, to, signal, tenant).await?;
+    while copy.missing_range().is_some() {
+        copy.copy_next(&mut on_progress).await?;
+    }
+    copy.check_complete().map(|()| copy.stats())
+}
+
 async fn copy(from: &Bucket, to: &Bucket, tenant: Option<&Tenant>) -> CopyStats {
     copy_blocks(from, to, Signal::Line, tenant, |done, total| assert!(done <= total)).await.unwrap()
 }

@@ -21,6 +21,7 @@ mod pace;
 mod pins;
 mod requests;
 mod reserve;
+mod restore;
 mod retention;
 mod signals;
 mod slices;

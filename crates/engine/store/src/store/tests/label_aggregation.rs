@@ -1,5 +1,7 @@
 //! Label aggregation: sums over the removed labels answer nearly as before.
 
+mod restore;
+
 use super::*;
 use crate::label_aggregation::PLAN_BYTES;
 use crate::sync_points::SyncPoint;
