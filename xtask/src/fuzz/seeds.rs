@@ -41,6 +41,7 @@ fn origins(target: &str) -> &'static [Origin] {
         "calendar" => &[Tests("crates/serve/alertmanager/src/schedule")],
         "pod_annotations" => &[Tests("crates/collect/receivers/src/creator")],
         "sessions" => &[Files("crates/serve/sessions/src/golden", ".json")],
+        "backup_state" => &[Files("crates/app/server/src/backup/golden", ".state")],
         "catalogue_entry" => &[Files("crates/engine/store/src/catalogue", ".jsonl")],
         "cluster_news" => &[Tests("crates/engine/cluster")],
         "config_file" => &[

@@ -6,6 +6,7 @@
 mod access_labels;
 mod alert_holders;
 mod alertmanager;
+pub mod backup;
 mod cluster;
 mod config_source;
 mod confirmed_time;

@@ -54,8 +54,8 @@ pub async fn refuse_moved(bucket: &Bucket) -> Result<()> {
     let folder = folder.display();
     bail!(
         "the blocks in {folder} were copied to {target}, which has the newer ones: configure that object store again. To go back to \
-         a folder, make one of all blocks with `trefoil backup FOLDER` and set common.storage.filesystem.chunks_directory to it; to \
-          continue with the old blocks alone, delete {folder}/{MARKER_FOLDER}"
+         a folder, make one of all blocks with `trefoil backup FOLDER`, delete FOLDER/@states and set \
+         common.storage.filesystem.chunks_directory to FOLDER; to continue with the old blocks alone, delete {folder}/{MARKER_FOLDER}"
     )
 }
 

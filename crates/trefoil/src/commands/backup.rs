@@ -1,33 +1,42 @@
-//! `trefoil backup`: copies blocks and documents from the configured storage to a folder.
+//! `trefoil backup`: adds the state of the configured storage to a folder, and lists or prunes the states there.
 
 use crate::args::BackupOptions;
-use crate::terminal::{ProgressBar, bytes_text, count_text};
+use crate::terminal::{ProgressBar, bytes_text, count_text, grouped, print_table, time_text};
 use anyhow::{Context as _, Result, bail};
 use base::Clock;
 use base::metrics::Registry;
 use bucket::Bucket;
 use cluster::disk_list::DiskList;
 use cluster::disks::Disk;
-use cluster::format_version::copy_version;
 use model::{Signal, Tenant};
-use server::document_copies::{self as documents, DocumentStats};
+use server::backup::{BackupOutcome, PruneOutcome, StateSummary};
 use std::collections::BTreeSet;
-use store::{BlockCopy, CopyStats};
+use std::num::NonZeroUsize;
+use std::path::Path;
+use store::CopyStats;
 
-/// Copies blocks and documents from the configured storage to a folder.
+/// Runs `trefoil backup`.
 pub async fn backup(options: BackupOptions) -> Result<()> {
+    let (folder, tenant) = (&options.folder, options.tenant.as_deref().map(Tenant::new).transpose()?);
+    if options.list {
+        return list(folder, tenant.as_ref()).await;
+    }
+    if server::backup::is_busy(folder) {
+        eprintln!("Waiting for another `trefoil backup` that writes to {}.", folder.display());
+    }
+    match options.keep.filter(|_| options.prune) {
+        Some(keep) => prune(folder, keep).await,
+        None => add_state(&options, tenant.as_ref()).await,
+    }
+}
+
+async fn add_state(options: &BackupOptions, tenant: Option<&Tenant>) -> Result<()> {
     let config = options.run.source().load()?.config;
     let storage = Bucket::open(&config, &Registry::default())?;
     storage.guard_mount(&config);
     storage.check_mount().await.context("nothing was copied")?;
-    let (folder, tenant) =
-        (store::folder_bucket(&options.folder)?, options.tenant.as_deref().map(Tenant::new).transpose()?);
-    copy_version(&storage, &folder, false).await?;
-    let (blocks, losses) = copy(&storage, &folder, tenant.as_ref(), DamagePolicy::Skip).await?;
-    let documents = documents::backup(&storage, &folder, tenant.as_ref()).await?;
-    // The version may have risen during the copy.
-    copy_version(&storage, &folder, false).await?;
-    println!("{} to {}", summary(blocks, &documents), options.folder.display());
+    let outcome = server::backup::back_up(&storage, &options.folder, tenant, &mut progress_bars()).await?;
+    print_outcome(&outcome, &options.folder);
     let token_file = config.token_file();
     if token_file.exists() {
         eprintln!("The token file {} is not in the backup; copy it yourself.", token_file.display());
@@ -42,11 +51,11 @@ pub async fn backup(options: BackupOptions) -> Result<()> {
         );
     }
     let mut problems = Vec::new();
-    if !losses.is_empty() {
+    if !outcome.lost.is_empty() {
         problems.push(format!(
-            "{}. Keep older backups. Move the objects that still exist out of the storage, and restore the blocks with \
-             `trefoil restore`",
-            losses.join("; ")
+            "the storage lists blocks whose objects are missing or damaged: {}. Keep older backups. Move the objects that still \
+             exist out of the storage, and restore the blocks with `trefoil restore`",
+            store::block_names_text(&outcome.lost)
         ));
     }
     if !lost.is_empty() {
@@ -70,54 +79,65 @@ fn nodes_text(disks: &[Disk]) -> String {
     Vec::from_iter(nodes).join(", ")
 }
 
-/// The treatment of blocks whose content differs from their hash. They count as losses in both cases.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum DamagePolicy {
-    Skip,
-    Copy,
+fn print_outcome(outcome: &BackupOutcome, folder: &Path) {
+    let (folder, state) = (folder.display(), outcome.state);
+    if let Some(found) = outcome.found_state {
+        println!("kept what an earlier release or a server had written into {folder} as state {found}");
+    }
+    println!("{} to {folder}", summary(outcome.blocks, outcome.documents));
+    match outcome.is_new {
+        true => println!("recorded state {state}"),
+        false => println!("nothing has changed since state {state}"),
+    }
 }
 
-/// Copies the blocks of all signals. Returns also the messages about blocks that the source has lost.
-pub(super) async fn copy(
-    from: &Bucket,
-    to: &Bucket,
-    tenant: Option<&Tenant>,
-    damage: DamagePolicy,
-) -> Result<(CopyStats, Vec<String>)> {
-    let (mut sum, mut losses) = (CopyStats::default(), Vec::new());
-    for signal in Signal::ALL {
-        let mut bar = None;
-        let mut on_progress = |done: u64, total: u64| {
-            bar.get_or_insert_with(|| ProgressBar::new(signal.name(), total, false))
-                .set(done, &format!("of {}", bytes_text(total)));
+async fn list(folder: &Path, tenant: Option<&Tenant>) -> Result<()> {
+    let row = |state: StateSummary| {
+        let mut status = match state.lost_blocks {
+            0 => "complete".to_owned(),
+            lost => format!("incomplete: lacks {}", count_text(lost, "block")),
         };
-        let mut copy = BlockCopy::new(from, to, signal, tenant).await?;
-        while copy.missing_range().is_some() {
-            copy.copy_next(&mut on_progress).await?;
+        if state.may_count_twice {
+            status.push_str(", may count aggregated or sampled data twice");
         }
-        if damage == DamagePolicy::Copy {
-            copy.copy_damaged().await?;
-        }
-        losses.extend(copy.check_complete().err().map(|error| error.to_string()));
-        let stats = copy.stats();
-        sum.blocks += stats.blocks;
-        sum.bytes += stats.bytes;
-        sum.present += stats.present;
-    }
-    if let (Some(tenant), 0) = (tenant, sum.blocks + sum.present)
-        && losses.is_empty()
-    {
-        bail!(
-            "{} has no blocks of the tenant {tenant}; POST /flush writes the data in memory to blocks",
-            from.address()
-        );
-    }
-    Ok((sum, losses))
+        let tenant = state.tenant.map_or_else(|| "(all)".to_owned(), |tenant| tenant.to_string());
+        let (blocks, size) = (grouped(state.blocks), bytes_text(state.bytes));
+        vec![state.id.to_string(), time_text(state.created_ns), tenant, blocks, size, status]
+    };
+    let rows = server::backup::list_states(folder, tenant).await?.into_iter().map(row).collect();
+    print_table(&["state", "time", "tenant", "blocks", "size", "status"], rows);
+    Ok(())
 }
 
-pub(super) fn summary(stats: CopyStats, documents: &DocumentStats) -> String {
+async fn prune(folder: &Path, keep: NonZeroUsize) -> Result<()> {
+    let PruneOutcome { states, kept_complete, kept_in_use, blocks, bytes } =
+        server::backup::prune(folder, keep).await?;
+    let (states, blocks) = (count_text(states.len() as u64, "state"), count_text(blocks, "block"));
+    println!("removed {states} and {blocks} ({}) from {}", bytes_text(bytes), folder.display());
+    if let Some(id) = kept_complete {
+        println!("kept state {id}, because the newer ones are incomplete");
+    }
+    for id in kept_in_use {
+        println!("kept state {id}, because it is being restored");
+    }
+    Ok(())
+}
+
+/// Shows the done and the total bytes of a copy, with one bar after the other for the signals.
+pub(super) fn progress_bars() -> impl FnMut(Signal, u64, u64) + Send {
+    let mut shown: Option<((Signal, u64), ProgressBar)> = None;
+    move |signal, done, total| {
+        drop(shown.take_if(|(of, _)| *of != (signal, total)));
+        let new = || ((signal, total), ProgressBar::new(signal.name(), total, false));
+        shown.get_or_insert_with(new).1.set(done, &format!("of {}", bytes_text(total)));
+    }
+}
+
+pub(super) fn summary(stats: CopyStats, documents: u64) -> String {
     let CopyStats { blocks, bytes, present } = stats;
     let (blocks, bytes) = (count_text(blocks, "block"), bytes_text(bytes));
-    let documents = count_text(documents.copied, "document");
-    format!("copied {blocks} ({bytes}), {present} were there already, and {documents}")
+    format!(
+        "copied {blocks} ({bytes}), {present} were there already, and {}",
+        count_text(documents, "document")
+    )
 }

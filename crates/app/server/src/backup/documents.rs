@@ -1,0 +1,92 @@
+//! The objects of the documents of a state.
+
+use super::files;
+use crate::document_copies;
+use anyhow::Result;
+use bucket::Bucket;
+use cluster::format_version::copy_version;
+use model::Tenant;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use tenant_state::documents::{Format, decode};
+use tenant_state::kind::Backup;
+use tenant_state::{Documents, StateKind};
+
+/// The folder of the format version. A state has it beside its documents.
+const FORMAT_FOLDER: &str = "cluster/format";
+
+/// The kinds with documents that a backup has, one for each folder.
+fn kinds() -> BTreeMap<&'static str, StateKind> {
+    let is_included =
+        |kind: &&StateKind| !matches!(kind.declaration().backup, Backup::WithRows | Backup::Omitted);
+    StateKind::ALL.iter().filter(is_included).filter_map(|kind| Some((kind.folder()?, *kind))).collect()
+}
+
+/// The objects with a number below `folder`, by the name before it, lowest number first. The blocks of a tenant that is called like the
+/// folder have none.
+async fn versions(bucket: &Bucket, folder: &str) -> Result<BTreeMap<String, Vec<String>>> {
+    let mut versions = BTreeMap::<String, Vec<String>>::new();
+    for object in bucket.list(folder).await? {
+        if let Some((name, _)) = object.name.rsplit_once('/').filter(|(_, last)| last.parse::<u64>().is_ok())
+        {
+            versions.entry(name.to_owned()).or_default().push(object.name.clone());
+        }
+    }
+    Ok(versions)
+}
+
+/// The names of the objects of all documents, and of the format version. Each change of a document changes them.
+pub async fn objects(bucket: &Bucket) -> Result<Vec<String>> {
+    let mut names = Vec::new();
+    for folder in std::iter::once(FORMAT_FOLDER).chain(kinds().into_keys()) {
+        names.extend(versions(bucket, folder).await?.into_values().flatten());
+    }
+    Ok(names)
+}
+
+/// Gives the bucket `state` in the folder `path` the documents that `storage` has of `tenant`, or of all tenants. Returns the number of
+/// those that have changed.
+pub async fn update(
+    storage: &Bucket,
+    (state, path): (&Bucket, &Path),
+    tenant: Option<&Tenant>,
+) -> Result<u64> {
+    let copied = document_copies::backup(storage, state, tenant).await?.copied;
+    copy_version(storage, state, false).await?;
+    let mut outdated = Vec::new();
+    for (folder, kind) in kinds() {
+        // Delete requests and revoked tokens also apply to older states, so they stay if a storage has lost them.
+        let live: Option<BTreeSet<String>> = match kind.declaration().backup {
+            Backup::Copied => Some(Documents::open(storage, kind).versions("").await?.into_keys().collect()),
+            _ => None,
+        };
+        for (name, mut objects) in versions(state, folder).await? {
+            let name = name.get(folder.len() + 1..).unwrap_or_default();
+            let is_copied = tenant.is_none_or(|tenant| name.split('/').next() == Some(tenant.as_str()));
+            if is_copied && live.as_ref().is_some_and(|live| !live.contains(name)) {
+                outdated.extend(objects);
+            } else if let Some(newest) = objects.pop().filter(|_| !objects.is_empty())
+                && matches!(decode(state.get(&newest).await?), Ok((Format::Whole, _)))
+            {
+                // They may have data that was erased. Only a journal needs its earlier versions.
+                outdated.extend(objects);
+            }
+        }
+    }
+    let path = path.to_owned();
+    task::run_blocking(move || files::remove(&path, &outdated)).await?;
+    Ok(copied)
+}
+
+/// Gives the bucket `to` exactly the documents of the bucket `from`. Both are in the folders beside them.
+pub async fn mirror(from: (&Bucket, &Path), to: (&Bucket, &Path)) -> Result<()> {
+    let (wanted, mut others) = (objects(from.0).await?, objects(to.0).await?);
+    let names: BTreeSet<&String> = wanted.iter().collect();
+    others.retain(|name| !names.contains(name) && !name.starts_with(FORMAT_FOLDER));
+    let (from, to) = (from.1.to_owned(), to.1.to_owned());
+    task::run_blocking(move || {
+        files::link(&from, &to, &wanted)?.sync()?;
+        files::remove(&to, &others)
+    })
+    .await
+}

@@ -1,0 +1,89 @@
+//! The record of a state (`docs/format/backup.md`).
+
+use base::{Error, Result};
+use cluster::checked_json;
+use model::Tenant;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use store::block::BlockMeta;
+
+const MAGIC: &str = "trefoil backup state";
+
+/// The blocks of a state. It describes the whole folder: a run for one tenant takes the others over from the state before.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Record {
+    /// Time before the run listed the blocks, in Unix nanoseconds.
+    pub created_ns: i64,
+    /// The only tenant that the run has copied.
+    pub tenant: Option<Tenant>,
+    /// Whether it is what a run has found in the folder, and no copy of the storage.
+    #[serde(rename = "found")]
+    pub is_found: bool,
+    /// The same time for the tenants that the run has not copied. `None` for one whose blocks were found in the folder, and so may be
+    /// beside blocks that have replaced them. The times tell which [`tenant_state::StateKind::DeleteRequests`] the blocks reflect.
+    pub earlier: BTreeMap<Tenant, Option<i64>>,
+    /// Blocks that the backup has. Those of one tenant and signal have the order of their catalogue.
+    pub blocks: Vec<BlockMeta>,
+    /// Blocks that the storage listed, but whose objects were missing or damaged.
+    pub lost: Vec<BlockMeta>,
+}
+
+/// Whether `meta` belongs to `tenant`; `None` stands for all tenants.
+pub fn is_of(meta: &BlockMeta, tenant: Option<&Tenant>) -> bool {
+    tenant.is_none_or(|tenant| meta.tenant == *tenant)
+}
+
+/// Whether the name of a block is a path below the folder of its tenant and signal.
+fn has_valid_name(meta: &BlockMeta) -> bool {
+    let parts: Vec<&str> = meta.name.split('/').collect();
+    let [tenant, signal, day, file] = parts[..] else { return false };
+    (tenant, signal) == (meta.tenant.as_str(), meta.signal.name())
+        && !["", ".", ".."].contains(&day)
+        && file.strip_suffix(".block").is_some()
+}
+
+impl Record {
+    pub fn encode(&self) -> Result<Vec<u8>> {
+        checked_json::encode(MAGIC, self)
+    }
+
+    /// Errors call the bytes `what`.
+    pub fn decode(what: &str, bytes: &[u8]) -> Result<Self> {
+        let record: Self = checked_json::decode(MAGIC, what, bytes)?;
+        record.check_names(what).map(|()| record)
+    }
+
+    /// Checks that no name leads out of the folder, in which files are linked and removed by these names.
+    pub fn check_names(&self, what: &str) -> Result<()> {
+        match self.blocks.iter().find(|meta| !has_valid_name(meta)) {
+            Some(meta) => {
+                Err(Error::corrupt(format!("{what} lists {:?}, which is no name of a block", meta.name)))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Whether the state has all blocks of `tenant`, or of all tenants.
+    pub fn is_complete(&self, tenant: Option<&Tenant>) -> bool {
+        !self.lost.iter().any(|meta| is_of(meta, tenant))
+    }
+
+    /// The time before the blocks of `tenant` were listed; `None` if they were found in the folder.
+    pub fn listed_ns(&self, tenant: &Tenant) -> Option<i64> {
+        self.earlier.get(tenant).copied().unwrap_or((!self.is_found).then_some(self.created_ns))
+    }
+
+    /// Whether it has the same blocks as `other`, and from the same origin.
+    pub fn has_content_of(&self, other: &Self) -> bool {
+        let has_origin = |meta: &BlockMeta| {
+            self.listed_ns(&meta.tenant).is_some() == other.listed_ns(&meta.tenant).is_some()
+        };
+        (self.is_found, &self.blocks, &self.lost) == (other.is_found, &other.blocks, &other.lost)
+            && self.blocks.iter().all(has_origin)
+    }
+}
+
+/// Decodes any bytes as a record, for the fuzz target.
+pub fn decode_untrusted(bytes: &[u8]) {
+    let _ = Record::decode("", bytes).and_then(|record| record.encode());
+}

@@ -1,0 +1,285 @@
+//! The states of a backup as a restore sees them.
+
+use super::folder::{Folder, StateId};
+use super::messages;
+use super::record::{Record, is_of};
+use crate::older_blocks;
+use anyhow::{Context as _, Result, bail};
+use bucket::Bucket;
+use model::span::SpanHead;
+use model::span::sampling::{SamplingState, has_entry};
+use model::{Deletion, Signal, Tenant, TimeRange};
+use retention::deletes::DeleteRequests;
+use retention::deletes::condition::RowDeletion;
+use retention::sampling::{SAMPLED_ENTRY, WINDOW_NS};
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::path::Path;
+use std::sync::Arc;
+use store::block::BlockMeta;
+use store::{BlockRestore, CopyStats, SamplingMarks, TracedRow};
+use tenant_state::{Documents, StateKind};
+
+/// The id of the bucket in the folder itself, whatever has written it.
+const UNRECORDED: &str = "unrecorded";
+
+const SAMPLING: SamplingMarks =
+    SamplingMarks { window_ns: WINDOW_NS, service_label: "resource.service.name", read: read_span };
+
+/// Reads the identity of a span, and the weight that the sampler of stored traces has given it. Weights of other samplers arrive with
+/// the span, so a backup has the same ones.
+fn read_span(body: &[u8]) -> Option<TracedRow> {
+    let SpanHead { trace_id, span_id, trace_state, .. } = SpanHead::read(body)?;
+    let probability = || SamplingState::read(trace_state).probability().unwrap_or(0.0);
+    Some(TracedRow {
+        trace_id,
+        id: span_id,
+        probability: has_entry(trace_state, SAMPLED_ENTRY).then(probability),
+    })
+}
+
+/// A line in the list of states.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StateSummary {
+    pub id: u64,
+    /// Time of the run, in Unix nanoseconds.
+    pub created_ns: i64,
+    /// The only tenant that the run has copied. The state has the others as the one before it had them.
+    pub tenant: Option<Tenant>,
+    /// Number of its blocks, and their size. States share blocks.
+    pub blocks: u64,
+    pub bytes: u64,
+    /// Number of the blocks that it lacks, because the storage had lost them.
+    pub lost_blocks: u64,
+    /// Whether it has blocks that an earlier release or a server wrote into the folder.
+    pub may_count_twice: bool,
+}
+
+/// Lists the states of the backup in `folder`, oldest first. With a `tenant`, only its blocks count.
+///
+/// # Errors
+/// A folder without states, and a damaged record.
+pub async fn list_states(folder: &Path, tenant: Option<&Tenant>) -> Result<Vec<StateSummary>> {
+    let (folder, mut states) = (Folder::new(folder), Vec::new());
+    for id in folder.ids()? {
+        let record = of_tenant(folder.read(id).await?, tenant);
+        states.push(StateSummary {
+            id,
+            created_ns: record.created_ns,
+            blocks: record.blocks.len() as u64,
+            bytes: record.blocks.iter().map(|meta| meta.size_bytes).fold(0, u64::saturating_add),
+            lost_blocks: record.lost.len() as u64,
+            may_count_twice: may_count_twice(&record),
+            tenant: record.tenant,
+        });
+    }
+    if states.is_empty() {
+        bail!(messages::no_states(&folder.path));
+    }
+    Ok(states)
+}
+
+fn of_tenant(mut record: Record, tenant: Option<&Tenant>) -> Record {
+    record.blocks.retain(|meta| is_of(meta, tenant));
+    record.lost.retain(|meta| is_of(meta, tenant));
+    record
+}
+
+/// Whether rows may be beside their sums or their sample. No rewrite of logs makes other rows.
+fn may_count_twice(record: &Record) -> bool {
+    record.blocks.iter().any(|meta| meta.signal != Signal::Line && record.listed_ns(&meta.tenant).is_none())
+}
+
+/// One state of a backup, which is not pruned while this exists.
+pub struct State {
+    /// Its name in messages.
+    place: String,
+    tenant: Option<Tenant>,
+    /// Has only the blocks of `tenant`.
+    record: Record,
+    /// Whether it is the bucket in the folder itself.
+    is_unrecorded: bool,
+    blocks: Bucket,
+    documents: Bucket,
+    newest_documents: Bucket,
+    notes: Vec<String>,
+    _held: Vec<File>,
+}
+
+/// Result of [`State::restore_blocks`].
+#[derive(Debug, Default)]
+pub struct RestoredBlocks {
+    pub stats: CopyStats,
+    /// Facts for the user that mean no missing data.
+    pub notes: Vec<String>,
+    /// Data of the state that the storage still lacks, with the reason.
+    pub omissions: Vec<String>,
+    /// The tenants that have got blocks, or would get some without `dry_run`. They ascend.
+    pub tenants: Vec<Tenant>,
+}
+
+impl State {
+    /// Opens the state `id` of the backup in `folder`, or the newest one that has all blocks of `tenant`. A folder without states, such
+    /// as a backup of an earlier release or a snapshot, is one state.
+    ///
+    /// # Errors
+    /// A folder that is no backup, an unknown state, and a damaged record.
+    pub async fn open(folder: &Path, id: Option<&str>, tenant: Option<&Tenant>) -> Result<Self> {
+        let folder = Folder::new(folder);
+        let (ids, path) = (folder.ids()?, folder.path.display());
+        if ids.is_empty() && !folder.path.join("catalogue").is_dir() {
+            bail!("{path} is no backup: it has no catalogue. `trefoil backup` makes one");
+        }
+        let chosen = match id {
+            None => folder.default_state(tenant).await?.map(|(id, _)| id),
+            Some(UNRECORDED) => None,
+            Some(id) => Some(id.parse().ok().filter(|id| ids.contains(id)).with_context(|| {
+                format!("{path} has no state {id:?}; `trefoil backup {path} --list` shows its states")
+            })?),
+        };
+        let newest = folder.newest().await?;
+        let needed = chosen.into_iter().chain(newest.as_ref().map(|(id, _)| *id));
+        let held = needed.filter_map(|id| folder.hold(id)).collect();
+        let mut state = match chosen {
+            Some(id) => Self::recorded(&folder, id, tenant).await?,
+            None => Self::unrecorded(&folder, tenant).await?,
+        };
+        if let Some((newest, record)) = newest {
+            state.newest_documents = folder.bucket(&folder.documents(newest))?;
+            if id.is_none() {
+                state.notes.extend((chosen != Some(newest)).then(|| messages::newer_is_incomplete(newest)));
+                state.notes.extend(newer_blocks_note(&folder, &record, tenant).await);
+            }
+        }
+        state.notes.extend(may_count_twice(&state.record).then(|| messages::may_count_twice(&state.place)));
+        Ok(Self { _held: held, ..state })
+    }
+
+    async fn recorded(folder: &Folder, id: StateId, tenant: Option<&Tenant>) -> Result<Self> {
+        let record = of_tenant(folder.read(id).await?, tenant);
+        let documents = folder.bucket(&folder.documents(id))?;
+        Ok(Self {
+            place: format!("the state {id} of {}", folder.path.display()),
+            tenant: tenant.cloned(),
+            notes: vec![format!("the state is {id}, of {}", messages::time(record.created_ns))],
+            record,
+            is_unrecorded: false,
+            blocks: folder.bucket(&folder.blocks())?,
+            newest_documents: documents.clone(),
+            documents,
+            _held: Vec::new(),
+        })
+    }
+
+    async fn unrecorded(folder: &Folder, tenant: Option<&Tenant>) -> Result<Self> {
+        let (root, blocks) = (folder.bucket(&folder.path)?, folder.listed_blocks().await?);
+        Ok(Self {
+            place: folder.path.display().to_string(),
+            tenant: tenant.cloned(),
+            notes: Vec::new(),
+            record: of_tenant(Record { is_found: true, blocks, ..Record::default() }, tenant),
+            is_unrecorded: true,
+            blocks: root.clone(),
+            newest_documents: root.clone(),
+            documents: root,
+            _held: Vec::new(),
+        })
+    }
+
+    /// A bucket with the documents and the format version of this state.
+    pub fn documents(&self) -> &Bucket {
+        &self.documents
+    }
+
+    /// The same for the newest state. It has every delete request that the backup knows, and the last news of revoked tokens.
+    pub fn newest_documents(&self) -> &Bucket {
+        &self.newest_documents
+    }
+
+    /// A time before the blocks of this state were listed, so that they reflect each delete request that had finished by then. `None`
+    /// if it has blocks that were found in the folder.
+    pub fn recorded_ns(&self) -> Option<i64> {
+        let Record { blocks, created_ns, is_found, .. } = &self.record;
+        let times_ns = blocks.iter().map(|meta| self.record.listed_ns(&meta.tenant));
+        times_ns.min().unwrap_or((!is_found).then_some(*created_ns))
+    }
+
+    /// Adds the rows of this state to `storage`, unless they would count twice there. Removes nothing. `on_progress` receives the
+    /// handled and the total bytes of each signal.
+    ///
+    /// # Errors
+    /// Errors of both buckets; what was restored until then stays. A tenant without blocks.
+    pub async fn restore_blocks(
+        &self,
+        storage: &Bucket,
+        dry_run: bool,
+        on_progress: &mut (dyn FnMut(Signal, u64, u64) + Send),
+    ) -> Result<RestoredBlocks> {
+        let Record { blocks, lost, .. } = &self.record;
+        if let Some(tenant) = self.tenant.as_ref().filter(|_| blocks.is_empty() && lost.is_empty()) {
+            bail!(
+                "{}; `trefoil backup --list --tenant {tenant}` shows whether another state has some",
+                messages::no_blocks(&self.place, tenant)
+            );
+        }
+        let mut restored = RestoredBlocks { notes: self.notes.clone(), ..RestoredBlocks::default() };
+        let (mut damaged, mut tenants) = (Vec::new(), BTreeSet::new());
+        for signal in Signal::ALL {
+            let restore = BlockRestore {
+                from: &self.blocks,
+                to: storage,
+                signal,
+                blocks,
+                is_consistent: !may_count_twice(&self.record),
+                deletions: self.deletions(storage, signal).await?,
+                sampling: (signal == Signal::Span).then_some(SAMPLING),
+                dry_run,
+            };
+            let outcome = restore.run(&mut |done, total| on_progress(signal, done, total)).await?;
+            restored.stats += outcome.stats;
+            tenants.extend(outcome.tenants);
+            damaged.extend(outcome.lost);
+            for ((tenant, conflict), times_ns) in outcome.left_out.0 {
+                let texts = if conflict.is_missing { &mut restored.omissions } else { &mut restored.notes };
+                texts.push(messages::left_out(signal, &tenant, conflict, times_ns));
+            }
+        }
+        restored.omissions.extend((!lost.is_empty()).then(|| messages::lost_before(&self.place, lost)));
+        restored.omissions.extend((!damaged.is_empty()).then(|| messages::lost_since(&self.place, &damaged)));
+        // The folder may be the disk whose move to this storage was interrupted.
+        if self.is_unrecorded && self.tenant.is_none() && restored.omissions.is_empty() && !dry_run {
+            older_blocks::finish_copy(&self.blocks, storage).await?;
+        }
+        Ok(RestoredBlocks { tenants: tenants.into_iter().collect(), ..restored })
+    }
+
+    /// The conditions of all delete requests for `signal` that `storage` lists. They tell which rows a sum or a sample has lost.
+    async fn deletions(&self, storage: &Bucket, signal: Signal) -> Result<Vec<Arc<dyn Deletion>>> {
+        let mut deletions: Vec<Arc<dyn Deletion>> = Vec::new();
+        if signal == Signal::Line {
+            return Ok(deletions);
+        }
+        let requests =
+            DeleteRequests::new(Documents::open(storage, StateKind::DeleteRequests), storage.clock().clone());
+        requests.refresh().await?;
+        for tenant in
+            requests.tenants().iter().filter(|one| self.tenant.as_ref().is_none_or(|own| own == *one))
+        {
+            for request in requests.all(tenant)?.into_iter().filter(|request| request.signal == signal) {
+                let range = TimeRange::new(request.start_ns, request.end_ns);
+                deletions.push(Arc::new(RowDeletion::new(signal, tenant, &request.query, range)?));
+            }
+        }
+        Ok(deletions)
+    }
+}
+
+/// Tells of blocks in the folder itself that were received after all of the `newest` state. A damaged catalogue there must not prevent
+/// the restore of a state, which does not need it.
+async fn newer_blocks_note(folder: &Folder, newest: &Record, tenant: Option<&Tenant>) -> Option<String> {
+    let last_received_ns = |blocks: &[BlockMeta]| {
+        blocks.iter().filter(|meta| is_of(meta, tenant)).map(|meta| meta.received_max_ns).max()
+    };
+    let has_newer = last_received_ns(&folder.listed_blocks().await.ok()?) > last_received_ns(&newest.blocks);
+    has_newer.then(|| messages::newer_is_unrecorded(&folder.path, UNRECORDED))
+}
