@@ -4,7 +4,7 @@ use anyhow::{Context as _, Result};
 use bucket::Bucket;
 use model::Tenant;
 use retention::deletes::DeleteRequests;
-use retention::deletes::requests::with_forgotten;
+use retention::deletes::requests::{RestoreScope, SavedRequests, with_forgotten};
 use std::collections::BTreeSet;
 use tenant_state::kind::Backup;
 use tenant_state::{Document, Documents, Edit, StateKind};
@@ -27,7 +27,8 @@ pub async fn backup(storage: &Bucket, folder: &Bucket, tenant: Option<&Tenant>) 
     Ok(stats)
 }
 
-/// Copies documents that the storage does not have.
+/// Copies the documents that the storage does not have, for the move from a disk to an object store. Unlike [`crate::restore`] it merges
+/// nothing, because a move repeats this call while people change the storage.
 pub async fn restore(folder: &Bucket, storage: &Bucket, tenant: Option<&Tenant>) -> Result<DocumentStats> {
     let mut stats = DocumentStats::default();
     for kind in kinds(tenant).filter(|kind| kind.declaration().backup != Backup::Merged) {
@@ -36,7 +37,7 @@ pub async fn restore(folder: &Bucket, storage: &Bucket, tenant: Option<&Tenant>)
     Ok(stats)
 }
 
-/// Adds the requests to delete rows, and applies all of them again: restored blocks may have their rows.
+/// Adds the requests to delete rows, and applies all of them again: the blocks of a move may have their rows.
 pub async fn restore_deletes(folder: &Bucket, storage: &Bucket, tenant: Option<&Tenant>) -> Result<()> {
     let backup =
         DeleteRequests::new(Documents::open(folder, StateKind::DeleteRequests), storage.clock().clone());
@@ -46,13 +47,14 @@ pub async fn restore_deletes(folder: &Bucket, storage: &Bucket, tenant: Option<&
     requests.refresh().await?;
     let tenants: BTreeSet<Tenant> = backup.tenants().into_iter().chain(requests.tenants()).collect();
     for name in tenants.iter().filter(|name| tenant.is_none_or(|tenant| tenant == *name)) {
-        requests.restore(name, backup.all(name)?).await?;
+        let saved = SavedRequests { of_state: backup.saved(name).await?, ..SavedRequests::default() };
+        requests.restore(name, &saved, RestoreScope::DocumentsAndBlocks, false).await?;
     }
     Ok(())
 }
 
 /// The kinds with documents that a backup of `tenant`, or of all tenants, has. Of kinds that share a folder, one stands for all.
-fn kinds(tenant: Option<&Tenant>) -> impl Iterator<Item = StateKind> {
+pub(crate) fn kinds(tenant: Option<&Tenant>) -> impl Iterator<Item = StateKind> {
     let is_included = move |kind: &StateKind| match kind.declaration().backup {
         Backup::Copied | Backup::Merged => true,
         Backup::WithAllTenants => tenant.is_none(),
@@ -102,7 +104,7 @@ async fn copy(
     Ok(())
 }
 
-fn belongs_to(name: &str, tenant: Option<&Tenant>) -> bool {
+pub(crate) fn belongs_to(name: &str, tenant: Option<&Tenant>) -> bool {
     tenant.is_none_or(|tenant| name.split('/').next() == Some(tenant.as_str()))
 }
 

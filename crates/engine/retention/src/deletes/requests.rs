@@ -2,6 +2,10 @@
 
 mod derived;
 mod removal;
+mod restore;
+mod restored_times;
+
+pub use restore::{RestoreScope, RestoredRequests, SavedRequests};
 
 use crate::deletes::alert_logs::AlertLogRewrite;
 use crate::deletes::condition::RowDeletion;
@@ -16,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
-use tenant_state::{Document, Documents, Edit, StateKind, Turn};
+use tenant_state::{Document, Documents, StateKind, Turn};
 
 /// Most requests of a tenant with the finished ones, and the size of all their queries: they are one document. [`ObjectKind`] has the
 /// limit for those that are not finished, because each query applies all of them.
@@ -53,6 +57,10 @@ pub struct DeleteRequest {
     /// loaded again. It is stored apart.
     #[serde(default, skip_serializing)]
     pub received_until_ns: Option<i64>,
+    /// Whether a restore has found it unfinished in this storage. Compaction has then never mixed its rows with later ones, so it
+    /// applies to the same blocks as before. It is stored apart.
+    #[serde(skip)]
+    pub has_kept_separation: bool,
     /// Time at which the rows were removed from all blocks.
     pub finished_ns: Option<i64>,
     /// Number of rows that were removed, with the lines that were rewritten if the query names the server's own streams.
@@ -129,9 +137,7 @@ struct TenantRequests {
 /// Requests of all tenants.
 pub struct DeleteRequests {
     documents: Documents,
-    /// The times until which the rows of restored requests were received. They are apart, because earlier releases reject requests
-    /// with keys that they do not know.
-    received: Documents,
+    restored_times: Documents,
     clock: Clock,
     quotas: Quotas,
     /// `None` until they were read.
@@ -149,9 +155,9 @@ pub struct DeleteRequests {
 impl DeleteRequests {
     /// Keeps requests in `documents`.
     pub fn new(documents: Documents, clock: Clock) -> Self {
-        let received = documents.of_kind(StateKind::RestoredDeleteTimes);
+        let restored_times = documents.of_kind(StateKind::RestoredDeleteTimes);
         let (quotas, loaded, waiting, ended, derived) = Default::default();
-        Self { documents, received, clock, quotas, loaded, stores: None, waiting, ended, derived }
+        Self { documents, restored_times, clock, quotas, loaded, stores: None, waiting, ended, derived }
     }
 
     /// Charges the requests to `quotas`.
@@ -333,6 +339,7 @@ impl DeleteRequests {
                 end_ns: range.end_ns,
                 created_ns,
                 received_until_ns: None,
+                has_kept_separation: false,
                 finished_ns: None,
                 deleted_rows: 0,
             });
@@ -393,7 +400,11 @@ impl DeleteRequests {
                 }
                 Ok(())
             })
-            .await
+            .await?;
+            if let Err(error) = self.change_times(tenant, |times| times.add_cancellation(id, now_ns)).await {
+                tracing::warn!(%tenant, request = id, %error, "the request is cancelled, but a restore may open it again");
+            }
+            Ok(())
         })
     }
 
@@ -416,44 +427,6 @@ impl DeleteRequests {
                 Ok(())
             })
             .await
-        })
-    }
-
-    /// Adds the requests of a backup, and applies all requests of the tenant again, finished ones included: blocks of the
-    /// backup may have their rows. The cancel period of added requests begins again, because they may have been cancelled since the
-    /// backup was made.
-    ///
-    /// # Errors
-    /// Errors of the bucket.
-    pub fn restore<'a>(
-        &'a self,
-        tenant: &'a Tenant,
-        backup: Vec<DeleteRequest>,
-    ) -> BoxFuture<'a, Result<()>> {
-        Box::pin(async move {
-            let backup = self.parse_all(tenant, backup, Origin::Stored).await?;
-            let parse = |request| parse(&self.quotas, tenant, request, Origin::Stored);
-            let now_ns = self.clock.now_ns();
-            self.change(tenant, |requests| {
-                for parsed in &backup {
-                    if !requests.iter().any(|known| known.request.is_same(&parsed.request)) {
-                        let received_until_ns = Some(parsed.request.received_until_ns());
-                        let (finished_ns, request) = (None, parsed.request.clone());
-                        let added =
-                            DeleteRequest { received_until_ns, created_ns: now_ns, finished_ns, ..request };
-                        requests.push(parse(added)?);
-                    }
-                }
-                for parsed in requests.iter_mut().filter(|parsed| parsed.request.finished_ns.is_some()) {
-                    let received_until_ns = Some(parsed.request.received_until_ns());
-                    let request = parsed.request.clone();
-                    *parsed = parse(DeleteRequest { received_until_ns, finished_ns: None, ..request })?;
-                }
-                Ok(())
-            })
-            .await?;
-            self.separate_later(tenant, &backup);
-            Ok(())
         })
     }
 
@@ -603,7 +576,9 @@ impl DeleteRequests {
             requests.retain(|parsed| !parsed.request.is_expired(now_ns));
             let content: Vec<_> = requests.iter().map(|parsed| &parsed.request).collect();
             // First, because without it a request would hide rows that were loaded again.
-            self.write_received(tenant, &content).await?;
+            if content.iter().any(|request| request.received_until_ns.is_some()) {
+                self.change_times(tenant, |times| content.iter().for_each(|one| times.add(one))).await?;
+            }
             if !turn.replace(version, &encode(&content)?).await? {
                 return Ok(None);
             }
@@ -619,10 +594,8 @@ impl DeleteRequests {
             return Ok(TenantRequests::default());
         };
         let mut requests: Vec<DeleteRequest> = decode(tenant, &document)?;
-        let received = self.read_received(tenant).await?;
-        for request in &mut requests {
-            request.received_until_ns = request.received_until_ns.or(received.get(&request.id).copied());
-        }
+        let times = self.read_times(tenant).await?;
+        requests.iter_mut().for_each(|request| times.complete(request));
         let requests = self.parse_all(tenant, requests, Origin::Stored).await?;
         Ok(TenantRequests { version: document.version, requests: Arc::new(requests) })
     }
@@ -680,33 +653,6 @@ impl DeleteRequests {
     }
 }
 
-/// Times until which the rows of requests were received, by the identities of these.
-type ReceivedTimes = BTreeMap<String, i64>;
-
-impl DeleteRequests {
-    async fn read_received(&self, tenant: &Tenant) -> Result<ReceivedTimes> {
-        let document = self.received.read(tenant.as_str()).await?;
-        Ok(document.map(|document| decode(tenant, &document)).transpose()?.unwrap_or_default())
-    }
-
-    /// Adds the times of `requests`. Those of others stay: somebody may be about to restore them.
-    async fn write_received(&self, tenant: &Tenant, requests: &[&DeleteRequest]) -> Result<()> {
-        let time = |request: &&DeleteRequest| Some((request.id.clone(), request.received_until_ns?));
-        let own: ReceivedTimes = requests.iter().filter_map(time).collect();
-        if own.is_empty() {
-            return Ok(());
-        }
-        let add = |present: Option<Document>| {
-            let known: ReceivedTimes =
-                present.map(|present| decode(tenant, &present)).transpose()?.unwrap_or_default();
-            let mut times = known.clone();
-            times.extend(own.clone());
-            Ok(if times == known { Edit::Keep(()) } else { Edit::Replace(encode(&times)?, ()) })
-        };
-        self.received.update(tenant.as_str(), add).await
-    }
-}
-
 /// The requests of `newer`, a document of a storage, with the finished ones that it has forgotten since `earlier` was copied to a backup.
 /// Blocks of the backup may have their rows.
 ///
@@ -749,7 +695,7 @@ fn parse(quotas: &Quotas, tenant: &Tenant, request: DeleteRequest, origin: Origi
         ));
     }
     let deletion = deletion.received_until(request.received_until_ns());
-    let is_restored = request.received_until_ns.is_some();
+    let is_restored = request.received_until_ns.is_some() && !request.has_kept_separation;
     let deletion = Arc::new(if is_restored { deletion.in_backup() } else { deletion });
     let whole_streams = deletion.of_whole_streams().map(|part| -> Arc<dyn Deletion> { Arc::new(part) });
     let alert_logs = AlertLogRewrite::of(request.signal, &deletion)?.map(Arc::new);

@@ -1,5 +1,6 @@
 //! Passes delete requests on to the holders of state that is derived from rows.
 
+use super::removal::restored_removals;
 use super::{DeleteRequest, DeleteRequests, ParsedRequest, TenantRequests};
 use base::Result;
 use model::{Signal, Tenant};
@@ -40,11 +41,8 @@ impl DeleteRequests {
     }
 
     fn known_erasures(&self, tenant: &Tenant) -> Result<Vec<Erasure>> {
-        let erasure = |parsed: &ParsedRequest| match parsed.request.finished_ns {
-            Some(_) => parsed.erasure(ErasureStage::Due),
-            None => parsed.erasure(ErasureStage::Hidden),
-        };
-        Ok(self.of_tenant(tenant)?.requests.iter().map(erasure).collect())
+        let requests = self.of_tenant(tenant)?.requests;
+        Ok(for_holders(&requests).map(|parsed| parsed.erasure(parsed.request.stage())).collect())
     }
 
     /// Replaces the requests of a tenant in `loaded`, unless newer ones are known already.
@@ -96,7 +94,7 @@ impl DeleteRequests {
         let (loaded, mut applied) = (self.loaded.read(), self.derived.applied.lock());
         let (known, mut new) = (std::mem::take(&mut *applied), Vec::new());
         for (tenant, of_tenant) in loaded.iter().flatten() {
-            for parsed in of_tenant.requests.iter() {
+            for parsed in for_holders(&of_tenant.requests) {
                 let DeleteRequest { id, created_ns, signal, query, .. } = &parsed.request;
                 let key = (tenant.clone(), id.clone(), *created_ns, *signal, query.clone());
                 match known.contains(&key) {
@@ -122,12 +120,27 @@ impl DeleteRequests {
         let Some(holders) = self.holders() else { return Ok(()) };
         let requests = self.of_tenant(tenant)?.requests;
         let parsed = requests.iter().find(|parsed| parsed.request == *request).ok_or_else(super::missing)?;
+        if restored_removals(&requests).contains(&*request.id) {
+            return Ok(());
+        }
         holders.erase(&parsed.erasure(ErasureStage::Due)).await
     }
 }
 
+/// The `requests` that concern derived state.
+fn for_holders(requests: &[ParsedRequest]) -> impl Iterator<Item = &ParsedRequest> {
+    let removals = restored_removals(requests);
+    requests.iter().filter(move |parsed| !removals.contains(&*parsed.request.id))
+}
+
+impl DeleteRequest {
+    pub(super) fn stage(&self) -> ErasureStage {
+        if self.finished_ns.is_some() { ErasureStage::Due } else { ErasureStage::Hidden }
+    }
+}
+
 impl ParsedRequest {
-    fn erasure(&self, stage: ErasureStage) -> Erasure {
+    pub(super) fn erasure(&self, stage: ErasureStage) -> Erasure {
         Erasure {
             stage,
             signal: self.request.signal,

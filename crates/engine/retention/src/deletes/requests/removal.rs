@@ -1,10 +1,11 @@
 //! Removal of a whole tenant. Its record is a delete request for all rows, which every node follows anyway.
 
-use super::{DeleteRequest, DeleteRequests, new_id};
+use super::{DeleteRequest, DeleteRequests, ParsedRequest, new_id};
 use crate::deletes::condition::WHOLE_TENANT;
 use base::unit::DAY_NS;
 use base::{Error, Result};
 use model::{BoxFuture, Signal, Tenant, TimeRange};
+use std::collections::HashSet;
 use std::time::Duration;
 
 /// The selections of all rows. No limit on requests rejects them, because the tenant has lost its tokens and objects by then.
@@ -48,10 +49,18 @@ impl DeleteRequests {
 }
 
 impl DeleteRequest {
-    /// Whether it stands for the removal of its tenant. One that a backup has brought back only deletes rows.
+    /// Whether it stands for the removal of its tenant. One that a restore has met only deletes rows.
     pub(super) fn removes_tenant(&self) -> bool {
         self.query == WHOLE_TENANT && self.received_until_ns.is_none()
     }
+}
+
+/// The identities of the removals among `requests` that a restore has met. They only delete rows: holders do not learn of them, because
+/// they would take the restored objects of the tenant for remains.
+pub(super) fn restored_removals(requests: &[ParsedRequest]) -> HashSet<&str> {
+    let requests = requests.iter().map(|parsed| &parsed.request);
+    let restored = requests.filter(|request| request.query == WHOLE_TENANT && !request.removes_tenant());
+    restored.map(|request| request.id.as_str()).collect()
 }
 
 /// Checks that a request for `queries` would not pass for a removal, which needs another permission.

@@ -9,6 +9,11 @@ fn requests(bucket: &Bucket, clock: &Clock) -> DeleteRequests {
     DeleteRequests::new(Documents::open(bucket, StateKind::DeleteRequests), clock.clone())
 }
 
+async fn restore(backup: &DeleteRequests, storage: &DeleteRequests, tenant: &Tenant) {
+    let saved = SavedRequests { of_state: backup.all(tenant).unwrap(), ..SavedRequests::default() };
+    storage.restore(tenant, &saved, RestoreScope::DocumentsAndBlocks, false).await.unwrap();
+}
+
 #[tokio::test]
 async fn all_servers_see_a_request() {
     let (bucket, clock, tenant) = (Bucket::memory(), Clock::manual(DAY_NS), Tenant::single());
@@ -88,7 +93,7 @@ async fn rows_that_arrive_after_a_request_are_kept_apart_while_it_hides_others()
 
     // A backup that is restored later brings its requests, which do not concern rows that arrived meanwhile.
     clock.advance(HOUR_NS);
-    new.restore(&tenant, old.all(&tenant).unwrap()).await.unwrap();
+    restore(&old, &new, &tenant).await;
     assert_eq!(new.all(&tenant).unwrap()[0].created_ns, DAY_NS + HOUR_NS);
     assert_eq!(new.separation_times(Signal::Line, &tenant).unwrap(), [DAY_NS]);
     let hidden = new.hidden(Signal::Line, &tenant, range).unwrap();
@@ -125,7 +130,7 @@ async fn programs_of_the_first_release_read_restored_requests() {
     new.refresh().await.unwrap();
     old.add(&tenant, &[(Signal::Line, QUERY)], TimeRange::ALL).await.unwrap();
     clock.advance(HOUR_NS);
-    new.restore(&tenant, old.all(&tenant).unwrap()).await.unwrap();
+    restore(&old, &new, &tenant).await;
     let documents = Documents::open(&target, StateKind::DeleteRequests);
     let document = documents.read(tenant.as_str()).await.unwrap().unwrap();
     assert_eq!(serde_json::from_slice::<Vec<FirstRelease>>(&document.content).unwrap().len(), 1);
@@ -150,10 +155,10 @@ async fn requests_apply_again_to_restored_blocks() {
     clock.advance(HIDDEN_AFTER_NS);
     assert!(new.hidden(Signal::Line, &tenant, range).unwrap().is_empty());
     for _ in 0..2 {
-        new.restore(&tenant, old.all(&tenant).unwrap()).await.unwrap();
+        restore(&old, &new, &tenant).await;
         assert_eq!(new.hidden(Signal::Line, &tenant, range).unwrap().len(), 2);
         assert_eq!(new.due(0).len(), 2);
-        assert_eq!(new.due(1).len(), 1, "that of the backup can be cancelled again");
+        assert!(new.due(1).is_empty(), "both can be cancelled again");
     }
 }
 

@@ -1,0 +1,198 @@
+//! Delete requests in a restore. Those whose rows it may bring back hide them, and get a new cancel period.
+
+use super::removal::restored_removals;
+use super::restored_times::RestoredTimes;
+use super::{DeleteRequest, DeleteRequests, Origin, ParsedRequest, parse};
+use base::Result;
+use model::{BoxFuture, Signal, Tenant};
+use std::collections::{BTreeSet, HashMap, HashSet};
+use tenant_state::{Erasure, ErasureStage};
+
+/// The requests that a backup has of one tenant.
+#[derive(Clone, Debug, Default)]
+pub struct SavedRequests {
+    /// The requests of the state that is restored.
+    pub of_state: Vec<DeleteRequest>,
+    /// The requests of the backup's newest run.
+    pub newest: Vec<DeleteRequest>,
+    /// Time before the blocks of the state were listed. `None` if it may also have blocks that had been replaced by then.
+    pub recorded_ns: Option<i64>,
+}
+
+/// The part of a tenant that a restore brings back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RestoreScope {
+    /// No block is copied, so no deleted row returns.
+    Documents,
+    DocumentsAndBlocks,
+}
+
+/// The effect of a restore on the requests of a tenant.
+#[derive(Default)]
+pub struct RestoredRequests {
+    /// Identities of the requests that get a new cancel period.
+    pub reopened: BTreeSet<String>,
+    /// Whether the stored requests change.
+    pub is_changed: bool,
+    /// The requests whose values the documents of the state may still have. Holders will erase those in the stage
+    /// [`ErasureStage::Hidden`], but never again those in [`ErasureStage::Due`].
+    pub erasures: Vec<Erasure>,
+}
+
+type RequestKey<'a> = (&'a str, Signal, &'a str);
+
+fn key(request: &DeleteRequest) -> RequestKey<'_> {
+    (&request.id, request.signal, &request.query)
+}
+
+impl DeleteRequest {
+    /// The same request with the rows that it concerns fixed, so that its arrival can change.
+    fn with_fixed_rows(&self) -> Self {
+        let has_kept_separation =
+            self.finished_ns.is_none() && (self.received_until_ns.is_none() || self.has_kept_separation);
+        Self { received_until_ns: Some(self.received_until_ns()), has_kept_separation, ..self.clone() }
+    }
+
+    /// The same request in a storage that has not kept its rows apart from later ones.
+    fn adopted(&self) -> Self {
+        Self { has_kept_separation: false, ..self.with_fixed_rows() }
+    }
+
+    fn reopened(self, now_ns: i64) -> Self {
+        Self { created_ns: now_ns, finished_ns: None, ..self }
+    }
+}
+
+/// The result of merging the requests of a backup with those of a storage.
+#[derive(Default)]
+struct MergedRequests {
+    stored: Vec<DeleteRequest>,
+    reopened: BTreeSet<String>,
+    /// The requests that the state does not reflect. Those that are not stored count as due.
+    unapplied: Vec<(DeleteRequest, ErasureStage)>,
+}
+
+impl SavedRequests {
+    /// The requests whose rows had left the blocks when these were listed. The version in the state counts, because a later restore
+    /// may have opened a request again.
+    fn applied(&self) -> HashSet<RequestKey<'_>> {
+        let finishes: HashMap<_, _> =
+            self.newest.iter().chain(&self.of_state).map(|one| (key(one), one.finished_ns)).collect();
+        let is_before =
+            |finished_ns: Option<i64>| finished_ns.zip(self.recorded_ns).is_some_and(|(a, b)| a < b);
+        finishes.into_iter().filter(|(_, finished_ns)| is_before(*finished_ns)).map(|(key, _)| key).collect()
+    }
+
+    fn merge(
+        &self,
+        present: &[DeleteRequest],
+        times: &RestoredTimes,
+        scope: RestoreScope,
+        now_ns: i64,
+    ) -> MergedRequests {
+        let (applied, mut merged) = (self.applied(), MergedRequests::default());
+        let has_blocks = scope == RestoreScope::DocumentsAndBlocks;
+        // The objects of a tenant that was removed after the state return, so the removal must no longer concern them.
+        let is_later = |one: &&DeleteRequest| !self.of_state.iter().any(|saved| saved.id == one.id);
+        let undone: HashSet<&str> =
+            present.iter().filter(|one| one.removes_tenant()).filter(is_later).map(|one| &*one.id).collect();
+        for request in present {
+            if applied.contains(&key(request)) || times.is_cancelled(request) {
+                merged.stored.push(request.clone());
+            } else if has_blocks {
+                merged.reopen(request.with_fixed_rows(), now_ns);
+            } else if undone.contains(&*request.id) {
+                merged.stored.push(request.with_fixed_rows());
+            } else {
+                merged.stored.push(request.clone());
+                merged.unapplied.push((request.clone(), request.stage()));
+            }
+        }
+        let mut known: HashSet<_> = present.iter().map(key).collect();
+        for request in self.of_state.iter().chain(&self.newest) {
+            if !known.insert(key(request)) || times.is_cancelled(request) {
+                continue;
+            }
+            match (applied.contains(&key(request)), has_blocks) {
+                (false, true) => merged.reopen(request.adopted(), now_ns),
+                (false, false) => merged.unapplied.push((request.adopted(), ErasureStage::Due)),
+                // Imports leave out the rows of finished requests.
+                (true, true) if !request.is_expired(now_ns) => merged.stored.push(request.adopted()),
+                (true, _) => {}
+            }
+        }
+        merged
+    }
+}
+
+impl MergedRequests {
+    fn reopen(&mut self, request: DeleteRequest, now_ns: i64) {
+        let request = request.reopened(now_ns);
+        self.reopened.insert(request.id.clone());
+        self.unapplied.push((request.clone(), ErasureStage::Hidden));
+        self.stored.push(request);
+    }
+}
+
+fn plain(requests: &[ParsedRequest]) -> Vec<DeleteRequest> {
+    requests.iter().map(|parsed| parsed.request.clone()).collect()
+}
+
+impl DeleteRequests {
+    /// The requests of `tenant` in a backup. A backup keeps finished requests for ever, so those that were cancelled after a restore
+    /// are left out here.
+    ///
+    /// # Errors
+    /// Errors of the bucket; [`base::ErrorKind::Unavailable`] before the requests were read.
+    pub fn saved<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<Vec<DeleteRequest>>> {
+        Box::pin(async move {
+            let (mut requests, times) = (self.all(tenant)?, self.read_times(tenant).await?);
+            requests.retain(|request| !times.is_cancelled(request));
+            Ok(requests)
+        })
+    }
+
+    /// Opens the requests whose rows the restored blocks may have, whether this storage or the backup knows them. A request that was
+    /// cancelled here stays so. A `dry_run` only returns the effect.
+    ///
+    /// # Errors
+    /// Errors of the bucket, and queries that cannot be parsed.
+    pub fn restore<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        saved: &'a SavedRequests,
+        scope: RestoreScope,
+        dry_run: bool,
+    ) -> BoxFuture<'a, Result<RestoredRequests>> {
+        Box::pin(async move {
+            let (now_ns, times) = (self.clock.now_ns(), &self.read_times(tenant).await?);
+            let present = self.all(tenant)?;
+            let MergedRequests { stored, reopened, unapplied } = saved.merge(&present, times, scope, now_ns);
+            let is_changed = stored != present;
+            if is_changed && !dry_run {
+                self.change(tenant, |requests| {
+                    let mut before = std::mem::take(requests).into_iter();
+                    // The merged list begins with the present requests in their order.
+                    for request in saved.merge(&plain(before.as_slice()), times, scope, now_ns).stored {
+                        requests.push(match before.next().filter(|parsed| parsed.request == request) {
+                            Some(parsed) => parsed,
+                            None => parse(&self.quotas, tenant, request, Origin::Stored)?,
+                        });
+                    }
+                    Ok(())
+                })
+                .await?;
+            }
+            let (requests, stages): (Vec<_>, Vec<_>) = unapplied.into_iter().unzip();
+            let requests = self.parse_all(tenant, requests, Origin::Stored).await?;
+            let removals = restored_removals(&requests);
+            let erasures =
+                requests.iter().zip(stages).filter(|(one, _)| !removals.contains(&*one.request.id));
+            let erasures = erasures.map(|(one, stage)| one.erasure(stage)).collect();
+            Ok(RestoredRequests { reopened, is_changed, erasures })
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;
