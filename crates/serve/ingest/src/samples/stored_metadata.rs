@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tenant_state::{Document, Documents, Edit};
+use tenant_state::{Document, Documents, Edit, Versions};
 use wire::series::MetricType;
 
 /// Time between two attempts to load or store metadata.
@@ -40,15 +40,19 @@ impl StoredMetricMetadata {
         Self { state, documents }
     }
 
-    /// Loads all metadata, then stores what changes.
+    /// Loads all metadata. From then on it stores what changes, and loads what a restore adds.
     pub async fn run(self: Arc<Self>) {
-        while let Err(error) = self.load().await {
+        let mut loaded = Versions::new();
+        while let Err(error) = self.load(&mut loaded).await {
             tracing::warn!(%error, "cannot load the metadata of metrics");
             tokio::time::sleep(INTERVAL).await;
         }
         loop {
             tokio::time::sleep(INTERVAL).await;
             self.save_changed().await;
+            if let Err(error) = self.load(&mut loaded).await {
+                tracing::debug!(%error, "cannot look for restored metadata of metrics; will try again");
+            }
         }
     }
 
@@ -74,11 +78,13 @@ impl StoredMetricMetadata {
             .collect())
     }
 
-    async fn load(&self) -> Result<()> {
-        for name in self.documents.versions("").await?.into_keys() {
-            let tenant = Tenant::new(&name).ok();
+    /// Loads the documents whose versions differ from the `loaded` ones.
+    async fn load(&self, loaded: &mut Versions) -> Result<()> {
+        for (name, version) in self.documents.watched_versions("").await? {
+            let tenant = Tenant::new(&name).ok().filter(|_| loaded.get(&name) != Some(&version));
             if let Some(tenant) = tenant {
                 self.load_tenant(&tenant).await?;
+                loaded.insert(name, version);
             }
         }
         Ok(())

@@ -20,7 +20,7 @@ async fn metadata_survive_a_restart_and_are_shared_by_nodes() {
     b.save().await;
     let restarted = node();
     put(&restarted, "hits_total", "All hits.");
-    restarted.load().await.unwrap();
+    restarted.load(&mut Versions::new()).await.unwrap();
     let all = restarted.state.metric_metadata.all(&Tenant::single());
     let expected = [("hits_total", "All hits."), ("misses_total", "Misses.")];
     assert_eq!(all, expected.map(|(name, help)| (name.to_owned(), metadata(help))));
