@@ -30,6 +30,7 @@ mod process;
 mod process_info;
 mod push_groups;
 mod remote_write;
+pub mod restore;
 mod ruler;
 mod runtime_limits;
 mod sampling;

@@ -58,7 +58,10 @@ impl GroupHolder {
 }
 
 /// The `document` without the series that `erasures` cover; `None` if it has none.
-fn document_without(document: &[u8], erasures: &[Erasure]) -> Result<Option<Vec<u8>>> {
+///
+/// # Errors
+/// [`base::ErrorKind::Corrupt`].
+pub fn document_without(document: &[u8], erasures: &[Erasure]) -> Result<Option<Vec<u8>>> {
     let (mut records, mut is_changed) = (Vec::new(), false);
     for group in parse_document(document)? {
         let rest = group.without(erasures);

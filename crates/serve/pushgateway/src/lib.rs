@@ -30,7 +30,7 @@ mod worker;
 pub use admission::PushRequest;
 pub use decode::{PushedFamily, PushedMetrics, Reserve, decode};
 pub use environment::Environment;
-pub use erasure::GroupHolder;
+pub use erasure::{GroupHolder, document_without};
 pub use group::{Group, GroupSummary};
 pub use groups::parse_document;
 pub use key::GroupingKey;

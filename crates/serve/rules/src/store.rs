@@ -5,7 +5,7 @@ mod document;
 mod index;
 mod ownership;
 
-pub use document::{NO_GROUPS, StoredGroup};
+pub use document::{NO_GROUPS, StoredGroup, group_records};
 
 use crate::file::{GroupDraft, RuleGroup};
 use crate::group::{GroupKey, Origin};

@@ -111,9 +111,7 @@ impl Ledger {
 
     /// Removes the names that `erasure` covers from the document `name`, if that is a month which it concerns.
     pub(crate) async fn erase(&self, name: &str, erasure: &Erasure) -> Result<()> {
-        let prefix = format!("{}/{}-", erasure.tenant(), erasure.signal.name());
-        let month = name.strip_prefix(&prefix).and_then(|month| Month::parse(month).ok());
-        if !month.is_some_and(|month| month.is_deleted_by(erasure)) {
+        if !concerns(erasure, name) {
             return Ok(());
         }
         let erasure = erasure.clone();
@@ -137,6 +135,13 @@ impl Ledger {
         };
         source.pool.run(restrict).await?
     }
+}
+
+/// Whether the document `name` is a month whose names `erasure` may remove.
+pub(crate) fn concerns(erasure: &Erasure, name: &str) -> bool {
+    let prefix = format!("{}/{}-", erasure.tenant(), erasure.signal.name());
+    let month = name.strip_prefix(&prefix).and_then(|month| Month::parse(month).ok());
+    month.is_some_and(|month| month.is_deleted_by(erasure))
 }
 
 /// Whether `uncounted` has no rows, and can be counted later. It cannot at the end of `month`, or when it grows so old that the totals

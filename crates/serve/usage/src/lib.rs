@@ -11,6 +11,7 @@ pub mod ledger;
 mod reads;
 mod recorder;
 pub mod report;
+mod saved_documents;
 mod saved_rules;
 mod service;
 mod source;
@@ -18,6 +19,7 @@ mod source;
 pub use attribution::Dimension;
 pub use reads::{ReadLog, Reader};
 pub use recorder::Recorder;
+pub use saved_documents::document_without;
 pub use service::{UsageParts, UsageService};
 pub use source::{Source, Volume};
 

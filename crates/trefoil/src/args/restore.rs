@@ -12,6 +12,15 @@ pub struct RestoreOptions {
     /// Copy only the data of this tenant
     #[arg(long)]
     pub tenant: Option<String>,
+    /// State to restore, as `trefoil backup --list` shows it; by default the newest complete one
+    #[arg(long, value_name = "ID")]
+    pub state: Option<String>,
+    /// Replace the rules, dashboards and other records that have other content in the storage
+    #[arg(long)]
+    pub overwrite: bool,
+    /// Print what would be added, replaced and kept, and write nothing
+    #[arg(long)]
+    pub dry_run: bool,
     #[command(flatten)]
     #[allow(missing_docs)]
     pub run: RunOptions,

@@ -1,54 +1,104 @@
-//! `trefoil restore`: copies blocks and documents from a backup to the configured storage.
+//! `trefoil restore`: merges a state of a backup into the configured storage, and prints the report.
 
-use super::backup::{DamagePolicy, copy, summary};
 use crate::args::RestoreOptions;
-use crate::terminal::Colors;
+use crate::terminal::{ProgressBar, bytes_text, count_text};
 use anyhow::{Result, bail};
 use base::Clock;
 use base::metrics::Registry;
 use bucket::Bucket;
-use cluster::format_version::prepare_restore;
-use model::Tenant;
-use server::document_copies as documents;
-use server::older_blocks;
+use model::{Signal, Tenant};
+use server::RuntimeLimits;
+use server::backup::State;
+use server::restore::{Options, Outcome, Progress, ReopenedRequest, Report};
+use store::CopyStats;
 
-/// Copies blocks and documents from a folder to the configured storage.
-pub async fn restore(options: RestoreOptions) -> Result<()> {
-    if !options.folder.join("catalogue").is_dir() {
-        bail!("{} is no backup: it has no catalogue. `trefoil backup` makes one", options.folder.display());
-    }
+/// Restores blocks and records from a folder to the configured storage.
+pub async fn restore(arguments: RestoreOptions) -> Result<()> {
     // A command cannot check the clock of its host, so it lets nothing expire.
     Clock::System.set_confirmed(None);
-    let storage = Bucket::open(&options.run.source().load()?.config, &Registry::default())?;
-    let (folder, tenant) =
-        (store::folder_bucket(&options.folder)?, options.tenant.as_deref().map(Tenant::new).transpose()?);
-    prepare_restore(&folder, &storage, env!("CARGO_PKG_VERSION")).await?;
-    // Requests to delete rows come first, so that nobody sees these rows, and again at the end, since a server may have
-    // finished them before the last block arrived.
-    documents::restore_deletes(&folder, &storage, tenant.as_ref()).await?;
-    let (blocks, losses) = copy(&folder, &storage, tenant.as_ref(), DamagePolicy::Copy).await?;
-    documents::restore_deletes(&folder, &storage, tenant.as_ref()).await?;
-    // Rules come last, and rulers read the catalogues before they start new ones. So no rule misses rows of the backup.
-    let documents = documents::restore(&folder, &storage, tenant.as_ref()).await?;
-    if tenant.is_none() && losses.is_empty() {
-        older_blocks::finish_copy(&folder, &storage).await?;
+    let tenant = arguments.tenant.as_deref().map(Tenant::new).transpose()?;
+    let state = State::open(&arguments.folder, arguments.state.as_deref(), tenant.as_ref()).await?;
+    let config = arguments.run.source().load()?.config;
+    let storage = Bucket::open(&config, &Registry::default())?;
+    // The limits only add notes, and a new host may still lack the file with the overrides.
+    let limits = RuntimeLimits::open(&config).ok().map(|limits| limits.by_tenant());
+    let (overwrite, dry_run) = (arguments.overwrite, arguments.dry_run);
+    let options = Options { tenant, overwrite, dry_run, is_offline: false, limits };
+    let report = server::restore::restore(&state, &storage, &options, &mut show_progress()).await?;
+    print_changes(&report, dry_run);
+    println!("{} to {}", summary(&report, dry_run), storage.address());
+    for note in &report.notes {
+        println!("{note}");
     }
-    println!("{} to {}", summary(blocks, &documents), storage.address());
-    for name in &documents.kept {
-        println!("kept {name} as it is in {}, though the backup has another version", storage.address());
+    print_requests(&report.reopened, dry_run, &config.compactor.delete_request_cancel_period.to_string());
+    check_complete(&report, dry_run)
+}
+
+fn show_progress() -> impl FnMut(Progress) + Send {
+    let mut current: Option<(Signal, ProgressBar)> = None;
+    move |progress| match progress {
+        Progress::Waiting(time) => eprintln!(
+            "Waiting {} seconds, so that running servers apply the delete requests, ingest rules and pins first.",
+            time.as_secs()
+        ),
+        Progress::Copying { signal, done_bytes, total_bytes } => {
+            current.take_if(|(shown, _)| *shown != signal || done_bytes >= total_bytes);
+            if done_bytes < total_bytes {
+                let new = || (signal, ProgressBar::new(signal.name(), total_bytes, false));
+                current.get_or_insert_with(new).1.set(done_bytes, &format!("of {}", bytes_text(total_bytes)));
+            }
+        }
     }
-    if let Err(error) = storage.finish_announcements().await {
-        let text = format!(
-            "Running servers could not be notified: {error}\nThey find the restored data within an hour, or after a restart."
+}
+
+fn print_changes(report: &Report, dry_run: bool) {
+    for change in &report.changes {
+        let (done, planned, reason) = match change.outcome {
+            Outcome::Added => ("added", "would add", ""),
+            Outcome::Replaced => ("replaced", "would replace", ""),
+            Outcome::Merged => ("merged", "would merge", ""),
+            Outcome::Kept => ("kept", "would keep", ", which differs from the backup"),
+            Outcome::Revoked => ("revoked", "would revoke", ", as the backup has"),
+            Outcome::Withheld => (
+                "skipped",
+                "would skip",
+                ", which counts as revoked because the tokens of the storage lack it",
+            ),
+        };
+        println!("{} {change}{reason}", if dry_run { planned } else { done });
+    }
+}
+
+fn summary(report: &Report, dry_run: bool) -> String {
+    let CopyStats { blocks, bytes, present, .. } = report.blocks;
+    let (blocks, bytes) = (count_text(blocks, "block"), bytes_text(bytes));
+    let (verb, documents) =
+        (if dry_run { "would copy" } else { "copied" }, count_text(report.documents, "document"));
+    format!("{verb} {blocks} ({bytes}), {present} were there already, and {documents}")
+}
+
+fn print_requests(requests: &[ReopenedRequest], dry_run: bool, cancel_period: &str) {
+    for ReopenedRequest { tenant, id } in requests {
+        let verb = if dry_run { "would reopen" } else { "reopened" };
+        println!("{verb} the delete request {id} of the tenant {tenant}");
+    }
+    if let (Some(ReopenedRequest { tenant, id }), false) = (requests.first(), dry_run) {
+        println!(
+            "The data of a reopened request is hidden, and is deleted again in {cancel_period}. To keep it, cancel the request:\n  \
+             curl -X DELETE -H 'X-Scope-OrgID: {tenant}' 'http://localhost:3100/trefoil/api/v1/deletes?request_id={id}'"
         );
-        eprintln!("{}", Colors::stderr().warning(&text));
     }
-    if !losses.is_empty() {
-        bail!(
-            "not everything is restored: {}. If there is another backup, delete those of these objects that are in the storage \
-             now, and restore that backup, too",
-            losses.join("; ")
-        );
+}
+
+fn check_complete(report: &Report, dry_run: bool) -> Result<()> {
+    let mut problems = Vec::new();
+    if let count @ 1.. = report.kept().count() {
+        let records = count_text(count as u64, "record");
+        problems.push(format!("the storage has other content in {records}, which --overwrite replaces"));
+    }
+    problems.extend(report.omissions.iter().cloned());
+    if !report.is_complete() {
+        bail!("not everything {} restored: {}", if dry_run { "would be" } else { "is" }, problems.join("; "));
     }
     Ok(())
 }

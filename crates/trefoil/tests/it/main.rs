@@ -71,6 +71,7 @@ mod receiver_guards;
 mod receiver_isolation;
 mod reference_company;
 mod replace_prometheus;
+mod restore;
 mod roles;
 mod rule_import;
 mod rule_limits;

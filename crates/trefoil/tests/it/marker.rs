@@ -4,10 +4,10 @@
 //! The routes come from the route table and the kinds from the registry, so a new one is covered without anybody remembering it.
 //! Each scenario first runs the same searches where they must find the markers.
 
-mod caller;
+pub mod caller;
 mod installation;
 mod kinds;
-mod objects;
+pub mod objects;
 mod protocols;
 mod report;
 mod routes;

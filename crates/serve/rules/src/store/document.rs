@@ -45,16 +45,8 @@ impl StoredGroup {
     }
 
     fn with_size(group: Arc<Group>, size: GroupSize) -> Result<Self> {
-        let yaml = to_yaml(&BTreeMap::from([("namespace", [&group.definition])]))?;
-        let item = yaml.split_once('\n').map_or("", |(_, item)| item);
-        let mut content = item.to_owned();
-        if let Some(owner) = &group.definition.owner {
-            let indent = " ".repeat(item.find("name:").unwrap_or(0));
-            let key = to_yaml(&BTreeMap::from([("trefoil_owner", owner.encode())]))?;
-            content.extend(key.lines().map(|line| format!("{indent}{line}\n")));
-        }
-        let record = Record::new(&group.key.name, content).under(&heading(&group.key.namespace)?);
-        Ok(Self { group, record, item_bytes: item.len(), size, replaced: Weak::new() })
+        let (record, item_bytes) = to_record(&group.key.namespace, &group.definition)?;
+        Ok(Self { group, record, item_bytes, size, replaced: Weak::new() })
     }
 
     /// The group as it is evaluated.
@@ -76,6 +68,38 @@ impl StoredGroup {
     pub(super) fn deletion(&self) -> Record {
         Record { content: Bytes::new(), ..self.record.clone() }
     }
+}
+
+/// The record of a group, and the length of its content without the owner.
+fn to_record(namespace: &str, definition: &RuleGroup) -> Result<(Record, usize)> {
+    let yaml = to_yaml(&BTreeMap::from([("namespace", [definition])]))?;
+    let item = yaml.split_once('\n').map_or("", |(_, item)| item);
+    let mut content = item.to_owned();
+    if let Some(owner) = &definition.owner {
+        let indent = " ".repeat(item.find("name:").unwrap_or(0));
+        let key = to_yaml(&BTreeMap::from([("trefoil_owner", owner.encode())]))?;
+        content.extend(key.lines().map(|line| format!("{indent}{line}\n")));
+    }
+    Ok((Record::new(&definition.name, content).under(&heading(namespace)?), item.len()))
+}
+
+/// The groups of a whole document as records, each with its namespace. Equal groups have equal records, whichever release wrote them.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for a text that is no such document.
+pub fn group_records(text: &str) -> Result<Vec<(String, Record)>> {
+    let parse_item = |(heading, item): (&str, &str)| parse_namespaces(&format!("{heading}{item}")).ok();
+    let parts: Vec<_> = match items(text).and_then(|items| items.into_iter().map(parse_item).collect()) {
+        Some(parts) => parts,
+        None => vec![parse_namespaces(text)?],
+    };
+    let mut records = Vec::new();
+    for (namespace, definitions) in parts.into_iter().flatten() {
+        for definition in definitions {
+            records.push((namespace.clone(), to_record(&namespace, &definition)?.0));
+        }
+    }
+    Ok(records)
 }
 
 /// The lines before the groups of `namespace`.

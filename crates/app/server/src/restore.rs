@@ -1,0 +1,120 @@
+//! Restores one state of a backup to a storage that may be in use (`docs/design/tenant-state.md`).
+//!
+//! ```text
+//! delete requests, ingest rules, pins ─▶ wait for the servers ─▶ blocks ─▶ delete requests again ─▶ other documents ─▶ rule groups
+//! ```
+
+mod deletes;
+mod documents;
+mod erased;
+mod forms;
+mod merge;
+mod records;
+mod report;
+
+pub use report::{Change, Outcome, ReopenedRequest, Report};
+
+use crate::backup::State;
+use anyhow::Result;
+use bucket::Bucket;
+use cluster::format_version::{copy_version, prepare_restore};
+use deletes::RequestRestore;
+use documents::DocumentRestore;
+use forms::Step;
+use model::{Signal, Tenant, TenantLimits};
+use std::time::Duration;
+
+/// Times within which running servers apply a document that a command has written, with a margin (`docs/design/idle-cost.md`).
+const DIRECTORY_NOTICE: Duration = Duration::from_secs(4);
+const OBJECT_STORE_NOTICE: Duration = Duration::from_secs(70);
+
+/// The choices of a restore.
+#[derive(Clone, Default)]
+pub struct Options {
+    /// The only tenant that is restored. The state must have been opened with it.
+    pub tenant: Option<Tenant>,
+    /// Whether a record with other content in the storage is replaced.
+    pub overwrite: bool,
+    /// Whether nothing is written.
+    pub dry_run: bool,
+    /// Whether the caller knows that no server runs on the storage, so that the restore need not wait for any.
+    pub is_offline: bool,
+    /// The limits of the storage's servers. They reject nothing; the report names those that the result exceeds.
+    pub limits: Option<TenantLimits>,
+}
+
+/// The current work of a restore.
+#[derive(Clone, Copy, Debug)]
+pub enum Progress {
+    /// It waits this long for running servers to apply the delete requests, ingest rules and pins.
+    Waiting(Duration),
+    Copying {
+        signal: Signal,
+        done_bytes: u64,
+        total_bytes: u64,
+    },
+}
+
+/// Merges `state` into `storage`, at the time of the storage's clock. It can be repeated after an error.
+///
+/// # Errors
+/// A format version that the storage cannot take, and errors of both buckets. Records and blocks that are left out are no errors: see
+/// [`Report::is_complete`].
+pub async fn restore(
+    state: &State,
+    storage: &Bucket,
+    options: &Options,
+    on_progress: &mut (dyn FnMut(Progress) + Send),
+) -> Result<Report> {
+    let may_have_servers = !options.is_offline && !storage.folders().await?.is_empty();
+    prepare_format(state, storage, options.dry_run).await?;
+    let planned = state.restore_blocks(storage, true, &mut |_, _, _| {}).await?;
+    let mut documents =
+        DocumentRestore::new(state.documents(), state.newest_documents(), storage, options).await?;
+    let mut requests = RequestRestore::new(state, storage, options).await?;
+
+    let has_changed_requests = requests.restore(&planned.tenants, &documents.tenants()).await?;
+    let has_changed_documents = documents.restore(Step::BeforeData, &requests.erasures).await?;
+    let needs_notice = has_changed_requests || (has_changed_documents && !planned.tenants.is_empty());
+    if needs_notice && may_have_servers && !options.dry_run {
+        let notice = if storage.local_directory().is_some() { DIRECTORY_NOTICE } else { OBJECT_STORE_NOTICE };
+        on_progress(Progress::Waiting(notice));
+        tokio::time::sleep(notice).await;
+    }
+
+    let mut blocks = planned;
+    if !options.dry_run {
+        let mut on_bytes = |signal, done_bytes, total_bytes| {
+            on_progress(Progress::Copying { signal, done_bytes, total_bytes })
+        };
+        blocks = state.restore_blocks(storage, false, &mut on_bytes).await?;
+        // The cancel period counts from the arrival of the rows, and a server may have finished a request during the copy.
+        requests.restore(&blocks.tenants, &[]).await?;
+    }
+    for step in Step::AFTER_DATA {
+        documents.restore(step, &requests.erasures).await?;
+    }
+
+    let mut report = documents.finish().await;
+    (report.blocks, report.reopened) = (blocks.stats, requests.into_reopened());
+    report.notes.extend(blocks.notes);
+    report.omissions.extend(blocks.omissions);
+    if let Err(error) = storage.finish_announcements().await {
+        report.notes.push(format!(
+            "running servers could not be notified, so they find the restored data within an hour or after a restart: {error}"
+        ));
+    }
+    Ok(report)
+}
+
+/// Checks the format version of the backup, and gives one to a storage that has none.
+async fn prepare_format(state: &State, storage: &Bucket, dry_run: bool) -> Result<()> {
+    let scratch = Bucket::memory();
+    copy_version(storage, &scratch, false).await?;
+    // Only a storage without a version is written to, so an empty bucket can stand in for it.
+    let target = if dry_run && scratch.list("").await?.is_empty() { &scratch } else { storage };
+    Ok(prepare_restore(state.documents(), target, env!("CARGO_PKG_VERSION")).await?)
+}
+
+#[cfg(test)]
+mod tests;

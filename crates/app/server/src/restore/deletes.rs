@@ -1,0 +1,66 @@
+//! The delete requests of a restore. `retention::deletes::requests` decides which of them are opened again.
+
+use super::{Options, ReopenedRequest};
+use crate::backup::State;
+use anyhow::{Context as _, Result};
+use bucket::Bucket;
+use model::Tenant;
+use retention::deletes::DeleteRequests;
+use retention::deletes::requests::{RestoreScope, SavedRequests};
+use std::collections::{BTreeMap, BTreeSet};
+use tenant_state::{Documents, Erasure, StateKind};
+
+/// The requests whose values the saved documents of each tenant may have. Its kind is [`StateKind::DeleteRequests`].
+pub type Erasures = BTreeMap<Tenant, Vec<Erasure>>;
+
+pub struct RequestRestore {
+    of_state: DeleteRequests,
+    newest: DeleteRequests,
+    storage: DeleteRequests,
+    recorded_ns: Option<i64>,
+    dry_run: bool,
+    reopened: BTreeSet<ReopenedRequest>,
+    pub erasures: Erasures,
+}
+
+impl RequestRestore {
+    /// Reads the requests of the backup.
+    pub async fn new(state: &State, storage: &Bucket, options: &Options) -> Result<Self> {
+        let open = |bucket: &Bucket| {
+            DeleteRequests::new(Documents::open(bucket, StateKind::DeleteRequests), storage.clock().clone())
+        };
+        let (of_state, newest) = (open(state.documents()), open(state.newest_documents()));
+        for requests in [&of_state, &newest] {
+            requests.refresh().await.context("the delete requests in the backup cannot be read")?;
+        }
+        let (recorded_ns, dry_run) = (state.recorded_ns(), options.dry_run);
+        let (reopened, erasures) = Default::default();
+        Ok(Self { of_state, newest, storage: open(storage), recorded_ns, dry_run, reopened, erasures })
+    }
+
+    /// Restores the requests of the tenants that get blocks or documents. Returns whether any has changed.
+    pub async fn restore(&mut self, with_blocks: &[Tenant], with_documents: &[Tenant]) -> Result<bool> {
+        self.storage.refresh().await?;
+        let documents = with_documents.iter().map(|tenant| (tenant, RestoreScope::Documents));
+        let blocks = with_blocks.iter().map(|tenant| (tenant, RestoreScope::DocumentsAndBlocks));
+        let (mut scopes, mut is_changed) = (BTreeMap::new(), false);
+        scopes.extend(documents.chain(blocks));
+        for (tenant, scope) in scopes {
+            let (of_state, newest) = (self.of_state.saved(tenant).await?, self.newest.saved(tenant).await?);
+            let saved = SavedRequests { of_state, newest, recorded_ns: self.recorded_ns };
+            let restored = self.storage.restore(tenant, &saved, scope, self.dry_run).await?;
+            is_changed |= restored.is_changed;
+            // A request may have been cancelled since an earlier call.
+            self.reopened.retain(|request| request.tenant != *tenant);
+            self.reopened.extend(
+                restored.reopened.into_iter().map(|id| ReopenedRequest { tenant: tenant.clone(), id }),
+            );
+            self.erasures.insert(tenant.clone(), restored.erasures);
+        }
+        Ok(is_changed)
+    }
+
+    pub fn into_reopened(self) -> Vec<ReopenedRequest> {
+        Vec::from_iter(self.reopened)
+    }
+}

@@ -1,0 +1,76 @@
+//! The result of a restore, or of its dry run.
+
+use model::Tenant;
+use std::fmt;
+use store::CopyStats;
+
+/// All that a restore has done and left undone. That of a dry run is the same, although nothing was written.
+#[derive(Debug, Default)]
+pub struct Report {
+    pub blocks: CopyStats,
+    /// Number of documents that were written, without delete requests and the histories of dashboards.
+    pub documents: u64,
+    /// The records in which the storage differed from the backup.
+    pub changes: Vec<Change>,
+    pub reopened: Vec<ReopenedRequest>,
+    /// Sentences for the operator that are no errors.
+    pub notes: Vec<String>,
+    /// The reasons why blocks or whole documents are not restored.
+    pub omissions: Vec<String>,
+}
+
+impl Report {
+    /// The records that keep the content which they have in the storage.
+    pub fn kept(&self) -> impl Iterator<Item = &Change> {
+        self.changes.iter().filter(|change| change.outcome == Outcome::Kept)
+    }
+
+    /// Whether the storage has all that may return from the backup.
+    pub fn is_complete(&self) -> bool {
+        self.omissions.is_empty() && self.kept().next().is_none()
+    }
+}
+
+/// The treatment of a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outcome {
+    /// It was missing or deleted.
+    Added,
+    Replaced,
+    /// The storage keeps other content.
+    Kept,
+    /// A document that servers write by themselves has gained records.
+    Merged,
+    /// The backup knows the token as revoked, and now the storage does, too.
+    Revoked,
+    /// The storage has tokens and lacks this one, so it counts as revoked.
+    Withheld,
+}
+
+/// A record, and its treatment. It is displayed without the outcome, as in `the dashboard "shop" of the tenant acme`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Change {
+    pub outcome: Outcome,
+    /// `None` for state of the whole server.
+    pub tenant: Option<Tenant>,
+    pub noun: &'static str,
+    /// Empty if the noun says it all.
+    pub name: String,
+}
+
+impl fmt::Display for Change {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the {}", self.noun)?;
+        if !self.name.is_empty() {
+            write!(f, " {:?}", self.name)?;
+        }
+        self.tenant.iter().try_for_each(|tenant| write!(f, " of the tenant {tenant}"))
+    }
+}
+
+/// A delete request that hides restored rows, and removes them after a new cancel period.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ReopenedRequest {
+    pub tenant: Tenant,
+    pub id: String,
+}

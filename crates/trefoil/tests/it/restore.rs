@@ -1,0 +1,138 @@
+//! A restore undoes mistakes in a running cluster. The tests of `server::restore` have the merge of each kind.
+
+use crate::harness::{Server, TestClock, free_ports, program, wait_for};
+use crate::marker::caller::{Call, Caller};
+use crate::marker::objects;
+use reqwest::Method;
+use serde_json::json;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+const TENANT: &str = "acme";
+
+/// Routes, each with a text that only the objects of [`fill`] give it.
+const PLACES: [(&str, &str); 12] = [
+    ("/prometheus/config/v1/rules", "old-rule"),
+    ("/trefoil/api/v1/ingest_rules", "old-drop"),
+    ("/trefoil/api/v1/on-call", "old-person"),
+    ("/api/v2/silences", "old-silence"),
+    ("/api/search", "old-dashboard"),
+    ("/trefoil/api/v1/versions/dashboard/shop/1", "old-version"),
+    ("/api/folders", "old-folder"),
+    ("/trefoil/api/v1/documents/view", "old-view"),
+    ("/trefoil/api/v1/findings/expected", "old-mark"),
+    ("/trefoil/api/v1/pins", "old-pin"),
+    ("/trefoil/api/v1/pushgateway/groups", "old-job"),
+    ("/api/v1/metadata", "old-help"),
+];
+
+fn rule_group(name: &str) -> Call {
+    objects::rule_group(name, &json!([{"alert": "Never", "expr": "absent_metric > 0"}]))
+}
+
+async fn fill(caller: &Caller) {
+    let described = "# HELP size_bytes old-help\n# TYPE size_bytes gauge\nsize_bytes 1\n";
+    let calls = [
+        rule_group("old-rule"),
+        objects::ingest_rule("old-drop"),
+        objects::alertmanager_config("http://127.0.0.1:9", "old-person"),
+        objects::silence("old-silence"),
+        objects::dashboard("shop", "old-version"),
+        objects::dashboard("shop", "old-dashboard"),
+        objects::folder("team", "old-folder"),
+        objects::saved_view("shop", "old-view"),
+        objects::expected_finding("shop", "old-mark"),
+        objects::pin("old-pin"),
+        Call::new(Method::PUT, "/metrics/job/old-job").with_body("text/plain", described),
+    ];
+    caller.send_all(calls).await;
+}
+
+/// The texts of `places` that `caller` finds.
+async fn found(caller: &Caller, places: &[(&str, &'static str)]) -> Vec<&'static str> {
+    let mut texts = Vec::new();
+    for (path, text) in places {
+        texts.extend(
+            caller.try_text(&Call::get(path)).await.is_ok_and(|body| body.contains(text)).then_some(*text),
+        );
+    }
+    texts
+}
+
+async fn wait_until_found(caller: &Caller, places: &[(&str, &'static str)]) {
+    wait_for("all objects", async || match found(caller, places).await {
+        texts if texts.len() == places.len() => Ok(()),
+        texts => Err(format!("only {texts:?}")),
+    })
+    .await;
+}
+
+/// Whether a command has succeeded, and all that it has printed.
+async fn command(server: &Server, folder: &Path, args: &[&str]) -> (bool, String) {
+    let mut command = Command::new(program());
+    command.args(args).arg(folder).arg(format!("-config.file={}", server.config().display()));
+    let output = tokio::task::spawn_blocking(move || command.output().unwrap()).await.unwrap();
+    (output.status.success(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+}
+
+async fn start_cluster(bucket: &Path) -> [Server; 3] {
+    let ports = free_ports::<3>();
+    let join = ports.map(|port| format!("127.0.0.1:{port}"));
+    let mut nodes = [("a", ports[0]), ("b", ports[1]), ("c", ports[2])].map(|(name, port)| {
+        let node = Server::node(name, "all", bucket, port, &join);
+        node.change_config(|config| {
+            config["limits_config"] = json!({"max_pinned_size_bytes": "1GB"});
+            config["alertmanager"] = json!({"enable_api": true});
+        });
+        node
+    });
+    let [a, b, c] = &mut nodes;
+    tokio::join!(a.start(), b.start(), c.start());
+    for node in &nodes {
+        node.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
+    }
+    nodes
+}
+
+#[tokio::test]
+async fn a_removed_tenant_returns_beside_its_newer_objects() {
+    let (clock, bucket) = (TestClock::start(), tempfile::tempdir().unwrap());
+    let nodes = start_cluster(bucket.path()).await;
+    let callers = nodes.each_ref().map(|node| Caller::administrator(node, TENANT));
+    let (node, caller, folder) = (&nodes[0], &callers[0], &nodes[0].dir().join("backup"));
+    node.push_as(TENANT, "old line").await;
+    fill(caller).await;
+    wait_for("the stored metadata", async || bucket.path().join("metadata/metrics").join(TENANT).is_dir())
+        .await;
+    node.flush().await;
+    assert!(command(node, folder, &["backup"]).await.0);
+
+    let removal = Call::new(Method::DELETE, &format!("/trefoil/api/v1/tenants/{TENANT}"));
+    let (removal, ()) = tokio::join!(caller.json(&removal), clock.advance(Duration::from_secs(12)));
+    caller.send_all([rule_group("new-rule"), objects::saved_view("shop", "new-view")]).await;
+    let newer = [(PLACES[0].0, "new-rule"), (PLACES[7].0, "new-view")];
+
+    let (is_complete, text) = command(node, folder, &["restore"]).await;
+    assert!(!is_complete && text.contains(r#"kept the saved view "shop" of the tenant acme"#), "{text}");
+    let (is_complete, text) = command(node, folder, &["restore", "--overwrite", "--dry-run"]).await;
+    assert!(is_complete && text.contains(r#"would replace the saved view "shop""#), "{text}");
+    wait_until_found(caller, &newer).await;
+    assert!(command(node, folder, &["restore", "--overwrite"]).await.0);
+
+    // The holders have had the time to erase what they take for remains of the tenant.
+    clock.advance(Duration::from_secs(20)).await;
+    for caller in &callers {
+        wait_until_found(caller, &[&PLACES[..], &newer[..1]].concat()).await;
+    }
+    assert_eq!(node.lines_of(TENANT).await, [""; 0]);
+
+    // A new host gets the blocks, and with them the request.
+    let id = removal["request_id"].as_str().unwrap();
+    assert!(command(node, folder, &["backup"]).await.0);
+    let (is_complete, text) = command(&Server::with_defaults(), folder, &["restore"]).await;
+    assert!(is_complete && text.contains(&format!("deletes?request_id={id}")), "{text}");
+
+    caller.text(&Call::new(Method::DELETE, "/trefoil/api/v1/deletes").with("request_id", id)).await;
+    assert_eq!(node.lines_of(TENANT).await, ["old line"]);
+}
