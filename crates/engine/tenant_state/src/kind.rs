@@ -113,7 +113,7 @@ pub enum Quota {
 /// The part that a backup has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Backup {
-    /// The documents of the chosen tenants are copied, and restored where the storage lacks them.
+    /// The documents of the chosen tenants are copied, and a restore merges their records with those of the storage.
     Copied,
     /// The documents belong to all tenants, so only a backup of all tenants has them.
     WithAllTenants,

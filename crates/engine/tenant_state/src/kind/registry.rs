@@ -183,7 +183,7 @@ state_kinds! {
         on_deletion: OnDeletion::HasNoData,
         on_removal: OnRemoval::Kept("they belong to delete requests"),
         expiry: Expiry::Never,
-        quota: Quota::Fixed("to one time for each restored request"),
+        quota: Quota::Fixed("to a few times for each restored request, and 1,000 cancellations"),
         backup: Backup::Merged,
     },
     Tokens => Declaration {
