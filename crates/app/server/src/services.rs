@@ -334,7 +334,7 @@ fn open_access(foundation: &Foundation, core: &Core) -> Result<Access> {
     )?)
 }
 
-/// Loads the metadata of metrics, stores them from now on, and gives their types to label aggregation.
+/// Loads the metadata of metrics, stores them from now on, and gives their types to label aggregation and downsampling.
 fn keep_metric_metadata(
     core: &Core,
     bucket: &Bucket,
@@ -359,7 +359,7 @@ fn keep_metric_metadata(
 fn counter_or_gauge((name, kind): (String, MetricType)) -> Option<(String, store::MetricType)> {
     match kind {
         MetricType::Counter => Some((name, store::MetricType::Counter)),
-        MetricType::Gauge => Some((name, store::MetricType::Gauge)),
+        MetricType::Gauge | MetricType::Info | MetricType::StateSet => Some((name, store::MetricType::Gauge)),
         MetricType::GaugeHistogram => Some((format!("{name}_bucket"), store::MetricType::Gauge)),
         _ => None,
     }

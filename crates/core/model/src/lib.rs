@@ -38,6 +38,7 @@ pub mod run_rows;
 pub mod run_stats;
 pub mod sample;
 pub mod scan_stats;
+pub mod segment;
 pub mod select;
 pub mod service;
 pub mod signal;

@@ -18,8 +18,8 @@ pub struct Reduction {
     /// returned as rows of one of these streams.
     pub grid: Option<TimeGrid>,
     /// Whether runs without histograms may be returned as [`crate::ReducedBodies::Floats`], without their exemplars. That applies
-    /// only if the projection has no metadata. Only the reduction of a selection without conditions on rows may ask for it, and
-    /// without anything else.
+    /// only if the projection has no metadata, or only segments are needed of it and the run has none. Only the reduction of a
+    /// selection without conditions on rows may ask for it, and without fields or a grid.
     pub can_use_floats: bool,
     /// Rows are spans, and may be returned as [`crate::SpanRows`] with these fields. They then may overlap others of their
     /// stream, and contain several versions of a span.
@@ -30,6 +30,16 @@ impl Reduction {
     /// Samples as floats, where all of a run are.
     pub fn floats() -> Self {
         Self { can_use_floats: true, ..Self::default() }
+    }
+
+    /// Like [`Reduction::floats`], but runs with [segments](crate::segment) keep these in their metadata.
+    pub fn floats_or_segments() -> Self {
+        Self { names: Some(vec![crate::segment::SEGMENT_NAME.to_owned()]), ..Self::floats() }
+    }
+
+    /// Whether segments are needed of the metadata, see [`Reduction::floats_or_segments`].
+    pub fn names_segments(&self) -> bool {
+        self.names.iter().flatten().any(|name| name == crate::segment::SEGMENT_NAME)
     }
 }
 

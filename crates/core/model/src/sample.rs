@@ -112,6 +112,12 @@ pub fn decode_float(body: &[u8]) -> Option<f64> {
     Some(f64::from_bits(u64::from_le_bytes(bits.try_into().ok()?)))
 }
 
+/// Whether `body` is that of an exemplar.
+#[inline]
+pub fn is_exemplar(body: &[u8]) -> bool {
+    body.first() == Some(&EXEMPLAR)
+}
+
 /// Whether `value` marks the end of a series.
 #[inline]
 pub fn is_stale(value: f64) -> bool {

@@ -11,8 +11,10 @@ macro_rules! counters {
         #[derive(Debug, Default)]
         pub struct ScanStats {
             $($(#[doc = $doc])+ pub $name: AtomicU64,)+
-            /// Time in which few samples were left when they had become old.
+            /// Time in which series may have [segments](crate::segment).
             pub sparse: SparseTimes,
+            /// Time of blocks that were downsampled without segments.
+            pub legacy_sparse: SparseTimes,
         }
 
         /// Values of the counters of [`ScanStats`].

@@ -5,7 +5,7 @@ use parking_lot::Mutex;
 /// Time in which few samples of each interval are stored, because the others were removed when they had become old.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SparseTime {
-    /// Length of the intervals. Neighbouring samples are at most two of them apart, unless the series had a gap.
+    /// Length of the intervals. The stored samples around a removed one are at most two of them apart.
     pub interval_ns: i64,
     /// Time of the newest sample that this may concern, Unix nanoseconds.
     pub until_ns: i64,

@@ -93,9 +93,10 @@ impl Record {
     }
 }
 
-/// Decodes any text as a record, for fuzzing.
+/// Decodes any text as a record and as a segment, for fuzzing.
 pub fn decode_untrusted(text: &str) {
     let _ = Record::decode(text).map(|record| record.encode());
+    let _ = model::segment::Segment::decode(text, 0).map(|segment| segment.count_until(segment.start_ns / 3));
 }
 
 #[cfg(test)]

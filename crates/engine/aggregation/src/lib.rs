@@ -1,11 +1,13 @@
-//! Label aggregation: for one day at a time, sums the series that differ only in some labels
-//! (`docs/design/label-aggregation.md`).
+//! The arithmetic of the rewrites of old metrics. Label aggregation sums the series that differ only in some labels, for one day at a
+//! time (`docs/design/label-aggregation.md`), and [`downsample`] removes samples of one series (`docs/design/downsampling.md`). Both
+//! take the type of a series from `metric_type`.
 //!
 //! [`Rules`] give the labels of the sum that a series belongs to. A [`Sum`] takes these series one after the other, so its memory
 //! hardly depends on their number. The crate does no I/O.
 
 mod coverage;
 mod day;
+mod downsample;
 mod metric_type;
 mod rules;
 mod series;
@@ -15,7 +17,8 @@ mod value;
 
 pub use coverage::{Coverage, RECORD_NAME, Record, Stretch, decode_untrusted};
 pub use day::Day;
-pub use metric_type::{DeclaredTypes, MetricType, evident_type};
+pub use downsample::{Resolution, downsample};
+pub use metric_type::{DeclaredTypes, MetricType, evident_type, is_companion_name};
 pub use rules::{Rules, Target};
 pub use skip::Skip;
 pub use sum::{BorderRows, Member, Sum};

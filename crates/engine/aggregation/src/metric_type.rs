@@ -1,6 +1,8 @@
-//! Tells counters from gauges. Blocks do not store the type, and the wrong one would destroy the values.
+//! Tells counters from gauges, for label aggregation and downsampling. Blocks do not store the type, and the wrong one would destroy
+//! the values. So [`evident_type`] asks the metadata and the labels, [`Changes::metric_type`] checks that against the samples, and the
+//! type stays unknown if these do not agree or say too little.
 
-use model::Labels;
+use model::LabelsRef;
 use std::collections::HashMap;
 
 /// Endings of the names of counters.
@@ -10,12 +12,12 @@ const RISES_PER_FALL: u64 = 10;
 /// Number of small falls that any counter may have, because it can pass half its former value soon after a reset.
 const SMALL_FALLS_MAX: u64 = 2;
 
-/// The way in which series are added.
+/// The meaning of the values of a series.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum MetricType {
-    /// Increases are added.
+    /// Only its increases count, and a fall is a reset.
     Counter,
-    /// Values are added.
+    /// Its values count.
     Gauge,
 }
 
@@ -39,20 +41,28 @@ impl MetricType {
 /// Types from the metadata of a tenant, by the name of the metric family.
 pub type DeclaredTypes = HashMap<String, MetricType>;
 
-/// Returns the type of a series if more than its name tells it. `exists` tests for another metric that ends in `_sum` or `_count`.
+/// Whether [`evident_type`] may ask if a metric with this name exists.
+pub fn is_companion_name(name: &str) -> bool {
+    ["_total", "_count", "_sum"].iter().any(|ending| name.ends_with(ending))
+}
+
+/// Returns the type of a series if more than its name tells it. `exists` tests for another metric, see [`is_companion_name`].
 pub fn evident_type(
-    labels: &Labels,
+    labels: LabelsRef<'_>,
     declared: &DeclaredTypes,
     exists: &dyn Fn(&str) -> bool,
 ) -> Option<MetricType> {
     let name = labels.get("__name__")?;
-    if declared.get(name) == Some(&MetricType::Gauge) {
-        return Some(MetricType::Gauge);
+    match declared.get(name) {
+        // OpenMetrics declares `x_total` as the counter `x`, which says nothing about a metric `x` beside it.
+        Some(MetricType::Counter) if exists(&format!("{name}_total")) => return None,
+        Some(declared) => return Some(*declared),
+        // Prometheus sends no metadata for the series that it adds to each scrape.
+        None if name == "up" || labels.get("quantile").is_some() => return Some(MetricType::Gauge),
+        None => {}
     }
-    let is_declared = |family: &str| declared.get(family) == Some(&MetricType::Counter);
-    // OpenMetrics declares `x_total` as the counter `x`, which says nothing about a metric `x`.
     let is_counter = match name.rsplit_once('_')? {
-        (stem, "total") => is_declared(name) || is_declared(stem),
+        (stem, "total") => declared.get(stem) == Some(&MetricType::Counter),
         (stem, "count") => exists(&format!("{stem}_sum")),
         (stem, "sum") => exists(&format!("{stem}_count")),
         (_, "bucket") => labels.get("le").or(labels.get("vmrange")).is_some(),
@@ -71,11 +81,12 @@ pub struct Changes {
     /// Whether one series on its own behaves like a counter. Many series that rise once may be a gauge.
     has_counter: bool,
     has_nonzero: bool,
+    has_negative: bool,
 }
 
 impl Changes {
     /// Adds the values of one series.
-    pub fn add(&mut self, mut values: impl Iterator<Item = f64> + Clone) {
+    pub fn add(&mut self, values: impl Iterator<Item = f64> + Clone) {
         let (mut rises, mut falls) = (0, 0);
         for (before, after) in values.clone().zip(values.clone().skip(1)) {
             rises += u64::from(after > before);
@@ -85,17 +96,26 @@ impl Changes {
         self.rises += rises;
         self.falls += falls;
         self.has_counter |= rises >= RISES_PER_FALL * falls.max(1);
-        self.has_nonzero |= values.any(|value| value != 0.0);
+        self.has_nonzero |= values.clone().any(|value| value != 0.0);
+        self.has_negative |= values.into_iter().any(|value| value < 0.0);
     }
 
-    /// Whether the samples justify keeping only the increases of the metric `name`. That would turn a constant gauge into 0.
-    pub fn confirm_counter(self, name: &str) -> bool {
-        // Many growing gauges end in `_count` or `_sum`.
-        self.has_counter && name.ends_with("_total") || !self.has_nonzero
+    /// Returns the type of the metric `name` with these samples, or `None` if it is unknown. `evident` is its [`evident_type`].
+    pub fn metric_type(self, name: &str, evident: Option<MetricType>) -> Option<MetricType> {
+        let assumed = evident.unwrap_or_else(|| MetricType::of_metric(name));
+        let is_confirmed = match assumed {
+            // Zeros mean the same in both types.
+            _ if evident.is_some() || !self.has_nonzero => true,
+            // Many growing gauges end in `_count` or `_sum`.
+            MetricType::Counter => self.has_counter && name.ends_with("_total"),
+            // A series that is constant, rises or drops to zero may be a counter with any name.
+            MetricType::Gauge => self.has_negative || self.contradict(MetricType::Counter),
+        };
+        (is_confirmed && !self.contradict(assumed)).then_some(assumed)
     }
 
     /// Whether the samples behave like the other type.
-    pub fn contradict(self, assumed: MetricType) -> bool {
+    fn contradict(self, assumed: MetricType) -> bool {
         match assumed {
             MetricType::Counter => {
                 self.small_falls > SMALL_FALLS_MAX && self.small_falls * RISES_PER_FALL > self.rises

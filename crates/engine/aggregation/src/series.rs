@@ -7,6 +7,7 @@ use base::unit::MINUTE_NS;
 use model::RowColumns;
 use model::day_border::{MARKER_NS, START_NS};
 use model::sample::{ResetHint, Sample, is_stale};
+use model::segment::{Segment, locate};
 
 /// Time for which a sample stays the value of its series, as by default in PromQL.
 pub const LOOKBACK_NS: i64 = 5 * MINUTE_NS;
@@ -17,6 +18,8 @@ pub struct Point {
     pub value: Value,
     /// Whether the sender says that the counter was reset.
     pub is_reset: bool,
+    /// Samples between the one before and this one that are not stored.
+    pub segment: Option<Segment>,
 }
 
 #[derive(Debug, Default)]
@@ -31,11 +34,15 @@ pub struct Series {
     pub layout: Option<Layout>,
     /// Present if the series is a sum on this day.
     pub record: Option<Record>,
-    /// Interval to which the samples were reduced; 0 if they are complete.
+    /// Interval to which the samples were reduced without segments, or 0.
     sparse_ns: i64,
 }
 
 impl Point {
+    pub fn new(ts_ns: i64, value: Value) -> Self {
+        Self { ts_ns, value, is_reset: false, segment: None }
+    }
+
     /// Returns the increase of a counter since `before`, or `None` if it was reset.
     pub fn increase_since(&self, before: &Self) -> Option<Value> {
         self.value.increase_since(&before.value).filter(|_| !self.is_reset)
@@ -60,16 +67,19 @@ impl Series {
                     }
                 }
                 Sample::Histogram(histogram) if is_stale(histogram.sum) => series.markers.push(ts_ns),
-                Sample::Float(value) => {
-                    series
-                        .push(Point { ts_ns, value: Value::float(value), is_reset: false }, Layout::Float)?;
-                }
+                Sample::Float(value) => series.push(Point::new(ts_ns, Value::float(value)), Layout::Float)?,
                 Sample::Histogram(histogram) => {
                     let is_reset = histogram.reset_hint == ResetHint::Reset;
-                    let point = Point { ts_ns, value: Value::histogram(&histogram), is_reset };
+                    let point = Point { is_reset, ..Point::new(ts_ns, Value::histogram(&histogram)) };
                     series.push(point, Layout::of(&histogram))?;
                 }
             }
+        }
+        let segments: Vec<Segment> = rows.rows().filter_map(|row| Segment::of_row(&row)).collect();
+        if !segments.is_empty() {
+            let times_ns: Vec<i64> = series.points.iter().map(|point| point.ts_ns).collect();
+            let located = series.points.iter_mut().zip(locate(&segments, &times_ns));
+            located.for_each(|(point, segment)| point.segment = segment);
         }
         Ok(series)
     }
@@ -126,6 +136,11 @@ impl Series {
     pub fn gauge_at(&self, ts_ns: i64) -> Option<Value> {
         let at = self.count_until(ts_ns).checked_sub(1)?;
         let (point, (until_ns, next)) = (&self.points[at], self.reach(at));
+        if let Some(end @ Point { segment: Some(segment), .. }) = self.points.get(at + 1) {
+            let number = segment.count_until(ts_ns);
+            let is_recent = ts_ns - segment.time_ns(number) < LOOKBACK_NS;
+            return is_recent.then(|| point.value.toward(&end.value, segment.fraction(number)));
+        }
         (ts_ns < until_ns).then(|| next.map_or_else(|| point.value.clone(), |next| point.toward(next, ts_ns)))
     }
 
@@ -139,7 +154,10 @@ impl Series {
             let is_reset = after.increase_since(before).is_none();
             return Some((if is_reset { before } else { after }.value.clone(), false));
         }
-        let gap_ns = |at: usize| Some(self.points.get(at + 1)?.ts_ns - self.points[at].ts_ns);
+        let gap_ns = |at: usize| {
+            let next = self.points.get(at + 1)?;
+            Some(next.segment.map_or(next.ts_ns - self.points[at].ts_ns, |segment| segment.spacing_ns()))
+        };
         let usual_ns = at.checked_sub(1).and_then(gap_ns).into_iter().chain(gap_ns(at + 1)).min();
         let is_regular = after.ts_ns - before.ts_ns <= usual_ns.unwrap_or(0).max(self.sparse_ns) / 2 * 3;
         Some(match is_regular && after.increase_since(before).is_some() {

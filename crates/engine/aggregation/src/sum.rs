@@ -5,9 +5,10 @@ use crate::metric_type::Changes;
 use crate::series::{LOOKBACK_NS, Point, Series};
 use crate::value::{Layout, Value};
 use crate::{Day, MetricType, Skip, Target};
-use base::unit::DAY_NS;
+use base::unit::{DAY_NS, SECOND_NS};
 use model::day_border::{END_NS, MARKER_NS, START_NS, is_on_grid};
 use model::sample::{STALE_BITS, Sample};
+use model::segment::Segment;
 use model::{Labels, RowColumns, RowRef, Stream};
 use std::collections::BTreeMap;
 
@@ -15,6 +16,8 @@ use std::collections::BTreeMap;
 const BUCKETS_MAX: usize = 1 << 20;
 /// Most stretches in the record of a sum. Most series need one.
 const STRETCHES_MAX: usize = 100_000;
+/// Distance between the samples that queries see of a sum. It is the usual scrape interval, so the usual windows have enough.
+const SPACING_NS: i64 = 15 * SECOND_NS;
 
 /// One series of a group.
 #[derive(Clone, Copy, Debug)]
@@ -23,7 +26,7 @@ pub struct Member<'a> {
     pub stream: &'a Stream,
     /// Its rows in [`Day::read_range`], sorted by time.
     pub rows: &'a RowColumns,
-    /// Interval to which the rows were downsampled, or 0.
+    /// Interval to which the rows were downsampled without segments, or 0.
     pub sparse_ns: i64,
 }
 
@@ -155,8 +158,7 @@ impl Sum {
         }
         let (start_ns, end_ns, interval_ns) =
             (self.day.start_ns(), self.day.end_ns(), self.target.interval_ns);
-        let border =
-            |ts_ns| series.counter_at(ts_ns).map(|(value, _)| Point { ts_ns, value, is_reset: false });
+        let border = |ts_ns| series.counter_at(ts_ns).map(|(value, _)| Point::new(ts_ns, value));
         let (first, last) = (border(start_ns), border(end_ns));
         let inner = &series.points[series.count_until(start_ns)..series.count_until(end_ns)];
         let points: Vec<&Point> = first.iter().chain(inner).chain(&last).collect();
@@ -200,19 +202,17 @@ impl Sum {
         let mut rows: Vec<Row> = self.exemplars.into_values().map(|(_, row)| row).collect();
         let Some((metric_type, layout)) = self.kind else { return Ok(encode(rows)) };
         let name = self.target.labels.get("__name__").unwrap_or_default();
-        let is_guess = metric_type == MetricType::Counter && self.target.evident_type.is_none();
-        if let Some(changes) = self.changes
-            && (changes.contradict(metric_type) || is_guess && !changes.confirm_counter(name))
-        {
+        if self.changes.is_some_and(|changes| changes.metric_type(name, self.target.evident_type).is_none()) {
             return Err(Skip::UnknownType);
         }
         let (interval_ns, buckets_max) = (self.target.interval_ns, BUCKETS_MAX / self.steps.len());
-        let (mut total, mut is_present) = (None::<Value>, false);
+        let (mut total, mut last_ns) = (None::<Value>, None);
+        let count = (interval_ns / SPACING_NS - 1) as u32;
         for (step, value) in (0..).zip(self.steps) {
             let ts_ns = self.day.start_ns() + (step * interval_ns).clamp(START_NS, DAY_NS + END_NS);
-            let was_present = std::mem::replace(&mut is_present, value.is_some());
+            let before_ns = std::mem::replace(&mut last_ns, value.is_some().then_some(ts_ns));
             let Some(mut value) = value else {
-                rows.extend(was_present.then(|| marker(ts_ns)));
+                rows.extend(before_ns.map(|_| marker(ts_ns)));
                 continue;
             };
             if metric_type == MetricType::Counter {
@@ -226,7 +226,8 @@ impl Sum {
             if value.bucket_count() > buckets_max {
                 return Err(Skip::TooLarge);
             }
-            rows.push((ts_ns, layout.sample(&value), Labels::default()));
+            let segment = before_ns.and_then(|before_ns| Segment::new(before_ns, ts_ns, count, interval_ns));
+            rows.push((ts_ns, layout.sample(&value), segment.map(|one| one.metadata()).unwrap_or_default()));
         }
         let record = Record { metric_type, interval_ns, coverage: self.coverage }.encode();
         let (ts_ns, stale, _) = marker(self.day.end_ns() + MARKER_NS);

@@ -51,7 +51,6 @@ pub use rows::{
     BodyEncoding, MetadataSets, PAGE_BYTES, PAGE_ROWS_MAX, RunSlice, RunSummary, SealOptions, filter_rows,
     filter_spans, is_well_formed, merge, sort, sort_rows, span_columns,
 };
-pub use sample::downsample;
 pub use scan_request::ScanRequest;
 pub use sealed::{SealedPage, seal, seal_as, seal_with};
 pub use section::{Section, Tag};

@@ -5,7 +5,6 @@
 //! heads of the runs before it, which take a few bytes each.
 
 mod clocks;
-mod downsample;
 mod encode;
 mod float_runs;
 mod floats;
@@ -14,7 +13,6 @@ mod kinds;
 mod read;
 mod scale;
 
-pub use downsample::downsample;
 pub use encode::encode;
 pub use float_runs::read_floats;
 pub use read::{Reader, decode_times};

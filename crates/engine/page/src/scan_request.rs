@@ -124,8 +124,11 @@ impl ScanRequest {
 
     /// Whether samples may be returned as floats. Nothing but their times is tested then.
     pub fn returns_floats(&self) -> bool {
-        self.reduction().is_some_and(|reduction| reduction.can_use_floats)
-            && self.projection == Projection { body: true, metadata: false }
+        let Projection { body, metadata } = self.projection;
+        let permits =
+            |reduction: &Reduction| reduction.can_use_floats && (!metadata || reduction.names_segments());
+        self.reduction().is_some_and(permits)
+            && body
             && self.conditions().is_empty()
             && self.row_limit.is_none()
     }

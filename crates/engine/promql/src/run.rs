@@ -27,6 +27,7 @@ mod join;
 mod label_functions;
 mod pruning;
 mod range_functions;
+mod restoration;
 pub mod sample;
 mod sample_counts;
 mod selector;

@@ -23,3 +23,13 @@ pub struct AggregationState {
     /// Hash of the conditions under which each day was looked at.
     pub finished: tokio::sync::Mutex<HashMap<Tenant, BTreeMap<Day, u64>>>,
 }
+
+impl AggregationState {
+    /// Types that the sources of the metrics of `tenant` have declared. Downsampling uses them, too.
+    pub async fn declared_types(&self, tenant: &Tenant) -> Result<DeclaredTypes> {
+        match self.metric_types.get() {
+            Some(read) => read(tenant.clone()).await,
+            None => Ok(DeclaredTypes::new()),
+        }
+    }
+}

@@ -1,4 +1,4 @@
-//! Downsampling: rewrites old blocks of metrics with fewer samples.
+//! Downsampling: rewrites old blocks of metrics with fewer samples (`docs/design/downsampling.md`).
 //!
 //! ```text
 //! blocks that are old enough for a rule ─▶ copy the samples that are needed into new blocks ─▶ replace the old ones
@@ -6,14 +6,16 @@
 //!
 //! A rewrite is a compaction of one block. An interrupted one changes nothing. The catalogue says how a block
 //! was downsampled ([`Downsampling`]), so that it is rewritten once for each set of rules, and so that
-//! queries fill the gaps.
+//! queries read the segments of its series.
 
 use crate::block::{BlockMeta, Downsampling};
 use crate::block_cache::RoundTrips;
 use crate::catalogue::Change;
 use crate::compact::{BlockCursor, CompactionMode, MergeError};
 use crate::engine::Engine;
+use aggregation::{DeclaredTypes, Resolution, evident_type, is_companion_name};
 use base::{ErrorKind, Result};
+use hashbrown::HashSet;
 use model::BoxFuture;
 use model::limits::DownsamplingRule;
 use model::pinned::PinnedRows;
@@ -37,6 +39,11 @@ struct Rule {
 struct DroppedRows {
     tenant: Tenant,
     rules: Vec<Rule>,
+    /// See [`Downsampling::is_legacy`].
+    is_legacy: bool,
+    declared: Arc<DeclaredTypes>,
+    /// Names of the metrics of the block that can tell the type of another one.
+    names: HashSet<String>,
 }
 
 impl DownsamplingRules {
@@ -69,7 +76,8 @@ impl DownsamplingRules {
         // Samples that earlier rules have removed do not come back.
         let before_ns = known.map_or(0, |known| known.interval_ns);
         let interval_ns = due.iter().map(|rule| rule.interval_ns).fold(before_ns, i64::max);
-        Some((due, Downsampling { interval_ns, rules }))
+        let has_segments = !known.is_some_and(Downsampling::is_legacy);
+        Some((due, Downsampling { interval_ns, rules, has_segments }))
     }
 }
 
@@ -93,7 +101,9 @@ impl Deletion for DroppedRows {
     fn remaining(&self, labels: LabelsRef<'_>, rows: &RowColumns) -> Option<RowColumns> {
         let matches = |rule: &&Rule| rule.matchers.iter().all(|matcher| matcher.matches_labels(labels));
         let rule = self.rules.iter().find(matches)?;
-        page::downsample(labels, rows, rule.interval_ns)
+        let evident = evident_type(labels, &self.declared, &|name| self.names.contains(name));
+        let resolution = Resolution { interval_ns: rule.interval_ns, is_legacy: self.is_legacy };
+        aggregation::downsample(labels.get("__name__").unwrap_or_default(), evident, rows, resolution)
     }
 }
 
@@ -117,19 +127,73 @@ impl Engine {
                         continue;
                     }
                 };
-                let Some(mut pinned) = self.pinned_rows(tenant, now_ns).await else { continue };
-                for meta in state.blocks(tenant, TimeRange::ALL) {
-                    let Some((due, downsampled)) = rules.due(&meta, &pinned, now_ns) else { continue };
-                    let dropped = Arc::new(DroppedRows { tenant: tenant.clone(), rules: due });
-                    let dropped = pinned.overlapping(meta.min_ns, meta.max_ns).exempt_from(dropped);
-                    rewritten += usize::from(self.rewrite_rows(&meta, dropped, downsampled, mode).await?);
-                    // A rewrite takes long enough for somebody to pin rows of the next block.
-                    let Some(current) = self.pinned_rows(tenant, now_ns).await else { break };
-                    pinned = current;
-                }
+                rewritten += self.downsample_tenant(tenant, &rules, now_ns, mode).await?;
             }
             Ok(rewritten)
         })
+    }
+
+    async fn downsample_tenant(
+        &self,
+        tenant: &Tenant,
+        rules: &DownsamplingRules,
+        now_ns: i64,
+        mode: CompactionMode,
+    ) -> Result<usize> {
+        let Some(mut pinned) = self.pinned_rows(tenant, now_ns).await else { return Ok(0) };
+        let (mut declared, mut rewritten) = (None, 0);
+        let blocks = self.catalogue.state().blocks(tenant, TimeRange::ALL);
+        for meta in blocks {
+            let Some((due, downsampled)) = rules.due(&meta, &pinned, now_ns) else { continue };
+            let (declared, names) = match self.type_evidence(&meta, &mut declared).await {
+                Ok(evidence) => evidence,
+                Err(error) => {
+                    self.report_failed_rewrite(&meta, error)?;
+                    continue;
+                }
+            };
+            let is_legacy = downsampled.is_legacy();
+            let dropped =
+                Arc::new(DroppedRows { tenant: tenant.clone(), rules: due, is_legacy, declared, names });
+            let dropped = pinned.overlapping(meta.min_ns, meta.max_ns).exempt_from(dropped);
+            rewritten += usize::from(self.rewrite_rows(&meta, dropped, downsampled, mode).await?);
+            // A rewrite takes long enough for somebody to pin rows of the next block.
+            let Some(current) = self.pinned_rows(tenant, now_ns).await else { break };
+            pinned = current;
+        }
+        Ok(rewritten)
+    }
+
+    /// Returns [`DroppedRows::declared`] and [`DroppedRows::names`] for a block. `declared` keeps the former for the next one.
+    async fn type_evidence(
+        &self,
+        meta: &Arc<BlockMeta>,
+        declared: &mut Option<Arc<DeclaredTypes>>,
+    ) -> Result<(Arc<DeclaredTypes>, HashSet<String>)> {
+        let declared = match declared {
+            Some(known) => known.clone(),
+            None => declared.insert(Arc::new(self.aggregation.declared_types(&meta.tenant).await?)).clone(),
+        };
+        let block = self.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
+        let names = move || {
+            block
+                .index()
+                .values("__name__")
+                .filter(|name| is_companion_name(name))
+                .map(str::to_owned)
+                .collect()
+        };
+        Ok((declared, self.pool.run(names).await?))
+    }
+
+    /// Logs that a block stays as it is. Returns the error instead if other blocks would fail, too.
+    fn report_failed_rewrite(&self, meta: &BlockMeta, error: base::Error) -> Result<()> {
+        if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) {
+            return Err(error);
+        }
+        tracing::error!(tenant = %meta.tenant, block = meta.name, %error, "cannot downsample a block; will try again");
+        self.metrics.compaction_failures.inc();
+        Ok(())
     }
 
     /// Rewrites one block without the rows of `dropped`, and notes that as `downsampled`. Returns false if nothing had to be removed,
@@ -147,16 +211,8 @@ impl Engine {
         Box::pin(async move {
             match self.try_rewrite_rows(meta, dropped, downsampled, mode).await {
                 Ok(is_rewritten) => Ok(is_rewritten),
-                Err(MergeError::Other(error))
-                    if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) =>
-                {
-                    Err(error)
-                }
                 Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
-                    let (tenant, block) = (&meta.tenant, &meta.name);
-                    tracing::error!(%tenant, block, %error, "cannot downsample a block; will try again");
-                    self.metrics.compaction_failures.inc();
-                    Ok(false)
+                    self.report_failed_rewrite(meta, error).map(|()| false)
                 }
             }
         })

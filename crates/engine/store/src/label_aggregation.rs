@@ -103,10 +103,6 @@ impl Job {
     }
 }
 
-fn sparse_ns(meta: &BlockMeta) -> i64 {
-    meta.downsampled.map_or(0, |known| known.interval_ns)
-}
-
 impl Engine {
     /// Aggregates the days for which a rule is due at `now_ns`, and returns the number of replaced series, counted for each day.
     /// Failures are logged. The future can be dropped at any point.
@@ -202,7 +198,8 @@ impl Engine {
             // Held during compaction as well, so that only one store at a time needs the memory for it.
             let _turn = self.unmergeable_blocks.lock().await;
             let state = self.catalogue.state();
-            let longest_ns = state.blocks(tenant, day.range()).iter().map(|meta| sparse_ns(meta)).max();
+            let interval_ns = |meta: &Arc<BlockMeta>| Some(meta.downsampled?.interval_ns);
+            let longest_ns = state.blocks(tenant, day.range()).iter().filter_map(interval_ns).max();
             let range = day.read_range(longest_ns.unwrap_or(0));
             let (blocks, conditions) = (state.blocks(tenant, range), conditions.clone());
             let job = Arc::new(Job { tenant: tenant.clone(), day, conditions, shard, range, blocks, mode });

@@ -160,6 +160,7 @@ fn groups_that_cannot_be_added_are_skipped() {
     let histograms = |all: Vec<Histogram>| each_minute(all.into_iter().map(Box::new).map(Sample::Histogram));
     for (name, pod, rows, reason) in [
         ("page_faults", "a", values(|at| at), Skip::UnknownType),
+        ("rejections", "a", values(|at| 5000.0 + (at / 20.0).floor()), Skip::UnknownType),
         ("threads_total", "a", values(|at| 10.0 + at % 3.0), Skip::UnknownType),
         ("x_sum", "a", values(|at| -at), Skip::InvalidValue),
         ("x", "a", values(|_| f64::NAN), Skip::InvalidValue),

@@ -96,9 +96,8 @@ impl ReadPlan {
     /// Passes on the statistics of the store that engines need and that no hidden value influences.
     fn share_statistics(&self) {
         let (stored, wanted) = (&self.stored.stats, &self.wanted.stats);
-        if let Some(time) = stored.sparse.get() {
-            wanted.sparse.add(time);
-        }
+        stored.sparse.get().into_iter().for_each(|time| wanted.sparse.add(time));
+        stored.legacy_sparse.get().into_iter().for_each(|time| wanted.legacy_sparse.add(time));
         if !self
             .stored
             .predicates

@@ -1,17 +1,19 @@
 //! Returns samples as floats. Their bodies are not put together, which would take longer than decoding the columns.
 
 use super::TIMES_TAG;
+use super::metadata_reader::lacks_name;
 use super::page_scan::{RunSelection, has_clocks, rows_in_range};
 use crate::sample;
 use crate::scan_request::ScanRequest;
 use crate::section::PageBody;
 use base::Result;
 use model::sample::FLOAT_BODY_BYTES;
+use model::segment::SEGMENT_NAME;
 use model::{ReducedRows, RunRows, ScanStats};
 use std::sync::atomic::Ordering::Relaxed;
 
 /// Returns the rows of `runs` in the time range of `request`, see [`super::scan`]. Exemplars are left out. `None` if there may be
-/// histograms.
+/// histograms, or segments that are asked for.
 ///
 /// # Errors
 /// [`base::ErrorKind::Corrupt`].
@@ -21,7 +23,7 @@ pub fn scan(
     request: &ScanRequest,
     stats: &ScanStats,
 ) -> Result<Option<Vec<(u32, RunRows)>>> {
-    if !has_clocks(body) {
+    if !has_clocks(body) || request.projection.metadata && !lacks_name(body, SEGMENT_NAME)? {
         return Ok(None);
     }
     let rows_of = |ts_ns: &[i64]| rows_in_range(ts_ns, 0..ts_ns.len(), request.range);

@@ -38,10 +38,12 @@ pub fn scan(
     stats: &ScanStats,
 ) -> Result<Vec<(u32, RunRows)>> {
     if request.returns_floats() {
-        return match float_scan::scan(body, runs, request, stats)? {
-            Some(floats) => Ok(floats),
-            None => scan(body, runs, &request.with_projection(request.projection), stats),
-        };
+        match float_scan::scan(body, runs, request, stats)? {
+            Some(floats) => return Ok(floats),
+            // The reduction names the only column of metadata that was fetched.
+            None if request.projection.metadata => {}
+            None => return scan(body, runs, &request.with_projection(request.projection), stats),
+        }
     }
     if let Some(fields) = request.span_fields().filter(|_| span::has_columns(body)) {
         return spans::scan(body, runs, request, fields, stats);

@@ -2,7 +2,7 @@
 
 use super::fetched_series::{Origin, ReadSamples};
 use super::pruning::Pruning;
-use super::sample::sparse::LinePoints;
+use super::restoration::Restoration;
 use super::series_collector::{CollectedSeries, SeriesCollector};
 use super::tenants::{labels_with_tenant, tenant_matchers};
 use crate::plan::SeriesScan;
@@ -46,6 +46,52 @@ impl SeriesShard {
     }
 }
 
+/// Times of downsampled and aggregated blocks that a query has met, if a scan reaches into them.
+#[derive(Clone, Copy, Debug)]
+struct SparseBlocks {
+    with_segments: Option<SparseTime>,
+    legacy: Option<SparseTime>,
+}
+
+impl SparseBlocks {
+    fn of(stats: &ScanStats, scan_start_ns: i64) -> Self {
+        let is_reached = |time: &SparseTime| scan_start_ns <= time.until_ns;
+        Self {
+            with_segments: stats.sparse.get().filter(is_reached),
+            legacy: stats.legacy_sparse.get().filter(is_reached),
+        }
+    }
+
+    fn is_empty(self) -> bool {
+        self.with_segments.is_none() && self.legacy.is_none()
+    }
+
+    /// Times next to `range` with the stored samples that the lines at its ends need.
+    fn margins(self, TimeRange { start_ns, end_ns }: TimeRange) -> Vec<TimeRange> {
+        // No segment is longer than a day.
+        let with_segments =
+            self.with_segments.map(|time| (time.interval_ns.saturating_mul(2).min(DAY_NS), time));
+        let legacy = self.legacy.map(|time| (time.interval_ns.saturating_mul(2), time));
+        let margins = || with_segments.into_iter().chain(legacy);
+        let before_ns = margins().map(|(length_ns, _)| length_ns).max();
+        let after_ns =
+            margins().filter(|(_, time)| end_ns <= time.until_ns).map(|(length_ns, _)| length_ns).max();
+        let before = before_ns.map(|length_ns| TimeRange::new(start_ns.saturating_sub(length_ns), start_ns));
+        let after = after_ns.map(|length_ns| TimeRange::new(end_ns, end_ns.saturating_add(length_ns)));
+        before.into_iter().chain(after).collect()
+    }
+}
+
+/// One attempt to read a scan.
+#[derive(Clone, Copy)]
+struct ScanPass<'a> {
+    scan: &'a SeriesScan,
+    shard: SeriesShard,
+    /// Whether segments are read. That takes longer, so it begins only when the store has reported downsampled blocks. Those
+    /// that are not marked as having segments may have some, because nodes of earlier releases drop that mark.
+    reads_segments: bool,
+}
+
 /// Reads the scans of a query within its limits.
 pub(super) struct SeriesFetcher<'a> {
     pub select: &'a dyn Select,
@@ -68,40 +114,48 @@ impl SeriesFetcher<'_> {
     /// # Errors
     /// Errors of the store, and [`base::ErrorKind::Limit`] for too many series, samples or bytes.
     pub async fn fetch(&mut self, scan: &SeriesScan, shard: SeriesShard) -> Result<CollectedSeries> {
-        let mut collector = self.collect(scan, shard, Pruning::new(scan.windows.clone())).await?;
-        if collector.lacks_samples(self.sparse_time(scan).is_some()) {
-            drop(collector);
-            collector = self.collect(scan, shard, None).await?;
-        }
-        if let Some(time) = self.sparse_time(scan) {
-            // The line at the ends of the range needs the next samples, too.
-            let (TimeRange { start_ns, end_ns }, margin_ns) = (scan.range, 2 * time.interval_ns);
-            let before = TimeRange::new(start_ns.saturating_sub(margin_ns), start_ns);
-            let after = TimeRange::new(end_ns, end_ns.saturating_add(margin_ns));
-            for range in [before, after] {
-                self.read_range(scan, range, shard, &mut collector).await?;
+        let mut may_prune = true;
+        let collector = loop {
+            let pass = ScanPass { scan, shard, reads_segments: !self.sparse(scan).is_empty() };
+            let pruning = Pruning::new(scan.windows.clone()).filter(|_| may_prune);
+            let mut collector = self.collect(pass, pruning).await?;
+            if self.misses_segments(pass) {
+                continue;
             }
-        }
-        let line = self.sparse_time(scan).map(|time| LinePoints::new(time, scan.window_ns));
-        let is_short = collector.samples <= SHORT_JOB_SAMPLES && line.is_none();
-        self.pool.run_unless_short(is_short, move || collector.finish(Origin::Store(line))).await?
+            collector.pruning = None;
+            for margin in self.sparse(scan).margins(scan.range) {
+                self.read_range(ScanPass { reads_segments: true, ..pass }, margin, &mut collector).await?;
+            }
+            if !collector.lacks_samples(self.sparse(scan).legacy.is_some()) {
+                break collector;
+            }
+            may_prune = false;
+        };
+        let sparse = self.sparse(scan);
+        let restoration = (!sparse.is_empty()).then(|| Restoration::new(scan, sparse.legacy));
+        let is_short = collector.samples <= SHORT_JOB_SAMPLES && restoration.is_none();
+        let finish = move || collector.finish(Origin::Store(restoration.as_ref()));
+        self.pool.run_unless_short(is_short, finish).await?
     }
 
-    /// The downsampled period that the query has read so far, if `scan` reaches into it.
-    fn sparse_time(&self, scan: &SeriesScan) -> Option<SparseTime> {
-        self.scan_stats.sparse.get().filter(|time| scan.range.start_ns <= time.until_ns)
+    fn sparse(&self, scan: &SeriesScan) -> SparseBlocks {
+        SparseBlocks::of(&self.scan_stats, scan.range.start_ns)
     }
 
-    async fn collect(
-        &mut self,
-        scan: &SeriesScan,
-        shard: SeriesShard,
-        pruning: Option<Pruning>,
-    ) -> Result<SeriesCollector> {
-        let mut collector = SeriesCollector::new(pruning, self.samples_max, &self.budget)?;
+    /// Whether `pass` has to be repeated, so that it need not be finished.
+    fn misses_segments(&self, pass: ScanPass<'_>) -> bool {
+        !pass.reads_segments && !self.sparse(pass.scan).is_empty()
+    }
+
+    async fn collect(&mut self, pass: ScanPass<'_>, pruning: Option<Pruning>) -> Result<SeriesCollector> {
+        let (scan, mut collector) =
+            (pass.scan, SeriesCollector::new(pruning, self.samples_max, &self.budget)?);
         for slice in if self.is_sliced { slices(scan.range) } else { vec![scan.range] } {
-            self.read_range(scan, slice, shard, &mut collector).await?;
-            if slice.end_ns < scan.range.end_ns && self.sparse_time(scan).is_none() {
+            self.read_range(pass, slice, &mut collector).await?;
+            if self.misses_segments(pass) {
+                break;
+            }
+            if slice.end_ns < scan.range.end_ns && self.sparse(scan).is_empty() {
                 let is_short = collector.samples <= SHORT_JOB_SAMPLES;
                 let prune = move || collector.prune_again().map(|()| collector);
                 collector = self.pool.run_unless_short(is_short, prune).await??;
@@ -113,28 +167,30 @@ impl SeriesFetcher<'_> {
     /// Reads the samples of a scan in `range`, of all tenants.
     async fn read_range(
         &mut self,
-        scan: &SeriesScan,
+        pass: ScanPass<'_>,
         range: TimeRange,
-        shard: SeriesShard,
         collector: &mut SeriesCollector,
     ) -> Result<()> {
+        let ScanPass { scan, shard, reads_segments } = pass;
         let tenants = self.tenants;
         for tenant in tenants {
             let Some(matchers) = tenant_matchers(tenants, tenant, &scan.matchers) else { continue };
-            let runs = self.select_floats(tenant, matchers, range);
+            let runs = self.select_floats(tenant, matchers, range, reads_segments);
             let (pool, scan_stats, pruning) = (self.pool, self.scan_stats.clone(), collector.pruning.clone());
             // Several groups are decoded on the pool at the same time. Floats are decoded already.
             let decoded = group_ready(runs).map(|runs| {
                 // The store reports a downsampled period before it returns its runs.
-                let is_sparse =
-                    scan_stats.sparse.get().is_some_and(|time| scan.range.start_ns <= time.until_ns);
-                let pruning = pruning.clone().filter(|_| !is_sparse);
+                let legacy = SparseBlocks::of(&scan_stats, scan.range.start_ns).legacy;
+                let pruning = pruning.clone().filter(|_| legacy.is_none());
                 let are_floats = runs.iter().flatten().all(|run| is_float_run(&run.rows));
                 let decode_all = move || decode(runs, shard, pruning.as_deref());
                 async move { if are_floats { decode_all() } else { pool.run(decode_all).await? } }
             });
             let mut decoded = Box::pin(decoded.buffer_unordered(pool.threads() * 2));
             while let Some(runs) = decoded.next().await {
+                if self.misses_segments(pass) {
+                    return Ok(());
+                }
                 let with_key = |(stream, samples): (Arc<Stream>, ReadSamples)| {
                     let labels = labels_with_tenant(tenants, tenant, &stream.labels);
                     self.series.add(&labels);
@@ -147,12 +203,19 @@ impl SeriesFetcher<'_> {
         Ok(())
     }
 
-    fn select_floats(&mut self, tenant: &Tenant, matchers: Vec<Matcher>, range: TimeRange) -> RunStream {
+    fn select_floats(
+        &mut self,
+        tenant: &Tenant,
+        matchers: Vec<Matcher>,
+        range: TimeRange,
+        reads_segments: bool,
+    ) -> RunStream {
+        let reduction = if reads_segments { Reduction::floats_or_segments() } else { Reduction::floats() };
         self.selections += 1;
         self.select.select(Selection {
             matchers,
-            projection: Projection { body: true, metadata: false },
-            reduction: Some(Arc::new(Reduction::floats())),
+            projection: Projection { body: true, metadata: reads_segments },
+            reduction: Some(Arc::new(reduction)),
             stats: self.scan_stats.clone(),
             ..Selection::new(tenant.clone(), Signal::Sample, range, self.budget.clone())
         })

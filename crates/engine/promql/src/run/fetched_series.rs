@@ -1,16 +1,17 @@
 //! Series that were read for a query, until they are evaluated.
 
 use super::pruning::{PrunedSamples, Pruning};
+use super::restoration::Restoration;
 use super::sample::packed::PackedFloats;
-use super::sample::sparse::LinePoints;
 use super::sample::{OmittedSamples, Samples};
 use base::{Lease, Result};
+use model::segment::Segment;
 use model::{Labels, ReducedBodies, ReducedRows, RunRows};
 use smallvec::{SmallVec, smallvec};
 use std::borrow::Cow;
 
 /// Bytes of a float with its time.
-const FLOAT_BYTES: u64 = size_of::<(i64, f64)>() as u64;
+pub(super) const FLOAT_BYTES: u64 = size_of::<(i64, f64)>() as u64;
 
 /// Samples of a run below which the run itself takes more memory than they do.
 const SHORT_RUN_SAMPLES: usize = 8;
@@ -20,9 +21,9 @@ type PackedRuns = SmallVec<[PackedFloats; 1]>;
 
 /// Where the samples of a series come from.
 #[derive(Clone, Copy, Debug)]
-pub enum Origin {
-    /// The store. The line is that of a time with few samples.
-    Store(Option<LinePoints>),
+pub(super) enum Origin<'a> {
+    /// The store. The restoration is present if the scan has reached downsampled or aggregated blocks.
+    Store(Option<&'a Restoration>),
     /// A subquery, whose histograms have no reset hints.
     Subquery,
 }
@@ -48,31 +49,35 @@ enum SeriesSamples {
 }
 
 impl FetchedSeries {
-    /// Sorts `samples`, adds the points of the line, and finds the resets of histograms. `lease` counts the memory of the samples.
+    /// Sorts `samples`, finds the resets of histograms, and restores the samples of segments. `lease` counts the memory of the samples.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Limit`] if the memory does not suffice for the points.
-    pub fn new(
+    /// [`base::ErrorKind::Limit`] if the memory does not suffice for the restored samples.
+    pub(super) fn new(
         (labels, drops_name): (Labels, bool),
         mut samples: ReadSamples,
-        origin: Origin,
+        origin: Origin<'_>,
         lease: &mut Lease,
     ) -> Result<Self> {
         samples.packed.sort_unstable_by_key(PackedFloats::times_ns);
         samples.plain.sort_omitted();
         let are_apart = samples.packed.is_sorted_by(|one, next| one.times_ns().1 < next.times_ns().0);
-        if !matches!(origin, Origin::Store(Some(_))) && samples.plain.is_empty() && are_apart {
+        let segments = std::mem::take(&mut samples.segments);
+        let restoration = match origin {
+            Origin::Store(restoration) => restoration.filter(|restoration| restoration.concerns(&segments)),
+            Origin::Subquery => None,
+        };
+        if restoration.is_none() && samples.plain.is_empty() && are_apart {
             let may_have_markers = samples.packed.iter().any(PackedFloats::may_have_markers);
             let samples = SeriesSamples::Packed(samples.packed, samples.plain.omitted);
             return Ok(Self { labels, drops_name, samples, may_have_markers });
         }
         let mut samples = samples.into_plain();
-        if let Origin::Store(line) = origin {
+        if matches!(origin, Origin::Store(_)) {
             samples.detect_resets();
-            if let Some(line) = line {
-                samples.add_line_points(line, |points| lease.grow(points * FLOAT_BYTES))?;
-                samples.add_histogram_points(line, |bytes| lease.grow(bytes))?;
-            }
+        }
+        if let Some(restoration) = restoration {
+            restoration.restore(&labels, &mut samples, &segments, lease)?;
         }
         let may_have_markers = samples.has_stale_markers();
         let samples = match samples.pack() {
@@ -115,17 +120,23 @@ pub struct ReadSamples {
     plain: Samples,
     /// Times of the first and the last sample of each run, before it was pruned.
     runs_ns: SmallVec<[(i64, i64); 1]>,
-    is_pruned: bool,
+    /// Start of the oldest run from which samples were dropped.
+    pruned_from_ns: Option<i64>,
+    segments: Vec<Segment>,
 }
 
 impl ReadSamples {
-    /// Samples of a run.
+    /// Samples of a run. One with segments is not pruned, because these need the samples at their ends.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`] for a body that cannot be read.
     pub fn from_run(rows: &RunRows, pruning: Option<&Pruning>) -> Result<Self> {
         let RunRows::Reduced(ReducedRows { ts_ns, bodies: ReducedBodies::Floats(values), .. }) = rows else {
-            return Ok(Self::new(Samples::read(rows.as_ref())?, pruning));
+            let rows = rows.as_ref();
+            let described = rows.rows().take(if rows.has_metadata() { usize::MAX } else { 0 });
+            let segments: Vec<Segment> = described.filter_map(|row| Segment::of_row(&row)).collect();
+            let samples = Self::new(Samples::read(rows)?, pruning.filter(|_| segments.is_empty()));
+            return Ok(Self { segments, ..samples });
         };
         Ok(Self::from_floats(ts_ns, values, Vec::new(), pruning).unwrap_or_else(|| {
             let floats = ts_ns.iter().copied().zip(values.iter().copied()).collect();
@@ -148,7 +159,7 @@ impl ReadSamples {
             samples.floats.is_empty() && pruning.is_worthwhile(samples.histograms.len(), times_ns)
         });
         let pruned = pruning.and_then(|pruning| pruning.histograms(&samples.histograms, &samples.omitted));
-        let is_pruned = pruned.is_some();
+        let pruned_from_ns = pruned.is_some().then_some(times_ns.0);
         if let Some(PrunedSamples { kept, omitted }) = pruned {
             samples = Samples {
                 histograms: at_positions(&samples.histograms, &kept),
@@ -156,7 +167,7 @@ impl ReadSamples {
                 ..Samples::default()
             };
         }
-        Self { packed: PackedRuns::new(), plain: samples, runs_ns: smallvec![times_ns], is_pruned }
+        Self { plain: samples, runs_ns: smallvec![times_ns], pruned_from_ns, ..Self::default() }
     }
 
     /// `None` unless each float is newer than the one before.
@@ -177,7 +188,8 @@ impl ReadSamples {
             }
         };
         let plain = Samples { omitted, ..Samples::default() };
-        Some(Self { packed, plain, runs_ns: smallvec![times_ns], is_pruned: pruning.is_some() })
+        let pruned_from_ns = pruning.map(|_| times_ns.0);
+        Some(Self { packed, plain, runs_ns: smallvec![times_ns], pruned_from_ns, segments: Vec::new() })
     }
 
     /// Adds samples of any time.
@@ -185,18 +197,21 @@ impl ReadSamples {
         self.packed.append(&mut other.packed);
         self.plain.append(other.plain);
         self.runs_ns.append(&mut other.runs_ns);
-        self.is_pruned |= other.is_pruned;
+        self.pruned_from_ns = self.pruned_from_ns.into_iter().chain(other.pruned_from_ns).min();
+        self.segments.append(&mut other.segments);
     }
 
     /// Whether samples were dropped.
     pub fn is_pruned(&self) -> bool {
-        self.is_pruned
+        self.pruned_from_ns.is_some()
     }
 
     /// Whether pruning has dropped samples without knowing others that lie among them. That happens where several stored series
-    /// have the same labels for a reader, because the labels in which they differ are hidden.
+    /// have the same labels for a reader, because the labels in which they differ are hidden. It may also have dropped the
+    /// start of a segment, or late samples within one.
     pub fn is_pruned_wrongly(&mut self) -> bool {
-        self.is_pruned && !self.are_runs_apart()
+        let Some(pruned_from_ns) = self.pruned_from_ns else { return false };
+        !self.are_runs_apart() || self.segments.iter().any(|segment| pruned_from_ns <= segment.end_ns)
     }
 
     fn are_runs_apart(&mut self) -> bool {
@@ -206,18 +221,18 @@ impl ReadSamples {
 
     /// Joins the runs and prunes them again, if that saves memory. No run between them may be missing.
     pub fn prune_again(&mut self, pruning: &Pruning) {
-        if self.runs_ns.len() < 2 || !self.are_runs_apart() {
+        if self.runs_ns.len() < 2 || !self.segments.is_empty() || !self.are_runs_apart() {
             return;
         }
         let times_ns = (self.runs_ns[0].0, self.runs_ns[self.runs_ns.len() - 1].1);
         let count = self.packed_count() as usize + self.plain.floats.len() + self.plain.histograms.len();
         let is_worthwhile = pruning.is_worthwhile(count, times_ns);
         if is_worthwhile || count < SHORT_RUN_SAMPLES * self.runs_ns.len() {
-            let is_pruned = self.is_pruned || is_worthwhile;
+            let pruned_from_ns = (self.is_pruned() || is_worthwhile).then_some(times_ns.0);
             self.packed.sort_unstable_by_key(PackedFloats::times_ns);
             self.plain.sort_omitted();
             let joined = Self::new(std::mem::take(self).into_plain(), Some(pruning));
-            *self = Self { runs_ns: smallvec![times_ns], is_pruned, ..joined };
+            *self = Self { runs_ns: smallvec![times_ns], pruned_from_ns, ..joined };
         }
     }
 
@@ -233,7 +248,8 @@ impl ReadSamples {
     /// Memory in bytes, for memory budgets.
     pub fn held_bytes(&self) -> u64 {
         let packed_bytes = self.packed.iter().map(PackedFloats::held_bytes).sum::<u64>();
-        self.plain.held_bytes() + packed_bytes + size_of_val(self.runs_ns.as_slice()) as u64
+        let listed_bytes = size_of_val(self.runs_ns.as_slice()) + size_of_val(self.segments.as_slice());
+        self.plain.held_bytes() + packed_bytes + listed_bytes as u64
     }
 
     /// Memory that the packed samples take while they are evaluated: unpacked, and copied without staleness markers.

@@ -108,7 +108,16 @@ impl Pruning {
         Some(self.finish(kept, &panes, (&ts_ns, omitted), keeps_panes, |_| KahanSum::default()))
     }
 
-    fn needs(&self, need: Need) -> bool {
+    /// The panes that lie in a window and have a time between `start_ns` and `end_ns`: the last nanosecond before each, and its last one.
+    pub fn panes_in_windows(&self, start_ns: i64, end_ns: i64) -> impl Iterator<Item = (i64, i64)> {
+        let panes = self.panes.get_or_init(|| panes_of(&self.windows));
+        let first = panes.partition_point(|pane| pane.end_ns <= start_ns).saturating_sub(1);
+        let pairs = panes[first..].windows(2).take_while(move |pair| pair[0].end_ns < end_ns);
+        pairs.filter(|pair| pair[1].is_in_window).map(|pair| (pair[0].end_ns, pair[1].end_ns))
+    }
+
+    /// Whether a window has this need.
+    pub fn needs(&self, need: Need) -> bool {
         self.windows.iter().any(|windows| windows.need == need)
     }
 

@@ -4,6 +4,7 @@ use super::evaluator::{Evaluator, Operand, SeriesSink};
 use super::label_functions::{absent_labels, absent_series};
 use super::sample::range;
 use super::sample::range::{FloatWindow, MovingWindows, map_floats};
+use super::sample::sparse::has_counter_name;
 use super::sample::{Annotation, AnnotationSink, Samples, Value, Window, trend};
 use super::unsupported;
 use base::pool::check_cancelled;
@@ -118,6 +119,9 @@ impl Evaluator<'_> {
                     points.extend(value.map(|value| (step, value)));
                 }
             }
+            if is_counter && !samples.segment_rates.is_empty() {
+                range_function.add_segment_rates(&samples, &vector.ends_ns, &mut points);
+            }
             let name = series.labels.get(METRIC_NAME);
             for annotation in found.drain(..) {
                 self.annotate(|annotations, text| annotations.add(text, range.span(), name, annotation));
@@ -158,7 +162,7 @@ impl Evaluator<'_> {
     fn check_counter_name(&self, function: Function, range: &Expr, name: Option<&str>) {
         let is_of_counters = matches!(function, Function::Rate | Function::Increase | Function::Irate);
         let Some(name) = name.filter(|_| is_of_counters) else { return };
-        if !["_total", "_sum", "_count", "_bucket"].iter().any(|end| name.ends_with(end)) {
+        if !has_counter_name(name) {
             let message = "metric might not be a counter, name does not end in _total/_sum/_count/_bucket:";
             self.inform(range.span(), &format!("{message} {}", GoQuoted(name)));
         }
@@ -194,6 +198,18 @@ impl RangeFunction<'_> {
             _ => return false,
         }
         true
+    }
+
+    /// Gives `rate` or `increase` a value where a window has too few samples, but ends in a segment, whose slope is known.
+    fn add_segment_rates(&self, samples: &Samples, ends_ns: &[i64], points: &mut Vec<(u32, Value)>) {
+        let (known, seconds) =
+            (points.len(), if self.function == Function::Rate { 1.0 } else { self.range_seconds });
+        for (step, end_ns) in (0u32..).zip(ends_ns) {
+            let is_missing = points[..known].binary_search_by_key(&step, |point| point.0).is_err();
+            let rate = samples.segment_rate(*end_ns).filter(|_| is_missing);
+            points.extend(rate.map(|rate| (step, Value::Float(rate * seconds))));
+        }
+        points.sort_by_key(|point| point.0);
     }
 
     /// Evaluates the function over `window`, which is not empty.

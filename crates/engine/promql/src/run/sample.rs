@@ -17,6 +17,7 @@ use base::{Error, Result};
 use histogram::Histogram;
 use model::RowsRef;
 use model::sample::{ResetHint, Sample, decode_float, is_stale};
+use model::segment::Segment;
 use packed::PackedFloats;
 use query_shared::eval::counter::is_continuous;
 use query_shared::eval::kahan::KahanSum;
@@ -74,10 +75,12 @@ pub struct Samples {
     pub floats: Vec<(i64, f64)>,
     /// Native histograms, including staleness markers.
     pub histograms: Vec<(i64, Arc<Histogram>)>,
-    /// Whether most samples may have been removed, see [`sparse`].
+    /// Whether most samples may have been removed without segments, see [`sparse`].
     pub is_sparse: bool,
     /// Samples that pruning has left out, each with the time of the sample before them.
     pub omitted: Vec<(i64, OmittedSamples)>,
+    /// Segments whose samples are too far apart for the windows of the query, in time order, with their increase per second.
+    pub segment_rates: Vec<(Segment, f64)>,
 }
 
 /// Samples between two neighbours in [`Samples`], of which the query needs only their number and sum. A window has all of them and
@@ -218,6 +221,12 @@ impl Samples {
         })
     }
 
+    /// The one of [`Samples::segment_rates`] that applies just before `ts_ns`.
+    pub fn segment_rate(&self, ts_ns: i64) -> Option<f64> {
+        let at = self.segment_rates.partition_point(|(segment, _)| segment.end_ns < ts_ns);
+        self.segment_rates.get(at).filter(|(segment, _)| segment.start_ns < ts_ns).map(|(_, rate)| *rate)
+    }
+
     /// Whether there are staleness markers.
     pub fn has_stale_markers(&self) -> bool {
         self.floats.iter().any(|sample| is_stale(sample.1))
@@ -234,12 +243,13 @@ impl Samples {
             histograms: histograms.collect(),
             is_sparse: self.is_sparse,
             omitted: self.omitted.clone(),
+            segment_rates: self.segment_rates.clone(),
         }
     }
 
     /// Packs the samples, if they are floats and sorted, and none was removed.
     pub fn pack(&self) -> Option<PackedFloats> {
-        if self.is_sparse || !self.histograms.is_empty() {
+        if self.is_sparse || !self.segment_rates.is_empty() || !self.histograms.is_empty() {
             return None;
         }
         let (ts_ns, values): (Vec<i64>, Vec<f64>) = self.floats.iter().copied().unzip();

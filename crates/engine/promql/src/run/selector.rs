@@ -27,7 +27,7 @@ pub(super) struct RangeVector<'a> {
     /// Nanoseconds before and after each window that are read, too; see [`extension_ns`].
     extension_ns: (i64, i64),
     /// Last nanosecond of the window of each step.
-    ends_ns: Vec<i64>,
+    pub ends_ns: Vec<i64>,
 }
 
 impl RangeVector<'_> {

@@ -1,6 +1,6 @@
 //! Collects the runs of a scan or a subquery by series, within the memory of the query.
 
-use super::fetched_series::{FetchedSeries, Origin, ReadSamples};
+use super::fetched_series::{FLOAT_BYTES, FetchedSeries, Origin, ReadSamples};
 use super::pruning::Pruning;
 use base::pool::check_cancelled;
 use base::{ByteBudget, Error, Lease, Result};
@@ -91,7 +91,7 @@ impl SeriesCollector {
         self.lease.resize(bytes)
     }
 
-    /// Whether samples were dropped that may be needed. The line through a time with few samples needs all.
+    /// Whether samples were dropped that may be needed. The line through blocks without segments needs all.
     pub fn lacks_samples(&mut self, has_line: bool) -> bool {
         let lacks = |samples: &mut ReadSamples| {
             if has_line { samples.is_pruned() } else { samples.is_pruned_wrongly() }
@@ -103,12 +103,18 @@ impl SeriesCollector {
     ///
     /// # Errors
     /// See [`FetchedSeries::new`].
-    pub fn finish(mut self, origin: Origin) -> Result<CollectedSeries> {
+    pub fn finish(mut self, origin: Origin<'_>) -> Result<CollectedSeries> {
         self.reserve_unpacked()?;
-        let Self { series, samples, label_bytes, mut lease, .. } = self;
+        let Self { series, samples, samples_max, label_bytes, mut lease, .. } = self;
+        let stored_bytes = lease.bytes();
         let series =
             series.into_iter().map(|(key, samples)| FetchedSeries::new(key, samples, origin, &mut lease));
         let mut series = series.collect::<Result<Vec<FetchedSeries>>>()?;
+        // Restored samples count by their memory, as histograms do.
+        let samples = samples + (lease.bytes() - stored_bytes) / FLOAT_BYTES;
+        if samples > samples_max {
+            return Err(too_many_samples(samples_max));
+        }
         if matches!(origin, Origin::Store(_)) {
             series.sort_by(|a, b| a.labels.cmp(&b.labels));
         }

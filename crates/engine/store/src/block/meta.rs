@@ -47,6 +47,16 @@ pub struct Downsampling {
     pub interval_ns: i64,
     /// Hash of the rules that were applied.
     pub rules: u64,
+    /// Whether [segments](model::segment) stand for all samples that were removed.
+    #[serde(default, rename = "segments", skip_serializing_if = "std::ops::Not::not")]
+    pub has_segments: bool,
+}
+
+impl Downsampling {
+    /// Whether samples were removed without segments, so that queries must connect all that are left.
+    pub fn is_legacy(self) -> bool {
+        self.interval_ns > 0 && !self.has_segments
+    }
 }
 
 impl BlockMeta {

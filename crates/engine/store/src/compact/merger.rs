@@ -178,12 +178,8 @@ impl Merger {
                 StreamStep::Rows(mut rows, duplicates) => {
                     self.duplicates += duplicates;
                     done_bytes += rows.held_bytes() * (1 + duplicates / rows.len().max(1) as u64);
-                    let deletion = self.target.deletion.as_ref();
-                    let labels = stream_merge.stream.labels.as_ref();
-                    if let Some(remaining) = deletion.and_then(|deletion| deletion.apply(labels, &rows)) {
-                        self.deleted += (rows.len() - remaining.len()) as u64;
-                        self.rewritten += rewritten_count(&rows, &remaining);
-                        rows = remaining;
+                    if !self.deletes_in_pieces() {
+                        rows = self.remaining(rows);
                     }
                     if rows.is_empty() {
                         continue;
@@ -259,9 +255,28 @@ impl Merger {
         Ok(None)
     }
 
+    /// Whether the deletion gets whole pieces instead of single runs. Downsampling cannot connect samples that it gets apart, and
+    /// runs end wherever a page is full.
+    fn deletes_in_pieces(&self) -> bool {
+        self.target.signal.has_floats() && self.target.deletion.is_some()
+    }
+
+    /// Returns the `rows` of the current stream that the deletion leaves.
+    fn remaining(&mut self, rows: RowColumns) -> RowColumns {
+        let (Some(deletion), Some(merge)) = (&self.target.deletion, &self.stream_merge) else { return rows };
+        let Some(remaining) = deletion.apply(merge.stream.labels.as_ref(), &rows) else { return rows };
+        self.deleted += (rows.len() - remaining.len()) as u64;
+        self.rewritten += rewritten_count(&rows, &remaining);
+        remaining
+    }
+
     /// Passes the merged rows to the builder.
     fn push(&mut self) -> Result<()> {
-        let rows = std::mem::take(&mut self.merged_rows);
+        let mut rows = std::mem::take(&mut self.merged_rows);
+        if self.deletes_in_pieces() && !rows.is_empty() {
+            let piece = self.remaining(RowColumns::concat(&rows.iter().collect::<Vec<_>>()));
+            rows = Vec::from_iter(Some(piece).filter(|piece| !piece.is_empty()));
+        }
         self.merged_bytes = 0;
         let Some(stream_merge) = self.stream_merge.as_ref().filter(|_| !rows.is_empty()) else {
             return Ok(());

@@ -1,10 +1,10 @@
 //! Finds the groups of a day and the places of their series. It reads only the indexes of blocks.
 
-use super::{Job, SkippedSeries, sparse_ns};
+use super::{Job, SkippedSeries};
 use crate::block::{Block, sort_key};
 use crate::block_cache::RoundTrips;
 use crate::engine::Engine;
-use aggregation::{DeclaredTypes, Skip, Target, evident_type};
+use aggregation::{DeclaredTypes, Skip, Target, evident_type, is_companion_name};
 use base::{ByteBudget, Lease, Result};
 use hashbrown::{HashMap, HashSet};
 use model::stream::fingerprint;
@@ -34,7 +34,7 @@ pub struct PlannedSeries {
     pub places: Vec<Place>,
     /// Upper estimate of the memory of its rows.
     pub bytes: u64,
-    /// Longest interval to which one of its blocks was downsampled.
+    /// Longest interval to which one of its blocks was downsampled without segments.
     pub sparse_ns: i64,
 }
 
@@ -52,7 +52,7 @@ struct Planner {
     /// Position in [`Plan::series`] of each series that was seen; `None` if it is skipped.
     known: HashMap<Labels, Option<usize>>,
     fingerprints: HashSet<u64>,
-    /// Names of the metrics of the day that end in `_sum` or `_count`.
+    /// Names of the metrics of the day that can tell the type of another one.
     paired_names: HashSet<String>,
 }
 
@@ -76,9 +76,9 @@ pub async fn plan(engine: &Engine, job: &Arc<Job>, limit_bytes: u64) -> Result<P
             break;
         }
     }
-    let declared = match engine.aggregation.metric_types.get() {
-        Some(read) if !planner.plan.series.is_empty() => read(job.tenant.clone()).await?,
-        _ => DeclaredTypes::new(),
+    let declared = match planner.plan.series.is_empty() {
+        true => DeclaredTypes::new(),
+        false => engine.aggregation.declared_types(&job.tenant).await?,
     };
     engine.pool.run(move || planner.finish(&declared)).await
 }
@@ -134,9 +134,7 @@ impl Planner {
     }
 
     fn find_places(&mut self, at: usize, block: &Block) -> Result<()> {
-        for name in
-            block.index().values("__name__").filter(|name| name.ends_with("_sum") || name.ends_with("_count"))
-        {
+        for name in block.index().values("__name__").filter(|name| is_companion_name(name)) {
             if self.paired_names.insert(name.to_owned()) {
                 self.plan.lease.grow((size_of::<String>() + name.len()) as u64)?;
             }
@@ -150,8 +148,10 @@ impl Planner {
                 let is_in_day = runs.iter().any(|run| self.job.day.range().overlaps(run.min_ns, run.max_ns));
                 series.places.extend((!runs.is_empty()).then_some(Place { block: at, ordinal, is_in_day }));
                 series.bytes += runs.iter().map(|run| run.bytes + ROW_BYTES * run.rows).sum::<u64>();
-                if is_in_day {
-                    series.sparse_ns = series.sparse_ns.max(sparse_ns(&self.job.blocks[at]));
+                if let Some(legacy) =
+                    self.job.blocks[at].downsampled.filter(|known| is_in_day && known.is_legacy())
+                {
+                    series.sparse_ns = series.sparse_ns.max(legacy.interval_ns);
                 }
                 self.plan.lease.grow(PLACE_BYTES)?;
             }
@@ -162,7 +162,8 @@ impl Planner {
     fn finish(self, declared: &DeclaredTypes) -> Plan {
         let Self { mut plan, paired_names, .. } = self;
         for target in &mut plan.targets {
-            target.evident_type = evident_type(&target.labels, declared, &|name| paired_names.contains(name));
+            target.evident_type =
+                evident_type(target.labels.as_ref(), declared, &|name| paired_names.contains(name));
         }
         plan.series.sort_by_cached_key(|series| {
             let labels = &series.stream.labels;

@@ -189,8 +189,9 @@ impl Writer {
     fn finish_block(&mut self) -> Result<()> {
         if let Some(builder) = self.builder.take().filter(|builder| builder.rows() > 0) {
             let (meta, bytes) = builder.finish()?;
-            // Queries interpolate in downsampled blocks, so windows may be shorter than the interval.
-            let downsampled = Some(Downsampling { interval_ns: self.interval_ns, rules: 0 });
+            // The mark makes queries read the segments of the sums.
+            let downsampled =
+                Some(Downsampling { interval_ns: self.interval_ns, rules: 0, has_segments: true });
             self.finished.push((BlockMeta { downsampled, ..meta }, bytes));
         }
         (self.label_bytes, self.interval_ns) = (0, 0);

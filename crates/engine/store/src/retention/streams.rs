@@ -85,7 +85,11 @@ impl Engine {
                     let expired = RowRetention::new(&rules, &meta, now_ns);
                     let Some(rules) = expired.due_hash(&meta) else { continue };
                     let Some(pinned) = pins.overlapping(&meta).await else { break };
-                    let applied = Downsampling { interval_ns: 0, rules: rules ^ pinned.fingerprint() };
+                    let applied = Downsampling {
+                        interval_ns: 0,
+                        rules: rules ^ pinned.fingerprint(),
+                        has_segments: false,
+                    };
                     if meta.downsampled != Some(applied) {
                         let expired = pinned.exempt_from(Arc::new(expired));
                         let is_rewritten = self.rewrite_rows(&meta, expired, applied, mode).await?;

@@ -8,7 +8,7 @@ use crate::block_cache::RoundTrips;
 use crate::engine::Engine;
 use crate::head::{Head, RunView, StreamId, StreamView};
 use base::{Error, Result};
-use model::{Completeness, Matcher, ScanStats, Selection, SparseTime, Stream};
+use model::{Completeness, Matcher, ScanStats, Selection, SparseTime, Stream, TimeRange};
 use page::ScanRequest;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -181,10 +181,14 @@ fn find_candidates(
     let unread = block.count_pages(&mut scan, &plan.request)?;
     let (meta, stats) = (block.meta(), &plan.stats);
     stats.blocks.fetch_add(u64::from(!scan.pages.is_empty()), Relaxed);
-    if let Some(downsampled) =
-        meta.downsampled.filter(|known| known.interval_ns > 0 && !scan.pages.is_empty())
+    // The range may lie between two runs of a series, within a segment.
+    if let Some(downsampled) = meta.downsampled.filter(|known| known.interval_ns > 0)
+        && (!scan.pages.is_empty()
+            || downsampled.has_segments
+                && !block.matching_streams(&plan.matchers, TimeRange::ALL)?.is_empty())
     {
-        stats.sparse.add(SparseTime { interval_ns: downsampled.interval_ns, until_ns: meta.max_ns });
+        let times = if downsampled.has_segments { &stats.sparse } else { &stats.legacy_sparse };
+        times.add(SparseTime { interval_ns: downsampled.interval_ns, until_ns: meta.max_ns });
     }
     stats.pages_considered.fetch_add(scan.pages.len() as u64, Relaxed);
     if scan.needs_filters || !unread.is_empty() {

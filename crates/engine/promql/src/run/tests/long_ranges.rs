@@ -78,7 +78,7 @@ impl Select for ListStore {
         // The time becomes known after the first runs, as that of a block that is opened late.
         let sparse = self.sparse.filter(|time| selection.range.start_ns <= time.until_ns);
         let report = std::iter::from_fn(move || {
-            selection.stats.sparse.add(sparse?);
+            selection.stats.legacy_sparse.add(sparse?);
             None
         });
         Box::pin(futures_util::stream::iter(runs.into_iter().map(Ok).chain(report)))

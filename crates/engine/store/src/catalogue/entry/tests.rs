@@ -127,11 +127,16 @@ fn an_object_with_parts_never_passes_for_one_without_blocks() {
 #[test]
 fn a_block_may_say_how_its_samples_were_thinned_out() {
     let (header, mut change) = whole();
-    let downsampled = crate::block::Downsampling { interval_ns: 300_000_000_000, rules: u64::MAX };
+    let downsampled =
+        crate::block::Downsampling { interval_ns: 300_000_000_000, rules: u64::MAX, has_segments: false };
     change.added[0].downsampled = Some(downsampled);
     let bytes = encode(&header, &change).unwrap();
     let text = String::from_utf8_lossy(&bytes);
     assert!(text.contains(r#","downsampled":{"interval_ns":300000000000,"rules":18446744073709551615}}"#));
+    assert_eq!(decode(&bytes).unwrap(), (header.clone(), change.clone()));
+    change.added[0].downsampled = Some(crate::block::Downsampling { has_segments: true, ..downsampled });
+    let bytes = encode(&header, &change).unwrap();
+    assert!(String::from_utf8_lossy(&bytes).contains(r#","segments":true}}"#));
     assert_eq!(decode(&bytes).unwrap(), (header, change));
 }
 

@@ -1,5 +1,7 @@
 //! Downsampling: queries of old samples answer nearly as before.
 
+mod bounds;
+
 use super::*;
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS};
 use model::limits::DownsamplingRule;
@@ -50,11 +52,15 @@ async fn fill(store: &Store) {
 
 async fn answer(store: &Arc<Store>, text: &str) -> Vec<MetricSeries> {
     let (start_ns, end_ns) = (START_NS + HOUR_NS, START_NS + 6 * HOUR_NS - MINUTE_NS);
+    answer_at(store, text, Steps { start_ns, end_ns, step_ns: 7 * MINUTE_NS }).await
+}
+
+async fn answer_at(store: &Arc<Store>, text: &str, steps: Steps) -> Vec<MetricSeries> {
     let query = MetricQuery {
         tenants: vec![Tenant::single()],
         text: text.to_owned(),
         expr: promql_syntax::parse(text).unwrap(),
-        steps: Steps { start_ns, end_ns, step_ns: 7 * MINUTE_NS },
+        steps,
         instant: false,
         lookback_ns: LOOKBACK_NS,
     };
@@ -146,6 +152,29 @@ async fn each_rule_applies_once_to_its_series() {
     // Windows shorter than an interval still have values.
     let rate = answer(&store, "rate(requests_total[5m])").await;
     assert_eq!(rate[0].points.len(), 43);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rate_needs_no_two_samples_where_samples_were_removed() {
+    let setup = setup(&[("", 30, 60)]);
+    let store = open(&setup).await;
+    let mut batch = BatchBuilder::new(Tenant::single(), Signal::Sample, NOW_NS);
+    for at in 0..=12 {
+        let body = model::sample::float_body(1800.0 * at as f64);
+        batch.add_row(RowRef {
+            ts_ns: START_NS + at * 30 * MINUTE_NS,
+            body: &body,
+            metadata: LabelsRef::EMPTY,
+        });
+    }
+    batch.end_stream(Labels::from_pairs([("__name__", "rare_total")]).as_ref());
+    store.append(batch.build()).await.unwrap();
+    store.flush(None).await.unwrap();
+    let before = answer(&store, "rare_total").await;
+    assert_eq!(store.engine.downsample(NOW_NS, CompactionMode::Forced).await.unwrap(), 1);
+    assert!(difference(&before, &answer(&store, "rare_total").await) == 0.0);
+    let points = answer(&store, "rate(rare_total[5m]) == 1 and increase(rare_total[5m]) == 300").await;
+    assert_eq!(points[0].points.len(), 42);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -67,7 +67,7 @@ fn scrape(pod: i64, at: i64) -> [(&'static str, (&'static str, &'static str), Sa
     let native = Histogram { count, sum: 2.0 * count, is_integer: true, positive, ..Histogram::default() };
     [
         ("requests_total", ("code", "200"), Sample::Float(count)),
-        ("queue", ("name", "mail"), Sample::Float((at * 7919 + pod).rem_euclid(101) as f64)),
+        ("queue", ("name", "mail"), Sample::Float((100 + (at * 7919 + pod).rem_euclid(101)) as f64)),
         ("classic_bucket", ("le", "1"), Sample::Float(fast)),
         ("classic_bucket", ("le", "+Inf"), Sample::Float(count)),
         ("native", ("code", "200"), Sample::Histogram(Box::new(native))),
@@ -346,21 +346,30 @@ async fn write_days(metrics: &Metrics, name: &str, sample: impl Fn(f64) -> Sampl
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_name_alone_does_not_turn_a_gauge_into_zero() {
+async fn a_name_alone_decides_no_type() {
     use aggregation::MetricType::{Counter, Gauge};
     let metrics = Metrics::new().await;
-    let declared = [("cores_total", Gauge), ("errors_total", Counter), ("heap", Counter)];
+    let declared = [
+        ("cores_total", Gauge),
+        ("errors_total", Counter),
+        ("heap", Counter),
+        ("rejected", Counter),
+        ("slots", Gauge),
+    ];
     metrics.store.set_metric_types(Arc::new(move |_| {
         Box::pin(async move { Ok(declared.map(|(name, kind)| (name.to_owned(), kind)).into()) })
     }));
     // The name, the values before and after one change, and the series that remain.
-    let cases: [(&str, [f64; 2], &[f64]); 12] = [
+    let cases: [(&str, [f64; 2], &[f64]); 15] = [
         ("disks_total", [4.0, 4.0], &[4.0, 4.0]),
         ("added_disks_total", [4.0, 5.0], &[5.0, 5.0]),
         ("removed_disks_total", [4.0, 1.0], &[1.0, 1.0]),
         ("quota_sum", [4.0, 4.0], &[4.0, 4.0]),
         ("cores_total", [4.0, 4.0], &[8.0]),
-        ("heap", [4.0, 4.0], &[8.0]),
+        ("slots", [4.0, 4.0], &[8.0]),
+        ("rejected", [4.0, 5.0], &[2.0]),
+        ("undeclared", [4.0, 5.0], &[5.0, 5.0]),
+        ("heap", [4.0, 4.0], &[4.0, 4.0]),
         ("heap_total", [4.0, 5.0], &[2.0]),
         ("errors_total", [4.0, 4.0], &[0.0]),
         ("panics_total", [0.0, 0.0], &[0.0]),
@@ -377,7 +386,7 @@ async fn a_name_alone_does_not_turn_a_gauge_into_zero() {
         let points = metrics.points(&format!("round({name} offset 58m)"), 0, 1).await;
         assert_eq!(Vec::from_iter(points.into_values()), expected, "{name}");
     }
-    assert_eq!(metrics.skipped("unknown_type"), 8.0);
+    assert_eq!(metrics.skipped("unknown_type"), 12.0);
 }
 
 #[tokio::test(flavor = "multi_thread")]

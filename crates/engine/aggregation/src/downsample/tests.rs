@@ -1,6 +1,7 @@
 use super::*;
-use model::sample::{STALE_BITS, float_body};
-use model::{Labels, RowRef};
+use crate::{DeclaredTypes, evident_type};
+use model::sample::{Buckets, Histogram, STALE_BITS, Sample, decode_float, float_body};
+use model::{Labels, LabelsRef};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
@@ -23,19 +24,28 @@ fn thinned(name: &str, samples: &[(i64, f64)]) -> Vec<(i64, f64)> {
 
 /// Samples that remain of a series called `name` with intervals of `interval_ns`.
 fn downsampled(name: &str, samples: &[(i64, f64)], interval_ns: i64) -> Vec<(i64, f64)> {
+    floats(&apply(name, rows_of(samples), interval_ns))
+}
+
+/// Rows one second after `samples`, so that an interval begins with the sample at its start.
+fn rows_of(samples: &[(i64, f64)]) -> RowColumns {
     let bodies: Vec<_> = samples.iter().map(|(_, value)| float_body(*value)).collect();
-    let rows = samples.iter().zip(&bodies).map(|((seconds, _), body)| RowRef {
-        ts_ns: seconds * SECOND_NS,
+    RowColumns::from_rows(samples.iter().zip(&bodies).map(|((seconds, _), body)| RowRef {
+        ts_ns: (seconds + 1) * SECOND_NS,
         body,
         metadata: LabelsRef::EMPTY,
-    });
+    }))
+}
+
+fn floats(rows: &RowColumns) -> Vec<(i64, f64)> {
+    rows.rows().map(|row| (row.ts_ns / SECOND_NS - 1, decode_float(row.body).unwrap())).collect()
+}
+
+/// Rows that remain of a series without metadata.
+fn apply(name: &str, rows: RowColumns, interval_ns: i64) -> RowColumns {
     let labels = Labels::from_pairs([("__name__", name)]);
-    match downsample(labels.as_ref(), &RowColumns::from_rows(rows), interval_ns) {
-        None => samples.to_vec(),
-        Some(rows) => {
-            rows.rows().map(|row| (row.ts_ns / SECOND_NS, decode_float(row.body).unwrap())).collect()
-        }
-    }
+    let evident = evident_type(labels.as_ref(), &DeclaredTypes::new(), &|_| false);
+    downsample(name, evident, &rows, Resolution { interval_ns, is_legacy: false }).unwrap_or(rows)
 }
 
 /// Increase of a counter, resets included.
@@ -171,6 +181,37 @@ fn a_counter_with_many_steps_keeps_one_sample_of_each_interval() {
     }
 }
 
+#[test]
+fn a_series_of_unknown_type_keeps_all_its_resets() {
+    let samples = every_15_seconds(&(0..240).map(|at| f64::from(at % 8)).collect::<Vec<_>>());
+    assert_eq!(increase(&downsampled("connections", &samples, HOUR_NS)), increase(&samples));
+}
+
+#[test]
+fn a_histogram_keeps_a_reset_that_only_a_bucket_shows() {
+    let mut rows = RowColumnsBuilder::default();
+    for at in 0..20 {
+        let (count, slow) = (f64::from(10 * at + 10), f64::from(at % 10));
+        let positive = Buckets { spans: vec![(1, 2)], counts: vec![count - slow, slow] };
+        let mut body = Vec::new();
+        Sample::Histogram(Box::new(Histogram { count, positive, ..Histogram::default() })).encode(&mut body);
+        rows.push(RowRef { ts_ns: i64::from(at + 1) * SECOND_NS, body: &body, metadata: LabelsRef::EMPTY });
+    }
+    assert_eq!(
+        apply("latency", rows.build(), INTERVAL_NS).ts_ns,
+        [1, 10, 11, 20].map(|second| second * SECOND_NS)
+    );
+}
+
+#[test]
+fn rows_that_were_downsampled_without_segments_get_none() {
+    let rows = rows_of(&[(0, 0.0), (290, 1.0), (590, 2.0), (890, 3.0), (3590, 12.0)]);
+    let resolution = Resolution { interval_ns: HOUR_NS, is_legacy: true };
+    let rows = downsample("requests_total", Some(MetricType::Counter), &rows, resolution).unwrap();
+    assert_eq!(floats(&rows), [(0, 0.0), (3590, 12.0)]);
+    assert!(rows.rows().all(|row| row.metadata.is_empty()));
+}
+
 /// Four hours of a gauge that takes another level up to four times in each hour, also in consecutive samples.
 fn step_series() -> impl Strategy<Value = Vec<(i64, f64)>> {
     let hour =
@@ -192,7 +233,7 @@ proptest! {
     fn steps_of_gauges_stay_exact(samples in step_series(), name in prop::sample::select(&GAUGE_NAMES[..])) {
         // A second rule finds only the samples that the first one has left.
         for intervals_ns in [&[INTERVAL_NS][..], &[HOUR_NS], &[INTERVAL_NS, HOUR_NS]] {
-            let kept = intervals_ns.iter().fold(samples.clone(), |kept, ns| downsampled(name, &kept, *ns));
+            let kept = floats(&intervals_ns.iter().fold(rows_of(&samples), |kept, ns| apply(name, kept, *ns)));
             prop_assert_eq!(largest_error(&samples, &kept), 0.0);
             prop_assert_eq!(average(&kept), average(&samples));
             prop_assert_eq!(increase(&kept), increase(&samples));
@@ -204,6 +245,43 @@ proptest! {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn segments_stand_for_the_removed_samples_and_no_others(
+        distances in prop::collection::vec(prop_oneof![30 => Just(15i64), 5 => 14..=16i64, 1 => 1..4000i64], 2..600),
+    ) {
+        let seconds = distances.iter().scan(86_000i64, |second, distance| Some(std::mem::replace(second, *second + distance)));
+        let sent = rows_of(&seconds.map(|second| (second, 1.0)).collect::<Vec<_>>());
+        let mut rows = sent.clone();
+        for (rules, interval_ns) in [(1, INTERVAL_NS), (2, HOUR_NS)] {
+            rows = apply("up", rows, interval_ns);
+            let mut restored = Vec::new();
+            for row in rows.rows() {
+                if let Some(segment) = Segment::of_row(&row) {
+                    prop_assert!(is_same_period(segment.start_ns, segment.end_ns, DAY_NS));
+                    let shift_ns = rules * segment.spacing_ns() / 5;
+                    restored.extend((1..=segment.count).map(|number| (segment.time_ns(number), shift_ns)));
+                }
+                restored.push((row.ts_ns, 0));
+            }
+            prop_assert_eq!(restored.len(), sent.len());
+            prop_assert!(restored.iter().zip(&sent.ts_ns).all(|((ts_ns, shift_ns), sent_ns)| (ts_ns - sent_ns).abs() <= *shift_ns));
+        }
+    }
+
+    #[test]
+    fn a_rule_changes_a_gauge_once_and_its_average_by_at_most_a_hundredth(
+        roots in prop::collection::vec(-1.0..3.0f64, 241),
+        power in 1..8i32,
+    ) {
+        let values: Vec<f64> = roots.iter().map(|root| root.powi(power)).collect();
+        let (line, magnitude) = (&every_15_seconds(&values)[..240], values[..240].iter().map(|value| value.abs()).sum::<f64>());
+        let rows = apply("up", rows_of(line), HOUR_NS);
+        prop_assert!((average(&floats(&rows)) - average(line)).abs() * 239.0 <= magnitude / 100.0);
+        prop_assert_eq!(floats(&apply("up", rows.clone(), HOUR_NS)), floats(&rows));
+    }
+
     #[test]
     fn counters_increase_as_before(steps in prop::collection::vec(prop_oneof![9 => 0..100i32, 1 => Just(-1)], 2..400)) {
         let mut value = 0.0;
@@ -223,7 +301,7 @@ proptest! {
     fn gauges_keep_their_extremes(values in prop::collection::vec(0.0..1.0f64, 100..400)) {
         let samples = every_15_seconds(&values);
         let kept = thinned("queue_length", &samples);
-        prop_assert!(kept.len() <= 2 + samples.len().div_ceil(20) * 5);
+        prop_assert!(kept.len() <= 2 + samples.len().div_ceil(20) * 6);
         for number in 0..=samples[samples.len() - 1].0 / 300 {
             let extremes = |samples: &[(i64, f64)]| {
                 let values = until(samples, number).iter().map(|sample| sample.1);

@@ -1,0 +1,136 @@
+//! Samples that are not stored, because a straight line between two stored ones stands for them (`docs/format/batch.md`).
+//!
+//! The later of the two samples describes the segment in its metadata. So the description stays with its series through
+//! compactions, deletions and copies, and nothing is ever interpolated where no segment says so.
+
+use crate::labels::Labels;
+use crate::row::RowRef;
+use crate::sample::is_exemplar;
+use base::unit::{DAY_NS, MS_NS};
+
+/// Name of a segment in the metadata of the sample at its end.
+pub const SEGMENT_NAME: &str = "__segment__";
+
+/// Most samples of a stored segment. It bounds what a query makes of one row.
+pub const COUNT_MAX: u32 = 10_000;
+
+/// Least distance between the samples of a segment. They get whole milliseconds, which must differ.
+pub const SPACING_MIN_NS: i64 = 2 * MS_NS;
+
+/// Evenly spaced samples on the line between two stored ones. They are numbered from 1; 0 is the start, and `count + 1` the end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Segment {
+    /// Time of the stored sample at the start, Unix nanoseconds.
+    pub start_ns: i64,
+    /// Time of the stored sample at the end.
+    pub end_ns: i64,
+    /// Number of samples between them.
+    pub count: u32,
+    /// Interval of the rule that has made the segment.
+    pub interval_ns: i64,
+    /// Whether a fall from the start to the end may be the reset of a counter. The samples then keep the value of the start, since
+    /// each one on the way down would be a further reset.
+    pub may_hide_reset: bool,
+}
+
+impl Segment {
+    /// Creates a segment. `None` if it has no samples, too many or too close ones, or is longer than a day.
+    pub fn new(start_ns: i64, end_ns: i64, count: u32, interval_ns: i64) -> Option<Self> {
+        let lengths_ns = (i64::from(count) + 1) * SPACING_MIN_NS..=DAY_NS;
+        let is_valid =
+            (1..=COUNT_MAX).contains(&count) && lengths_ns.contains(&end_ns.checked_sub(start_ns)?);
+        is_valid.then_some(Self { start_ns, end_ns, count, interval_ns, may_hide_reset: false })
+    }
+
+    /// The segment that ends at `row`. The labels of an exemplar come from its sender, and describe none.
+    pub fn of_row(row: &RowRef<'_>) -> Option<Self> {
+        Self::decode(row.metadata.get(SEGMENT_NAME).filter(|_| !is_exemplar(row.body))?, row.ts_ns)
+    }
+
+    /// Reads the description of a segment that ends at `end_ns`.
+    pub fn decode(text: &str, end_ns: i64) -> Option<Self> {
+        let (count, rest) = text.strip_prefix("1 ")?.split_once(' ')?;
+        let (length_ns, interval_ns) = rest.split_once(' ')?;
+        let start_ns = end_ns.checked_sub(length_ns.parse().ok()?)?;
+        Self::new(start_ns, end_ns, count.parse().ok()?, interval_ns.parse().ok()?)
+    }
+
+    /// Metadata for the sample at the end.
+    pub fn metadata(&self) -> Labels {
+        let text = format!("1 {} {} {}", self.count, self.end_ns - self.start_ns, self.interval_ns);
+        Labels::from_pairs([(SEGMENT_NAME, text.as_str())])
+    }
+
+    /// Distance between neighbouring samples, in nanoseconds.
+    pub fn spacing_ns(&self) -> i64 {
+        (self.end_ns - self.start_ns) / (i64::from(self.count) + 1)
+    }
+
+    /// Part of the way from the start to the end at which the sample `number` lies.
+    pub fn fraction(&self, number: u32) -> f64 {
+        f64::from(number) / (f64::from(self.count) + 1.0)
+    }
+
+    /// Time of the sample `number`. Like an ingested sample, one that is not stored has whole milliseconds.
+    pub fn time_ns(&self, number: u32) -> i64 {
+        if number == 0 || number > self.count {
+            return if number == 0 { self.start_ns } else { self.end_ns };
+        }
+        let offset_ns = ((self.end_ns - self.start_ns) as f64 * self.fraction(number)) as i64;
+        (self.start_ns + offset_ns + MS_NS / 2).div_euclid(MS_NS) * MS_NS
+    }
+
+    /// Value of the sample `number`, if the stored ones are `start` and `end`.
+    pub fn value(&self, number: u32, start: f64, end: f64) -> f64 {
+        let stays = start.to_bits() == end.to_bits() || self.may_hide_reset && end < start;
+        if stays { start } else { start + (end - start) * self.fraction(number) }
+    }
+
+    /// Number of samples after the start and before the end that are not later than `ts_ns`.
+    pub fn count_until(&self, ts_ns: i64) -> u32 {
+        let offset_ns = ts_ns.clamp(self.start_ns, self.end_ns) - self.start_ns;
+        let mut count = (offset_ns / self.spacing_ns()).min(i64::from(self.count)) as u32;
+        while count > 0 && self.time_ns(count) > ts_ns {
+            count -= 1;
+        }
+        while count < self.count && self.time_ns(count + 1) <= ts_ns {
+            count += 1;
+        }
+        count
+    }
+
+    /// The part between two stored samples that lie within the segment, such as late ones.
+    fn part(&self, start_ns: i64, end_ns: i64) -> Option<Self> {
+        let distances = (end_ns - start_ns + self.spacing_ns() / 2) / self.spacing_ns();
+        let part = Self::new(start_ns, end_ns, u32::try_from(distances - 1).ok()?, self.interval_ns)?;
+        Some(Self { may_hide_reset: true, ..part })
+    }
+}
+
+/// Returns for each of the ascending `times_ns` of a series the segment from the sample before it, if there is one.
+///
+/// A segment counts only if both of its ends are stored, so it never bridges deleted or expired samples. Stored samples within it,
+/// as from a copy of the original data, replace its own.
+pub fn locate(segments: &[Segment], times_ns: &[i64]) -> Vec<Option<Segment>> {
+    let mut located = vec![None; times_ns.len()];
+    let mut divided = Vec::new();
+    for segment in segments {
+        match (times_ns.binary_search(&segment.start_ns), times_ns.binary_search(&segment.end_ns)) {
+            (Ok(start), Ok(end)) if end == start + 1 => located[end] = Some(*segment),
+            (Ok(start), Ok(end)) => divided.push((start, end, segment)),
+            _ => {}
+        }
+    }
+    divided.sort_unstable_by_key(|(start, end, segment)| (*start, *end, segment.count));
+    let mut done = 0;
+    for (start, end, segment) in divided {
+        for at in start.max(done) + 1..=end {
+            located[at] = located[at].or_else(|| segment.part(times_ns[at - 1], times_ns[at]));
+        }
+        done = done.max(end);
+    }
+    located
+}
+
+#[cfg(test)]
+mod tests;

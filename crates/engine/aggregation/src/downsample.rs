@@ -1,0 +1,104 @@
+//! Downsampling of one series: removes samples, and leaves [`Segment`]s that stand for them.
+//!
+//! ```text
+//! rows ─▶ stretches that a line may connect ─▶ one line for each interval ─▶ the samples that it needs ─▶ rows with segments
+//! ```
+//!
+//! Rows that have segments already are read as the samples that these stand for, so a series can be downsampled again.
+
+mod choice;
+mod points;
+
+use crate::MetricType;
+use crate::metric_type::Changes;
+use base::unit::DAY_NS;
+use model::row::RowColumnsBuilder;
+use model::sample::is_stale;
+use model::segment::{COUNT_MAX, Segment};
+use model::{RowColumns, RowRef};
+use points::{Kind, Point, Points};
+
+/// How a series is downsampled.
+#[derive(Clone, Copy, Debug)]
+pub struct Resolution {
+    /// Length of the intervals. Like a window of PromQL, each includes its end.
+    pub interval_ns: i64,
+    /// Whether samples were removed from the rows without segments. Queries then connect all neighbours, so none are written.
+    pub is_legacy: bool,
+}
+
+/// Returns the rows that remain of a series of the metric `name`, or `None` if all do. `evident` is its [`crate::evident_type`].
+pub fn downsample(
+    name: &str,
+    evident: Option<MetricType>,
+    rows: &RowColumns,
+    resolution: Resolution,
+) -> Option<RowColumns> {
+    let Points { samples, exemplars, mut keeps } = Points::read(rows, resolution);
+    let mut changes = Changes::default();
+    let floats = samples.iter().filter(|point| point.kind == Kind::Float && !is_stale(point.value));
+    changes.add(floats.map(|point| point.value));
+    let float_type = changes.metric_type(name, evident);
+    let mut segments = vec![None; rows.len()];
+    let stretches =
+        samples.chunk_by(|one, next| next.continues && is_same_period(one.ts_ns, next.ts_ns, DAY_NS));
+    for stretch in stretches {
+        let metric_type = match stretch[0].kind {
+            Kind::Float => float_type,
+            Kind::Histogram(metric_type) => Some(metric_type),
+        };
+        keeps[stretch[0].row] = true;
+        for line in lines(stretch, resolution.interval_ns) {
+            let kept = choice::choose(line, metric_type, resolution);
+            kept.iter().for_each(|at| keeps[line[*at].row] = true);
+            for pair in kept.windows(2).filter(|_| !resolution.is_legacy) {
+                segments[line[pair[1]].row] = segment(&line[pair[0]], &line[pair[1]], resolution.interval_ns);
+            }
+        }
+    }
+    let by_interval = exemplars.chunk_by(|one, next| is_same_period(one.0, next.0, resolution.interval_ns));
+    for (.., row) in by_interval.filter_map(|interval| interval.iter().max_by(|a, b| a.1.total_cmp(&b.1))) {
+        keeps[*row] = true;
+    }
+    keeps.contains(&false).then(|| remaining(rows, &keeps, &segments))
+}
+
+/// Whether two times lie in the same one of the periods since 1970, which include their ends.
+fn is_same_period(one_ns: i64, other_ns: i64, period_ns: i64) -> bool {
+    let number = |ts_ns: i64| ts_ns.saturating_sub(1).div_euclid(period_ns.max(1));
+    number(one_ns) == number(other_ns)
+}
+
+/// Divides a stretch into the samples of each interval. Each line begins with the sample before these, if that is near.
+fn lines(stretch: &[Point], interval_ns: i64) -> impl Iterator<Item = &[Point]> {
+    let intervals = stretch.chunk_by(move |one, next| is_same_period(one.ts_ns, next.ts_ns, interval_ns));
+    let mut end = 0;
+    // The time for the choice can grow with the square of a line's length.
+    intervals.flat_map(|interval| interval.chunks(COUNT_MAX as usize)).map(move |interval| {
+        let start = end;
+        end += interval.len();
+        let is_near = start > 0 && stretch[start].ts_ns - stretch[start - 1].ts_ns <= interval_ns;
+        &stretch[start - usize::from(is_near)..end]
+    })
+}
+
+/// The segment for the samples between two that remain; `None` if there are none.
+fn segment(start: &Point, end: &Point, interval_ns: i64) -> Option<Segment> {
+    let count = u32::try_from(end.position - start.position - 1).ok()?;
+    Segment::new(start.ts_ns, end.ts_ns, count, interval_ns)
+}
+
+/// The rows that stay. Those without a new segment keep their metadata, which may describe an earlier one.
+fn remaining(rows: &RowColumns, keeps: &[bool], segments: &[Option<Segment>]) -> RowColumns {
+    let mut remaining = RowColumnsBuilder::default();
+    for ((row, segment), _) in rows.rows().zip(segments).zip(keeps).filter(|(_, keeps)| **keeps) {
+        match segment {
+            Some(segment) => remaining.push(RowRef { metadata: segment.metadata().as_ref(), ..row }),
+            None => remaining.push(row),
+        }
+    }
+    remaining.build()
+}
+
+#[cfg(test)]
+mod tests;

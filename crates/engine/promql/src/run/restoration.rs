@@ -1,0 +1,235 @@
+//! Restores the samples for which the [`Segment`]s of downsampled and aggregated series stand.
+//!
+//! Functions then see the series as they would see a stored one. Only the samples that [`Pruning`] would keep are made, and an
+//! [`OmittedSamples`] stands for the others, so the work follows the steps of a query and not its range.
+
+use super::pruning::Pruning;
+use super::sample::histogram::Histogram;
+use super::sample::sparse::{LegacyLine, has_counter_name};
+use super::sample::{OmittedSamples, Samples};
+use crate::plan::{Need, SeriesScan};
+use base::pool::check_cancelled;
+use base::{Lease, Result};
+use model::day_border::is_on_grid;
+use model::sample::{ResetHint, is_stale};
+use model::segment::{Segment, locate};
+use model::{Labels, SparseTime, TimeRange};
+use query_shared::eval::kahan::KahanSum;
+use query_shared::eval::series::METRIC_NAME;
+use std::ops::Range;
+use std::sync::Arc;
+
+/// Samples of a pane that take less memory than an [`OmittedSamples`] for them.
+const FEW_SAMPLES: u32 = 2;
+
+/// Rules by which the series of one scan are restored.
+#[derive(Debug)]
+pub(super) struct Restoration {
+    /// `None` if the scan needs all samples in `range`.
+    pruning: Option<Pruning>,
+    range: TimeRange,
+    legacy: Option<LegacyLine>,
+    /// Whether a function takes a fall for a reset.
+    reads_counters: bool,
+    /// Length of the shortest window.
+    window_ns: i64,
+}
+
+/// Numbers of the samples of a segment in one pane. Those between `head` and `tail` are omitted.
+struct Portion {
+    head: Range<u32>,
+    tail: Range<u32>,
+}
+
+/// Samples that are added to a series.
+struct AddedSamples<'a, T> {
+    samples: Vec<(i64, T)>,
+    omitted: &'a mut Vec<(i64, OmittedSamples)>,
+    lease: &'a mut Lease,
+}
+
+impl Restoration {
+    /// Rules for `scan`. `legacy` is its time in blocks that were downsampled without segments.
+    pub fn new(scan: &SeriesScan, legacy: Option<SparseTime>) -> Self {
+        Self {
+            pruning: Pruning::new(scan.windows.clone()),
+            range: scan.range,
+            window_ns: scan.window_ns,
+            legacy: legacy.map(|time| LegacyLine::new(time, scan.window_ns)),
+            reads_counters: scan.windows.iter().any(|one| matches!(one.need, Need::Resets | Need::LastTwo)),
+        }
+    }
+
+    /// Whether a series with `segments` may get samples.
+    pub fn concerns(&self, segments: &[Segment]) -> bool {
+        self.legacy.is_some() || !segments.is_empty()
+    }
+
+    /// Adds the samples of `segments` to the sorted `samples`, whose resets must have been detected.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Limit`] if `lease` cannot grow by their memory; the error of a cancelled query.
+    pub fn restore(
+        &self,
+        labels: &Labels,
+        samples: &mut Samples,
+        segments: &[Segment],
+        lease: &mut Lease,
+    ) -> Result<()> {
+        check_cancelled()?;
+        let may_be_counter = self.reads_counters || labels.get(METRIC_NAME).is_some_and(has_counter_name);
+        samples.is_sparse =
+            self.legacy.zip(samples.floats.first()).is_some_and(|(line, first)| line.covers(first.0));
+        // Histograms come first, because only stored floats interrupt them.
+        self.restore_histograms(samples, segments, lease)?;
+        self.restore_floats(samples, segments, may_be_counter, lease)?;
+        samples.sort_omitted();
+        Ok(())
+    }
+
+    fn restore_floats(
+        &self,
+        samples: &mut Samples,
+        segments: &[Segment],
+        may_be_counter: bool,
+        lease: &mut Lease,
+    ) -> Result<()> {
+        let mut restored = AddedSamples { samples: Vec::new(), omitted: &mut samples.omitted, lease };
+        for (&(start_ns, start), &(end_ns, end), segment) in neighbours(&samples.floats, segments) {
+            let segment = segment.or_else(|| self.legacy?.segment(start_ns, end_ns, may_be_counter));
+            let Some(segment) = segment.filter(|_| !is_stale(start) && !is_stale(end)) else { continue };
+            // The spare distance covers the rounding of times, and the irregular distances at the ends of the segment.
+            if self.reads_counters && self.window_ns < 3 * segment.spacing_ns() && start <= end {
+                restored.lease.grow(2 * size_of::<(Segment, f64)>() as u64)?;
+                samples.segment_rates.push((segment, (end - start) * 1e9 / (end_ns - start_ns) as f64));
+            }
+            let value = |number| segment.value(number, start, end);
+            let overflows = start.is_finite() && (start * f64::from(segment.count)).is_infinite();
+            let needs_each = overflows
+                || self.needs(Need::Changes) && start.to_bits() != end.to_bits()
+                || self.needs(Need::Resets) && value(1) < start;
+            for portion in self.portions(&segment, needs_each) {
+                let (first, last) = (portion.head.end, portion.tail.start - 1);
+                let sum = f64::midpoint(value(first), value(last)) * f64::from(portion.omitted_count());
+                restored.add(&segment, portion, sum, 0, |number| Some(value(number)))?;
+            }
+        }
+        merge(&mut samples.floats, restored.samples);
+        Ok(())
+    }
+
+    fn restore_histograms(
+        &self,
+        samples: &mut Samples,
+        segments: &[Segment],
+        lease: &mut Lease,
+    ) -> Result<()> {
+        let needs_each = self.needs(Need::Sum) || self.needs(Need::Changes);
+        let floats = &samples.floats;
+        let mut restored = AddedSamples { samples: Vec::new(), omitted: &mut samples.omitted, lease };
+        for ((start_ns, start), (end_ns, end), segment) in neighbours(&samples.histograms, segments) {
+            // Without segments, only the histograms that label aggregation has written are connected.
+            let are_sums = is_on_grid(*start_ns) && is_on_grid(*end_ns);
+            let segment =
+                segment.or_else(|| self.legacy.filter(|_| are_sums)?.segment(*start_ns, *end_ns, false));
+            let next_float = floats.get(floats.partition_point(|float| float.0 < *start_ns));
+            let is_interrupted = end.hint == ResetHint::Reset
+                || is_stale(start.sum)
+                || is_stale(end.sum)
+                || next_float.is_some_and(|float| float.0 < *end_ns);
+            let Some(segment) = segment.filter(|_| !is_interrupted) else { continue };
+            let mut change = None;
+            for portion in self.portions(&segment, needs_each) {
+                let Ok(change) = change.get_or_insert_with(|| end.subtract(start, &mut |_| {})) else {
+                    break;
+                };
+                let value = |number| {
+                    let sample = start.add(&change.multiply(segment.fraction(number)), &mut |_| {}).ok()?;
+                    Some(Arc::new(Histogram { hint: end.hint, ..sample }))
+                };
+                restored.add(&segment, portion, 0.0, change.held_bytes(), value)?;
+            }
+        }
+        merge(&mut samples.histograms, restored.samples);
+        Ok(())
+    }
+
+    fn needs(&self, need: Need) -> bool {
+        self.pruning.as_ref().is_none_or(|pruning| pruning.needs(need))
+    }
+
+    /// The samples of `segment` that the windows need, pane by pane. A pane keeps its first and its last sample, which may be the
+    /// stored ones. The extremes are among these, because the line is straight.
+    fn portions(&self, segment: &Segment, needs_each: bool) -> impl Iterator<Item = Portion> {
+        let TimeRange { start_ns, end_ns } = self.range;
+        let whole = self.pruning.is_none().then(|| (start_ns.saturating_sub(1), end_ns.saturating_sub(1)));
+        let panes = self
+            .pruning
+            .iter()
+            .flat_map(|pruning| pruning.panes_in_windows(segment.start_ns, segment.end_ns));
+        let (needs_each, needs_last_two) = (needs_each || self.needs(Need::All), self.needs(Need::LastTwo));
+        panes.chain(whole).filter_map(move |(before_ns, end_ns)| {
+            let (first, end) = (segment.count_until(before_ns) + 1, segment.count_until(end_ns) + 1);
+            let head_count = u32::from(segment.start_ns <= before_ns);
+            let tail_count =
+                if needs_last_two { 2 } else { u32::from(segment.end_ns > end_ns || segment.may_hide_reset) };
+            (first < end).then(|| match needs_each || end - first <= head_count + tail_count + FEW_SAMPLES {
+                true => Portion { head: first..end, tail: end..end },
+                false => Portion { head: first..first + head_count, tail: end - tail_count..end },
+            })
+        })
+    }
+}
+
+impl Portion {
+    fn omitted_count(&self) -> u32 {
+        self.tail.start - self.head.end
+    }
+}
+
+impl<T> AddedSamples<'_, T> {
+    /// Adds the samples of `portion`. `sum` is that of its omitted ones, and `value_bytes` the heap memory of each value.
+    fn add(
+        &mut self,
+        segment: &Segment,
+        portion: Portion,
+        sum: f64,
+        value_bytes: u64,
+        value: impl Fn(u32) -> Option<T>,
+    ) -> Result<()> {
+        let count = portion.omitted_count();
+        let sample_bytes =
+            (portion.head.len() + portion.tail.len()) as u64 * (size_of::<(i64, T)>() as u64 + value_bytes);
+        self.lease.grow(sample_bytes + u64::from(count > 0) * size_of::<(i64, OmittedSamples)>() as u64)?;
+        if count > 0 {
+            let sum: KahanSum = std::iter::once(sum).collect();
+            self.omitted.push((
+                segment.time_ns(portion.head.end - 1),
+                OmittedSamples { count, count_before: 0, sum },
+            ));
+        }
+        let numbers = portion.head.chain(portion.tail);
+        self.samples.extend(numbers.filter_map(|number| Some((segment.time_ns(number), value(number)?))));
+        Ok(())
+    }
+}
+
+/// Each two neighbours among `samples`, with the segment between them.
+fn neighbours<'s, T>(
+    samples: &'s [(i64, T)],
+    segments: &[Segment],
+) -> impl Iterator<Item = (&'s (i64, T), &'s (i64, T), Option<Segment>)> {
+    let times_ns: Vec<i64> = samples.iter().map(|sample| sample.0).collect();
+    let located = locate(segments, &times_ns).into_iter().skip(1);
+    samples.windows(2).zip(located).map(|(pair, segment)| (&pair[0], &pair[1], segment))
+}
+
+fn merge<T>(samples: &mut Vec<(i64, T)>, mut added: Vec<(i64, T)>) {
+    // Doubling the capacity would take memory that no budget counts.
+    samples.reserve_exact(added.len());
+    samples.append(&mut added);
+    samples.sort_by_key(|sample| sample.0);
+}
+
+#[cfg(test)]
+mod tests;
