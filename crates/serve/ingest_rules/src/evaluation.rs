@@ -3,6 +3,7 @@
 use crate::action::{Action, CompiledRule, RowChange, RowContext};
 use crate::checks::{self, LabelMeasures};
 use crate::plan::{Plan, PlanEnd};
+use crate::spacing::{LineSpacer, PushedLine, StreamSpacer};
 use base::pool::check_cancelled;
 use base::{Error, Result};
 use hidden_fields::renaming::Renaming;
@@ -56,12 +57,30 @@ struct Progress {
     kept_rate: f64,
 }
 
+/// The origin of some rows on their way through the rules.
+#[derive(Clone, Copy)]
+struct Pushed<'p> {
+    stream: StreamSpacer<'p>,
+    /// An entry for each row; empty as long as no rule has changed one.
+    lines: &'p [Option<PushedLine>],
+}
+
+impl Pushed<'_> {
+    fn line(&self, at: usize) -> Option<PushedLine> {
+        self.lines.get(at).copied().flatten()
+    }
+}
+
+/// An entry for each row of a batch, in the order of its streams.
+type PushedLines = Vec<Option<PushedLine>>;
+
 pub struct Evaluation<'a> {
     rules: &'a [CompiledRule],
     batch: &'a Batch,
     /// The renamings that the protocol has made in all streams.
     renamings: &'a [Renaming<'a>],
     limits: &'a Limits,
+    spacer: &'a LineSpacer,
     weights: SpanWeights,
     effects: Vec<RuleEffect>,
     rejected: RejectedRows,
@@ -69,7 +88,7 @@ pub struct Evaluation<'a> {
     output: Option<BatchBuilder>,
     unchanged_streams: usize,
     /// Changed rows of the current stream, which wait for further rules.
-    pending: VecDeque<(Batch, Progress)>,
+    pending: VecDeque<(Batch, PushedLines, Progress)>,
     added_bytes: usize,
 }
 
@@ -90,12 +109,14 @@ impl<'a> Evaluation<'a> {
         batch: &'a Batch,
         renamings: &'a [Renaming<'a>],
         limits: &'a Limits,
+        spacer: &'a LineSpacer,
     ) -> Self {
         Self {
             rules,
             batch,
             renamings,
             limits,
+            spacer,
             weights: SpanWeights::new(limits),
             effects: vec![RuleEffect::default(); rule_count],
             rejected: RejectedRows::default(),
@@ -122,10 +143,14 @@ impl<'a> Evaluation<'a> {
 
     /// Takes the next stream of the batch through the rules, beginning with its `plan`.
     pub fn add(&mut self, stream: &BatchStream<'_>, plan: &Plan) -> Result<()> {
-        self.follow(stream.labels, stream, plan, Progress { next: 0, relabelled_by: None, kept_rate: 1.0 })?;
-        while let Some((batch, progress)) = self.pending.pop_front() {
+        let pushed = Pushed { stream: self.spacer.for_stream(self.batch, stream.labels), lines: &[] };
+        self.follow(pushed, stream, plan, Progress { next: 0, relabelled_by: None, kept_rate: 1.0 })?;
+        while let Some((batch, lines, progress)) = self.pending.pop_front() {
+            let mut rest = lines.as_slice();
             for part in batch.streams() {
-                self.follow(stream.labels, &part, &self.plan(progress.next, part.labels, &part), progress)?;
+                let pushed =
+                    Pushed { lines: rest.split_off(..part.row_count as usize).unwrap_or_default(), ..pushed };
+                self.follow(pushed, &part, &self.plan(progress.next, part.labels, &part), progress)?;
             }
         }
         Ok(())
@@ -142,10 +167,10 @@ impl<'a> Evaluation<'a> {
         )
     }
 
-    /// Applies rules until `stream` is kept, dropped, or replaced by pending rows. It was pushed with the `original` labels.
+    /// Applies rules until `stream` is kept, dropped, or replaced by pending rows.
     fn follow(
         &mut self,
-        original: LabelsRef<'_>,
+        pushed: Pushed<'_>,
         stream: &BatchStream<'_>,
         plan: &Plan,
         mut progress: Progress,
@@ -160,24 +185,25 @@ impl<'a> Evaluation<'a> {
             }
             let labels = plan.labels.as_ref().map_or(stream.labels, Labels::as_ref);
             match (plan.end, progress.relabelled_by) {
-                (PlanEnd::Keep, None) => self.keep(stream),
+                (PlanEnd::Keep, None) if pushed.lines.is_empty() => self.keep(stream),
+                (PlanEnd::Keep, None) => self.keep_changed(pushed, stream, labels),
                 (PlanEnd::Keep, Some(index)) => {
                     let signal = self.batch.signal();
                     let measures = plan.measures.unwrap_or_else(|| LabelMeasures::new(signal, labels));
-                    match checks::labels(signal, self.limits, original, labels, measures) {
+                    match checks::labels(signal, self.limits, pushed.stream.labels, labels, measures) {
                         Ok(()) => {
                             self.grow(
                                 index,
                                 labels.bytes().len().saturating_sub(stream.labels.bytes().len()),
                             )?;
-                            self.output().copy_stream_as(stream, labels);
+                            self.keep_changed(pushed, stream, labels);
                         }
                         Err(error) => self.reject(index, stream.row_count, &error),
                     }
                 }
                 (PlanEnd::Drop(index), _) => self.discard(index, stream.row_count, stream.row_bytes()),
                 (PlanEnd::Rows(index), _) => {
-                    if !self.change_rows(index, labels, stream, progress)? {
+                    if !self.change_rows(index, (labels, pushed), stream, progress)? {
                         let mut next = self.plan(index + 1, labels, stream);
                         next.labels = next.labels.or_else(|| plan.labels.clone());
                         later_plan = Some(next);
@@ -189,11 +215,26 @@ impl<'a> Evaluation<'a> {
         }
     }
 
+    /// Takes the rows of `stream` with `labels` into the result. Lines that have become equal get different times. Spans have their ids,
+    /// and a series has one sample for each time.
+    fn keep_changed(&mut self, pushed: Pushed<'_>, stream: &BatchStream<'_>, labels: LabelsRef<'_>) {
+        let loses_labels = self.batch.signal() == Signal::Line && pushed.stream.loses_labels(labels);
+        if !loses_labels && pushed.lines.iter().all(Option::is_none) {
+            self.output().copy_stream_as(stream, labels);
+            return;
+        }
+        let rows = stream.rows().enumerate().map(|(at, row)| RowRef {
+            ts_ns: pushed.stream.time_ns((labels, loses_labels), row, pushed.line(at)),
+            ..row
+        });
+        self.output().add_rows(labels, rows);
+    }
+
     /// Applies one rule to each row. Returns whether it had an effect, in which case the remaining rows are pending.
     fn change_rows(
         &mut self,
         index: usize,
-        labels: LabelsRef<'_>,
+        (labels, pushed): (LabelsRef<'_>, Pushed<'_>),
         stream: &BatchStream<'_>,
         progress: Progress,
     ) -> Result<bool> {
@@ -207,8 +248,8 @@ impl<'a> Evaluation<'a> {
         let context = RowContext { labels: &labels, kept_rate: progress.kept_rate, weights: &weights };
         let rate = if let Action::Sample(rate) = rule.action { Some(rate) } else { None };
         // Rows that get other labels or another probability leave the stream.
-        let mut moved: IndexMap<Labels, RowColumnsBuilder> = IndexMap::new();
-        let mut staying: Option<BatchBuilder> = None;
+        let mut moved: IndexMap<Labels, (RowColumnsBuilder, PushedLines)> = IndexMap::new();
+        let mut staying: Option<(BatchBuilder, PushedLines)> = None;
         for (at, (row, is_selected)) in stream.rows().zip(selected).enumerate() {
             let change = match is_selected {
                 true => self.change_row(index, &context, common_labels.as_ref(), row)?,
@@ -217,36 +258,52 @@ impl<'a> Evaluation<'a> {
             if staying.is_none() && change == Some(RowChange::default()) {
                 continue;
             }
-            let staying = staying.get_or_insert_with(|| {
+            let (staying, staying_lines) = staying.get_or_insert_with(|| {
                 let mut builder = builder_like(self.batch);
                 stream.rows().take(at).for_each(|row| builder.add_row(row));
-                builder
+                (builder, (0..at).map(|before| pushed.line(before)).collect())
             });
             let Some(change) = change else { continue };
+            let changed = change.apply(row);
+            let line = (rule.signal == Signal::Line)
+                .then(|| pushed.stream.note_change(pushed.line(at), row, changed, rule.is_mask));
             match change.labels.as_ref().or((rate.is_some() && change.body.is_some()).then_some(&labels)) {
-                None => staying.add_row(change.apply(row)),
+                None => {
+                    staying.add_row(changed);
+                    staying_lines.push(line.flatten());
+                }
                 Some(new) => {
                     if !moved.contains_key(new) {
                         let replaced_bytes = if moved.is_empty() { labels.bytes().len() } else { 0 };
                         self.grow(index, new.bytes().len().saturating_sub(replaced_bytes))?;
                     }
-                    moved.entry(new.clone()).or_default().push(change.apply(row));
+                    let (rows, lines) = moved.entry(new.clone()).or_default();
+                    rows.push(changed);
+                    lines.push(line.flatten());
                 }
             }
         }
-        let Some(mut staying) = staying else { return Ok(false) };
+        let Some((mut staying, staying_lines)) = staying else { return Ok(false) };
         self.output();
         staying.end_stream(labels.as_ref());
         let mut progress = Progress { next: index + 1, ..progress };
-        self.pending.push_back((staying.build(), progress));
+        self.pending.push_back((staying.build(), staying_lines, progress));
         match rate {
             Some(rate) => progress.kept_rate = rate,
             None => progress.relabelled_by = Some(index),
         }
-        let mut others = builder_like(self.batch);
-        moved.into_iter().for_each(|(labels, rows)| others.add_rows(labels.as_ref(), rows.build().rows()));
-        self.pending.push_back((others.build(), progress));
+        self.add_moved(moved, progress);
         Ok(true)
+    }
+
+    /// Lets rows that have left their stream wait for further rules.
+    fn add_moved(&mut self, moved: IndexMap<Labels, (RowColumnsBuilder, PushedLines)>, progress: Progress) {
+        let (mut batch, mut all_lines) = (builder_like(self.batch), Vec::new());
+        for (labels, (rows, lines)) in moved {
+            batch.add_rows(labels.as_ref(), rows.build().rows());
+            all_lines.extend(lines);
+        }
+        self.pending.push_back((batch.build(), all_lines, progress));
     }
 
     /// Applies one rule to a selected row, and counts the effect. Returns `None` if the row is dropped or rejected.

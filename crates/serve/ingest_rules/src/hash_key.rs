@@ -4,7 +4,7 @@ use base::{Error, Result};
 use config::Config;
 use model::Tenant;
 
-const SECRET_BYTES_MIN: usize = 16;
+pub(crate) const SECRET_BYTES_MIN: usize = 16;
 
 /// Key of hashes. With the default, rules that hash do not compile.
 #[derive(Clone, Default)]

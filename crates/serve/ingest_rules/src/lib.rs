@@ -1,6 +1,7 @@
 //! Ingest rules: drop or change the rows of a tenant before they are stored.
 //!
-//! A [`RuleSet`] is a pure function of a batch, so a repeated push gives the same rows on any node. [`TenantRules`] keeps the
+//! A [`RuleSet`] is a pure function of a batch, so a repeated push gives the same rows on any node; only lines that rules make
+//! equal are moved apart by nanoseconds. [`TenantRules`] keeps the
 //! compiled rules of each tenant, and counts their effects. All rows from outside enter a store through an [`Intake`].
 //! `docs/design/ingest-rules.md` has the reasons.
 
@@ -15,6 +16,7 @@ mod rule;
 mod rule_set;
 mod sample_rules;
 mod selector;
+mod spacing;
 mod tenant_rules;
 
 pub use evaluation::{RejectedRows, RuleEffect, RuleOutcome};

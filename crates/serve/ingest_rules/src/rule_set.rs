@@ -6,6 +6,7 @@ use crate::evaluation::{Evaluation, RuleOutcome, has_exemplars};
 use crate::hash_key::HashKey;
 use crate::plan::{Plan, PlanCache, PlanEnd};
 use crate::rule::{IngestRule, configured_rules, named_error};
+use crate::spacing::LineSpacer;
 use base::Result;
 use hidden_fields::renaming::Renaming;
 use model::{Batch, LabelsRef, Limits, PerSignal, Signal, Tenant};
@@ -65,27 +66,31 @@ impl RuleSet {
     /// # Errors
     /// [`base::ErrorKind::Limit`] if the rules make the batch many times as large, and the cancellation of the compute job.
     pub fn apply(&self, batch: &Batch, limits: &Limits) -> Result<RuleOutcome> {
-        let mut evaluation = Evaluation::new(&self.rules[batch.signal()], self.count, batch, &[], limits);
+        let spacer = LineSpacer::default();
+        let mut evaluation =
+            Evaluation::new(&self.rules[batch.signal()], self.count, batch, &[], limits, &spacer);
         for stream in batch.streams() {
             evaluation.add(&stream, &evaluation.plan(0, stream.labels, &stream))?;
         }
         Ok(evaluation.finish())
     }
 
-    /// Like [`RuleSet::apply`], with the plans of earlier batches. A signal has only one list of `renamings` besides the empty one.
+    /// Like [`RuleSet::apply`], with the plans and the lines of earlier batches. A signal has only one list of `renamings` besides the empty one.
     pub(crate) fn apply_cached(
         &self,
         batch: &Batch,
         renamings: &[Renaming<'_>],
         limits: &Limits,
         cache: &PlanCache,
+        spacer: &LineSpacer,
     ) -> Result<RuleOutcome> {
         let signal = batch.signal();
         let seed = self.id << 9 | u64::from(renamings.is_empty()) << 8 | u64::from(signal.tag());
         let salt = xxh3_64_with_seed(batch.tenant().as_str().as_bytes(), seed);
         let untouched: Vec<bool> =
             batch.label_checks().map(|check| cache.is_untouched(check ^ salt)).collect();
-        let mut evaluation = Evaluation::new(&self.rules[signal], self.count, batch, renamings, limits);
+        let mut evaluation =
+            Evaluation::new(&self.rules[signal], self.count, batch, renamings, limits, spacer);
         if !untouched.contains(&false) {
             return Ok(evaluation.finish());
         }

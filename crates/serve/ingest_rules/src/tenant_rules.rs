@@ -1,13 +1,16 @@
 //! The rules in force for each tenant, and their counters.
 
 use crate::evaluation::{RuleEffect, RuleOutcome};
-use crate::hash_key::HashKey;
+use crate::hash_key::{HashKey, SECRET_BYTES_MIN};
 use crate::plan::PlanCache;
 use crate::rule::{IngestRule, configured_rules, rule_settings};
 use crate::rule_set::RuleSet;
 use crate::sample_rules::SampleRules;
+use crate::spacing::LineSpacer;
 use base::metrics::{Counter, Metric, Registry};
 use base::{Error, Pool, Result};
+use config::Config;
+use config::storage::Secret;
 use hidden_fields::renaming::Renaming;
 use model::{Batch, BoxFuture, Limits, Signal, Tenant};
 use quick_cache::sync::Cache;
@@ -60,6 +63,7 @@ pub struct TenantRules {
     tenants: Cache<Tenant, Arc<Compilation>>,
     /// Allocated for the first tenant with rules.
     plans: OnceLock<Arc<PlanCache>>,
+    spacer: Arc<LineSpacer>,
 }
 
 /// The rules of a tenant with their sources. A failure is kept, too, so that it is not repeated for each push.
@@ -74,6 +78,7 @@ pub struct ActiveRules {
     set: RuleSet,
     sample_rules: SampleRules,
     plans: Arc<PlanCache>,
+    spacer: Arc<LineSpacer>,
     /// Signal and name of each rule.
     names: Vec<(String, String)>,
     counters: Vec<[Counter; 4]>,
@@ -83,7 +88,25 @@ pub struct ActiveRules {
 impl TenantRules {
     /// Makes the rules of a server.
     pub fn new(key: HashKey, stored: Option<Arc<dyn StoredRules>>, registry: Registry) -> Self {
-        Self { key, stored, registry, tenants: Cache::new(TENANTS_MAX), plans: OnceLock::new() }
+        Self {
+            key,
+            stored,
+            registry,
+            tenants: Cache::new(TENANTS_MAX),
+            plans: OnceLock::new(),
+            spacer: Arc::default(),
+        }
+    }
+
+    /// The same rules on a node of a cluster with `config`. Without a secret that the nodes share, each keeps only those lines apart that
+    /// it receives itself.
+    #[must_use]
+    pub fn in_cluster(self, config: &Config) -> Self {
+        let secrets = [&config.trefoil.cluster_secret, &config.distributor.ingest_rules_hash_key];
+        match secrets.into_iter().map(Secret::reveal).find(|secret| secret.len() >= SECRET_BYTES_MIN) {
+            Some(secret) => Self { spacer: Arc::new(LineSpacer::in_cluster(secret)), ..self },
+            None => self,
+        }
     }
 
     /// The key from which [`HashKey::for_tenant`] derives that of each tenant.
@@ -147,6 +170,7 @@ impl TenantRules {
             set: RuleSet::compile(&rules, &self.key.for_tenant(tenant))?,
             sample_rules: SampleRules::new(&rules, self.key.for_tenant(tenant)),
             plans: self.plans.get_or_init(Arc::default).clone(),
+            spacer: self.spacer.clone(),
             pool: OnceLock::new(),
             counters: rules.iter().map(counters).collect(),
             names: rules.into_iter().map(|rule| (rule.signal, rule.name)).collect(),
@@ -200,7 +224,7 @@ impl ActiveRules {
         renamings: &[Renaming<'_>],
         limits: &Limits,
     ) -> Result<RuleOutcome> {
-        self.set.apply_cached(batch, renamings, limits, &self.plans)
+        self.set.apply_cached(batch, renamings, limits, &self.plans, &self.spacer)
     }
 
     pub(crate) fn count(&self, effects: &[RuleEffect]) {

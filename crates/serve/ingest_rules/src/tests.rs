@@ -465,7 +465,7 @@ proptest! {
         expected.sort();
         let set = compile(signal, &texts).unwrap();
         for _ in 0..2 {
-            let outcome = set.apply_cached(&batch(signal, &input), &[], &limits, &CACHE).unwrap();
+            let outcome = set.apply_cached(&batch(signal, &input), &[], &limits, &CACHE, &spacing::LineSpacer::default()).unwrap();
             prop_assert_eq!(&rows(&outcome.batch), &expected);
             let found: Vec<_> = outcome.effects.iter().map(|effect| (effect.dropped_rows, effect.changed_rows)).collect();
             prop_assert_eq!(&found, &counts);

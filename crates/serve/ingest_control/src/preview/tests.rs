@@ -149,3 +149,32 @@ async fn examples_do_not_depend_on_the_hash_key_and_leave_out_the_audit_log() {
     assert!(has_address("before") && !has_address("after"));
     assert!(with_key("").run().await.is_err());
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_predicted_rows_are_those_that_a_store_keeps_after_the_rule() {
+    use futures_util::TryStreamExt as _;
+    use model::Select as _;
+    let texts: Vec<String> = (0..50).map(|user| format!("login failed for user{user}@example.com")).collect();
+    let mut pushed = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
+    for pod in ["app=a pod=1", "app=a pod=2"] {
+        let rows =
+            texts.iter().map(|text| RowRef { ts_ns: 0, body: text.as_bytes(), metadata: LabelsRef::EMPTY });
+        pushed.add_rows(labels(pod).as_ref(), rows);
+    }
+    let (pushed, before) = (pushed.build(), Arc::new(MemoryStore::new()));
+    before.append(pushed.clone()).await.unwrap();
+    for (rule, rows) in [
+        ("selector: '{}', action: mask, values: [email]", 100),
+        ("selector: '{}', action: relabel, relabel_configs: [{action: labeldrop, regex: pod}]", 100),
+        (r#"selector: '{app="a"} |= "user1"', action: drop"#, 78),
+    ] {
+        let (preview, after) = (preview(&before, &format!("signal: logs, {rule}")), MemoryStore::new());
+        let rules = ingest_rules::RuleSet::compile(&preview.rules, &preview.hash_key).unwrap();
+        after.append(rules.apply(&pushed, &preview.limits).unwrap().batch).await.unwrap();
+        let all =
+            model::Selection::new(Tenant::single(), Signal::Line, TimeRange::ALL, preview.memory.clone());
+        let runs: Vec<model::Run> = after.select(all).try_collect().await.unwrap();
+        assert_eq!(runs.iter().map(|run| run.rows.len()).sum::<usize>(), rows, "{rule}");
+        assert_eq!(report(preview).await["after"]["rows"], rows, "{rule}");
+    }
+}

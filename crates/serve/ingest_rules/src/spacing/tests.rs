@@ -1,0 +1,120 @@
+use super::*;
+use crate::plan::PlanCache;
+use crate::{HashKey, IngestRule, RuleSet};
+use model::{BatchBuilder, Labels, Limits, Signal, Tenant};
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+const SECOND_NS: i64 = 1_800_000_000_000_000_000;
+const MASK: &str = "action: mask, values: [email]";
+const DROP_POD: &str = "action: relabel, relabel_configs: [{action: labeldrop, regex: pod}]";
+
+/// Pod, nanoseconds after the whole second, and text.
+type Line = (String, i64, String);
+
+/// Labels, time and text, as a store tells rows apart.
+type Stored = BTreeSet<(String, i64, String)>;
+
+fn logins(users: std::ops::Range<usize>) -> Vec<Line> {
+    users.map(|user| ("1".to_owned(), 0, format!("login failed for user{user}@example.com"))).collect()
+}
+
+fn compile(actions: &[&str]) -> RuleSet {
+    let rule = |action| format!("{{name: rule, signal: logs, selector: '{{}}', {action}}}");
+    let rules =
+        actions.iter().map(|action| IngestRule::read(config::yaml::parse(&rule(action)).unwrap()).unwrap());
+    RuleSet::compile(&rules.collect::<Vec<_>>(), &HashKey::placeholder()).unwrap()
+}
+
+fn push_at(spacer: &LineSpacer, rules: &RuleSet, lines: &[Line], received_ns: i64) -> Stored {
+    static PLANS: LazyLock<PlanCache> = LazyLock::new(PlanCache::default);
+    let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, received_ns);
+    for stream in lines.chunk_by(|one, next| one.0 == next.0) {
+        for (_, offset_ns, text) in stream {
+            batch.add_row(RowRef {
+                ts_ns: SECOND_NS + offset_ns,
+                body: text.as_bytes(),
+                metadata: LabelsRef::EMPTY,
+            });
+        }
+        batch.end_stream(Labels::from_pairs([("app", "a"), ("pod", stream[0].0.as_str())]).as_ref());
+    }
+    let batch = rules.apply_cached(&batch.build(), &[], &Limits::default(), &PLANS, spacer).unwrap().batch;
+    let mut stored = Stored::new();
+    for stream in batch.streams() {
+        let key = |row: RowRef<'_>| {
+            (stream.labels.to_string(), row.ts_ns - SECOND_NS, String::from_utf8_lossy(row.body).into_owned())
+        };
+        stored.extend(stream.rows().map(key));
+    }
+    stored
+}
+
+fn push(spacer: &LineSpacer, rules: &RuleSet, lines: &[Line]) -> Stored {
+    push_at(spacer, rules, lines, SECOND_NS)
+}
+
+#[test]
+fn distinct_lines_stay_distinct_and_retries_add_none_however_they_are_divided_among_pushes_and_nodes() {
+    let pods: Vec<Line> = (0..50).map(|pod| (pod.to_string(), 0, "ready".to_owned())).collect();
+    // Its sender has moved a repeated line by itself.
+    let repeats: Vec<Line> =
+        logins(0..50).into_iter().zip(0..).map(|((pod, _, text), at)| (pod, at % 3, text)).collect();
+    let replace = r"action: parse, stages: [{replace: {expression: '(\d+)', replace: N}}]";
+    for (actions, lines, node_counts) in [
+        (&[MASK][..], logins(0..50), &[1, 3][..]),
+        (&[MASK], repeats, &[1, 3]),
+        (&[DROP_POD], pods.clone(), &[1, 3]),
+        (&["action: mask, fields: [pod]"], pods.clone(), &[1, 3]),
+        (&[DROP_POD, MASK], [&pods[..25], &logins(0..25)[..]].concat(), &[1, 3]),
+        (&[replace, DROP_POD], logins(0..50), &[1]),
+    ] {
+        let rules = compile(actions);
+        for node_count in node_counts {
+            let node = |_| {
+                if *node_count == 1 {
+                    LineSpacer::default()
+                } else {
+                    LineSpacer::in_cluster("a shared secret!")
+                }
+            };
+            let nodes: Vec<LineSpacer> = (0..*node_count).map(node).collect();
+            let (mut stored, mut turns) = (Stored::new(), nodes.iter().cycle());
+            for push_lines in [7, 1, 50] {
+                for part in lines.chunks(push_lines) {
+                    stored.extend(push(turns.next().unwrap(), &rules, part));
+                }
+                assert_eq!(stored.len(), 50, "{actions:?} on {node_count} nodes in pushes of {push_lines}");
+            }
+            assert!(stored.iter().all(|(_, offset_ns, _)| (0..MS_NS).contains(offset_ns)));
+        }
+    }
+}
+
+#[test]
+fn times_tell_nothing_about_masked_values() {
+    let rules = compile(&[MASK]);
+    let alone = |users| push(&LineSpacer::default(), &rules, &logins(users));
+    assert_eq!(alone(0..3), alone(7..10));
+    assert_eq!(Vec::from_iter(alone(0..3).into_iter().map(|(_, offset_ns, _)| offset_ns)), [0, 1, 2]);
+    let in_cluster = |secret| push(&LineSpacer::in_cluster(secret), &rules, &logins(0..3));
+    assert!(in_cluster("one").is_disjoint(&in_cluster("another")));
+}
+
+#[test]
+fn forgotten_lines_are_not_stored_twice_and_tables_are_bounded() {
+    let (rules, spacer) = (compile(&[MASK]), LineSpacer::default());
+    let stored = push(&spacer, &rules, &logins(0..50));
+    let retry = push_at(&spacer, &rules, &logins(25..50), SECOND_NS + GENERATION_NS);
+    assert_eq!(retry.first().map(|(_, offset_ns, _)| *offset_ns), Some(25));
+    let late = push_at(&spacer, &rules, &logins(25..50), SECOND_NS + 3 * GENERATION_NS);
+    assert!(late != retry && late.is_subset(&stored));
+    let mut table = Table::default();
+    for line in 0..3 * GENERATION_ENTRIES as u64 {
+        table.expire(0);
+        table.take((line / 10, 0), line);
+    }
+    assert!(
+        table.generations.iter().all(|one| one.places.len().max(one.moved_ns.len()) <= GENERATION_ENTRIES)
+    );
+}
