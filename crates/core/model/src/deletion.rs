@@ -1,5 +1,6 @@
 //! Choice of rows that are removed from stored data.
 
+use crate::filter::Predicate;
 use crate::labels::LabelsRef;
 use crate::matcher::Matcher;
 use crate::row::RowColumns;
@@ -7,9 +8,31 @@ use crate::run_stats::RunStats;
 use crate::tenant::Tenant;
 use crate::time::TimeRange;
 use base::unit::SECOND_NS;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Greatest difference between the clocks of two nodes that is expected.
 pub const CLOCK_DIFFERENCE_MAX_NS: i64 = 2 * SECOND_NS;
+
+/// Identity of a deletion within one process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct DeletionId(u64);
+
+impl DeletionId {
+    /// An identity that no other deletion has.
+    pub fn unique() -> Self {
+        static NEXT: AtomicU64 = AtomicU64::new(0);
+        Self(NEXT.fetch_add(1, Ordering::Relaxed))
+    }
+}
+
+/// Conditions that a store can test, and that must all hold. The default has none, so every row passes.
+#[derive(Clone, Debug, Default)]
+pub struct DeletionPrefilter {
+    /// Conditions on the labels of the stream.
+    pub matchers: Vec<Matcher>,
+    /// Conditions on the row.
+    pub predicates: Vec<Predicate>,
+}
 
 /// Rows to remove. Query languages implement it, which a store does not know.
 pub trait Deletion: Send + Sync {
@@ -25,6 +48,17 @@ pub trait Deletion: Send + Sync {
     /// Time until which the rows must have been received, in Unix nanoseconds. Later ones stay: they were loaded again.
     fn received_until_ns(&self) -> i64 {
         i64::MAX
+    }
+
+    /// Identity under which a store may remember the rows that are removed. Only a deletion that decides on each row alone, always in
+    /// the same way, and rewrites none may have one.
+    fn id(&self) -> Option<DeletionId> {
+        None
+    }
+
+    /// Alternatives of which each removed row passes at least one. Other rows may pass as well. The call may compile expressions.
+    fn prefilters(&self) -> Vec<DeletionPrefilter> {
+        vec![DeletionPrefilter::default()]
     }
 
     /// Whether all rows of matching streams in the time range are removed.

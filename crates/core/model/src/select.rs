@@ -46,10 +46,17 @@ pub trait Select: Send + Sync {
     fn streams(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>>;
 
     /// Returns the rows of `selection` without those of `deletions`, as far as the store knows when rows were received.
-    /// The selection asks for complete rows, which are needed to find them.
+    /// The selection must be [`Selection::complete`] unless each of them has a [`Deletion::id`].
     fn select_remaining(&self, selection: Selection, deletions: Deletions) -> RunStream {
-        let remaining = move |run: Run| std::future::ready(Ok(run.without(&deletions)));
-        Box::pin(self.select(selection).try_filter_map(remaining))
+        let projection = selection.projection;
+        let remaining = move |run: Run| {
+            let mut run = run.without(&deletions);
+            if let Some(run) = &mut run {
+                run.rows.project(projection);
+            }
+            std::future::ready(Ok(run))
+        };
+        Box::pin(self.select(selection.complete()).try_filter_map(remaining))
     }
 
     /// Returns what [`Select::streams`] does, without the runs that `deletions` remove as a whole.
@@ -281,6 +288,12 @@ impl Selection {
             stats: Arc::default(),
             completeness: Completeness::REQUIRED,
         }
+    }
+
+    /// The same selection for all its rows with all their parts, as a deletion needs them.
+    #[must_use]
+    pub fn complete(self) -> Self {
+        Self { projection: Projection::ALL, reduction: None, row_limit: None, ..self }
     }
 
     /// Request for the streams that this selection reads.

@@ -9,6 +9,7 @@
 //! | `rows` | times, lengths and metadata of rows of any signal; scanning |
 //! | `line`, `sample`, `span` | bodies of the signals |
 //! | `summary`, `filter`, `counts` | hashes, filters and row counts, which avoid reading pages |
+//! | `hidden_rows` | rows that scans and counts leave out |
 //! | `index_keys` | keys of rows and requests, which avoid opening blocks |
 //! | `dense` | pages of old blocks |
 //! | `section`, `codec`, `planes`, `tag` | stored form of columns |
@@ -22,6 +23,7 @@ mod deferred;
 mod dense;
 mod describe;
 pub mod filter;
+mod hidden_rows;
 pub mod index_keys;
 mod key_hash;
 mod line;
@@ -44,6 +46,7 @@ pub use codec::Codec;
 pub use counts::{CountAccumulator, CountQuery, CountTable};
 pub use dense::has_dense_encoding;
 pub use describe::PageDescription;
+pub use hidden_rows::HiddenRows;
 pub use line::{ColumnStats, TemplateStats};
 pub use page::{Page, PageKind};
 pub use required_bytes::RequiredBytes;

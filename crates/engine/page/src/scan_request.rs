@@ -1,6 +1,7 @@
 //! Request to scan pages, prepared once for all pages.
 
 use crate::condition::{Condition, FilterProbe, Filters};
+use crate::hidden_rows::HiddenRows;
 use crate::key_hash::WantedKeys;
 use crate::line::FieldTester;
 use crate::required_bytes::RequiredBytes;
@@ -23,6 +24,8 @@ pub struct ScanRequest {
     /// Number of rows that are enough, and the end of time to which they are nearest.
     row_limit: Option<(Direction, usize)>,
     prepared: Arc<PreparedPredicates>,
+    /// Rows that are left out, if the request is for one page.
+    hidden: Option<Arc<HiddenRows>>,
 }
 
 #[derive(Debug)]
@@ -51,6 +54,7 @@ impl ScanRequest {
             testers: Arc::default(),
             row_limit: None,
             prepared: Arc::new(PreparedPredicates::new(conditions, filter_probes)),
+            hidden: None,
         }
     }
 
@@ -71,6 +75,27 @@ impl ScanRequest {
     #[must_use]
     pub fn with_row_limit(self, direction: Direction, rows: Option<usize>) -> Self {
         Self { row_limit: rows.map(|rows| (direction, rows)), ..self }
+    }
+
+    /// The same request for the one page that has these `hidden` rows, without them.
+    #[must_use]
+    pub fn without_rows(&self, hidden: Arc<HiddenRows>) -> Self {
+        Self { hidden: Some(hidden), ..self.clone() }
+    }
+
+    /// Rows that are left out.
+    pub(crate) fn hidden_rows(&self) -> Option<&HiddenRows> {
+        self.hidden.as_deref()
+    }
+
+    /// The same request for the attributes of the returned spans, if it asks for the names of those of all spans in a page.
+    #[must_use]
+    pub fn with_own_attribute_names(self) -> Self {
+        let Some(reduction) = self.reduction() else { return self };
+        let Some(spans) = reduction.spans.filter(|spans| spans.attribute_names) else { return self };
+        let spans = Some(SpanFields { attribute_names: false, ..spans });
+        let reduction = Some(Arc::new(Reduction { names: None, spans, ..reduction.clone() }));
+        Self { reduction, projection: Projection { metadata: true, ..self.projection }, ..self }
     }
 
     /// The same request for all times.
@@ -147,6 +172,11 @@ impl ScanRequest {
     pub fn span_fields(&self) -> Option<SpanFields> {
         let has_texts = self.conditions().iter().any(|condition| matches!(condition, Condition::Text(_)));
         self.reduction().filter(|_| !has_texts)?.spans
+    }
+
+    /// Whether rows in the time range may be left out, by conditions or because they are hidden.
+    pub(crate) fn filters_rows(&self) -> bool {
+        !self.conditions().is_empty() || self.hidden.is_some()
     }
 
     /// Prepared predicates, all of which must match.

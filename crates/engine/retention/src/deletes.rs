@@ -11,6 +11,7 @@ mod alert_logs;
 pub mod condition;
 mod hidden;
 mod memory;
+pub mod preview;
 pub mod requests;
 pub mod worker;
 

@@ -244,17 +244,18 @@ async fn run_compaction_loop(engine: &Engine) {
     loop {
         let now_ns = engine.clock.confirmed_ns();
         let is_urgent = urgent_retention.is_due(now_ns) && engine.is_disk_full();
-        if (retention.is_due(now_ns) || is_urgent)
-            && (engine.maintains)(engine.signal)
-            && let Err(error) = engine.drop_expired_streams(now_ns, CompactionMode::Background).await
-        {
-            tracing::warn!(%error, "cannot remove expired streams from blocks; will try again");
-        }
+        // Rules for single rows come first: their rewrite also removes expired streams, so a block is rewritten once.
         if row_retention.is_due(now_ns)
             && (engine.maintains)(engine.signal)
             && let Err(error) = engine.drop_expired_rows(now_ns, CompactionMode::Background).await
         {
             tracing::warn!(%error, "cannot remove expired data from blocks; will try again");
+        }
+        if (retention.is_due(now_ns) || is_urgent)
+            && (engine.maintains)(engine.signal)
+            && let Err(error) = engine.drop_expired_streams(now_ns, CompactionMode::Background).await
+        {
+            tracing::warn!(%error, "cannot remove expired streams from blocks; will try again");
         }
         if aggregation.is_due(now_ns) && (engine.maintains)(engine.signal) {
             engine.aggregate_labels(now_ns, CompactionMode::Background, PLAN_BYTES).await;

@@ -13,6 +13,7 @@
 
 mod build;
 mod count;
+mod hidden;
 mod meta;
 mod open;
 mod order;
@@ -24,6 +25,7 @@ mod tail;
 pub(crate) use build::object_name;
 pub use build::{BlockBuilder, BlockOptions, SortedRows, build};
 pub use count::{CountedRows, UnreadCounts};
+pub use hidden::{HiddenPage, HiddenPages, PageVerdict};
 pub use meta::{BlockMeta, Downsampling};
 pub use open::{Block, decode_untrusted, read_meta};
 pub use order::compare_streams;

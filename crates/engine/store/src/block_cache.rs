@@ -1,7 +1,7 @@
 //! Cache of open blocks, their filters and their pages, shared by all stores of a process. Entries have the
 //! names of blocks, which contain tenant and signal.
 
-use crate::block::{Block, BlockMeta, SearchRegions};
+use crate::block::{Block, BlockMeta, PageVerdict, SearchRegions};
 use crate::metrics::PageCacheMetrics;
 use base::metrics::Registry;
 use base::{Error, ErrorKind, Result};
@@ -12,6 +12,7 @@ use hashbrown::HashSet;
 use index::keys::{LabelSummary, PartMeta};
 use model::ScanStats;
 use page::{CachedPage, ScanRequest};
+use parking_lot::Mutex;
 use quick_cache::sync::{Cache, DefaultLifecycle};
 use quick_cache::{DefaultHashBuilder, OptionsBuilder};
 use std::hash::Hash;
@@ -31,6 +32,9 @@ const PARTIAL_READ_FACTOR: u64 = 8;
 /// Key indexes get this fraction (1/8) of the memory for filters, of which they save more.
 const KEY_SHARE: u64 = 8;
 
+/// The positions of hidden rows get this fraction (1/16) of the memory for filters.
+const VERDICT_SHARE: u64 = 16;
+
 /// Cache of blocks, filters and pages. Concurrent queries for one block fetch it once. Clones share the
 /// cache.
 #[derive(Clone, Debug)]
@@ -42,6 +46,8 @@ pub struct BlockCache {
     pages: Arc<Cache<PageKey, WeighedPage, ByteWeighter>>,
     /// Directories, segments and label summaries of key indexes.
     keys: Arc<Cache<KeyRange, Bytes, ByteWeighter>>,
+    /// Rows that deletions hide in each page of a block. The lock keeps searches of different pages from losing each other's results.
+    verdicts: Arc<Mutex<Cache<Arc<str>, Arc<[PageVerdict]>, ByteWeighter>>>,
     /// Whether pages keep the outcomes of filters, too.
     caches_results: bool,
     metrics: PageCacheMetrics,
@@ -101,6 +107,12 @@ impl quick_cache::Weighter<PageKey, WeighedPage> for ByteWeighter {
     }
 }
 
+impl quick_cache::Weighter<Arc<str>, Arc<[PageVerdict]>> for ByteWeighter {
+    fn weight(&self, name: &Arc<str>, verdicts: &Arc<[PageVerdict]>) -> u64 {
+        name.len() as u64 + PageVerdict::held_bytes(verdicts)
+    }
+}
+
 impl quick_cache::Weighter<KeyRange, Bytes> for ByteWeighter {
     fn weight(&self, _: &KeyRange, bytes: &Bytes) -> u64 {
         (size_of::<(KeyRange, Bytes)>() + bytes.len()) as u64
@@ -153,7 +165,8 @@ impl BlockCache {
         let blocks = undivided_cache(memory.table_cache_bytes);
         let key_bytes = memory.filter_cache_bytes / KEY_SHARE;
         let keys = Arc::new(undivided_cache(key_bytes));
-        let filters = undivided_cache(memory.filter_cache_bytes - key_bytes);
+        let verdict_bytes = memory.filter_cache_bytes / VERDICT_SHARE;
+        let filters = undivided_cache(memory.filter_cache_bytes - key_bytes - verdict_bytes);
         let pages = page_cache(memory.page_cache_bytes);
         let (blocks, filters, pages) = (Arc::new(blocks), Arc::new(filters), Arc::new(pages));
         Self {
@@ -162,6 +175,7 @@ impl BlockCache {
             filters,
             pages,
             keys,
+            verdicts: Arc::new(Mutex::new(undivided_cache(verdict_bytes))),
             caches_results,
             metrics: PageCacheMetrics::new(registry),
         }
@@ -188,6 +202,18 @@ impl BlockCache {
     pub fn record_lookups(&self, hits: usize, misses: usize) {
         self.metrics.hits.add(hits as f64);
         self.metrics.misses.add(misses as f64);
+    }
+
+    /// The verdict of each page of `block`; empty if none is cached.
+    pub fn verdicts(&self, block: &Block) -> Arc<[PageVerdict]> {
+        self.verdicts.lock().get(block.name()).unwrap_or_default()
+    }
+
+    /// Replaces the verdicts of some pages of `block`.
+    pub fn insert_verdicts(&self, block: &Block, found: &[(u32, PageVerdict)]) {
+        let cache = self.verdicts.lock();
+        let known = cache.get(block.name()).unwrap_or_default();
+        cache.insert(block.name().clone(), block.with_verdicts(&known, found));
     }
 
     /// Removes a page from the cache.
@@ -346,6 +372,7 @@ impl BlockCache {
         self.blocks.retain(|name, _| names.contains(&**name));
         self.filters.retain(|(name, _), _| names.contains(&**name));
         self.pages.retain(|(name, _), _| names.contains(&**name));
+        self.verdicts.lock().retain(|name, _| names.contains(&**name));
         self.bucket.retain_cached(&Vec::from_iter(names.iter().copied())).await
     }
 
@@ -358,6 +385,7 @@ impl BlockCache {
         for part in [SearchPart::All, SearchPart::WordFilters] {
             self.filters.remove(&(Arc::<str>::from(name), part));
         }
+        self.verdicts.lock().remove(name);
         self.bucket.note_deleted(name);
     }
 }

@@ -16,11 +16,17 @@ use crate::head::Head;
 use base::unit::MINUTE_NS;
 use base::{Error, Result};
 use hashbrown::HashSet;
-use model::{BoxFuture, Deletion, EraseStep, ScanStats, Tenant};
+use model::{BoxFuture, Deletion, EraseStep, RowColumns, RowRef, ScanStats, Tenant};
 use std::sync::Arc;
 
 /// Rows of this time before a request may be outside of its time range: people and clocks are not exact.
 const RECENT_NS: i64 = MINUTE_NS;
+
+/// The `rows` that are not among the `remaining` ones, which keep their order.
+pub fn removed_rows<'r>(rows: &'r RowColumns, remaining: &'r RowColumns) -> impl Iterator<Item = RowRef<'r>> {
+    let mut remaining = remaining.rows().peekable();
+    rows.rows().filter(move |row| remaining.next_if_eq(row).is_none())
+}
 
 impl Engine {
     /// Writes all heads to blocks, and leaves no byte of their rows in the WAL.

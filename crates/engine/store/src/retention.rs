@@ -11,12 +11,13 @@ mod streams;
 mod tenant_rules;
 
 use crate::block::BlockMeta;
-use crate::catalogue::{Change, Tombstone};
+use crate::catalogue::{Change, State, Tombstone};
 use crate::engine::Engine;
 use crate::sync_points::SyncPoint;
 use base::Result;
 use base::unit::Period;
-use model::{BoxFuture, PerSignal, PinnedRows, Tenant, TimeRange};
+use config::Config;
+use model::{BoxFuture, PerSignal, PinnedRows, Signal, Tenant, TimeRange};
 use pinned::PinReader;
 use std::sync::Arc;
 use tenant_rules::RulesByTenant;
@@ -44,6 +45,31 @@ fn beyond_size(mut blocks: Vec<Arc<BlockMeta>>, size_max: u64) -> Vec<Arc<BlockM
     blocks.split_off(kept)
 }
 
+/// Blocks whose rows are all beyond their period at `now_ns` or beyond the size limit of `signal`, by tenant.
+fn expired_blocks(
+    state: &State,
+    rules_by_tenant: &mut RulesByTenant<'_>,
+    (config, signal): (&Config, Signal),
+    now_ns: i64,
+) -> Vec<Arc<BlockMeta>> {
+    let (mut expired, mut kept) = (Vec::new(), Vec::new());
+    for tenant in state.tenants() {
+        let rules = rules_by_tenant.get(tenant);
+        for meta in state.blocks(tenant, TimeRange::ALL) {
+            match rules.as_ref().is_some_and(|rules| rules.has_expired(&meta, now_ns)) {
+                true => expired.push(meta),
+                false => kept.push(meta),
+            }
+        }
+    }
+    let size_max = PerSignal::from(config.compactor.retention_sizes())[signal].0;
+    if size_max > 0 {
+        expired.extend(beyond_size(kept, size_max));
+        expired.sort_by(|a, b| a.tenant.cmp(&b.tenant));
+    }
+    expired
+}
+
 impl Engine {
     /// Current rules of all tenants.
     pub(crate) fn retention_rules(&self) -> RulesByTenant<'_> {
@@ -69,23 +95,12 @@ impl Engine {
 
     /// Blocks whose rows are all beyond their period at `now_ns` or beyond the size limit, by tenant.
     fn expired_blocks(&self, now_ns: i64) -> Vec<Arc<BlockMeta>> {
-        let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
-        let (mut expired, mut kept) = (Vec::new(), Vec::new());
-        for tenant in state.tenants() {
-            let rules = rules_by_tenant.get(tenant);
-            for meta in state.blocks(tenant, TimeRange::ALL) {
-                match rules.as_ref().is_some_and(|rules| rules.has_expired(&meta, now_ns)) {
-                    true => expired.push(meta),
-                    false => kept.push(meta),
-                }
-            }
-        }
-        let size_max = PerSignal::from(self.config.compactor.retention_sizes())[self.signal].0;
-        if size_max > 0 {
-            expired.extend(beyond_size(kept, size_max));
-            expired.sort_by(|a, b| a.tenant.cmp(&b.tenant));
-        }
-        expired
+        expired_blocks(
+            &self.catalogue.state(),
+            &mut self.retention_rules(),
+            (&self.config, self.signal),
+            now_ns,
+        )
     }
 
     /// Removes blocks that are beyond their retention period at `now_ns`, then deletes objects that were

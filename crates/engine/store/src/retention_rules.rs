@@ -44,8 +44,8 @@ pub enum BlockRetention {
     Expired,
     /// Only the streams with these ordinals are kept.
     Partial(Vec<u32>),
-    /// Some streams have expired rows beside others. It has the time before which rows have expired, for each ordinal.
-    Rows(Vec<i64>),
+    /// Some streams have expired rows beside others.
+    Rows,
 }
 
 impl RetentionRules {
@@ -118,9 +118,7 @@ impl RetentionRules {
         }
         let is_over = |at: usize, end: usize| expiries_ns[at][end].max(due_ns[&periods[at]]) <= now_ns;
         if (0..periods.len()).any(|at| is_over(at, 0) && !is_over(at, 1)) {
-            let kept_from =
-                |period: &Period| if period.ns() > 0 { now_ns.saturating_sub(period.ns()) } else { i64::MIN };
-            return Ok(BlockRetention::Rows(periods.iter().map(kept_from).collect()));
+            return Ok(BlockRetention::Rows);
         }
         let kept: Vec<u32> = (0..block.meta().streams).filter(|at| !is_over(*at as usize, 1)).collect();
         Ok(if kept.is_empty() { BlockRetention::Expired } else { BlockRetention::Partial(kept) })

@@ -18,8 +18,12 @@
 //! selection does not need them, but only for streams that overlap in several sources. For that reason a
 //! block is scanned only after all blocks that overlap it in time are open. Counts read them only at the times
 //! of the overlap, see [`time_parts`].
+//!
+//! Rows of deletions are left out by their positions in pages, which [`page_search`] finds once.
 
+mod deletions;
 mod estimate;
+mod page_search;
 mod pieces;
 mod plan;
 mod read_order;
@@ -76,7 +80,9 @@ pub fn select(engine: Arc<Engine>, selection: Selection, deletions: Deletions) -
     let (sender, receiver) = mpsc::channel(QUEUED_RUNS);
     let scan = ::task::spawn_job("scan", async move {
         let errors = sender.clone();
-        let pieces = pieces::divide(&engine, &selection).await;
+        // Other nodes and the cache of results count without deletions.
+        let pieces =
+            if deletions.is_empty() { pieces::divide(&engine, &selection).await } else { Vec::new() };
         let selected = match pieces.is_empty() {
             true => windows::run(engine, selection, deletions, sender).await,
             false => pieces::run(engine, selection, pieces, sender).await,

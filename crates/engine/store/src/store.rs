@@ -168,8 +168,8 @@ impl Store {
         Box::pin(async move {
             self.engine.check_ready()?;
             self.engine.catalogue.complete_state().await?;
-            let streams = self.engine.drop_expired_streams(now_ns, CompactionMode::Forced).await?;
             let rewritten = self.engine.drop_expired_rows(now_ns, CompactionMode::Forced).await?;
+            let streams = self.engine.drop_expired_streams(now_ns, CompactionMode::Forced).await?;
             let blocks = self.engine.retain(now_ns).await?;
             let removed = blocks.removed + streams.removed;
             Ok(RetentionStats { removed, rewritten: streams.rewritten + rewritten, deleted: blocks.deleted })

@@ -32,6 +32,11 @@ impl SpanFilter {
         self.parsed.matchers()
     }
 
+    /// See [`ParsedSpanFilter::prefilters`].
+    pub fn prefilters(&self) -> &[Prefilter] {
+        &self.parsed.prefilters
+    }
+
     /// See [`ParsedSpanFilter::whole_streams`].
     pub fn whole_streams(&self) -> Option<&[Matcher]> {
         self.parsed.whole_streams()

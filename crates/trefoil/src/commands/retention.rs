@@ -23,7 +23,8 @@ pub async fn run(options: RetentionOptions) -> Result<()> {
     let mut rows = Vec::new();
     for signal in Signal::ALL {
         for expired in
-            store::expired_rows(&bucket, signal, &limits, parse_selector, Some(&pins), now_ns).await?
+            store::expired_rows(&bucket, signal, (&config, &limits), parse_selector, Some(&pins), now_ns)
+                .await?
         {
             rows.push(vec![
                 expired.tenant.to_string(),
@@ -38,6 +39,11 @@ pub async fn run(options: RetentionOptions) -> Result<()> {
     match rows.is_empty() {
         true => println!("no data in {} is older than its retention period", bucket.address()),
         false => print_table(&["tenant", "signal", "entries", "text", "oldest", "newest"], rows),
+    }
+    if config.compactor.retention_free_space.0 > 0 {
+        eprintln!(
+            "compactor.retention_free_space deletes further data whenever the disk has less free space"
+        );
     }
     if !config.compactor.retention_enabled {
         eprintln!("nothing is deleted: compactor.retention_enabled is false");

@@ -42,6 +42,12 @@ async fn deleted_lines_leave_the_log_of_a_node_that_was_down() {
     let request = request.header("x-scope-orgid", "t").query(&[("query", &query), ("start", &start)]);
     assert_eq!(request.send().await.unwrap().status(), 204);
     assert_eq!(up[0].lines_of("t").await, ["login of another"]);
+    // The lines are only in the copies of other nodes, which send hashes for a count unless they are asked for more.
+    let count = up[0]
+        .get_as("t", "/loki/api/v1/query?query=sum(count_over_time(%7Bapp=%22shop%22%7D[1h]))")
+        .await
+        .unwrap();
+    assert_eq!(count["data"]["result"][0]["value"][1], "1");
     wait_for("the request on other nodes", async || {
         (up[1].lines_of("t").await == ["login of another"]).then_some(())
     })

@@ -1,6 +1,7 @@
 //! Decoded COUNTS section.
 
 use super::{LEVELS_MAX, MINUTE_NS, NAMES_MAX, WIDTHS};
+use crate::hidden_rows::HiddenRows;
 use base::{Error, Result};
 use model::varint;
 use std::ops::Range;
@@ -9,7 +10,7 @@ use std::ops::Range;
 const MERGED_CELLS_MAX: usize = 1 << 14;
 
 /// Row counts of a page by run, time cell and level.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CountTable {
     /// Distinct metadata names of the page, ascending.
     pub(super) names: Vec<String>,
@@ -202,6 +203,37 @@ impl CountTable {
         Some(rows)
     }
 
+    /// The same table without the `hidden` rows of its page. `None` if it does not count one of them, so that it must be wrong.
+    pub fn without(&self, hidden: &HiddenRows) -> Option<Self> {
+        let (mut table, stride) = (self.clone(), self.stride());
+        for (cell, rows) in hidden.cells() {
+            let (cells, number) =
+                (self.cell_range(cell.run), cell.minute.div_euclid(self.width_ns / MINUTE_NS));
+            let first = cells.start + self.cells.get(cells.clone())?.binary_search(&number).ok()?;
+            let level = match &cell.level {
+                Some(level) => 1 + self.levels.iter().position(|known| known == level)?,
+                None => 0,
+            };
+            // The counts are cumulative.
+            for at in first..cells.end {
+                let (sum, total) = (table.sums.get_mut(at * stride + level)?, table.totals.get_mut(at)?);
+                (*sum, *total) = (sum.checked_sub(rows)?, total.checked_sub(rows)?);
+            }
+        }
+        for run in (0..self.run_ends.len() as u32).filter(|run| hidden.hides_run(*run)) {
+            let cells = self.cell_range(run);
+            table.sums.get_mut(cells.start * stride..cells.end * stride)?.fill(0);
+            table.totals.get_mut(cells)?.fill(0);
+        }
+        Some(table)
+    }
+
+    /// Positions of the cells of run `run`.
+    fn cell_range(&self, run: u32) -> Range<usize> {
+        let end = |run: u32| self.run_ends.get(run as usize).map_or(0, |end| *end as usize);
+        run.checked_sub(1).map_or(0, end).min(end(run))..end(run)
+    }
+
     /// Number of cells of all runs.
     pub fn cell_count(&self) -> usize {
         self.cells.len()
@@ -214,9 +246,7 @@ impl CountTable {
 
     /// Cells of run `run`.
     pub(super) fn cells_of(&self, run: usize) -> RunCells<'_> {
-        let end = |run: usize| self.run_ends.get(run).map_or(0, |end| *end as usize);
-        let (start, end) = (run.checked_sub(1).map_or(0, end), end(run));
-        let (start, stride) = (start.min(end), self.stride());
+        let (Range { start, end }, stride) = (self.cell_range(run as u32), self.stride());
         RunCells {
             numbers: self.cells.get(start..end).unwrap_or(&[]),
             sums: self.sums.get(start * stride..end * stride).unwrap_or(&[]),

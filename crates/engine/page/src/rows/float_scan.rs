@@ -13,7 +13,7 @@ use model::{ReducedRows, RunRows, ScanStats};
 use std::sync::atomic::Ordering::Relaxed;
 
 /// Returns the rows of `runs` in the time range of `request`, see [`super::scan`]. Exemplars are left out. `None` if there may be
-/// histograms, or segments that are asked for.
+/// histograms, segments that are asked for, or single rows that are hidden.
 ///
 /// # Errors
 /// [`base::ErrorKind::Corrupt`].
@@ -23,7 +23,8 @@ pub fn scan(
     request: &ScanRequest,
     stats: &ScanStats,
 ) -> Result<Option<Vec<(u32, RunRows)>>> {
-    if !has_clocks(body) || request.projection.metadata && !lacks_name(body, SEGMENT_NAME)? {
+    let needs_segments = || Ok::<_, base::Error>(request.projection.metadata && !lacks_name(body, SEGMENT_NAME)?);
+    if !has_clocks(body) || request.filters_rows() || needs_segments()? {
         return Ok(None);
     }
     let rows_of = |ts_ns: &[i64]| rows_in_range(ts_ns, 0..ts_ns.len(), request.range);

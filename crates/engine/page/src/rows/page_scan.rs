@@ -240,6 +240,15 @@ impl PageScan {
         rows
     }
 
+    /// Rows of all candidate runs that `request` does not hide.
+    pub fn visible_rows(&self, request: &ScanRequest) -> Bitmap {
+        let mut rows = self.candidate_rows();
+        if let Some(hidden) = request.hidden_rows() {
+            rows.subtract(hidden.rows());
+        }
+        rows
+    }
+
     /// Number of rows of all candidate runs.
     pub fn candidate_count(&self) -> usize {
         self.candidates.iter().map(|candidate| candidate.rows.len()).sum()

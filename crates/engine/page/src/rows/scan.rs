@@ -180,10 +180,10 @@ impl PageScan {
         column_filter: ColumnFilter,
         request: &ScanRequest,
     ) -> Result<Option<Bitmap>> {
-        if request.conditions().is_empty() {
+        if !request.filters_rows() {
             return Ok(None);
         }
-        let mut matching = self.candidate_rows();
+        let mut matching = self.visible_rows(request);
         let ranges = self.candidate_ranges();
         self.filter_by_times(request, &ranges, &mut matching);
         // Keys in columns come next, because few rows have a key.

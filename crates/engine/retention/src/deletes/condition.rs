@@ -2,15 +2,15 @@
 
 mod escapes;
 mod label_test;
+mod prefilters;
 pub(super) mod values;
 
 use crate::deletes::alert_logs::is_alert_log;
 use base::{Error, Result};
-use logql::reserved_labels::ERROR_LABEL;
 use logql::run::pipeline::{Pipeline, PipelineOutput, Scratch};
-use logql_syntax::ast::Expr;
+use logql_syntax::ast::{Expr, Stage};
 use model::OwnStream;
-use model::deletion::CLOCK_DIFFERENCE_MAX_NS;
+use model::deletion::{CLOCK_DIFFERENCE_MAX_NS, DeletionId, DeletionPrefilter};
 use model::{Deletion, LabelsRef, MatchOp, Matcher, RowColumns, RowRef, Signal, Tenant, TimeRange};
 use std::sync::Arc;
 use traceql::SpanFilter;
@@ -23,6 +23,8 @@ pub const WHOLE_TENANT: &str = r#"{service_name=~".+"} # the whole tenant"#;
 /// Rows of a tenant that match a query.
 #[derive(Clone, Debug)]
 pub struct RowDeletion {
+    /// Copies may differ in the sources that they concern, but choose the same rows in them.
+    id: DeletionId,
     tenant: Tenant,
     range: TimeRange,
     received_until_ns: i64,
@@ -39,7 +41,7 @@ pub struct RowDeletion {
 enum Condition {
     /// Whole streams are chosen.
     None,
-    Lines(Pipeline),
+    Lines(Pipeline, Arc<[Stage]>),
     Spans(Box<SpanFilter>),
 }
 
@@ -61,6 +63,7 @@ impl RowDeletion {
             Signal::Span => spans(query)?,
         };
         Ok(Self {
+            id: DeletionId::unique(),
             tenant: tenant.clone(),
             range,
             received_until_ns: i64::MAX,
@@ -86,7 +89,7 @@ impl RowDeletion {
     pub(super) fn chooses_line(&self, labels: LabelsRef<'_>, row: RowRef<'_>) -> bool {
         let passes = || match &self.condition {
             Condition::None => true,
-            Condition::Lines(pipeline) => values::passes(pipeline, &labels.to_owned(), row),
+            Condition::Lines(pipeline, _) => values::passes(pipeline, &labels.to_owned(), row),
             Condition::Spans(_) => false,
         };
         self.range.contains(row.ts_ns) && self.selects(labels) && passes()
@@ -126,11 +129,11 @@ impl RowDeletion {
     pub fn of_whole_streams(&self) -> Option<Self> {
         let matchers = match &self.condition {
             Condition::None => self.matchers.clone(),
-            Condition::Lines(_) => return None,
+            Condition::Lines(..) => return None,
             Condition::Spans(filter) => filter.whole_streams()?.to_vec(),
         };
         let (tenant, values) = (self.tenant.clone(), self.values.clone());
-        Some(Self { tenant, matchers, condition: Condition::None, values, ..*self })
+        Some(Self { id: DeletionId::unique(), tenant, matchers, condition: Condition::None, values, ..*self })
     }
 
     /// Rows for which `is_chosen` is false, which gets their position, or that lie outside of the time range; `None` if these are
@@ -159,10 +162,10 @@ fn lines(query: &str) -> Result<(Vec<Matcher>, Condition, NamedValues)> {
     };
     let condition = match log.stages.as_slice() {
         [] => Condition::None,
-        stages => Condition::Lines(Pipeline::compile(stages, PipelineOutput::Lines)?),
+        stages => Condition::Lines(Pipeline::compile(stages, PipelineOutput::Lines)?, stages.into()),
     };
     let values = match &condition {
-        Condition::Lines(pipeline) => NamedValues::of_lines(&log.matchers, &log.stages, pipeline)?,
+        Condition::Lines(pipeline, _) => NamedValues::of_lines(&log.matchers, &log.stages, pipeline)?,
         _ => NamedValues::of_streams(&log.matchers),
     };
     let mut matchers = log.matchers;
@@ -205,6 +208,18 @@ impl Deletion for RowDeletion {
         first_ns <= self.received_until_ns && !(self.is_in_backup && is_mixed)
     }
 
+    fn id(&self) -> Option<DeletionId> {
+        Some(self.id)
+    }
+
+    fn prefilters(&self) -> Vec<DeletionPrefilter> {
+        match &self.condition {
+            Condition::None => vec![DeletionPrefilter::default()],
+            Condition::Lines(_, stages) => prefilters::of_lines(stages),
+            Condition::Spans(filter) => prefilters::of_spans(filter),
+        }
+    }
+
     fn removes_streams(&self) -> bool {
         matches!(self.condition, Condition::None)
     }
@@ -212,13 +227,10 @@ impl Deletion for RowDeletion {
     fn remaining(&self, labels: LabelsRef<'_>, rows: &RowColumns) -> Option<RowColumns> {
         match &self.condition {
             Condition::None => self.without(rows, |_, _| true),
-            Condition::Lines(pipeline) => {
+            Condition::Lines(pipeline, _) => {
                 let (pipeline, mut scratch) = (pipeline.for_stream(&labels.to_owned()), Scratch::default());
-                self.without(rows, |_, row| {
-                    // A filter lets lines pass that it cannot evaluate. They must not be lost.
-                    let line = pipeline.line(&mut scratch, *row);
-                    line.is_some_and(|mut line| line.labels().get(ERROR_LABEL).is_none())
-                })
+                // These are the lines that the query shows, also those with `__error__`.
+                self.without(rows, |_, row| pipeline.line(&mut scratch, *row).is_some())
             }
             Condition::Spans(filter) => {
                 let chosen = filter.matches(labels, rows);

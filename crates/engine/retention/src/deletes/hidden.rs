@@ -5,8 +5,8 @@ use crate::deletes::requests::DeleteRequests;
 use base::{Pool, Result};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use model::{
-    BoxFuture, Deletions, Estimate, OwnStream, Predicate, Projection, RowColumns, Run, RunRows, RunStream,
-    Select, Selection, Signal, StreamQuery, StreamStats,
+    BoxFuture, Deletion, Deletions, Estimate, MatchOp, Matcher, OwnStream, Predicate, Projection, RowColumns,
+    Run, RunRows, RunStream, Select, Selection, Signal, StreamQuery, StreamStats, TimeRange,
 };
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -28,7 +28,8 @@ impl VisibleRows {
     /// Deletions of whole streams for the streams of `query`.
     async fn hidden_streams(&self, query: &StreamQuery) -> Result<Deletions> {
         self.requests.refresh_if_old().await;
-        Ok(self.requests.hidden_streams(query.signal, &query.tenant, query.range)?.into())
+        let deletions = self.requests.hidden_streams(query.signal, &query.tenant, query.range)?.into_iter();
+        Ok(deletions.filter(|deletion| may_share_streams(deletion.matchers(), &query.matchers)).collect())
     }
 
     /// Distinct texts of the visible streams; `None` if all streams are visible.
@@ -51,7 +52,11 @@ impl VisibleRows {
     }
 
     fn try_select_visible(&self, selection: Selection) -> Result<RunStream> {
-        let mut deletions = self.requests.hidden(selection.signal, &selection.tenant, selection.range)?;
+        // The store remembers the hidden rows of a page for all requests together, so it gets all of them or none.
+        let mut deletions = self.requests.hidden(selection.signal, &selection.tenant, TimeRange::ALL)?;
+        if !deletions.iter().any(|deletion| may_concern(&**deletion, &selection)) {
+            deletions.clear();
+        }
         let rewrites = match selection.signal {
             Signal::Line if selects_alert_logs(&selection.matchers) => {
                 self.requests.rewrites(&selection.tenant, selection.range)?
@@ -61,11 +66,13 @@ impl VisibleRows {
         if deletions.is_empty() && rewrites.is_empty() {
             return Ok(self.store.select(selection));
         }
-        // Filters need complete rows, and how many of them remain is not known.
+        if rewrites.is_empty() {
+            return Ok(self.store.select_remaining(selection, deletions.into()));
+        }
+        // A rewrite needs complete rows, and how many of them pass the filters afterwards is not known.
         let (projection, pool) = (selection.projection, self.pool.clone());
-        let mut complete =
-            Selection { projection: Projection::ALL, reduction: None, row_limit: None, ..selection };
-        let late_filter = if rewrites.is_empty() { None } else { LateFilter::take_from(&mut complete) };
+        let mut complete = selection.complete();
+        let late_filter = LateFilter::take_from(&mut complete);
         deletions.extend(rewrites);
         let runs = self.store.select_remaining(complete, deletions.into());
         if projection == Projection::ALL && late_filter.is_none() {
@@ -83,6 +90,21 @@ impl VisibleRows {
         });
         Ok(finished.boxed())
     }
+}
+
+/// Whether `deletion` may have rows of `selection`, as far as their ranges and matchers tell.
+fn may_concern(deletion: &dyn Deletion, selection: &Selection) -> bool {
+    let TimeRange { start_ns, end_ns } = deletion.range();
+    selection.range.overlaps(start_ns, end_ns.saturating_sub(1))
+        && may_share_streams(deletion.matchers(), &selection.matchers)
+}
+
+/// Whether a stream may match both lists. None does if one of them demands a value of a label that the other rejects.
+fn may_share_streams(one: &[Matcher], other: &[Matcher]) -> bool {
+    let rejects = |testing: &Matcher, demanding: &Matcher| {
+        demanding.op == MatchOp::Equal && !testing.matches(&demanding.value)
+    };
+    !one.iter().any(|a| other.iter().any(|b| a.name == b.name && (rejects(a, b) || rejects(b, a))))
 }
 
 /// The predicates of a selection, for rows that were rewritten. A store tests them on the stored text, which has the deleted values and

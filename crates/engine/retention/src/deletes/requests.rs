@@ -7,6 +7,8 @@ mod restored_times;
 
 pub use restore::{RestoreScope, RestoredRequests, SavedRequests};
 
+pub use removal::ALL_ROWS;
+
 use crate::deletes::alert_logs::AlertLogRewrite;
 use crate::deletes::condition::RowDeletion;
 use crate::deletes::memory::{self, compile_in_turn, query_memory_bytes};
@@ -347,7 +349,7 @@ impl DeleteRequests {
             self.change(tenant, |requests| {
                 // A write that counts as lost may also have stored them.
                 requests.retain(|known| known.request.id != id);
-                if queries != removal::ALL_ROWS {
+                if queries != ALL_ROWS {
                     self.check_room(tenant, requests, queries)?;
                 }
                 requests.extend(parsed.iter().cloned());

@@ -6,12 +6,15 @@
 //! few groups instead of each stream.
 
 use super::Block;
+use super::hidden::{HiddenPage, HiddenPages};
 use super::open::PlacedPage;
 use super::scan::{PlannedRun, ScanPlan};
 use base::{Error, Result};
 use hashbrown::HashMap;
 use model::{ReducedRows, RunStats};
-use page::{CountAccumulator, CountTable, ScanRequest};
+use page::{CountAccumulator, CountTable, HiddenRows, Page, ScanRequest};
+use parking_lot::Mutex;
+use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -54,9 +57,9 @@ impl GroupedCounts {
 
     /// Rows for `request`. `None` if the groups are too coarse; the counts of single runs may still be
     /// sufficient then.
-    fn count(&self, placed: &PlacedPage, request: &ScanRequest) -> Option<CountedRows> {
+    fn count(&self, page: &Page, request: &ScanRequest) -> Option<CountedRows> {
         let groups = self.groups.as_ref()?;
-        let query = placed.page.count_query(Some(&groups.counts), request)?;
+        let query = page.count_query(Some(&groups.counts), request)?;
         let runs = (0..).zip(&groups.runs).map(|(group, (ordinal, stats))| (group, *stats, *ordinal));
         let mut accumulator = CountAccumulator::new(request);
         query.add(runs, &mut accumulator)?;
@@ -91,7 +94,36 @@ impl CountGroups {
     }
 }
 
-impl PlacedPage {
+/// The counts of the rows of a page that are not hidden.
+struct VisibleCounts<'a> {
+    page: &'a Page,
+    /// `None` unless a query has read the counts.
+    table: Option<&'a CountTable>,
+    grouped_counts: &'a Mutex<Vec<Arc<GroupedCounts>>>,
+    hidden: Option<&'a HiddenRows>,
+}
+
+impl<'a> VisibleCounts<'a> {
+    fn new(placed: &'a PlacedPage, hidden: Option<&'a HiddenPage>) -> Self {
+        let (page, table) = (&placed.page, placed.counts.get());
+        let Some(hidden) = hidden else {
+            return Self { page, table, grouped_counts: &placed.grouped_counts, hidden: None };
+        };
+        let table = table.and_then(|all| hidden.counts.get_or_init(|| all.without(&hidden.rows)).as_ref());
+        Self { page, table, grouped_counts: &hidden.grouped_counts, hidden: Some(&hidden.rows) }
+    }
+
+    /// Number of the visible ones among the `rows` of the run at `position`.
+    fn rows_of(&self, position: u32, rows: u64) -> u64 {
+        rows.saturating_sub(self.hidden.map_or(0, |hidden| hidden.count_in(position).into()))
+    }
+
+    /// The same runs with the numbers of their visible rows.
+    fn runs<'r>(&self, runs: &'r [PlannedRun]) -> Cow<'r, [PlannedRun]> {
+        let visible = |run: &PlannedRun| PlannedRun { rows: self.rows_of(run.position, run.rows), ..*run };
+        if self.hidden.is_some() { runs.iter().map(visible).collect() } else { Cow::Borrowed(runs) }
+    }
+
     fn cached_groups(&self, names: &[String]) -> Option<Arc<GroupedCounts>> {
         self.grouped_counts.lock().iter().find(|grouped| grouped.names == names).cloned()
     }
@@ -105,19 +137,25 @@ impl PlacedPage {
 
 impl Block {
     /// Answers `request` for the pages of `plan` whose counts are sufficient. Returns the pages whose counts
-    /// must be read first and passed to [`Block::load_counts`].
+    /// must be read first and passed to [`Block::load_counts`]. `hidden` rows do not count.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
-    pub fn count_pages(&self, plan: &mut ScanPlan, request: &ScanRequest) -> Result<UnreadCounts> {
+    pub fn count_pages(
+        &self,
+        plan: &mut ScanPlan,
+        request: &ScanRequest,
+        hidden: &HiddenPages,
+    ) -> Result<UnreadCounts> {
         let mut unread = Vec::new();
         if !request.is_count_only() {
             return Ok(unread);
         }
-        for page in plan.pages.iter_mut().filter(|page| page.counted.is_none()) {
+        for page in plan.pages.iter_mut().filter(|page| page.counted.is_none() && hidden.knows(page.page)) {
             let Some(placed) = self.pages.get(page.page as usize) else { continue };
             let counts = placed.counts.get();
-            page.counted = self.count_page(placed, &page.runs, request)?;
+            let visible = VisibleCounts::new(placed, hidden.of(page.page));
+            page.counted = self.count_page(&visible, &page.runs, request)?;
             if page.counted.is_none() && counts.is_none() {
                 let start = placed.search_start;
                 let range = placed.page.counts_range();
@@ -133,21 +171,21 @@ impl Block {
     /// Rows for `runs` of one page. `None` if the counts are not sufficient.
     fn count_page(
         &self,
-        placed: &PlacedPage,
+        visible: &VisibleCounts<'_>,
         runs: &[PlannedRun],
         request: &ScanRequest,
     ) -> Result<Option<CountedRows>> {
-        let (counts, names) = (placed.counts.get(), request.merge_labels());
+        let (counts, names) = (visible.table, request.merge_labels());
         // Groups are only used and cached for all runs of the page.
-        let groupable = counts.zip(names).filter(|_| runs.len() == placed.page.run_rows().len());
-        let cached = groupable.and_then(|(_, names)| placed.cached_groups(names));
-        if let Some(rows) = cached.as_ref().and_then(|grouped| grouped.count(placed, request)) {
+        let groupable = counts.zip(names).filter(|_| runs.len() == visible.page.run_rows().len());
+        let cached = groupable.and_then(|(_, names)| visible.cached_groups(names));
+        if let Some(rows) = cached.as_ref().and_then(|grouped| grouped.count(visible.page, request)) {
             return Ok(Some(rows));
         }
-        let Some(query) = placed.page.count_query(counts, request) else { return Ok(None) };
-        let first_ordinals = self.group_runs(runs, request)?;
+        let Some(query) = visible.page.count_query(counts, request) else { return Ok(None) };
+        let (first_ordinals, runs) = (self.group_runs(runs, request)?, visible.runs(runs));
         if let Some((counts, names)) = groupable.filter(|_| cached.is_none()) {
-            placed.cache_groups(GroupedCounts::new(counts, runs, &first_ordinals, names));
+            visible.cache_groups(GroupedCounts::new(counts, &runs, &first_ordinals, names));
         }
         // A single run covers less time than its group. So it may lie on one side of a time limit where its
         // group does not.
@@ -157,38 +195,46 @@ impl Block {
         Ok(query.add(runs, &mut accumulator).and_then(|()| accumulator.into_rows()))
     }
 
-    /// Rows for all streams of the block. `None` if some pages have no cached groups for this request yet, or
+    /// Rows for all streams of the block, without the `hidden` ones. `None` if some pages have no cached groups for this request yet, or
     /// if the counts are not sufficient.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
-    pub fn count_block(&self, request: &ScanRequest) -> Result<Option<CountedRows>> {
+    pub fn count_block(&self, request: &ScanRequest, hidden: &HiddenPages) -> Result<Option<CountedRows>> {
         let (min_ns, max_ns) = (self.meta().min_ns, self.meta().max_ns);
         let names = request.merge_labels().filter(|_| request.is_count_only());
         let Some(names) = names.filter(|_| request.range.covers(min_ns, max_ns)) else { return Ok(None) };
-        let cached = self.pages.iter().map(|placed| placed.cached_groups(names));
+        let visible = (0..).zip(&self.pages);
+        let visible = visible
+            .map(|(page, placed)| hidden.knows(page).then(|| VisibleCounts::new(placed, hidden.of(page))));
+        let Some(visible) = visible.collect::<Option<Vec<_>>>() else { return Ok(None) };
+        let cached = visible.iter().map(|visible| visible.cached_groups(names));
         let Some(cached) = cached.collect::<Option<Vec<_>>>() else { return Ok(None) };
         // Pages where grouping saves too little are counted run by run.
         let mut end = 0;
-        let single_runs = |(placed, grouped): (&'_ PlacedPage, &'_ Arc<GroupedCounts>)| {
+        let single_runs = |(visible, grouped): (&VisibleCounts<'_>, &Arc<GroupedCounts>)| {
             let start = end;
-            end += placed.page.run_rows().len();
-            grouped.groups.is_none().then(|| self.runs_at(start..end))
+            end += visible.page.run_rows().len();
+            let mut runs = grouped.groups.is_none().then(|| self.runs_at(start..end))?;
+            for (position, (_, stats)) in (0..).zip(&mut runs) {
+                stats.rows = visible.rows_of(position, stats.rows);
+            }
+            Some(runs)
         };
         let single_runs: Vec<Option<Vec<(u32, RunStats)>>> =
-            self.pages.iter().zip(&cached).map(single_runs).collect();
-        let pages = self.pages.iter().zip(&cached).zip(&single_runs).map(|((placed, grouped), single)| {
-            let single = single.as_ref().map(|runs| (placed.counts.get(), runs));
+            visible.iter().zip(&cached).map(single_runs).collect();
+        let pages = visible.iter().zip(&cached).zip(&single_runs).map(|((visible, grouped), single)| {
+            let single = single.as_ref().map(|runs| (visible.table, runs));
             let groups = || grouped.groups.as_ref().map(|groups| (Some(&groups.counts), &groups.runs));
-            Some((placed, single.or_else(groups)?))
+            Some((visible.page, single.or_else(groups)?))
         });
         let Some(pages) = pages.collect::<Option<Vec<_>>>() else { return Ok(None) };
         // The groups of all pages are grouped once more, because a group may have other streams in each page.
         let ordinals = pages.iter().flat_map(|(_, (_, runs))| runs.iter().map(|(ordinal, _)| *ordinal));
         let mut first_ordinals = self.index().group_by_labels(ordinals, names)?.into_iter();
         let mut accumulator = CountAccumulator::new(request);
-        for (placed, (counts, runs)) in pages {
-            let Some(query) = placed.page.count_query(counts, request) else { return Ok(None) };
+        for (page, (counts, runs)) in pages {
+            let Some(query) = page.count_query(counts, request) else { return Ok(None) };
             let runs = (0..).zip(runs).zip(first_ordinals.by_ref());
             let runs = runs.map(|((run, (_, stats)), first_ordinal)| (run, *stats, first_ordinal));
             if query.add(runs, &mut accumulator).is_none() {

@@ -16,7 +16,7 @@ use std::sync::{Arc, OnceLock};
 /// Approximate memory of a cached stream.
 const STREAM_BYTES: u64 = 208;
 /// Approximate memory of decoded counts, as a multiple of their stored size.
-const COUNTS_FACTOR: u64 = 8;
+pub(super) const COUNTS_FACTOR: u64 = 8;
 
 /// Tables of a block, without its rows. Streams are numbered in the order of the block; this number is the
 /// *ordinal*.

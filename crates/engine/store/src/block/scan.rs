@@ -208,9 +208,14 @@ impl Block {
 
     /// Range of the filters and counts of the pages in `plan`.
     pub fn planned_search_range(&self, plan: &ScanPlan) -> Range<u64> {
-        let of = |plan: &PagePlan| self.pages.get(plan.page as usize).map(PlacedPage::search_range);
-        let first = plan.pages.first().and_then(of).unwrap_or_default();
-        first.start..plan.pages.last().and_then(of).map_or(first.start, |last| last.end)
+        self.search_range_of(plan.pages.iter().map(|plan| plan.page))
+    }
+
+    /// Range of the filters and counts of `pages`, which ascend.
+    pub fn search_range_of(&self, pages: impl DoubleEndedIterator<Item = u32>) -> Range<u64> {
+        let mut ranges = pages.filter_map(|page| self.pages.get(page as usize).map(PlacedPage::search_range));
+        let first = ranges.next().unwrap_or_default();
+        first.start..ranges.next_back().map_or(first.end, |last| last.end)
     }
 
     /// Verifies the checksums of `bytes`, which were read from `range`, before they are passed to
@@ -294,24 +299,29 @@ impl Block {
         let before = plan.pages.len();
         let mut remaining = Vec::new();
         for page in plan.pages.drain(..) {
-            let placed =
-                self.pages.get(page.page as usize).ok_or_else(|| self.missing_page_error(page.page))?;
-            let may_match = match &search.word_filters {
-                _ if search.is_damaged(page.page) => true,
-                Some(ranges) => {
-                    let filter =
-                        ranges.get(page.page as usize).and_then(|range| search.bytes.get(range.clone()));
-                    placed.page.may_match_words(filter.unwrap_or_default(), request)?
-                }
-                None => placed.page.may_match(self.search_of(placed, search)?, request)?,
-            };
-            if may_match {
+            if self.may_match(page.page, search, request)? {
                 remaining.push(page);
             }
         }
         plan.pages = remaining;
         self.keep_pages(plan, ordinals, request);
         Ok((before - plan.pages.len()) as u64)
+    }
+
+    /// Whether the filters of `page` permit that a row matches `request`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`] when `search` is too short.
+    pub fn may_match(&self, page: u32, search: &SearchRegions, request: &ScanRequest) -> Result<bool> {
+        let placed = self.pages.get(page as usize).ok_or_else(|| self.missing_page_error(page))?;
+        match &search.word_filters {
+            _ if search.is_damaged(page) => Ok(true),
+            Some(ranges) => {
+                let filter = ranges.get(page as usize).and_then(|range| search.bytes.get(range.clone()));
+                placed.page.may_match_words(filter.unwrap_or_default(), request)
+            }
+            None => placed.page.may_match(self.search_of(placed, search)?, request),
+        }
     }
 
     /// Completes a plan that needs filters with all the pages that it has. Until then, they name no rows to read.

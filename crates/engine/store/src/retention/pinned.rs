@@ -8,7 +8,7 @@ use crate::block::{Block, BlockMeta};
 use crate::block_cache::RoundTrips;
 use crate::compact::{BlockCursor, CompactionMode, MergeError};
 use crate::engine::Engine;
-use crate::retention_rules::RowRetention;
+use crate::retention_rules::{RetentionRules, RowRetention};
 use base::{ErrorKind, Result};
 use hashbrown::HashSet;
 use model::{BoxFuture, PinnedRows, ScanStats, Tenant};
@@ -62,12 +62,9 @@ impl Engine {
         for tenant in state.tenants() {
             let rules = rules_by_tenant.get(tenant);
             for meta in state.blocks(tenant, model::TimeRange::ALL) {
-                let expired = match &rules {
-                    _ if whole.contains(&meta.name) => RowRetention::all(&meta),
-                    Some(rules) if rules.first_expiry_ns(&meta) <= now_ns => {
-                        RowRetention::daily(rules, &meta, now_ns)
-                    }
-                    _ => continue,
+                let is_whole = whole.contains(&meta.name);
+                let Some(expired) = expired_beside_pins(&meta, rules.as_ref(), is_whole, now_ns) else {
+                    continue;
                 };
                 let Some(pinned) = pins.overlapping(&meta).await else { break };
                 if pinned.is_empty() {
@@ -163,6 +160,22 @@ impl Engine {
             "removed the expired data of a block, except the pinned data"
         );
         Ok(Some(remaining_bytes))
+    }
+}
+
+/// The rows that a block which overlaps a pin loses, unless they are pinned. `is_whole` says that it would be removed without the pin.
+pub(super) fn expired_beside_pins(
+    meta: &BlockMeta,
+    rules: Option<&Arc<RetentionRules>>,
+    is_whole: bool,
+    now_ns: i64,
+) -> Option<RowRetention> {
+    match rules {
+        _ if is_whole => Some(RowRetention::all(meta)),
+        Some(rules) if rules.first_expiry_ns(meta) <= now_ns => {
+            Some(RowRetention::daily(rules, meta, now_ns))
+        }
+        _ => None,
     }
 }
 

@@ -18,8 +18,14 @@ use crate::engine::Engine;
 use crate::retention_rules::{BlockRetention, RetentionRules, RowRetention, TenantSchedule};
 use crate::sync_points::SyncPoint;
 use base::{ErrorKind, Result};
-use model::{BoxFuture, Deletion, ScanStats, TimeRange};
+use model::{BoxFuture, Deletion, PinnedRows, ScanStats, TimeRange};
 use std::sync::Arc;
+
+/// The mark that a block gets when the rules for single rows with `due_hash` were applied to it; `None` if it has that mark.
+pub(super) fn missing_mark(meta: &BlockMeta, due_hash: u64, pinned: &PinnedRows) -> Option<Downsampling> {
+    let applied = Downsampling { interval_ns: 0, rules: due_hash ^ pinned.fingerprint() };
+    Some(applied).filter(|applied| meta.downsampled != Some(*applied))
+}
 
 impl Engine {
     /// Removes the streams that have expired at `now_ns` from blocks with other streams. The future can be dropped
@@ -83,14 +89,9 @@ impl Engine {
                 let Some(rules) = rules_by_tenant.get(tenant) else { continue };
                 for meta in state.blocks(tenant, TimeRange::ALL) {
                     let expired = RowRetention::new(&rules, &meta, now_ns);
-                    let Some(rules) = expired.due_hash(&meta) else { continue };
+                    let Some(due_hash) = expired.due_hash(&meta) else { continue };
                     let Some(pinned) = pins.overlapping(&meta).await else { break };
-                    let applied = Downsampling {
-                        interval_ns: 0,
-                        rules: rules ^ pinned.fingerprint(),
-                        has_segments: false,
-                    };
-                    if meta.downsampled != Some(applied) {
+                    if let Some(applied) = missing_mark(&meta, due_hash, &pinned) {
                         let expired = pinned.exempt_from(Arc::new(expired));
                         let is_rewritten = self.rewrite_rows(&meta, expired, applied, mode).await?;
                         rewritten += usize::from(is_rewritten);
@@ -151,7 +152,7 @@ impl Engine {
                 return Ok(now_ns);
             }
             BlockRetention::Partial(kept) => (kept, None),
-            BlockRetention::Rows(_) => {
+            BlockRetention::Rows => {
                 let expired: Arc<dyn Deletion> = Arc::new(RowRetention::new(rules, meta, now_ns));
                 ((0..meta.streams).collect(), Some(expired))
             }

@@ -88,7 +88,7 @@ proptest! {
                 (0..STREAMS).map(labels).collect()
             }
             BlockRetention::Expired => Vec::new(),
-            BlockRetention::Rows(_) => panic!("a stream of one row expires as a whole"),
+            BlockRetention::Rows => panic!("a stream of one row expires as a whole"),
             BlockRetention::Partial(ordinals) => {
                 ordinals.into_iter().map(|ordinal| block.stream(ordinal).unwrap().labels.clone()).collect()
             }

@@ -1,13 +1,16 @@
 //! Planning: finds the parts of heads and blocks that a selection has to read, and divides them into tasks.
 
+use super::page_search::PageDeletions;
 use super::read_order::{KeyRange, ReadOrder};
 use super::run_merger::{EXPECTED_RUN_BYTES, RunMerger, STREAM_BYTES};
 use super::task::{ExpectedRun, OpenBlock, ScanTask, TaskInput};
-use crate::block::{Block, BlockMeta, CountedRows, Layout, PagePlan, ScanPlan, SearchRegions, UnreadCounts};
+use crate::block::{
+    Block, BlockMeta, CountedRows, HiddenPages, Layout, PagePlan, ScanPlan, SearchRegions, UnreadCounts,
+};
 use crate::block_cache::RoundTrips;
 use crate::engine::Engine;
 use crate::head::{Head, RunView, StreamId, StreamView};
-use base::{Error, Result};
+use base::{ByteBudget, Error, Result};
 use model::{Completeness, Matcher, ScanStats, Selection, SparseTime, Stream, TimeRange};
 use page::ScanRequest;
 use std::sync::Arc;
@@ -44,6 +47,8 @@ pub struct ReadPlan {
     pub stats: Arc<ScanStats>,
     /// Receives the parts of blocks that cannot be read.
     pub completeness: Completeness,
+    /// Rows that deletions hide, if the plan is for one block.
+    pub hidden: HiddenPages,
 }
 
 impl ReadPlan {
@@ -62,6 +67,7 @@ impl ReadPlan {
             is_limited: selection.limit_hint.is_some(),
             stats: selection.stats.clone(),
             completeness: selection.completeness.clone(),
+            hidden: HiddenPages::default(),
         })
     }
 }
@@ -101,18 +107,22 @@ enum BlockCandidates {
 }
 
 /// Opens a block and plans which pages to read. `other_sources` holds the keys of the sources that overlap it, if
-/// the whole block may be answered from its counts.
+/// the whole block may be answered from its counts. Searches for the rows of `deletions` take their memory from the budget.
 ///
 /// # Errors
 /// Errors of reading the block.
 pub async fn plan_block(
     engine: &Engine,
     meta: &BlockMeta,
-    plan: ReadPlan,
+    mut plan: ReadPlan,
     other_sources: Option<Vec<KeyRange>>,
+    deletions: Option<(Arc<PageDeletions>, ByteBudget)>,
 ) -> Result<BlockPlan> {
     let round_trips = RoundTrips::default();
     let block = engine.block_cache.get(meta, &plan.stats, &round_trips).await?;
+    if let Some((deletions, budget)) = deletions.filter(|_| plan.request.is_count_only()) {
+        plan.hidden = hidden_in_counts(engine, &block, &plan, (deletions, &budget), &round_trips).await?;
+    }
     let candidates = {
         let (block, plan) = (block.clone(), plan.clone());
         move || find_candidates(block, &plan, other_sources)
@@ -156,12 +166,38 @@ pub async fn plan_block(
                     tracing::warn!(%error, "the row counts of a page are damaged; reading its rows instead");
                 }
             }
-            block.count_pages(&mut scan, &plan.request)?;
+            block.count_pages(&mut scan, &plan.request, &plan.hidden)?;
         }
         let planned = BlockPlan::of_pages(block, scan)?;
         Ok(BlockPlan { filter_bytes, skipped_pages, round_trips, ..planned })
     };
     engine.pool.run(finish).await?
+}
+
+/// Finds the hidden rows of the pages that `plan` counts. Pages whose rows are read are searched by their tasks instead, because a
+/// limited selection starts few of these.
+async fn hidden_in_counts(
+    engine: &Engine,
+    block: &Arc<Block>,
+    plan: &ReadPlan,
+    (deletions, budget): (Arc<PageDeletions>, &ByteBudget),
+    round_trips: &RoundTrips,
+) -> Result<HiddenPages> {
+    let known = deletions.known(&engine.block_cache, block);
+    if (0..block.page_count() as u32).all(|page| known.knows(page)) {
+        return Ok(known);
+    }
+    let (opened, matchers, request) = (block.clone(), plan.matchers.clone(), plan.request.clone());
+    let unknown = move || -> Result<(Vec<u32>, u64)> {
+        let mut pages = opened.plan(&opened.matching_streams(&matchers, request.range)?, &request).pages;
+        pages.retain(|page| !known.knows(page.page));
+        let bytes_max = pages.iter().map(|page| page.decoded_bytes).max().unwrap_or(0);
+        Ok((pages.iter().map(|page| page.page).collect(), bytes_max))
+    };
+    let (pages, bytes_max) = engine.pool.run(unknown).await??;
+    // A page that stays unknown is not counted. Its task waits for memory, searches it, and reports an error.
+    let Ok(_lease) = budget.lease(bytes_max) else { return Ok(deletions.known(&engine.block_cache, block)) };
+    Ok(deletions.search(engine, block, pages, (&*plan.stats, round_trips)).await.0)
 }
 
 /// Finds the pages of `block` that may have matching rows, or computes the result from the counts of the
@@ -173,12 +209,12 @@ fn find_candidates(
 ) -> Result<BlockCandidates> {
     let ordinals = block.matching_streams(&plan.matchers, plan.request.range)?;
     if let Some(other_sources) = other_sources.filter(|_| ordinals.len() == block.meta().streams as usize)
-        && let Some(rows) = block.count_block(&plan.request)?
+        && let Some(rows) = block.count_block(&plan.request, &plan.hidden)?
     {
         return Ok(BlockCandidates::Planned(BlockPlan::counted(block, rows, plan, &other_sources)?));
     }
     let mut scan = block.plan(&ordinals, &plan.request);
-    let unread = block.count_pages(&mut scan, &plan.request)?;
+    let unread = block.count_pages(&mut scan, &plan.request, &plan.hidden)?;
     let (meta, stats) = (block.meta(), &plan.stats);
     stats.blocks.fetch_add(u64::from(!scan.pages.is_empty()), Relaxed);
     // The range may lie between two runs of a series, within a segment.

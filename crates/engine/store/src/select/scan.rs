@@ -1,5 +1,6 @@
 //! Execution of a read plan. Starts tasks in read order, merges their runs and sends them to the client.
 
+use super::deletions::{ScanDeletions, SourceDeletions};
 use super::plan::{self, BlockPlan, ReadPlan};
 use super::read_order::KeyRange;
 use super::run_merger::{MergedRun, OverlapGroup, ReturnedStreams, RunMerger, keys_of};
@@ -70,7 +71,7 @@ pub struct Scan {
     /// Keys that each source covers.
     source_keys: Vec<(u32, KeyRange)>,
     /// Deletions that remove rows from a source.
-    deletions: HashMap<u32, Deletions>,
+    deletions: HashMap<u32, SourceDeletions>,
     /// Blocks that are not open yet. The nearest one is last.
     unopened: Vec<UnopenedBlock>,
     /// Near keys of the blocks that are being opened, by source.
@@ -178,10 +179,10 @@ impl Scan {
         let metas = find_blocks(&self.engine, (tenant, *range), wanted, stats, completeness).await?;
         let first_head = metas.len() as u32;
         if !deletions.is_empty() {
-            let blocks = (0..).zip(metas.iter().map(|meta| (meta.received_min_ns, meta.received_max_ns)));
-            let heads = (first_head..).zip(heads.iter().map(|head| super::received_in_head(head)));
-            let of_source = |(source, received)| (source, super::concerning(deletions, received));
-            self.deletions = blocks.chain(heads).map(of_source).collect();
+            let deletions = ScanDeletions::new(deletions);
+            let blocks = metas.iter().map(|meta| deletions.of_block(meta));
+            self.deletions =
+                (0..).zip(blocks.chain(heads.iter().map(|head| deletions.of_head(head)))).collect();
         }
         for (source, head) in (first_head..).zip(heads) {
             self.plan_head(head, source).await?;
@@ -288,9 +289,11 @@ impl Scan {
     fn open(&mut self, meta: Arc<BlockMeta>, source: u32, near: i64, other_sources: Option<Vec<KeyRange>>) {
         self.opening.insert(source, near);
         let (engine, plan) = (self.engine.clone(), self.plan.clone());
+        let deletions = self.deletions.get(&source).and_then(|deletions| deletions.by_position.clone());
+        let deletions = deletions.map(|deletions| (deletions, self.selection.budget.clone()));
         self.jobs.spawn_job("scan_plan", async move {
             let completeness = plan.completeness.clone();
-            match plan::plan_block(&engine, &meta, plan, other_sources).await {
+            match plan::plan_block(&engine, &meta, plan, other_sources, deletions).await {
                 Ok(block) => Ok(JobOutput::BlockPlanned { source, block }),
                 Err(error) => engine
                     .skip_unreadable(&meta, error, &completeness)
@@ -364,22 +367,30 @@ impl Scan {
         Ok(true)
     }
 
-    fn spawn(&mut self, task: ScanTask, request: ScanRequest, needs_merge: bool, lease: Lease) {
+    fn spawn(&mut self, task: ScanTask, mut request: ScanRequest, needs_merge: bool, lease: Lease) {
         let number = self.next_number;
         self.next_number += 1;
         self.running.insert(number, task.keys.near);
         let expected = task.expected.clone();
-        let deletions = self.deletions.get(&task.source).filter(|deletions| !deletions.is_empty()).cloned();
-        let deletions = deletions.map(|deletions| {
+        let deletions = self.deletions.get(&task.source);
+        let by_content = deletions.filter(|deletions| !deletions.by_content.is_empty()).map(|deletions| {
             let streams = expected.iter().map(|(stream, _)| (*stream, self.merger.labels(*stream)));
-            (deletions, streams.collect::<HashMap<_, _>>())
+            (deletions.by_content.clone(), streams.collect::<HashMap<_, _>>(), self.plan.request.clone())
         });
+        if by_content.is_some() {
+            request = request.with_projection(Projection::ALL).with_row_limit(self.selection.direction, None);
+        }
         let pool = self.engine.pool.clone();
-        let StartedTask { fetches, output } = task.start(&self.engine, request, &self.plan);
+        let StartedTask { fetches, output } =
+            match deletions.and_then(|deletions| deletions.by_position.clone()) {
+                Some(deletions) => task.start_without(deletions, &self.engine, request, &self.plan),
+                None => task.start(&self.engine, request, &self.plan),
+            };
         let finished = async move {
             let mut output = output.await?;
-            if let Some((deletions, streams)) = deletions {
-                output = pool.run(move || output.without(&deletions, &streams)).await?;
+            if let Some((deletions, streams, wanted)) = by_content {
+                output =
+                    pool.run(move || output.without(&deletions, &streams).with_spans_for(&wanted)).await??;
             }
             Ok(JobOutput::TaskFinished { number, expected, output, needs_merge, lease })
         };

@@ -1,5 +1,6 @@
 //! Scan tasks: each reads some pages of a block or some runs of a head.
 
+use super::page_search::PageDeletions;
 use super::plan::ReadPlan;
 use super::read_order::{KeyRange, ReadOrder};
 use super::run_merger::{RunOrigin, SourceRun};
@@ -17,7 +18,7 @@ use model::{
     Completeness, Deletion, FLOAT_BODY_BYTES, Labels, ReducedRows, RowColumns, RunRows, ScanStats,
     SpanColumns, SpanRows,
 };
-use page::ScanRequest;
+use page::{HiddenRows, ScanRequest};
 use std::cmp::Ordering;
 use std::ops::Range;
 use std::sync::Arc;
@@ -189,6 +190,31 @@ impl ScanTask {
         }
     }
 
+    /// Starts the task without the rows of `deletions`. Searches its pages for them first, unless they are known.
+    pub fn start_without(
+        self,
+        deletions: Arc<PageDeletions>,
+        engine: &Arc<Engine>,
+        request: ScanRequest,
+        plan: &ReadPlan,
+    ) -> StartedTask {
+        let TaskInput::Pages(open, pages) = &self.input else { return self.start(engine, request, plan) };
+        let hidden = deletions.known(&engine.block_cache, &open.block);
+        if pages.iter().all(|page| hidden.knows(page.page)) {
+            return self.start(engine, request, &ReadPlan { hidden, ..plan.clone() });
+        }
+        let (open, pages): (_, Vec<u32>) = (open.clone(), pages.iter().map(|page| page.page).collect());
+        let (engine, plan) = (engine.clone(), plan.clone());
+        let output = async move {
+            let costs = (&*plan.stats, &open.round_trips);
+            let (hidden, searched) = deletions.search(&engine, &open.block, pages, costs).await;
+            searched.or_else(|error| engine.skip_unreadable(open.block.meta(), error, &plan.completeness))?;
+            let started = self.start(&engine, request, &ReadPlan { hidden, ..plan });
+            started.output.await
+        };
+        StartedTask { fetches: true, output: Box::pin(output) }
+    }
+
     /// Starts the task. Rows of blocks have the columns that `request` projects, rows of heads have all columns.
     pub fn start(self, engine: &Arc<Engine>, request: ScanRequest, plan: &ReadPlan) -> StartedTask {
         let stats = plan.stats.clone();
@@ -292,6 +318,8 @@ struct CachedPagesScan {
 /// Page that waits for its scan.
 struct PendingPage {
     plan: PagePlan,
+    /// Set if some rows of the planned runs are hidden.
+    hidden: Option<Arc<HiddenRows>>,
     cached: WeighedPage,
     /// Ranges that are fetched before the next scan.
     missing: Vec<Range<u64>>,
@@ -310,6 +338,10 @@ impl CachedPagesScan {
         request: ScanRequest,
         plan: &ReadPlan,
     ) -> Self {
+        let has_hidden = pages.iter().any(|page| plan.hidden.of(page.page).is_some());
+        let request = if has_hidden { request.with_own_attribute_names() } else { request };
+        pages.retain_mut(|page| plan.hidden.keep_visible_runs(page));
+        let hidden_pages = &plan.hidden;
         // The request may project more columns than the one that the pages were planned for.
         open.block.set_fetch_ranges(&mut pages, &request);
         let cache = engine.block_cache.clone();
@@ -323,7 +355,10 @@ impl CachedPagesScan {
                 false => None,
             };
             let (missing, attempts_left) = first.map_or((all, 0), |first| (first, ATTEMPTS_MAX));
-            PendingPage { plan, cached, missing, attempts_left, is_miss: false }
+            let hidden = hidden_pages.of(plan.page).map(|hidden| &hidden.rows);
+            let hidden =
+                hidden.filter(|rows| plan.runs.iter().any(|run| rows.count_in(run.position) > 0)).cloned();
+            PendingPage { plan, hidden, cached, missing, attempts_left, is_miss: false }
         };
         let pages = pages.into_iter().map(pending).collect();
         let lost_blocks = engine.lost_blocks.clone();
@@ -389,12 +424,13 @@ impl CachedPagesScan {
         let attempt_stats = ScanStats::default();
         let stats: &ScanStats = if page.attempts_left > 0 { &attempt_stats } else { &self.stats };
         let fetched = (page.missing.as_slice(), parts);
+        let visible = page.hidden.clone().map(|hidden| self.request.without_rows(hidden));
         let scanned = block.scan_cached_page(
             &page.plan,
             &page.cached.page,
             fetched,
             self.is_local,
-            &self.request,
+            visible.as_ref().unwrap_or(&self.request),
             stats,
         );
         if page.attempts_left > 0 {
@@ -438,7 +474,7 @@ impl CachedPagesScan {
 
 impl TaskOutput {
     /// The same output. If `request` asks for spans, all of them are in columns, and their order of arrival is set.
-    fn with_spans_for(mut self, request: &ScanRequest) -> Result<Self> {
+    pub fn with_spans_for(mut self, request: &ScanRequest) -> Result<Self> {
         if !request.returns_spans() {
             return Ok(self);
         }

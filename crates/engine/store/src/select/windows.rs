@@ -8,7 +8,7 @@
 use super::scan::{Scan, ScanEnd};
 use crate::engine::Engine;
 use crate::head::{Head, HeadBudget, HeadContent};
-use base::{ByteBudget, Lease, Result};
+use base::{ByteBudget, Error, Lease, Result};
 use model::{
     Batch, Deletions, Direction, PeerReader, Peers, Predicate, RecentQuery, RecentSource, Run, Selection,
     TimeRange,
@@ -45,11 +45,7 @@ pub async fn run(
     output: mpsc::Sender<Result<Vec<Run>>>,
 ) -> Result<()> {
     let own_heads = engine.own_heads(&selection.tenant);
-    let read = |peers: &Arc<dyn Peers>| {
-        peers.read(engine.clone(), recent_query(&selection), selection.completeness.clone())
-    };
-    let reader = engine.peers.get().map(read).transpose()?.flatten();
-    match reader {
+    match read_peers(&engine, &selection)? {
         None => {
             engine.confirm_state(&selection.completeness).await?;
             let scan = Scan::run(engine, selection, &deletions, &own_heads, ScanEnd::default(), output);
@@ -57,6 +53,20 @@ pub async fn run(
         }
         Some(reader) => run_with_peers(engine, selection, deletions, own_heads, reader, output).await,
     }
+}
+
+/// Starts to read the rows of other nodes; `None` if there is none.
+fn read_peers(engine: &Arc<Engine>, selection: &Selection) -> Result<Option<Box<dyn PeerReader>>> {
+    let read = |peers: &Arc<dyn Peers>| {
+        peers.read(engine.clone(), recent_query(selection), selection.completeness.clone())
+    };
+    Ok(engine.peers.get().map(read).transpose()?.flatten())
+}
+
+/// Whether one of `deletions` may remove rows from `batch`.
+fn is_concerned(batch: &Batch, deletions: &Deletions) -> bool {
+    let mut deletions = deletions.iter().filter(|one| one.concerns(batch.received_ns(), batch.received_ns()));
+    deletions.any(|deletion| batch.streams().any(|stream| deletion.matches(stream.labels)))
 }
 
 fn recent_query(selection: &Selection) -> RecentQuery {
@@ -103,14 +113,24 @@ async fn run_with_peers(
     mut reader: Box<dyn PeerReader>,
     output: mpsc::Sender<Result<Vec<Run>>>,
 ) -> Result<()> {
-    let content = match counts_only(&selection) {
+    let mut content = match counts_only(&selection) {
         true => HeadContent::MatchingHashes,
         false => HeadContent::MatchingRows,
     };
     let mut peer_heads: Vec<PeerHead> = Vec::new();
     let (mut rest, mut end) = (selection.range, ScanEnd::default());
+    let mut has_all_rows = content == HeadContent::MatchingRows && selection.row_limit.is_none();
     loop {
         let part = reader.read().await?;
+        // Other nodes know no deletions. Their rows are rarely old enough for one, but then hashes or the first few are not enough.
+        if !has_all_rows && part.batches.iter().any(|batch| is_concerned(batch, &deletions)) {
+            let all = read_peers(&engine, &Selection { range: rest, ..selection.clone() }.complete())?;
+            reader = all
+                .ok_or_else(|| Error::unavailable("the other nodes have left during the query; repeat it"))?;
+            (content, has_all_rows) = (HeadContent::MatchingRows, true);
+            peer_heads.clear();
+            continue;
+        }
         selection.stats.head_rows.fetch_add(part.scanned.rows, Relaxed);
         selection.stats.head_bytes.fetch_add(part.scanned.bytes, Relaxed);
         selection.stats.metadata_bytes.fetch_add(part.scanned.metadata_bytes, Relaxed);

@@ -11,6 +11,7 @@ mod dense;
 mod downsampling;
 mod estimate;
 mod full_log;
+mod hidden_rows;
 mod key_index;
 mod label_aggregation;
 mod lost_files;
@@ -155,6 +156,23 @@ fn rows_of(runs: &[Run]) -> Vec<(String, i64, String)> {
 async fn texts(store: &Store) -> Vec<String> {
     let rows = rows_of(&runs(store, selection(Direction::Forward)).await);
     rows.into_iter().map(|(_, _, text)| text.trim_end_matches("{}").to_owned()).collect()
+}
+
+/// Number of the rows of `signal` that retention would delete at `now_ns`.
+async fn expired_rows(
+    setup: &TestSetup,
+    signal: Signal,
+    pins: Option<&dyn model::ReadPins>,
+    now_ns: i64,
+) -> u64 {
+    let (settings, parse) = ((&setup.config, &setup.limits), row_selector::parse_row_selector);
+    let found = crate::expired_rows(&setup.bucket, signal, settings, parse, pins, now_ns).await.unwrap();
+    found.iter().map(|expired| expired.rows).sum()
+}
+
+/// Number of rows in blocks.
+fn block_rows(store: &Store) -> u64 {
+    store.engine.catalogue.state().all_blocks().map(|meta| meta.rows).sum()
 }
 
 /// Number of blocks in the catalogue.

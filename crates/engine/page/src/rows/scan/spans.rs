@@ -41,9 +41,9 @@ pub fn scan(
         return Ok(Vec::new());
     }
     let Some(mut page) = PageScan::open(body, runs, request)? else { return Ok(Vec::new()) };
-    if !request.conditions().is_empty() {
+    if request.filters_rows() {
         let matching = matching.get_or_insert_with(|| page.candidate_rows());
-        matching.intersect_with(&page.candidate_rows());
+        matching.intersect_with(&page.visible_rows(request));
         let ranges = page.candidate_ranges();
         page.filter_by_times(request, &ranges, matching);
         for condition in request.conditions() {

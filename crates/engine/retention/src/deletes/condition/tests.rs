@@ -18,7 +18,62 @@ fn only_matching_lines_are_chosen() {
     assert_eq!(remaining("{app=\"other\"}", &lines), lines);
     assert_eq!(remaining("{app=\"shop\"} |= \"user=7\"", &lines), lines[1..]);
     assert_eq!(remaining("{app=\"shop\"} | logfmt | user=\"8\"", &lines), [lines[0], lines[2]]);
-    assert_eq!(remaining("{app=\"shop\"} | logfmt | ms > 1", &lines), lines[1..], "a broken number stays");
+    assert_eq!(
+        remaining("{app=\"shop\"} | logfmt | ms > 1", &lines),
+        lines[2..],
+        "the query shows a broken number"
+    );
+    assert_eq!(remaining("{app=\"shop\"} | logfmt | ms > 1 | __error__=\"\"", &lines), lines[1..]);
+    let cut = [r#"{"user":"7","address":"12 Long Stre"#, r#"{"user":"8","address":"3 Sho"#];
+    assert_eq!(remaining(r#"{app="shop"} | json | user="7""#, &cut), cut[1..]);
+}
+
+#[test]
+fn each_chosen_line_passes_a_prefilter_and_few_others_do() {
+    let texts = [
+        r#"{"user":"7"}"#,
+        r#"{"user" : 7 }"#,
+        r#"{"user":7"#,
+        r#"{"user":"\u0037","a":"-b.c+"}"#,
+        r#"{"user":"x y","u":{"id":7}}"#,
+        r#"{"user":"77","note":"\"a\"\n"}"#,
+        r#"user="\u0037" a=-b.c+"#,
+        "user=7 ms=5",
+        "user=17",
+        "",
+    ];
+    let (with, without) =
+        (Labels::from_pairs([("app", "a"), ("user", "7")]), Labels::from_pairs([("app", "a")]));
+    // The number of the texts that pass a prefilter without labels and metadata.
+    for (stages, passing) in [
+        (r#"|= "user=7""#, 1),
+        (r#"| user="7""#, 0),
+        (r#"| user!="7""#, 10),
+        (r#"| json | user="7""#, 7),
+        (r#"| json user="u.id" | user="7""#, 7),
+        (r#"| logfmt | user="7""#, 7),
+        (r#"| json | a="-b.c+""#, 2),
+        (r#"| json | user="x y""#, 10),
+        (r#"| json | user="7" or user="77""#, 10),
+        (r#"| line_format "7" |= "7""#, 10),
+    ] {
+        let query = format!(r#"{{app="a"}} {stages}"#);
+        let deletion = RowDeletion::new(Signal::Line, &Tenant::single(), &query, TimeRange::ALL).unwrap();
+        let (prefilters, mut chosen) = (deletion.prefilters(), 0);
+        for (labels, metadata) in [(&without, &without), (&with, &without), (&without, &with)] {
+            let mut passed = 0;
+            for text in texts {
+                let row = RowRef { ts_ns: 0, body: text.as_bytes(), metadata: metadata.as_ref() };
+                let passes =
+                    prefilters.iter().any(|one| crate::deletes::preview::passes(one, labels.as_ref(), &row));
+                let is_chosen = deletion.apply(labels.as_ref(), &RowColumns::from_rows([row])).is_some();
+                assert!(passes || !is_chosen, "{stages} on {text} with {labels} and {metadata}");
+                (passed, chosen) = (passed + usize::from(passes), chosen + usize::from(is_chosen));
+            }
+            assert!(labels != metadata || passed == passing, "{stages}: {passed}");
+        }
+        assert!(chosen > 0, "{stages}");
+    }
 }
 
 #[test]

@@ -145,3 +145,55 @@ async fn filters_see_the_alert_history_as_a_request_for_traces_has_rewritten_it(
     requests.cancel(&tenant, &id, i64::MAX).await.unwrap();
     assert_eq!(counts().await, [1, 0, 2]);
 }
+
+#[test]
+fn selectors_that_contradict_each_other_share_no_stream() {
+    let matchers = |text| logql_syntax::parse_selector(text).unwrap();
+    for (one, other, may_share) in [
+        (r#"{app="a"}"#, r#"{app="b"}"#, false),
+        (r#"{app=~"a|c", pod="1"}"#, r#"{app="b"}"#, false),
+        (r#"{app=~".+"}"#, r#"{app="b"}"#, true),
+        (r#"{app=~"a.*"}"#, r#"{app=~".*b"}"#, true),
+        (r#"{app="a"}"#, r#"{pod="b"}"#, true),
+    ] {
+        assert_eq!(may_share_streams(&matchers(one), &matchers(other)), may_share, "{one} {other}");
+        assert_eq!(may_share_streams(&matchers(other), &matchers(one)), may_share, "{other} {one}");
+    }
+}
+
+#[tokio::test]
+async fn a_dry_run_counts_the_lines_that_its_request_hides_and_says_when_it_is_cut() {
+    use crate::deletes::preview::{DryRun, MatchingRows, READ_BYTES_MAX};
+    let (store, tenant) = (Arc::new(MemoryStore::new()), Tenant::single());
+    push(&store, 0, "a", &[r#"{"app":"b"}"#, r#"{"user":"7"}"#, r#"{"user":"7","cut"#, "user=7", "other"])
+        .await;
+    push(&store, 0, "b", &[r#"{"app":"b"}"#, r#"{"user":7}"#]).await;
+    let requests = Arc::new(DeleteRequests::new(
+        Documents::in_memory(StateKind::DeleteRequests),
+        Clock::manual(1_000_000),
+    ));
+    requests.refresh().await.unwrap();
+    let visible = Arc::new(VisibleRows::new(store, requests.clone(), Pool::inline()));
+    // The later queries also match lines of the first, and a line of the last passes two of its prefilters.
+    let queries =
+        [r#"{app=~".+"} | json | user="7""#, r#"{app=~".+"} |= "user""#, r#"{app=~".+"} | json | app="b""#];
+    let queries = queries.map(|query| (Signal::Line, query));
+    let store_of = |_: Signal| -> Arc<dyn Select> { visible.clone() };
+    let count = async |read_bytes_max| {
+        let (budget, pool) = (ByteBudget::unbounded("test"), Pool::inline());
+        let dry_run = DryRun { tenant: tenant.clone(), range: TimeRange::ALL, budget, pool, read_bytes_max };
+        dry_run.count(&queries, &store_of).await.unwrap()
+    };
+    assert!(count(1).await[0].is_cut);
+    let predicted = count(READ_BYTES_MAX).await;
+    assert_eq!(
+        predicted,
+        [(3, 2), (1, 1), (1, 1)].map(|(rows, streams)| MatchingRows { rows, streams, is_cut: false })
+    );
+    let mut left = 7;
+    for (query, predicted) in queries.into_iter().zip(predicted) {
+        left -= predicted.rows;
+        requests.add(&tenant, &[query], TimeRange::ALL).await.unwrap();
+        assert_eq!(lines(&visible).await.len() as u64, left, "{query:?}");
+    }
+}

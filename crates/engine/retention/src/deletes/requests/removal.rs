@@ -9,7 +9,7 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 /// The selections of all rows. No limit on requests rejects them, because the tenant has lost its tokens and objects by then.
-pub(super) const ALL_ROWS: [(Signal, &str); 3] =
+pub const ALL_ROWS: [(Signal, &str); 3] =
     [(Signal::Line, WHOLE_TENANT), (Signal::Sample, "{}"), (Signal::Span, "{}")];
 
 /// Time for all nodes to notice the emptied documents, and to stop evaluating the tenant's rules.

@@ -80,7 +80,7 @@ async fn retention_keeps_the_rows_that_a_check_of_each_row_keeps() {
                 expires_ns: NOW_NS + random(10) * DAY_NS,
             }
         }));
-        let (store, _) = open(&setup, pins.clone()).await;
+        let (store, read_pins) = open(&setup, pins.clone()).await;
         for hours in [3, 72] {
             for app in APPS {
                 let row = |_| (NOW_NS - random(hours) * HOUR_NS, ["x", "y"][random(2) as usize]);
@@ -90,7 +90,10 @@ async fn retention_keeps_the_rows_that_a_check_of_each_row_keeps() {
         }
         let all = stored(&store).await;
         for now_ns in (0..36).map(|step| NOW_NS + step * 7 * HOUR_NS) {
+            let predicted =
+                block_rows(&store) - expired_rows(&setup, Signal::Line, Some(&*read_pins), now_ns).await;
             store.retain(now_ns).await.unwrap();
+            assert_eq!(block_rows(&store), predicted, "seed {seed}, {now_ns}: the preview");
             let remaining = stored(&store).await;
             for row @ (app, ts_ns, text) in &all {
                 let is_pinned = pins.iter().any(|pin| {
@@ -144,11 +147,12 @@ async fn age_size_and_free_space_leave_only_pinned_rows_and_wait_for_unreadable_
             store.retain(setup.clock.now_ns()).await.unwrap();
             texts(&store).await
         };
-        if ["age", "selector"].contains(&reason) {
-            let (parse, now_ns) = (row_selector::parse_row_selector, NOW_NS + 3 * DAY_NS);
-            let preview =
-                crate::expired_rows(&setup.bucket, Signal::Line, &setup.limits, parse, Some(&*pins), now_ns);
-            assert_eq!(preview.await.unwrap()[0].rows, 2, "{reason}");
+        if reason != "free space" {
+            assert_eq!(
+                expired_rows(&setup, Signal::Line, Some(&*pins), NOW_NS + 3 * DAY_NS).await,
+                2,
+                "{reason}"
+            );
         }
         pins.is_unreadable.store(true, Ordering::Relaxed);
         assert_eq!(after_days(3).await.len(), 3, "{reason}");

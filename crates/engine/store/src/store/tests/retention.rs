@@ -46,12 +46,7 @@ async fn expired_streams_leave_the_block_and_others_stay() {
     let store = with_block(&setup).await;
     let after = |ns: i64| NOW_NS + HOUR_NS + ns;
     let retained = |removed, rewritten, deleted| RetentionStats { removed, rewritten, deleted };
-    let expired = async |now_ns: i64| {
-        let (bucket, parse) = (&setup.bucket, row_selector::parse_row_selector);
-        let found =
-            crate::expired_rows(bucket, Signal::Line, &setup.limits, parse, None, now_ns).await.unwrap();
-        found.iter().map(|expired| expired.rows).sum::<u64>()
-    };
+    let expired = async |now_ns: i64| expired_rows(&setup, Signal::Line, None, now_ns).await;
     assert_eq!((expired(after(DAY_NS)).await, expired(after(DAY_NS + 1)).await), (0, 4));
     assert_eq!(expired(after(30 * DAY_NS + 1)).await, 6);
     assert_eq!(store.retain(after(DAY_NS)).await.unwrap(), retained(0, 0, 0));
@@ -280,18 +275,14 @@ async fn rows_of_all_signals_leave_within_a_day_whatever_shares_their_block() {
         store.append(batch.build()).await.unwrap();
         store.flush(None).await.unwrap();
         assert_eq!(blocks(&store), 1);
-        let expired = crate::expired_rows(
-            &setup.bucket,
-            signal,
-            &setup.limits,
-            row_selector::parse_row_selector,
-            None,
-            NOW_NS + 1,
-        );
-        assert!((3..=12).contains(&expired.await.unwrap()[0].rows), "{signal:?}: the preview finds old rows");
+        let expired = expired_rows(&setup, signal, None, NOW_NS + 1).await;
+        let old_rows: i64 = periods.iter().map(|period| (10 - period).max(0)).sum();
+        assert_eq!(expired, old_rows as u64, "{signal:?}: the preview finds the old rows");
         for today in 0..=22 {
             let now_ns = NOW_NS + today * DAY_NS + 1;
+            let predicted = block_rows(&store) - expired_rows(&setup, signal, None, now_ns).await;
             store.retain(now_ns).await.unwrap();
+            assert_eq!(block_rows(&store), predicted, "{signal:?}, day {today}");
             let again = store.retain(now_ns + HOUR_NS).await.unwrap();
             assert_eq!((again.removed, again.rewritten), (0, 0), "{signal:?}, day {today}");
             let stored = stored_days(&store, signal, label).await;

@@ -21,7 +21,7 @@ pub fn scan(
     request: &ScanRequest,
     fields: SpanFields,
 ) -> Result<Option<Vec<(u32, RunRows)>>> {
-    if !request.conditions().is_empty() {
+    if request.filters_rows() {
         return Ok(None);
     }
     let Some(mut page) = PageScan::open(body, runs, request)? else { return Ok(Some(Vec::new())) };
