@@ -13,7 +13,7 @@ use crate::long_query::query_of;
 use axum::body::Body;
 use axum::extract::{FromRequest, Request};
 use base::unit::{HOUR_NS, SECOND_NS};
-use http::{Method, header};
+use http::{HeaderMap, Method, header};
 use model::{Direction, TimeRange};
 
 /// Largest form in a body, in bytes; the limit of Go's server.
@@ -181,13 +181,17 @@ pub fn check_steps(range: TimeRange, step_ns: i64) -> HttpResult<()> {
     Ok(())
 }
 
-/// Whether the body of `request` is a form.
-fn has_form(request: &Request) -> bool {
-    let content_type = request.headers().get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
+/// Whether `headers` declare a form as the body.
+pub fn is_form(headers: &HeaderMap) -> bool {
+    let content_type = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
     let media_type = content_type.and_then(|value| value.split(';').next()).unwrap_or("").trim();
+    media_type.eq_ignore_ascii_case("application/x-www-form-urlencoded")
+}
+
+/// Whether the body of `request` is a form with parameters.
+fn has_form(request: &Request) -> bool {
     let method = request.method();
-    (method == Method::POST || method == Method::PUT || method == Method::PATCH)
-        && media_type.eq_ignore_ascii_case("application/x-www-form-urlencoded")
+    (method == Method::POST || method == Method::PUT || method == Method::PATCH) && is_form(request.headers())
 }
 
 async fn read_form(body: Body) -> HttpResult<bytes::Bytes> {

@@ -6,21 +6,21 @@
 
 mod admission;
 mod clean_path;
+mod delete_requests;
 mod effect;
 mod guards;
 mod imports;
 mod influx;
 mod log_pushes;
 mod methods;
+mod parameters;
 mod pushgateway;
 mod sign_in;
 mod table;
 
 pub use guards::{Guards, add_guard};
 
-use crate::admin::{
-    cluster_status, delete, ha_tracker, lifecycle, process, ring, storage, targets, tenants, tokens,
-};
+use crate::admin::{cluster_status, ha_tracker, lifecycle, process, ring, storage, targets, tenants, tokens};
 use crate::agent_targets;
 use crate::alerts::{
     acknowledgements, active, config as alert_config, errors_as_strings, history, on_call, on_owner, routing,
@@ -35,10 +35,9 @@ use crate::guard::Public::{Always, WithSignIn};
 use crate::incident_export;
 use crate::mcp;
 use crate::push;
-use crate::query::prometheus::delete_series;
 use crate::query::queue::{self, QueryQueue};
 use crate::query::tempo::streaming::HttpApi;
-use crate::query::trefoil::{deletes, documents, marks};
+use crate::query::trefoil::{documents, marks};
 use crate::query::{grafana, jaeger, loki, prometheus, tempo, trefoil, zipkin};
 use crate::reports;
 use crate::rules::data_source::DataSource;
@@ -55,8 +54,8 @@ use effect::Effect::{self, Operates, Reads, Removes, Stores, Tries};
 use http::{Method, StatusCode};
 use methods::{get, get_or_post, on, post};
 use quota::ObjectKind::{
-    Acknowledgement, Agent, Alert, AlertmanagerConfig, Calendar, Dashboard, DeleteRequest, Deployment,
-    DetailRequest, IngestRule, Mark, OnCallOverride, RuleGroup, Silence, TargetReport, Token,
+    Acknowledgement, Agent, Alert, AlertmanagerConfig, Calendar, Dashboard, Deployment, DetailRequest,
+    IngestRule, Mark, OnCallOverride, RuleGroup, Silence, TargetReport, Token,
 };
 use rules::Origin;
 use table::Table;
@@ -97,7 +96,9 @@ fn ingest_rule_endpoints() -> Table {
         )
         .route(
             "/trefoil/api/v1/ingest_rules/{name}",
-            on(PUT, ingest::set, Stores(IngestRule)).and(DELETE, ingest::remove, Removes(IngestRule)),
+            on(PUT, ingest::set, Stores(IngestRule))
+                .and(DELETE, ingest::remove, Removes(IngestRule))
+                .parameters(&["version"]),
         )
 }
 
@@ -161,15 +162,16 @@ fn rule_group_endpoints(origin: Origin) -> Table {
     Table::new()
         .route(
             "/{namespace}",
-            get(manage::groups).and(POST, manage::set_group, Stores(RuleGroup)).and(
-                DELETE,
-                manage::delete_namespace,
-                Removes(RuleGroup),
-            ),
+            get(manage::groups)
+                .and(POST, manage::set_group, Stores(RuleGroup))
+                .and(DELETE, manage::delete_namespace, Removes(RuleGroup))
+                .parameters(parameters::RULER),
         )
         .route(
             "/{namespace}/{group}",
-            get(manage::group).and(DELETE, manage::delete_group, Removes(RuleGroup)),
+            get(manage::group)
+                .and(DELETE, manage::delete_group, Removes(RuleGroup))
+                .parameters(parameters::RULER),
         )
         .map(|router| router.layer(Extension(origin)))
         .admit(AnyPolicy)
@@ -309,25 +311,11 @@ fn prometheus_endpoints() -> Table {
         .route("/targets/metadata", get(prometheus::targets::metadata))
         .route("/scrape_pools", get(prometheus::targets::scrape_pools))
         .admit(AnyPolicy)
-        .merge(series_delete_endpoints())
+        .merge(delete_requests::series_endpoints())
         .route(
             "/admin/tsdb/snapshot",
             on(POST_OR_PUT, prometheus::snapshot::create, Operates(Permission::Write)),
         )
-}
-
-/// Deletion of series, below the same paths.
-fn series_delete_endpoints() -> Table {
-    Table::new()
-        .route(
-            "/admin/tsdb/delete_series",
-            get(delete_series::list).and(POST_OR_PUT, delete_series::add, Stores(DeleteRequest)),
-        )
-        .route(
-            "/admin/tsdb/cancel_delete_request",
-            on(POST_OR_PUT, delete_series::cancel, Removes(DeleteRequest)),
-        )
-        .route("/admin/tsdb/clean_tombstones", on(POST_OR_PUT, delete_series::clean, Removes(DeleteRequest)))
 }
 
 /// Tempo's queries, below `/tempo` and without it. They wait in the query queue.
@@ -428,27 +416,6 @@ fn mark_endpoints() -> Table {
         .admit(AnyPolicy)
 }
 
-/// Requests to delete rows, except for those below Prometheus' paths.
-fn delete_endpoints() -> Table {
-    Table::new()
-        .route(
-            "/loki/api/v1/delete",
-            get(delete::list).and(POST_OR_PUT, delete::add, Stores(DeleteRequest)).and(
-                DELETE,
-                delete::cancel,
-                Removes(DeleteRequest),
-            ),
-        )
-        .route(
-            "/trefoil/api/v1/deletes",
-            get(deletes::list).and(POST, deletes::add, Stores(DeleteRequest)).and(
-                DELETE,
-                deletes::cancel,
-                Removes(DeleteRequest),
-            ),
-        )
-}
-
 /// Data that is kept beyond retention.
 fn pin_endpoints() -> Table {
     use quota::ObjectKind::Pin;
@@ -527,11 +494,10 @@ fn grafana_endpoints() -> Table {
         )
         .route(
             "/api/folders/{uid}",
-            get(grafana::folders::read).and(PUT, grafana::folders::update, Stores(Dashboard)).and(
-                DELETE,
-                grafana::folders::delete,
-                Removes(Dashboard),
-            ),
+            get(grafana::folders::read)
+                .and(PUT, grafana::folders::update, Stores(Dashboard))
+                .and(DELETE, grafana::folders::delete, Removes(Dashboard))
+                .parameters(&["forceDeleteRules"]),
         )
         .route("/api/folders/id/{id}", get(grafana::folders::read_by_id))
         .route("/api/folders/{uid}/move", post(grafana::folders::relocate, Stores(Dashboard)));
@@ -539,11 +505,10 @@ fn grafana_endpoints() -> Table {
         .route(objects, get(grafana::objects::list).and(POST, grafana::objects::create, Stores(Dashboard)))
         .route(
             &format!("{objects}/{{name}}"),
-            get(grafana::objects::read).and(PUT, grafana::objects::update, Stores(Dashboard)).and(
-                DELETE,
-                grafana::objects::delete,
-                Removes(Dashboard),
-            ),
+            get(grafana::objects::read)
+                .and(PUT, grafana::objects::update, Stores(Dashboard))
+                .and(DELETE, grafana::objects::delete, Removes(Dashboard))
+                .parameters(parameters::KUBERNETES_DELETION),
         )
         .route("/apis/{group}/{version}/namespaces/{namespace}/search", get(grafana::search::search_objects))
         .route("/apis", get(grafana::objects::groups))
@@ -575,7 +540,10 @@ fn admin_endpoints() -> Table {
         .route("/services", get(process::services))
         .route("/trefoil/api/v1/tokens", get(tokens::list).and(POST, tokens::create, Stores(Token)))
         .route("/trefoil/api/v1/tokens/{name}", on(DELETE, tokens::revoke, Removes(Token)))
-        .route("/trefoil/api/v1/tenants/{tenant}", on(DELETE, tenants::remove, ADMINISTERS))
+        .route(
+            "/trefoil/api/v1/tenants/{tenant}",
+            on(DELETE, tenants::remove, ADMINISTERS).parameters(&["dry_run"]),
+        )
         .route("/distributor/ha_tracker", get(ha_tracker::elections))
         .route("/distributor/all_user_stats", get(prometheus::usage::of_all))
         .route("/log_level", get(process::log_level).and(POST, process::set_log_level, ADMINISTERS))
@@ -596,7 +564,10 @@ fn ring_endpoints() -> Table {
         .route("/cluster/raise-format", post(cluster_status::raise_format, ADMINISTERS))
         .route("/cluster/status", get(cluster_status::status).public(Always))
         .route("/cluster/disks", get(cluster_status::disks))
-        .route("/cluster/confirm-loss", post(cluster_status::confirm_loss, ADMINISTERS))
+        .route(
+            "/cluster/confirm-loss",
+            post(cluster_status::confirm_loss, ADMINISTERS).parameters(&["node", "all"]),
+        )
         .route("/cluster/confirm-time", post(cluster_status::confirm_time, ADMINISTERS))
 }
 
@@ -632,7 +603,7 @@ fn query_endpoints(context: &Context, queue: &QueryQueue) -> Table {
         .merge(queued(federation()))
         .merge(queued(trefoil_queries()))
         .merge(mark_endpoints())
-        .merge(delete_endpoints())
+        .merge(delete_requests::endpoints())
 }
 
 /// The rules of Grafana's data sources, at the paths that Grafana appends to their base URLs.
@@ -738,7 +709,7 @@ fn with_callers(
     let endpoints = match prefix {
         "" => endpoints,
         // Browsers are also sent to the prefix with a slash at its end.
-        _ => Router::new().nest(prefix, endpoints).route(&format!("{prefix}/"), get(web::root).router),
+        _ => Router::new().nest(prefix, endpoints).route(&format!("{prefix}/"), get(web::root).into_router()),
     };
     let endpoints: Router = endpoints
         .fallback(not_found)

@@ -108,8 +108,12 @@ const SECRET: &str = "user-7f3a";
 
 /// Pushes a line, a sample and a span of `user`.
 async fn push_signals(server: &Server, user: &str) {
-    push(server, &[&format!("login of {user}")]).await;
-    let now_ns = crate::harness::now_ns() - 1_000_000_000;
+    push_signals_at(server, user, crate::harness::now_ns() - 1_000_000_000).await;
+}
+
+async fn push_signals_at(server: &Server, user: &str, now_ns: i64) {
+    let values = [[now_ns.to_string(), format!("login of {user}")]];
+    server.push(&json!({"streams": [{"stream": {"app": "shop"}, "values": values}]})).await;
     let attributes = json!([{"key": "user", "value": {"stringValue": user}}]);
     let point = json!({"timeUnixNano": now_ns.to_string(), "asDouble": 1.5, "attributes": attributes});
     let metrics = json!([{"name": "logins", "gauge": {"dataPoints": [point]}}]);
@@ -157,14 +161,26 @@ async fn deleted_rows(server: &Server, id: &str) -> Vec<u64> {
     .await
 }
 
-async fn delete_secret(server: &Server) -> String {
+fn secret_request(server: &Server) -> reqwest::RequestBuilder {
     let request = http_client().post(format!("{}/trefoil/api/v1/deletes", server.url()));
     let queries = [
         ("logs", format!("{SELECTOR} |= \"{SECRET}\"")),
         ("metrics", format!("{{user=\"{SECRET}\"}}")),
         ("traces", format!("{{ span.user = \"{SECRET}\" }}")),
     ];
-    let answer = request.query(&queries).send().await.unwrap();
+    request.query(&queries)
+}
+
+/// Numbers of the rows that the dry run of `request` finds for each selection.
+async fn predicted_rows(request: reqwest::RequestBuilder) -> Vec<u64> {
+    let text = request.query(&[("dry_run", "true")]).send().await.unwrap().text().await.unwrap();
+    let answer: Value = serde_json::from_str(&text).expect(&text);
+    assert_eq!(answer["warnings"], json!([]));
+    answer["selections"].as_array().unwrap().iter().map(|one| one["rows"].as_u64().unwrap()).collect()
+}
+
+async fn delete_secret(server: &Server) -> String {
+    let answer = secret_request(server).send().await.unwrap();
     let (status, text) = (answer.status(), answer.text().await.unwrap());
     assert_eq!(status, 202, "{text}");
     serde_json::from_str::<Value>(&text).unwrap()["request_id"].as_str().unwrap().to_owned()
@@ -188,10 +204,22 @@ async fn one_request_deletes_rows_of_all_signals_also_from_merged_blocks() {
     assert!(merged.status().is_success(), "{}", merged.text().await.unwrap());
     push_signals(&server, SECRET).await;
     assert_eq!(counts(&server).await, [11, 6, 11]);
+    // The clock of this sender is two minutes ahead.
+    push_signals_at(&server, SECRET, crate::harness::now_ns() + 120_000_000_000).await;
+    let post = |path: &str| http_client().post(format!("{}{path}", server.url()));
+    assert_eq!(predicted_rows(secret_request(&server)).await, [7, 7, 7]);
+    let loki = post("/loki/api/v1/delete?start=1000000000").query(&[("query", SELECTOR)]);
+    assert_eq!(predicted_rows(loki).await, [12]);
+    assert_eq!(predicted_rows(post("/api/v1/admin/tsdb/delete_series?match[]=logins")).await, [12]);
+    let tenant =
+        predicted_rows(http_client().delete(format!("{}/trefoil/api/v1/tenants/fake", server.url()))).await;
+    assert_eq!([tenant[0], tenant[2]], [12, 12]);
+    assert!(predicted_rows(post("/compactor/delete_tenant")).await[0] >= 12);
+    assert_eq!(requests(&server).await, json!([]));
     assert!(holds(&server.data(), SECRET));
     let id = delete_secret(&server).await;
     assert_eq!(counts(&server).await, [5, 5, 5]);
-    assert_eq!(deleted_rows(&server, &id).await, [6, 6, 6]);
+    assert_eq!(deleted_rows(&server, &id).await, [7, 7, 7]);
     wait_until_gone(&server.data()).await;
     assert_eq!(counts(&server).await, [5, 5, 5]);
 }

@@ -1,5 +1,7 @@
 //! Loki's API to delete log lines.
 
+pub mod rows;
+
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::list_reply::ListReply;
@@ -46,14 +48,9 @@ pub async fn list_requests(
     reply.json(open, all.into_iter().filter_map(listed), close).await
 }
 
-/// `POST` and `PUT /loki/api/v1/delete`. Parameters are read only from the URL, as by Loki.
-pub async fn add(
-    State(context): State<Context>,
-    tenants: Tenants,
-    RawQuery(query): RawQuery,
-) -> HttpResult<Response> {
+/// `POST` and `PUT /loki/api/v1/delete`. Unlike Loki, it also reads a form: ignoring its `end` would delete too much.
+pub async fn add(State(context): State<Context>, tenants: Tenants, params: Params) -> HttpResult<Response> {
     check_tenant(&context, &tenants)?;
-    let params = Params::parse(&query.unwrap_or_default())?;
     let now_ns = context.clock().now_ns();
     let (range, params) = compile_in_turn(tenants.single()?, move || {
         query_memory_bytes(params.get("query"))?;
@@ -61,6 +58,11 @@ pub async fn add(
     })
     .await?;
     let queries = [(Signal::Line, params.get("query"))];
+    let range = if params.get("end").is_empty() { TimeRange { end_ns: i64::MAX, ..range } } else { range };
+    let range = rows::stored_part(&context, tenants.single()?, &queries, range).await;
+    if rows::is_dry_run(&params)? {
+        return rows::dry_run(&context, &tenants, &queries, range).await;
+    }
     let id = requests(&context)?.add(tenants.single()?, &queries, range).await?;
     let change = Change::deletion(&id, &queries, range);
     Ok((StatusCode::NO_CONTENT, [(REQUEST_ID, id)], Extension(change)).into_response())

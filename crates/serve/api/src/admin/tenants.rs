@@ -1,8 +1,9 @@
 //! Removal of a whole tenant.
 
-use super::delete::{REQUEST_ID, check_tenant, requests};
+use super::delete::{REQUEST_ID, check_tenant, requests, rows};
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
+use crate::params::Params;
 use crate::tenant::{Administrator, Tenants};
 use auth::Principal;
 use auth::audit::Change;
@@ -11,7 +12,8 @@ use axum::response::IntoResponse as _;
 use axum::{Extension, Json};
 use base::Error;
 use http::StatusCode;
-use model::Tenant;
+use model::{Tenant, TimeRange};
+use retention::deletes::requests::ALL_ROWS;
 use serde_json::json;
 use std::sync::Arc;
 
@@ -21,9 +23,13 @@ pub async fn remove(
     by: Option<Extension<Arc<Principal>>>,
     State(context): State<Context>,
     Path(name): Path<String>,
+    params: Params,
 ) -> HttpResult {
     let tenant = Tenant::new(&name)?;
     check_tenant(&context, &Tenants::from(tenant.clone()))?;
+    if rows::is_dry_run(&params)? {
+        return rows::count(&context, &tenant, &ALL_ROWS, TimeRange::ALL).await;
+    }
     // It goes on if the client does not wait.
     let removal = task::spawn_job("tenant_removal", async move {
         // The tokens go first: their senders would bring the tenant back.

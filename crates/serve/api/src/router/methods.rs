@@ -3,6 +3,7 @@
 
 use super::admission;
 use super::effect::Effect;
+use super::parameters::{self, Names};
 use crate::audit_middleware;
 use crate::context::Context;
 use crate::guard::{Dialect, Guard, Public};
@@ -30,13 +31,15 @@ fn erase<T>(handler: impl Handler<T, Context, Future = ResponseFuture>) -> Erase
 struct Endpoint {
     handler: ErasedHandler,
     effect: Effect,
+    /// The only parameters that a request may have; `None` if others are ignored.
+    parameters: Option<Names>,
 }
 
 impl Handler<(), Context> for Endpoint {
     type Future = ResponseFuture;
 
     fn call(self, mut request: Request, context: Context) -> ResponseFuture {
-        let Self { handler, effect } = self;
+        let Self { handler, effect, parameters } = self;
         request.extensions_mut().insert(RequiredPermission(effect.permission()));
         request.extensions_mut().get_or_insert_default::<Audience>();
         if effect == Effect::Reads {
@@ -47,6 +50,13 @@ impl Handler<(), Context> for Endpoint {
             let (request, turn) = match admission::admit(request, &context, effect).await {
                 Ok(admitted) => admitted,
                 Err(refused) => return refused.into_response(),
+            };
+            let request = match parameters {
+                Some(known) => match parameters::check(request, effect, known).await {
+                    Ok(request) => request,
+                    Err(rejected) => return rejected.into_response(),
+                },
+                None => request,
             };
             let (parts, body) = request.into_parts();
             let entry = effect
@@ -85,7 +95,7 @@ pub struct Row {
 /// The handlers of one path.
 #[derive(Default)]
 pub struct Methods {
-    pub(super) router: MethodRouter<Context>,
+    endpoints: Vec<(MethodFilter, Endpoint)>,
     pub(super) rows: Vec<Row>,
 }
 
@@ -136,11 +146,27 @@ impl Methods {
         self
     }
 
+    /// Declares the only parameters of the last handler. A destructive one has none without this.
+    pub fn parameters(mut self, known: Names) -> Self {
+        if let Some((_, last)) = self.endpoints.last_mut() {
+            last.parameters = Some(known);
+        }
+        self
+    }
+
+    pub(super) fn into_router(self) -> MethodRouter<Context> {
+        self.endpoints
+            .into_iter()
+            .fold(MethodRouter::new(), |router, (filter, endpoint)| router.on(filter, endpoint))
+    }
+
     fn with(mut self, methods: &[Method], handler: ErasedHandler, effect: Effect) -> Self {
+        // Every standard method has a filter.
+        let filters = methods.iter().filter_map(|method| MethodFilter::try_from(method.clone()).ok());
+        let parameters = parameters::is_destructive(methods, effect).then(Names::default);
+        let endpoint = Endpoint { handler, effect, parameters };
+        self.endpoints.extend(filters.reduce(MethodFilter::or).map(|filter| (filter, endpoint)));
         for method in methods {
-            // Every standard method has a filter.
-            let Ok(filter) = MethodFilter::try_from(method.clone()) else { continue };
-            self.router = self.router.on(filter, Endpoint { handler: handler.clone(), effect });
             let guard = Guard { operates: matches!(effect, Effect::Operates(_)), ..Guard::default() };
             let has_get_handler = methods.contains(&Method::GET);
             self.rows.push(Row {

@@ -54,11 +54,9 @@ pub fn endpoints() -> Table {
         .route("/trefoil/api/v1/personal-tokens/{id}", on(DELETE, credentials::revoke_token, ManagesSessions))
         .route(
             "/trefoil/api/v1/sessions",
-            on(GET, credentials::all, ManagesSessions).and(
-                DELETE,
-                credentials::end_all_of_person,
-                ManagesSessions,
-            ),
+            on(GET, credentials::all, ManagesSessions)
+                .and(DELETE, credentials::end_all_of_person, ManagesSessions)
+                .parameters(&["person"]),
         )
         .route("/trefoil/api/v1/sessions/{id}", on(DELETE, credentials::end_one, ManagesSessions))
         .map(|router| {

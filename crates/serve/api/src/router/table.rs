@@ -19,10 +19,11 @@ impl Table {
         Self::default()
     }
 
-    pub fn route(mut self, path: &str, methods: Methods) -> Self {
-        let rows = methods.rows.into_iter().map(|row| Row { path: path.to_owned(), ..row });
+    pub fn route(mut self, path: &str, mut methods: Methods) -> Self {
+        let rows =
+            std::mem::take(&mut methods.rows).into_iter().map(|row| Row { path: path.to_owned(), ..row });
         self.rows.extend(rows);
-        self.map(|router| router.route(path, methods.router))
+        self.map(|router| router.route(path, methods.into_router()))
     }
 
     pub fn merge(mut self, other: Self) -> Self {

@@ -2,7 +2,7 @@
 //! cancellation are those of Cortex.
 
 use super::params;
-use crate::admin::delete::{REQUEST_ID, cancel_request, check_tenant, list_requests, requests};
+use crate::admin::delete::{REQUEST_ID, cancel_request, check_tenant, list_requests, requests, rows};
 use crate::context::Context;
 use crate::error::HttpResult;
 use crate::params::Params;
@@ -32,10 +32,13 @@ pub async fn add(State(context): State<Context>, tenants: Tenants, params: Param
         owned.iter().try_for_each(|selector| check_selector(selector))
     })
     .await?;
-    // The end is part of the range.
-    let end_ns = range.end_ns.min(context.clock().now_ns()).saturating_add(1);
     let queries: Vec<_> = selectors.into_iter().map(|selector| (Signal::Sample, selector)).collect();
-    let range = TimeRange::new(range.start_ns, end_ns);
+    // The end is part of the range.
+    let range = TimeRange::new(range.start_ns, range.end_ns.saturating_add(1));
+    let range = rows::stored_part(&context, tenants.single()?, &queries, range).await;
+    if rows::is_dry_run(&params)? {
+        return rows::dry_run(&context, &tenants, &queries, range).await;
+    }
     let id = requests(&context)?.add(tenants.single()?, &queries, range).await?;
     let change = Change::deletion(&id, &queries, range);
     Ok((StatusCode::NO_CONTENT, [(REQUEST_ID, id)], Extension(change)).into_response())
@@ -86,15 +89,22 @@ pub async fn clean(_: Tenants) -> StatusCode {
 const ALL_SERIES: &str = "{}";
 
 /// `POST /compactor/delete_tenant`: deletes the tenant's Pushgateway groups, and all samples that it has now.
-pub async fn delete_tenant(State(context): State<Context>, tenants: Tenants) -> HttpResult<Response> {
+pub async fn delete_tenant(
+    State(context): State<Context>,
+    tenants: Tenants,
+    params: Params,
+) -> HttpResult<Response> {
     check_tenant(&context, &tenants)?;
     let queries = [(Signal::Sample, ALL_SERIES)];
+    if rows::is_dry_run(&params)? {
+        return rows::dry_run(&context, &tenants, &queries, TimeRange::ALL).await;
+    }
     requests(&context)?.ensure_room(tenants.single()?, &queries).await?;
     // The groups go first, because the request spares samples that arrive after it.
     if let Some(groups) = &context.services().pushgateway {
         groups.delete_all(tenants.single()?).await?;
     }
-    let range = TimeRange::new(i64::MIN, context.clock().now_ns().saturating_add(1));
+    let range = rows::stored_part(&context, tenants.single()?, &queries, TimeRange::ALL).await;
     let id = requests(&context)?.add(tenants.single()?, &queries, range).await?;
     Ok((StatusCode::OK, Extension(Change::deletion(&id, &queries, range))).into_response())
 }

@@ -1,6 +1,6 @@
 //! Deletion of rows of all signals with one request.
 
-use crate::admin::delete::{REQUEST_ID, cancel_request, check_tenant, list_requests, requests};
+use crate::admin::delete::{REQUEST_ID, cancel_request, check_tenant, list_requests, requests, rows};
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::params::{Params, timestamp};
@@ -27,17 +27,18 @@ pub async fn add(State(context): State<Context>, tenants: Tenants, params: Param
             "set logs, metrics or traces to a query for the data to delete, such as logs={app=\"shop\"} |= \"user=7\"",
         ));
     }
-    let now_ns = context.clock().now_ns();
     let time = |name: &str, default_ns: i64| {
         timestamp(params.get(name), default_ns)
             .map_err(|error| HttpError::bad_request(format!("could not parse '{name}' parameter: {error}")))
     };
-    // Rows that arrive later stay.
-    let (start_ns, end_ns) = (time("start", i64::MIN)?, time("end", now_ns)?.min(now_ns));
-    if end_ns < start_ns {
+    let range = TimeRange::new(time("start", i64::MIN)?, time("end", i64::MAX)?.saturating_add(1));
+    let range = rows::stored_part(&context, tenants.single()?, &queries, range).await;
+    if range.end_ns <= range.start_ns {
         return Err(HttpError::bad_request("the end is before the start"));
     }
-    let range = TimeRange::new(start_ns, end_ns.saturating_add(1));
+    if rows::is_dry_run(&params)? {
+        return rows::dry_run(&context, &tenants, &queries, range).await;
+    }
     let id = requests(&context)?.add(tenants.single()?, &queries, range).await?;
     let mut response = json_response(json!({ "request_id": id }).to_string().into_bytes());
     *response.status_mut() = StatusCode::ACCEPTED;

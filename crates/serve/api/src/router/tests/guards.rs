@@ -71,3 +71,39 @@ async fn other_sites_only_send_telemetry() {
     assert_eq!(send(&service, "GET /flush", &headers).await.status(), 403);
     assert_ne!(send(&service, "GET /ui/flush", &headers).await.status(), 403);
 }
+
+#[tokio::test]
+async fn destructive_calls_reject_parameters_that_they_do_not_know() {
+    let (service, mut checked) = (service(false), 0);
+    let answer = async |call: &str, form: &'static str| {
+        let (method, path) = call.split_once(' ').unwrap();
+        let request = Request::builder().method(method).uri(format!("/base{path}"));
+        let request = request.header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
+        let response = service.clone().oneshot(request.body(Body::from(form)).unwrap()).await.unwrap();
+        let body = axum::body::to_bytes(response.into_body(), usize::MAX).await.unwrap();
+        String::from_utf8_lossy(&body).into_owned()
+    };
+    for row in rows(&context(Limits::default())) {
+        // Without sign-in, these are not served.
+        if parameters::is_destructive(std::slice::from_ref(&row.method), row.effect)
+            && row.effect != Effect::ManagesSessions
+        {
+            let call = format!("{} {}", row.method, row.path.replace(['{', '}', '*'], ""));
+            for text in [answer(&format!("{call}?since=5m"), "").await, answer(&call, "since=5m").await] {
+                assert!(text.contains("unknown parameter") && text.contains("since"), "{call}: {text}");
+            }
+            checked += 1;
+        }
+    }
+    assert!(checked > 40, "{checked}");
+    for call in [
+        "POST /loki/api/v1/delete?query=a&start=1&end=2&max_interval=1h",
+        "DELETE /loki/api/v1/delete?request_id=1&force=true",
+        "PUT /api/v1/admin/tsdb/delete_series?match%5B%5D=up&start=1&end=2",
+        "DELETE /prometheus/config/v1/rules/team/group?subtype=mimir",
+    ] {
+        assert!(!answer(call, "").await.contains("unknown parameter"), "{call}");
+    }
+    assert!(answer("DELETE /trefoil/api/v1/tenants/acme", "dry_run=true").await.contains("into the URL"));
+    assert!(answer("DELETE /trefoil/api/v1/tenants/acme?dry_run", "").await.contains("true or false"));
+}

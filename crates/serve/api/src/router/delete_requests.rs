@@ -1,0 +1,48 @@
+//! Endpoints that make, list and cancel delete requests.
+
+use super::effect::Effect::{Removes, Stores};
+use super::methods::{get, on};
+use super::table::Table;
+use super::{DELETE, POST, POST_OR_PUT, parameters};
+use crate::admin::delete;
+use crate::query::prometheus::delete_series;
+use crate::query::trefoil::deletes;
+use quota::ObjectKind::DeleteRequest;
+
+/// Requests to delete rows, except for those below Prometheus' paths.
+pub fn endpoints() -> Table {
+    Table::new()
+        .route(
+            "/loki/api/v1/delete",
+            get(delete::list)
+                .and(POST_OR_PUT, delete::add, Stores(DeleteRequest))
+                .parameters(&["query", "start", "end", "max_interval", "dry_run"])
+                .and(DELETE, delete::cancel, Removes(DeleteRequest))
+                .parameters(parameters::CANCELLATION),
+        )
+        .route(
+            "/trefoil/api/v1/deletes",
+            get(deletes::list)
+                .and(POST, deletes::add, Stores(DeleteRequest))
+                .parameters(&["logs", "metrics", "traces", "start", "end", "dry_run"])
+                .and(DELETE, deletes::cancel, Removes(DeleteRequest))
+                .parameters(parameters::CANCELLATION),
+        )
+}
+
+/// Deletion of series, below the paths of Prometheus.
+pub fn series_endpoints() -> Table {
+    Table::new()
+        .route(
+            "/admin/tsdb/delete_series",
+            get(delete_series::list)
+                .and(POST_OR_PUT, delete_series::add, Stores(DeleteRequest))
+                .parameters(&["match[]", "start", "end", "dry_run"]),
+        )
+        .route(
+            "/admin/tsdb/cancel_delete_request",
+            on(POST_OR_PUT, delete_series::cancel, Removes(DeleteRequest))
+                .parameters(parameters::CANCELLATION),
+        )
+        .route("/admin/tsdb/clean_tombstones", on(POST_OR_PUT, delete_series::clean, Removes(DeleteRequest)))
+}

@@ -1,0 +1,73 @@
+//! Rejects the parameters that a destructive call does not know. Whoever sends `dry_run` or `since` expects less to be destroyed, so
+//! ignoring one is never safe.
+
+use super::effect::Effect;
+use crate::error::{HttpError, HttpResult};
+use crate::long_query::query_of;
+use crate::params::form;
+use axum::body::Body;
+use axum::extract::Request;
+use http::Method;
+use quota::ObjectKind;
+
+/// Names of parameters.
+pub type Names = &'static [&'static str];
+
+/// Parameters of a cancellation in the APIs of Loki, Cortex and Trefoil.
+pub const CANCELLATION: Names = &["request_id", "force"];
+
+/// Grafana adds it to the requests for the rules of a data source.
+pub const RULER: Names = &["subtype"];
+
+/// Options that clients of Kubernetes send with a deletion. All but `dryRun` concern objects and delays that do not exist here.
+pub const KUBERNETES_DELETION: Names =
+    &["dryRun", "gracePeriodSeconds", "orphanDependents", "propagationPolicy", "pretty", "timeout"];
+
+/// Largest form of a call whose body no limit of its effect has bounded, in bytes.
+const FORM_BYTES_MAX: usize = 64 << 10;
+
+/// Most characters of a name that an error repeats.
+const SHOWN_CHARS_MAX: usize = 80;
+
+/// Whether a call destroys something. It then knows no parameter unless its row declares some.
+pub fn is_destructive(methods: &[Method], effect: Effect) -> bool {
+    methods.contains(&Method::DELETE)
+        || matches!(effect, Effect::Removes(_) | Effect::Stores(ObjectKind::DeleteRequest))
+}
+
+/// Returns `request` if it has only `known` parameters, and has them where handlers read them.
+///
+/// # Errors
+/// 400 with the name of another parameter.
+pub async fn check(request: Request, effect: Effect, known: Names) -> HttpResult<Request> {
+    let mut pairs = Vec::new();
+    form::decode(query_of(request.uri(), request.headers()), &mut pairs)?;
+    let (in_url, is_form) = (pairs.len(), crate::params::is_form(request.headers()));
+    let (parts, mut body) = request.into_parts();
+    if is_form {
+        let bytes_max = if effect.limits().is_some() { usize::MAX } else { FORM_BYTES_MAX };
+        let content = axum::body::to_bytes(body, bytes_max).await;
+        let content = content
+            .map_err(|error| HttpError::bad_request(format!("cannot read the form in the body: {error}")))?;
+        // curl declares every body as a form.
+        if !content.trim_ascii_start().starts_with(b"{") {
+            form::decode(&content, &mut pairs)?;
+        }
+        body = Body::from(content);
+    }
+    let shown = |name: &str| name.chars().take(SHOWN_CHARS_MAX).collect::<String>();
+    if let Some((name, _)) = pairs.iter().find(|(name, _)| !known.contains(&name.as_str())) {
+        let known =
+            if known.is_empty() { "no parameters".to_owned() } else { format!("only {}", known.join(", ")) };
+        let text = format!(
+            "unknown parameter {:?}; nothing was changed, because this call takes {known}",
+            shown(name)
+        );
+        return Err(HttpError::bad_request(text));
+    }
+    if let Some((name, _)) = pairs.get(in_url).filter(|_| parts.method == Method::DELETE) {
+        let text = format!("DELETE reads no form, so nothing was changed; put {name:?} into the URL");
+        return Err(HttpError::bad_request(text));
+    }
+    Ok(Request::from_parts(parts, body))
+}
