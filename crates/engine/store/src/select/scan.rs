@@ -76,6 +76,9 @@ pub struct Scan {
     unopened: Vec<UnopenedBlock>,
     /// Near keys of the blocks that are being opened, by source.
     opening: BTreeMap<u32, i64>,
+    /// Runs that stay expected from the blocks which are planned again, by source. Without them, the merger would return the rows of
+    /// a running task before it knows that the block has duplicates of them.
+    replanned: HashMap<u32, Vec<ExpectedRun>>,
     /// Tasks that have not started.
     tasks: BinaryHeap<ScanTask>,
     /// Near keys of the running tasks, by task number.
@@ -132,6 +135,7 @@ impl Scan {
                 deletions: HashMap::new(),
                 unopened: Vec::new(),
                 opening: BTreeMap::new(),
+                replanned: HashMap::new(),
                 tasks: BinaryHeap::new(),
                 running: BTreeMap::new(),
                 next_number: 0,
@@ -306,10 +310,8 @@ impl Scan {
     /// have duplicates in another source.
     fn plan_by_page(&mut self, task: ScanTask) {
         let TaskInput::CountedBlock(block, _) = &task.input else { return };
-        for (stream, near) in &task.expected {
-            self.merger.finish_expected(*stream, *near);
-        }
         self.open(Arc::new(block.block.meta().clone()), task.source, task.keys.near, None);
+        self.replanned.insert(task.source, task.expected);
     }
 
     /// Starts the nearest task. Returns false if there is too little memory until another task has finished.
@@ -410,11 +412,11 @@ impl Scan {
                     self.parallel_tasks = self.parallel_tasks_max;
                 }
                 self.tasks.extend(block.into_tasks(&mut self.merger, source, &self.plan)?);
-                Ok(!self.output.is_closed())
+                self.end_planning(source).await
             }
             JobOutput::BlockSkipped { source } => {
                 self.opening.remove(&source);
-                Ok(!self.output.is_closed())
+                self.end_planning(source).await
             }
             JobOutput::TaskFinished { number, expected, output, needs_merge, lease } => {
                 self.running.remove(&number);
@@ -423,6 +425,15 @@ impl Scan {
                 self.send(groups).await
             }
         }
+    }
+
+    /// Gives up the runs that were expected from an earlier plan of the block `source`. Returns false if the receiver was dropped.
+    async fn end_planning(&mut self, source: u32) -> Result<bool> {
+        if let Some(expected) = self.replanned.remove(&source) {
+            let groups = self.merge_output(expected, TaskOutput::default(), true)?;
+            self.send(groups).await?;
+        }
+        Ok(!self.output.is_closed())
     }
 
     /// Passes the output of a task to the merger. Returns the groups that are now complete.
