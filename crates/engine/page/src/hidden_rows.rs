@@ -1,7 +1,6 @@
 //! Rows of a page that are to be deleted. Scans and counts leave them out by their positions, so they need no column to find them.
 
 use crate::bitmap::Bitmap;
-use crate::page::Page;
 use base::unit::MINUTE_NS;
 use model::{DETECTED_LEVEL, RowRef};
 use std::collections::BTreeMap;
@@ -36,14 +35,14 @@ pub(crate) struct HiddenCell {
 }
 
 impl HiddenRows {
-    /// No row of `page`.
-    pub fn new(page: &Page) -> Self {
+    /// No row of a page whose runs have `run_rows`.
+    pub fn new(run_rows: &[u32]) -> Self {
         let mut end = 0;
         let run = |rows: &u32| {
             end += rows;
             HiddenRun { start: end - rows, rows: *rows, hidden_rows: 0 }
         };
-        let runs = page.run_rows().iter().map(run).collect();
+        let runs = run_rows.iter().map(run).collect();
         Self { rows: Bitmap::new(end as usize), runs, cells: BTreeMap::new() }
     }
 

@@ -59,13 +59,13 @@ struct Progress {
 
 /// The origin of some rows on their way through the rules.
 #[derive(Clone, Copy)]
-struct Pushed<'p> {
+struct RowOrigins<'p> {
     stream: StreamSpacer<'p>,
     /// An entry for each row; empty as long as no rule has changed one.
     lines: &'p [Option<PushedLine>],
 }
 
-impl Pushed<'_> {
+impl RowOrigins<'_> {
     fn line(&self, at: usize) -> Option<PushedLine> {
         self.lines.get(at).copied().flatten()
     }
@@ -143,13 +143,15 @@ impl<'a> Evaluation<'a> {
 
     /// Takes the next stream of the batch through the rules, beginning with its `plan`.
     pub fn add(&mut self, stream: &BatchStream<'_>, plan: &Plan) -> Result<()> {
-        let pushed = Pushed { stream: self.spacer.for_stream(self.batch, stream.labels), lines: &[] };
+        let pushed = RowOrigins { stream: self.spacer.for_stream(self.batch, stream.labels), lines: &[] };
         self.follow(pushed, stream, plan, Progress { next: 0, relabelled_by: None, kept_rate: 1.0 })?;
         while let Some((batch, lines, progress)) = self.pending.pop_front() {
             let mut rest = lines.as_slice();
             for part in batch.streams() {
-                let pushed =
-                    Pushed { lines: rest.split_off(..part.row_count as usize).unwrap_or_default(), ..pushed };
+                let pushed = RowOrigins {
+                    lines: rest.split_off(..part.row_count as usize).unwrap_or_default(),
+                    ..pushed
+                };
                 self.follow(pushed, &part, &self.plan(progress.next, part.labels, &part), progress)?;
             }
         }
@@ -170,7 +172,7 @@ impl<'a> Evaluation<'a> {
     /// Applies rules until `stream` is kept, dropped, or replaced by pending rows.
     fn follow(
         &mut self,
-        pushed: Pushed<'_>,
+        pushed: RowOrigins<'_>,
         stream: &BatchStream<'_>,
         plan: &Plan,
         mut progress: Progress,
@@ -217,7 +219,7 @@ impl<'a> Evaluation<'a> {
 
     /// Takes the rows of `stream` with `labels` into the result. Lines that have become equal get different times. Spans have their ids,
     /// and a series has one sample for each time.
-    fn keep_changed(&mut self, pushed: Pushed<'_>, stream: &BatchStream<'_>, labels: LabelsRef<'_>) {
+    fn keep_changed(&mut self, pushed: RowOrigins<'_>, stream: &BatchStream<'_>, labels: LabelsRef<'_>) {
         let loses_labels = self.batch.signal() == Signal::Line && pushed.stream.loses_labels(labels);
         if !loses_labels && pushed.lines.iter().all(Option::is_none) {
             self.output().copy_stream_as(stream, labels);
@@ -234,7 +236,7 @@ impl<'a> Evaluation<'a> {
     fn change_rows(
         &mut self,
         index: usize,
-        (labels, pushed): (LabelsRef<'_>, Pushed<'_>),
+        (labels, pushed): (LabelsRef<'_>, RowOrigins<'_>),
         stream: &BatchStream<'_>,
         progress: Progress,
     ) -> Result<bool> {

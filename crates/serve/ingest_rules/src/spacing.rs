@@ -42,7 +42,7 @@ impl Default for LineSpacer {
     }
 }
 
-/// What is left of a line as it was pushed, after a rule has removed a part of it.
+/// The identity of a line as it was pushed, after a rule has removed a part of it.
 #[derive(Clone, Copy, Debug)]
 pub struct PushedLine {
     hash: u64,

@@ -34,7 +34,7 @@ impl HiddenPage {
 pub struct PageVerdict {
     /// Deletions that the page was searched for, ascending.
     pub searched: Arc<[DeletionId]>,
-    /// Those of them that have rows in it.
+    /// The searched deletions that have rows in it.
     pub matched: Vec<DeletionId>,
     /// The rows of all these.
     pub hidden: Option<Arc<HiddenPage>>,
@@ -60,7 +60,7 @@ impl PageVerdict {
     }
 }
 
-/// What is known of the rows that some deletions hide in one block. The default is for no deletion.
+/// The rows that some deletions hide in one block, as far as they are known. The default is for no deletion.
 #[derive(Clone, Debug, Default)]
 pub struct HiddenPages {
     /// The deletions, ascending.

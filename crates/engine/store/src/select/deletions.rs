@@ -9,7 +9,7 @@ use std::sync::Arc;
 /// All deletions of a selection.
 pub struct ScanDeletions {
     all: Deletions,
-    /// Those with an identity.
+    /// The deletions with an identity.
     identified: Arc<PageDeletions>,
     others: Deletions,
 }

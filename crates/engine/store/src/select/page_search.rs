@@ -73,7 +73,7 @@ impl PageDeletions {
         }
     }
 
-    /// What earlier searches have found in `block`.
+    /// The results of earlier searches in `block`.
     pub fn known(&self, cache: &BlockCache, block: &Block) -> HiddenPages {
         HiddenPages { ids: self.ids.clone(), verdicts: cache.verdicts(block) }
     }
@@ -200,8 +200,9 @@ impl PageSearch {
             self.earlier.matched.push(id);
         }
         let earlier = self.earlier.hidden.as_ref();
-        let begin =
-            || earlier.map_or_else(|| HiddenRows::new(page), |hidden| HiddenRows::clone(&hidden.rows));
+        let begin = || {
+            earlier.map_or_else(|| HiddenRows::new(page.run_rows()), |hidden| HiddenRows::clone(&hidden.rows))
+        };
         Ok(self.changed.get_or_insert_with(begin))
     }
 

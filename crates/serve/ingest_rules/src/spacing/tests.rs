@@ -13,7 +13,7 @@ const DROP_POD: &str = "action: relabel, relabel_configs: [{action: labeldrop, r
 type Line = (String, i64, String);
 
 /// Labels, time and text, as a store tells rows apart.
-type Stored = BTreeSet<(String, i64, String)>;
+type StoredRows = BTreeSet<(String, i64, String)>;
 
 fn logins(users: std::ops::Range<usize>) -> Vec<Line> {
     users.map(|user| ("1".to_owned(), 0, format!("login failed for user{user}@example.com"))).collect()
@@ -26,7 +26,7 @@ fn compile(actions: &[&str]) -> RuleSet {
     RuleSet::compile(&rules.collect::<Vec<_>>(), &HashKey::placeholder()).unwrap()
 }
 
-fn push_at(spacer: &LineSpacer, rules: &RuleSet, lines: &[Line], received_ns: i64) -> Stored {
+fn push_at(spacer: &LineSpacer, rules: &RuleSet, lines: &[Line], received_ns: i64) -> StoredRows {
     static PLANS: LazyLock<PlanCache> = LazyLock::new(PlanCache::default);
     let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, received_ns);
     for stream in lines.chunk_by(|one, next| one.0 == next.0) {
@@ -40,7 +40,7 @@ fn push_at(spacer: &LineSpacer, rules: &RuleSet, lines: &[Line], received_ns: i6
         batch.end_stream(Labels::from_pairs([("app", "a"), ("pod", stream[0].0.as_str())]).as_ref());
     }
     let batch = rules.apply_cached(&batch.build(), &[], &Limits::default(), &PLANS, spacer).unwrap().batch;
-    let mut stored = Stored::new();
+    let mut stored = StoredRows::new();
     for stream in batch.streams() {
         let key = |row: RowRef<'_>| {
             (stream.labels.to_string(), row.ts_ns - SECOND_NS, String::from_utf8_lossy(row.body).into_owned())
@@ -50,7 +50,7 @@ fn push_at(spacer: &LineSpacer, rules: &RuleSet, lines: &[Line], received_ns: i6
     stored
 }
 
-fn push(spacer: &LineSpacer, rules: &RuleSet, lines: &[Line]) -> Stored {
+fn push(spacer: &LineSpacer, rules: &RuleSet, lines: &[Line]) -> StoredRows {
     push_at(spacer, rules, lines, SECOND_NS)
 }
 
@@ -79,7 +79,7 @@ fn distinct_lines_stay_distinct_and_retries_add_none_however_they_are_divided_am
                 }
             };
             let nodes: Vec<LineSpacer> = (0..*node_count).map(node).collect();
-            let (mut stored, mut turns) = (Stored::new(), nodes.iter().cycle());
+            let (mut stored, mut turns) = (StoredRows::new(), nodes.iter().cycle());
             for push_lines in [7, 1, 50] {
                 for part in lines.chunks(push_lines) {
                     stored.extend(push(turns.next().unwrap(), &rules, part));

@@ -133,7 +133,7 @@ async fn push_rows(store: &Store, signal: Signal, numbers: std::ops::Range<i64>)
     assert_eq!(store.append(batch.build()).await.unwrap().rejected, []);
 }
 
-/// What a selection needs of its rows.
+/// The parts of its rows that a selection needs.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Needs {
     Count,

@@ -3,12 +3,11 @@
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::params::Params;
-use crate::query::json_response;
 use crate::tenant::Tenants;
 use auth::audit::Change;
 use auth::token::Permission;
-use axum::Extension;
 use axum::response::IntoResponse as _;
+use axum::{Extension, Json};
 use http::StatusCode;
 use model::{Select, Signal, StreamQuery, Tenant, TimeRange};
 use policy::Policy;
@@ -105,7 +104,7 @@ pub async fn count(
     };
     let store_of = |signal| all_rows(context, signal);
     let counts = dry_run.count(queries, &store_of).await?;
-    let body = json_response(counts_json(queries, &counts).to_string().into_bytes());
+    let body = Json(counts_json(queries, &counts));
     Ok((Extension(Change("dry run; nothing was deleted".to_owned())), body).into_response())
 }
 
