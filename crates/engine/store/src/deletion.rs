@@ -221,6 +221,13 @@ impl Engine {
         let output = self.write_remaining(vec![input], Some(deletion.clone()), mode).await?;
         let names: Vec<String> = output.metas.iter().map(|meta| meta.name.clone()).collect();
         if !self.replace(std::slice::from_ref(meta), output.metas).await? {
+            // After a restore, the result can equal a removed block. Another try is of no use until that is deleted.
+            if self.catalogue.state().has(&meta.tenant, &meta.name) {
+                return Err(Error::unavailable(
+                    "its replacement has the name of a block that is about to be deleted",
+                )
+                .into());
+            }
             return Ok(0);
         }
         clean.extend(names);

@@ -23,8 +23,10 @@ pub fn scan(
     request: &ScanRequest,
     stats: &ScanStats,
 ) -> Result<Option<Vec<(u32, RunRows)>>> {
-    let needs_segments = || Ok::<_, base::Error>(request.projection.metadata && !lacks_name(body, SEGMENT_NAME)?);
-    if !has_clocks(body) || request.filters_rows() || needs_segments()? {
+    if !has_clocks(body) || request.filters_rows() {
+        return Ok(None);
+    }
+    if request.projection.metadata && !lacks_name(body, SEGMENT_NAME)? {
         return Ok(None);
     }
     let rows_of = |ts_ns: &[i64]| rows_in_range(ts_ns, 0..ts_ns.len(), request.range);

@@ -23,7 +23,8 @@ use std::sync::Arc;
 
 /// The mark that a block gets when the rules for single rows with `due_hash` were applied to it; `None` if it has that mark.
 pub(super) fn missing_mark(meta: &BlockMeta, due_hash: u64, pinned: &PinnedRows) -> Option<Downsampling> {
-    let applied = Downsampling { interval_ns: 0, rules: due_hash ^ pinned.fingerprint() };
+    let applied =
+        Downsampling { interval_ns: 0, rules: due_hash ^ pinned.fingerprint(), has_segments: false };
     Some(applied).filter(|applied| meta.downsampled != Some(*applied))
 }
 
