@@ -4,6 +4,7 @@ use crate::stores::Stores;
 use anyhow::Result;
 use api::context::SignalStore;
 use bucket::Bucket;
+use config::Config;
 use model::{PerSignal, Signal, TenantLimits};
 use retention::sampling::{Sampler, SamplerParts};
 use store::Maintains;
@@ -14,6 +15,7 @@ use tenant_state::{Documents, StateKind};
 /// # Errors
 /// Errors of [`Bucket::with_prefix`].
 pub fn start(
+    config: &Config,
     stores: &Stores,
     by_signal: &PerSignal<SignalStore>,
     bucket: &Bucket,
@@ -29,6 +31,7 @@ pub fn start(
         documents: Documents::open(bucket, StateKind::SamplingProgress),
         limits: limits.clone(),
         clock: bucket.clock().clone(),
+        interval: store::rewriting_interval(config).duration(),
         tenants: Box::new(move || store.tenants_with_blocks()),
         is_active: Box::new(move || maintains(Signal::Span)),
     });

@@ -115,7 +115,7 @@ pub async fn start(
     let forwarder = remote_write::start(config, tenancy, &mut by_signal.metrics, registry, clock)?;
     let quotas = foundation.quotas();
     let deletes = deletes::start(config, &mut by_signal, bucket, &quotas, pool, node.maintenance())?;
-    sampling::start(stores, &by_signal, bucket, limits, pins.clone(), node.maintenance())?;
+    sampling::start(config, stores, &by_signal, bucket, limits, pins.clone(), node.maintenance())?;
     let core = Core {
         config: config.clone(),
         stores: by_signal,

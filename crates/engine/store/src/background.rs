@@ -7,6 +7,7 @@ use crate::label_aggregation::PLAN_BYTES;
 use crate::on_drop::OnDrop;
 use crate::tenant::TenantState;
 use base::unit::{HOUR_NS, MINUTE_NS, Period};
+use config::Config;
 use model::BoxFuture;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -181,12 +182,12 @@ async fn run_flush_loop(engine: &Arc<Engine>) {
 /// Interval between searches for rows beyond their retention period. As in Loki, a shorter interval of the
 /// compactor applies to retention as well.
 fn retention_interval(engine: &Engine) -> Period {
-    if engine.config.compactor.retention_enabled { rewriting_interval(engine) } else { Period(0) }
+    if engine.config.compactor.retention_enabled { rewriting_interval(&engine.config) } else { Period(0) }
 }
 
 /// Time between searches for blocks with rows that are old enough to leave.
-fn rewriting_interval(engine: &Engine) -> Period {
-    match engine.config.compactor.compaction_interval {
+pub fn rewriting_interval(config: &Config) -> Period {
+    match config.compactor.compaction_interval {
         Period(0) => RETENTION_INTERVAL,
         interval => interval.min(RETENTION_INTERVAL),
     }
@@ -239,8 +240,8 @@ async fn run_compaction_loop(engine: &Engine) {
     let mut urgent_retention =
         Schedule::new(retention_interval(engine).min(URGENT_RETENTION_INTERVAL), now_ns);
     let mut row_retention = Schedule::new(retention_interval(engine), now_ns);
-    let mut aggregation = Schedule::new(rewriting_interval(engine), now_ns);
-    let mut downsampling = Schedule::new(rewriting_interval(engine), now_ns);
+    let mut aggregation = Schedule::new(rewriting_interval(&engine.config), now_ns);
+    let mut downsampling = Schedule::new(rewriting_interval(&engine.config), now_ns);
     loop {
         let now_ns = engine.clock.confirmed_ns();
         let is_urgent = urgent_retention.is_due(now_ns) && engine.is_disk_full();

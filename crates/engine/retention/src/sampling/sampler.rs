@@ -20,9 +20,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tenant_state::{Document, Documents, Edit};
 
-/// Time between two searches for windows that are old enough.
-const INTERVAL: Duration = Duration::from_secs(600);
-
 /// Length of a window. Each rewrites the blocks of its time.
 pub const WINDOW_NS: i64 = 4 * HOUR_NS;
 
@@ -51,6 +48,8 @@ pub struct SamplerParts {
     pub limits: TenantLimits,
     /// Current time.
     pub clock: Clock,
+    /// Time between two searches for windows that are old enough.
+    pub interval: Duration,
     /// Tenants with stored spans.
     pub tenants: Box<dyn Fn() -> Vec<Tenant> + Send + Sync>,
     /// Whether this process changes blocks. Of several processes over one bucket, one should.
@@ -98,7 +97,7 @@ impl Sampler {
     pub fn run(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             loop {
-                tokio::time::sleep(INTERVAL).await;
+                tokio::time::sleep(self.parts.interval).await;
                 if (self.parts.is_active)() {
                     self.sample_all().await;
                 }

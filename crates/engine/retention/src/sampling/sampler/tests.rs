@@ -81,6 +81,7 @@ async fn ordinary_traces_are_removed_from_old_windows() {
         documents: Documents::in_memory(StateKind::SamplingProgress),
         limits: limits.fixed(),
         clock: clock.clone(),
+        interval: Duration::from_mins(10),
         tenants: Box::new(|| vec![Tenant::single()]),
         is_active: Box::new(|| true),
     });
