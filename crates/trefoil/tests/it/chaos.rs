@@ -20,8 +20,9 @@ mod outage;
 mod reckless;
 mod replace;
 
+use crate::harness::Random;
 use cluster::Cluster;
-use fault::{Fault, Random};
+use fault::Fault;
 use futures_util::future::join_all;
 use load::Load;
 use machine::ProcessorTime;

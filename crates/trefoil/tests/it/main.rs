@@ -51,6 +51,7 @@ mod kubernetes_api;
 mod kubernetes_objects;
 mod label_aggregation;
 mod label_lists;
+mod life_cycle;
 mod line_limits;
 mod load;
 mod log_patterns;

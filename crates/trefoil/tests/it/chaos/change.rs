@@ -1,8 +1,8 @@
 //! Changes after which a node or its disk is gone for good, or after which there are more nodes.
 
 use super::cluster::Cluster;
-use super::fault::Random;
 use super::network;
+use crate::harness::Random;
 use futures_util::future::join_all;
 use std::fmt;
 use std::fs::File;

@@ -2,30 +2,9 @@
 
 use super::cluster::Cluster;
 use super::network;
+use crate::harness::Random;
 use rustix::process::Signal;
 use std::fmt;
-
-/// Random numbers (xorshift64*).
-pub struct Random(pub u64);
-
-impl Random {
-    pub fn below(&mut self, limit: u64) -> u64 {
-        self.0 ^= self.0 >> 12;
-        self.0 ^= self.0 << 25;
-        self.0 ^= self.0 >> 27;
-        (self.0.wrapping_mul(0x2545_f491_4f6c_dd1d) >> 32) % limit.max(1)
-    }
-
-    /// A position in a list of `length` items.
-    pub fn index(&mut self, length: usize) -> usize {
-        self.below(length as u64) as usize
-    }
-
-    /// Tosses a coin.
-    pub fn is_heads(&mut self) -> bool {
-        self.below(2) == 0
-    }
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {

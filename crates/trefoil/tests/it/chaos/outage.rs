@@ -18,7 +18,7 @@ mod unfit;
 mod volume;
 
 use super::cluster::Cluster;
-use super::fault::Random;
+use crate::harness::Random;
 use crate::harness::program;
 use deployment::Deployment;
 use futures_util::FutureExt as _;

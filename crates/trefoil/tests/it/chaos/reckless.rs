@@ -3,11 +3,11 @@
 
 use super::change::Change;
 use super::cluster::Cluster;
-use super::fault::Random;
 use super::health::{HEALTHY_LIMIT, NOTICED, Status};
 use super::load::{self, Load, Missing};
 use super::machine::{ProcessorTime, check_time};
 use super::replace::{Plan, carry_out};
+use crate::harness::Random;
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};

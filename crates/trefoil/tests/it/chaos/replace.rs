@@ -3,11 +3,11 @@
 use super::change::Change;
 use super::client::ClusterClient;
 use super::cluster::Cluster;
-use super::fault::Random;
 use super::health;
 use super::load::{self, Load};
 use super::machine::ProcessorTime;
 use super::node::Node;
+use crate::harness::Random;
 use futures_util::future::join_all;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

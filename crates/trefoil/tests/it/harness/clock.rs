@@ -43,6 +43,11 @@ impl TestClock {
         Self { _turn: turn }
     }
 
+    /// A clock for code that the test calls itself. It does not follow later advances.
+    pub fn current(&self) -> Clock {
+        for_server()
+    }
+
     /// Lets `duration` pass second by second, so that all happens as it would in real time.
     pub async fn advance(&self, duration: Duration) {
         self.advance_in_steps(duration, TICK).await;

@@ -5,9 +5,9 @@ use super::minio::Blockade;
 use super::report::{Outcome, attempt, print_step};
 use crate::chaos::LONGEST_WAIT;
 use crate::chaos::client::ClusterClient;
-use crate::chaos::fault::Random;
 use crate::chaos::load;
 use crate::chaos::machine::ProcessorTime;
+use crate::harness::Random;
 use futures_util::FutureExt as _;
 use std::time::{Duration, Instant};
 

@@ -3,8 +3,8 @@
 use super::deployment::{Deployment, Stop};
 use super::documents;
 use super::report::{Outcome, print_step};
-use crate::chaos::fault::Random;
 use crate::chaos::load;
+use crate::harness::Random;
 use bucket::Bucket;
 use std::time::{Duration, Instant};
 

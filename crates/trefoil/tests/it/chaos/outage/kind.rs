@@ -7,7 +7,7 @@ use super::releases;
 use super::report::Outcome;
 use super::unfit::{self, Direction};
 use super::volume::{self, Damage, Files};
-use crate::chaos::fault::Random;
+use crate::harness::Random;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {

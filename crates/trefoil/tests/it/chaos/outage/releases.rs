@@ -4,8 +4,8 @@ use super::deployment::{Deployment, Stop};
 use super::documents;
 use super::downtime::INTERVALS;
 use super::report::{Outcome, print_step};
-use crate::chaos::fault::Random;
 use crate::chaos::load;
+use crate::harness::Random;
 use crate::harness::program;
 use std::time::{Duration, Instant};
 

@@ -2,9 +2,9 @@
 
 use super::deployment::{Deployment, Stop};
 use super::report::{Outcome, print_step};
-use crate::chaos::fault::Random;
 use crate::chaos::network::run;
 use crate::chaos::node::Node;
+use crate::harness::Random;
 use rustix::process::Signal;
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
