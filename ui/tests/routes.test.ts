@@ -118,6 +118,9 @@ test('routes and receivers are shown, tested and changed, and their secrets stay
   await dialog.getByRole('button', { name: 'Save' }).click()
   await page.getByRole('region', { name: 'Rule Chosen' }).getByText('Sent to team.').waitFor()
   await page.goto(`${server.url}/ui/alerts?view=routes`)
+  await page.getByRole('button', { name: 'Add a route below all alerts' }).click()
+  expect(await dialog.getByLabel('Position').inputValue(), 'a new route goes behind it').toBe('1')
+  await dialog.getByRole('button', { name: 'Cancel' }).click()
 
   await page.getByRole('button', { name: 'Reset to default' }).click()
   await page.getByText('This configuration comes from the server’s settings.').waitFor()

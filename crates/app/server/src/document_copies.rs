@@ -47,7 +47,8 @@ pub async fn restore_deletes(folder: &Bucket, storage: &Bucket, tenant: Option<&
     requests.refresh().await?;
     let tenants: BTreeSet<Tenant> = backup.tenants().into_iter().chain(requests.tenants()).collect();
     for name in tenants.iter().filter(|name| tenant.is_none_or(|tenant| tenant == *name)) {
-        let saved = SavedRequests { of_state: backup.saved(name).await?, ..SavedRequests::default() };
+        let saved =
+            SavedRequests { of_state: backup.saved(name, &backup).await?, ..SavedRequests::default() };
         requests.restore(name, &saved, RestoreScope::DocumentsAndBlocks, false).await?;
     }
     Ok(())

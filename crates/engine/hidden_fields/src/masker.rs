@@ -8,6 +8,7 @@ use crate::rule::{Rules, hides_copy, hides_field, replacement};
 use crate::{pseudonym, text};
 use base::Result;
 use model::attribute::TextType;
+use model::segment::{SEGMENT_NAME, Segment};
 use model::{Labels, LabelsBuilder, LabelsRef, RowRef, Signal, Stream, Tenant, varint};
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -59,6 +60,11 @@ impl Masker {
     }
 
     pub fn metadata(&self, labels: LabelsRef<'_>) -> Option<Labels> {
+        // A segment has only numbers of the store, and queries would give wrong answers without it.
+        let is_segment = |(name, text)| name == SEGMENT_NAME && Segment::decode(text, 0).is_some();
+        if self.signal == Signal::Sample && labels.iter().all(is_segment) {
+            return None;
+        }
         self.labels(LabelScope::Row, labels)
     }
 

@@ -194,3 +194,12 @@ fn a_guess_does_not_get_the_pseudonym_of_the_value() {
     let suffix = |tenant, name| pseudonym::suffix(&model::Tenant::new(tenant).unwrap(), name, "guess");
     assert!(suffix("a", "x") != suffix("b", "x") && suffix("a", "x") != suffix("a", "y"));
 }
+
+#[test]
+fn the_segment_of_a_downsampled_sample_is_not_masked() {
+    let hidden = rule(&["segment"], &[], &[r"\d{9,}"]).unwrap();
+    let masker = masker::Masker::new(hidden.0, &model::Tenant::single(), model::Signal::Sample);
+    let segment = model::segment::Segment::new(0, 300_000_000_000, 19, 300_000_000_000).unwrap();
+    assert_eq!(masker.metadata(segment.metadata().as_ref()), None);
+    assert!(masker.metadata(model::Labels::from_pairs([("order", "1234567890")]).as_ref()).is_some());
+}

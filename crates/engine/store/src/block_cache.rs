@@ -20,6 +20,9 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+/// The verdicts of the pages of each block, by its name.
+type VerdictCache = Cache<Arc<str>, Arc<[PageVerdict]>, ByteWeighter>;
+
 /// Expected number of open blocks, used as initial size of the tables.
 const EXPECTED_BLOCKS: usize = 1000;
 
@@ -47,7 +50,7 @@ pub struct BlockCache {
     /// Directories, segments and label summaries of key indexes.
     keys: Arc<Cache<KeyRange, Bytes, ByteWeighter>>,
     /// Rows that deletions hide in each page of a block. The lock keeps searches of different pages from losing each other's results.
-    verdicts: Arc<Mutex<Cache<Arc<str>, Arc<[PageVerdict]>, ByteWeighter>>>,
+    verdicts: Arc<Mutex<VerdictCache>>,
     /// Whether pages keep the outcomes of filters, too.
     caches_results: bool,
     metrics: PageCacheMetrics,

@@ -95,8 +95,8 @@ mod writer_name;
 
 pub use aggregation::MetricType;
 pub use aggregation_state::{PolicyLabels, ReadMetricTypes};
-pub use compact::{CompactionMode, CompactionStats};
 pub use background::rewriting_interval;
+pub use compact::{CompactionMode, CompactionStats};
 pub use copy_blocks::{
     BlockBackup, BlockCopy, BlockRestore, Conflict, CopyStats, LeftOutRows, LiveBlocks, RestoreOutcome,
     SamplingMarks, StoredForm, TracedRow, block_names_text, folder_bucket, read_block_list, write_block_list,

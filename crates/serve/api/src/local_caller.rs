@@ -30,7 +30,12 @@ pub fn is_local(config: &Config, request: &Parts) -> bool {
 /// A server that has a name in the network is behind a proxy, even if that proxy adds nothing to requests.
 fn is_only_for_this_host(config: &Config) -> bool {
     let urls = [&config.ruler.external_url, &config.alertmanager.external_url];
+    // Nodes believe the address of the client in the requests that they pass to each other.
+    let node_address = &config.server.grpc_listen_address;
+    let is_node_port_open =
+        !node_address.is_empty() && !is_loopback(node_address) && config.trefoil.cluster_secret.is_empty();
     is_loopback(&config.server.http_listen_address)
+        && !is_node_port_open
         && config.trefoil.allowed_hosts.is_empty()
         && urls.iter().all(|url| url.is_empty() || leads_to_loopback(url))
 }

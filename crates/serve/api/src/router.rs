@@ -165,13 +165,13 @@ fn rule_group_endpoints(origin: Origin) -> Table {
             get(manage::groups)
                 .and(POST, manage::set_group, Stores(RuleGroup))
                 .and(DELETE, manage::delete_namespace, Removes(RuleGroup))
-                .parameters(parameters::RULER),
+                .parameters(parameters::RULE_NAMESPACE),
         )
         .route(
             "/{namespace}/{group}",
             get(manage::group)
                 .and(DELETE, manage::delete_group, Removes(RuleGroup))
-                .parameters(parameters::RULER),
+                .parameters(parameters::RULE_GROUP),
         )
         .map(|router| router.layer(Extension(origin)))
         .admit(AnyPolicy)

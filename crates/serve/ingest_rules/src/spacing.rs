@@ -12,6 +12,7 @@ use foldhash::HashMap;
 use model::{Batch, LabelsRef, RowRef};
 use parking_lot::Mutex;
 use std::hash::{BuildHasher as _, RandomState};
+use std::sync::Once;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// Entries in each of the two generations of a table. All four take about 10 MB when they are full.
@@ -34,11 +35,18 @@ pub struct LineSpacer {
     tables: [Mutex<Table>; 2],
     /// The key of shifts, in a cluster.
     key: Option<Key>,
+    /// The warning of a cluster that has no key.
+    missing_key_warning: Option<Once>,
 }
 
 impl Default for LineSpacer {
     fn default() -> Self {
-        Self { seed: RandomState::new().hash_one(0), tables: Default::default(), key: None }
+        Self {
+            seed: RandomState::new().hash_one(0),
+            tables: Default::default(),
+            key: None,
+            missing_key_warning: None,
+        }
     }
 }
 
@@ -54,6 +62,11 @@ impl LineSpacer {
     pub fn in_cluster(secret: &str) -> Self {
         let derived = hmac::sign(&Key::new(HMAC_SHA256, secret.as_bytes()), b"trefoil times of masked lines");
         Self { key: Some(Key::new(HMAC_SHA256, derived.as_ref())), ..Self::default() }
+    }
+
+    /// The spacer of a node that can keep only its own lines apart. It warns when it first changes a line that may need more.
+    pub fn in_cluster_without_secret() -> Self {
+        Self { missing_key_warning: Some(Once::new()), ..Self::default() }
     }
 
     /// The spacer for the lines that were pushed in `batch` with these `labels`.
@@ -134,6 +147,14 @@ impl StreamSpacer<'_> {
 
     /// A shift that all nodes derive from the pushed labels, the millisecond and `parts`; 0 outside a cluster, and for a fine time.
     fn shift_ns(&self, ts_ns: i64, parts: [&[u8]; 2]) -> u64 {
+        if let Some(warning) = self.spacer.missing_key_warning.as_ref().filter(|_| is_coarse(ts_ns)) {
+            warning.call_once(|| {
+                tracing::warn!(
+                    "log lines that an ingest rule makes equal are stored only once if they reach different nodes; set \
+                     trefoil.cluster_secret to the same 16 or more bytes on all nodes to keep them all"
+                );
+            });
+        }
         let Some(key) = self.spacer.key.as_ref().filter(|_| is_coarse(ts_ns)) else { return 0 };
         let (mut context, ms) = (hmac::Context::with_key(key), ts_ns.div_euclid(MS_NS).to_le_bytes());
         for part in

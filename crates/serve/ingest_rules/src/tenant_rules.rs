@@ -103,10 +103,9 @@ impl TenantRules {
     #[must_use]
     pub fn in_cluster(self, config: &Config) -> Self {
         let secrets = [&config.trefoil.cluster_secret, &config.distributor.ingest_rules_hash_key];
-        match secrets.into_iter().map(Secret::reveal).find(|secret| secret.len() >= SECRET_BYTES_MIN) {
-            Some(secret) => Self { spacer: Arc::new(LineSpacer::in_cluster(secret)), ..self },
-            None => self,
-        }
+        let secret = secrets.into_iter().map(Secret::reveal).find(|secret| secret.len() >= SECRET_BYTES_MIN);
+        let spacer = secret.map_or_else(LineSpacer::in_cluster_without_secret, LineSpacer::in_cluster);
+        Self { spacer: Arc::new(spacer), ..self }
     }
 
     /// The key from which [`HashKey::for_tenant`] derives that of each tenant.

@@ -181,7 +181,9 @@ impl Findings {
             let kind =
                 if trace.services.iter().any(|(_, counts)| counts.errors > 0) { "failed" } else { "slow" };
             let (seconds, id) = (trace.duration_ns as f64 / 1e9, base::hex::encode(&trace.id));
-            lines.push(format!("a {kind} trace of {seconds:.1} s: {external_url}/ui/traces?id={id}"));
+            let duration =
+                if seconds < 1.0 { format!("{:.0} ms", seconds * 1e3) } else { format!("{seconds:.1} s") };
+            lines.push(format!("a {kind} trace of {duration}: {external_url}/ui/traces?id={id}"));
         }
         lines.join("\n")
     }

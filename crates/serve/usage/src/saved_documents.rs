@@ -16,12 +16,12 @@ pub fn document_without(name: &str, content: &[u8], erasures: &[Erasure]) -> Res
         if name.ends_with("/reads") {
             let mut log = ReadLog::default();
             log.merge(serde_json::from_slice(content)?);
-            let is_changed = erasures.fold(false, |is_changed, erasure| log.erase(erasure) || is_changed);
+            let is_changed = erasures.filter(|erasure| log.erase(erasure)).count() > 0;
             return is_changed.then(|| serde_json::to_vec(&log)).transpose();
         }
         let mut totals: MonthTotals = serde_json::from_slice(content)?;
         let erasures = erasures.filter(|erasure| ledger::concerns(erasure, name));
-        let is_changed = erasures.fold(false, |is_changed, erasure| totals.erase(erasure) || is_changed);
+        let is_changed = erasures.filter(|erasure| totals.erase(erasure)).count() > 0;
         is_changed.then(|| serde_json::to_vec(&totals)).transpose()
     };
     erase().map_err(|error| Error::corrupt(format!("the document usage/{name} cannot be read: {error}")))

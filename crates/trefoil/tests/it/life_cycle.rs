@@ -13,39 +13,49 @@ mod recordings;
 
 use crate::harness::{Random, TestClock};
 use deployment::Deployment;
+use history::Step::{
+    BackUp, Cancel, Compact, Delete, DeleteDashboard, Flush, Mask, PassTime, Pin, Push, RepeatPush,
+    RestoreInPlace, RestoreOnNewHost, Unpin,
+};
 use history::{History, Step};
 
-/// The steps in the random part of a history, and how often each is taken.
-const STEPS: [(Step, usize); 14] = [
-    (Step::Push, 3),
-    (Step::RepeatPush, 1),
-    (Step::Flush, 1),
-    (Step::Compact, 2),
-    (Step::PassTime, 7),
-    (Step::Mask, 1),
-    (Step::Pin, 3),
-    (Step::Unpin, 1),
-    (Step::Delete, 4),
-    (Step::Cancel, 2),
-    (Step::DeleteDashboard, 1),
-    (Step::BackUp, 3),
-    (Step::RestoreOnNewHost, 2),
-    (Step::RestoreInPlace, 2),
+/// A user deletes new data by mistake, notices that when it is gone, and gets it back. Single steps would seldom meet in this order.
+const MISTAKE: &[Step] = &[Push, BackUp, Delete, PassTime, PassTime, RestoreInPlace, Cancel];
+
+/// The sequences of steps that a history has in random order, and how often it has each.
+const SEQUENCES: [(&[Step], usize); 15] = [
+    (MISTAKE, 1),
+    (&[Push], 2),
+    (&[RepeatPush], 1),
+    (&[Flush], 1),
+    (&[Compact], 2),
+    (&[PassTime], 5),
+    (&[Mask], 1),
+    (&[Pin], 3),
+    (&[Unpin], 1),
+    (&[Delete], 3),
+    (&[Cancel], 1),
+    (&[DeleteDashboard], 1),
+    (&[BackUp], 2),
+    (&[RestoreOnNewHost], 2),
+    (&[RestoreInPlace], 1),
 ];
 
 async fn live(node_count: usize, default_seed: u64) {
     let seed = std::env::var("TREFOIL_LIFE_CYCLE_SEED").map_or(default_seed, |text| text.parse().unwrap());
     let mut random = Random(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
-    let mut steps: Vec<Step> = STEPS.iter().flat_map(|(step, count)| vec![*step; *count]).collect();
-    random.shuffle(&mut steps);
-    let steps = [&[Step::Push, Step::BackUp], &steps[..], &[Step::BackUp, Step::RestoreOnNewHost]].concat();
+    let mut sequences: Vec<&[Step]> =
+        SEQUENCES.iter().flat_map(|(steps, count)| vec![*steps; *count]).collect();
+    random.shuffle(&mut sequences);
+    let steps = [&[Push, BackUp], &sequences.concat()[..], &[BackUp, RestoreOnNewHost]].concat();
 
     let mut history = History::new(Deployment::start(TestClock::start(), node_count).await, random);
     for (number, step) in steps.into_iter().enumerate() {
         println!("seed {seed}, step {number}: {step:?}");
         history.take(step).await;
     }
-    let unseen = history.unseen_rewrites();
+    let unseen = history.unseen_effects();
+    println!("seed {seed} agrees with the model, and has no {unseen:?}");
     // Pins and deletions can leave nothing to rewrite in another history.
     assert!(unseen.is_empty() || seed != default_seed, "the history has no {unseen:?}");
 }

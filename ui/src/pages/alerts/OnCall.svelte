@@ -3,7 +3,7 @@
   import { asApiError } from '../../api/client'
   import { addCover, calendarUrl, deleteCover, fetchOnCall, importCalendar, type Schedule } from '../../api/onCall'
   import { query as ask } from '../../api/query.svelte'
-  import type { ManagerConfig } from '../../api/routing'
+  import type { ManagerConfig, RouteNode } from '../../api/routing'
   import { session } from '../../api/session.svelte'
   import Dialog from '../../components/Dialog.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
@@ -30,6 +30,13 @@
   let fault = $state('')
   /** Reason why a calendar was not taken. */
   let refusal = $state('')
+
+  const sendsTo = (node: RouteNode, name: string): boolean =>
+    node.receiver === name || node.routes.some((below) => sendsTo(below, name))
+  /** Whether a route or the escalation of another receiver leads to `name`. */
+  const getsAlerts = ({ routing }: ManagerConfig, name: string) =>
+    sendsTo(routing.route, name) ||
+    routing.receivers.some((one) => one.name !== name && one.escalation.some((step) => step.receiver === name))
 
   const timeText = (time: string) => dateTimeText(Date.parse(time), route.utc)
 
@@ -114,6 +121,9 @@
       {/if}
       {#if hasForm}<button class="button small" onclick={() => (edited = schedule.name)}>Edit</button>{/if}
     </div>
+    {#if config && !getsAlerts(config, schedule.name)}
+      <p class="level-warn">No route sends alerts to this rotation. Choose it in a rule, or add a route.</p>
+    {/if}
     {#if receivers}
       <p>
         <span class="dim">Escalation:</span>

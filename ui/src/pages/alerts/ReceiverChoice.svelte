@@ -38,7 +38,14 @@
   const mayChange = $derived(config.canChange && session.canConfigureAlertmanager)
   const usable = $derived(routing.receivers.map((one) => one.name).filter((one) => notifies(routing, one)))
   const offered = $derived(usable.filter((one) => mayChange || hasRouteByLabel(routing, one)))
-  const newName = $derived(name.trim() || integration.kind)
+  /** The name of a receiver that the user does not name. It stays the same once a test has stored that receiver. */
+  const proposedName = $derived.by(() => {
+    const names = given.routing.receivers.map((_, at) => `${integration.kind}-${at + 2}`)
+    return (
+      [integration.kind, ...names].find((one) => given.routing.receivers.every((known) => known.name !== one)) ?? ''
+    )
+  })
+  const newName = $derived(name.trim() || proposedName)
   const needsRoute = $derived(mayChange && usable.includes(receiver) && !hasRouteByLabel(routing, receiver))
   const tested = $derived.by(() => {
     if (isNew || needsRoute) return [isNew ? newName : receiver]
@@ -102,7 +109,7 @@
           <IntegrationFields bind:integration isKindFixed={storedKeys !== ''} />
           <label>
             Receiver name
-            <input class="input" placeholder={integration.kind} disabled={storedKeys !== ''} bind:value={name} />
+            <input class="input" placeholder={proposedName} disabled={storedKeys !== ''} bind:value={name} />
           </label>
         </div>
         <p class="dim">

@@ -7,6 +7,7 @@
   import { notice } from '../../state/notice.svelte'
   import ChangeNote from './ChangeNote.svelte'
   import { storeText } from './changes'
+  import { RECEIVER_LABEL } from './destination'
   import { countRoutes, newRoute, readRoute, withChangedRoute, withNewRoute, withoutRoute } from './routeForm'
   import { DURATION } from './routing'
 
@@ -45,7 +46,11 @@
   const { values: first, kept } = isNew ? { values: newRoute(), kept: [] } : readRoute(text, path)
 
   let values = $state(first)
-  let position = $state(isNew ? 0 : (path.at(-1) ?? 0))
+  // A new route goes behind those of rules that name their receiver, or it would take their alerts.
+  const isOfRule = ({ matchers }: RouteNode) => matchers.some((one) => one.startsWith(`${RECEIVER_LABEL}=`))
+  const siblings = above?.routes.slice(parent.length === 0 ? foreign : 0) ?? []
+  let position = $state(isNew ? siblings.findLastIndex(isOfRule) + 1 : (path.at(-1) ?? 0))
+  const hasOtherConditions = kept.some((key) => key.startsWith('match'))
 
   async function store(changed: string): Promise<void> {
     await storeText(config, changed)
@@ -71,7 +76,11 @@
   {:else}
     <ChangeNote {config} />
     {#if !isRoot && values.matchers}
-      <MatcherRows legend="Alerts whose labels meet all conditions" none="All alerts." bind:rows={values.matchers} />
+      <MatcherRows
+        legend="Alerts whose labels meet all conditions"
+        none={hasOtherConditions ? 'Its conditions are in the YAML.' : 'All alerts.'}
+        bind:rows={values.matchers}
+      />
     {/if}
     <div class="abreast">
       <label>

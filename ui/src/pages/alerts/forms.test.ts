@@ -82,7 +82,7 @@ test.each([
   ['100 * (1 - free_bytes / size_bytes) > 90', 93.21, '93.2 %'],
   ['histogram_quantile(0.9, sum by (le) (rate(a_seconds_bucket[5m]))) > 0.5', 0.648, '648 ms'],
   ['sum(count_over_time({app="a"} |= "error" [5m])) > 0', 1, '1 line'],
-  ['sum(rate(calls_total[5m])) > 0.1', 0.5, '30/min'],
+  ['sum(rate(calls_total[5m])) > 0.1', 0.5, '0.5/s'],
   ['count(free_bytes) < 3', 2, '2'],
   ['up == 0', 0, '0'],
 ])('the value of %s is readable', (query, value, text) => {

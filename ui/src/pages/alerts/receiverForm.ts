@@ -1,6 +1,6 @@
 // Edits of the configuration by the form for receivers, and the steps that all forms share. Comments and other keys stay.
 
-import { isMap, isSeq, parseDocument, YAMLSeq, type Document, type YAMLMap } from 'yaml'
+import { isMap, isNode, isSeq, parseDocument, YAMLSeq, type Document, type YAMLMap } from 'yaml'
 import { FORMS } from './integrations'
 
 /** An integration of a receiver; without `at`, a new one. */
@@ -32,6 +32,9 @@ type Keys = Record<string, unknown>
 export function setKeys(document: Document, map: YAMLMap, before: Keys, after: Keys): void {
   for (const [key, value] of Object.entries(after)) {
     if (value === undefined || JSON.stringify(value) === JSON.stringify(before[key])) continue
+    const node = map.get(key, true)
+    if (isNode(node) && node.anchor)
+      throw new Error(`Other places use this ${key} by a YAML anchor. Change it in the YAML.`)
     if (value === '' || (Array.isArray(value) && value.length === 0)) map.delete(key)
     else map.set(key, Array.isArray(value) ? document.createNode(value, { flow: true }) : value)
   }

@@ -2,7 +2,7 @@
 
 import { unitOf } from '../../language/promql'
 import { tokenize } from '../../language/tokens'
-import { rateText, secondsText, shortCount, unitFormat } from '../../state/units'
+import { secondsText, shortCount, unitFormat } from '../../state/units'
 import { isOverLogs, type Condition } from './rule'
 
 export const COMPARISONS: Record<string, string> = {
@@ -13,6 +13,9 @@ export const COMPARISONS: Record<string, string> = {
   '==': 'equal to',
   '!=': 'not equal to',
 }
+
+/** A threshold is typed per second, so a rate has that unit however small it is. */
+const perSecond = (value: number): string => `${shortCount(value)}/s`
 
 /** What a side of a division counts: the last word of its metric, or `rows` for log lines and spans. */
 const countedBy = (side: string): string =>
@@ -37,9 +40,9 @@ export function valueFormat({ query, threshold }: Condition, prefersPromql: bool
   if (isOverLogs(query, prefersPromql)) {
     if (calls('unwrap')) return shortCount
     if (calls('count_over_time')) return (value) => `${shortCount(value)} ${value === 1 ? 'line' : 'lines'}`
-    return calls('rate') ? rateText : shortCount
+    return calls('rate') ? perSecond : shortCount
   }
   const unit = unitOf(query)
   const isPlainRate = calls('rate') && !calls('histogram_quantile') && !/_seconds/.test(query)
-  return unit === undefined && isPlainRate ? rateText : unitFormat(unit)
+  return unit === undefined && isPlainRate ? perSecond : unitFormat(unit)
 }

@@ -52,7 +52,7 @@ const KNOWN: Measure[] = [
 const TELLING =
   /cpu|mem(ory)?_|disk|load|utili[sz]ation|usage|saturation|busy|percent|ratio|queue|backlog|pending|lag|temperature/i
 const NOT_TELLING =
-  /_(total|sum|count|bucket|created|info|max|min|limit|limits|size|capacity|threshold|timestamp(_seconds)?)$|^(node|container|kube|machine|go|process|traces|trefoil|prometheus|scrape|ALERTS)_/
+  /_(total|sum|count|bucket|created|info|max|min|limit|limits|size|capacity|threshold|timestamp(_seconds)?)$|^(node|container|kube|machine|go|process|traces|trefoil|prometheus|scrape|ALERTS)_|^slo:/
 
 /** The measures that a tenant with these metrics has: well-known ones, and those that are guessed from their names. */
 export function measuresOf(names: Set<string>): { known: Measure[]; guessed: Measure[] } {

@@ -36,7 +36,13 @@ pub fn link(from: &Path, to: &Path, names: &[String]) -> Result<UnsyncedFolders>
     let mut changed = UnsyncedFolders::default();
     for name in names {
         let (source, target) = (from.join(name), to.join(name));
-        let failure = || format!("cannot link {} to {}", target.display(), source.display());
+        let failure = || {
+            format!(
+                "cannot link {} to {}; the user must own the files of the backup, and their file system must have hard links",
+                target.display(),
+                source.display()
+            )
+        };
         if link_one(&source, &target).with_context(failure)? {
             let folders = target.ancestors().skip(1).take_while(|folder| folder.starts_with(to));
             changed.0.extend(folders.map(Path::to_owned));

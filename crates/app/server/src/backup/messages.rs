@@ -22,14 +22,15 @@ pub fn time(ts_ns: i64) -> String {
 
 pub fn may_count_twice(place: &str) -> String {
     format!(
-        "{place} has blocks that were not recorded as one state. If an earlier release backed up into the folder more than once, \
-         aggregated metrics and sampled traces may count twice"
+        "{place} has blocks that were not recorded as one state. That does no harm in a snapshot, but if an earlier release backed up \
+         into the folder more than once, aggregated metrics and sampled traces may count twice"
     )
 }
 
 pub fn newer_is_incomplete(newest: StateId) -> String {
     format!(
-        "the newer state {newest} lacks blocks that its storage had lost; `--state {newest}` restores its other data"
+        "the newer state {newest} was not restored, because it lacks blocks that its storage had lost; `--state {newest}` restores its other \
+         data"
     )
 }
 

@@ -60,7 +60,8 @@ struct Draft {
 /// `on_progress` receives the copied and the total bytes of each signal.
 ///
 /// # Errors
-/// Errors of the storage and the folder, after which the states are as before or have the whole new one. A tenant without blocks.
+/// Errors of the storage and the folder, after which the states are as before or have the whole new one. A tenant without blocks,
+/// and an empty storage if the backup has blocks.
 pub async fn back_up(
     storage: &Bucket,
     folder: &Path,
@@ -77,6 +78,15 @@ pub async fn back_up(
     let CopiedData { live, listed_ns, documents } = copy(storage, &draft, tenant, on_progress).await?;
     let (blocks, lost) = (live.stats, live.lost.clone());
     let record = next_record(before.as_ref().map(|(_, record)| record), live, tenant, listed_ns);
+    // Such a state would be restored by default, and pruning would then remove all data.
+    let is_empty = |record: &Record| record.blocks.is_empty() && record.lost.is_empty();
+    if is_empty(&record) && before.as_ref().is_some_and(|(_, before)| !is_empty(before)) {
+        draft.discard().await?;
+        bail!(
+            "{} has no blocks, but the backup has some; check the configuration, restore first, or use another folder",
+            storage.address()
+        );
+    }
     let has_same_documents = documents::objects(&draft.documents).await? == draft.first_objects;
     let unchanged = before.filter(|(_, before)| has_same_documents && before.has_content_of(&record));
     let state = match &unchanged {

@@ -103,6 +103,8 @@ pub struct State {
     documents: Bucket,
     newest_documents: Bucket,
     notes: Vec<String>,
+    /// Newer data in the folder that the default choice of the state leaves out.
+    omissions: Vec<String>,
     _held: Vec<File>,
 }
 
@@ -147,8 +149,10 @@ impl State {
         if let Some((newest, record)) = newest {
             state.newest_documents = folder.bucket(&folder.documents(newest))?;
             if id.is_none() {
-                state.notes.extend((chosen != Some(newest)).then(|| messages::newer_is_incomplete(newest)));
-                state.notes.extend(newer_blocks_note(&folder, &record, tenant).await);
+                state
+                    .omissions
+                    .extend((chosen != Some(newest)).then(|| messages::newer_is_incomplete(newest)));
+                state.omissions.extend(unrecorded_blocks_text(&folder, &record, tenant).await);
             }
         }
         state.notes.extend(may_count_twice(&state.record).then(|| messages::may_count_twice(&state.place)));
@@ -167,6 +171,7 @@ impl State {
             blocks: folder.bucket(&folder.blocks())?,
             newest_documents: documents.clone(),
             documents,
+            omissions: Vec::new(),
             _held: Vec::new(),
         })
     }
@@ -182,6 +187,7 @@ impl State {
             blocks: root.clone(),
             newest_documents: root.clone(),
             documents: root,
+            omissions: Vec::new(),
             _held: Vec::new(),
         })
     }
@@ -222,7 +228,11 @@ impl State {
                 messages::no_blocks(&self.place, tenant)
             );
         }
-        let mut restored = RestoredBlocks { notes: self.notes.clone(), ..RestoredBlocks::default() };
+        let mut restored = RestoredBlocks {
+            notes: self.notes.clone(),
+            omissions: self.omissions.clone(),
+            ..RestoredBlocks::default()
+        };
         let (mut damaged, mut tenants) = (Vec::new(), BTreeSet::new());
         for signal in Signal::ALL {
             let restore = BlockRestore {
@@ -276,7 +286,7 @@ impl State {
 
 /// Tells of blocks in the folder itself that were received after all of the `newest` state. A damaged catalogue there must not prevent
 /// the restore of a state, which does not need it.
-async fn newer_blocks_note(folder: &Folder, newest: &Record, tenant: Option<&Tenant>) -> Option<String> {
+async fn unrecorded_blocks_text(folder: &Folder, newest: &Record, tenant: Option<&Tenant>) -> Option<String> {
     let last_received_ns = |blocks: &[BlockMeta]| {
         blocks.iter().filter(|meta| is_of(meta, tenant)).map(|meta| meta.received_max_ns).max()
     };

@@ -233,15 +233,23 @@ async fn an_incomplete_state_is_restored_only_on_request() {
     );
 
     let (found, restored) = setup.restore(None).await;
-    assert!(
-        found == [1] && says(&restored.notes, "`--state 2`") && restored.omissions.is_empty(),
-        "{restored:?}"
-    );
+    assert!(found == [1] && says(&restored.omissions, "`--state 2`"), "{restored:?}");
+    assert!(setup.restore(Some("1")).await.1.omissions.is_empty());
     let (found, restored) = setup.restore(Some("2")).await;
     assert!(found == [3] && says(&restored.omissions, &lost.name), "{restored:?}");
 
     std::fs::remove_file(Folder::new(setup.path()).blocks().join(&raw.name)).unwrap();
     assert!(says(&setup.restore(None).await.1.omissions, &raw.name));
+}
+
+#[tokio::test]
+async fn an_empty_storage_does_not_become_the_newest_state() {
+    let setup = Setup::new();
+    add(&setup.storage, "acme", 1, &[]).await;
+    setup.back_up(None).await;
+    let error = back_up(&Bucket::memory(), setup.path(), None, &mut |_, _, _| {}).await.unwrap_err();
+    assert!(error.to_string().contains("has no blocks"), "{error}");
+    assert_eq!(setup.restore(None).await.0, [1]);
 }
 
 #[tokio::test]
@@ -265,7 +273,7 @@ async fn what_others_write_into_the_folder_becomes_a_state_and_harms_none() {
     // A server reads the folder, replaces a block and deletes its object.
     add(&setup.root(), "acme", 3, &[&live]).await;
     let (found, restored) = setup.restore(None).await;
-    assert!(found == [2] && says(&restored.notes, "`--state unrecorded`"), "{restored:?}");
+    assert!(found == [2] && says(&restored.omissions, "`--state unrecorded`"), "{restored:?}");
     assert!(!says(&restored.notes, "may count twice"));
     assert_eq!(
         (setup.restore(Some("1")).await.0, setup.restore(Some("unrecorded")).await.0),

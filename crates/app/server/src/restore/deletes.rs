@@ -46,7 +46,8 @@ impl RequestRestore {
         let (mut scopes, mut is_changed) = (BTreeMap::new(), false);
         scopes.extend(documents.chain(blocks));
         for (tenant, scope) in scopes {
-            let (of_state, newest) = (self.of_state.saved(tenant).await?, self.newest.saved(tenant).await?);
+            let of_state = self.of_state.saved(tenant, &self.newest).await?;
+            let newest = self.newest.saved(tenant, &self.newest).await?;
             let saved = SavedRequests { of_state, newest, recorded_ns: self.recorded_ns };
             let restored = self.storage.restore(tenant, &saved, scope, self.dry_run).await?;
             is_changed |= restored.is_changed;

@@ -283,7 +283,7 @@ async fn a_journal_is_merged_and_its_owner_goes_on() {
         let append = async |turn: tenant_state::Turn<'_>| {
             turn.write(&mut *collection.lock().await, records, &|| Ok(Vec::new())).await.map(Some)
         };
-        assert!(documents.change(name, |turn| append(turn)).await.unwrap());
+        assert!(documents.change(name, append).await.unwrap());
     }
     write(&scene.saved, path, &json!([{"id": "a"}])).await;
     assert_eq!(scene.changes().await, ["Added on-call override a"]);

@@ -1,5 +1,5 @@
 //! The permission to store routes and receivers. A receiver makes the server send requests to any address, so without
-//! `alertmanager.enable_api` only those may who stand for the operator.
+//! `alertmanager.enable_api` only an admin or a local caller may store one.
 
 use super::alertmanager;
 use crate::context::Context;

@@ -79,3 +79,12 @@ fn a_server_for_the_network_has_no_local_callers() {
         assert_eq!(answers(&config, request("127.0.0.1:9", &[HOST])), [false; 2], "change {at}");
     }
 }
+
+#[test]
+fn nobody_is_local_if_the_network_can_pose_as_a_node() {
+    let mut config = on_loopback();
+    config.server.grpc_listen_address = "0.0.0.0".to_owned();
+    assert_eq!(answers(&config, request("127.0.0.1:9", &[HOST])), [false; 2]);
+    config.trefoil.cluster_secret = config::Secret::new("a secret for this test");
+    assert_eq!(answers(&config, request("127.0.0.1:9", &[HOST])), [true; 2]);
+}

@@ -16,8 +16,9 @@ pub type Names = &'static [&'static str];
 /// Parameters of a cancellation in the APIs of Loki, Cortex and Trefoil.
 pub const CANCELLATION: Names = &["request_id", "force"];
 
-/// Grafana adds it to the requests for the rules of a data source.
-pub const RULER: Names = &["subtype"];
+/// Parameters that Grafana adds to the requests for the rules of a data source. It repeats a name of the path if that has a slash.
+pub const RULE_NAMESPACE: Names = &["subtype", "namespace"];
+pub const RULE_GROUP: Names = &["subtype", "namespace", "group"];
 
 /// Options that clients of Kubernetes send with a deletion. All but `dryRun` concern objects and delays that do not exist here.
 pub const KUBERNETES_DELETION: Names =
@@ -38,20 +39,24 @@ pub fn is_destructive(methods: &[Method], effect: Effect) -> bool {
 /// Returns `request` if it has only `known` parameters, and has them where handlers read them.
 ///
 /// # Errors
-/// 400 with the name of another parameter.
+/// 400 with the name of another parameter, and for a body in which a request for a dry run would go unnoticed.
 pub async fn check(request: Request, effect: Effect, known: Names) -> HttpResult<Request> {
     let mut pairs = Vec::new();
     form::decode(query_of(request.uri(), request.headers()), &mut pairs)?;
     let (in_url, is_form) = (pairs.len(), crate::params::is_form(request.headers()));
     let (parts, mut body) = request.into_parts();
-    if is_form {
+    let has_dry_run = known.contains(&"dry_run");
+    if is_form || has_dry_run {
         let bytes_max = if effect.limits().is_some() { usize::MAX } else { FORM_BYTES_MAX };
         let content = axum::body::to_bytes(body, bytes_max).await;
         let content = content
             .map_err(|error| HttpError::bad_request(format!("cannot read the form in the body: {error}")))?;
         // curl declares every body as a form.
-        if !content.trim_ascii_start().starts_with(b"{") {
+        if is_form && !content.trim_ascii_start().starts_with(b"{") {
             form::decode(&content, &mut pairs)?;
+        } else if has_dry_run && !matches!(content.trim_ascii(), b"" | b"{}") {
+            let text = "the body is no form, so nothing was changed; put the parameters into the URL";
+            return Err(HttpError::bad_request(text.to_owned()));
         }
         body = Body::from(content);
     }

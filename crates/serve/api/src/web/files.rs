@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-21924621e2a4";
+pub const VERSION: &str = "v-9818d020216c";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[

@@ -114,6 +114,7 @@ fn allowed(
         }
         (_, Function::Value) if is_on_grid => original..=original,
         (Thinning::Aggregation(_), _) => return None,
+        (_, Function::Count) if series.has_jitter => original - 2.0..=original + 2.0,
         (_, Function::Count) => original..=original,
         (_, Function::Value) => extremes(&Window::new(thinning, &members[0], end_ns, end_ns).outer()),
         (_, Function::Average) if is_on_grid => {
@@ -139,6 +140,8 @@ struct Window<'a> {
     /// The median distance between two samples.
     scrape_ns: i64,
     margin_ns: i64,
+    /// Whether the scrapes are unevenly spaced, so that a sample can move across an end of the range.
+    has_jitter: bool,
 }
 
 impl<'a> Window<'a> {
@@ -151,7 +154,8 @@ impl<'a> Window<'a> {
             Thinning::Downsampling(interval_ns) => interval_ns + 2 * scrape_ns,
             Thinning::Aggregation(interval_ns) => interval_ns + distances[distances.len() - 1],
         };
-        Self { samples, start_ns, end_ns, scrape_ns, margin_ns }
+        let has_jitter = distances.iter().any(|distance_ns| distance_ns % scrape_ns != 0);
+        Self { samples, start_ns, end_ns, scrape_ns, margin_ns, has_jitter }
     }
 
     /// The values in the range, after `added_ns` was added at each end.

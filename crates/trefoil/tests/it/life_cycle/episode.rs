@@ -70,6 +70,15 @@ impl Episode {
         json!({"streams": SERVICES.map(|service| json!({"stream": {"app": service}, "values": values}))})
     }
 
+    /// A push of other lines, with which a block is large enough for the dense encoding and gains from it.
+    pub fn filler(&self, random: &mut Random) -> Value {
+        let line = |at: i64| {
+            let id = [0; 4].map(|_| format!("{:08x}", random.below(u64::MAX))).concat();
+            json!([(self.start_ns + at).to_string(), format!("trace_id={id}"), {"trace_id": id}])
+        };
+        json!({"streams": [{"stream": {"job": "filler"}, "values": Value::from_iter((0..5000).map(line))}]})
+    }
+
     /// A push in the JSON format of OTLP. Each trace has one span.
     pub fn traces(&self, random: &mut Random) -> Value {
         let mut span = |user: &str, at: usize| {

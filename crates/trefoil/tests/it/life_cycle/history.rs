@@ -3,7 +3,7 @@
 use super::answers::{Answers, Cell};
 use super::deployment::{Deployment, call, get, send};
 use super::episode::{Episode, SERVICES, USERS};
-use super::model::{CellState, Model, RequestId, Rewrite};
+use super::model::{CellState, Effect, Model, RequestId};
 use super::promql;
 use crate::harness::{HOUR, Random, Server, now_ns, wait_for};
 use base::unit::{DAY_NS, HOUR_NS, MS_NS};
@@ -64,7 +64,7 @@ pub struct History {
     has_mask: bool,
     requests: BTreeMap<RequestId, Request>,
     backups: Vec<Backup>,
-    seen: BTreeSet<Rewrite>,
+    seen: BTreeSet<Effect>,
 }
 
 impl History {
@@ -73,8 +73,8 @@ impl History {
         Self { deployment, random, model, has_mask: false, requests, backups, seen }
     }
 
-    pub fn unseen_rewrites(&self) -> Vec<Rewrite> {
-        Rewrite::ALL.into_iter().filter(|rewrite| !self.seen.contains(rewrite)).collect()
+    pub fn unseen_effects(&self) -> Vec<Effect> {
+        Effect::ALL.into_iter().filter(|effect| !self.seen.contains(effect)).collect()
     }
 
     pub async fn take(&mut self, step: Step) {
@@ -100,7 +100,7 @@ impl History {
         self.seen.extend(self.model.check(&answers, now_ns()));
         for node in &self.deployment.nodes {
             if node.metric("trefoil_store_dense_saved_bytes_total", "").await > 0.0 {
-                self.seen.insert(Rewrite::DenseEncoding);
+                self.seen.insert(Effect::DenseEncoding);
             }
         }
     }
@@ -133,6 +133,10 @@ impl History {
         let episode = Episode { number: self.model.episodes.len(), start_ns, is_masked: self.has_mask };
         let (metrics, traces) = (episode.metrics(&mut self.random), episode.traces(&mut self.random));
         self.post("/loki/api/v1/push", &episode.logs()).await;
+        if episode.number == 0 {
+            let filler = episode.filler(&mut self.random);
+            self.post("/loki/api/v1/push", &filler).await;
+        }
         self.post("/otlp/v1/metrics", &metrics).await;
         self.post("/v1/traces", &traces).await;
         let uid = format!("episode-{}", episode.number);
@@ -306,7 +310,8 @@ impl History {
     }
 
     async fn restore_in_place(&mut self) {
-        let backup = &self.backups[self.random.index(self.backups.len())];
+        let older = if self.random.is_heads() { 0 } else { self.random.index(self.backups.len()) };
+        let backup = &self.backups[self.backups.len() - 1 - older];
         let report = self.deployment.restore(&backup.id, &self.deployment.nodes[0]).await;
         println!("{:?} {:?}", report.notes, report.omissions);
         self.deployment.settle_after_restore().await;
@@ -317,6 +322,7 @@ impl History {
             let state = self.model.cells.get_mut(cell).unwrap();
             state.expired_since_ns = None;
             if std::mem::take(&mut state.is_removed) {
+                state.is_recovered = true;
                 assert!(
                     state.hidden_by.is_subset(&open),
                     "{cell:?} has returned, but only {open:?} are open"

@@ -14,18 +14,27 @@ pub type RequestId = String;
 /// An episode and a service, which a pin keeps together.
 pub type PinScope = (usize, &'static str);
 
+/// A change of stored data that a history must have shown, or its checks would prove little.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Rewrite {
+pub enum Effect {
     DenseEncoding,
     Downsampling,
     Aggregation,
     Sampling,
     Retention,
+    /// Data that a delete request had removed is visible again.
+    Recovery,
 }
 
-impl Rewrite {
-    pub const ALL: [Self; 5] =
-        [Self::DenseEncoding, Self::Downsampling, Self::Aggregation, Self::Sampling, Self::Retention];
+impl Effect {
+    pub const ALL: [Self; 6] = [
+        Self::DenseEncoding,
+        Self::Downsampling,
+        Self::Aggregation,
+        Self::Sampling,
+        Self::Retention,
+        Self::Recovery,
+    ];
 }
 
 #[derive(Clone, Debug, Default)]
@@ -38,6 +47,8 @@ pub struct CellState {
     pub hidden_by: BTreeSet<RequestId>,
     /// Whether a delete request has removed it from the storage.
     pub is_removed: bool,
+    /// Whether a restore has brought it back after that.
+    pub is_recovered: bool,
     /// Whether it was old enough for a rewrite while it had no pin.
     may_be_rewritten: bool,
     /// Whether any part of it may be missing.
@@ -74,14 +85,17 @@ impl Model {
         }
     }
 
-    /// Checks `answers`, and returns the rewrites that they show.
-    pub fn check(&mut self, answers: &Answers, now_ns: i64) -> BTreeSet<Rewrite> {
+    /// Checks `answers`, and returns the effects that they show.
+    pub fn check(&mut self, answers: &Answers, now_ns: i64) -> BTreeSet<Effect> {
         assert_eq!(answers.dashboards, self.dashboards);
         let (nothing, mut seen) = (Content::default(), BTreeSet::new());
         for (cell, state) in &mut self.cells {
             let found = answers.cells.get(cell).unwrap_or(&nothing);
             match state.check(cell, found, now_ns) {
-                Ok(rewrite) => seen.extend(rewrite),
+                Ok(effect) => {
+                    let is_recovered = state.is_recovered && *found != nothing;
+                    seen.extend(effect.into_iter().chain(is_recovered.then_some(Effect::Recovery)));
+                }
                 Err(problem) => panic!("{cell:?}: {problem}"),
             }
         }
@@ -94,11 +108,11 @@ impl CellState {
         Self { original, ..Self::default() }
     }
 
-    fn check(&mut self, cell: &Cell, found: &Content, now_ns: i64) -> Result<Option<Rewrite>, String> {
+    fn check(&mut self, cell: &Cell, found: &Content, now_ns: i64) -> Result<Option<Effect>, String> {
         let is_overdue = self.expired_since_ns.is_some_and(|since_ns| now_ns - since_ns > DAY_NS);
         if is_overdue || self.is_removed || !self.hidden_by.is_empty() {
             let is_empty = *found == Content::default();
-            return is_empty.then_some(is_overdue.then_some(Rewrite::Retention)).ok_or_else(|| {
+            return is_empty.then_some(is_overdue.then_some(Effect::Retention)).ok_or_else(|| {
                 format!("it is deleted or has expired ({is_overdue}), but queries find {found:?}")
             });
         }
@@ -106,18 +120,18 @@ impl CellState {
             return self.check_part(found).map(|()| None);
         }
         let Some(difference) = self.original.difference(found) else { return Ok(None) };
-        let rewrite = match (cell.signal, cell.service) {
-            (Signal::Span, _) if self.may_be_rewritten => Rewrite::Sampling,
-            (Signal::Sample, DOWNSAMPLED) if self.may_be_rewritten => Rewrite::Downsampling,
-            (Signal::Sample, AGGREGATED) if self.may_be_rewritten => Rewrite::Aggregation,
+        let effect = match (cell.signal, cell.service) {
+            (Signal::Span, _) if self.may_be_rewritten => Effect::Sampling,
+            (Signal::Sample, DOWNSAMPLED) if self.may_be_rewritten => Effect::Downsampling,
+            (Signal::Sample, AGGREGATED) if self.may_be_rewritten => Effect::Aggregation,
             _ => return Err(format!("it has changed: {difference}")),
         };
-        match rewrite {
-            Rewrite::Sampling => self.check_sampled(found.traces)?,
-            Rewrite::Aggregation => self.check_series(Thinning::Aggregation(MINUTE_NS), found)?,
+        match effect {
+            Effect::Sampling => self.check_sampled(found.traces)?,
+            Effect::Aggregation => self.check_series(Thinning::Aggregation(MINUTE_NS), found)?,
             _ => self.check_series(Thinning::Downsampling(DOWNSAMPLING_INTERVAL_NS), found)?,
         }
-        Ok(Some(rewrite))
+        Ok(Some(effect))
     }
 
     fn check_series(&self, thinning: Thinning, found: &Content) -> Result<(), String> {
@@ -125,8 +139,11 @@ impl CellState {
             let after = found.series.get(key).cloned().unwrap_or_default();
             let tolerance = match (thinning, question) {
                 (Thinning::Downsampling(_), _) if shape == "steps" || shape == "sparse" => Some(0.0),
-                (_, Question::Quantile)
-                | (Thinning::Aggregation(_), Question::OfFloats(Function::Increase)) => Some(0.02),
+                (Thinning::Aggregation(_), Question::Quantile | Question::OfFloats(Function::Increase)) => {
+                    Some(0.02)
+                }
+                // The bounds are those of the buckets, so a quantile only has to exist.
+                (Thinning::Downsampling(_), Question::Quantile) => Some(f64::INFINITY),
                 _ => None,
             };
             if tolerance.is_some_and(|share| !bounds::is_within(share, before, &after)) {

@@ -110,6 +110,9 @@ async fn rewrite(limits: &str, thinning: Thinning, removed: &[&str]) {
             changed += usize::from(!bounds::are_equal(result, after));
         }
     }
+    let range = [("metrics", "node_load1"), ("start", &start_ns.to_string()), ("dry_run", "true")];
+    let dry_run = call(&server, Method::POST, "/trefoil/api/v1/deletes", &range, &Value::Null).await;
+    assert!(dry_run["warnings"].to_string().contains("exact only to the interval"), "{dry_run}");
     assert!(changed * 4 > before.len(), "only {changed} of {} results show a rewrite", before.len());
 }
 

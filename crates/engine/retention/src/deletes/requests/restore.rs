@@ -139,14 +139,17 @@ fn plain(requests: &[ParsedRequest]) -> Vec<DeleteRequest> {
 }
 
 impl DeleteRequests {
-    /// The requests of `tenant` in a backup. A backup keeps finished requests for ever, so those that were cancelled after a restore
-    /// are left out here.
+    /// The requests of `tenant` in a state of a backup, without those that its `newest` state knows as cancelled.
     ///
     /// # Errors
     /// Errors of the bucket; [`base::ErrorKind::Unavailable`] before the requests were read.
-    pub fn saved<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<Vec<DeleteRequest>>> {
+    pub fn saved<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        newest: &'a Self,
+    ) -> BoxFuture<'a, Result<Vec<DeleteRequest>>> {
         Box::pin(async move {
-            let (mut requests, times) = (self.all(tenant)?, self.read_times(tenant).await?);
+            let (mut requests, times) = (self.all(tenant)?, newest.read_times(tenant).await?);
             requests.retain(|request| !times.is_cancelled(request));
             Ok(requests)
         })

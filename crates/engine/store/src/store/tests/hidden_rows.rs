@@ -219,7 +219,7 @@ async fn check(
     selection: Selection,
     deletions: &[Arc<TestDeletion>],
 ) -> (ScanCounts, usize) {
-    let all: Deletions = deletions.iter().map(|deletion| -> Arc<dyn Deletion> { deletion.clone() }).collect();
+    let all: Deletions = deletions.iter().map(|deletion| deletion.clone() as Arc<dyn Deletion>).collect();
     let complete = runs(store, Selection { stats: Arc::default(), ..selection.clone() }.complete()).await;
     let expected = needs.result(complete.into_iter().filter_map(|run| run.without(&all)).collect());
     for deletion in deletions {

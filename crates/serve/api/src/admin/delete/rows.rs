@@ -51,6 +51,28 @@ pub async fn stored_part(
     TimeRange::new(range.start_ns, range.end_ns.min(newest_ns.saturating_add(1)))
 }
 
+/// Warns if an end of `range` may lie among metrics that a rule has thinned out. A request removes only stored samples, and queries
+/// restore others between them.
+pub fn inexact_range_warning(
+    context: &Context,
+    tenant: &Tenant,
+    queries: &[(Signal, &str)],
+    range: TimeRange,
+) -> Option<String> {
+    let limits = context.limits()(tenant);
+    let of_downsampling = limits.downsampling.iter().map(|rule| rule.after.ns());
+    let after_ns =
+        of_downsampling.chain(limits.label_aggregation.iter().map(|rule| rule.after.ns())).min()?;
+    let thinned_ns = 1..context.clock().now_ns().saturating_sub(after_ns);
+    let is_inexact = queries.iter().any(|(signal, _)| *signal == Signal::Sample)
+        && (thinned_ns.contains(&range.start_ns) || thinned_ns.contains(&range.end_ns));
+    is_inexact.then(|| {
+        "in downsampled or aggregated metrics, start and end are exact only to the interval of the rule, so a shorter range may delete \
+         nothing; check the result with a query"
+            .to_owned()
+    })
+}
+
 fn all_rows(context: &Context, signal: Signal) -> Arc<dyn Select> {
     context.stores()[signal].select_with_own_streams(&Policy::unrestricted(), context.pool())
 }
@@ -104,11 +126,11 @@ pub async fn count(
     };
     let store_of = |signal| all_rows(context, signal);
     let counts = dry_run.count(queries, &store_of).await?;
-    let body = Json(counts_json(queries, &counts));
+    let body = Json(counts_json(queries, &counts, inexact_range_warning(context, tenant, queries, range)));
     Ok((Extension(Change("dry run; nothing was deleted".to_owned())), body).into_response())
 }
 
-fn counts_json(queries: &[(Signal, &str)], counts: &[MatchingRows]) -> Value {
+fn counts_json(queries: &[(Signal, &str)], counts: &[MatchingRows], of_range: Option<String>) -> Value {
     let selection = |((signal, query), count): (&(Signal, &str), &MatchingRows)| json!({"signal": signal.name(), "query": query, "rows": count.rows, "streams": count.streams, "truncated": count.is_cut});
     let warning = counts.iter().any(|count| count.is_cut).then(|| {
         format!(
@@ -118,5 +140,5 @@ fn counts_json(queries: &[(Signal, &str)], counts: &[MatchingRows]) -> Value {
         )
     });
     let selections: Vec<Value> = queries.iter().zip(counts).map(selection).collect();
-    json!({"dry_run": true, "selections": selections, "warnings": Vec::from_iter(warning)})
+    json!({"dry_run": true, "selections": selections, "warnings": Vec::from_iter(warning.into_iter().chain(of_range))})
 }

@@ -275,12 +275,15 @@ pub async fn delete(
     tenants: Tenants,
     Path((group, version, _namespace, plural, uid)): ObjectPath,
     RawQuery(query): RawQuery,
+    body: Bytes,
 ) -> HttpResult {
     let resource = Resource::of_path(&group, &version, &plural)?;
     let documents = context.dashboards_of(&tenants)?;
     let entry = catalogue::get(&documents, resource.kind, &uid).await?.0;
     let author = author_of(&tenants, "");
-    if !is_trial(query)? {
+    // Clients of Kubernetes may also send their options as the body.
+    let options: Value = serde_json::from_slice(&body).unwrap_or_default();
+    if !is_trial(query)? && options["dryRun"].as_array().is_none_or(Vec::is_empty) {
         if resource.kind == Kind::Folder {
             folders::remove(&documents, &uid, &author).await?;
         } else {

@@ -5,7 +5,9 @@ use base::{ErrorKind, Result};
 use futures_util::StreamExt as _;
 use hashbrown::HashMap;
 use model::sample::Sample;
+use model::segment::Segment;
 use model::{Projection, RunStats, Select, Selection, StreamStats, TimeRange};
+use std::cmp::Reverse;
 
 /// Longest interval that is reported. Longer pauses are gaps, as they are for instant selectors.
 pub const SAMPLE_INTERVAL_MAX_NS: i64 = 5 * MINUTE_NS;
@@ -22,7 +24,7 @@ const PROBES_MAX: usize = 3;
 const SAMPLES_MAX: usize = 8;
 
 /// Approximate memory of a series in a probe.
-const SERIES_BYTES: u64 = 192;
+const SERIES_BYTES: u64 = 448;
 
 /// Returns the interval in nanoseconds, rounded to seconds; 0 if no series has two samples.
 ///
@@ -91,24 +93,39 @@ fn probes(streams: &[StreamStats], range: TimeRange) -> Vec<Probe> {
     chosen
 }
 
+struct StoredSample {
+    ts_ns: i64,
+    /// Distance between the samples that were removed before it, which queries restore.
+    spacing_ns: Option<i64>,
+}
+
 /// The longest of the series' median intervals. A median ignores a missed scrape, and the last export of a program that ends.
 async fn longest_interval_ns(store: &dyn Select, selection: Selection) -> Result<i64> {
     let mut lease = selection.budget.lease(0)?;
     let mut runs =
-        store.select(Selection { projection: Projection { body: true, metadata: false }, ..selection });
-    let mut newest = HashMap::<u64, Vec<i64>>::new();
+        store.select(Selection { projection: Projection { body: true, metadata: true }, ..selection });
+    let mut newest = HashMap::<u64, Vec<StoredSample>>::new();
     while let Some(run) = runs.next().await.transpose()? {
-        let times_ns = newest.entry(run.stream.fingerprint).or_default();
-        let rows = run.rows.rows().rev();
-        let samples = rows.filter(|row| !matches!(Sample::decode(row.body), Some(Sample::Exemplar(_))));
-        times_ns.extend(samples.take(SAMPLES_MAX).map(|row| row.ts_ns));
-        times_ns.sort_unstable_by(|a, b| b.cmp(a));
-        times_ns.dedup();
-        times_ns.truncate(SAMPLES_MAX);
+        let samples = newest.entry(run.stream.fingerprint).or_default();
+        let rows = run
+            .rows
+            .rows()
+            .rev()
+            .filter(|row| !matches!(Sample::decode(row.body), Some(Sample::Exemplar(_))));
+        samples.extend(rows.take(SAMPLES_MAX).map(|row| StoredSample {
+            ts_ns: row.ts_ns,
+            spacing_ns: Segment::of_row(&row).map(|segment| segment.spacing_ns()),
+        }));
+        samples.sort_unstable_by_key(|sample| Reverse(sample.ts_ns));
+        samples.dedup_by_key(|sample| sample.ts_ns);
+        samples.truncate(SAMPLES_MAX);
         lease.resize(newest.len() as u64 * SERIES_BYTES)?;
     }
-    let median_ns = |times_ns: &Vec<i64>| {
-        let mut intervals_ns: Vec<i64> = times_ns.windows(2).map(|pair| pair[0] - pair[1]).collect();
+    let median_ns = |samples: &Vec<StoredSample>| {
+        let interval_before = |(at, sample): (usize, &StoredSample)| {
+            sample.spacing_ns.or_else(|| Some(sample.ts_ns - samples.get(at + 1)?.ts_ns))
+        };
+        let mut intervals_ns: Vec<i64> = samples.iter().enumerate().filter_map(interval_before).collect();
         intervals_ns.sort_unstable();
         intervals_ns.get(intervals_ns.len() / 2).copied()
     };

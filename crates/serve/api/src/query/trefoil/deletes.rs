@@ -40,7 +40,11 @@ pub async fn add(State(context): State<Context>, tenants: Tenants, params: Param
         return rows::dry_run(&context, &tenants, &queries, range).await;
     }
     let id = requests(&context)?.add(tenants.single()?, &queries, range).await?;
-    let mut response = json_response(json!({ "request_id": id }).to_string().into_bytes());
+    let mut body = json!({ "request_id": id });
+    if let Some(warning) = rows::inexact_range_warning(&context, tenants.single()?, &queries, range) {
+        body["warnings"] = json!([warning]);
+    }
+    let mut response = json_response(body.to_string().into_bytes());
     *response.status_mut() = StatusCode::ACCEPTED;
     let change = Change::deletion(&id, &queries, range);
     Ok(([(REQUEST_ID, id)], Extension(change), response).into_response())

@@ -101,9 +101,13 @@ async fn destructive_calls_reject_parameters_that_they_do_not_know() {
         "DELETE /loki/api/v1/delete?request_id=1&force=true",
         "PUT /api/v1/admin/tsdb/delete_series?match%5B%5D=up&start=1&end=2",
         "DELETE /prometheus/config/v1/rules/team/group?subtype=mimir",
+        "DELETE /prometheus/config/v1/rules/team%2Fa/b%2Fc?subtype=mimir&namespace=team/a&group=b/c",
     ] {
         assert!(!answer(call, "").await.contains("unknown parameter"), "{call}");
     }
     assert!(answer("DELETE /trefoil/api/v1/tenants/acme", "dry_run=true").await.contains("into the URL"));
+    for call in ["DELETE /trefoil/api/v1/tenants/acme", "POST /trefoil/api/v1/deletes?metrics=up"] {
+        assert!(answer(call, r#"{"dry_run":true}"#).await.contains("nothing was changed"), "{call}");
+    }
     assert!(answer("DELETE /trefoil/api/v1/tenants/acme?dry_run", "").await.contains("true or false"));
 }

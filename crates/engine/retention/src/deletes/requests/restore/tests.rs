@@ -40,7 +40,8 @@ impl Storage {
     }
 
     async fn back_up(&self) -> SavedRequests {
-        let of_state = self.requests().await.saved(&self.tenant).await.unwrap();
+        let requests = self.requests().await;
+        let of_state = requests.saved(&self.tenant, &requests).await.unwrap();
         SavedRequests { newest: of_state.clone(), of_state, recorded_ns: Some(self.clock.now_ns()) }
     }
 
@@ -107,6 +108,17 @@ async fn a_reopened_request_can_be_cancelled_and_stays_cancelled() {
     let again = storage.restore(&saved, Blocks).await;
     assert!(!again.is_changed && again.erasures.is_empty());
     assert_eq!(storage.requests().await.all(&storage.tenant).unwrap(), []);
+}
+
+#[tokio::test]
+async fn a_request_that_was_cancelled_after_its_state_is_not_saved() {
+    let storage = Storage::new(&Clock::manual(DAY_NS));
+    storage.add("cancelled", LINES).await;
+    let (of_state, newest) = (storage.requests().await, storage.requests().await);
+    let unaware = Storage::new(&storage.clock).requests().await;
+    newest.cancel(&storage.tenant, "cancelled", DAY_NS).await.unwrap();
+    assert_eq!(of_state.saved(&storage.tenant, &unaware).await.unwrap().len(), 1);
+    assert_eq!(of_state.saved(&storage.tenant, &newest).await.unwrap(), []);
 }
 
 #[tokio::test]

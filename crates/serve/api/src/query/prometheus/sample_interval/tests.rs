@@ -50,3 +50,17 @@ async fn the_slowest_series_decides() {
     }
     assert_eq!(measured_s(&[fast, every(60, 0..120)], 3).await, 60);
 }
+
+#[tokio::test]
+async fn a_downsampled_series_has_the_interval_of_its_restored_samples() {
+    let (store, mut batch) = (MemoryStore::new(), BatchBuilder::new(Tenant::single(), Signal::Sample, 0));
+    for ts_ns in [1, 2, 3].map(|at| at * 30 * MINUTE_NS) {
+        let segment = Segment::new(ts_ns - 30 * MINUTE_NS, ts_ns, 59, 30 * MINUTE_NS).unwrap();
+        batch.add_row(RowRef { ts_ns, body: &float_body(1.0), metadata: segment.metadata().as_ref() });
+    }
+    batch.end_stream(Labels::from_pairs([("job", "old")]).as_ref());
+    store.append(batch.build()).await.unwrap();
+    let range = TimeRange::new(0, 120 * MINUTE_NS);
+    let selection = Selection::new(Tenant::single(), Signal::Sample, range, ByteBudget::unbounded("test"));
+    assert_eq!(measure(&store, selection).await.unwrap(), 30 * SECOND_NS);
+}
