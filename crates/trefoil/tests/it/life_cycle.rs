@@ -15,12 +15,12 @@ use crate::harness::{Random, TestClock};
 use deployment::Deployment;
 use history::Step::{
     BackUp, Cancel, Compact, Delete, DeleteDashboard, Flush, Mask, PassTime, Pin, Push, RepeatPush,
-    RestoreInPlace, RestoreOnNewHost, Unpin,
+    RestoreInPlace, RestoreOnNewHost, Undo, Unpin,
 };
 use history::{History, Step};
 
 /// A user deletes new data by mistake, notices that when it is gone, and gets it back. Single steps would seldom meet in this order.
-const MISTAKE: &[Step] = &[Push, BackUp, Delete, PassTime, PassTime, RestoreInPlace, Cancel];
+const MISTAKE: &[Step] = &[Push, BackUp, Delete, PassTime, PassTime, Undo];
 
 /// The sequences of steps that a history has in random order, and how often it has each.
 const SEQUENCES: [(&[Step], usize); 15] = [

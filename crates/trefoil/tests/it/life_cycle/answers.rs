@@ -1,4 +1,4 @@
-//! What a server answers about the episodes.
+//! The answers of a server about the episodes.
 
 use super::bounds::{self, Function, Points};
 use super::deployment::{get, items};
@@ -53,7 +53,7 @@ impl Question {
     }
 }
 
-/// What the queries find of a cell. Only the fields of its signal are set.
+/// The results of the queries for one cell. Only the fields of its signal are set.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Content {
     /// Times and texts, sorted.

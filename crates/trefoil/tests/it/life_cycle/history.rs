@@ -39,6 +39,8 @@ pub enum Step {
     BackUp,
     RestoreOnNewHost,
     RestoreInPlace,
+    /// Restores the newest state, and cancels the last delete request.
+    Undo,
 }
 
 /// A state of the backup.
@@ -63,14 +65,15 @@ pub struct History {
     model: Model,
     has_mask: bool,
     requests: BTreeMap<RequestId, Request>,
+    last_request: RequestId,
     backups: Vec<Backup>,
     seen: BTreeSet<Effect>,
 }
 
 impl History {
     pub fn new(deployment: Deployment, random: Random) -> Self {
-        let (model, requests, backups, seen) = Default::default();
-        Self { deployment, random, model, has_mask: false, requests, backups, seen }
+        let (model, requests, last_request, backups, seen) = Default::default();
+        Self { deployment, random, model, has_mask: false, requests, last_request, backups, seen }
     }
 
     pub fn unseen_effects(&self) -> Vec<Effect> {
@@ -88,11 +91,18 @@ impl History {
             Step::Pin => self.pin().await,
             Step::Unpin => self.unpin().await,
             Step::Delete => self.delete().await,
-            Step::Cancel => self.cancel().await,
+            Step::Cancel => self.cancel_any().await,
             Step::DeleteDashboard => self.delete_dashboard().await,
             Step::BackUp => self.back_up().await,
             Step::RestoreOnNewHost => self.restore_on_new_host().await,
-            Step::RestoreInPlace => self.restore_in_place().await,
+            Step::RestoreInPlace => {
+                let state = self.random.index(self.backups.len());
+                self.restore_in_place(state).await;
+            }
+            Step::Undo => {
+                self.restore_in_place(self.backups.len() - 1).await;
+                self.cancel(self.last_request.clone()).await;
+            }
         }
         self.deployment.settle().await;
         self.model.age(now_ns());
@@ -242,6 +252,7 @@ impl History {
                 state.hidden_by.insert(id.clone());
             }
         }
+        self.last_request.clone_from(&id);
         self.requests.insert(id, Request { signal, user, open_since_ns: Some(now_ns()) });
         self.note_request(signal, user);
     }
@@ -252,7 +263,7 @@ impl History {
         }
     }
 
-    async fn cancel(&mut self) {
+    async fn cancel_any(&mut self) {
         let mut open: Vec<_> = self
             .requests
             .iter()
@@ -260,6 +271,10 @@ impl History {
             .collect();
         open.sort();
         let Some((_, id)) = self.choose(open) else { return };
+        self.cancel(id).await;
+    }
+
+    async fn cancel(&mut self, id: RequestId) {
         let (status, answer) =
             send(self.any_node(), Method::DELETE, DELETES, &[("request_id", &id)], &Value::Null).await;
         assert_eq!(status, 204, "{answer}");
@@ -309,9 +324,8 @@ impl History {
         }
     }
 
-    async fn restore_in_place(&mut self) {
-        let older = if self.random.is_heads() { 0 } else { self.random.index(self.backups.len()) };
-        let backup = &self.backups[self.backups.len() - 1 - older];
+    async fn restore_in_place(&mut self, state: usize) {
+        let backup = &self.backups[state];
         let report = self.deployment.restore(&backup.id, &self.deployment.nodes[0]).await;
         println!("{:?} {:?}", report.notes, report.omissions);
         self.deployment.settle_after_restore().await;

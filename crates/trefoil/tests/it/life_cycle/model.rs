@@ -1,4 +1,4 @@
-//! What the guides let a user expect of each cell after the steps so far.
+//! The state that the guides let a user expect of each cell after the steps so far.
 
 use super::answers::{Answers, Cell, Content, Question, TraceCounts};
 use super::bounds::{self, Function, Points, Thinning};
