@@ -212,6 +212,23 @@ impl Engine {
         })
     }
 
+    /// Replaces one block by its rewritten form. Returns false only if the block is no longer listed.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Unavailable`], also while an output has the name of a removed block, as the rewrite of a restored block can. The
+    /// caller must then try again later, and must not take the block for finished.
+    pub(crate) async fn replace_one(&self, input: &Arc<BlockMeta>, outputs: Vec<BlockMeta>) -> Result<bool> {
+        let is_replaced = self.replace(std::slice::from_ref(input), outputs).await?;
+        if !is_replaced && self.catalogue.state().has(&input.tenant, &input.name) {
+            let text = format!(
+                "the replacement of the block {} equals a block that is about to be deleted",
+                input.name
+            );
+            return Err(Error::unavailable(text));
+        }
+        Ok(is_replaced)
+    }
+
     /// Compacts `inputs` and puts the resulting blocks one by one, so that at most one is in memory.
     ///
     /// # Errors

@@ -220,14 +220,7 @@ impl Engine {
         let input = self.pool.run(open).await??;
         let output = self.write_remaining(vec![input], Some(deletion.clone()), mode).await?;
         let names: Vec<String> = output.metas.iter().map(|meta| meta.name.clone()).collect();
-        if !self.replace(std::slice::from_ref(meta), output.metas).await? {
-            // After a restore, the result can equal a removed block. Another try is of no use until that is deleted.
-            if self.catalogue.state().has(&meta.tenant, &meta.name) {
-                return Err(Error::unavailable(
-                    "its replacement has the name of a block that is about to be deleted",
-                )
-                .into());
-            }
+        if !self.replace_one(meta, output.metas).await? {
             return Ok(0);
         }
         clean.extend(names);

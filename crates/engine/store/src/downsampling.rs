@@ -248,7 +248,7 @@ impl Engine {
         let mut output = self.write_remaining(vec![open().await?], Some(dropped), mode).await?;
         output.metas.iter_mut().for_each(|meta| meta.downsampled = Some(downsampled));
         let size_bytes: u64 = output.metas.iter().map(|meta| meta.size_bytes).sum();
-        if !self.replace(std::slice::from_ref(meta), output.metas).await? {
+        if !self.replace_one(meta, output.metas).await? {
             return Ok(false);
         }
         self.metrics.blocks_rewritten.inc();

@@ -148,7 +148,7 @@ impl Engine {
         }
         let remaining = self.write_remaining(vec![kept], Some(deletion), mode).await?.metas;
         let remaining_bytes: u64 = remaining.iter().map(|meta| meta.size_bytes).sum();
-        if !self.replace(std::slice::from_ref(meta), remaining).await? {
+        if !self.replace_one(meta, remaining).await? {
             return Ok(None);
         }
         match remaining_bytes {

@@ -180,7 +180,7 @@ impl Engine {
         let input = self.pool.run(move || BlockCursor::new(block, &kept, &budget)).await??;
         let output = self.write_remaining(vec![input], expired, mode).await?;
         let rows: u64 = output.metas.iter().map(|meta| meta.rows).sum();
-        if !self.replace(std::slice::from_ref(meta), output.metas).await? {
+        if !self.replace_one(meta, output.metas).await? {
             return Ok(false);
         }
         self.sync_points.reach(SyncPoint::Committed).await;
