@@ -54,7 +54,7 @@ pub async fn check(request: Request, effect: Effect, known: Names) -> HttpResult
         // curl declares every body as a form.
         if is_form && !content.trim_ascii_start().starts_with(b"{") {
             form::decode(&content, &mut pairs)?;
-        } else if has_dry_run && !matches!(content.trim_ascii(), b"" | b"{}") {
+        } else if has_dry_run && !matches!(content.trim_ascii(), b"" | b"{}" | b"null") {
             let text = "the body is no form, so nothing was changed; put the parameters into the URL";
             return Err(HttpError::bad_request(text.to_owned()));
         }
