@@ -1,4 +1,4 @@
-// What the builder's lists offer: the metrics, fields and values that the server has in the present range.
+// Fetches the metrics, fields and values of the present range for the builder's lists.
 
 import { logFields, searchLogValues } from '../../api/logValues'
 import { fetchDetectedLabels, fetchFields } from '../../api/loki'

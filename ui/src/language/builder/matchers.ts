@@ -1,4 +1,4 @@
-// What LogQL and PromQL write alike: matchers of labels, and aggregations with their grouping.
+// Label matchers and grouped aggregations, which LogQL and PromQL write alike.
 
 import { alternatives, escapedRegex, quoted } from '../tokens'
 import type { Filter, Operator } from './model'

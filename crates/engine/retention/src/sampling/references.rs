@@ -65,7 +65,7 @@ impl References<'_> {
         let mut runs = self.stores[signal].select(selection);
         while let Some(run) = runs.next().await {
             let rows = run?.rows;
-            // Of the rows of metrics, only exemplars have ids, which are in their metadata.
+            // Exemplars are the only rows of metrics with ids, which are in their metadata.
             let may_have_ids = signal != Signal::Sample || rows.as_ref().has_metadata();
             if may_have_ids && !rows.rows().flat_map(|row| ids_of(&row)).all(|id| kept.add(&id)) {
                 return Ok(false);
