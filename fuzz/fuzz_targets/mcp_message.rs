@@ -2,10 +2,10 @@
 #![no_main]
 
 use futures_util::FutureExt as _;
+use mcp::protocol::Runner;
+use mcp::{Api, ApiAnswer, Tool, ToolError};
 use model::BoxFuture;
 use serde_json::Value;
-use tools::mcp::Runner;
-use tools::{Api, ApiAnswer, Tool, ToolError};
 
 struct Echo(Value);
 
@@ -27,5 +27,5 @@ impl Runner for Echo {
 
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {
     let server = Echo(serde_json::from_slice(input).unwrap_or_default());
-    tools::mcp::reply(input, None, &server).now_or_never();
+    mcp::protocol::reply(input, None, &server).now_or_never();
 });

@@ -19,7 +19,7 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
         proto::metrics(&rewritten).expect("a rewritten request is valid");
     }
     for metrics in [proto::metrics(bytes), json::metrics(bytes)].into_iter().flatten() {
-        let mut admission = ingest::samples::SampleAdmission::new(&tenant, &limits, 0, 1 << 20);
+        let mut admission = push_admission::samples::SampleAdmission::new(&tenant, &limits, 0, 1 << 20);
         let _ = to_series(&metrics, &options, &mut admission);
         let batch = admission.finish().batch;
         model::Batch::decode(batch.bytes().clone()).expect("an admitted batch is valid");

@@ -38,7 +38,7 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let _ = write_v2::decode(bytes, &mut RoundTrip);
     let (tenant, limits) = (Tenant::single(), Limits::default());
     for version in [1, 2] {
-        let mut admission = ingest::samples::SampleAdmission::new(&tenant, &limits, 0, 1 << 20);
+        let mut admission = push_admission::samples::SampleAdmission::new(&tenant, &limits, 0, 1 << 20);
         let _ = match version {
             1 => write_v1::decode(bytes, &mut admission),
             _ => write_v2::decode(bytes, &mut admission),

@@ -158,8 +158,8 @@ pub const STEPS: &[Step] = &[
         command: ".ci/keycloak",
         needs: &["program", "install-keycloak"],
         paths: &[
-            "crates/serve/identity/",
-            "crates/serve/sessions/",
+            "crates/access/identity/",
+            "crates/access/sessions/",
             "docs/guide/identity-providers.md",
             "tests/harness/",
             "tests/keycloak/",

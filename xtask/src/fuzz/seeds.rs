@@ -37,12 +37,12 @@ fn origins(target: &str) -> &'static [Origin] {
     match target {
         "agent_config" => &[Tests("crates/collect/stages"), Tests("crates/app/migrate"), Manual],
         "aggregation_record" => &[Tests("crates/engine/aggregation/src/coverage")],
-        "alert_matchers" => &[Tests("crates/serve/alertmanager")],
-        "alertmanager_config" => &[Tests("crates/serve/alertmanager"), Manual],
+        "alert_matchers" => &[Tests("crates/alerting/alertmanager")],
+        "alertmanager_config" => &[Tests("crates/alerting/alertmanager"), Manual],
         "batch" => &[Records("tests/data_directories")],
-        "calendar" => &[Tests("crates/serve/alertmanager/src/schedule")],
+        "calendar" => &[Tests("crates/alerting/alertmanager/src/schedule")],
         "pod_annotations" => &[Tests("crates/collect/receivers/src/creator")],
-        "sessions" => &[Files("crates/serve/sessions/src/golden", ".json")],
+        "sessions" => &[Files("crates/access/sessions/src/golden", ".json")],
         "backup_state" => &[Files("crates/app/server/src/backup/golden", ".state")],
         "catalogue_entry" => &[Files("crates/engine/store/src/catalogue", ".jsonl")],
         "cluster_news" => &[Tests("crates/engine/cluster")],
@@ -54,32 +54,32 @@ fn origins(target: &str) -> &'static [Origin] {
         ],
         "disk_cache_page" => &[Files("crates/engine/bucket/src/disk_cache", ".page")],
         "document" => &[Files("crates/engine/tenant_state/src/documents/golden", "")],
-        "go_template" => &[Tests("crates/core/template"), Tests("crates/serve/alertmanager")],
+        "go_template" => &[Tests("crates/core/template"), Tests("crates/alerting/alertmanager")],
         "grafana_alerting" => &[Tests("crates/app/migrate/src/grafana")],
         "hidden_fields" => &[Files("crates/engine/hidden_fields/src/tests", ".txt")],
-        "incident_file" => &[Files("crates/serve/incident/src/file", ".trefoil")],
-        "ingest_rule" => &[Tests("crates/serve/ingest_control"), Manual],
+        "incident_file" => &[Files("crates/archive/incident/src/file", ".trefoil")],
+        "ingest_rule" => &[Tests("crates/ingestion/ingest_rule_store"), Manual],
         "key_index" => &[
             Files("crates/engine/index/src/keys", ".manifest"),
             Files("crates/engine/index/src/keys", ".keys"),
             Files("crates/engine/index/src/keys", ".labels"),
         ],
-        "label_policy" => &[Tests("crates/serve/auth/src/label_policy")],
-        "token_file" => &[Files("crates/serve/auth/src/token/golden", ".json")],
+        "label_policy" => &[Tests("crates/access/auth/src/label_policy")],
+        "token_file" => &[Files("crates/access/auth/src/token/golden", ".json")],
         "log_file" => &[Tests("crates/collect/logfile")],
         "long_query" => &[Tests("crates/serve/api/src/long_query")],
         "metric_file" => &[Files("crates/collect/metricfile/golden", ""), Tests("crates/collect/metricfile")],
         "log_operators" => &[Tests("crates/collect/operators")],
         "ottl" => &[Tests("crates/collect/processor")],
         "owned_object" => &[
-            Files("crates/serve/rules/src/store/golden", ".yaml"),
-            Files("crates/serve/alertmanager/src/silence/golden", ".json"),
+            Files("crates/alerting/rules/src/store/golden", ".yaml"),
+            Files("crates/alerting/alertmanager/src/silence/golden", ".json"),
         ],
         "page" => &[Pages("crates/engine/page/src")],
-        "rule_file" => &[Tests("crates/serve/rules"), Manual],
+        "rule_file" => &[Tests("crates/alerting/rules"), Manual],
         "docker_log" | "log_splitter" | "syslog_message" => &[Tests("crates/collect/agent/src/source")],
         "stack_trace" => {
-            &[Files("crates/serve/exceptions/src/tests", ".txt"), Tests("crates/serve/exceptions")]
+            &[Files("crates/analysis/exceptions/src/tests", ".txt"), Tests("crates/analysis/exceptions")]
         }
         "tempo_block" => &[Files("crates/collect/tempofile/golden", ".json")],
         "wal_segment" => {
@@ -117,15 +117,15 @@ fn query_origins(target: &str) -> &'static [Origin] {
 fn protocol_origins(target: &str) -> &'static [Origin] {
     use Origin::{Files, Tests};
     match target {
-        "diagnosed_line" => &[Origin::Lines("crates/serve/diagnosis_reader/src/logs", "lines.txt")],
+        "diagnosed_line" => &[Origin::Lines("crates/analysis/diagnosis_reader/src/logs", "lines.txt")],
         "exposition" => &[Tests("crates/core/wire/src/exposition"), Tests("crates/collect/scrape")],
         "pushgateway" => {
-            &[Tests("crates/serve/pushgateway"), Files("crates/serve/pushgateway/src/golden", "")]
+            &[Tests("crates/ingestion/pushgateway"), Files("crates/ingestion/pushgateway/src/golden", "")]
         }
-        "influx" => &[Tests("crates/serve/influx")],
+        "influx" => &[Tests("crates/ingestion/influx")],
         "statsd" => &[Tests("crates/collect/statsd")],
         "jaeger" => &[Tests("crates/core/wire/src/jaeger")],
-        "log_protocols" => &[Tests("crates/serve/log_protocols")],
+        "log_protocols" => &[Tests("crates/ingestion/log_protocols")],
         "loki_push_json" | "stream_labels" => &[Tests("crates/core/wire/src/loki")],
         "otlp_logs" | "otlp_metrics" | "otlp_traces_json" => &[Tests("crates/core/wire/src/otlp")],
         "otlp_export" | "otlp_records" => &[

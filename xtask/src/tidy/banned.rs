@@ -95,7 +95,7 @@ mod tests {
             ),
             ("crates/engine/store/src/a/tests.rs", "tokio::spawn(run());", 0),
             ("crates/core/task/src/lib.rs", "tokio::spawn(run());", 0),
-            ("crates/serve/rules/src/a.rs", r#"const JOB: &str = "trefoil/alerts";"#, 1),
+            ("crates/alerting/rules/src/a.rs", r#"const JOB: &str = "trefoil/alerts";"#, 1),
             ("crates/core/model/src/own_stream.rs", r#"Self::Audit => "trefoil/audit","#, 0),
         ] {
             let findings = check(&[Source { path: path.into(), text: text.to_owned() }]);

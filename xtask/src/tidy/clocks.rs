@@ -43,7 +43,16 @@ const WALL_CLOCK: Rule = Rule {
 
 const MONOTONIC_CLOCK: Rule = Rule {
     is_broken_by: names_std_instant,
-    scope: &["engine/", "serve/", "app/server/"],
+    scope: &[
+        "engine/",
+        "access/",
+        "analysis/",
+        "alerting/",
+        "ingestion/",
+        "archive/",
+        "serve/",
+        "app/server/",
+    ],
     // These measure or limit the duration of work, during which a test lets no time pass.
     exempt: &[
         "engine/logql/src/run",
@@ -55,17 +64,17 @@ const MONOTONIC_CLOCK: Rule = Rule {
         "engine/store/src/label_aggregation",
         "engine/store/src/replay.rs",
         "engine/store/src/select/task.rs",
-        "serve/alertmanager/src/tenant/causes.rs",
+        "alerting/alertmanager/src/tenant/causes.rs",
         "serve/api/src/query/loki/pagination.rs",
         "serve/api/src/query/loki/query_log.rs",
         "serve/api/src/query/queue.rs",
         "serve/api/src/query/request.rs",
         "serve/api/src/server/request_metrics.rs",
         "serve/api/src/slow_queries.rs",
-        "serve/dashboards/src/chromium.rs",
-        "serve/rules/src/evaluator",
-        "serve/rules/src/expand/expander.rs",
-        "serve/rules/src/history.rs",
+        "analysis/dashboards/src/chromium.rs",
+        "alerting/rules/src/evaluator",
+        "alerting/rules/src/expand/expander.rs",
+        "alerting/rules/src/history.rs",
     ],
     advice: "use `tokio::time::Instant`, which tests can advance",
 };
@@ -119,14 +128,14 @@ mod tests {
     #[test]
     fn only_product_code_without_an_exemption_is_reported() {
         for (rule, path, text, count) in [
-            (WALL_CLOCK, "serve/rules/src/a.rs", "clock: Clock::System,\nSystemTime::now()", 2),
-            (WALL_CLOCK, "serve/rules/src/a.rs", "// Clock::System\nclock.now_ns()", 0),
-            (WALL_CLOCK, "serve/rules/src/a/tests.rs", "Clock::System", 0),
-            (MONOTONIC_CLOCK, "serve/rules/src/a.rs", "use std::time::{Duration, Instant};", 1),
-            (MONOTONIC_CLOCK, "serve/rules/src/a.rs", "std::time::Instant::now()", 1),
+            (WALL_CLOCK, "alerting/rules/src/a.rs", "clock: Clock::System,\nSystemTime::now()", 2),
+            (WALL_CLOCK, "alerting/rules/src/a.rs", "// Clock::System\nclock.now_ns()", 0),
+            (WALL_CLOCK, "alerting/rules/src/a/tests.rs", "Clock::System", 0),
+            (MONOTONIC_CLOCK, "alerting/rules/src/a.rs", "use std::time::{Duration, Instant};", 1),
+            (MONOTONIC_CLOCK, "alerting/rules/src/a.rs", "std::time::Instant::now()", 1),
             (
                 MONOTONIC_CLOCK,
-                "serve/rules/src/a.rs",
+                "alerting/rules/src/a.rs",
                 "use std::time::Duration;\nuse tokio::time::Instant;",
                 0,
             ),

@@ -5,7 +5,19 @@ use std::fs;
 use std::path::Path;
 
 /// Folders of `crates`, from bottom to top. The last one is the crate of the program itself.
-const LAYERS: [&str; 6] = ["core", "engine", "collect", "serve", "app", "trefoil"];
+const LAYERS: [&str; 11] = [
+    "core",
+    "engine",
+    "collect",
+    "access",
+    "analysis",
+    "alerting",
+    "ingestion",
+    "archive",
+    "serve",
+    "app",
+    "trefoil",
+];
 
 /// A crate of the program.
 pub struct Crate {

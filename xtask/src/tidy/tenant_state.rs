@@ -5,7 +5,15 @@ use crate::source::Source;
 const REGISTRY: &str = "crates/engine/tenant_state/src/kind/registry.rs";
 
 /// The layers whose state in memory must name its kind.
-const FEATURE_LAYERS: [&str; 2] = ["crates/serve/", "crates/app/"];
+const FEATURE_LAYERS: [&str; 7] = [
+    "crates/access/",
+    "crates/analysis/",
+    "crates/alerting/",
+    "crates/ingestion/",
+    "crates/archive/",
+    "crates/serve/",
+    "crates/app/",
+];
 
 /// The crates that open documents and parts of the bucket. The others get their documents from them.
 const BUCKET_OWNERS: [&str; 5] = [
@@ -156,7 +164,7 @@ mod tests {
     #[test]
     fn only_the_wiring_opens_documents() {
         let text = "Documents::open(bucket, kind);\nbucket.with_prefix(name);\n// Documents::open(";
-        let paths = ["serve/a/src/lib.rs", "engine/retention/src/lib.rs", "app/server/src/lib.rs"];
+        let paths = ["serve/a/src/lib.rs", "engine/deletion/src/lib.rs", "app/server/src/lib.rs"];
         assert_eq!(paths.map(|path| findings(path, text)), [2, 2, 0]);
     }
 }

@@ -5,9 +5,9 @@
 //! cargo x bench --push-rate
 //! ```
 
-use ingest::lines::StreamCache;
-use ingest::lines::{LinePush, decode};
 use model::{Labels, LabelsRef, Limits, RowRef, Tenant};
+use push_admission::lines::StreamCache;
+use push_admission::lines::{LinePush, decode};
 use std::sync::Arc;
 use std::time::Instant;
 use wire::decompress::Encoding;

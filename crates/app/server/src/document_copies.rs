@@ -2,9 +2,9 @@
 
 use anyhow::{Context as _, Result};
 use bucket::Bucket;
+use deletion::deletes::DeleteRequests;
+use deletion::deletes::requests::{RestoreScope, SavedRequests, with_forgotten};
 use model::Tenant;
-use retention::deletes::DeleteRequests;
-use retention::deletes::requests::{RestoreScope, SavedRequests, with_forgotten};
 use std::collections::BTreeSet;
 use tenant_state::kind::Backup;
 use tenant_state::{Document, Documents, Edit, StateKind};
@@ -112,7 +112,7 @@ pub(crate) fn belongs_to(name: &str, tenant: Option<&Tenant>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use retention::deletes::requests::DeleteRequest;
+    use deletion::deletes::requests::DeleteRequest;
 
     const DELETES: &str = "deletes";
 

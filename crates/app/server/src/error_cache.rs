@@ -4,10 +4,10 @@ use crate::stores::Stores;
 use api::context::Core;
 use base::budget::Refusal;
 use base::{ErrorKind, Result};
+use deletion::deletes::DeleteRequests;
 use error_groups::{Dependency, ListDependencies, SummaryCache};
 use model::stream::fingerprint;
 use model::{BoxFuture, PerSignal, StreamQuery};
-use retention::deletes::DeleteRequests;
 use std::sync::Arc;
 use store::{RowSource, Store};
 

@@ -3,8 +3,8 @@
 use anyhow::{Result, ensure};
 use api::context::Context;
 use bucket::Bucket;
+use deletion::deletes::DeleteRequests;
 use pushgateway::GroupHolder;
-use retention::deletes::DeleteRequests;
 use std::sync::Arc;
 use tenant_state::{Documents, Holders, StateKind};
 

@@ -5,8 +5,8 @@ use anyhow::Result;
 use api::context::SignalStore;
 use bucket::Bucket;
 use config::Config;
+use deletion::sampling::{Sampler, SamplerParts};
 use model::{PerSignal, Signal, TenantLimits};
-use retention::sampling::{Sampler, SamplerParts};
 use store::Maintains;
 use tenant_state::{Documents, StateKind};
 

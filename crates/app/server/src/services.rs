@@ -24,12 +24,12 @@ use bucket::Bucket;
 use cluster::handoff::Handoff;
 use config::Config;
 use dashboards::DashboardStore;
+use deletion::deletes::DeleteRequests;
 use error_groups::MarkStore;
 use fleet::detail::DetailRequests;
-use ingest::samples::StoredMetricMetadata;
 use model::{Tenant, TenantLimits};
+use push_admission::samples::StoredMetricMetadata;
 use quota::Quotas;
-use retention::deletes::DeleteRequests;
 use rules::source::RuleFiles;
 use spanmetrics::SpanMetrics;
 use std::sync::Arc;
@@ -181,7 +181,7 @@ struct SharedWithRuler {
     marks: MarkStore,
     usage: Arc<UsageService>,
     own_changes: Arc<OwnChanges>,
-    ingest_rules: Arc<ingest_control::IngestRuleStore>,
+    ingest_rules: Arc<ingest_rule_store::IngestRuleStore>,
     tenant_rules: Arc<ingest_rules::TenantRules>,
 }
 

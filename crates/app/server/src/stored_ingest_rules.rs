@@ -4,7 +4,7 @@ use crate::cluster::ClusterNode;
 use anyhow::Result;
 use api::context::Core;
 use bucket::Bucket;
-use ingest_control::IngestRuleStore;
+use ingest_rule_store::IngestRuleStore;
 use ingest_rules::{HashKey, TenantRules};
 use std::sync::Arc;
 use tenant_state::{Documents, StateKind};

@@ -12,13 +12,13 @@ use base::{ErrorKind, Lease};
 use dashboards::{Entry, Kind};
 use http::{StatusCode, header};
 use incident::{Document, Export, Manifest, Redactor, Rule};
+use mcp::Api as _;
 use model::labels::GoQuoted;
 use model::{Matcher, OwnStream, PerSignal, TimeRange};
 use query::shared::engine::{check_split_bytes, scanned_bytes};
 use serde_json::Value;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
-use tools::Api as _;
 
 /// Most services, and most selectors of each signal.
 const CHOICES_MAX: usize = 100;

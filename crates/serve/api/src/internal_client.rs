@@ -15,13 +15,13 @@ use axum::extract::{FromRequestParts, Request};
 use base::Lease;
 use http::request::Parts;
 use http::{Extensions, HeaderMap, HeaderValue, Uri};
+use mcp::protocol::Runner;
+use mcp::{Api, ApiAnswer, Tool, ToolError};
 use model::BoxFuture;
 use parking_lot::Mutex;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 use std::sync::Arc;
-use tools::mcp::Runner;
-use tools::{Api, ApiAnswer, Tool, ToolError};
 use tower::ServiceExt as _;
 use wire::response::missing_data;
 

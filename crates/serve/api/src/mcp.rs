@@ -9,9 +9,9 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::response::IntoResponse as _;
 use http::{HeaderMap, StatusCode};
+use mcp::protocol::{Headers, Reply, Runner as _};
+use mcp::{REQUEST_BYTES_MAX, Tool, ToolError};
 use serde_json::Value;
-use tools::mcp::{Headers, Reply, Runner as _};
-use tools::{REQUEST_BYTES_MAX, Tool, ToolError};
 
 impl From<ToolError> for HttpError {
     fn from(error: ToolError) -> Self {
@@ -28,7 +28,7 @@ pub async fn message(caller: InternalClient, headers: HeaderMap, body: Body) -> 
         name: header("mcp-name"),
     };
     let reply = match axum::body::to_bytes(body, REQUEST_BYTES_MAX).await {
-        Ok(message) => tools::mcp::reply(&message, Some(headers), &caller).await,
+        Ok(message) => mcp::protocol::reply(&message, Some(headers), &caller).await,
         Err(_) => Reply::too_large(),
     };
     let status = StatusCode::from_u16(reply.status).unwrap_or(StatusCode::OK);
@@ -54,5 +54,5 @@ pub async fn tool(Path(name): Path<String>, caller: InternalClient, body: Body) 
 
 /// `GET /trefoil/api/v1/openapi.json`
 pub async fn openapi(_: TokenHolder, State(context): State<Context>) -> HttpResult {
-    json_of(&tools::openapi::document(context.config().server.http_path_prefix.trim_end_matches('/')))
+    json_of(&mcp::openapi::document(context.config().server.http_path_prefix.trim_end_matches('/')))
 }

@@ -2,8 +2,8 @@
 
 use crate::args::Language;
 use anyhow::anyhow;
+use mcp::variables::with_placeholders;
 use query::{logql, promql, traceql};
-use tools::variables::with_placeholders;
 
 /// The language of `text`. What is valid in several, such as `{app="shop"}`, is LogQL.
 pub fn recognize(text: &str) -> Language {

@@ -7,14 +7,14 @@ use anyhow::Result;
 use futures_util::StreamExt as _;
 use futures_util::future::{AbortHandle, abortable};
 use futures_util::stream::FuturesUnordered;
+use mcp::protocol::{Reply, Runner};
+use mcp::{REQUEST_BYTES_MAX, Tool, ToolError};
 use model::BoxFuture;
 use reqwest::Method;
 use serde_json::Value;
 use std::collections::HashMap;
 use std::io::{BufRead as _, Read as _};
 use tokio::sync::mpsc;
-use tools::mcp::{Reply, Runner};
-use tools::{REQUEST_BYTES_MAX, Tool, ToolError};
 
 /// Most messages that are answered at the same time. Further ones are not read meanwhile.
 const RUNNING_MAX: usize = 32;
@@ -52,7 +52,7 @@ async fn reply(line: Vec<u8>, server: &Server) -> Reply {
     if line.len() > REQUEST_BYTES_MAX {
         Reply::too_large()
     } else {
-        tools::mcp::reply(&line, None, server).await
+        mcp::protocol::reply(&line, None, server).await
     }
 }
 
@@ -82,7 +82,7 @@ impl Runner for Server {
         arguments: &'a Value,
     ) -> BoxFuture<'a, Result<Value, ToolError>> {
         Box::pin(async move {
-            let path = format!("{}/{}", tools::PATH, tool.name);
+            let path = format!("{}/{}", mcp::PATH, tool.name);
             let answer = self.0.send(Method::POST, &path, Some(arguments)).await;
             match answer.map_err(|error| ToolError::new(502, &format!("{error:#}")))? {
                 (200, text) => serde_json::from_str(&text).map_err(|_| {

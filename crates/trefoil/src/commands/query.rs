@@ -13,8 +13,8 @@ use crate::args::{ContextOptions, InstantOptions, Language, OutputFormat, QueryO
 use crate::terminal::{Colors, ProgressBar, bytes_text};
 use anyhow::{Result, bail};
 use base::unit::{DAY_NS, MINUTE_NS, Period, SECOND_NS};
+use mcp::variables;
 use serde_json::Value;
-use tools::variables;
 
 /// Points of a plot whose step is not given.
 const POINTS: i64 = 240;

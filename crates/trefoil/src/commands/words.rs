@@ -17,7 +17,7 @@ pub fn is_words(text: &str) -> bool {
 /// Whether `text` is words, and cannot be the query of a metric.
 pub fn is_only_words(text: &str) -> bool {
     use promql::parse::ast::Expr;
-    let parsed = promql::parse(&tools::variables::with_placeholders(text));
+    let parsed = promql::parse(&mcp::variables::with_placeholders(text));
     is_words(text) && matches!(parsed, Err(_) | Ok(Expr::String(_)))
 }
 

@@ -2,8 +2,8 @@
 
 use crate::alerts::webhook;
 use crate::harness::{Server, TestClock, wait_for};
+use crate::mcp_tools::check_answer;
 use crate::shop_incident::{call_tool, send};
-use crate::tools::check_answer;
 use base::unit::{MS_NS, SECOND_NS};
 use reqwest::Method;
 use serde_json::{Value, json};

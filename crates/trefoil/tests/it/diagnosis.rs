@@ -2,8 +2,8 @@
 
 use crate::harness::{DAY, Server, TestClock, now_ns, run, run_on, trefoil};
 use crate::incident_file::Viewer;
+use crate::mcp_tools::check_answer;
 use crate::shop_incident::{PASSWORD, call_tool, send};
-use crate::tools::check_answer;
 use base::unit::{MINUTE_NS, MS_NS, SECOND_NS};
 use reqwest::Method;
 use serde_json::{Value, json};

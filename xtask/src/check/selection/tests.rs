@@ -7,7 +7,7 @@ fn project() -> Project {
         ("crates/engine/logql", "[dependencies]\nbase.workspace = true"),
         ("crates/engine/promql", "[dependencies]\nbase.workspace = true"),
         ("crates/engine/policy", "[dev-dependencies]\nlogql = { workspace = true }"),
-        ("crates/serve/auth", "[dependencies]\npolicy.workspace = true"),
+        ("crates/access/auth", "[dependencies]\npolicy.workspace = true"),
         ("crates/serve/api", "[dependencies]\nlogql.workspace = true\npromql.workspace = true"),
         ("crates/trefoil", "[dependencies]\napi.workspace = true\nauth.workspace = true"),
     ];

@@ -5,7 +5,7 @@ use base::Result;
 use bytes::Bytes;
 use cluster::transport::Service;
 use futures_util::future::BoxFuture;
-use ingest_control::IngestRuleStore;
+use ingest_rule_store::IngestRuleStore;
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -150,7 +150,7 @@ async fn rows_that_were_loaded_again_after_a_deletion_stay_visible() {
     let mut progress = stores.startup_progress();
     while progress.phase() != store::Phase::Ready && progress.changed().await {}
 
-    let deletion = retention::deletes::condition::RowDeletion::new(
+    let deletion = deletion::deletes::condition::RowDeletion::new(
         Signal::Line,
         &Tenant::single(),
         r#"{app="a"}"#,

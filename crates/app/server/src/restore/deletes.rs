@@ -1,12 +1,12 @@
-//! The delete requests of a restore. `retention::deletes::requests` decides which of them are opened again.
+//! The delete requests of a restore. `deletion::deletes::requests` decides which of them are opened again.
 
 use super::{Options, ReopenedRequest};
 use crate::backup::State;
 use anyhow::{Context as _, Result};
 use bucket::Bucket;
+use deletion::deletes::DeleteRequests;
+use deletion::deletes::requests::{RestoreScope, SavedRequests};
 use model::Tenant;
-use retention::deletes::DeleteRequests;
-use retention::deletes::requests::{RestoreScope, SavedRequests};
 use std::collections::{BTreeMap, BTreeSet};
 use tenant_state::{Documents, Erasure, StateKind};
 

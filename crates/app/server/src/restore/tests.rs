@@ -146,7 +146,7 @@ async fn deleted_records_return_and_changed_ones_need_overwrite() {
 #[tokio::test]
 async fn rule_groups_keep_their_namespaces_and_owners() {
     let (scene, path) = (Scene::new(), "rules/a/prometheus");
-    let owned = include_str!("../../../../serve/rules/src/store/golden/owner-v1.yaml");
+    let owned = include_str!("../../../../alerting/rules/src/store/golden/owner-v1.yaml");
     let (without_owner, _) = owned.split_once("  trefoil_owner").unwrap();
     scene.set(path, owned, "{other: [{name: g, rules: [{record: r, expr: up}]}]}").await;
     scene.set("rules/b/prometheus", owned, without_owner).await;
@@ -295,9 +295,9 @@ async fn a_journal_is_merged_and_its_owner_goes_on() {
 #[tokio::test]
 async fn erased_values_do_not_return() {
     const SECRET: &str = "235e88a6952c704f";
-    let groups = include_str!("../../../../serve/pushgateway/src/golden/groups.json");
+    let groups = include_str!("../../../../ingestion/pushgateway/src/golden/groups.json");
     let mut pins: Value =
-        serde_json::from_str(include_str!("../../../../serve/pins/src/golden/pins.json")).unwrap();
+        serde_json::from_str(include_str!("../../../../archive/pins/src/golden/pins.json")).unwrap();
     (pins[0]["alert"], pins[0]["subjects"]["logs"]) =
         ("A".into(), json!([format!(r#"{{user="{SECRET}"}}"#)]));
     let selector = json!({"signal": "metrics", "matchers": [["user", "=", SECRET]]});

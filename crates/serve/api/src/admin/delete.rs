@@ -12,11 +12,11 @@ use axum::Extension;
 use axum::extract::{RawQuery, State};
 use axum::response::{IntoResponse as _, Response};
 use base::unit::{DAY_NS, SECOND_NS, go_duration_text};
+use deletion::deletes::requests::DeleteRequest;
+use deletion::deletes::{DeleteRequests, compile_in_turn, query_memory_bytes};
 use http::{HeaderName, StatusCode, header};
 use model::{Signal, TimeRange};
 use query::logql::parse::ast::{Expr, Stage};
-use retention::deletes::requests::DeleteRequest;
-use retention::deletes::{DeleteRequests, compile_in_turn, query_memory_bytes};
 use serde_json::{Value, json};
 
 /// Largest value of `max_interval`, in nanoseconds.

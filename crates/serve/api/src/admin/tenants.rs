@@ -11,9 +11,9 @@ use axum::extract::{Path, State};
 use axum::response::IntoResponse as _;
 use axum::{Extension, Json};
 use base::Error;
+use deletion::deletes::requests::ALL_ROWS;
 use http::StatusCode;
 use model::{Tenant, TimeRange};
-use retention::deletes::requests::ALL_ROWS;
 use serde_json::json;
 use std::sync::Arc;
 

@@ -3,11 +3,11 @@
 use super::process::Lifecycle;
 use alertmanager::AlertmanagerService;
 use dashboards::DashboardStore;
+use deletion::deletes::DeleteRequests;
 use error_groups::MarkStore;
 use fleet::detail::DetailRequests;
 use fleet::targets::RejectedObjects;
 use incident::{BlockEncoder, Manifest};
-use retention::deletes::DeleteRequests;
 use rules::Ruler;
 use rules::notifier::Notifier;
 use rules::ruler::OtherRulers;
@@ -32,7 +32,7 @@ pub struct Services {
     /// Recording and alerting rules.
     pub rules: Option<RuleServices>,
     /// The ingest rules that tenants manage over the API.
-    pub ingest_rule_store: Option<Arc<ingest_control::IngestRuleStore>>,
+    pub ingest_rule_store: Option<Arc<ingest_rule_store::IngestRuleStore>>,
     /// The changes of the server that explain missing data.
     pub own_changes: Option<Arc<crate::own_changes::OwnChanges>>,
     /// Notifies receivers of alerts.

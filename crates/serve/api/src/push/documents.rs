@@ -9,9 +9,9 @@ use axum::extract::Request;
 use axum::response::{IntoResponse as _, Response};
 use config::Role;
 use http::{StatusCode, header};
-use ingest::lines::{LineAdmission, LineRejectReason, LineTotals, count_discarded};
 use log_protocols::{Arrival, Documents, DocumentsBuilder, FieldMapping, PendingLines, Rejections};
 use model::{Limits, Signal};
+use push_admission::lines::{LineAdmission, LineRejectReason, LineTotals, count_discarded};
 use std::sync::Arc;
 use wire::WireError;
 

@@ -2,7 +2,7 @@
 
 mod metrics;
 
-use ingest::lines::{AdmissionContext, LineAdmission, LinePush, decode};
+use push_admission::lines::{AdmissionContext, LineAdmission, LinePush, decode};
 
 use crate::context::Context;
 use crate::error::HttpError;
@@ -12,12 +12,12 @@ use crate::push::body::BodyLease;
 use crate::push::store::{AdmittedRows, Push, scaled_bytes};
 use crate::push::upload::Decoder;
 use http::StatusCode;
-use ingest::RateLimit;
-use ingest::lines::{
+use model::{Ack, Batch, IngestionPolicies, Limits, RejectReason, Signal};
+use push_admission::RateLimit;
+use push_admission::lines::{
     AdmittedLines, LineRejectReason, LineTotals, NO_STREAM_TEXT, count_discarded, rate_limit,
     rate_limit_error, store_error, totals_by_policy,
 };
-use model::{Ack, Batch, IngestionPolicies, Limits, RejectReason, Signal};
 use wire::port::PushOutcome;
 
 /// The ingestion policies that `limits` assign by labels.

@@ -11,11 +11,13 @@ use crate::push::store::{self, AdmittedRows, Push, append};
 use crate::push::{PushError, body};
 use base::metrics::Metric;
 use http::StatusCode;
-use ingest::samples::{AdmittedSamples, RequestReplica, SampleCounts, SampleRejectReason, count_discarded};
-use ingest::{AdmissionState, RateLimit};
 use ingest_rules::CheckedRows;
 use model::sample::Sample;
 use model::{Ack, Batch, BoxFuture, Limits, Signal};
+use push_admission::samples::{
+    AdmittedSamples, RequestReplica, SampleCounts, SampleRejectReason, count_discarded,
+};
+use push_admission::{AdmissionState, RateLimit};
 use std::sync::Arc;
 use wire::port::PushOutcome;
 

@@ -8,10 +8,10 @@ use crate::push::body::BodyLease;
 use crate::push::store::{AdmittedRows, INLINE_BYTES_MAX, Push, scaled_bytes};
 use base::metrics::{Metric, Registry};
 use http::StatusCode;
-use ingest::RateLimit;
-use ingest::samples::{CachedMetadata, MetadataByMetric};
-use ingest::spans::{AdmittedSpans, admit};
 use model::{Ack, Batch, Limits, RejectReason, Signal, Tenant};
+use push_admission::RateLimit;
+use push_admission::samples::{CachedMetadata, MetadataByMetric};
+use push_admission::spans::{AdmittedSpans, admit};
 use wire::port::{self, PushOutcome};
 use wire::series::MetricType;
 

@@ -10,11 +10,11 @@ use crate::push::samples::DecodedSamples;
 use axum::body::Bytes;
 use base::metrics::Metric;
 use base::unit::Period;
-use ingest::RateLimit;
-use ingest::lines::AdmittedLines;
-use ingest::spans::AdmittedSpans;
 use ingest_rules::{AdmittedBatch, Arrival, CheckedRows, Intake, RuleOutcome};
 use model::{Ack, Batch, IngestionPolicies, Limits, Signal, Tenant};
+use push_admission::RateLimit;
+use push_admission::lines::AdmittedLines;
+use push_admission::spans::AdmittedSpans;
 use std::sync::Arc;
 use wire::port::PushOutcome;
 

@@ -16,7 +16,7 @@ use base::unit::DAY_NS;
 use bytes::Bytes;
 use http::request::Parts;
 use http::{Request, StatusCode, header};
-use ingest_control::{Edit, IngestRuleStore, Preview, READ_BYTES_MAX, RuleList, text};
+use ingest_rule_store::{Edit, IngestRuleStore, Preview, READ_BYTES_MAX, RuleList, text};
 use ingest_rules::{HashKey, IngestRule, configured_rules};
 use model::time::rfc3339;
 use model::{Tenant, TimeRange};

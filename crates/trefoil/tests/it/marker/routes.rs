@@ -294,6 +294,6 @@ fn each_row_of_the_table_is_for_a_route() {
     assert!(unused.is_empty(), "no route ends with {unused:?}");
     let calls = format!("{:?}", table.requests);
     let unasked =
-        tools::TOOLS.iter().filter(|tool| !calls.contains(&format!(r#"("{{name}}", "{}")"#, tool.name)));
+        mcp::TOOLS.iter().filter(|tool| !calls.contains(&format!(r#"("{{name}}", "{}")"#, tool.name)));
     assert_eq!(unasked.map(|tool| tool.name).collect::<Vec<_>>(), [""; 0], "these tools need a row");
 }

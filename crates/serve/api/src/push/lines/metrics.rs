@@ -1,8 +1,8 @@
 //! Metrics about pushed lines, under the names of Loki.
 
 use base::metrics::{Metric, Registry};
-use ingest::lines::{AdmittedLines, count_discarded};
 use model::Tenant;
+use push_admission::lines::{AdmittedLines, count_discarded};
 
 static BYTES_RECEIVED: Metric = Metric::counter(
     "loki_distributor_bytes_received_total",

@@ -12,11 +12,11 @@ use auth::audit::Change;
 use axum::Extension;
 use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
+use deletion::deletes::requests::DeleteRequest;
+use deletion::deletes::{compile_in_turn, query_memory_bytes};
 use http::StatusCode;
 use model::time::rfc3339;
 use model::{Matcher, Signal, TimeRange};
-use retention::deletes::requests::DeleteRequest;
-use retention::deletes::{compile_in_turn, query_memory_bytes};
 use serde_json::json;
 
 /// `POST` and `PUT /api/v1/admin/tsdb/delete_series`. Samples that arrive later stay.

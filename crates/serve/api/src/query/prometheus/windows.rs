@@ -5,13 +5,13 @@ use super::sample_interval::{self, SAMPLE_INTERVAL_MAX_NS};
 use crate::error::HttpResult;
 use crate::query::QueryRequest;
 use base::unit::{MINUTE_NS, SECOND_NS};
+use mcp::variables::{self, Variable};
 use model::{Signal, TimeRange};
 use query::promql::parse::ast::{Expr, Selector};
 use query::promql::plan::selector_time_ns;
 use query::promql::query::{LOOKBACK_NS, MetricQuery};
 use query::shared::eval::window::Steps;
 use serde_json::{Value, json};
-use tools::variables::{self, Variable};
 
 /// Sample interval for which the rate window is made if the samples are closer, or if there are none.
 const SAMPLE_INTERVAL_MIN_NS: i64 = 15 * SECOND_NS;

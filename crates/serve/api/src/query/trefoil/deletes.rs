@@ -10,10 +10,10 @@ use auth::audit::Change;
 use axum::Extension;
 use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
+use deletion::deletes::requests::DeleteRequest;
 use http::StatusCode;
 use model::time::rfc3339;
 use model::{Signal, TimeRange};
-use retention::deletes::requests::DeleteRequest;
 use serde_json::{Value, json};
 
 /// `POST /trefoil/api/v1/deletes`. The parameters `logs`, `metrics` and `traces` choose rows in the language of each signal.

@@ -8,12 +8,12 @@ use crate::tenant::Tenants;
 use axum::extract::State;
 use base::unit::MS_NS;
 use base::{Error, ErrorKind};
+use deletion::deletes::compile_in_turn;
 use fleet::detail::{DetailRequests, RANGE_MS, canonical, check_not_deleted, for_query};
 use http::StatusCode;
 use model::time::rfc3339;
 use model::{Tenant, TimeRange};
 use policy::{HiddenFields, Policy};
-use retention::deletes::compile_in_turn;
 use std::time::Duration;
 use wire::agents::DetailOrigin;
 

@@ -118,7 +118,7 @@ fn ends_with_any(row: &Row, ends: &[&str]) -> bool {
 
 /// Path and body of the requests that stand for `row`.
 fn requests(row: &Row) -> Vec<(String, Vec<u8>)> {
-    let tools = tools::TOOLS.iter().map(|tool| tool.name);
+    let tools = mcp::TOOLS.iter().map(|tool| tool.name);
     let body = match row.path.rsplit('/').next().unwrap() {
         "mcp" => {
             let call = |name| json!({"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": {"name": name, "arguments": arguments(name)}});

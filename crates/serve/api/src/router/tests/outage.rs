@@ -86,7 +86,7 @@ pub async fn context(outage: &Arc<Outage>) -> Context {
     let (rules, alertmanager) = (rule_services(&context, outage), alertmanager(&context, outage));
     alertmanager.for_tenant(&Tenant::single()).ready().await;
     rules.store.as_ref().unwrap().refresh().await.unwrap();
-    let deletes = retention::deletes::DeleteRequests::new(
+    let deletes = deletion::deletes::DeleteRequests::new(
         Documents::in_memory(StateKind::DeleteRequests),
         clock.clone(),
     );

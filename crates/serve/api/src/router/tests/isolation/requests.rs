@@ -107,7 +107,7 @@ pub fn groups(row: &Row) -> Vec<Vec<(String, Vec<u8>)>> {
             (format!("{}?{name}", row.path.replace("{name}", name)), body.to_string().into())
         };
         let calls = |name| arguments(name).into_iter().map(|body| call(name, body)).collect();
-        return tools::TOOLS.iter().map(|tool| calls(tool.name)).collect();
+        return mcp::TOOLS.iter().map(|tool| calls(tool.name)).collect();
     }
     let error = |(team, email)| {
         format!("errors/{}", exceptions::Exception::of_log(&error_line(team, email), []).group_id("web"))

@@ -1,0 +1,159 @@
+//! The one way into a store for rows from outside, pushed or scraped.
+//!
+//! An [`AdmittedAppend`] takes only an [`AdmittedBatch`], which only [`Intake::admit`] makes, and only of [`CheckedRows`]. So code
+//! that has no other access to a store can skip neither the checks nor the rules.
+
+use crate::evaluation::{RuleEffect, RuleOutcome};
+use crate::tenant_rules::{ActiveRules, TenantRules};
+use base::{Pool, Result};
+use hidden_fields::renaming::{OTLP_METRICS, Renaming};
+use model::{Ack, Append, Batch, LabelsRef, Limits, Signal, Tenant};
+use push_admission::lines::AdmittedLines;
+use push_admission::samples::AdmittedSamples;
+use push_admission::spans::AdmittedSpans;
+use std::sync::Arc;
+
+/// Rows that have passed the checks of their signal.
+pub trait CheckedRows {
+    fn batch(&self) -> &Batch;
+}
+
+impl CheckedRows for AdmittedLines {
+    fn batch(&self) -> &Batch {
+        &self.batch
+    }
+}
+
+impl CheckedRows for AdmittedSamples {
+    fn batch(&self) -> &Batch {
+        &self.batch
+    }
+}
+
+impl CheckedRows for AdmittedSpans {
+    fn batch(&self) -> &Batch {
+        &self.batch
+    }
+}
+
+/// The samples of a scrape, which the scraper has checked against the limits of their job.
+pub struct ScrapedSamples(pub Batch);
+
+impl CheckedRows for ScrapedSamples {
+    fn batch(&self) -> &Batch {
+        &self.0
+    }
+}
+
+/// The way in which rows arrive. The default is that of current rows in any protocol but OTLP.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Arrival {
+    /// The rows were written long ago, and may have any age.
+    pub is_backfill: bool,
+    /// The rows come from the storage of another system.
+    pub is_import: bool,
+    /// The protocol is OTLP, whose series get labels from attributes with other names.
+    pub is_otlp: bool,
+}
+
+/// Admits the rows of one tenant and signal, under the rules that were in force when it was opened. The default has no rules.
+#[derive(Clone, Default)]
+pub struct Intake {
+    rules: Option<Arc<ActiveRules>>,
+}
+
+impl Intake {
+    /// # Errors
+    /// The errors of [`TenantRules::get`]. Nothing may be stored then.
+    pub async fn open(
+        rules: &TenantRules,
+        tenant: &Tenant,
+        signal: Signal,
+        limits: &Arc<Limits>,
+    ) -> Result<Self> {
+        Ok(Self { rules: rules.get(tenant, signal, limits).await? })
+    }
+
+    /// The tenant's rules, if it has any for the signal.
+    pub fn rules(&self) -> Option<&ActiveRules> {
+        self.rules.as_deref()
+    }
+
+    /// The tenant's own sibling of the `shared` pool, if its rules read single rows, which can take long even for a small push.
+    pub fn own_pool(&self, signal: Signal, shared: &Pool) -> Option<&Pool> {
+        self.rules().filter(|rules| rules.set().reads_rows(signal)).map(|rules| rules.pool(shared))
+    }
+
+    /// See [`crate::RuleSet::repairs_series`].
+    pub fn repairs_series(&self, tenant: &Tenant, labels: LabelsRef<'_>, limits: &Limits) -> bool {
+        self.rules().is_some_and(|rules| rules.set().repairs_series(tenant, labels, limits))
+    }
+
+    /// Takes `rows` through the rules, and checks those that change against `limits` again. Without rules nothing is copied.
+    ///
+    /// # Errors
+    /// The errors of [`crate::RuleSet::apply`].
+    pub fn admit(&self, rows: &impl CheckedRows, arrival: Arrival, limits: &Limits) -> Result<AdmittedBatch> {
+        let batch = rows.batch().clone();
+        let Some(rules) = self.rules() else {
+            let outcome =
+                RuleOutcome { batch, effects: Vec::new(), rejected: crate::RejectedRows::default() };
+            return Ok(AdmittedBatch { outcome, arrival });
+        };
+        let renamings: &[Renaming<'_>] =
+            if arrival.is_otlp && batch.signal() == Signal::Sample { &OTLP_METRICS } else { &[] };
+        let batch = if arrival.is_backfill { batch.into_backfill() } else { batch };
+        Ok(AdmittedBatch { outcome: rules.apply(&batch, renamings, limits)?, arrival })
+    }
+
+    /// Counts the effects of the rules. Call it once the rows are stored, if their sender repeats a failed push.
+    pub fn count(&self, effects: &[RuleEffect]) {
+        if let Some(rules) = self.rules() {
+            rules.count(effects);
+        }
+    }
+}
+
+/// Rows that may be stored.
+#[derive(Clone)]
+pub struct AdmittedBatch {
+    outcome: RuleOutcome,
+    arrival: Arrival,
+}
+
+impl AdmittedBatch {
+    pub fn batch(&self) -> &Batch {
+        &self.outcome.batch
+    }
+
+    pub fn outcome(&self) -> &RuleOutcome {
+        &self.outcome
+    }
+
+    /// Keeps only the part of the rows that `select` returns.
+    #[must_use]
+    pub fn narrowed(mut self, select: impl FnOnce(&Batch) -> Batch) -> Self {
+        self.outcome.batch = select(&self.outcome.batch);
+        self
+    }
+}
+
+/// A store that takes only admitted rows.
+pub struct AdmittedAppend(Arc<dyn Append>);
+
+impl AdmittedAppend {
+    pub fn new(store: Arc<dyn Append>) -> Self {
+        Self(store)
+    }
+
+    /// # Errors
+    /// The errors of [`Append::append`].
+    pub async fn append(&self, admitted: &AdmittedBatch) -> Result<Ack> {
+        let (batch, arrival) = (admitted.batch().clone(), admitted.arrival);
+        if batch.is_empty() {
+            return Ok(Ack::default());
+        }
+        let batch = if arrival.is_backfill { batch.into_backfill() } else { batch };
+        self.0.append(if arrival.is_import { batch.into_import() } else { batch }).await
+    }
+}

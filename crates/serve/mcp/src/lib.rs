@@ -1,0 +1,24 @@
+//! Tools of the MCP server (`docs/guide/mcp.md`): queries with small answers. Each tool queries the server's
+//! HTTP API through [`Api`] with the permissions of its caller, so tokens, tenants, the query queue and
+//! limits apply as to any query.
+//!
+//! [`TOOLS`] is the table from which the arguments are checked, and from which [`protocol`] and [`openapi`] describe the tools.
+
+mod answer;
+mod call;
+pub mod openapi;
+mod parameter;
+pub mod protocol;
+mod range_query;
+mod schema;
+mod tool;
+pub mod variables;
+
+pub use call::{Api, ApiAnswer, ToolError};
+pub use tool::{TOOLS, Tool};
+
+/// Path of the tools as plain HTTP, before their names.
+pub const PATH: &str = "/trefoil/api/v1/tools";
+
+/// Largest message, and largest arguments of a call, in bytes.
+pub const REQUEST_BYTES_MAX: usize = 256 << 10;
