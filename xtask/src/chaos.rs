@@ -87,9 +87,10 @@ impl Options {
         if self.has_outages {
             return ("chaos::data_and_alerts_survive_outages", "TREFOIL_CHAOS_OUTAGE_SECONDS");
         }
-        match self.is_replacing {
-            true => ("chaos::a_cluster_survives_nodes_that_go_for_good", "TREFOIL_CHAOS_REPLACE_SECONDS"),
-            false => ("chaos::a_cluster_survives_random_faults", "TREFOIL_CHAOS_SECONDS"),
+        if self.is_replacing {
+            ("chaos::a_cluster_survives_nodes_that_go_for_good", "TREFOIL_CHAOS_REPLACE_SECONDS")
+        } else {
+            ("chaos::a_cluster_survives_random_faults", "TREFOIL_CHAOS_SECONDS")
         }
     }
 }

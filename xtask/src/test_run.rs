@@ -57,7 +57,7 @@ impl Parts {
             match arg.split_once('/') {
                 Some((PROGRAM, module)) if is_module(module) => parts.modules.push(module.to_owned()),
                 None if packages.iter().any(|package| package.name == *arg) => {
-                    parts.packages.push(arg.clone())
+                    parts.packages.push(arg.clone());
                 }
                 _ => {
                     return Err(format!(

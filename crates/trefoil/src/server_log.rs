@@ -97,9 +97,10 @@ impl LogfmtLine {
     fn add(&mut self, name: &str, value: &str) {
         let name = if name == "message" { "msg" } else { name };
         let needs_quotes = value.is_empty() || value.contains([' ', '=', '"', '\n', '\t', '\\']);
-        let _ = match needs_quotes {
-            true => write!(self.0, " {name}={}", model::labels::GoQuoted(value)),
-            false => write!(self.0, " {name}={value}"),
+        let _ = if needs_quotes {
+            write!(self.0, " {name}={}", model::labels::GoQuoted(value))
+        } else {
+            write!(self.0, " {name}={value}")
         };
     }
 }

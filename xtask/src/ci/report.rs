@@ -107,7 +107,7 @@ impl Report {
         let (clock, name, outcome) = (self.clock(), result.step.name, result.outcome.text());
         match result.outcome {
             Outcome::Skipped => {
-                println!("== {clock} {name} {outcome}: it needs {}", result.step.needs.join(", "))
+                println!("== {clock} {name} {outcome}: it needs {}", result.step.needs.join(", "));
             }
             _ => println!("== {clock} {name} {outcome} after {:.0} s", result.wall_seconds),
         }

@@ -145,9 +145,10 @@ async fn bench_commits(catalogue: &Catalogue, folder: &Path, block: BlockMeta) -
     let last = catalogue.state().sequence.next_multiple_of(OUTLINE_ENTRIES) + OUTLINE_ENTRIES * 5 / 2;
     while catalogue.state().sequence < last {
         let cpu_ms = own_cpu_ms(catalogue.commit(&change)).await?;
-        match count_snapshots(folder)? > snapshots_ms.len() + before {
-            true => snapshots_ms.push(cpu_ms),
-            false => commits_ms.push(cpu_ms),
+        if count_snapshots(folder)? > snapshots_ms.len() + before {
+            snapshots_ms.push(cpu_ms);
+        } else {
+            commits_ms.push(cpu_ms);
         }
     }
     commits_ms.sort_by(f64::total_cmp);

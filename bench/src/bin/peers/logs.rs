@@ -171,7 +171,7 @@ async fn ask_logsql(
         QueryKind::Lines => parameters.extend([("query", filter.to_owned()), ("limit", LIMIT.to_string())]),
         QueryKind::Instant => parameters.push(("query", format!("{filter} | stats count() lines"))),
         QueryKind::Range(step) => {
-            parameters.push(("query", format!("{filter} | stats by (_time:{step}s, app) count() lines")))
+            parameters.push(("query", format!("{filter} | stats by (_time:{step}s, app) count() lines")));
         }
     }
     let answer = server.get("select/logsql/query", &parameters).await?;

@@ -154,11 +154,12 @@ fn is_ldaps(config: &LdapConfig) -> bool {
 
 fn bind_password(config: &LdapConfig) -> Result<String> {
     let password = connect::secret(config.bind_password.reveal(), &config.bind_password_file)?;
-    match password.is_empty() == config.bind_dn.is_empty() {
-        true => Ok(password),
-        false => Err(Error::invalid(
+    if password.is_empty() == config.bind_dn.is_empty() {
+        Ok(password)
+    } else {
+        Err(Error::invalid(
             "bind_dn and bind_password belong together; set both, or neither for anonymous searches",
-        )),
+        ))
     }
 }
 

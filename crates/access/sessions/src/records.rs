@@ -192,9 +192,10 @@ impl Edits {
     pub fn from_records(records: &[Record]) -> Result<Self> {
         let mut edits = Self::default();
         for record in records {
-            match record.is_deletion() {
-                true => edits.remove(&String::from_utf8_lossy(&record.key)),
-                false => edits.set(serde_json::from_slice(&record.content).map_err(corrupt)?),
+            if record.is_deletion() {
+                edits.remove(&String::from_utf8_lossy(&record.key));
+            } else {
+                edits.set(serde_json::from_slice(&record.content).map_err(corrupt)?);
             }
         }
         Ok(edits)

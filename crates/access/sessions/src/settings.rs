@@ -82,11 +82,12 @@ pub fn check_shared_key(config: &Config) -> Result<()> {
     let lacks_secret =
         settings.sign_in.session_secret.reveal().is_empty() && settings.cluster_secret.reveal().is_empty();
     let needs_key = !settings.sign_in.oidc.issuer.is_empty() || !settings.hidden_fields.is_empty();
-    match is_cluster && lacks_secret && needs_key {
-        true => invalid(
+    if is_cluster && lacks_secret && needs_key {
+        invalid(
             "session_secret is missing; a cluster without trefoil.cluster_secret needs the same one on all nodes",
-        ),
-        false => Ok(()),
+        )
+    } else {
+        Ok(())
     }
 }
 

@@ -137,10 +137,7 @@ pub fn minute(text: &str) -> Result<i32> {
     let (hour, minute) = text.split_once(':').ok_or_else(invalid)?;
     let (Ok(hour), Ok(minute)) = (hour.parse::<i32>(), minute.parse::<i32>()) else { return Err(invalid()) };
     let total = hour * 60 + minute;
-    match (0..60).contains(&minute) && (0..=24 * 60).contains(&total) {
-        true => Ok(total),
-        false => Err(invalid()),
-    }
+    if (0..60).contains(&minute) && (0..=24 * 60).contains(&total) { Ok(total) } else { Err(invalid()) }
 }
 
 /// Parses `monday:friday`, `1:3` or a single value. Names are numbered from `first`.

@@ -70,9 +70,10 @@ fn regex_bytes(pattern: &str) -> usize {
     for (at, _) in pattern.match_indices('{') {
         let bounds = pattern[at + 1..].split(['{', '}']).next().unwrap_or_default().split(',');
         let times = bounds.filter_map(|bound| bound.parse().ok()).fold(1, usize::max);
-        match pattern[..at].ends_with(')') {
-            true => of_groups = of_groups.saturating_mul(times),
-            false => of_others = of_others.max(times),
+        if pattern[..at].ends_with(')') {
+            of_groups = of_groups.saturating_mul(times);
+        } else {
+            of_others = of_others.max(times);
         }
     }
     BASE_BYTES + once.saturating_mul(of_groups).saturating_mul(of_others).min(BYTES_MAX)

@@ -400,10 +400,7 @@ fn or_global((text, file): (&mut Secret, &mut LocalPath), (global_text, global_f
 
 /// Fails with `reason` unless one of `values` is set.
 fn require(values: &[&String], reason: &str) -> Result<()> {
-    match values.iter().any(|value| !value.is_empty()) {
-        true => Ok(()),
-        false => Err(Error::invalid(reason)),
-    }
+    if values.iter().any(|value| !value.is_empty()) { Ok(()) } else { Err(Error::invalid(reason)) }
 }
 
 /// Fails with `reason` unless a secret or its file is set.
@@ -413,9 +410,10 @@ fn require_secret(text: &Secret, file: &LocalPath, reason: &str) -> Result<()> {
 
 /// Fails unless exactly one of both keys is set.
 fn require_one(key: &str, text: &Secret, file: &LocalPath) -> Result<()> {
-    match text.is_empty() != file.is_empty() {
-        true => Ok(()),
-        false => Err(Error::invalid(format!("set either {key} or {key}_file"))),
+    if text.is_empty() != file.is_empty() {
+        Ok(())
+    } else {
+        Err(Error::invalid(format!("set either {key} or {key}_file")))
     }
 }
 

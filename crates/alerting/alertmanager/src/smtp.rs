@@ -92,12 +92,13 @@ async fn connect_and_send(firewall: &Firewall, server: &MailServer, mail: &Mail)
     }
     let mut session = Session::begin(connect(firewall, server).await?, server).await?;
     if !session.offers("STARTTLS") {
-        return match server.requires_tls {
-            true => Err(Error::invalid(format!(
+        return if server.requires_tls {
+            Err(Error::invalid(format!(
                 "'require_tls' is true (default) but {:?} does not advertise the STARTTLS extension",
                 server.address
-            ))),
-            false => session.deliver(server, mail).await,
+            )))
+        } else {
+            session.deliver(server, mail).await
         };
     }
     match session.command("STARTTLS", 220).await {

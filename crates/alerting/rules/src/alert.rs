@@ -294,9 +294,12 @@ impl AlertTracker {
         found: Vec<(AlertTexts, f64)>,
         known: impl Fn(&Labels) -> bool,
     ) -> Result<usize> {
-        self.update_with(ts_ns, timing, found, |alert| match known(&alert.texts.labels) {
-            true => alert.expression_ended(ts_ns, timing),
-            false => alert.skip(ts_ns, next_ns),
+        self.update_with(ts_ns, timing, found, |alert| {
+            if known(&alert.texts.labels) {
+                alert.expression_ended(ts_ns, timing);
+            } else {
+                alert.skip(ts_ns, next_ns);
+            }
         })
     }
 
@@ -447,9 +450,10 @@ impl Alert {
         AlertMessage {
             texts: AlertTexts {
                 labels: self.texts.labels.clone(),
-                annotations: match self.evidence.is_empty() {
-                    true => self.texts.annotations.clone(),
-                    false => self.annotations().cloned().collect(),
+                annotations: if self.evidence.is_empty() {
+                    self.texts.annotations.clone()
+                } else {
+                    self.annotations().cloned().collect()
                 },
             },
             starts_ns: self.fired_ns.unwrap_or(self.active_ns),

@@ -161,9 +161,10 @@ struct RuleState {
 impl RuleState {
     /// Sets the charge and the count to what the state has now.
     fn settle(&mut self, rule: &ParsedRule) {
-        let bytes = match rule.definition.is_alert() {
-            true => self.alerts.bytes(rule.link_bytes()),
-            false => self.series.iter().map(series_bytes).sum(),
+        let bytes = if rule.definition.is_alert() {
+            self.alerts.bytes(rule.link_bytes())
+        } else {
+            self.series.iter().map(series_bytes).sum()
         };
         self.charge.set(bytes as u64);
         self.count.set(self.alerts.active().count());
@@ -530,9 +531,10 @@ impl GroupEvaluator {
     /// Whether the limits of the tenant allow the evaluation of rules such as `rule`.
     fn is_enabled(&self, rule: &ParsedRule) -> bool {
         let limits = self.limits();
-        match rule.definition.is_alert() {
-            true => limits.ruler_alerting_rules_evaluation_enabled,
-            false => limits.ruler_recording_rules_evaluation_enabled,
+        if rule.definition.is_alert() {
+            limits.ruler_alerting_rules_evaluation_enabled
+        } else {
+            limits.ruler_recording_rules_evaluation_enabled
         }
     }
 

@@ -79,9 +79,10 @@ impl Question {
             Syntax::TraceQl(expr) => {
                 let aggregate = first_aggregate(expr)?;
                 let conditions = conditions(aggregate, labels);
-                let query = match conditions.is_empty() {
-                    true => aggregate.spans.to_string(),
-                    false => format!("{} | {{ {} }}", aggregate.spans, conditions.join(" && ")),
+                let query = if conditions.is_empty() {
+                    aggregate.spans.to_string()
+                } else {
+                    format!("{} | {{ {} }}", aggregate.spans, conditions.join(" && "))
                 };
                 Some(Self { subject: Subject::Traces, query, window_ns: interval_ns })
             }
@@ -167,9 +168,10 @@ fn conditions(aggregate: &MetricsAggregate, labels: &Labels) -> Vec<String> {
         let value = labels.get(&plain_name(&name))?;
         // Labels do not tell the type of the attribute.
         let is_number = value.parse::<f64>().is_ok() || matches!(value, "true" | "false");
-        Some(match is_number {
-            true => format!("({name} = {} || {name} = {value})", GoQuoted(value)),
-            false => format!("{name} = {}", GoQuoted(value)),
+        Some(if is_number {
+            format!("({name} = {} || {name} = {value})", GoQuoted(value))
+        } else {
+            format!("{name} = {}", GoQuoted(value))
         })
     });
     conditions.collect()

@@ -86,10 +86,7 @@ impl Statement {
         }
         let matchers: Vec<_> = sources(expression).into_iter().flat_map(|source| source.matchers).collect();
         let reads = |name: &&str| matchers.iter().any(|one| one.name == METRIC_NAME && one.matches(name));
-        match is_promql && ABSENCE_METRICS.iter().any(reads) {
-            true => Self::IsAway,
-            false => Self::Other,
-        }
+        if is_promql && ABSENCE_METRICS.iter().any(reads) { Self::IsAway } else { Self::Other }
     }
 }
 

@@ -341,12 +341,11 @@ impl ParsedRule {
         let is_set = |name: &str| rule.annotations.get(name).is_some_and(|value| value == "true");
         let mut annotations = definition.annotations.clone();
         annotations.remove(WAIT_FOR_CAUSE);
-        let templates = match rule.is_alert() {
-            true => {
-                let templates = AlertTemplates::parse(&definition.alert, &definition.labels, &annotations)?;
-                Some(Arc::new(templates.confined_to(group.policy())))
-            }
-            false => None,
+        let templates = if rule.is_alert() {
+            let templates = AlertTemplates::parse(&definition.alert, &definition.labels, &annotations)?;
+            Some(Arc::new(templates.confined_to(group.policy())))
+        } else {
+            None
         };
         let is_paused = is_set(PAUSED);
         let keep_firing_ns = if is_paused { 0 } else { rule.keep_firing_for.ns() };

@@ -120,7 +120,7 @@ impl Ruler {
             match self.load(key.clone(), definition, size) {
                 Ok(group) => self.set_group(Arc::new(group)),
                 Err(error) => {
-                    tracing::error!(%error, tenant = %key.tenant, group = %key, "invalid rule group")
+                    tracing::error!(%error, tenant = %key.tenant, group = %key, "invalid rule group");
                 }
             }
         }

@@ -16,9 +16,10 @@ impl Schedule {
     pub fn new(group: &Group, interval_ns: i64) -> Self {
         let key = &group.key;
         let hash = xxh3_64(format!("{}\0{:?}\0{key}", key.tenant, key.origin).as_bytes());
-        let offset_ns = match group.definition.align_evaluation_time_on_interval {
-            true => 0,
-            false => (hash % interval_ns.unsigned_abs().max(1)) as i64 / MS_NS * MS_NS,
+        let offset_ns = if group.definition.align_evaluation_time_on_interval {
+            0
+        } else {
+            (hash % interval_ns.unsigned_abs().max(1)) as i64 / MS_NS * MS_NS
         };
         Self { interval_ns, offset_ns }
     }

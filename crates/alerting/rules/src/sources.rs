@@ -95,7 +95,7 @@ fn add_lines(expr: &MetricExpr, outer_ns: i64, sources: &mut Vec<Source>) {
         }
         MetricExpr::LabelReplace(replace) => add_lines(&replace.inner, outer_ns, sources),
         MetricExpr::Subquery(subquery) => {
-            add_lines(&subquery.inner, outer_ns.saturating_add(subquery.window.range_ns), sources)
+            add_lines(&subquery.inner, outer_ns.saturating_add(subquery.window.range_ns), sources);
         }
         MetricExpr::VectorFn(_) | MetricExpr::Literal(_) => {}
     }

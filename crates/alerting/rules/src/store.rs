@@ -101,7 +101,7 @@ impl RuleStore {
                     // The local copy may have the rules of the other tenants.
                     Err(error) if error.kind() == ErrorKind::Unavailable => unavailable = Err(error),
                     Err(error) => {
-                        tracing::error!(%error, document = name, "cannot read the rules of a tenant")
+                        tracing::error!(%error, document = name, "cannot read the rules of a tenant");
                     }
                 }
             }
@@ -330,9 +330,10 @@ impl RuleStore {
     }
 
     fn find(&self, tenant: &Tenant, origin: Origin) -> Result<Option<Arc<TenantRules>>> {
-        match self.is_read() {
-            true => Ok(self.tenants.lock().get(&(tenant.clone(), origin)).cloned()),
-            false => Err(Error::unavailable("the rules are not read yet")),
+        if self.is_read() {
+            Ok(self.tenants.lock().get(&(tenant.clone(), origin)).cloned())
+        } else {
+            Err(Error::unavailable("the rules are not read yet"))
         }
     }
 

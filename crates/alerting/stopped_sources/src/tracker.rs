@@ -147,7 +147,7 @@ impl Tracker {
                     running.clone_from(&announcement.sources);
                 }
                 PeerState::Down | PeerState::Left => {
-                    _ = left.entry(name.clone()).or_insert_with(|| announcement.sources.clone())
+                    _ = left.entry(name.clone()).or_insert_with(|| announcement.sources.clone());
                 }
                 PeerState::Starting => {}
             }

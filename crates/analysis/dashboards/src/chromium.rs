@@ -152,16 +152,12 @@ impl Browser {
         loop {
             let left = self.deadline.saturating_duration_since(Instant::now());
             let Some(mut answer) = self.messages.recv_timeout(left).ok().filter(|_| !left.is_zero()) else {
-                let text = match Instant::now() < self.deadline {
-                    true => format!(
+                let text = if Instant::now() < self.deadline {
+                    format!(
                         "Chromium ended at {method}; check that reports.chromium names it, and that it runs as this user"
-                    ),
-                    false => {
-                        format!(
-                            "the dashboard was not complete after {} s; let it show less",
-                            TIMEOUT.as_secs()
-                        )
-                    }
+                    )
+                } else {
+                    format!("the dashboard was not complete after {} s; let it show less", TIMEOUT.as_secs())
                 };
                 return Err(Error::unavailable(text));
             };

@@ -126,7 +126,7 @@ impl<'a> Group<'a> {
         for steps in times {
             match occurrences.last_mut() {
                 Some(last) if steps.start < last.end + system.timeline.steps_in(PAUSE_SECONDS_MIN) => {
-                    last.end = last.end.max(steps.end)
+                    last.end = last.end.max(steps.end);
                 }
                 _ => occurrences.push(steps),
             }

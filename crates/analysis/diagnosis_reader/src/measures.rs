@@ -293,7 +293,7 @@ impl Plan {
             // A limit of 0 is none.
             Formula::Share(..) => combine(|used, limit| if limit > 0.0 { used / limit } else { f64::NAN })?,
             Formula::NotFree(_) => {
-                combine(|free, size| if size > 0.0 { 1.0 - free / size } else { f64::NAN })?
+                combine(|free, size| if size > 0.0 { 1.0 - free / size } else { f64::NAN })?;
             }
             Formula::Shortfall(_) => combine(|present, wanted| (wanted - present).clamp(0.0, f64::INFINITY))?,
             Formula::While(..) => combine(|count, gauge| if gauge > 0.0 { count } else { 0.0 })?,
@@ -301,7 +301,7 @@ impl Plan {
         match self.kind {
             MeasureKind::Saturation => values.iter_mut().for_each(|share| *share = share.clamp(0.0, 1.0)),
             MeasureKind::Up | MeasureKind::Availability => {
-                values.iter_mut().for_each(|up| *up = (*up / members.len() as f64).round())
+                values.iter_mut().for_each(|up| *up = (*up / members.len() as f64).round());
             }
             MeasureKind::Restarts | MeasureKind::OomKills | MeasureKind::Errors | MeasureKind::Faults
                 if grid::total(&values) == 0.0 =>

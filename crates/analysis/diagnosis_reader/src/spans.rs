@@ -86,11 +86,10 @@ async fn read_grid(
                 return Ok(thinned);
             }
         }
-        let reason = match may_scan {
-            true => format!("About {estimate:.0} spans are too many to read"),
-            false => {
-                format!("The range is too long to read all spans within max_search_duration ({longest})")
-            }
+        let reason = if may_scan {
+            format!("About {estimate:.0} spans are too many to read")
+        } else {
+            format!("The range is too long to read all spans within max_search_duration ({longest})")
         };
         context.note(format!(
             "{reason}, and span metrics do not cover them, so requests may be missing. \

@@ -163,9 +163,10 @@ impl Reader {
             if rows >= rows_max || has_exceeded_limit {
                 collector.is_cut_short = true;
                 collector.gaps.has_exceeded_limit |= has_exceeded_limit;
-                let reason = match has_exceeded_limit {
-                    true => "the scan has reached the limit max_querier_bytes_read".to_owned(),
-                    false => format!("there are more than {rows_max}"),
+                let reason = if has_exceeded_limit {
+                    "the scan has reached the limit max_querier_bytes_read".to_owned()
+                } else {
+                    format!("there are more than {rows_max}")
                 };
                 if !collector.is_looking_back {
                     let (from, to) = (rfc3339(range.start_ns), rfc3339(bound_ns));

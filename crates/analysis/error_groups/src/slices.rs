@@ -156,9 +156,10 @@ impl<'a> Slices<'a> {
         let scope = self.scope(slice, &self.request.service);
         let scan = self.reader.scan(self.collector(slice)?, self.read_range(slice), &scope);
         // An answer without its newest slice would be worthless.
-        let collector = match self.covered_since_ns == self.range.end_ns {
-            true => Some(scan.await?),
-            false => self.before_timeout(scan).await?,
+        let collector = if self.covered_since_ns == self.range.end_ns {
+            Some(scan.await?)
+        } else {
+            self.before_timeout(scan).await?
         };
         let Some(collector) = collector else { return Ok(None) };
         self.covered_since_ns = slice.start_ns;

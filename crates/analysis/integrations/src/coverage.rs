@@ -173,7 +173,7 @@ fn special_aspect(expr: &Expr) -> Option<Aspect> {
     let names = |side: &Expr| {
         let mut names = BTreeSet::new();
         query::walk(side, &mut |part| {
-            names.extend(query::as_selector(part).and_then(name_of).map(str::to_owned))
+            names.extend(query::as_selector(part).and_then(name_of).map(str::to_owned));
         });
         names
     };

@@ -32,9 +32,10 @@ impl StoredNames {
 
     /// The query `text` with the stored names.
     pub(crate) fn apply(&self, text: &str) -> String {
-        match self.0.is_empty() {
-            true => text.trim().to_owned(),
-            false => query::rename_metrics(text.trim(), &|name| self.0.get(name).cloned()),
+        if self.0.is_empty() {
+            text.trim().to_owned()
+        } else {
+            query::rename_metrics(text.trim(), &|name| self.0.get(name).cloned())
         }
     }
 }

@@ -101,9 +101,10 @@ impl Ledger {
 
     async fn update_month(&self, source: &Source, month: &Month, end_ns: i64) -> Result<()> {
         let extend = |totals: MonthTotals| async move {
-            match totals.until_ns < end_ns {
-                true => totals.extend(source, TimeRange::new(month.range.start_ns, end_ns)).await.map(Some),
-                false => Ok(None),
+            if totals.until_ns < end_ns {
+                totals.extend(source, TimeRange::new(month.range.start_ns, end_ns)).await.map(Some)
+            } else {
+                Ok(None)
             }
         };
         self.documents.update(&month.document(source), extend).await

@@ -239,11 +239,10 @@ fn found_sources(labels: &Map<String, Value>) -> Vec<Value> {
     files.insert("__path__".to_owned(), "/var/log".into());
     files.insert("__path_exclude__".to_owned(), "/var/log/{pods,containers,journal}/**".into());
     let finds_services = !SERVICE_LABELS.iter().any(|name| labels.contains_key(*name));
-    let stages = match finds_services {
-        true => {
-            json!([{"regex": {"source": "filename", "expression": SERVICE_IN_PATH}}, {"labels": {"service_name": ""}}])
-        }
-        false => json!([]),
+    let stages = if finds_services {
+        json!([{"regex": {"source": "filename", "expression": SERVICE_IN_PATH}}, {"labels": {"service_name": ""}}])
+    } else {
+        json!([])
     };
     let groups = json!([{"labels": files}]);
     let mut jobs = vec![

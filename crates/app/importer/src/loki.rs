@@ -97,12 +97,11 @@ pub async fn plan(context: &Context, options: &LokiOptions) -> Result<(Plan, Job
 fn explain(inventory: &Inventory<'_>, left_out: &LeftOut, plan: &mut Plan) {
     let LeftOut { unindexed, in_bolt_index, missing, internal, expired_in_loki } = *left_out;
     let options = inventory.options;
-    let fate = match options.list_chunks {
-        true => "They are imported, and may hold logs that Loki has deleted.",
-        false => {
-            "They are left out, because they may be deleted data; --list-chunks imports them. If Loki has not uploaded its newest \
+    let fate = if options.list_chunks {
+        "They are imported, and may hold logs that Loki has deleted."
+    } else {
+        "They are left out, because they may be deleted data; --list-chunks imports them. If Loki has not uploaded its newest \
              index yet, run the command again later."
-        }
     };
     for (count, subject, fate) in [
         (unindexed, "Chunks without an index entry", fate),

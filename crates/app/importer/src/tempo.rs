@@ -49,7 +49,7 @@ pub async fn plan(context: &Context) -> Result<(Plan, Jobs)> {
                 (Status::Done, _) => tenant.done += block.amount(),
                 (Status::Expired, _) => tenant.expired += block.amount(),
                 (Status::Pending, Err(error)) => {
-                    plan.problems.add(format!("block {}: {error}", block.folder))
+                    plan.problems.add(format!("block {}: {error}", block.folder));
                 }
                 (Status::Pending, Ok(_)) => {
                     let (times, size_bytes) = (&block.meta.range, block.meta.size_bytes);

@@ -197,9 +197,10 @@ impl TranslatedFiles {
         let environment = |name: &str| std::env::var(name).ok();
         let mut providers = Providers::new(&environment);
         let (settings, effects, steps) = translate(&providers.resolve(written)?);
-        let shown = match providers.has_references {
-            true => translate(&Providers::hiding(&environment).resolve(written)?).0,
-            false => settings.clone(),
+        let shown = if providers.has_references {
+            translate(&Providers::hiding(&environment).resolve(written)?).0
+        } else {
+            settings.clone()
         };
         merge(&mut self.settings, shown);
         merge(&mut self.resolved, settings);

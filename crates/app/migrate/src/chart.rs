@@ -210,7 +210,7 @@ fn texts<'a>(tree: &'a Value, path: &str) -> Vec<(String, &'a str)> {
             Value::String(text) => found.push((path.to_owned(), text)),
             Value::Array(items) => items.iter().for_each(|item| add(item, path, found)),
             Value::Object(keys) => {
-                keys.iter().for_each(|(key, value)| add(value, &tree::joined(path, key), found))
+                keys.iter().for_each(|(key, value)| add(value, &tree::joined(path, key), found));
             }
             _ => {}
         }

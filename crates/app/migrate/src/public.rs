@@ -56,11 +56,11 @@ impl Node {
             Self::List(items) => items.iter_mut().for_each(|item| item.mask(key)),
             Self::Scalar(Value::String(text)) if text.is_empty() => {}
             Self::Scalar(value @ (Value::String(_) | Value::Number(_))) if is_secret_key(key) => {
-                *value = MASK.into()
+                *value = MASK.into();
             }
             // The query of a report's page.
             Self::Scalar(Value::String(text)) if key == "parameters" => {
-                *text = masked::parameters(&masked::text(text))
+                *text = masked::parameters(&masked::text(text));
             }
             Self::Scalar(Value::String(text)) => *text = masked::text(text),
             Self::Scalar(_) => {}
@@ -80,9 +80,10 @@ impl Section {
         let sets_secret =
             self.0.iter().any(|(key, value)| key == "target_label" && masked::is_secret_label(value.text()));
         for (key, value) in &mut self.0 {
-            match sets_secret && key == "replacement" && !["", "$1", "${1}"].contains(&value.text()) {
-                true => *value = Node::Scalar(MASK.into()),
-                false => value.mask(key),
+            if sets_secret && key == "replacement" && !["", "$1", "${1}"].contains(&value.text()) {
+                *value = Node::Scalar(MASK.into());
+            } else {
+                value.mask(key);
             }
         }
     }
@@ -141,9 +142,10 @@ fn type_error(error: &str) -> Option<String> {
         .strip_prefix("string ")
         .is_some_and(|text| text.contains(' ') || COLLECTIONS.iter().any(|word| expected.contains(word)));
     let path = tree::without_value(path);
-    let found = match (has_secret_key || has_key) && found.contains(['"', '`']) {
-        true => found.split([' ', '"', '`']).next().unwrap_or_default(),
-        false => found,
+    let found = if (has_secret_key || has_key) && found.contains(['"', '`']) {
+        found.split([' ', '"', '`']).next().unwrap_or_default()
+    } else {
+        found
     };
     Some(format!("{path}: invalid type: {found}, expected {expected}"))
 }

@@ -225,9 +225,10 @@ impl Review {
             !is_off && !value.is_object() && (place.is_unknown || path.starts_with("alertmanager."));
         let key = keys.filter(stands_for).min_by_key(|key| written.rank(&key.spelling));
         let key = key.or_else(|| self.firewall_key(path).filter(|_| may_be_firewall))?;
-        Some(match key.is_in_file {
-            true => format!("did you mean `{}`?", key.meant),
-            false => format!("did you mean `{0}`? This file cannot have it; use --set {0}=VALUE.", key.meant),
+        Some(if key.is_in_file {
+            format!("did you mean `{}`?", key.meant)
+        } else {
+            format!("did you mean `{0}`? This file cannot have it; use --set {0}=VALUE.", key.meant)
         })
     }
 

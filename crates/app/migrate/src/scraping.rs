@@ -100,7 +100,7 @@ pub fn resolve_paths(value: &mut Value, directory: &Path) {
                 match value {
                     Value::String(_) if key.ends_with("_file") => resolve(value),
                     Value::Array(paths) if FILES.contains(&key.as_str()) => {
-                        paths.iter_mut().for_each(resolve)
+                        paths.iter_mut().for_each(resolve);
                     }
                     _ if ["labels", "external_labels", "params"].contains(&key.as_str()) => {}
                     _ => resolve_paths(value, directory),

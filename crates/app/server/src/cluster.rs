@@ -577,9 +577,8 @@ impl ClusterNode {
 /// Tells `bucket` who else uses it: the `expected` servers, unless there are older nodes, or disks of servers that are no members.
 fn watch_other_servers(bucket: &Bucket, members: &Members, expected: OtherServers) {
     let members = members.clone();
-    bucket.set_other_servers(move || match members.view().all_announce_changes() {
-        true => expected,
-        false => OtherServers::Unknown,
+    bucket.set_other_servers(move || {
+        if members.view().all_announce_changes() { expected } else { OtherServers::Unknown }
     });
 }
 

@@ -104,12 +104,13 @@ impl Sources {
 
     /// One note for the status about each source that is stopped.
     pub fn notes(&self) -> Vec<String> {
-        let note = |stop: &Stop| match stop.is_orphan() {
-            true => format!(
-                "{stop}; rules that read its data are frozen: start the node, or send forget={} to POST /ring if it was removed on purpose",
-                stop.node
-            ),
-            false => {
+        let note = |stop: &Stop| {
+            if stop.is_orphan() {
+                format!(
+                    "{stop}; rules that read its data are frozen: start the node, or send forget={} to POST /ring if it was removed on purpose",
+                    stop.node
+                )
+            } else {
                 format!("{stop}; rules that read its data are frozen, and the log of the node has the cause")
             }
         };
@@ -163,10 +164,7 @@ impl Sources {
         let is_new =
             |stop: &&Stop| !before.iter().any(|known| known.is_same(stop) && known.ended_ns == stop.ended_ns);
         for stop in stops.iter().filter(is_new) {
-            match stop.lasts() {
-                true => tracing::warn!("{stop}"),
-                false => tracing::info!("{stop}"),
-            }
+            if stop.lasts() { tracing::warn!("{stop}") } else { tracing::info!("{stop}") }
         }
         for kind in SourceKind::ALL {
             let count = stops.iter().filter(|stop| stop.lasts() && stop.source.kind == kind).count();

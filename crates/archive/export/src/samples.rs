@@ -40,15 +40,17 @@ pub fn add(table: &mut Table, run: &Run) -> Result<()> {
     let mut samples = Samples::read(run.rows.as_ref())?;
     samples.sort_and_dedup();
     for (ts_ns, value) in samples.floats {
-        match is_stale(value) {
-            true => add(ts_ns, "stale", Content::default())?,
-            false => add(ts_ns, "float", Content { value: Some(value), ..Content::default() })?,
+        if is_stale(value) {
+            add(ts_ns, "stale", Content::default())?;
+        } else {
+            add(ts_ns, "float", Content { value: Some(value), ..Content::default() })?;
         }
     }
     for (ts_ns, histogram) in samples.histograms {
-        match is_stale(histogram.sum) {
-            true => add(ts_ns, "stale", Content::default())?,
-            false => add(ts_ns, "histogram", Content { histogram: Some(&histogram), ..Content::default() })?,
+        if is_stale(histogram.sum) {
+            add(ts_ns, "stale", Content::default())?;
+        } else {
+            add(ts_ns, "histogram", Content { histogram: Some(&histogram), ..Content::default() })?;
         }
     }
     for row in run.rows.rows().filter(|row| row.body.len() == FLOAT_BODY_BYTES) {

@@ -68,7 +68,7 @@ fn fill_span(row: &mut Columns, span: &Span) {
     row.text(&hex::encode(&span.trace_id));
     row.text(&hex::encode(&span.span_id));
     row.optional(1, (span.parent_id != [0; 8]).then_some(span.parent_id), |row, id| {
-        row.text(&hex::encode(&id))
+        row.text(&hex::encode(&id));
     });
     row.text(&span.name);
     for (names, number) in [(&KINDS[..], span.kind), (&STATUSES[..], span.status)] {

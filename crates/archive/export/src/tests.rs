@@ -255,11 +255,10 @@ async fn interrupted_and_divided_selections_return_each_line_once() {
         let fault = move |selection: &Selection| {
             let attempt = attempts.fetch_add(1, Ordering::Relaxed);
             let runs = seeded(seed, attempt) as usize % 2;
-            match selection.range.contains(0) && selection.shard.is_none_or(|shard| shard.count < 16) {
-                true => Some((runs, ErrorKind::Limit)),
-                false => {
-                    (attempt > 20 && attempt.is_multiple_of(3)).then_some((runs + 1, ErrorKind::Unavailable))
-                }
+            if selection.range.contains(0) && selection.shard.is_none_or(|shard| shard.count < 16) {
+                Some((runs, ErrorKind::Limit))
+            } else {
+                (attempt > 20 && attempt.is_multiple_of(3)).then_some((runs + 1, ErrorKind::Unavailable))
             }
         };
         let export = prepare(FaultyStore(store.shuffled(seed), Box::new(fault)), Signal::Line, ALL_LINES)
@@ -321,7 +320,7 @@ async fn downloads_end_with_the_file_or_with_the_error() {
         let check = |file: Result<Vec<u8>>| {
             assert!(
                 file.map(|file| column("line", [file.into()])).map_err(|error| error.to_string()) == expected
-            )
+            );
         };
         check(start(fails_ns).await.file(delay).await.unwrap().map_ok(Vec::from).try_concat().await);
         let frames = start(fails_ns).await.frames().map_ok(Vec::from).try_concat().await.unwrap();

@@ -175,11 +175,10 @@ fn check_values(name: &str, json: &[u8]) -> Result<()> {
             _ => {}
         }
     }
-    match count > DOCUMENT_VALUES_MAX {
-        true => Err(Error::corrupt(format!(
-            "{name} has {count} values, and the maximum is {DOCUMENT_VALUES_MAX}"
-        ))),
-        false => Ok(()),
+    if count > DOCUMENT_VALUES_MAX {
+        Err(Error::corrupt(format!("{name} has {count} values, and the maximum is {DOCUMENT_VALUES_MAX}")))
+    } else {
+        Ok(())
     }
 }
 

@@ -69,9 +69,10 @@ impl PinService {
             pin.complete(&self.quotas.limits(tenant), now_ms)?;
             self.select_services(tenant, &mut pin).await?;
             self.measure(tenant, &mut pin).await?;
-            match is_dry_run {
-                true => self.check_room(tenant, &self.list(tenant).await?, &pin, true)?,
-                false => self.put(tenant, None, &pin).await?,
+            if is_dry_run {
+                self.check_room(tenant, &self.list(tenant).await?, &pin, true)?;
+            } else {
+                self.put(tenant, None, &pin).await?;
             }
             Ok(pin)
         })

@@ -80,9 +80,10 @@ impl PinEdit {
     }
 
     fn from_record(record: &Record) -> serde_json::Result<Self> {
-        match record.is_deletion() {
-            true => Ok(Self::Remove(String::from_utf8_lossy(&record.key).into_owned())),
-            false => serde_json::from_slice(&record.content).map(|pin| Self::Set(Arc::new(pin))),
+        if record.is_deletion() {
+            Ok(Self::Remove(String::from_utf8_lossy(&record.key).into_owned()))
+        } else {
+            serde_json::from_slice(&record.content).map(|pin| Self::Set(Arc::new(pin)))
         }
     }
 }

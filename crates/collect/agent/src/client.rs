@@ -422,9 +422,10 @@ impl Client {
                         return Attempt::Again(None);
                     }
                     slow_answers.fetch_add(1, Ordering::Relaxed);
-                    match request.lines() >= SPLIT_LINES_MIN {
-                        true => Attempt::Last(Outcome::TooSlow),
-                        false => Attempt::Again(None),
+                    if request.lines() >= SPLIT_LINES_MIN {
+                        Attempt::Last(Outcome::TooSlow)
+                    } else {
+                        Attempt::Again(None)
                     }
                 }
             }

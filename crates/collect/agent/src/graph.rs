@@ -621,7 +621,7 @@ impl Graph {
                 }
                 Step::Series(_) => self.series(&node.next.metrics, rows.clone(), tenant, now_ns, out),
                 Step::Otlp(options) => {
-                    self.enter(node, metrics::of_series(&rows, *options), tenant, now_ns, out)
+                    self.enter(node, metrics::of_series(&rows, *options), tenant, now_ns, out);
                 }
                 _ => self.enter(node, metrics::of_series(&rows, Default::default()), tenant, now_ns, out),
             }

@@ -132,9 +132,10 @@ impl Delivery {
     /// Takes the first lines or requests if there are more than `bytes_max`. The position is that behind the rest.
     fn take_part(&mut self, bytes_max: usize) -> Option<Self> {
         let entries = take_first(&mut self.entries, bytes_max, Entry::bytes);
-        let requests = match entries.is_empty() {
-            true => take_first(&mut self.requests, bytes_max, request_bytes),
-            false => Vec::new(),
+        let requests = if entries.is_empty() {
+            take_first(&mut self.requests, bytes_max, request_bytes)
+        } else {
+            Vec::new()
         };
         let has_more = !entries.is_empty() || !requests.is_empty();
         has_more.then(|| Self { entries, requests, importance: self.importance, ..Self::default() })

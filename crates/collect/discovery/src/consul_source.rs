@@ -71,11 +71,11 @@ impl ConsulSource {
         let mut request = self.client.request(Method::GET, url.as_str())?;
         // Consul prefers this header to a bearer token, which the environment must not override.
         let bearer = config.client_options().authorization;
-        let token =
-            match bearer.credentials.reveal().is_empty() && bearer.credentials_file.as_str().is_empty() {
-                true => connect::consul_token(config.token.reveal())?,
-                false => config.token.reveal().to_owned(),
-            };
+        let token = if bearer.credentials.reveal().is_empty() && bearer.credentials_file.as_str().is_empty() {
+            connect::consul_token(config.token.reveal())?
+        } else {
+            config.token.reveal().to_owned()
+        };
         if !token.is_empty() {
             request = request.header("x-consul-token", token);
         }
@@ -90,9 +90,10 @@ impl ConsulSource {
         };
         let filter: &[(&str, &str)] =
             if config.filter.is_empty() { &[] } else { &[("filter", &config.filter)] };
-        let names = match config.services.is_empty() || !config.tags.is_empty() || !config.filter.is_empty() {
-            true => self.services(&self.get("/v1/catalog/services", filter).await?),
-            false => config.services.clone(),
+        let names = if config.services.is_empty() || !config.tags.is_empty() || !config.filter.is_empty() {
+            self.services(&self.get("/v1/catalog/services", filter).await?)
+        } else {
+            config.services.clone()
         };
         let mut answers = Vec::new();
         for names in names.chunks(REQUESTS_MAX) {

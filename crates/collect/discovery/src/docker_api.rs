@@ -50,9 +50,10 @@ impl DockerApi {
         for filter in filters {
             values.entry(&filter.name).or_default().extend(&filter.values);
         }
-        let url = match values.is_empty() {
-            true => Url::parse(&url),
-            false => Url::parse_with_params(&url, [("filters", json!(values).to_string())]),
+        let url = if values.is_empty() {
+            Url::parse(&url)
+        } else {
+            Url::parse_with_params(&url, [("filters", json!(values).to_string())])
         };
         let url = url.map_err(|error| Error::invalid(format!("invalid host of Docker: {error}")))?;
         let answer = json_answer(&self.client, self.client.request(Method::GET, url.as_str())?).await?;

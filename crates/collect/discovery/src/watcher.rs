@@ -146,7 +146,7 @@ impl Discovery {
     /// Returns after the next change of the targets or of the error. Never returns if they are fixed.
     pub async fn changed(&mut self) {
         if self.changes.changed().await.is_err() {
-            std::future::pending().await
+            std::future::pending::<()>().await;
         }
     }
 }

@@ -124,9 +124,10 @@ impl Connection {
             return Err(closed());
         }
         let mut answer = Reader(answer.into());
-        match answer.i32()? == self.requests {
-            true => Ok(answer),
-            false => Err(Error::corrupt("the response belongs to another request; the port may need TLS")),
+        if answer.i32()? == self.requests {
+            Ok(answer)
+        } else {
+            Err(Error::corrupt("the response belongs to another request; the port may need TLS"))
         }
     }
 }

@@ -163,9 +163,10 @@ impl Api {
 
     /// Namespaces in which `resource` is listed; `None` stands for all together.
     fn namespaces(&self, resource: Resource) -> Vec<Option<String>> {
-        match self.namespaces.is_empty() || !resource.has_namespace() {
-            true => vec![None],
-            false => self.namespaces.iter().cloned().map(Some).collect(),
+        if self.namespaces.is_empty() || !resource.has_namespace() {
+            vec![None]
+        } else {
+            self.namespaces.iter().cloned().map(Some).collect()
         }
     }
 
@@ -189,10 +190,11 @@ impl Api {
             [("labelSelector", selector.label.as_str()), ("fieldSelector", selector.field.as_str())]
         });
         let parameters: Vec<_> = parameters.filter(|(_, value)| !value.is_empty()).collect();
-        match parameters.is_empty() {
-            true => url,
+        if parameters.is_empty() {
+            url
+        } else {
             // An invalid URL is reported by the first request.
-            false => Url::parse_with_params(&url, &parameters).map_or(url, String::from),
+            Url::parse_with_params(&url, &parameters).map_or(url, String::from)
         }
     }
 }

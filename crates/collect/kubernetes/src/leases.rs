@@ -211,9 +211,10 @@ impl Membership {
 
     async fn step(&self, state: &mut State, is_due: bool) -> Result<()> {
         let renewed = if is_due { self.renew_own().await } else { Ok(()) };
-        let stepped = match state.leadership.is_some() {
-            true => self.lead(state, is_due).await,
-            false => self.follow(state).await,
+        let stepped = if state.leadership.is_some() {
+            self.lead(state, is_due).await
+        } else {
+            self.follow(state).await
         };
         renewed.and(stepped)
     }

@@ -228,9 +228,10 @@ impl Objects {
         let mut seen = version.unwrap_or_default();
         loop {
             let begin = Instant::now();
-            let result = match is_listed {
-                true => self.follow(&api, &url, &mut seen).await,
-                false => self.list(&api, &url, &seen).await.map(WatchEnd::Version),
+            let result = if is_listed {
+                self.follow(&api, &url, &mut seen).await
+            } else {
+                self.list(&api, &url, &seen).await.map(WatchEnd::Version)
             };
             match result {
                 Ok(WatchEnd::Version(next)) => {

@@ -83,12 +83,13 @@ pub fn find(path: &Path) -> Result<Vec<Source>> {
     blocks.sort_unstable_by_key(|(meta, source): &(BlockMeta, Source)| (meta.min_time, source.path.clone()));
     let mut sources: Vec<_> = blocks.into_iter().map(|(_, source)| source).collect();
     sources.append(&mut logs);
-    match sources.is_empty() {
-        true => Err(Error::invalid(format!(
+    if sources.is_empty() {
+        Err(Error::invalid(format!(
             "{} has neither blocks nor a log of Prometheus; name its data directory, such as /var/lib/prometheus",
             path.display()
-        ))),
-        false => Ok(sources),
+        )))
+    } else {
+        Ok(sources)
     }
 }
 

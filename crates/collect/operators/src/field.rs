@@ -97,7 +97,7 @@ impl Field {
         match (value, self.keys.split_last()) {
             (Value::Map(new), _) => value::merge(self.map_at(record, &self.keys), new),
             (value, Some((last, parents))) => {
-                set_attribute(self.map_at(record, parents), last.clone(), value)
+                set_attribute(self.map_at(record, parents), last.clone(), value);
             }
             (value, None) if self.root == Root::Body => record.body = value,
             _ => return Err(Error::invalid("the value is not a map; name a single field for it")),

@@ -118,9 +118,10 @@ impl DnsProbe {
         let address = SocketAddr::new(self.addresses.resolve(host, Some(PHASES), report).await?, port);
         let mut query = self.query.clone();
         rand::fill(&mut query[..2]);
-        let bytes = match self.uses_tcp {
-            true => self.ask_by_tcp(address, host, &query, report).await?,
-            false => self.ask_by_udp(address, &query, report).await.map_err(failed("no answer"))?,
+        let bytes = if self.uses_tcp {
+            self.ask_by_tcp(address, host, &query, report).await?
+        } else {
+            self.ask_by_udp(address, &query, report).await.map_err(failed("no answer"))?
         };
         let answer = Answer::parse(&bytes)?;
         report.set("probe_dns_query_succeeded", &[], 1.0);

@@ -137,11 +137,10 @@ impl HttpProbe {
             ["http://", "https://"].iter().any(|scheme| target.to_lowercase().starts_with(scheme));
         let target = format!("{}{target}", if has_scheme { "" } else { "http://" });
         let url = Url::parse(&target).map_err(failed("invalid target"))?;
-        let address = match self.config.skip_resolve_phase_with_proxy && self.proxies.of(&url).is_some() {
-            true => None,
-            false => {
-                Some(self.addresses.resolve(url.host_str().unwrap_or_default(), Some(PHASES), report).await?)
-            }
+        let address = if self.config.skip_resolve_phase_with_proxy && self.proxies.of(&url).is_some() {
+            None
+        } else {
+            Some(self.addresses.resolve(url.host_str().unwrap_or_default(), Some(PHASES), report).await?)
         };
         let body = match self.config.body_file.as_str() {
             "" => self.body.clone(),

@@ -55,12 +55,13 @@ struct AllowedTargets(Vec<GoRegex>);
 
 impl AllowedTargets {
     fn check(&self, target: &str) -> Result<()> {
-        match self.0.is_empty() || self.0.iter().any(|regex| regex.is_match(target.as_bytes())) {
-            true => Ok(()),
-            false => Err(Error::invalid(format!(
+        if self.0.is_empty() || self.0.iter().any(|regex| regex.is_match(target.as_bytes())) {
+            Ok(())
+        } else {
+            Err(Error::invalid(format!(
                 "the target {:?} matches none of probes.allowed_targets",
                 masked::urls(target)
-            ))),
+            )))
         }
     }
 }

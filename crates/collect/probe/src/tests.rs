@@ -189,7 +189,7 @@ async fn records_of_dns_are_judged() {
             if answer[12..].starts_with(b"\x04shop\x07example\0") {
                 answer[7] = 2;
                 (1..=2).for_each(|last| {
-                    answer.extend([0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 10, 0, 0, last])
+                    answer.extend([0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 10, 0, 0, last]);
                 });
             } else {
                 answer[3] = 3;

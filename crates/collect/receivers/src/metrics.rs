@@ -150,11 +150,10 @@ impl Catalog {
         for &(name, declared) in table {
             let name = format!("{prefix}{name}");
             let keys = keys.section("metrics").section(&name);
-            let kept_attributes = match keys.has("attributes") {
-                true => choices(&keys, "attributes", declared.attributes),
-                false => {
-                    declared.attributes.iter().copied().filter(|name| *name != declared.opt_in).collect()
-                }
+            let kept_attributes = if keys.has("attributes") {
+                choices(&keys, "attributes", declared.attributes)
+            } else {
+                declared.attributes.iter().copied().filter(|name| *name != declared.opt_in).collect()
             };
             let strategies = if declared.kind == Kind::Gauge {
                 ["avg", "sum", "min", "max"]
@@ -216,7 +215,7 @@ impl Catalog {
         let (mut body, now_ns) = (Vec::new(), output.now_ns());
         for (at, resource) in resources.iter().enumerate() {
             put_message(&mut body, 1, |out| {
-                self.encode(resource, [resource.start_ns.unwrap_or(start_ns), now_ns], out)
+                self.encode(resource, [resource.start_ns.unwrap_or(start_ns), now_ns], out);
             });
             if body.len() >= REQUEST_BYTES || at + 1 == resources.len() {
                 output.emit(Signal::Sample, std::mem::take(&mut body)).await?;

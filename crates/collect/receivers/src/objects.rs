@@ -267,7 +267,7 @@ impl List<'_> {
             LogRecord { body, attributes, observed_ns: self.output.now_ns(), ..LogRecord::default() };
         put_message(out, 1, |out| {
             put_message(out, 1, |out| {
-                put_attributes(out, 1, namespace.map(|name| pair("k8s.namespace.name", name)).as_slice())
+                put_attributes(out, 1, namespace.map(|name| pair("k8s.namespace.name", name)).as_slice());
             });
             put_message(out, 2, |out| {
                 put_scope(out, &format!("{SCOPE_PREFIX}k8sobjectsreceiver"));

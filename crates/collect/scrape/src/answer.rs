@@ -93,12 +93,11 @@ pub fn decode(
     };
     writer.batch.reserve(body.len() / 4);
     let histograms = endpoint.histograms;
-    let result = match histograms.converts_classic {
-        false => format.decode(body, histograms.form(), &mut writer),
-        true => {
-            let mut visitor = CustomBuckets::new(&mut writer, histograms.keeps_classic);
-            format.decode(body, histograms.form(), &mut visitor).and_then(|()| visitor.finish())
-        }
+    let result = if histograms.converts_classic {
+        let mut visitor = CustomBuckets::new(&mut writer, histograms.keeps_classic);
+        format.decode(body, histograms.form(), &mut visitor).and_then(|()| visitor.finish())
+    } else {
+        format.decode(body, histograms.form(), &mut writer)
     };
     let AnswerWriter { mut batch, counts, limit_error, exceeds_label_limits, .. } = writer;
     let error = result.err().map(|error| error.to_string()).or(limit_error);

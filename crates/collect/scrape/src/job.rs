@@ -154,9 +154,10 @@ async fn run(
                 && needs_all_targets(old) == needs_all_targets(&settings)
         };
         if !discovery.as_ref().is_some_and(is_same) {
-            let started = match needs_all_targets(&settings) {
-                true => Discovery::start(&options),
-                false => Discovery::in_group(&options, &shared.group),
+            let started = if needs_all_targets(&settings) {
+                Discovery::start(&options)
+            } else {
+                Discovery::in_group(&options, &shared.group)
             };
             let mut new = match started {
                 Ok(new) => new,

@@ -56,9 +56,10 @@ impl Drop {
                 None => return false,
             }
         }
-        let text: Cow<'_, str> = match values.is_empty() {
-            true => entry.line.as_str().into(),
-            false => values.join(&config.separator).into(),
+        let text: Cow<'_, str> = if values.is_empty() {
+            entry.line.as_str().into()
+        } else {
+            values.join(&config.separator).into()
         };
         config.value.as_deref().is_none_or(|value| value == text)
             && self.regex.as_ref().is_none_or(|regex| regex.is_match(text.as_bytes()))

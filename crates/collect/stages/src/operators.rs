@@ -99,7 +99,7 @@ impl Stage for Operators {
             Flush::SPLIT => {}
             Flush::Idle(now_ns) => self.pipeline.flush_idle(now_ns, &mut self.ready),
             Flush::Source(source) => {
-                self.pipeline.flush(|entry| entry.source == source, self.clock.now_ns(), &mut self.ready)
+                self.pipeline.flush(|entry| entry.source == source, self.clock.now_ns(), &mut self.ready);
             }
             Flush::All => self.pipeline.flush(|_| true, self.clock.now_ns(), &mut self.ready),
         }

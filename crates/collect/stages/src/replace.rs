@@ -28,9 +28,10 @@ impl Replace {
     pub fn new(config: &ReplaceStageConfig, context: &StageContext) -> Result<Self> {
         let regex = GoRegex::new(&config.expression)?;
         let groups = named_groups(&regex).into_iter().collect();
-        let text = match config.replace.contains("{{") {
-            true => Replacement::Template(LineTemplate::parse(&config.replace, context)?),
-            false => Replacement::Text(config.replace.clone()),
+        let text = if config.replace.contains("{{") {
+            Replacement::Template(LineTemplate::parse(&config.replace, context)?)
+        } else {
+            Replacement::Text(config.replace.clone())
         };
         Ok(Self { regex, groups, source: config.source.clone(), text })
     }

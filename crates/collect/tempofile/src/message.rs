@@ -71,7 +71,7 @@ pub fn put_fields(out: &mut Vec<u8>, rows: &mut Rows<'_>, message: &Message, sta
                 put_nested(out, number, |out| {
                     put_bytes(out, 1, key.as_bytes());
                     put_nested(out, 2, |out| put_values(out, rows, *column, *depth, false))
-                })?
+                })?;
             }
             Field::Attribute { column, .. } => _ = rows.take(*column),
         }

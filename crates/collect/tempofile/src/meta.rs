@@ -65,9 +65,12 @@ impl BlockMeta {
         let damaged = |reason: String| Error::corrupt(format!("meta.json is damaged: {reason}"));
         let mut meta: Self = serde_json::from_slice(json).map_err(|error| damaged(error.to_string()))?;
         // A block without times has the year 1, which does not fit into nanoseconds.
-        let time = |text: &str| match text.starts_with("0001-") {
-            true => Ok(0),
-            false => parse_rfc3339(text).map_err(|error| damaged(error.to_string())),
+        let time = |text: &str| {
+            if text.starts_with("0001-") {
+                Ok(0)
+            } else {
+                parse_rfc3339(text).map_err(|error| damaged(error.to_string()))
+            }
         };
         let (start_ns, end_ns) = (time(&meta.start_time)?, time(&meta.end_time)?);
         // Tempo rounds both times down to seconds.

@@ -128,9 +128,10 @@ impl Pool {
         is_short: bool,
         job: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T> {
-        match is_short {
-            true => catch_unwind(AssertUnwindSafe(job)).map_err(|_| panicked()),
-            false => self.run(job).await,
+        if is_short {
+            catch_unwind(AssertUnwindSafe(job)).map_err(|_| panicked())
+        } else {
+            self.run(job).await
         }
     }
 
@@ -212,10 +213,7 @@ pub fn is_cancelled() -> bool {
 /// # Errors
 /// [`crate::ErrorKind::Cancelled`] if [`is_cancelled`].
 pub fn check_cancelled() -> Result<()> {
-    match is_cancelled() {
-        true => Err(Error::new(ErrorKind::Cancelled, "the query was cancelled")),
-        false => Ok(()),
-    }
+    if is_cancelled() { Err(Error::new(ErrorKind::Cancelled, "the query was cancelled")) } else { Ok(()) }
 }
 
 fn panicked() -> Error {

@@ -51,7 +51,7 @@ const FORMULAS: [Formula; 7] = [
         name: "metrics_generator_max_active_series",
         per_gib: 100_000,
         set: |limits, value| {
-            limits.metrics_generator_max_active_series = usize::try_from(value).unwrap_or(usize::MAX)
+            limits.metrics_generator_max_active_series = usize::try_from(value).unwrap_or(usize::MAX);
         },
         raise: raise_span_metrics,
     },

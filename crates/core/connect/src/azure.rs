@@ -193,17 +193,13 @@ impl AzureIdentity {
             parameters.push(("client_id", client_id));
         }
         let (endpoint, secret) = (variable("IDENTITY_ENDPOINT"), variable("IDENTITY_HEADER"));
-        let request = match endpoint.is_empty() {
-            true => self
-                .client
-                .get(METADATA_URL)
-                .query(&[("api-version", "2018-02-01")])
-                .header("metadata", "true"),
-            false => self
-                .client
+        let request = if endpoint.is_empty() {
+            self.client.get(METADATA_URL).query(&[("api-version", "2018-02-01")]).header("metadata", "true")
+        } else {
+            self.client
                 .get(endpoint)
                 .query(&[("api-version", "2019-08-01")])
-                .header("x-identity-header", secret),
+                .header("x-identity-header", secret)
         };
         parse_token(&answer(request.query(&parameters)).await?)
     }

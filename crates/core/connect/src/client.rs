@@ -162,9 +162,10 @@ impl HttpClient {
             return Ok(request.basic_auth(username, Some(password)));
         }
         let credentials = secret(authorization.credentials.reveal(), &authorization.credentials_file)?;
-        Ok(match credentials.is_empty() {
-            true => request,
-            false => request.header(AUTHORIZATION, format!("{} {credentials}", authorization.r#type)),
+        Ok(if credentials.is_empty() {
+            request
+        } else {
+            request.header(AUTHORIZATION, format!("{} {credentials}", authorization.r#type))
         })
     }
 }

@@ -225,10 +225,7 @@ fn with_options(
     mut tls: ClientConfig,
     direct_host: Option<&str>,
 ) -> Result<ClientBuilder> {
-    let redirects = match options.follow_redirects {
-        true => Policy::default(),
-        false => Policy::none(),
-    };
+    let redirects = if options.follow_redirects { Policy::default() } else { Policy::none() };
     let mut builder =
         Client::builder().user_agent(concat!("trefoil/", env!("CARGO_PKG_VERSION"))).redirect(redirects);
     if options.enable_http2 {

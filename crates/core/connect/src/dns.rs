@@ -44,9 +44,10 @@ pub fn service_addresses(name: &str) -> BoxFuture<'_, Result<Vec<String>>> {
         let mut addresses: Vec<_> = records.iter().filter_map(Record::service_address).collect();
         addresses.sort_unstable();
         addresses.dedup();
-        match addresses.is_empty() {
-            true => Err(Error::unavailable(format!("{name} has no SRV records"))),
-            false => Ok(addresses),
+        if addresses.is_empty() {
+            Err(Error::unavailable(format!("{name} has no SRV records")))
+        } else {
+            Ok(addresses)
         }
     })
 }

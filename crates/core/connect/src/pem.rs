@@ -54,9 +54,10 @@ impl Pem<'_> {
     /// An error that names the key or the file.
     pub fn invalid(&self, reason: &str) -> Error {
         let Self { section, key, file, .. } = self;
-        Error::invalid(match file.is_empty() {
-            true => format!("{section}.{key}: {reason}"),
-            false => format!("{section}.{key}_file: cannot use the file {file:?}: {reason}"),
+        Error::invalid(if file.is_empty() {
+            format!("{section}.{key}: {reason}")
+        } else {
+            format!("{section}.{key}_file: cannot use the file {file:?}: {reason}")
         })
     }
 

@@ -188,14 +188,15 @@ impl ServerVerifier {
     fn new(tls: &TlsClientConfig, provider: Arc<CryptoProvider>) -> Result<Self> {
         let [ca, ..] = pems(tls);
         let named = ca.certificates()?;
-        let trust = match tls.insecure_skip_verify {
-            true => Trust::Anything,
-            false => match verifier(&named, provider.clone()) {
+        let trust = if tls.insecure_skip_verify {
+            Trust::Anything
+        } else {
+            match verifier(&named, provider.clone()) {
                 Ok(verifier) => Trust::Authorities(verifier),
                 // A system may have no CAs. Connections without TLS work there all the same.
                 Err(_) if named.is_empty() => Trust::Nothing,
                 Err(error) => return Err(ca.invalid("there is an unusable certificate").with_source(error)),
-            },
+            }
         };
         let name = match tls.server_name.as_str() {
             "" => None,

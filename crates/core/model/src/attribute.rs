@@ -232,17 +232,11 @@ pub(crate) fn take_text(input: &mut &[u8]) -> Option<String> {
 
 /// Doubles each separator in `name`, so that a single one before the last letter begins a type suffix.
 fn escaped(name: &str) -> Cow<'_, str> {
-    match name.contains(SEPARATOR) {
-        true => name.replace(SEPARATOR, "\u{1f}\u{1f}").into(),
-        false => name.into(),
-    }
+    if name.contains(SEPARATOR) { name.replace(SEPARATOR, "\u{1f}\u{1f}").into() } else { name.into() }
 }
 
 fn unescaped(name: &str) -> Cow<'_, str> {
-    match name.contains(SEPARATOR) {
-        true => name.replace("\u{1f}\u{1f}", "\u{1f}").into(),
-        false => name.into(),
-    }
+    if name.contains(SEPARATOR) { name.replace("\u{1f}\u{1f}", "\u{1f}").into() } else { name.into() }
 }
 
 /// Splits a type suffix off `name`: gives the escaped name and the letter. `None` without a suffix.

@@ -106,9 +106,10 @@ impl RowColumns {
         let has_metadata = inputs.iter().any(|rows| !rows.metadata_ends.is_empty());
         let mut ts_ns = Vec::with_capacity(count);
         let mut bodies = TextsBuilder::with_capacity(count, sum(|rows| rows.bodies.len()));
-        let mut metadata = match has_metadata {
-            true => TextsBuilder::with_capacity(count, sum(|rows| rows.metadata.len())),
-            false => TextsBuilder::default(),
+        let mut metadata = if has_metadata {
+            TextsBuilder::with_capacity(count, sum(|rows| rows.metadata.len()))
+        } else {
+            TextsBuilder::default()
         };
         for rows in inputs {
             ts_ns.extend_from_slice(&rows.ts_ns);

@@ -66,9 +66,12 @@ impl SpanFilter {
     /// Whether a span counts. `labels` are those of its stream, and `metadata` is that of its row.
     pub fn accepts(&self, labels: LabelsRef<'_>, span: &SpanHead<'_>, metadata: LabelsRef<'_>) -> bool {
         let matches = |all: &Vec<Condition>| all.iter().all(|one| one.holds(labels, span, metadata));
-        let is_included = || match self.include.is_empty() {
-            true => self.include_any.is_empty(),
-            false => self.include.iter().all(matches),
+        let is_included = || {
+            if self.include.is_empty() {
+                self.include_any.is_empty()
+            } else {
+                self.include.iter().all(matches)
+            }
         };
         !self.exclude.iter().any(matches) && (self.include_any.iter().any(matches) || is_included())
     }
@@ -94,9 +97,10 @@ impl Condition {
         };
         let labels = |prefix: &str, name: &str| -> Vec<String> {
             let name = format!("{prefix}{}", name.replace('"', ""));
-            match is_regex {
-                true => TextType::labels_of(&name).collect(),
-                false => vec![value.to_label(&name).0.into_owned()],
+            if is_regex {
+                TextType::labels_of(&name).collect()
+            } else {
+                vec![value.to_label(&name).0.into_owned()]
             }
         };
         let field = match (key.as_str(), key.split_once('.').filter(|(_, name)| !name.is_empty())) {

@@ -78,9 +78,10 @@ impl Redactor {
     }
 
     fn replace<'a>(&self, text: &'a str, found: Vec<(&str, Range<usize>)>) -> Cow<'a, str> {
-        match found.iter().all(|(_, place)| place.is_empty()) {
-            true => Cow::Borrowed(text),
-            false => Cow::Owned(replacement::replace(text, found, |_, secret| self.replacement(secret))),
+        if found.iter().all(|(_, place)| place.is_empty()) {
+            Cow::Borrowed(text)
+        } else {
+            Cow::Owned(replacement::replace(text, found, |_, secret| self.replacement(secret)))
         }
     }
 
@@ -134,7 +135,7 @@ impl Redactor {
             }
             Value::Bytes(bytes) => self.bytes(&std::mem::take(bytes), bytes),
             Value::Int(number) if is_secret_name(name) => {
-                *value = Value::String(self.replacement(&number.to_string()))
+                *value = Value::String(self.replacement(&number.to_string()));
             }
             Value::Array(values) => {
                 let mut is_named = false;
@@ -173,9 +174,10 @@ impl Redactor {
             _ => (Cow::Borrowed(label), Cow::Borrowed(text)),
         };
         let pairs: Vec<_> = labels.iter().map(cleaned).collect();
-        match pairs.iter().all(|(_, value)| matches!(value, Cow::Borrowed(_))) {
-            true => labels.to_owned(),
-            false => Labels::from_pairs(pairs.iter().map(|(label, value)| (&**label, &**value))),
+        if pairs.iter().all(|(_, value)| matches!(value, Cow::Borrowed(_))) {
+            labels.to_owned()
+        } else {
+            Labels::from_pairs(pairs.iter().map(|(label, value)| (&**label, &**value)))
         }
     }
 
@@ -229,7 +231,7 @@ impl Redactor {
             serde_json::Value::String(_) if matches!(name, "uid" | "folder") => {}
             serde_json::Value::String(text) => self.set_field(name, text),
             serde_json::Value::Number(number) if is_secret_name(name) => {
-                *value = self.replacement(&number.to_string()).into()
+                *value = self.replacement(&number.to_string()).into();
             }
             serde_json::Value::Array(values) => {
                 let mut is_named = false;

@@ -45,7 +45,7 @@ pub fn edits<'a>(line: &'a str, mut found: Vec<(&'a str, Range<usize>)>) -> Vec<
 fn add<'a>(edits: &mut Vec<Edit<'a>>, edit: Edit<'a>) {
     match edits.last_mut() {
         Some(last) if edit.place.start < last.place.end => {
-            last.place.end = last.place.end.max(edit.place.end)
+            last.place.end = last.place.end.max(edit.place.end);
         }
         _ => edits.push(edit),
     }

@@ -218,9 +218,10 @@ impl Allowlist {
         .into_iter()
         .flatten()
         .peekable();
-        match condition.eq_ignore_ascii_case("and") {
-            true => results.peek().is_some() && results.all(|holds| holds),
-            false => results.any(|holds| holds),
+        if condition.eq_ignore_ascii_case("and") {
+            results.peek().is_some() && results.all(|holds| holds)
+        } else {
+            results.any(|holds| holds)
         }
     }
 }

@@ -229,7 +229,7 @@ fn print_arg(out: &mut String, arg: &Value<'_>, verb: char, spec: FormatSpec) {
             map(out, &pairs, verb, spec);
         }
         (_, Value::Object(object)) if object.kind != ObjectKind::Struct => {
-            print_arg(out, &object.content, verb, spec)
+            print_arg(out, &object.content, verb, spec);
         }
         ('v' | 's', Value::Object(_)) => pad(out, &arg.to_text(), spec),
         _ => bad_verb(out, verb, arg),

@@ -284,9 +284,10 @@ pub fn regex_replace<'a>(
     for captures in regex.compiled().captures_iter(text.as_bytes()) {
         let Some(matched) = captures.get(0) else { continue };
         out.extend_from_slice(&text.as_bytes()[from..matched.start()]);
-        match expands_groups {
-            true => regex.expand_within(replacement.as_bytes(), &captures, TEXT_BYTES_MAX, &mut out),
-            false => out.extend_from_slice(replacement.as_bytes()),
+        if expands_groups {
+            regex.expand_within(replacement.as_bytes(), &captures, TEXT_BYTES_MAX, &mut out);
+        } else {
+            out.extend_from_slice(replacement.as_bytes());
         }
         from = matched.end();
         // A long replacement may expand to nothing, and takes its time for each match.

@@ -267,11 +267,12 @@ impl<'a> Value<'a> {
     /// The text of the error when it is too large.
     pub(super) fn check_size(&self) -> Result<usize> {
         let (mut elements, mut text_bytes) = (0, 0);
-        match self.add_size(0, &mut elements, &mut text_bytes) {
-            true => Ok(text_bytes),
-            false => Err(Error::invalid(format!(
+        if self.add_size(0, &mut elements, &mut text_bytes) {
+            Ok(text_bytes)
+        } else {
+            Err(Error::invalid(format!(
                 "a list or map has more than {ELEMENTS_MAX} elements or {LEVELS_MAX} levels"
-            ))),
+            )))
         }
     }
 

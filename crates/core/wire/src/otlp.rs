@@ -98,9 +98,10 @@ impl LogsData<'_> {
 
 /// The id of a trace or span in hexadecimal digits. One that is all zero stands for none and has an empty text.
 fn id_text(id: &[u8]) -> Cow<'static, [u8]> {
-    match id.iter().all(|byte| *byte == 0) {
-        true => Cow::Borrowed(&[]),
-        false => Cow::Owned(base::hex::encode(id).into_bytes()),
+    if id.iter().all(|byte| *byte == 0) {
+        Cow::Borrowed(&[])
+    } else {
+        Cow::Owned(base::hex::encode(id).into_bytes())
     }
 }
 

@@ -160,9 +160,10 @@ impl Series {
         };
         let usual_ns = at.checked_sub(1).and_then(gap_ns).into_iter().chain(gap_ns(at + 1)).min();
         let is_regular = after.ts_ns - before.ts_ns <= usual_ns.unwrap_or(0).max(self.sparse_ns) / 2 * 3;
-        Some(match is_regular && after.increase_since(before).is_some() {
-            true => (before.toward(after, midnight_ns), true),
-            false => (before.value.clone(), false),
+        Some(if is_regular && after.increase_since(before).is_some() {
+            (before.toward(after, midnight_ns), true)
+        } else {
+            (before.value.clone(), false)
         })
     }
 }

@@ -252,9 +252,10 @@ impl Bucket {
     /// to be asked every second or more often, and needs few requests.
     pub fn may_have_changed<'a>(&'a self, cursor: &'a mut ChangeCursor) -> BoxFuture<'a, bool> {
         Box::pin(async move {
-            let state = match self.local_directory().is_some() || self.outage().is_some() {
-                true => self.state_with(None, "", FREE_LISTING_PAUSE),
-                false => self.watched_state("", SHARED_MARK_AGE).await,
+            let state = if self.local_directory().is_some() || self.outage().is_some() {
+                self.state_with(None, "", FREE_LISTING_PAUSE)
+            } else {
+                self.watched_state("", SHARED_MARK_AGE).await
             };
             cursor.0.replace(state.clone()) != Some(state)
         })

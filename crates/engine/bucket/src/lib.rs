@@ -451,9 +451,12 @@ impl Bucket {
         let request = Request::new(Operation::GetRange, path.as_ref(), bytes);
         let mut parts = self.inner.requests.execute(request, read).await?.into_iter();
         self.inner.requests.count_bytes(Operation::GetRange, bytes);
-        let part_of = |range: &Range<u64>| match range.is_empty() {
-            true => Some(Bytes::new()),
-            false => parts.next().filter(|bytes| bytes.len() as u64 == range.end - range.start),
+        let part_of = |range: &Range<u64>| {
+            if range.is_empty() {
+                Some(Bytes::new())
+            } else {
+                parts.next().filter(|bytes| bytes.len() as u64 == range.end - range.start)
+            }
         };
         let parts: Option<Vec<_>> = ranges.iter().map(part_of).collect();
         parts.ok_or_else(|| Error::corrupt(format!("{}: {path} is truncated", self.address())))
@@ -519,9 +522,10 @@ impl Bucket {
         after: Option<&'a Path>,
     ) -> BoxFuture<'a, Result<Vec<Object>>> {
         Box::pin(async move {
-            let directory = match prefix.is_empty() {
-                true => Path::from(self.prefix.trim_end_matches('/')),
-                false => self.path(prefix)?,
+            let directory = if prefix.is_empty() {
+                Path::from(self.prefix.trim_end_matches('/'))
+            } else {
+                self.path(prefix)?
             };
             let list = || async {
                 let mut listing = self.inner.backend.list(&directory, after);

@@ -43,12 +43,13 @@ impl MountGuard {
         let guard = self.clone();
         let is_missing = task::run_blocking(move || guard.look()).await;
         self.is_missing.store(is_missing, Ordering::Release);
-        match is_missing {
-            true => Err(Error::unavailable(format!(
+        if is_missing {
+            Err(Error::unavailable(format!(
                 "the directory {} has had data and is empty now; its volume may not be mounted",
                 self.directory.display()
-            ))),
-            false => Ok(()),
+            )))
+        } else {
+            Ok(())
         }
     }
 

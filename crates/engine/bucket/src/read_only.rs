@@ -177,9 +177,10 @@ fn start_listing<'a>(
     after: &'a str,
 ) -> BoxFuture<'a, Result<(Option<ObjectMeta>, Listing)>> {
     Box::pin(async move {
-        let directory = match prefix.is_empty() {
-            true => Path::from(bucket.prefix().trim_end_matches('/')),
-            false => bucket.path(prefix)?,
+        let directory = if prefix.is_empty() {
+            Path::from(bucket.prefix().trim_end_matches('/'))
+        } else {
+            bucket.path(prefix)?
         };
         let offset = if after.is_empty() { None } else { bucket.path(after).ok() };
         let list = || async {

@@ -74,10 +74,8 @@ impl Announcements {
         planned: &'a CopySet,
     ) -> BoxFuture<'a, ()> {
         Box::pin(async move {
-            let set = match planned.describes(disks) {
-                true => planned.clone(),
-                false => CopySet::complete(disks.to_vec()),
-            };
+            let set =
+                if planned.describes(disks) { planned.clone() } else { CopySet::complete(disks.to_vec()) };
             if self.note(log, position, &set) {
                 return;
             }

@@ -331,7 +331,7 @@ impl DiskList {
             Ok(()) if was_listed => self.note_repair(disk),
             Ok(()) => {}
             Err(error) => {
-                tracing::warn!(%error, "cannot put a lost object back into {PREFIX}; will try again")
+                tracing::warn!(%error, "cannot put a lost object back into {PREFIX}; will try again");
             }
         }
     }

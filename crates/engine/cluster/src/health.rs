@@ -78,9 +78,10 @@ impl Health {
         for disk in survey.absent_disks(copies) {
             let is_there = |id: &str| survey.has_disk(id) || has_written(&disk, id);
             let node = disk.node.clone();
-            problems.push(match disk.may_miss_rows(is_there) {
-                true => Problem::MayBeLost(node),
-                false => Problem::Silent(node),
+            problems.push(if disk.may_miss_rows(is_there) {
+                Problem::MayBeLost(node)
+            } else {
+                Problem::Silent(node)
             });
         }
         for (name, report) in &survey.reports {

@@ -303,15 +303,16 @@ impl Identity {
 
     fn different_places(&self, own_name: &str, other: &Self, other_name: &str) -> Error {
         let (place, other_place) = (&self.place, &other.place);
-        let text = match place.may_be(other_place) {
-            true => format!(
+        let text = if place.may_be(other_place) {
+            format!(
                 "the nodes {other_name:?} and {own_name:?} both name {place}, but have not found the same objects there, as happens with \
                  local directories of two hosts; nodes of a cluster need the same common.storage; {MOVE}; {RESET}"
-            ),
-            false => format!(
+            )
+        } else {
+            format!(
                 "node {other_name:?} stores blocks in {other_place} and node {own_name:?} in {place}, which are different places; nodes of \
                  a cluster need the same common.storage; {MOVE}"
-            ),
+            )
         };
         Error::new(ErrorKind::Conflict, text)
     }

@@ -70,13 +70,14 @@ impl Losses {
     /// [`base::ErrorKind::Invalid`] with the way to go on.
     pub fn check_directory_is_lost(&self, nodes: impl Iterator<Item = Arc<str>>) -> Result<()> {
         let others: Vec<_> = nodes.filter(|node| !self.directories.contains_key(node)).collect();
-        match others.is_empty() {
-            true => Ok(()),
-            false => Err(Error::invalid(format!(
+        if others.is_empty() {
+            Ok(())
+        } else {
+            Err(Error::invalid(format!(
                 "the directory of the bucket is empty on {}, but not known to be empty on {}; mount its volume on all nodes",
                 self.nodes_without_directory(),
                 names_text(&others)
-            ))),
+            )))
         }
     }
 

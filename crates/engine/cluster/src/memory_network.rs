@@ -99,7 +99,7 @@ impl MemoryNetwork {
         let sent_bytes = request.body.len() as u64;
         let answer = service.ok_or_else(refused)?.answer(request.body, request.timeout).await?;
         if fault == Some(Fault::LosesAnswers) {
-            std::future::pending().await
+            std::future::pending::<()>().await;
         }
         let mut state = self.state();
         let traffic = state.traffic.entry(request.operation).or_default();

@@ -138,10 +138,10 @@ impl OwnDisk {
             self.state.lock().file = HistoryFile { disk: id, history, ..HistoryFile::default() };
             match owner {
                 Some(owner) => {
-                    self.replace_id(&*volume, &format!("it is a clone of the disk of {owner}")).await
+                    self.replace_id(&*volume, &format!("it is a clone of the disk of {owner}")).await;
                 }
                 None if !is_complete => {
-                    self.replace_id(&*volume, "files of its write-ahead logs are missing or damaged").await
+                    self.replace_id(&*volume, "files of its write-ahead logs are missing or damaged").await;
                 }
                 None => self.compare(&*volume).await,
             }

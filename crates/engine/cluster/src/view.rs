@@ -35,9 +35,10 @@ impl View {
     #[must_use]
     pub fn update(&self, membership: &Membership, now_ns: i64) -> Self {
         let members = membership.members(now_ns);
-        let ring = match leaders(&members).eq(self.ring.names().iter().cloned()) {
-            true => self.ring.clone(),
-            false => Ring::shared(leaders(&members)),
+        let ring = if leaders(&members).eq(self.ring.names().iter().cloned()) {
+            self.ring.clone()
+        } else {
+            Ring::shared(leaders(&members))
         };
         let (missing_disks, knows_disks) = (membership.missing_disks().clone(), membership.knows_disks());
         Self { own_name: self.own_name.clone(), members, ring, missing_disks, knows_disks }

@@ -91,9 +91,10 @@ impl HiddenFields {
     }
 
     fn masked_value(&self, name: &str, value: &str) -> Option<String> {
-        match rule::hides_copy(&self.0, name, value) {
-            true => Some(MASK.to_owned()),
-            false => text::mask_field(&self.0, name, value),
+        if rule::hides_copy(&self.0, name, value) {
+            Some(MASK.to_owned())
+        } else {
+            text::mask_field(&self.0, name, value)
         }
     }
 
@@ -145,9 +146,10 @@ impl HiddenFields {
 
     /// Returns a view of `store` in which the hidden values are masked before any matcher or filter sees them.
     pub fn wrap(&self, store: Arc<dyn Select>, pool: Pool) -> Arc<dyn Select> {
-        match self.is_empty() {
-            true => store,
-            false => Arc::new(select::MaskedStore { store, rules: self.0.clone(), pool }),
+        if self.is_empty() {
+            store
+        } else {
+            Arc::new(select::MaskedStore { store, rules: self.0.clone(), pool })
         }
     }
 }

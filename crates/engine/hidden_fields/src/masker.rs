@@ -99,9 +99,10 @@ impl Masker {
     }
 
     pub fn body(&self, row: RowRef<'_>) -> Result<Option<Vec<u8>>> {
-        match !row.body.is_empty() && self.hides_line(row.metadata) {
-            true => Ok(Some(replacement(&self.rules, row.body).as_bytes().to_vec())),
-            false => self.body_alone(row.body),
+        if !row.body.is_empty() && self.hides_line(row.metadata) {
+            Ok(Some(replacement(&self.rules, row.body).as_bytes().to_vec()))
+        } else {
+            self.body_alone(row.body)
         }
     }
 
@@ -148,9 +149,10 @@ impl Masker {
             (LabelScope::Stream, Some(tenant)) => pseudonym::suffix(tenant, label, value),
             _ => String::new(),
         };
-        match self.removes(scope, &name) {
-            true => Some(LabelChange::Removal),
-            false => self.value_change(&name, text_type, value, &suffix),
+        if self.removes(scope, &name) {
+            Some(LabelChange::Removal)
+        } else {
+            self.value_change(&name, text_type, value, &suffix)
         }
     }
 
@@ -162,11 +164,10 @@ impl Masker {
         value: &str,
         suffix: &dyn Fn() -> String,
     ) -> Option<LabelChange> {
-        match text_type == TextType::String && hides_copy(&self.rules, name, value) {
-            true => {
-                Some(LabelChange::Value(replacement(&self.rules, value.as_bytes()).into_owned() + &suffix()))
-            }
-            false => spans::attribute_change(&self.rules, name, text_type, value, suffix),
+        if text_type == TextType::String && hides_copy(&self.rules, name, value) {
+            Some(LabelChange::Value(replacement(&self.rules, value.as_bytes()).into_owned() + &suffix()))
+        } else {
+            spans::attribute_change(&self.rules, name, text_type, value, suffix)
         }
     }
 

@@ -113,9 +113,10 @@ impl Select for MaskedStore {
     }
 
     fn label_names(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<String>>> {
-        match self.can_list_labels(&query) {
-            true => self.store.label_names(query),
-            false => Box::pin(self.label_texts(query, |name, _| Some(name))),
+        if self.can_list_labels(&query) {
+            self.store.label_names(query)
+        } else {
+            Box::pin(self.label_texts(query, |name, _| Some(name)))
         }
     }
 

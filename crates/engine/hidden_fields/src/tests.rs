@@ -58,9 +58,12 @@ fn values_stay_hidden_in_layers_of_escapes() {
     for form in forms().repeat(10) {
         let mut text = stored(form);
         for _ in 0..random.random_range(1..4) {
-            let percent = |byte: u8| match byte.is_ascii_alphanumeric() {
-                true => char::from(byte).to_string(),
-                false => format!("%{byte:02X}"),
+            let percent = |byte: u8| {
+                if byte.is_ascii_alphanumeric() {
+                    char::from(byte).to_string()
+                } else {
+                    format!("%{byte:02X}")
+                }
             };
             text = match random.random_range(0..3) {
                 0 => json!({"log": text}).to_string(),

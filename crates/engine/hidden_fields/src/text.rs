@@ -102,9 +102,10 @@ pub fn mask_str(rules: &Rules, text: &str) -> Option<String> {
 
 /// Like [`mask`], for the value of the field `name`. An empty value stays, because it means the same as a missing label.
 pub fn mask_field(rules: &Rules, name: &str, value: &str) -> Option<String> {
-    match !value.is_empty() && hides_field(rules, name.as_bytes()) {
-        true => Some(replacement(rules, value.as_bytes()).into_owned()),
-        false => mask_str(rules, value),
+    if !value.is_empty() && hides_field(rules, name.as_bytes()) {
+        Some(replacement(rules, value.as_bytes()).into_owned())
+    } else {
+        mask_str(rules, value)
     }
 }
 

@@ -63,10 +63,7 @@ pub fn check_pattern(pattern: &str) -> Result<()> {
         }
         names.push(name);
     }
-    match names.is_empty() {
-        true => Err(Error::invalid("at least one capture is required")),
-        false => Ok(()),
-    }
+    if names.is_empty() { Err(Error::invalid("at least one capture is required")) } else { Ok(()) }
 }
 
 /// Checks the pattern of a line filter (`|>`), which must not name its captures.
@@ -120,8 +117,5 @@ pub fn check_regexp(regex: &str) -> Result<()> {
         }
         names.push(name);
     }
-    match names.is_empty() {
-        true => Err(Error::invalid("at least one named capture must be supplied")),
-        false => Ok(()),
-    }
+    if names.is_empty() { Err(Error::invalid("at least one named capture must be supplied")) } else { Ok(()) }
 }

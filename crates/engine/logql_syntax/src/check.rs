@@ -14,10 +14,7 @@ fn refuse<T>(message: &str) -> Result<T> {
 /// Rejects a selector that matches streams without any of its labels: at least one matcher must reject the
 /// empty value.
 pub fn matchers(matchers: &[Matcher]) -> Result<()> {
-    match matchers.iter().all(Matcher::matches_empty) {
-        true => Err(selects_everything_error()),
-        false => Ok(()),
-    }
+    if matchers.iter().all(Matcher::matches_empty) { Err(selects_everything_error()) } else { Ok(()) }
 }
 
 fn selects_everything_error() -> Error {
@@ -140,9 +137,10 @@ pub fn range_aggregation(aggregation: &RangeAggregation) -> Result<()> {
 pub fn vector_parameter(op: VectorOp, number: Option<&str>) -> Result<Option<u64>> {
     let name = op.text();
     let Some(number) = number else {
-        return match takes_parameter(op) {
-            true => refuse(&format!("parameter required for operation {name}")),
-            false => Ok(None),
+        return if takes_parameter(op) {
+            refuse(&format!("parameter required for operation {name}"))
+        } else {
+            Ok(None)
         };
     };
     if !takes_parameter(op) {

@@ -128,10 +128,7 @@ impl<'t> Parser<'t> {
 
     /// Reads `word`. The error lists the tokens in `expected`.
     fn expect_among(&mut self, word: Word, expected: &[&str]) -> Result<()> {
-        match self.take(word)? {
-            true => Ok(()),
-            false => Err(self.syntax_error(expected)),
-        }
+        if self.take(word)? { Ok(()) } else { Err(self.syntax_error(expected)) }
     }
 
     fn expect_text(&mut self) -> Result<String> {

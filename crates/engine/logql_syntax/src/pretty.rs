@@ -45,9 +45,10 @@ fn log(expr: &LogExpr, level: usize) -> String {
     for stage in &expr.stages {
         // Consecutive line filters share a line.
         let is_line_filter = matches!(stage, Stage::LineFilter(_));
-        match is_line_filter && follows_line_filter {
-            true => text += " ",
-            false => text = text + "\n" + &indent(level + 1),
+        if is_line_filter && follows_line_filter {
+            text += " ";
+        } else {
+            text = text + "\n" + &indent(level + 1);
         }
         text += &stage.to_string();
         follows_line_filter = is_line_filter;

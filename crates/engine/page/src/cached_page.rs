@@ -127,9 +127,8 @@ impl CachedPage {
 
     /// Like [`CachedPage::add`], for bytes that have a buffer of their own. Keeps the buffer if all of it is new.
     pub fn add_buffer(&self, start: u64, bytes: &Bytes) {
-        self.add_parts(start, bytes.len(), |within| match within.len() == bytes.len() {
-            true => bytes.clone(),
-            false => Bytes::copy_from_slice(&bytes[within]),
+        self.add_parts(start, bytes.len(), |within| {
+            if within.len() == bytes.len() { bytes.clone() } else { Bytes::copy_from_slice(&bytes[within]) }
         });
     }
 

@@ -287,9 +287,10 @@ impl Page {
         stats: &ScanStats,
     ) -> Result<Vec<(u32, RunRows)>> {
         let is_complete = parts.len() == 1 && parts[0].len() as u64 == self.body_len();
-        let starts: Vec<u64> = match is_complete {
-            true => vec![0],
-            false => self.needed_ranges(request).iter().map(|range| range.start).collect(),
+        let starts: Vec<u64> = if is_complete {
+            vec![0]
+        } else {
+            self.needed_ranges(request).iter().map(|range| range.start).collect()
         };
         let body = PageBody {
             sections: &self.sections,

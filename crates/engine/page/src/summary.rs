@@ -66,9 +66,10 @@ impl PageSummary {
 
     fn may_have_key(&self, WantedKeys(wanted): &WantedKeys) -> bool {
         let has = |number: &u32| self.keys.binary_search_by_key(number, |hash| as_number(*hash)).is_ok();
-        match wanted.len() * KEYS_PER_SEARCH < self.keys.len() {
-            true => wanted.iter().any(has),
-            false => self.keys.iter().any(|hash| wanted.contains(&as_number(*hash))),
+        if wanted.len() * KEYS_PER_SEARCH < self.keys.len() {
+            wanted.iter().any(has)
+        } else {
+            self.keys.iter().any(|hash| wanted.contains(&as_number(*hash)))
         }
     }
 

@@ -35,13 +35,14 @@ impl Policy {
             confined.set(&name, value);
         }
         let confined = confined.build();
-        match self.permits(Signal::Sample, confined.as_ref()) {
-            true => Ok(confined),
-            false => Err(Error::invalid(format!(
+        if self.permits(Signal::Sample, confined.as_ref()) {
+            Ok(confined)
+        } else {
+            Err(Error::invalid(format!(
                 "the result {confined} is outside the owner's access policy {}; keep the labels of the policy with by (…), \
                  or set permitted values in the labels of the rule or group",
                 self.selectors().join(" or ")
-            ))),
+            )))
         }
     }
 

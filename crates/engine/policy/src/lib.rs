@@ -189,9 +189,10 @@ impl Policy {
 
     /// The same view for readers that account for all stored data. The server's own streams match as others do, if they are permitted.
     pub fn restrict_with_own_streams(&self, store: Arc<dyn Select>, pool: Pool) -> Arc<dyn Select> {
-        let permitted = match self.is_unrestricted() && !self.hides_audit_log {
-            true => store,
-            false => Arc::new(RestrictedSelect { store, policy: self.clone() }),
+        let permitted = if self.is_unrestricted() && !self.hides_audit_log {
+            store
+        } else {
+            Arc::new(RestrictedSelect { store, policy: self.clone() })
         };
         self.hidden.wrap(permitted, pool)
     }

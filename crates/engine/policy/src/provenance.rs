@@ -61,9 +61,8 @@ pub struct AlertView<'a> {
 impl Policy {
     /// The labels of an alert without hidden values; `None` if the alert is not permitted.
     pub fn alert_labels(&self, labels: &Labels) -> Option<Labels> {
-        self.permits(Signal::Sample, labels.as_ref()).then(|| match self.hidden().is_empty() {
-            true => labels.clone(),
-            false => self.hidden().mask_labels(labels.as_ref()),
+        self.permits(Signal::Sample, labels.as_ref()).then(|| {
+            if self.hidden().is_empty() { labels.clone() } else { self.hidden().mask_labels(labels.as_ref()) }
         })
     }
 

@@ -103,9 +103,10 @@ impl Selectors {
     }
 
     pub fn union(&self, other: &Self) -> Self {
-        match self.0.is_some() && other.0.is_some() {
-            true => Self::of([self.matchers(), other.matchers()].concat()),
-            false => Self::ALL,
+        if self.0.is_some() && other.0.is_some() {
+            Self::of([self.matchers(), other.matchers()].concat())
+        } else {
+            Self::ALL
         }
     }
 
@@ -144,9 +145,10 @@ fn check_limit(count: usize, limit: usize, things: &str) -> Result<()> {
 
 fn print(matcher: &Matcher) -> String {
     let name = &matcher.name;
-    match name.starts_with(|c: char| !c.is_ascii_digit()) && spelling::label_name(name) == *name {
-        true => matcher.to_string(),
-        false => format!("{}{}{}", GoQuoted(name), matcher.op.text(), GoQuoted(&matcher.value)),
+    if name.starts_with(|c: char| !c.is_ascii_digit()) && spelling::label_name(name) == *name {
+        matcher.to_string()
+    } else {
+        format!("{}{}{}", GoQuoted(name), matcher.op.text(), GoQuoted(&matcher.value))
     }
 }
 

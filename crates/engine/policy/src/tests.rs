@@ -37,9 +37,10 @@ fn spellings(signal: Signal, name: &str) -> Vec<&str> {
 fn naive_permits(policy: &Policy, signal: Signal, labels: &Labels) -> bool {
     let holds = |matcher: &Matcher| {
         let mut values = spellings(signal, &matcher.name).into_iter().filter_map(|name| labels.get(name));
-        match matcher.matches_empty() {
-            true => values.all(|value| matcher.matches(value)),
-            false => values.next().is_some_and(|value| matcher.matches(value)),
+        if matcher.matches_empty() {
+            values.all(|value| matcher.matches(value))
+        } else {
+            values.next().is_some_and(|value| matcher.matches(value))
         }
     };
     policy.matchers().iter().any(|selector| selector.iter().all(holds))

@@ -31,12 +31,11 @@ pub fn labels(line: &str) -> Result<(Labels, &str)> {
         if let Some(after) = rest.strip_prefix('}') {
             return Ok((to_labels(&pairs), after));
         }
-        let (label, after) = match rest.starts_with(['"', '\'', '`']) {
-            true => quoted(rest)?,
-            false => {
-                let end = rest.find(|c: char| !(c.is_alphanumeric() || c == '_')).unwrap_or(rest.len());
-                (rest[..end].to_owned(), &rest[end..])
-            }
+        let (label, after) = if rest.starts_with(['"', '\'', '`']) {
+            quoted(rest)?
+        } else {
+            let end = rest.find(|c: char| !(c.is_alphanumeric() || c == '_')).unwrap_or(rest.len());
+            (rest[..end].to_owned(), &rest[end..])
         };
         rest = after.trim_start();
         if let Some(after) = rest.strip_prefix('=') {
@@ -243,9 +242,12 @@ fn histogram(text: &str) -> Result<Stored> {
         }
         rest = after.trim_start();
     }
-    let spans = |offset: i32, counts: Vec<f64>| match counts.is_empty() {
-        true => Buckets::default(),
-        false => Buckets { spans: vec![(offset, counts.len() as u32)], counts },
+    let spans = |offset: i32, counts: Vec<f64>| {
+        if counts.is_empty() {
+            Buckets::default()
+        } else {
+            Buckets { spans: vec![(offset, counts.len() as u32)], counts }
+        }
     };
     value.positive = spans(offset, buckets);
     value.negative = spans(n_offset, n_buckets);

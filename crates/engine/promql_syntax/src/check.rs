@@ -69,10 +69,7 @@ impl Checker<'_> {
 
     fn expect(&self, expr: &mut Expr, expected: ValueType, context: Context) -> Result<()> {
         let actual = self.expr(expr)?;
-        match actual == expected {
-            true => Ok(()),
-            false => Err(self.wrong_type(expr.span(), expected, actual, context)),
-        }
+        if actual == expected { Ok(()) } else { Err(self.wrong_type(expr.span(), expected, actual, context)) }
     }
 
     fn wrong_type(&self, at: Span, expected: ValueType, actual: ValueType, context: Context) -> Error {
@@ -84,12 +81,11 @@ impl Checker<'_> {
         let Some((name, others)) = selector.matchers.split_last().filter(|_| !selector.name.is_empty())
         else {
             // An empty matcher list would read all series, which is usually a typo.
-            return match selector.matchers.iter().all(model::Matcher::matches_empty) {
-                true => {
-                    let message = "vector selector must contain at least one non-empty matcher";
-                    Err(self.error(selector.span, message))
-                }
-                false => Ok(()),
+            return if selector.matchers.iter().all(model::Matcher::matches_empty) {
+                let message = "vector selector must contain at least one non-empty matcher";
+                Err(self.error(selector.span, message))
+            } else {
+                Ok(())
             };
         };
         match others.iter().find(|matcher| matcher.name == METRIC_NAME) {

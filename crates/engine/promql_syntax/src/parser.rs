@@ -126,10 +126,7 @@ impl<'t> Parser<'t> {
     }
 
     fn expect(&mut self, word: Word) -> Result<Token<'t>> {
-        match self.next_is(word)? {
-            true => self.next(),
-            false => Err(self.unexpected()),
-        }
+        if self.next_is(word)? { self.next() } else { Err(self.unexpected()) }
     }
 
     fn expect_end(&mut self) -> Result<()> {
@@ -211,10 +208,10 @@ impl<'t> Parser<'t> {
         }
         let token = self.next()?;
         let is_duration = token.kind == TokenKind::Duration;
-        let value = match is_duration {
-            true => durations::parse(token.text).map(go::seconds),
-            false => number(token.text)
-                .map_err(|message| Error::invalid(format!("error parsing number: {message}"))),
+        let value = if is_duration {
+            durations::parse(token.text).map(go::seconds)
+        } else {
+            number(token.text).map_err(|message| Error::invalid(format!("error parsing number: {message}")))
         };
         let value = value.map_err(|error| self.error(token.span, error.message()))?;
         Ok(NumberLiteral { value, is_duration, span: token.span })

@@ -86,10 +86,8 @@ fn aggregation(aggregation: &Aggregation, level: usize) -> String {
 }
 
 fn binary(binary: &Binary, level: usize) -> String {
-    let left = match is_power_of_infinity(binary) {
-        true => indent(level + 1) + "Inf",
-        false => lines(&binary.left, level + 1),
-    };
+    let left =
+        if is_power_of_infinity(binary) { indent(level + 1) + "Inf" } else { lines(&binary.left, level + 1) };
     let right = lines(&binary.right, level + 1);
     format!("{left}\n{}{}\n{right}", indent(level), OperatorText(binary))
 }

@@ -46,9 +46,10 @@ impl Display for Unary {
 
 impl Display for Binary {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
-        match is_power_of_infinity(self) {
-            true => write!(f, "Inf {} {}", OperatorText(self), self.right),
-            false => write!(f, "{} {} {}", self.left, OperatorText(self), self.right),
+        if is_power_of_infinity(self) {
+            write!(f, "Inf {} {}", OperatorText(self), self.right)
+        } else {
+            write!(f, "{} {} {}", self.left, OperatorText(self), self.right)
         }
     }
 }
@@ -68,9 +69,10 @@ impl Display for Paren {
 
 impl Display for NumberLiteral {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
-        match self.is_duration {
-            true => duration_text((self.value * 1000.0).round() as i64).fmt(f),
-            false => go::format_float(self.value, b'f', -1).fmt(f),
+        if self.is_duration {
+            duration_text((self.value * 1000.0).round() as i64).fmt(f)
+        } else {
+            go::format_float(self.value, b'f', -1).fmt(f)
         }
     }
 }
@@ -104,9 +106,10 @@ impl Display for LabelList<'_> {
         for (at, label) in self.0.iter().enumerate() {
             f.write_str(if at == 0 { "" } else { ", " })?;
             // In a list these names would be read as numbers.
-            match ["inf", "nan"].iter().any(|number| label.eq_ignore_ascii_case(number)) {
-                true => GoQuoted(label).fmt(f)?,
-                false => LabelName(label).fmt(f)?,
+            if ["inf", "nan"].iter().any(|number| label.eq_ignore_ascii_case(number)) {
+                GoQuoted(label).fmt(f)?;
+            } else {
+                LabelName(label).fmt(f)?;
             }
         }
         f.write_str(")")

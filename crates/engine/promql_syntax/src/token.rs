@@ -203,8 +203,9 @@ impl Token<'_> {
 
 /// Quotes `text`. If it has more than ten bytes, only the first ten characters are shown.
 fn shorten(text: &str) -> String {
-    match text.len() > 10 {
-        true => format!("{}...", go::quote(&text.chars().take(10).collect::<String>())),
-        false => go::quote(text),
+    if text.len() > 10 {
+        format!("{}...", go::quote(&text.chars().take(10).collect::<String>()))
+    } else {
+        go::quote(text)
     }
 }

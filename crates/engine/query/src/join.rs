@@ -187,7 +187,7 @@ impl Stores {
             for (name, text) in labels.filter(|(name, _)| *name != METRIC_NAME) {
                 match Value::from_label(name, text).1 {
                     Value::Array(values) => {
-                        values.into_iter().try_for_each(|one| insert_attribute(&mut keys, one))?
+                        values.into_iter().try_for_each(|one| insert_attribute(&mut keys, one))?;
                     }
                     value => insert_attribute(&mut keys, value)?,
                 }

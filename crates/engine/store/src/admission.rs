@@ -281,9 +281,10 @@ impl ActiveStreams {
             *oldest_ns = i64::MAX;
             streams.retain(|_, stream| {
                 let is_active = stream.last_ns >= since_ns;
-                match is_active {
-                    true => *oldest_ns = stream.last_ns.min(*oldest_ns),
-                    false => shares.remove(stream.holder, 1),
+                if is_active {
+                    *oldest_ns = stream.last_ns.min(*oldest_ns);
+                } else {
+                    shares.remove(stream.holder, 1);
                 }
                 is_active
             });

@@ -110,7 +110,7 @@ async fn read_older_blocks(engine: &Engine) {
         match engine.catalogue.states_in_memory().await {
             Ok(_) => return,
             Err(error) => {
-                tracing::warn!(%error, "cannot read the older blocks of the catalogue; will try again")
+                tracing::warn!(%error, "cannot read the older blocks of the catalogue; will try again");
             }
         }
     }

@@ -223,12 +223,13 @@ impl Catalogue {
     /// of [`Catalogue::refresh`].
     pub fn commit<'a>(&'a self, change: &'a Change) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            match self.commit_when(change, |_| true).await? {
-                true => Ok(()),
-                false => Err(Error::new(
+            if self.commit_when(change, |_| true).await? {
+                Ok(())
+            } else {
+                Err(Error::new(
                     ErrorKind::Conflict,
                     "a new block is marked for deletion because it was uncommitted for too long; put it again later",
-                )),
+                ))
             }
         })
     }
@@ -375,9 +376,10 @@ impl Catalogue {
             return is_worth_it && (!log.days.has_parts() || entries >= UNMAINTAINED_ENTRIES);
         }
         // Processes number the positions of blocks differently, so that they could not use each other's parts.
-        match (self.policy.maintains)() {
-            true => is_worth_it || !log.days.has_parts() || entries >= self.policy.snapshot_entries,
-            false => entries >= UNMAINTAINED_ENTRIES,
+        if (self.policy.maintains)() {
+            is_worth_it || !log.days.has_parts() || entries >= self.policy.snapshot_entries
+        } else {
+            entries >= UNMAINTAINED_ENTRIES
         }
     }
 

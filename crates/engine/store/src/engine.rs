@@ -168,9 +168,10 @@ impl Engine {
             ..PartPolicy::default()
         };
         Self {
-            flush_bytes: match signal.has_floats() {
-                true => shared.memory.sample_flush_bytes,
-                false => shared.memory.flush_bytes,
+            flush_bytes: if signal.has_floats() {
+                shared.memory.sample_flush_bytes
+            } else {
+                shared.memory.flush_bytes
             },
             retention_schedule: tokio::sync::Mutex::default(),
             trimmed_blocks: Mutex::default(),

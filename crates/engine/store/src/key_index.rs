@@ -72,13 +72,12 @@ impl Engine {
             let engine = self.clone();
             let load = async move { engine.load_manifests(&wanted).await };
             // In a task of its own, reading goes on for the next query if this one stops waiting.
-            let loaded = match is_read {
-                true => load.await,
-                false => {
-                    let engine = self.clone();
-                    let load = async move { engine.bucket.unless_away(Box::pin(load)).await };
-                    task::spawn_job("key_index_manifests", load).await.ok()?
-                }
+            let loaded = if is_read {
+                load.await
+            } else {
+                let engine = self.clone();
+                let load = async move { engine.bucket.unless_away(Box::pin(load)).await };
+                task::spawn_job("key_index_manifests", load).await.ok()?
             };
             let loaded = loaded.inspect_err(|error| self.warn_unless_outage(tenant, error)).ok()?;
             let is_outdated = loaded.iter().any(|index| matches!(index, Err(ErrorKind::Missing)));

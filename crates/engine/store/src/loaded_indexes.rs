@@ -287,9 +287,12 @@ impl TenantIndexes {
                 && now_ns.saturating_sub(listed.used_ns.load(Relaxed)) >= UNUSED_MANIFEST_NS
         };
         if let Some((set, _)) = self.listed.lock().as_mut().filter(|(set, _)| set.iter().any(is_unused)) {
-            let renew = |listed: &Arc<ListedIndex>| match is_unused(listed) {
-                true => ListedIndex::new(listed.name.clone(), None, now_ns),
-                false => listed.clone(),
+            let renew = |listed: &Arc<ListedIndex>| {
+                if is_unused(listed) {
+                    ListedIndex::new(listed.name.clone(), None, now_ns)
+                } else {
+                    listed.clone()
+                }
             };
             *set = set.iter().map(renew).collect();
         }

@@ -36,11 +36,10 @@ impl Engine {
     /// A state that is as new as [`Engine::known_state`] and has the blocks of `tenant` in `range`, if they are in memory.
     pub fn known_state_of(&self, tenant: &Tenant, range: TimeRange) -> Option<Arc<State>> {
         let known = self.known_state();
-        match known.covers(tenant, range) {
-            true => Some(known),
-            false => {
-                self.catalogue.cached_state_of(tenant, range).filter(|state| state.sequence >= known.sequence)
-            }
+        if known.covers(tenant, range) {
+            Some(known)
+        } else {
+            self.catalogue.cached_state_of(tenant, range).filter(|state| state.sequence >= known.sequence)
         }
     }
 
@@ -96,9 +95,10 @@ impl Engine {
     /// # Errors
     /// Errors of [`Engine::read_told_entries`].
     pub async fn confirm_state(&self, completeness: &Completeness) -> Result<()> {
-        match self.is_state_confirmed() {
-            true => Ok(()),
-            false => self.read_told_entries(0, NewerEntries::Required, completeness).await,
+        if self.is_state_confirmed() {
+            Ok(())
+        } else {
+            self.read_told_entries(0, NewerEntries::Required, completeness).await
         }
     }
 

@@ -141,13 +141,17 @@ impl Engine {
         payload: Bytes,
         samples: &mut SeriesLogReader,
     ) -> Option<Batch> {
-        let decoded = match sample_log::is_record(&payload) {
-            true => samples.decode(position.segment, &payload),
-            false => Batch::decode(payload),
+        let decoded = if sample_log::is_record(&payload) {
+            samples.decode(position.segment, &payload)
+        } else {
+            Batch::decode(payload)
         };
-        let decoded = decoded.and_then(|batch| match batch.signal() == self.signal {
-            true => Ok(batch),
-            false => Err(Error::corrupt("the batch belongs to another signal")),
+        let decoded = decoded.and_then(|batch| {
+            if batch.signal() == self.signal {
+                Ok(batch)
+            } else {
+                Err(Error::corrupt("the batch belongs to another signal"))
+            }
         });
         match decoded {
             Ok(batch) => Some(batch),
@@ -220,9 +224,10 @@ impl Engine {
         let old = state.checkpoints_of(old_name).into_iter().flatten().filter(|(_, at)| **at < reach);
         let checkpoints: Vec<_> =
             old.map(|(tenant, position)| Checkpoint::new(&new_name, tenant, *position)).collect();
-        match checkpoints.is_empty() {
-            true => Ok(()),
-            false => self.catalogue.commit(&Change { checkpoints, ..Change::default() }).await,
+        if checkpoints.is_empty() {
+            Ok(())
+        } else {
+            self.catalogue.commit(&Change { checkpoints, ..Change::default() }).await
         }
     }
 
@@ -328,9 +333,10 @@ impl Engine {
                 Some(log) => log.records.taken(&log.name, self.clock.now_ns()),
                 None => Vec::new(),
             };
-            match taken.is_empty() {
-                true => Ok(()),
-                false => self.catalogue.commit(&Change { taken, ..Change::default() }).await,
+            if taken.is_empty() {
+                Ok(())
+            } else {
+                self.catalogue.commit(&Change { taken, ..Change::default() }).await
             }
         };
         if self.retry_until_done("flush the replayed data to blocks", write).await.is_ok() {

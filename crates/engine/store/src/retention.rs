@@ -56,9 +56,10 @@ fn expired_blocks(
     for tenant in state.tenants() {
         let rules = rules_by_tenant.get(tenant);
         for meta in state.blocks(tenant, TimeRange::ALL) {
-            match rules.as_ref().is_some_and(|rules| rules.has_expired(&meta, now_ns)) {
-                true => expired.push(meta),
-                false => kept.push(meta),
+            if rules.as_ref().is_some_and(|rules| rules.has_expired(&meta, now_ns)) {
+                expired.push(meta);
+            } else {
+                kept.push(meta);
             }
         }
     }

@@ -202,9 +202,10 @@ impl RowRetention {
         let Self { rules, now_ns, .. } = self;
         let progress = |period: Period| {
             let waited_ns = now_ns.saturating_sub(expiry_ns(period, meta.min_ns));
-            match is_expired(period, meta.max_ns, *now_ns) {
-                true => Some(format!("{} ", period.ns())),
-                false => (waited_ns >= WAIT_NS).then(|| format!("{}/{} ", period.ns(), now_ns / WAIT_NS)),
+            if is_expired(period, meta.max_ns, *now_ns) {
+                Some(format!("{} ", period.ns()))
+            } else {
+                (waited_ns >= WAIT_NS).then(|| format!("{}/{} ", period.ns(), now_ns / WAIT_NS))
             }
         };
         if !rules.streams.iter().any(StreamRule::is_for_rows) {

@@ -84,9 +84,10 @@ pub fn select(engine: Arc<Engine>, selection: Selection, deletions: Deletions) -
         // Other nodes and the cache of results count without deletions.
         let pieces =
             if deletions.is_empty() { pieces::divide(&engine, &selection).await } else { Vec::new() };
-        let selected = match pieces.is_empty() {
-            true => windows::run(engine, selection, deletions, sender).await,
-            false => pieces::run(engine, selection, pieces, sender).await,
+        let selected = if pieces.is_empty() {
+            windows::run(engine, selection, deletions, sender).await
+        } else {
+            pieces::run(engine, selection, pieces, sender).await
         };
         if let Err(error) = selected {
             // Fails only if the client has dropped the stream.

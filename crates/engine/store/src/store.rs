@@ -288,7 +288,7 @@ impl Store {
                         tracing::warn!(
                             %error,
                             "could not flush all data; the next start replays it from the write-ahead log"
-                        )
+                        );
                     }
                 }
             }

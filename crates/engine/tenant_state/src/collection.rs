@@ -202,13 +202,10 @@ impl Collection {
             let sources = Sources::list(&self.documents, &self.name, places).await?;
             // If either place may lack an object that this collection has read before, all objects are read again.
             let is_intact = sources.kept.newest() >= self.version && sources.stored.includes(&sources.kept);
-            let read = match places == Places::Both && !is_intact {
-                true => {
-                    Self::new(self.documents.clone(), &self.name, Frame::JSON_LIST)
-                        .read_newest(&sources)
-                        .await
-                }
-                false => self.read_newest(&sources).await,
+            let read = if places == Places::Both && !is_intact {
+                Self::new(self.documents.clone(), &self.name, Frame::JSON_LIST).read_newest(&sources).await
+            } else {
+                self.read_newest(&sources).await
             };
             match read {
                 // Without a newer version, nobody has had a reason to delete it.
@@ -368,11 +365,10 @@ impl Collection {
     async fn replace(&mut self, is_journal: bool, changes: &[Record]) -> Result<bool> {
         let mut records = self.records.clone().unwrap_or_default();
         records.apply(changes);
-        let object = match is_journal {
-            true => {
-                documents::encode(Format::Journal, &journal::encode_snapshot(&self.frame, records.iter()))
-            }
-            false => documents::encode(Format::Whole, &records.render(&self.frame)),
+        let object = if is_journal {
+            documents::encode(Format::Journal, &journal::encode_snapshot(&self.frame, records.iter()))
+        } else {
+            documents::encode(Format::Whole, &records.render(&self.frame))
         };
         if !self.documents.replace_with(&self.name, self.version, object).await? {
             return Ok(false);

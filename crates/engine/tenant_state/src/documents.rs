@@ -263,12 +263,13 @@ impl Documents {
         if self.copy().is_none() {
             return step.await;
         }
-        self.bucket.unless_away(step).await.map_err(|error| match self.is_outage(&error) {
-            true => Error::unavailable(format!(
+        self.bucket.unless_away(step).await.map_err(|error| if self.is_outage(&error) {
+            Error::unavailable(format!(
                 "{}{name} cannot be changed while the bucket is unavailable; try again when it is back: {error}",
                 self.bucket.prefix()
-            )),
-            false => error,
+            ))
+        } else {
+            error
         })
     }
 

@@ -44,11 +44,13 @@ impl Documents {
 
     /// Gives the document `name`, which was listed with `version`, the `content` in all its versions. Returns whether it had other content.
     async fn empty(&self, name: &str, version: u64, content: &str) -> Result<bool> {
-        let replace =
-            |present: Option<Document>| match present.is_some_and(|present| present.content != content) {
-                true => Ok(Edit::Replace(content.into(), true)),
-                false => Ok(Edit::Keep(false)),
-            };
+        let replace = |present: Option<Document>| {
+            if present.is_some_and(|present| present.content != content) {
+                Ok(Edit::Replace(content.into(), true))
+            } else {
+                Ok(Edit::Keep(false))
+            }
+        };
         let had_content = match self.update(name, replace).await {
             // A damaged document has data too.
             Err(error) if error.kind() == ErrorKind::Corrupt => {

@@ -45,10 +45,8 @@ impl SpanFilter {
     /// Tells for each of `rows`, which are spans of a stream with `labels`, whether it passes. Damaged rows do not.
     pub fn matches(&self, labels: LabelsRef<'_>, rows: &RowColumns) -> Vec<bool> {
         let may_match = |prefilter: &Prefilter| prefilter.matchers.iter().all(|m| m.matches_labels(labels));
-        let columns = match self.parsed.prefilters.iter().any(may_match) {
-            true => SpanColumns::from_rows(rows),
-            false => None,
-        };
+        let columns =
+            if self.parsed.prefilters.iter().any(may_match) { SpanColumns::from_rows(rows) } else { None };
         let Some(columns) = columns else { return vec![false; rows.len()] };
         let origin = Origin::from_labels(labels);
         let matches = columns.spans().map(|span| {

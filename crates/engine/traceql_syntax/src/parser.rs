@@ -118,10 +118,7 @@ impl<'t> Parser<'t> {
     }
 
     fn expect(&mut self, word: Word) -> Result<()> {
-        match self.accept(word)? {
-            true => Ok(()),
-            false => Err(self.unexpected(&[word.text()])),
-        }
+        if self.accept(word)? { Ok(()) } else { Err(self.unexpected(&[word.text()])) }
     }
 
     /// Consumes the `,` or `)` after an item of a list. Returns whether another item follows.
@@ -129,10 +126,7 @@ impl<'t> Parser<'t> {
         if self.accept(Word::Comma)? {
             return Ok(true);
         }
-        match self.accept(Word::CloseParen)? {
-            true => Ok(false),
-            false => Err(self.unexpected(&[",", ")"])),
-        }
+        if self.accept(Word::CloseParen)? { Ok(false) } else { Err(self.unexpected(&[",", ")"])) }
     }
 
     fn expect_field(&mut self) -> Result<Field> {

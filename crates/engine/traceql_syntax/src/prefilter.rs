@@ -144,7 +144,7 @@ fn alternatives(expr: &FieldExpr) -> Vec<&FieldExpr> {
     while let Some(expr) = open.pop() {
         match expr {
             FieldExpr::Binary(binary) if binary.op == FieldOp::Or => {
-                open.extend([&binary.right, &binary.left])
+                open.extend([&binary.right, &binary.left]);
             }
             _ => found.push(expr),
         }

@@ -30,9 +30,10 @@ struct Operand<'a, T> {
 
 impl<T: Display> Display for Operand<'_, T> {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
-        match self.binding_power >= self.min_binding_power {
-            true => self.operand.fmt(f),
-            false => write!(f, "({})", self.operand),
+        if self.binding_power >= self.min_binding_power {
+            self.operand.fmt(f)
+        } else {
+            write!(f, "({})", self.operand)
         }
     }
 }
@@ -59,10 +60,7 @@ impl Display for Query {
             Expr::Spans(pipeline) => pipeline.fmt(f)?,
             Expr::Metrics(metrics) => metrics.fmt(f)?,
         }
-        match self.hints.is_empty() {
-            true => Ok(()),
-            false => write!(f, " with({})", CommaSeparated(&self.hints)),
-        }
+        if self.hints.is_empty() { Ok(()) } else { write!(f, " with({})", CommaSeparated(&self.hints)) }
     }
 }
 
@@ -211,11 +209,10 @@ impl Display for Attribute {
         let Self { scope, name } = self;
         // A digit after a dot without scope would start a number.
         let number = *scope == Scope::Any && name.starts_with(|c: char| c.is_ascii_digit());
-        match name.chars().all(is_name_char) && !number {
-            true => write!(f, "{}.{name}", scope.text()),
-            false => {
-                write!(f, "{}.\"{}\"", scope.text(), name.replace('\\', "\\\\").replace('"', "\\\""))
-            }
+        if name.chars().all(is_name_char) && !number {
+            write!(f, "{}.{name}", scope.text())
+        } else {
+            write!(f, "{}.\"{}\"", scope.text(), name.replace('\\', "\\\\").replace('"', "\\\""))
         }
     }
 }
@@ -307,10 +304,7 @@ impl Display for FirstStage {
         match self {
             Self::Range { function, by } => {
                 function.fmt(f)?;
-                match by.is_empty() {
-                    true => Ok(()),
-                    false => write!(f, " by({})", CommaSeparated(by)),
-                }
+                if by.is_empty() { Ok(()) } else { write!(f, " by({})", CommaSeparated(by)) }
             }
             Self::Compare(Compare { selection, top, window_ns }) => {
                 write!(f, "compare({{ {selection} }}")?;

@@ -270,12 +270,15 @@ impl DetailRequests {
         }
         let request = DetailRequest { id: String::new(), selector, start_ms, end_ms, created_ms, origin };
         let count = ObjectKind::DetailRequest.limits(&self.quotas.limits(tenant)).count;
-        let add = |stored: &mut TenantDocument| match stored.is_kept(created_ms) {
-            true => stored.add(request.clone(), count.map_or(u64::MAX, |limit| limit.value)),
-            false => Err(Error::new(
-                ErrorKind::Missing,
-                "no agent of this tenant keeps detail; set detail.enabled in their files",
-            )),
+        let add = |stored: &mut TenantDocument| {
+            if stored.is_kept(created_ms) {
+                stored.add(request.clone(), count.map_or(u64::MAX, |limit| limit.value))
+            } else {
+                Err(Error::new(
+                    ErrorKind::Missing,
+                    "no agent of this tenant keeps detail; set detail.enabled in their files",
+                ))
+            }
         };
         self.update(tenant, add).await
     }

@@ -56,9 +56,12 @@ fn label_name(key: &str) -> Option<String> {
 }
 
 fn labels(point: &Point<'_>, options: &Options) -> LabelPairs<'static> {
-    let is_label = |key: &str| match options.stream_tags.is_empty() {
-        true => LABELS.names(POINTS).any(|name| name == key),
-        false => options.stream_tags.contains(key),
+    let is_label = |key: &str| {
+        if options.stream_tags.is_empty() {
+            LABELS.names(POINTS).any(|name| name == key)
+        } else {
+            options.stream_tags.contains(key)
+        }
     };
     let tags = point.tags.iter().filter(|(key, _)| is_label(key));
     let mut labels: BTreeMap<Cow<'static, str>, &str> =

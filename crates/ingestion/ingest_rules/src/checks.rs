@@ -11,9 +11,10 @@ use wire::otlp::translate::SERVICE_NAME;
 pub const STEP_BYTES_MAX: usize = 1 << 20;
 
 fn at_most(subject: &str, size: usize, setting: &str, limit: usize) -> Result<()> {
-    match size <= limit {
-        true => Ok(()),
-        false => Err(Error::limit(format!("{subject} is {size}, and {setting} is {limit}"))),
+    if size <= limit {
+        Ok(())
+    } else {
+        Err(Error::limit(format!("{subject} is {size}, and {setting} is {limit}")))
     }
 }
 

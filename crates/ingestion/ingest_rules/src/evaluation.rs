@@ -253,9 +253,10 @@ impl<'a> Evaluation<'a> {
         let mut moved: IndexMap<Labels, (RowColumnsBuilder, PushedLines)> = IndexMap::new();
         let mut staying: Option<(BatchBuilder, PushedLines)> = None;
         for (at, (row, is_selected)) in stream.rows().zip(selected).enumerate() {
-            let change = match is_selected {
-                true => self.change_row(index, &context, common_labels.as_ref(), row)?,
-                false => Some(RowChange::default()),
+            let change = if is_selected {
+                self.change_row(index, &context, common_labels.as_ref(), row)?
+            } else {
+                Some(RowChange::default())
             };
             if staying.is_none() && change == Some(RowChange::default()) {
                 continue;

@@ -88,9 +88,10 @@ fn check_keys(name: &str, keys: &Value) -> Result<()> {
 
 /// Rejects the label by which an agent chooses the tenant.
 pub fn check_tenant_label(settings: &Value) -> Result<()> {
-    match settings.to_string().contains("__tenant_id__") {
-        true => Err(rejection("the label __tenant_id__", "changes the tenant", IN_AGENT)),
-        false => Ok(()),
+    if settings.to_string().contains("__tenant_id__") {
+        Err(rejection("the label __tenant_id__", "changes the tenant", IN_AGENT))
+    } else {
+        Ok(())
     }
 }
 

@@ -155,9 +155,10 @@ pub(crate) fn named_error(name: &str, error: &dyn std::fmt::Display) -> Error {
 
 /// The limits of which [`configured_rules`] makes rules: `metric_relabel_configs`, `drop_labels` and `ingest_rules`.
 pub(crate) fn rule_settings(limits: &Limits) -> (&[RawSetting], &[String], &[RawSetting]) {
-    match limits.metric_relabeling_enabled {
-        true => (&limits.metric_relabel_configs, &limits.drop_labels, &limits.ingest_rules),
-        false => (&[], &[], &limits.ingest_rules),
+    if limits.metric_relabeling_enabled {
+        (&limits.metric_relabel_configs, &limits.drop_labels, &limits.ingest_rules)
+    } else {
+        (&[], &[], &limits.ingest_rules)
     }
 }
 

@@ -80,9 +80,10 @@ impl<'a> Fields<'a> {
         if !is_chosen && value.is_empty() {
             return;
         }
-        match is_chosen || self.list.len() < FIELDS_MAX {
-            true => self.list.push(Field { name, value }),
-            false => self.is_cut = true,
+        if is_chosen || self.list.len() < FIELDS_MAX {
+            self.list.push(Field { name, value });
+        } else {
+            self.is_cut = true;
         }
     }
 

@@ -40,9 +40,8 @@ fn read_members<'a>(
     reader: &mut Reader<'a>,
     visit: &mut dyn FnMut(Cow<'a, [u8]>, Value<'a>),
 ) -> Result<(), WireError> {
-    let expect = |reader: &mut Reader<'_>, token, text: &str| match reader.next_token() == token {
-        true => Ok(()),
-        false => Err(reader.error("expected", text)),
+    let expect = |reader: &mut Reader<'_>, token, text: &str| {
+        if reader.next_token() == token { Ok(()) } else { Err(reader.error("expected", text)) }
     };
     expect(reader, b'{', "an object")?;
     let mut is_first = true;

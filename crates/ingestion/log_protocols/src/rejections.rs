@@ -24,9 +24,10 @@ pub struct Rejections(BTreeMap<usize, Rejection>);
 impl Rejections {
     /// Rejects `item`, unless it is rejected already.
     pub fn add(&mut self, item: usize, status: u16, reason: &str) {
-        let reason = match self.0.len() < REASONS_MAX {
-            true => Cow::Owned(reason[..reason.floor_char_boundary(REASON_BYTES_MAX)].to_owned()),
-            false => Cow::Borrowed("too many rejected items to give each reason"),
+        let reason = if self.0.len() < REASONS_MAX {
+            Cow::Owned(reason[..reason.floor_char_boundary(REASON_BYTES_MAX)].to_owned())
+        } else {
+            Cow::Borrowed("too many rejected items to give each reason")
         };
         self.0.entry(item).or_insert(Rejection { status, reason });
     }

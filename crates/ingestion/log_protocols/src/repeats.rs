@@ -118,10 +118,7 @@ impl RepeatTracker {
                         sent_ns.saturating_add(state.next_offset(key, sent_ns, arrival))
                     });
                     line.ts_ns = Some(ts_ns);
-                    match line.has_id {
-                        true => state.remember((hash, ts_ns)),
-                        false => lines.push((hash, ts_ns)),
-                    }
+                    if line.has_id { state.remember((hash, ts_ns)) } else { lines.push((hash, ts_ns)) }
                 }
             }
         }

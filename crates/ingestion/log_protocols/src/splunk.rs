@@ -174,7 +174,7 @@ pub fn decode_events(
             }
             (_, None) => documents.end_item(Err(Error::invalid("the key \"event\" is missing")))?,
             (_, Some(Value { kind: ValueKind::Object, raw })) => {
-                event.add_line(Content::Document(raw), documents)?
+                event.add_line(Content::Document(raw), documents)?;
             }
             (_, Some(content)) => event.add_line(Content::Text(&content.text()), documents)?,
         }

@@ -350,7 +350,7 @@ fn tiny_items_count_against_the_memory_limit() {
 fn flatten(name: String, value: &Value, out: &mut Vec<(String, String)>) {
     match value {
         Value::Object(members) => {
-            members.iter().for_each(|(key, value)| flatten(format!("{name}_{key}"), value, out))
+            members.iter().for_each(|(key, value)| flatten(format!("{name}_{key}"), value, out));
         }
         Value::String(text) => out.push((name, text.clone())),
         other => out.push((name, other.to_string())),

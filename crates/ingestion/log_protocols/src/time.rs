@@ -14,10 +14,7 @@ pub fn parse_ns(text: &[u8]) -> Option<i64> {
         let in_utc = || Offset::UTC.to_timestamp(text.parse::<DateTime>().ok()?).ok();
         return i64::try_from(text.parse::<Timestamp>().ok().or_else(in_utc)?.as_nanosecond()).ok();
     }
-    match text.contains(['e', 'E']) {
-        true => unix_ns(&text.parse::<f64>().ok()?.to_string()),
-        false => unix_ns(text),
-    }
+    if text.contains(['e', 'E']) { unix_ns(&text.parse::<f64>().ok()?.to_string()) } else { unix_ns(text) }
 }
 
 /// Whether `text` is a date and a time without an offset from UTC.

@@ -140,7 +140,7 @@ impl AttributeTruncater {
             self.text(name, self.bytes_max);
             match value {
                 Value::String(text) if name == "exception.stacktrace" => {
-                    self.text(text, self.stack_trace_bytes_max)
+                    self.text(text, self.stack_trace_bytes_max);
                 }
                 _ => self.value(value),
             }

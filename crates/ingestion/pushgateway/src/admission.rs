@@ -62,9 +62,10 @@ impl Admission {
 
     /// Decodes and admits `request`. An error leaves no trace in the group.
     pub fn admit(&mut self, request: &PushRequest, reserve: Reserve<'_>) -> Result<AdmittedPush> {
-        let form = match self.limits.native_histograms_ingestion_enabled {
-            true => HistogramForm::Both,
-            false => HistogramForm::Classic,
+        let form = if self.limits.native_histograms_ingestion_enabled {
+            HistogramForm::Both
+        } else {
+            HistogramForm::Classic
         };
         let mut metrics = decode(&request.key, &request.body, request.is_protobuf.then_some(form), reserve)?;
         let received = metrics.families.values().map(|family| family.series.len() as u64).sum();

@@ -190,7 +190,7 @@ impl ExpositionVisitor for Visitor<'_, '_> {
         let Ok(family) = self.family(metric) else { return };
         match description {
             Description::Kind(kind) if family.series.is_empty() && family.kind == MetricType::Unknown => {
-                family.kind = kind
+                family.kind = kind;
             }
             Description::Kind(_) => {
                 let text =

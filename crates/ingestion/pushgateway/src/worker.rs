@@ -114,15 +114,13 @@ impl Worker {
         let is_late = self.wait_ns() < -PAUSE_NS && !self.environment.documents.is_alone();
         (self.sampled_ns, self.has_sampled) = (now_ns, false);
         let is_outdated = !self.stored.is_loaded || listed_version > self.stored.version();
-        let refreshed = match is_late || is_outdated || self.stored.is_in_doubt {
-            true => self.stored.refresh().await,
-            false => Ok(()),
+        let refreshed = if is_late || is_outdated || self.stored.is_in_doubt {
+            self.stored.refresh().await
+        } else {
+            Ok(())
         };
         // During an outage of the bucket nobody can change the groups, so the known ones are still right.
-        let result = match self.stored.is_loaded {
-            true => self.sample().await.and(refreshed),
-            false => refreshed,
-        };
+        let result = if self.stored.is_loaded { self.sample().await.and(refreshed) } else { refreshed };
         let (registry, labels) = (&self.environment.registry, [self.tenant.as_str()]);
         registry.gauge(&GROUPS, &labels).set(self.stored.groups.lock().all().len() as f64);
         registry.counter(&FAILURES, &labels).add(f64::from(result.is_err()));

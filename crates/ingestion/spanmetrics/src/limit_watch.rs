@@ -22,11 +22,10 @@ pub struct ReachedLimit {
 impl ReachedLimit {
     /// Says what is lost, and how to fix it.
     pub fn description(&self) -> String {
-        let loss = match self.has_lost_services {
-            true => "Some spans are counted without their service, so error ratios and SLOs may be wrong.",
-            false => {
-                "Further spans are counted without their name and dimensions; the figures of whole services stay correct."
-            }
+        let loss = if self.has_lost_services {
+            "Some spans are counted without their service, so error ratios and SLOs may be wrong."
+        } else {
+            "Further spans are counted without their name and dimensions; the figures of whole services stay correct."
         };
         format!(
             "{loss} These series have the label metric_overflow. Keep ids out of the names of spans and services, or raise \

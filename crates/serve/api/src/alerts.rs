@@ -48,9 +48,10 @@ pub async fn on_owner(State(context): State<Context>, request: Request, next: Ne
     let work = tenants.ok().and_then(|tenants| tenants.single().ok().map(work_name));
     // The handler rejects a request without a single tenant.
     let Some(work) = work else { return next.run(request).await };
-    match cluster::is_answered_here(&**context.cluster(), Role::Ruler, &work, &request) {
-        true => next.run(request).await,
-        false => cluster::ask_owner(&**context.cluster(), Role::Ruler, work, request).await,
+    if cluster::is_answered_here(&**context.cluster(), Role::Ruler, &work, &request) {
+        next.run(request).await
+    } else {
+        cluster::ask_owner(&**context.cluster(), Role::Ruler, work, request).await
     }
 }
 

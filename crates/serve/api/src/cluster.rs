@@ -281,9 +281,10 @@ pub fn on_role<S: Clone + Send + Sync + 'static>(
     role: Role,
     endpoints: Router<S>,
 ) -> Router<S> {
-    match cluster.is_alone() && cluster.has_role(role) {
-        true => endpoints,
-        false => endpoints.route_layer(from_fn_with_state((cluster.clone(), role), forward)),
+    if cluster.is_alone() && cluster.has_role(role) {
+        endpoints
+    } else {
+        endpoints.route_layer(from_fn_with_state((cluster.clone(), role), forward))
     }
 }
 
@@ -293,9 +294,10 @@ pub fn on_fit_node<S: Clone + Send + Sync + 'static>(
     cluster: &Arc<dyn Cluster>,
     endpoints: Router<S>,
 ) -> Router<S> {
-    match cluster.is_alone() {
-        true => endpoints,
-        false => endpoints.route_layer(from_fn_with_state(cluster.clone(), forward_if_unfit)),
+    if cluster.is_alone() {
+        endpoints
+    } else {
+        endpoints.route_layer(from_fn_with_state(cluster.clone(), forward_if_unfit))
     }
 }
 

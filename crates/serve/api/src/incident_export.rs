@@ -98,11 +98,12 @@ async fn add_evidence(request: &QueryRequest, manifest: &mut Manifest, redactor:
     let (started, mut missing, mut reason) = (tokio::time::Instant::now(), 0, String::new());
     for alert in &mut manifest.alerts {
         let Some(line) = alert.history_line.take() else { continue };
-        let resolved = match started.elapsed() < TIME_MAX {
-            true => crate::query::trefoil::evidence::past_annotations(request, &line).await,
-            false => Err(base::Error::limit(format!(
+        let resolved = if started.elapsed() < TIME_MAX {
+            crate::query::trefoil::evidence::past_annotations(request, &line).await
+        } else {
+            Err(base::Error::limit(format!(
                 "reading it takes more than {TIME_MAX:?}; choose a shorter range"
-            ))),
+            )))
         };
         match resolved {
             Ok(annotations) => alert.set_annotations(annotations, redactor),
@@ -173,11 +174,12 @@ async fn allowed_lines(request: &QueryRequest, manifest: &mut Manifest) -> HttpR
         has_service_lines = false;
         break;
     }
-    let history = match request.tenants.is_restricted() {
-        false => refusal(&format!("{{{}}}", OwnStream::AlertHistory.matcher()?)).await?,
-        true => Some(
+    let history = if request.tenants.is_restricted() {
+        Some(
             "it has the alerts of all teams, and the access policy has selectors or hidden fields".to_owned(),
-        ),
+        )
+    } else {
+        refusal(&format!("{{{}}}", OwnStream::AlertHistory.matcher()?)).await?
     };
     manifest.warnings.extend(history.iter().map(|text| format!("alerts lack their history, because {text}")));
     Ok((has_service_lines, history.is_none()))

@@ -95,12 +95,13 @@ fn check_separate_tokens(config: &Config, tenant: &str, tokens: &[ListedToken]) 
     let is_shared = !config.trefoil.require_token
         || !config.reports.token.reveal().is_empty()
         || std::path::Path::new(&config.reports.token_file).is_file();
-    match has_teams && is_shared {
-        true => Err(Error::invalid(
+    if has_teams && is_shared {
+        Err(Error::invalid(
             "editors whom a role, a token or lbac.enabled restricts could have other data mailed to them; require tokens, \
              remove reports.token, and set reports.token_file to a directory with a token file for each receiver",
-        )),
-        false => Ok(()),
+        ))
+    } else {
+        Ok(())
     }
 }
 
@@ -109,9 +110,10 @@ fn read_token(context: &Context, report: &Report) -> Result<String> {
     let config = context.config();
     let (token, path) = (config.reports.token.reveal(), &config.reports.token_file);
     check_separate_tokens(config, report.tenant.as_str(), &context.access().tokens.list())?;
-    match std::path::Path::new(path).is_dir() {
-        true => connect::secret("", &format!("{path}/{}", report.config.receiver)),
-        false => connect::secret(token, path),
+    if std::path::Path::new(path).is_dir() {
+        connect::secret("", &format!("{path}/{}", report.config.receiver))
+    } else {
+        connect::secret(token, path)
     }
 }
 

@@ -89,16 +89,16 @@ fn ingest_rule_endpoints() -> Table {
     Table::new()
         .route(
             "/trefoil/api/v1/ingest_rules",
-            get(push_admission::list).and(POST, push_admission::add, Stores(IngestRule)).and(
+            get(ingest::list).and(POST, ingest::add, Stores(IngestRule)).and(
                 PUT,
-                push_admission::replace_all,
+                ingest::replace_all,
                 Stores(IngestRule),
             ),
         )
         .route(
             "/trefoil/api/v1/ingest_rules/{name}",
-            on(PUT, push_admission::set, Stores(IngestRule))
-                .and(DELETE, push_admission::remove, Removes(IngestRule))
+            on(PUT, ingest::set, Stores(IngestRule))
+                .and(DELETE, ingest::remove, Removes(IngestRule))
                 .parameters(&["version"]),
         )
 }
@@ -106,7 +106,7 @@ fn ingest_rule_endpoints() -> Table {
 /// The preview of ingest rules. It waits in the query queue of a ruler, because only rulers need to have the rule files.
 fn ingest_preview() -> Table {
     Table::new()
-        .route("/trefoil/api/v1/ingest_preview", post(push_admission::preview, Tries(Permission::Read)))
+        .route("/trefoil/api/v1/ingest_preview", post(ingest::preview, Tries(Permission::Read)))
         .admit(AnyPolicy)
 }
 

@@ -162,11 +162,10 @@ pub fn check_secret_reader(request: &Parts, tenants: &[Tenant]) -> HttpResult<()
 }
 
 fn check_admin_role(principal: &Principal, tenant: &Tenant) -> HttpResult<()> {
-    match principal.lacks_admin_role(tenant) {
-        true => Err(forbidden(format!(
-            "{principal} needs the role admin in the tenant {tenant} for this request"
-        ))),
-        false => Ok(()),
+    if principal.lacks_admin_role(tenant) {
+        Err(forbidden(format!("{principal} needs the role admin in the tenant {tenant} for this request")))
+    } else {
+        Ok(())
     }
 }
 

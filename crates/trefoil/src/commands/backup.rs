@@ -85,9 +85,10 @@ fn print_outcome(outcome: &BackupOutcome, folder: &Path) {
         println!("kept what an earlier release or a server had written into {folder} as state {found}");
     }
     println!("{} to {folder}", summary(outcome.blocks, outcome.documents));
-    match outcome.is_new {
-        true => println!("recorded state {state}"),
-        false => println!("nothing has changed since state {state}"),
+    if outcome.is_new {
+        println!("recorded state {state}")
+    } else {
+        println!("nothing has changed since state {state}")
     }
 }
 

@@ -65,11 +65,10 @@ pub async fn run(options: CanaryOptions) -> Result<()> {
     while started.elapsed() < duration {
         let ts_ns = base::Clock::System.now_ns();
         let text = format!("{} {ts_ns} {}", written.len(), "p".repeat(options.size));
-        match push(&client, &labels, ts_ns, &text).await {
-            true => {
-                written.insert(ts_ns, text);
-            }
-            false => failed_pushes += 1,
+        if push(&client, &labels, ts_ns, &text).await {
+            written.insert(ts_ns, text);
+        } else {
+            failed_pushes += 1
         }
         if last_check.elapsed() > CHECK_INTERVAL {
             last_check = Instant::now();

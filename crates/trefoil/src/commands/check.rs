@@ -179,9 +179,10 @@ fn check_config(options: &CheckOptions, product: Product, file: &Value) -> Resul
         }
     }
     let expand = if options.expand_env { " -config.expand-env=true" } else { "" };
-    let verdict = match effects.iter().any(|(_, effect)| migrate::is_unknown(effect)) {
-        true => "The server starts, but ignores the unknown keys above; correct or remove them. Run it with:",
-        false => "The file is valid; run it with:",
+    let verdict = if effects.iter().any(|(_, effect)| migrate::is_unknown(effect)) {
+        "The server starts, but ignores the unknown keys above; correct or remove them. Run it with:"
+    } else {
+        "The file is valid; run it with:"
     };
     let from =
         named.and(options.from.as_ref()).map(|name| format!(" -config.from={name}")).unwrap_or_default();

@@ -161,9 +161,10 @@ async fn send_all(
 }
 
 async fn push(client: &Client, batch: Batch, has_answered: bool) -> Result<(Batch, Option<String>)> {
-    let refusal = match batch.body.is_empty() {
-        true => None,
-        false => push_body(client, PUSH_PATH, &batch.body, true, has_answered).await?,
+    let refusal = if batch.body.is_empty() {
+        None
+    } else {
+        push_body(client, PUSH_PATH, &batch.body, true, has_answered).await?
     };
     Ok((batch, refusal))
 }

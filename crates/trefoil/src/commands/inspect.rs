@@ -31,9 +31,10 @@ pub async fn run(options: InspectOptions) -> Result<()> {
     };
     let page = inspection.page(page_number, &block.read(range).await?)?;
     let inspected = InspectedBlock { inspection, page_number, page };
-    match options.json {
-        true => println!("{}", serde_json::to_string_pretty(&json::to_json(&inspected))?),
-        false => print!("{}", report::report(&inspected, &options)),
+    if options.json {
+        println!("{}", serde_json::to_string_pretty(&json::to_json(&inspected))?)
+    } else {
+        print!("{}", report::report(&inspected, &options))
     }
     Ok(())
 }

@@ -86,9 +86,10 @@ fn time_settings(options: &LoadOptions) -> Result<TimeSettings> {
 fn find_files(paths: &[PathBuf]) -> Result<Vec<PathBuf>> {
     let mut files: Vec<PathBuf> = Vec::new();
     for path in paths {
-        match path == Path::new("-") {
-            true => files.push(path.clone()),
-            false => files.extend(logfile::find_files(path)?),
+        if path == Path::new("-") {
+            files.push(path.clone())
+        } else {
+            files.extend(logfile::find_files(path)?)
         }
     }
     let mut seen = std::collections::HashSet::new();

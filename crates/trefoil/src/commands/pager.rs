@@ -130,9 +130,10 @@ impl Pager {
 
     /// Length of the time range read so far, in milliseconds.
     pub fn progress_ms(&self) -> u64 {
-        let read_ns = match self.is_forward {
-            true => self.start_ns.abs_diff(self.range_ns.0),
-            false => self.range_ns.1.abs_diff(self.end_ns),
+        let read_ns = if self.is_forward {
+            self.start_ns.abs_diff(self.range_ns.0)
+        } else {
+            self.range_ns.1.abs_diff(self.end_ns)
         };
         read_ns / 1_000_000
     }

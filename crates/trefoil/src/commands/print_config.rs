@@ -5,9 +5,10 @@ use anyhow::Result;
 
 /// Runs `trefoil config`.
 pub fn run(options: &ConfigOptions) -> Result<()> {
-    match options.reference {
-        true => print!("{}", config::reference_page()),
-        false => print!("{}", migrate::to_public_yaml(&options.run.source().load()?.config)?),
+    if options.reference {
+        print!("{}", config::reference_page())
+    } else {
+        print!("{}", migrate::to_public_yaml(&options.run.source().load()?.config)?)
     }
     Ok(())
 }

@@ -119,12 +119,11 @@ impl LineSource {
             let (encoding, read_bytes) = (self.encoding, self.read_bytes.clone());
             let stop = self.stop.clone();
             let mut visit = |text: LogText<'_>| self.read(text);
-            let skipped = match path == Path::new("-") {
-                true => {
-                    let input = StoppableInput::new(std::io::stdin(), stop);
-                    logfile::open_stream("-", encoding, input, &mut visit)
-                }
-                false => logfile::open(path, encoding, &read_bytes, &mut visit),
+            let skipped = if path == Path::new("-") {
+                let input = StoppableInput::new(std::io::stdin(), stop);
+                logfile::open_stream("-", encoding, input, &mut visit)
+            } else {
+                logfile::open(path, encoding, &read_bytes, &mut visit)
             };
             if let Some(skipped) = skipped?.first() {
                 return Err(skipped_error(skipped));

@@ -36,9 +36,10 @@ pub async fn run(options: RetentionOptions) -> Result<()> {
             ]);
         }
     }
-    match rows.is_empty() {
-        true => println!("no data in {} is older than its retention period", bucket.address()),
-        false => print_table(&["tenant", "signal", "entries", "text", "oldest", "newest"], rows),
+    if rows.is_empty() {
+        println!("no data in {} is older than its retention period", bucket.address())
+    } else {
+        print_table(&["tenant", "signal", "entries", "text", "oldest", "newest"], rows)
     }
     if config.compactor.retention_free_space.0 > 0 {
         eprintln!(

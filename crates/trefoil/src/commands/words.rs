@@ -25,9 +25,10 @@ pub fn is_only_words(text: &str) -> bool {
 pub fn metric_names(text: &str) -> Vec<&str> {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "_:- ".contains(letter);
     let is_name = |word: &&str| promql::parse_selector(word).is_ok();
-    match text.chars().all(is_plain) {
-        true => text.split([' ', '-']).filter(|word| !word.is_empty()).filter(is_name).collect(),
-        false => Vec::new(),
+    if text.chars().all(is_plain) {
+        text.split([' ', '-']).filter(|word| !word.is_empty()).filter(is_name).collect()
+    } else {
+        Vec::new()
     }
 }
 
@@ -41,9 +42,10 @@ pub fn to_query(text: &str) -> String {
         let phrase = term.strip_prefix('"').and_then(|quoted| quoted.split_once('"'));
         let (word, after) = phrase.or_else(|| term.split_once(char::is_whitespace)).unwrap_or((term, ""));
         let sign = if excluded.is_some() { '!' } else { '|' };
-        query += &match word.contains(|letter: char| letter.is_ascii_alphabetic()) {
-            true => format!(" {sign}~ {}", GoQuoted(&format!("(?i){}", regex::escape(word)))),
-            false => format!(" {sign}= {}", GoQuoted(word)),
+        query += &if word.contains(|letter: char| letter.is_ascii_alphabetic()) {
+            format!(" {sign}~ {}", GoQuoted(&format!("(?i){}", regex::escape(word))))
+        } else {
+            format!(" {sign}= {}", GoQuoted(word))
         };
         rest = after.trim_start();
     }

@@ -27,10 +27,8 @@ async fn push(server: &Server, lines: &[&str]) {
 fn folders(directory: &Path, name: &str) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
     let folders = entries.filter(|path| path.is_dir());
-    let found = folders.flat_map(|path| match path.ends_with(name) {
-        true => vec![path],
-        false => self::folders(&path, name),
-    });
+    let found =
+        folders.flat_map(|path| if path.ends_with(name) { vec![path] } else { self::folders(&path, name) });
     found.collect()
 }
 

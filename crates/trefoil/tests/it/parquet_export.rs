@@ -28,9 +28,10 @@ fn run(client: &Client, query: &str) -> Result<Vec<String>, String> {
     let args = ["export", query, "--since", "72h", "--addr", &client.url, "--token", &client.token];
     let done = Command::new(program()).args(args).current_dir(&folder).output().unwrap();
     assert_eq!(std::fs::read_dir(&folder).unwrap().count(), usize::from(done.status.success()));
-    match done.status.success() {
-        true => Ok(read(&folder.path().join("logs.parquet"))),
-        false => Err(String::from_utf8(done.stderr).unwrap()),
+    if done.status.success() {
+        Ok(read(&folder.path().join("logs.parquet")))
+    } else {
+        Err(String::from_utf8(done.stderr).unwrap())
     }
 }
 

@@ -227,12 +227,13 @@ impl TokenRegistry {
         let now = self.valid_token(&token.sha256)?;
         let has_tenants = token.tenants.iter().all(|tenant| now.tenants.contains(tenant));
         let has_data = now.restriction.is_empty() || now.restriction == token.restriction;
-        match has_tenants
+        if has_tenants
             && has_data
             && token.permissions.given().all(|permission| now.permissions.permit(permission))
         {
-            true => Ok(()),
-            false => Err(Rejection::Forbidden(format!("the token {:?} has lost a permission", token.name))),
+            Ok(())
+        } else {
+            Err(Rejection::Forbidden(format!("the token {:?} has lost a permission", token.name)))
         }
     }
 

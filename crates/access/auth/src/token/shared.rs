@@ -97,9 +97,10 @@ impl Edit {
     }
 
     pub(super) fn from_record(record: &Record) -> Result<Self> {
-        match record.is_deletion() {
-            true => Ok(Self::Remove(String::from_utf8_lossy(&record.key).into_owned())),
-            false => serde_json::from_slice(&record.content).map(Self::Set).map_err(invalid),
+        if record.is_deletion() {
+            Ok(Self::Remove(String::from_utf8_lossy(&record.key).into_owned()))
+        } else {
+            serde_json::from_slice(&record.content).map(Self::Set).map_err(invalid)
         }
     }
 }
@@ -182,9 +183,10 @@ impl SharedEntries {
             if !is_in_file && was_in_file {
                 let files: Vec<_> = entry.files.iter().filter(|other| *other != disk).cloned().collect();
                 // The others still have it, and must not accept it.
-                edits.push(match entry.revoked && !files.is_empty() {
-                    true => Edit::Set(SharedToken { files, ..entry.clone() }),
-                    false => Edit::Remove(key.clone()),
+                edits.push(if entry.revoked && !files.is_empty() {
+                    Edit::Set(SharedToken { files, ..entry.clone() })
+                } else {
+                    Edit::Remove(key.clone())
                 });
             }
         }
@@ -284,9 +286,10 @@ impl SharedToken {
     /// The edit that revokes it, unless that has happened.
     fn revocation(&self, file: &BTreeMap<String, Token>) -> Option<Edit> {
         // A file brings its token back unless the document says that it is revoked.
-        match self.is_in_any_file(file) {
-            true => (!self.revoked).then(|| Edit::Set(Self { revoked: true, ..self.clone() })),
-            false => Some(Edit::Remove(self.key())),
+        if self.is_in_any_file(file) {
+            (!self.revoked).then(|| Edit::Set(Self { revoked: true, ..self.clone() }))
+        } else {
+            Some(Edit::Remove(self.key()))
         }
     }
 

@@ -132,9 +132,10 @@ impl Claims {
     }
 
     pub(super) fn check_subject(&self, subject: &str) -> Result<(), Failure> {
-        match self.text("sub") == subject {
-            true => Ok(()),
-            false => invalid(format!("the provider describes another subject than {subject:?}")),
+        if self.text("sub") == subject {
+            Ok(())
+        } else {
+            invalid(format!("the provider describes another subject than {subject:?}"))
         }
     }
 
@@ -163,13 +164,14 @@ impl Claims {
             return invalid("the token is not an access token".to_owned());
         }
         // Such a token is valid only together with a proof of its key (RFC 7800).
-        match self.0["cnf"].is_null() {
-            true => Ok(()),
-            false => invalid(
+        if self.0["cnf"].is_null() {
+            Ok(())
+        } else {
+            invalid(
                 "the token is bound to a key by DPoP or mutual TLS, which this server does not verify; let the provider issue \
                  bearer tokens to this client"
                     .to_owned(),
-            ),
+            )
         }
     }
 

@@ -83,7 +83,7 @@ impl Discovery {
             Ok(metadata) => *self.cached.lock() = Some((metadata.clone(), self.clock.now_ns())),
             Err(_) if has_failed => {}
             Err(error) => {
-                tracing::warn!(issuer = self.issuer, %error, "cannot read the identity provider's configuration")
+                tracing::warn!(issuer = self.issuer, %error, "cannot read the identity provider's configuration");
             }
         }
         *last_read = Some((Instant::now(), copy(&result)));

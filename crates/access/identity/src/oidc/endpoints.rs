@@ -46,9 +46,10 @@ impl Endpoints {
     /// Checks that the provider is `issuer`, and that all its endpoints are protected.
     pub fn check(&self, issuer: &str) -> Result<()> {
         if self.issuer != issuer {
-            let advice = match self.issuer.contains("{tenantid}") {
-                true => "use the address of your own Entra tenant",
-                false => "both must be equal, including a slash at the end",
+            let advice = if self.issuer.contains("{tenantid}") {
+                "use the address of your own Entra tenant"
+            } else {
+                "both must be equal, including a slash at the end"
             };
             return Err(Error::unavailable(format!(
                 "the provider calls itself {:?}, but trefoil.sign_in.oidc.issuer is {issuer:?}; {advice}",

@@ -132,11 +132,10 @@ impl SignIn {
     }
 
     pub(super) fn check_tokens_enabled(&self) -> Result<()> {
-        match self.settings.personal_token_lifetime.0 > 0 {
-            true => Ok(()),
-            false => Err(Error::invalid(
-                "personal tokens are disabled: trefoil.sign_in.personal_token_lifetime is 0",
-            )),
+        if self.settings.personal_token_lifetime.0 > 0 {
+            Ok(())
+        } else {
+            Err(Error::invalid("personal tokens are disabled: trefoil.sign_in.personal_token_lifetime is 0"))
         }
     }
 

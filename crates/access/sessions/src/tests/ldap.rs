@@ -171,7 +171,7 @@ async fn an_account_loses_its_session_and_tokens_when_it_expires() {
         ("pwdEndTime", "2027011512+01", Some(180)),
     ] {
         let set = |line: &str| {
-            slapd.change(&format!("dn: {PERSON}\nchangetype: modify\nreplace: {attribute}\n{line}"))
+            slapd.change(&format!("dn: {PERSON}\nchangetype: modify\nreplace: {attribute}\n{line}"));
         };
         let cluster = slapd.cluster();
         let node = cluster.node();

@@ -267,7 +267,7 @@ fn groups_are_read_from_nested_claims_and_other_shapes_are_named() {
         let problem = claims.shape_problems(&oidc).pop().map(|(_, text)| text);
         match shape {
             Some(shape) => {
-                assert!(problem.unwrap().contains(&format!("the claim {path} has {shape}")), "{path}")
+                assert!(problem.unwrap().contains(&format!("the claim {path} has {shape}")), "{path}");
             }
             None => assert_eq!(problem, None),
         }

@@ -73,9 +73,10 @@ impl AlertStore {
 
     /// The alerts that say that a service fails, sorted by labels; none if they are more than `count_max`.
     pub fn failures(&self, count_max: usize) -> Vec<Arc<Alert>> {
-        match self.failures.len() > count_max {
-            true => Vec::new(),
-            false => self.failures.iter().filter_map(|labels| self.get(labels).cloned()).collect(),
+        if self.failures.len() > count_max {
+            Vec::new()
+        } else {
+            self.failures.iter().filter_map(|labels| self.get(labels).cloned()).collect()
         }
     }
 

@@ -41,9 +41,10 @@ impl EditableText {
         let mut pieces: Vec<(Range<usize>, bool)> =
             secrets.map(|value| (value.scalar.range.clone(), true)).collect();
         for comment in comments(&text, &scalars) {
-            match keeps_comments {
-                true => pieces.extend(secret_in_comment(&text, &comment).map(|range| (range, true))),
-                false => pieces.push((with_its_line(&text, comment), false)),
+            if keeps_comments {
+                pieces.extend(secret_in_comment(&text, &comment).map(|range| (range, true)));
+            } else {
+                pieces.push((with_its_line(&text, comment), false));
             }
         }
         pieces.sort_by_key(|(range, _)| range.start);

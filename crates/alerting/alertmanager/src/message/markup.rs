@@ -108,9 +108,10 @@ impl Markup {
         for run in is_data.chunk_by(|a, b| a == b) {
             let range = start..start + run.len();
             start = range.end;
-            match run[0] {
-                true => places(text, range).for_each(|place| self.push(place, &mut out)),
-                false => out.push_str(&text[range]),
+            if run[0] {
+                places(text, range).for_each(|place| self.push(place, &mut out));
+            } else {
+                out.push_str(&text[range]);
             }
         }
         out
@@ -132,9 +133,10 @@ impl Markup {
         let mut out = String::with_capacity(text.len());
         if keeps_urls && is_url(text) && !text.contains(char::is_whitespace) {
             for place in places(text, 0..text.len()) {
-                match place.is_safe_in_url() {
-                    true => self.push_in_url(place.c, &mut out),
-                    false => out.push_str(&format!("%{:02X}", u32::from(place.c))),
+                if place.is_safe_in_url() {
+                    self.push_in_url(place.c, &mut out);
+                } else {
+                    out.push_str(&format!("%{:02X}", u32::from(place.c)));
                 }
             }
             return out;

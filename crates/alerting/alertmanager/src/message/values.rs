@@ -64,9 +64,10 @@ fn alert_value(alert: &Alert, now_ns: i64, markup: Markup) -> Value<'static> {
 
 /// Four significant digits. Small numbers get no prefix, because `648m` hides a share of 0.648.
 fn readable(value: f64) -> String {
-    match value.abs() < PREFIX_FROM {
-        true => template::go::format_float(value, b'g', 4),
-        false => template::humanize::number(value),
+    if value.abs() < PREFIX_FROM {
+        template::go::format_float(value, b'g', 4)
+    } else {
+        template::humanize::number(value)
     }
 }
 
@@ -77,9 +78,12 @@ fn pairs(labels: &Labels, markup: Markup) -> Value<'static> {
 fn annotations(annotations: &Labels, labels: &Labels, markup: Markup) -> Value<'static> {
     let values: Vec<&str> =
         labels.iter().map(|(_, value)| value).chain(annotations.get(ERROR_TITLE)).collect();
-    key_values(annotations.iter().map(|(name, value)| match DATA_ANNOTATIONS.contains(&name) {
-        true => (name.to_owned(), markup.escape(value)),
-        false => (markup.of_field(name), markup.of_annotation(value, &values)),
+    key_values(annotations.iter().map(|(name, value)| {
+        if DATA_ANNOTATIONS.contains(&name) {
+            (name.to_owned(), markup.escape(value))
+        } else {
+            (markup.of_field(name), markup.of_annotation(value, &values))
+        }
     }))
 }
 

@@ -93,9 +93,10 @@ impl<'a> Echoes<'a> {
     /// `text` without the body of the response if that has an echo. Escapes would hide other parts of the echo.
     fn cut(&self, text: &str) -> String {
         let body = body(text);
-        match body.as_bytes().windows(ECHO_BYTES_MIN).any(|part| self.found.contains(part)) {
-            true => format!("{}{NOT_STORED}", text.strip_suffix(body).unwrap_or_default()),
-            false => text.to_owned(),
+        if body.as_bytes().windows(ECHO_BYTES_MIN).any(|part| self.found.contains(part)) {
+            format!("{}{NOT_STORED}", text.strip_suffix(body).unwrap_or_default())
+        } else {
+            text.to_owned()
         }
     }
 }

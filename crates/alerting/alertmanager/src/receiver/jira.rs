@@ -104,9 +104,10 @@ impl JiraConfig {
         }
         let reopened_minutes = self.reopen_duration.duration().as_secs() / 60;
         let can_reopen = !self.reopen_transition.is_empty() && reopened_minutes > 0;
-        conditions.push(match format.message.is_firing() && can_reopen {
-            true => format!("(resolutiondate is EMPTY OR resolutiondate >= -{reopened_minutes}m)"),
-            false => "statusCategory != Done".to_owned(),
+        conditions.push(if format.message.is_firing() && can_reopen {
+            format!("(resolutiondate is EMPTY OR resolutiondate >= -{reopened_minutes}m)")
+        } else {
+            "statusCategory != Done".to_owned()
         });
         conditions.push(format!("project={}", quoted(&format.text(&self.project)?)));
         conditions.push(format!("labels={}", quoted(&group_label(format))));
@@ -119,9 +120,10 @@ impl JiraConfig {
             kind => kind == "cloud",
         };
         // The search of Jira Cloud exists only in version 3.
-        let url = match is_cloud {
-            true => self.url("search/jql").replace("/rest/api/2/", "/rest/api/3/"),
-            false => self.url("search"),
+        let url = if is_cloud {
+            self.url("search/jql").replace("/rest/api/2/", "/rest/api/3/")
+        } else {
+            self.url("search")
         };
         Ok(request(Method::POST, url, &json!({"jql": query, "fields": ["status"], "maxResults": 2})))
     }
@@ -140,14 +142,15 @@ impl JiraConfig {
         }
         let description = format.text(&self.description.template)?;
         if !description.trim().is_empty() && (is_new || self.description.is_updated) {
-            let description = match self.has_documents() {
-                true => serde_json::from_str(&description).map_err(|error| {
+            let description = if self.has_documents() {
+                serde_json::from_str(&description).map_err(|error| {
                     Error::invalid(
                         "version 3 of Jira's API needs a description in Atlassian's document format",
                     )
                     .with_source(error)
-                })?,
-                false => truncated(description, DESCRIPTION_CHARS_MAX).into(),
+                })?
+            } else {
+                truncated(description, DESCRIPTION_CHARS_MAX).into()
             };
             fields.insert("description".to_owned(), description);
         }
@@ -233,11 +236,10 @@ impl Receiver for JiraConfig {
         require(&[&self.api_url], "no global Jira Cloud URL set")?;
         require(&[&self.project], "missing project in jira_config")?;
         require(&[&self.issue_type], "missing issue_type in jira_config")?;
-        match KINDS.contains(&self.api_type.as_str()) {
-            true => Ok(()),
-            false => {
-                Err(Error::invalid("unknown api_type on jira_config, must be auto, cloud or datacenter"))
-            }
+        if KINDS.contains(&self.api_type.as_str()) {
+            Ok(())
+        } else {
+            Err(Error::invalid("unknown api_type on jira_config, must be auto, cloud or datacenter"))
         }
     }
 
@@ -255,9 +257,10 @@ impl Receiver for JiraConfig {
             let Delivery { format, client, .. } = delivery;
             let is_firing = format.message.is_firing();
             let Some(issue) = self.existing(format, client).await? else {
-                return match is_firing {
-                    true => write(Method::POST, self.url("issue"), self.issue(format, true)?, client).await,
-                    false => Ok(Receipt::default()),
+                return if is_firing {
+                    write(Method::POST, self.url("issue"), self.issue(format, true)?, client).await
+                } else {
+                    Ok(Receipt::default())
                 };
             };
             let url = self.url(&format!("issue/{}", issue.key));

@@ -144,12 +144,13 @@ impl Receiver for PagerdutyConfig {
     fn requests(&self, format: &Formatter<'_>) -> Result<Vec<Request>> {
         let is_version_1 = self.routing_key.is_empty() && self.routing_key_file.is_empty();
         let request = |details: &Value| -> Result<Request> {
-            Ok(match is_version_1 {
-                true => Request {
+            Ok(if is_version_1 {
+                Request {
                     find_failure: Some(|status, _| (status == VERSION_1_BUSY).then_some(Failure::Busy)),
                     ..Request::json(VERSION_1_URL.to_owned(), &self.event_1(format, details)?)
-                },
-                false => Request::json(self.url.reveal().to_owned(), &self.event_2(format, details)?),
+                }
+            } else {
+                Request::json(self.url.reveal().to_owned(), &self.event_2(format, details)?)
             })
         };
         let whole = request(&self.details(format)?)?;

@@ -89,9 +89,10 @@ impl Receiver for SnsConfig {
         let attributes = attributes.collect::<Result<Vec<_>>>()?;
         let attributes_bytes: usize =
             attributes.iter().map(|(name, value)| name.len() + ATTRIBUTE_TYPE.len() + value.len()).sum();
-        let limit = match self.phone_number.is_empty() {
-            true => MESSAGE_BYTES_MAX.saturating_sub(attributes_bytes),
-            false => SHORT_MESSAGE_BYTES_MAX,
+        let limit = if self.phone_number.is_empty() {
+            MESSAGE_BYTES_MAX.saturating_sub(attributes_bytes)
+        } else {
+            SHORT_MESSAGE_BYTES_MAX
         };
         message.truncate(message.floor_char_boundary(limit));
         // Topics that keep the order drop a message whose identity they have seen, such as a repeated attempt.
@@ -145,11 +146,12 @@ impl Receiver for SnsConfig {
         let regions = [&self.topic_arn, &self.target_arn].map(|arn| arn.split(':').nth(3));
         let region = regions.into_iter().flatten().find(|region| !region.contains('{'));
         or_default(&mut self.sigv4.region, region.unwrap_or_default());
-        match AmazonIdentity::needs_host(&self.sigv4) {
-            false => Ok(()),
-            true => Err(Error::invalid(
+        if AmazonIdentity::needs_host(&self.sigv4) {
+            Err(Error::invalid(
                 "sigv4 of sns_configs needs access_key and secret_key, a region, and no profile, in a configuration that is set over the API",
-            )),
+            ))
+        } else {
+            Ok(())
         }
     }
 

@@ -40,12 +40,13 @@ impl<'a> Formatter<'a> {
     /// Formats a text.
     pub fn text(&self, template: &str) -> Result<String> {
         let format = |message: &Message| self.templates.format(template, message, self.markup);
-        let text = match self.message.alerts.len() > FEW_ALERTS && template.contains("{{") {
+        let text = if self.message.alerts.len() > FEW_ALERTS && template.contains("{{") {
             // A text about all alerts can be too long for a template. Some of them are better than no notification.
-            true => beside_requests(|| {
+            beside_requests(|| {
                 format(self.message).or_else(|_| format(&self.message.first_alerts(FEW_ALERTS)))
-            }),
-            false => format(self.message),
+            })
+        } else {
+            format(self.message)
         }?;
         let (bytes, bytes_max) =
             (self.bytes.fetch_add(text.len(), Ordering::Relaxed) + text.len(), self.bytes_max);

@@ -53,9 +53,10 @@ impl Receiver for VictorOpsConfig {
             url_encode(&format.text(self.routing_key.reveal())?).replace('+', "%20").replace("%2F", "/");
         let url = format!("{}/{key}/{routing_key}", self.api_url.trim_end_matches('/'));
         let kind = format.text(&self.message_type)?;
-        let kind = match format.message.is_firing() {
-            true => EVENTS.into_iter().find(|event| *event == kind).unwrap_or("CRITICAL"),
-            false => "RECOVERY",
+        let kind = if format.message.is_firing() {
+            EVENTS.into_iter().find(|event| *event == kind).unwrap_or("CRITICAL")
+        } else {
+            "RECOVERY"
         };
         let mut body: Map<String, Value> = Map::new();
         let mut add = |name: &str, text: String| body.insert(name.to_owned(), text.into());

@@ -30,9 +30,10 @@ impl Receiver for WebexConfig {
         or_default(&mut self.api_url, &global.webex_api_url);
         require(&[&self.room_id], "missing room_id on webex_config")?;
         let http = self.http_config.as_ref().map(|http| http.client_options().authorization);
-        match http.is_some_and(|authorization| authorization != AuthorizationConfig::default()) {
-            true => Ok(()),
-            false => Err(Error::invalid("missing webex_configs.http_config.authorization")),
+        if http.is_some_and(|authorization| authorization != AuthorizationConfig::default()) {
+            Ok(())
+        } else {
+            Err(Error::invalid("missing webex_configs.http_config.authorization"))
         }
     }
 

@@ -96,11 +96,10 @@ impl Receiver for WechatConfig {
             "no global Wechat Api Secret set either inline or in a file",
         )?;
         require(&[&self.corp_id], "no global Wechat CorpID set")?;
-        match KINDS.contains(&self.message_type.as_str()) {
-            true => Ok(()),
-            false => {
-                Err(Error::invalid(format!("message_type is {:?}; use text or markdown", self.message_type)))
-            }
+        if KINDS.contains(&self.message_type.as_str()) {
+            Ok(())
+        } else {
+            Err(Error::invalid(format!("message_type is {:?}; use text or markdown", self.message_type)))
         }
     }
 
@@ -126,9 +125,8 @@ impl Receiver for WechatConfig {
             for mut request in self.requests(format)? {
                 request.url.push_str(&url_encode(&self.token(format, client).await?));
                 // An old token is replaced, and shows only in the answer.
-                let find_failure = |status, answer: &str| match TOKEN_CODES.contains(&code(answer)) {
-                    true => None,
-                    false => find_failure(status, answer),
+                let find_failure = |status, answer: &str| {
+                    if TOKEN_CODES.contains(&code(answer)) { None } else { find_failure(status, answer) }
                 };
                 let request = Request { find_failure: Some(find_failure), ..request };
                 answer = request.send(client).await?;

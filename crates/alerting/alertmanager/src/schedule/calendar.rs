@@ -144,7 +144,7 @@ impl Expansion {
             }
             match moves.range(..time).next_back() {
                 Some((_, (distance, event))) => {
-                    self.add(event, event.length.period(time.saturating_add(*distance), zone))?
+                    self.add(event, event.length.period(time.saturating_add(*distance), zone))?;
                 }
                 None => self.add(series, length.period(time, zone))?,
             }

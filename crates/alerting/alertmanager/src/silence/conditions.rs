@@ -39,9 +39,10 @@ impl Condition {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for an invalid regular expression.
     pub fn new(matcher: &SilenceMatcher) -> Result<Self> {
-        let test = match matcher.is_regex {
-            true => compile(&matcher.value)?,
-            false => Test::Values(vec![matcher.value.clone().into_bytes()]),
+        let test = if matcher.is_regex {
+            compile(&matcher.value)?
+        } else {
+            Test::Values(vec![matcher.value.clone().into_bytes()])
         };
         Ok(Self { name: matcher.name.clone(), is_equal: matcher.is_equal, test })
     }

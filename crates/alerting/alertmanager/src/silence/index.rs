@@ -72,9 +72,10 @@ impl CompiledSilence {
     /// # Errors
     /// [`base::ErrorKind::Invalid`].
     pub fn check_matchers(&self) -> Result<()> {
-        match self.matching(&[&Labels::default()], vec![0]).is_empty() {
-            true => Ok(()),
-            false => Err(Error::invalid("at least one matcher must not match the empty string")),
+        if self.matching(&[&Labels::default()], vec![0]).is_empty() {
+            Ok(())
+        } else {
+            Err(Error::invalid("at least one matcher must not match the empty string"))
         }
     }
 

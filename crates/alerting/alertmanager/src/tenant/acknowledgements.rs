@@ -235,9 +235,12 @@ impl Alertmanager {
     pub fn acknowledgements_by_rule(&self, range: TimeRange, policy: &Policy) -> BTreeMap<String, u64> {
         let mut counts = BTreeMap::new();
         for one in self.shared.state.lock().acknowledgements.all.values() {
-            let rule = || match policy.is_unrestricted() {
-                true => Some(one.rule.clone()),
-                false => visible_rule(one.labels.as_ref()?, policy),
+            let rule = || {
+                if policy.is_unrestricted() {
+                    Some(one.rule.clone())
+                } else {
+                    visible_rule(one.labels.as_ref()?, policy)
+                }
             };
             if (range.start_ns..=range.end_ns).contains(&one.time_ns)
                 && let Some(rule) = rule()
@@ -253,16 +256,15 @@ impl Alertmanager {
         let now_ns = self.shared.environment.clock.now_ns();
         let mut alerts: Vec<Arc<Alert>> = {
             let state = self.shared.state.lock();
-            match policy.hidden().is_empty() {
-                true => fingerprints
+            if policy.hidden().is_empty() {
+                fingerprints
                     .iter()
                     .filter_map(|one| state.firing_alerts(*one, now_ns).next())
                     .cloned()
-                    .collect(),
+                    .collect()
+            } else {
                 // The index lacks the fingerprints of masked labels.
-                false => {
-                    state.alerts.after(None).filter(|alert| !alert.is_resolved(now_ns)).cloned().collect()
-                }
+                state.alerts.after(None).filter(|alert| !alert.is_resolved(now_ns)).cloned().collect()
             }
         };
         if !policy.is_unrestricted() {
@@ -274,9 +276,10 @@ impl Alertmanager {
             };
             alerts = task::run_blocking(move || alerts.into_iter().filter(is_wanted).collect()).await;
         }
-        match alerts.is_empty() {
-            true => Err(Error::new(ErrorKind::Missing, "none of these alerts fires")),
-            false => Ok(alerts),
+        if alerts.is_empty() {
+            Err(Error::new(ErrorKind::Missing, "none of these alerts fires"))
+        } else {
+            Ok(alerts)
         }
     }
 }

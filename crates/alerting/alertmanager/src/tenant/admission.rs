@@ -217,13 +217,10 @@ impl State {
             let Some(older) = &older else { return stored };
             // Only the longer texts are rejected. Otherwise the alert would end by its timeout, or its end would be lost.
             let Alert { starts_ns, ends_ns, updated_ns, has_timeout, .. } = *alert;
-            alert = Arc::new(match displaces {
-                true => Alert {
-                    annotations: Labels::default(),
-                    generator_url: String::new(),
-                    ..Alert::clone(&alert)
-                },
-                false => Alert { starts_ns, ends_ns, updated_ns, has_timeout, ..Alert::clone(older) },
+            alert = Arc::new(if displaces {
+                Alert { annotations: Labels::default(), generator_url: String::new(), ..Alert::clone(&alert) }
+            } else {
+                Alert { starts_ns, ends_ns, updated_ns, has_timeout, ..Alert::clone(older) }
             });
             self.alerts.put(alert.clone())?;
         }
@@ -232,9 +229,10 @@ impl State {
         let indexed = self.inhibitors.replace(rules, older.as_deref(), &alert);
         let mut evictions = 0..EVICTIONS_MAX;
         let grouped = loop {
-            let grouped = match is_known {
-                true => self.dispatcher.insert_known(root, &alert),
-                false => self.dispatcher.insert(root, &alert, now_ns),
+            let grouped = if is_known {
+                self.dispatcher.insert_known(root, &alert)
+            } else {
+                self.dispatcher.insert(root, &alert, now_ns)
             };
             if grouped.is_ok() || evictions.next().is_none() || !self.evict_ended(&alert.labels, now_ns) {
                 break grouped;

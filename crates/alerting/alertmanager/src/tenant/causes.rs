@@ -178,9 +178,10 @@ impl AlertmanagerState {
                 route.wait_for_cause.unwrap_or(failure.waits_for_cause)
                     && now_ns < alert.starts_ns.saturating_add(route.repeat_interval.ns())
             };
-            let is_current = match alert.is_resolved(now_ns) {
-                true => (knows_firing || knows_end) && now_ns < alert.ends_ns.saturating_add(OUTLIVES_NS),
-                false => true,
+            let is_current = if alert.is_resolved(now_ns) {
+                (knows_firing || knows_end) && now_ns < alert.ends_ns.saturating_add(OUTLIVES_NS)
+            } else {
+                true
             };
             let is_told =
                 is_current && !is_suppressed && routes.iter().any(|route| !setup.is_muted(route, now_ns));
@@ -290,10 +291,11 @@ impl Candidate<'_> {
                 (Some(own), Some(cause)) => own <= cause,
                 _ => false,
             };
-        let is_cause = match shared.are_same(&self.service, &other.service) {
-            true => other.order() < self.order(),
+        let is_cause = if shared.are_same(&self.service, &other.service) {
+            other.order() < self.order()
+        } else {
             // In a circle of calls nobody is the cause.
-            false => !other.because_of.iter().any(|cause| shared.are_same(cause, &self.service)),
+            !other.because_of.iter().any(|cause| shared.are_same(cause, &self.service))
         };
         is_near && is_as_severe && is_cause && cause.policy().permits(Signal::Sample, own.labels.as_ref())
     }

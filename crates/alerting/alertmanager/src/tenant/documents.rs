@@ -40,10 +40,10 @@ pub(crate) async fn refresh_all(documents: &Documents, alertmanagers: Vec<Arc<Al
         match alertmanager.refresh(&versions).await {
             Ok(()) => {}
             Err(error) if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Busy) => {
-                result = Err(error)
+                result = Err(error);
             }
             Err(error) => {
-                tracing::error!(%error, "cannot read a changed configuration or silence of the Alertmanager")
+                tracing::error!(%error, "cannot read a changed configuration or silence of the Alertmanager");
             }
         }
     }

@@ -76,13 +76,12 @@ impl AlertmanagerState {
             let erased = erased.to_mut();
             erased.alerts[at] = alert.erased(&eraser);
             // The labels of the route may have been formatted before the request.
-            let text = |text: &str| match alert
-                .quotes()
-                .flat_map(str::lines)
-                .any(|line| !line.is_empty() && text.contains(line))
-            {
-                true => DELETED.to_owned(),
-                false => eraser.text(text),
+            let text = |text: &str| {
+                if alert.quotes().flat_map(str::lines).any(|line| !line.is_empty() && text.contains(line)) {
+                    DELETED.to_owned()
+                } else {
+                    eraser.text(text)
+                }
             };
             let texts: Vec<_> = erased.route_labels.iter().map(|(name, value)| (name, text(value))).collect();
             erased.route_labels = Labels::from_pairs(texts.iter().map(|(name, text)| (*name, text.as_str())));

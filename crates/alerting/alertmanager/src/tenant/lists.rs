@@ -116,9 +116,10 @@ impl AlertmanagerState {
         versions: &BTreeMap<String, u64>,
     ) -> Result<()> {
         let mut stored = self.stored.0[list.document as usize].lock().await;
-        match versions.get(&stored.name).is_some_and(|version| *version > stored.collection.version()) {
-            true => self.read_into(list, &mut stored).await,
-            false => Ok(()),
+        if versions.get(&stored.name).is_some_and(|version| *version > stored.collection.version()) {
+            self.read_into(list, &mut stored).await
+        } else {
+            Ok(())
         }
     }
 
@@ -213,9 +214,10 @@ fn parse_whole<L: Items>(content: &[u8]) -> Result<L> {
 fn parse_changes<L: Items>(records: &[Record]) -> Result<Edit<L::Item>> {
     let (mut edit, mut seen) = (Edit::default(), HashSet::new());
     for record in records.iter().rev().filter(|record| seen.insert(&record.key[..])) {
-        match record.is_deletion() {
-            true => edit.removed.push(String::from_utf8_lossy(&record.key).into_owned()),
-            false => edit.put.push(L::parse(&record.content)?),
+        if record.is_deletion() {
+            edit.removed.push(String::from_utf8_lossy(&record.key).into_owned());
+        } else {
+            edit.put.push(L::parse(&record.content)?);
         }
     }
     edit.put.reverse();

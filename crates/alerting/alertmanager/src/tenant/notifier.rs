@@ -252,7 +252,7 @@ impl AlertmanagerState {
         for alert in std::mem::take(&mut group.departed) {
             match state.alerts.get(&alert.labels).cloned() {
                 _ if !open.contains(&alert.fingerprint()) => {
-                    state.dispatcher.remove_departed(&group.id, &alert.labels)
+                    state.dispatcher.remove_departed(&group.id, &alert.labels);
                 }
                 Some(newest) if !newest.is_resolved(now_ns) => firing.push(newest),
                 Some(newest) => ends.push(Alert::clone(&newest)),

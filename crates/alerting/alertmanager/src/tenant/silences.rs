@@ -231,13 +231,16 @@ impl AlertmanagerState {
                 "the size of the silence in bytes",
             )?;
         }
-        let check_memory = |bytes| match older.is_some_and(|older| bytes <= older.memory_bytes()) {
-            true => Ok(()),
-            false => check(
-                MATCHERS_BYTES_MAX,
-                bytes,
-                "the memory of the compiled matchers of the silence in bytes",
-            ),
+        let check_memory = |bytes| {
+            if older.is_some_and(|older| bytes <= older.memory_bytes()) {
+                Ok(())
+            } else {
+                check(
+                    MATCHERS_BYTES_MAX,
+                    bytes,
+                    "the memory of the compiled matchers of the silence in bytes",
+                )
+            }
         };
         let compiled = CompiledSilence::new(silence, &check_memory)?;
         compiled.check_matchers()?;

@@ -107,7 +107,7 @@ impl AlertmanagerState {
                 tracing::debug!(%error, tenant = %self.tenant, "cannot read the log of notifications yet");
             }
         }
-        std::future::pending().await
+        std::future::pending::<()>().await;
     }
 
     /// Reads the log until `until_ns`, and returns a reason why a part of it may be missing.

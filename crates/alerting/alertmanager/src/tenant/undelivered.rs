@@ -121,13 +121,14 @@ impl AlertmanagerState {
 
 impl Setup {
     fn why_skipped(&self, name: &str) -> String {
-        match self.is_person(name) {
-            true => format!(
+        if self.is_person(name) {
+            format!(
                 "the receiver {name:?} has no usable integration (add one, or name it \"null\" to discard alerts)"
-            ),
-            false => format!(
+            )
+        } else {
+            format!(
                 "the receiver {name:?} has an override but no longer exists (delete the override, or import the calendar again)"
-            ),
+            )
         }
     }
 }

@@ -58,9 +58,10 @@ impl Condition {
 
     pub fn of_matcher(matcher: &Matcher) -> Self {
         let is_plain = matcher.name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
-        let text = match is_plain {
-            true => matcher.to_string(),
-            false => format!("{}{}{}", GoQuoted(&matcher.name), matcher.op.text(), GoQuoted(&matcher.value)),
+        let text = if is_plain {
+            matcher.to_string()
+        } else {
+            format!("{}{}{}", GoQuoted(&matcher.name), matcher.op.text(), GoQuoted(&matcher.value))
         };
         Self { field: matcher.name.clone(), text, matcher: Some(matcher.clone()) }
     }
@@ -246,7 +247,7 @@ fn add_series(root: &Expr, found: &mut Vec<Selector>) {
             Expr::Call(call) => waiting.extend(&call.args),
             Expr::Subquery(subquery) => waiting.push(&subquery.expr),
             Expr::Aggregation(aggregation) => {
-                waiting.extend(aggregation.parameter.iter().chain([&aggregation.inner]))
+                waiting.extend(aggregation.parameter.iter().chain([&aggregation.inner]));
             }
             Expr::Unary(unary) => waiting.push(&unary.expr),
             Expr::Paren(paren) => waiting.push(&paren.expr),
@@ -272,7 +273,7 @@ fn of_lines(log: &LogExpr, unwrapped: Option<&str>) -> Selector {
 fn add_label_filter(filter: &LabelFilter, conditions: &mut Vec<Condition>) {
     match filter {
         LabelFilter::And(left, right) => {
-            [left, right].into_iter().for_each(|side| add_label_filter(side, conditions))
+            [left, right].into_iter().for_each(|side| add_label_filter(side, conditions));
         }
         _ => conditions.push(Condition::new(first_label(filter), format!("| {filter}"))),
     }

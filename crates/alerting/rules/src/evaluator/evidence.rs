@@ -142,12 +142,11 @@ impl GroupEvaluator {
             self.group.rules.get(alert.rule).is_some_and(|rule| rule.statement == Statement::Fails)
         };
         let mut with_service = alerts.iter().filter(|alert| alert.single_service().is_some());
-        match with_service.any(|alert| self.environment.evidence > 0 || may_have_cause(alert)) {
-            true => {
-                let (engines, known) = (&self.environment.engines, &self.environment.shares.erasures);
-                self.share.diagnosis.findings(engines, known, &self.scope, data_ns, deadline).await
-            }
-            false => OngoingFindings::default(),
+        if with_service.any(|alert| self.environment.evidence > 0 || may_have_cause(alert)) {
+            let (engines, known) = (&self.environment.engines, &self.environment.shares.erasures);
+            self.share.diagnosis.findings(engines, known, &self.scope, data_ns, deadline).await
+        } else {
+            OngoingFindings::default()
         }
     }
 

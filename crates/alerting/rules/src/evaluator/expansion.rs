@@ -181,9 +181,10 @@ impl Expansion<'_> {
                 self.next(from, &self.annotation_job(labels.clone(), bytes_max)).await?;
             let more = bytes.saturating_sub(annotations.len() * self.templates.annotation_bytes_min());
             // Long annotations leave half of the memory free, for the alerts of other rules.
-            let added = match more > annotations.len() * SHORT_BYTES {
-                true => memory.add_to_half(ANNOTATION_COPIES * more, evaluator.charged_bytes()),
-                false => memory.add(ANNOTATION_COPIES * more),
+            let added = if more > annotations.len() * SHORT_BYTES {
+                memory.add_to_half(ANNOTATION_COPIES * more, evaluator.charged_bytes())
+            } else {
+                memory.add(ANNOTATION_COPIES * more)
             };
             if let Err(error) = added {
                 let shorter = if bytes_max > SHORT_BYTES { SHORT_BYTES } else { 0 };

@@ -36,9 +36,10 @@ pub(super) struct FrozenRule {
 
 impl FrozenRule {
     fn is_read_by(&self, expression: &Expression) -> bool {
-        match self.is_alert {
-            true => reads_alerts(expression, Some(&self.name)),
-            false => expression.names_metric(&self.name, None),
+        if self.is_alert {
+            reads_alerts(expression, Some(&self.name))
+        } else {
+            expression.names_metric(&self.name, None)
         }
     }
 

@@ -46,9 +46,10 @@ pub(super) fn evidence(news: &News, external_url: &str) -> (String, String) {
     let time = model::time::rfc3339((news.since_ms / 1000).saturating_mul(SECOND_NS));
     let version =
         if version.is_empty() { String::new() } else { format!(", and occurs in version {version}") };
-    let trace = match trace_id.is_empty() {
-        true => String::new(),
-        false => format!("\na trace with it: {external_url}/ui/traces?id={}", url_encode(trace_id)),
+    let trace = if trace_id.is_empty() {
+        String::new()
+    } else {
+        format!("\na trace with it: {external_url}/ui/traces?id={}", url_encode(trace_id))
     };
     (format!("\"{title}\" {event} at {time}{version}{trace}"), error_url(news, external_url))
 }

@@ -78,18 +78,20 @@ impl Silence {
         }
         let may_end =
             alerts.into_iter().flat_map(AlertTracker::active).any(|alert| self.spares(&alert.texts.labels));
-        match rule.definition.is_alert() && (may_end || !results.is_empty()) {
-            true => Ok(results),
-            false => Err(self.error()),
+        if rule.definition.is_alert() && (may_end || !results.is_empty()) {
+            Ok(results)
+        } else {
+            Err(self.error())
         }
     }
 }
 
 /// The text about `stop` for a rule that has lost a stream.
 fn cause_of(stop: &Stop) -> String {
-    match stop.lasts() {
-        true => format!("data of this rule is missing, because {stop}"),
-        false => format!("data of this rule is not complete yet, because {stop}"),
+    if stop.lasts() {
+        format!("data of this rule is missing, because {stop}")
+    } else {
+        format!("data of this rule is not complete yet, because {stop}")
     }
 }
 

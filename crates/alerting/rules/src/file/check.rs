@@ -46,7 +46,7 @@ pub fn stored_groups(
         match json.as_deref().map(Owner::decode).transpose() {
             Ok(owner) => group.owner = owner,
             Err(error) => {
-                errors.push(RuleError::at(location, format!("group {}: {error}", quote(&group.name))))
+                errors.push(RuleError::at(location, format!("group {}: {error}", quote(&group.name))));
             }
         }
     }
@@ -89,14 +89,15 @@ fn check_group(group: raw::Group, location: Location, errors: &mut Vec<RuleError
 fn slo_rules(slos: Vec<WithLocation<Slo>>, errors: &mut Vec<RuleError>) -> Vec<WithLocation<raw::Rule>> {
     let (mut names, mut all) = (BTreeSet::new(), Vec::new());
     for WithLocation { value: slo, location } in slos {
-        let rules = match names.insert(slo.name()) {
-            true => slo.rules(location),
-            false => Err(Error::invalid("another one has this name; set name")),
+        let rules = if names.insert(slo.name()) {
+            slo.rules(location)
+        } else {
+            Err(Error::invalid("another one has this name; set name"))
         };
         match rules {
             Ok(rules) => all.extend(rules.into_iter().map(|rule| WithLocation { value: rule, location })),
             Err(error) => {
-                errors.push(RuleError::at(location, format!("SLO {}: {error}", quote(&slo.name()))))
+                errors.push(RuleError::at(location, format!("SLO {}: {error}", quote(&slo.name()))));
             }
         }
     }

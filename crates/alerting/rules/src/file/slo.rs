@@ -135,9 +135,10 @@ impl Slo {
     }
 
     fn no_data_summary(&self) -> String {
-        let reason = match self.requests.is_empty() {
-            true => format!("no server or consumer spans of the service {} are counted", self.service),
-            false => format!("no series match {}", self.requests),
+        let reason = if self.requests.is_empty() {
+            format!("no server or consumer spans of the service {} are counted", self.service)
+        } else {
+            format!("no series match {}", self.requests)
         };
         as_template(&format!("The SLO {} measures nothing: {reason}", self.name()))
     }
@@ -172,9 +173,10 @@ impl Slo {
 
     /// Expressions for all requests and for the bad ones, each a second over `range`.
     fn rates(&self, range: Period) -> (String, String) {
-        match self.requests.is_empty() {
-            true => span_rates(&self.service, self.latency, range),
-            false => counter_rates(&self.requests, &self.errors, range),
+        if self.requests.is_empty() {
+            span_rates(&self.service, self.latency, range)
+        } else {
+            counter_rates(&self.requests, &self.errors, range)
         }
     }
 
@@ -184,9 +186,10 @@ impl Slo {
         let recorded = |name: &str| {
             format!("sum(sum_over_time(slo:{name}:rate5m{{slo={}}}[{range}]))", quote(&self.name()))
         };
-        let (requests, errors) = match range_ns <= COUNTERS_NS_MAX {
-            true => self.rates(Period(range_ns)),
-            false => (recorded("requests"), recorded("errors")),
+        let (requests, errors) = if range_ns <= COUNTERS_NS_MAX {
+            self.rates(Period(range_ns))
+        } else {
+            (recorded("requests"), recorded("errors"))
         };
         format!("{errors} / {requests}")
     }

@@ -116,9 +116,10 @@ impl OngoingFindings {
         let (cause, summary) = (&finding.service, &finding.summary);
         let doubt = if finding.confidence == Confidence::Weak { "may be" } else { "is" };
         let mark = if finding.is_expected { " This is marked as expected." } else { "" };
-        Some(match cause == service || cause.is_empty() {
-            true => format!("{summary}{mark}"),
-            false => format!("{service} {doubt} affected by {cause}: {summary}{mark}"),
+        Some(if cause == service || cause.is_empty() {
+            format!("{summary}{mark}")
+        } else {
+            format!("{service} {doubt} affected by {cause}: {summary}{mark}")
         })
     }
 

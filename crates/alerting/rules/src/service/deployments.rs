@@ -56,11 +56,14 @@ pub fn near<'a>(
         }
         let known = Services::new([(name.clone(), seen)].into());
         let Some(namesakes) = known.named(name) else { return Ok(None) };
-        let is_own = |place: &Place| match service.is_single {
-            true => namesakes
-                .service_at(&service.id.place)
-                .is_some_and(|own| namesakes.service_at(place) == Some(own)),
-            false => namesakes.may_belong(place, &service.id.place),
+        let is_own = |place: &Place| {
+            if service.is_single {
+                namesakes
+                    .service_at(&service.id.place)
+                    .is_some_and(|own| namesakes.service_at(place) == Some(own))
+            } else {
+                namesakes.may_belong(place, &service.id.place)
+            }
         };
         let changes = history.changes(&known, first_ns).into_iter();
         let changes = changes

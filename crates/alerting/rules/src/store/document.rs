@@ -148,14 +148,13 @@ impl Loader {
     /// The change that `record` stands for.
     pub fn change(&self, record: &Record) -> Result<Change> {
         let heading = String::from_utf8_lossy(&record.heading);
-        let change = match record.is_deletion() {
-            true => parse_namespaces(&format!("{heading}  []\n"))?.into_keys().next().map(|namespace| {
+        let change = if record.is_deletion() {
+            parse_namespaces(&format!("{heading}  []\n"))?.into_keys().next().map(|namespace| {
                 Change::Delete { namespace, name: String::from_utf8_lossy(&record.key).into_owned() }
-            }),
-            false => {
-                let item = String::from_utf8_lossy(&record.content);
-                self.groups(&format!("{heading}{item}"))?.pop().map(Change::Set)
-            }
+            })
+        } else {
+            let item = String::from_utf8_lossy(&record.content);
+            self.groups(&format!("{heading}{item}"))?.pop().map(Change::Set)
         };
         change
             .ok_or_else(|| Error::corrupt(format!("a change of the rules under {heading:?} names no group")))

@@ -69,10 +69,7 @@ impl Fixture {
             evidence: 0,
             stops: Default::default(),
         });
-        let ambiguous = match case.input_streams.is_empty() {
-            true => Ambiguous::PromQl,
-            false => Ambiguous::LogQl,
-        };
+        let ambiguous = if case.input_streams.is_empty() { Ambiguous::PromQl } else { Ambiguous::LogQl };
         let defaults = GroupDefaults { interval_ns: file.evaluation_interval.ns(), ambiguous };
         let groups = groups.iter().enumerate().map(|(at, definition)| {
             let key = GroupKey {

@@ -162,9 +162,10 @@ impl TenantDashboards {
             (entry, has_new_alias)
         })
         .await;
-        let state = match content.is_empty() {
-            true => State::Deleted { version: version + 1, since_ns: self.now_ns },
-            false => State::Present(Arc::new(entry)),
+        let state = if content.is_empty() {
+            State::Deleted { version: version + 1, since_ns: self.now_ns }
+        } else {
+            State::Present(Arc::new(entry))
         };
         let mut reservation =
             self.reserve(kind, name, &state, present.map(|one| one.content.len() as u64))?;

@@ -86,9 +86,10 @@ fn describe(exception: &Exception, level: Level, is_of_database: bool) -> Messag
     let lower = report.to_ascii_lowercase();
     let is_mistake = client_errors::is_wrong_statement(&lower);
     let is_client_error = client_errors::is_certain(&lower) || (is_of_database && is_mistake);
-    let dependency = match is_of_database || is_mistake || is_client_error {
-        true => None,
-        false => dependency::find(exception, &NOISE.replace_all(&report, "")),
+    let dependency = if is_of_database || is_mistake || is_client_error {
+        None
+    } else {
+        dependency::find(exception, &NOISE.replace_all(&report, ""))
     };
     Message {
         level,
@@ -138,9 +139,10 @@ fn filters(exception: &Exception, line: &str, metadata: LabelsRef<'_>) -> String
     if let Some(stage) = ErrorAttributes::new(metadata.iter()).filter(exception) {
         return format!(" {stage}");
     }
-    let constant = match exception.kind.is_empty() {
-        true => exceptions::pattern_of(&NOISE.replace_all(&exception.message, "")),
-        false => exception.kind.clone(),
+    let constant = if exception.kind.is_empty() {
+        exceptions::pattern_of(&NOISE.replace_all(&exception.message, ""))
+    } else {
+        exception.kind.clone()
     };
     // A part of the message may come from the metadata.
     word_filters(&constant, |word| line.contains(word))

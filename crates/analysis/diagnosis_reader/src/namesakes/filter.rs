@@ -88,9 +88,12 @@ impl PlaceFilter {
 
     /// A selector of LogQL or PromQL for those streams with `label` and `value` that pass.
     pub fn selector(&self, label: &str, op: MatchOp, value: &str) -> String {
-        let matcher = |label: &str, op: MatchOp, value: &str| match label.contains('.') {
-            true => format!("{}{}{}", GoQuoted(label), op.text(), GoQuoted(value)),
-            false => format!("{label}{}{}", op.text(), GoQuoted(value)),
+        let matcher = |label: &str, op: MatchOp, value: &str| {
+            if label.contains('.') {
+                format!("{}{}{}", GoQuoted(label), op.text(), GoQuoted(value))
+            } else {
+                format!("{label}{}{}", op.text(), GoQuoted(value))
+            }
         };
         let conditions = self.0.iter().map(|(label, values)| {
             let (op, text) = comparison(values);
@@ -105,9 +108,12 @@ impl PlaceFilter {
     /// A condition of TraceQL, without braces, for those spans of the service `name` that pass.
     pub fn span_condition(&self, name: &str) -> String {
         let conditions = self.0.iter().map(|(label, values)| {
-            let equals = |value: &String| match value.is_empty() {
-                true => format!("{label} = nil"),
-                false => format!("{label} = {}", GoQuoted(value)),
+            let equals = |value: &String| {
+                if value.is_empty() {
+                    format!("{label} = nil")
+                } else {
+                    format!("{label} = {}", GoQuoted(value))
+                }
             };
             match Vec::from_iter(values.iter().map(equals)).as_slice() {
                 [only] => only.clone(),

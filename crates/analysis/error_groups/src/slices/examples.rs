@@ -47,9 +47,10 @@ impl Slices<'_> {
             (collector.merges, collector.merged_keys) = (all.merges.clone(), all.merged_keys.clone());
             let mut scope = self.scope(slice, service);
             scope.spans_since_ns = self.spans_since_ns;
-            let found = match examples.is_empty() || self.is_patient() {
-                true => self.before_timeout(self.reader.scan(collector, request.range, &scope)).await?,
-                false => None,
+            let found = if examples.is_empty() || self.is_patient() {
+                self.before_timeout(self.reader.scan(collector, request.range, &scope)).await?
+            } else {
+                None
             };
             is_late = found.is_none();
             if let Some(older) = found.and_then(|mut found| found.groups.remove(&number)?.examples) {

@@ -33,12 +33,13 @@ impl ReadLog {
             };
             let has_row =
                 compile(&selector.matchers)?.iter().any(|one| names_row(&one.name) && is_specific(one));
-            let stays = |label: &str| match has_row {
-                true => {
+            let stays = |label: &str| {
+                if has_row {
                     names_row(label)
                         || (!is_by_metric && (names_owner(label) || names(Dimension::Team, label)))
+                } else {
+                    signal != Signal::Line || !LEVEL_LABELS.contains(&label)
                 }
-                false => signal != Signal::Line || !LEVEL_LABELS.contains(&label),
             };
             let mut matchers = selector.matchers.clone();
             matchers.retain(|[label, ..]| stays(label) || scope.contains(&label.as_str()));

@@ -121,9 +121,10 @@ fn print(signal: Signal, conditions: &[[String; 3]]) -> String {
 fn line_filter(pattern: &str) -> String {
     let literals: Vec<String> = pattern.split("<_>").map(regex_syntax::escape).collect();
     let expression = format!("^{}$", literals.join(r"\S+"));
-    match expression.contains(|c: char| c == '`' || c.is_control()) {
-        true => format!(" |~ {}", GoQuoted(&expression)),
-        false => format!(" |~ `{expression}`"),
+    if expression.contains(|c: char| c == '`' || c.is_control()) {
+        format!(" |~ {}", GoQuoted(&expression))
+    } else {
+        format!(" |~ `{expression}`")
     }
 }
 

@@ -75,7 +75,7 @@ impl Reader {
                 Outcome::Complete
                     if self.state.has_room_for_details() || self.state.contains(chunk.exception_id()) =>
                 {
-                    ids.push(chunk.id)
+                    ids.push(chunk.id);
                 }
                 Outcome::Complete => {}
                 Outcome::Filtered => ids.extend([chunk.exception_id(), chunk.filtered_id()]),
@@ -87,9 +87,10 @@ impl Reader {
             output.advance(1, chunk.stored.bytes.into());
             if next.is_none() || recorded.elapsed() >= CHECKPOINT_INTERVAL {
                 lines.push(output)?;
-                match output.flush()? {
-                    true => self.state.record(&ids)?,
-                    false => is_accepted = false,
+                if output.flush()? {
+                    self.state.record(&ids)?;
+                } else {
+                    is_accepted = false;
                 }
                 ids.clear();
                 recorded = Instant::now();

@@ -83,12 +83,11 @@ impl<'a> DeleteRequests<'a> {
             let read = std::fs::File::open(path)
                 .and_then(|file| file.take(MAX_DELETE_FILE_BYTES as u64 + 1).read_to_end(&mut bytes));
             read.map_err(|error| unreadable(path.display(), error))?;
-            match bytes.trim_ascii_start().starts_with(b"[") {
-                true => self.json = Some(bytes),
-                false => {
-                    self.requests = lokifile::read_delete_requests(&bytes)
-                        .map_err(|error| unreadable(path.display(), error))?
-                }
+            if bytes.trim_ascii_start().starts_with(b"[") {
+                self.json = Some(bytes);
+            } else {
+                self.requests = lokifile::read_delete_requests(&bytes)
+                    .map_err(|error| unreadable(path.display(), error))?;
             }
         }
         let file = &self.context.location.file;

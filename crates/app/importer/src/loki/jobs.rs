@@ -130,9 +130,10 @@ impl JobPlanner {
         let id = chunks.iter().fold(0u64, |id, chunk| work_id(&[&id.to_le_bytes(), &chunk.id.to_le_bytes()]));
         let (state, is_job_done) = (&self.state, self.state.contains(id));
         chunks.retain(|chunk| {
-            let is_done = match state.contains(chunk.exception_id()) {
-                true => state.contains(chunk.filtered_id()),
-                false => is_job_done,
+            let is_done = if state.contains(chunk.exception_id()) {
+                state.contains(chunk.filtered_id())
+            } else {
+                is_job_done
             };
             let plan = &mut self.plans[chunk.position];
             if is_done || state.contains(chunk.id) {

@@ -21,9 +21,10 @@ pub async fn read_all(inventory: &mut Inventory<'_>) -> Result<()> {
         |name: &str| index_prefixes.iter().any(|prefix| std::path::Path::new(name).starts_with(prefix));
     for (position, bucket) in (0..=u8::MAX).zip(&context.location.buckets) {
         // Up to schema v11, a folder has the chunks of all tenants at its top.
-        let prefixes = match bucket.is_local() || context.options.tenants.is_empty() {
-            true => vec![""],
-            false => context.options.tenants.iter().map(|tenant| tenant.source.as_str()).collect(),
+        let prefixes = if bucket.is_local() || context.options.tenants.is_empty() {
+            vec![""]
+        } else {
+            context.options.tenants.iter().map(|tenant| tenant.source.as_str()).collect()
         };
         let mut lister = Lister::new(bucket, &prefixes, PAGE_OBJECTS);
         while let Some(objects) = lister.next_page().await? {
@@ -40,7 +41,7 @@ pub async fn read_all(inventory: &mut Inventory<'_>) -> Result<()> {
                         )?;
                     }
                     Object::Index { .. } if !is_read(&object.name) => {
-                        inventory.unread_index = Some(object.name)
+                        inventory.unread_index = Some(object.name);
                     }
                     Object::BoltIndex { day } => _ = inventory.bolt_days.insert(day),
                     Object::DeleteRequests => {

@@ -36,9 +36,10 @@ pub async fn select(context: &Context, found: Vec<String>) -> Result<Vec<Arc<Tar
         let is_explicit = new_name.as_ref() == Some(name);
         let had_other = context.state.changes_choice(work_id(&[b"source", name.as_bytes()]), &source)?;
         let (first, is_first_explicit) = sources.entry(name.clone()).or_insert((source.clone(), is_explicit));
-        let other = match *first != source && !(is_explicit && *is_first_explicit) {
-            true => Some(format!("{first:?}")),
-            false => (had_other && !is_explicit).then(|| "a tenant of an earlier run".to_owned()),
+        let other = if *first != source && !(is_explicit && *is_first_explicit) {
+            Some(format!("{first:?}"))
+        } else {
+            (had_other && !is_explicit).then(|| "a tenant of an earlier run".to_owned())
         };
         if let Some(other) = other {
             let remedy = if context.options.org_id.is_some() {

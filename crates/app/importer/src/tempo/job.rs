@@ -51,7 +51,7 @@ impl Import {
         while let Some(block) = blocks.pop() {
             match self.send(&block, &mut progress_bytes, output) {
                 Err(error) if error.kind() == ErrorKind::Missing => {
-                    blocks.extend(self.replacements(&block, catalog, output)?)
+                    blocks.extend(self.replacements(&block, catalog, output)?);
                 }
                 Err(error) if is_damage(&error) => output.problem(format!("block {}: {error}", block.folder)),
                 result => result?,

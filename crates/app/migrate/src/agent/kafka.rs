@@ -139,7 +139,7 @@ fn sasl(keys: &Keys, use_tls: bool, extensions: &Keys) -> Value {
             sasl.insert("oauth2".to_owned(), servers::oauth2_client(&extensions.section(&name)));
         }
         Some(name) => {
-            keys.refuse(SOURCE, &format!("name an oauth2client that `extensions` defines, not {name:?}"))
+            keys.refuse(SOURCE, &format!("name an oauth2client that `extensions` defines, not {name:?}"));
         }
         None => {}
     }

@@ -206,7 +206,7 @@ impl Writer<'_> {
                 self.translation.add_section(key, &format!("{key}_jobs"), settings);
             }
             Kind::Receiver { protocol: super::kafka::PROTOCOL, settings } => {
-                self.write_consumer(name, settings)
+                self.write_consumer(name, settings);
             }
             Kind::Receiver { protocol, settings } => self.write_ports(name, protocol, settings),
             Kind::Source(kind, settings) => {

@@ -187,11 +187,10 @@ impl Translation {
 
     /// Adds a section that usually stands once as `key`. Further ones are in the list `more`.
     pub fn add_section(&mut self, key: &str, more: &str, section: Value) {
-        match self.settings.contains_key(key) {
-            true => push(&mut self.settings, more, section),
-            false => {
-                self.settings.insert(key.to_owned(), section);
-            }
+        if self.settings.contains_key(key) {
+            push(&mut self.settings, more, section);
+        } else {
+            self.settings.insert(key.to_owned(), section);
         }
     }
 

@@ -231,7 +231,7 @@ fn has_expansion_key(file: &Value) -> bool {
 fn unescape_dollars(value: &mut Value) {
     match value {
         Value::String(text) => {
-            *text = text.split("$${").map(|part| part.replace("$$", "$")).collect::<Vec<_>>().join("$${")
+            *text = text.split("$${").map(|part| part.replace("$$", "$")).collect::<Vec<_>>().join("$${");
         }
         Value::Array(items) => items.iter_mut().for_each(unescape_dollars),
         Value::Object(keys) => keys.values_mut().for_each(unescape_dollars),

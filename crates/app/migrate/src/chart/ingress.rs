@@ -94,11 +94,11 @@ fn copy_settings(place: &str, ingress: &Value, translated: &mut TranslatedValues
         let path = joined(place, key);
         match (key.as_str(), host) {
             ("ingressClassName" | "className", _) => {
-                translated.keep(path, "ingress.className", value.clone())
+                translated.keep(path, "ingress.className", value.clone());
             }
             ("annotations", _) => translated.keep(path, "ingress.annotations", value.clone()),
             ("hosts", Some(host)) if value.get(1).is_none() => {
-                translated.keep(path, "ingress.host", host.into())
+                translated.keep(path, "ingress.host", host.into());
             }
             ("hosts", Some(host)) => {
                 tree::set(&mut translated.values, "ingress.host", host.into());

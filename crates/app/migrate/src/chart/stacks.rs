@@ -442,11 +442,12 @@ fn take_selectors(file: &mut Value, own: &mut TranslatedValues) {
         take_selector_pair(file, own, &format!("{SPEC}.{kind}"), place);
         let path = format!("{SPEC}.{kind}SelectorNilUsesHelmValues");
         if let Some(uses_release) = take(file, &path) {
-            let effect = match tree::is_off(&uses_release) {
-                true => not_needed("without a selector, all objects are followed"),
-                false => ignored(
+            let effect = if tree::is_off(&uses_release) {
+                not_needed("without a selector, all objects are followed")
+            } else {
+                ignored(
                     "without a selector, all objects are followed; set agent.operator.selector to release=NAME",
-                ),
+                )
             };
             own.effects.push((path, effect));
         }

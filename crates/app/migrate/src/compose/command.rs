@@ -132,7 +132,7 @@ impl CommandLine {
             match (flag, value) {
                 ("--config.file", value) => line.config_file = value,
                 ("--config.expand-env", value) => {
-                    line.expands_env = value.is_none_or(|value| value != "false")
+                    line.expands_env = value.is_none_or(|value| value != "false");
                 }
                 ("--target", Some(target)) => line.pairs.push(format!("target={target}")),
                 ("--loki-flag", Some(pair)) => line.pairs.push(pair),
@@ -159,7 +159,7 @@ fn split_words(line: &str) -> Vec<String> {
             ('"' | '\'', None) => quote = Some(c),
             (_, Some(open)) if c == open => quote = None,
             (_, None) if c.is_whitespace() => {
-                words.extend((!word.is_empty()).then(|| std::mem::take(&mut word)))
+                words.extend((!word.is_empty()).then(|| std::mem::take(&mut word)));
             }
             _ => word.push(c),
         }

@@ -131,9 +131,10 @@ pub fn ports(sources: &[Source], address: &Address, variables: &Variables, notes
             }
             if port.target != Some(source.port) {
                 let is_grpc = port.target == Some(source.config.server.grpc_listen_port);
-                let (list, reason) = match is_grpc && source.stores_data() {
-                    true => (&mut notes.attention, "gRPC clients use Trefoil's HTTP port for queries"),
-                    false => (&mut notes.harmless, "no receiver is configured there"),
+                let (list, reason) = if is_grpc && source.stores_data() {
+                    (&mut notes.attention, "gRPC clients use Trefoil's HTTP port for queries")
+                } else {
+                    (&mut notes.harmless, "no receiver is configured there")
                 };
                 list.push(format!("{name}: the port {shown} is not published, because {reason}"));
                 continue;

@@ -209,11 +209,13 @@ impl Parts<'_> {
             }
             let links = project::items(&service["links"]).iter().map(text);
             if links.clone().any(|link| self.is_replaced(link_target(&link))) {
-                let redirect = |link: String| match self.is_replaced(link_target(&link)) {
-                    true => link
-                        .split_once(':')
-                        .map_or(SERVICE.to_owned(), |(_, alias)| format!("{SERVICE}:{alias}")),
-                    false => link,
+                let redirect = |link: String| {
+                    if self.is_replaced(link_target(&link)) {
+                        link.split_once(':')
+                            .map_or(SERVICE.to_owned(), |(_, alias)| format!("{SERVICE}:{alias}"))
+                    } else {
+                        link
+                    }
                 };
                 writeln!(
                     keys,

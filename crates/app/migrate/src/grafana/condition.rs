@@ -195,11 +195,12 @@ impl<'a> Translator<'a> {
 
     fn count_part(&mut self) -> Result<()> {
         self.parts += 1;
-        match self.parts > PARTS_MAX {
-            true => Err(Error::invalid(format!(
+        if self.parts > PARTS_MAX {
+            Err(Error::invalid(format!(
                 "its expressions have more than {PARTS_MAX} parts, or refer to each other"
-            ))),
-            false => Ok(()),
+            )))
+        } else {
+            Ok(())
         }
     }
 
@@ -349,9 +350,10 @@ fn bounds(evaluator: &Value) -> Result<(Vec<(&'static str, f64)>, &'static str)>
     let numbers =
         list(evaluator, "params").iter().map_while(|number| scalar_text(number).parse::<f64>().ok());
     let bounds: Vec<_> = operators.iter().copied().zip(numbers).collect();
-    match bounds.len() == operators.len() {
-        true => Ok((bounds, join)),
-        false => Err(Error::invalid("a threshold lacks its number")),
+    if bounds.len() == operators.len() {
+        Ok((bounds, join))
+    } else {
+        Err(Error::invalid("a threshold lacks its number"))
     }
 }
 
@@ -399,8 +401,9 @@ fn input(model: &Value) -> &str {
 
 /// `expression` as an operand: in parentheses, unless it is a number or a name.
 fn enclosed(expression: &str) -> String {
-    match expression.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | ':' | '.')) {
-        true => expression.to_owned(),
-        false => format!("({expression})"),
+    if expression.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | ':' | '.')) {
+        expression.to_owned()
+    } else {
+        format!("({expression})")
     }
 }

@@ -110,7 +110,7 @@ fn integration(
             written.contains("{{") && OWN_TEMPLATES.iter().any(|part| written.contains(part));
         match known.settings.iter().find(|(known, _)| known == name) {
             Some((_, path)) if !is_own_template => {
-                tree::set(&mut config, path, setting(name, path, value, variables)?)
+                tree::set(&mut config, path, setting(name, path, value, variables)?);
             }
             None if PROTECTING.contains(&name.as_str()) => {
                 return Err(Error::invalid(format!("{name} is not translated; add this receiver by hand")));

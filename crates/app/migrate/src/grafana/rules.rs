@@ -103,9 +103,10 @@ fn rules_of(
     notes.extend(translator.has_recovery_threshold.then_some(RECOVERY_THRESHOLD));
     notes.extend(translator.notes);
     if !metric.is_empty() {
-        return match rule["isPaused"] == true {
-            true => Err(Error::invalid("it is paused, which a recording rule cannot be")),
-            false => Ok(vec![json!({"record": metric, "expr": expr, "labels": labels})]),
+        return if rule["isPaused"] == true {
+            Err(Error::invalid("it is paused, which a recording rule cannot be"))
+        } else {
+            Ok(vec![json!({"record": metric, "expr": expr, "labels": labels})])
         };
     }
     let mut annotations = rule["annotations"].as_object().cloned().unwrap_or_default();
@@ -140,7 +141,7 @@ fn rules_of(
         "Alerting" => without_data["labels"]["grafana_state_reason"] = "NoData".into(),
         _ => {
             (without_data["alert"], without_data["labels"]["rulename"]) =
-                ("DatasourceNoData".into(), title.into())
+                ("DatasourceNoData".into(), title.into());
         }
     }
     Ok(vec![alert, without_data])

@@ -11,9 +11,10 @@ use store::disk_id;
 pub fn read(wal_directory: &Path) -> DiskTraces {
     let files: Vec<PathBuf> = entries(wal_directory).flat_map(|log| entries(&log)).collect();
     let locks = || files.iter().filter(|file| file.ends_with("LOCK"));
-    let version = match disk_id::has_history(wal_directory) {
-        true => Some(UNSTORED_VERSION),
-        false => locks().next().map(|_| OLDEST_VERSION),
+    let version = if disk_id::has_history(wal_directory) {
+        Some(UNSTORED_VERSION)
+    } else {
+        locks().next().map(|_| OLDEST_VERSION)
     };
     // Releases of the oldest version empty the lock files, in which later ones keep the inventory of the segments.
     let has_segment = files.iter().any(|file| file.extension().is_some_and(|extension| extension == "wal"));

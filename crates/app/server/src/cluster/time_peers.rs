@@ -80,9 +80,10 @@ impl ClusterTime {
         let view = self.members.view();
         let confirmations = view.members().iter().map(|status| async {
             let member = &status.member;
-            let confirmed = match view.is_own(&member.name) {
-                true => self.own.confirm(time_ns).await,
-                false => self.send(member, Some(time_ns), CONFIRMATION_TIMEOUT).await.map(drop),
+            let confirmed = if view.is_own(&member.name) {
+                self.own.confirm(time_ns).await
+            } else {
+                self.send(member, Some(time_ns), CONFIRMATION_TIMEOUT).await.map(drop)
             };
             TimeConfirmation {
                 name: member.name.to_string(),

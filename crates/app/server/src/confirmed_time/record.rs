@@ -25,16 +25,18 @@ impl Record {
         let record: Self = checked_json::decode(MAGIC, "the record of the confirmed time", bytes)?;
         let Judgement { monotonic_ns, wall_ns, steady_ns, confirmed_ns, waited_ns, behind_ns } = record.time;
         let numbers = [monotonic_ns, wall_ns, steady_ns, confirmed_ns, waited_ns, behind_ns];
-        match numbers.iter().all(|number| *number >= 0) {
-            true => Ok(record),
-            false => Err(Error::corrupt("the record of the confirmed time has a negative number")),
+        if numbers.iter().all(|number| *number >= 0) {
+            Ok(record)
+        } else {
+            Err(Error::corrupt("the record of the confirmed time has a negative number"))
         }
     }
 
     fn resume(self, boot: &str, now: Reading) -> Judgement {
-        match !boot.is_empty() && boot == self.boot && now.monotonic_ns >= self.time.monotonic_ns {
-            true => self.time.after_restart(now),
-            false => self.time.after_boot(now),
+        if !boot.is_empty() && boot == self.boot && now.monotonic_ns >= self.time.monotonic_ns {
+            self.time.after_restart(now)
+        } else {
+            self.time.after_boot(now)
         }
     }
 }

@@ -30,9 +30,10 @@ pub fn severity(disk: &Disk, was_warned: bool) -> Option<Severity> {
         low_bytes += low_bytes / u64::from(HYSTERESIS_SHARE);
     }
     let is_near = disk.full_in_ns.is_some_and(|left_ns| left_ns <= notice_ns);
-    match disk.is_full {
-        true => Some(Severity::Critical),
-        false => (is_near || disk.usable_bytes < low_bytes).then_some(Severity::Warning),
+    if disk.is_full {
+        Some(Severity::Critical)
+    } else {
+        (is_near || disk.usable_bytes < low_bytes).then_some(Severity::Warning)
     }
 }
 

@@ -43,9 +43,10 @@ impl Append for WatchedAppend {
             let has_failed = result.as_ref().is_err_and(|error| {
                 !matches!(error.kind(), ErrorKind::Invalid | ErrorKind::Limit | ErrorKind::Rate)
             });
-            match has_failed {
-                true => self.failed_ns.lock().insert(tenant, self.clock.monotonic_ns()),
-                false => self.failed_ns.lock().remove(&tenant),
+            if has_failed {
+                self.failed_ns.lock().insert(tenant, self.clock.monotonic_ns())
+            } else {
+                self.failed_ns.lock().remove(&tenant)
             };
             result
         })

@@ -62,9 +62,10 @@ impl BlockWriter {
         let bytes = COPIES * rows.held_bytes() + RUN_BYTES + stream.labels.bytes().len() as u64;
         self.pending_memory.grow(bytes)?;
         self.pending.push((stream, rows));
-        match self.pending_memory.bytes() >= COPIES * self.block_bytes {
-            true => self.flush(signal).await,
-            false => Ok(()),
+        if self.pending_memory.bytes() >= COPIES * self.block_bytes {
+            self.flush(signal).await
+        } else {
+            Ok(())
         }
     }
 

@@ -94,7 +94,7 @@ impl Client {
                         match self.send_portion(detail, &tenant, open).await {
                             Ok(is_last) => has_more |= !is_last,
                             Err(error) => {
-                                tracing::warn!(%error, "cannot send the detail that a server requested")
+                                tracing::warn!(%error, "cannot send the detail that a server requested");
                             }
                         }
                     }

@@ -66,9 +66,10 @@ impl PrometheusExporter {
 async fn scrape(State(exporter): State<PrometheusExporter>, headers: HeaderMap) -> Response {
     let accept = headers.get(header::ACCEPT).and_then(|accept| accept.to_str().ok()).unwrap_or_default();
     let is_open_metrics = exporter.has_open_metrics && accept.contains("application/openmetrics-text");
-    let content_type = match is_open_metrics {
-        true => "application/openmetrics-text; version=1.0.0; charset=utf-8",
-        false => "text/plain; version=0.0.4; charset=utf-8",
+    let content_type = if is_open_metrics {
+        "application/openmetrics-text; version=1.0.0; charset=utf-8"
+    } else {
+        "text/plain; version=0.0.4; charset=utf-8"
     };
     exporter.table.lock().expire(Instant::now());
     let mut page = Page::new(is_open_metrics, exporter.has_timestamps);

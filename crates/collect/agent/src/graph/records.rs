@@ -57,7 +57,7 @@ impl Graph {
             Ok(()) => {}
             // One record that is nested too deeply must not take the others with it.
             Err(_) if items.len() > 1 => {
-                items.chunks(1).for_each(|item| self.send_records(route, item, now_ns, out))
+                items.chunks(1).for_each(|item| self.send_records(route, item, now_ns, out));
             }
             Err(error) => tracing::error!(%error, "a log record is not valid OTLP, and is dropped"),
         }

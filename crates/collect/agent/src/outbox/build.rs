@@ -39,9 +39,10 @@ pub fn record(deliveries: Vec<Delivery>, now_ns: i64) -> (Record, usize) {
         let mut batch = BatchBuilder::new(tenant, Signal::Line, now_ns);
         for (labels, entries) in streams {
             for entry in &entries {
-                let metadata = match entry.metadata.is_empty() {
-                    true => Labels::default(),
-                    false => Labels::from_pairs(entry.metadata.iter().map(|(n, v)| (n.as_str(), v.as_str()))),
+                let metadata = if entry.metadata.is_empty() {
+                    Labels::default()
+                } else {
+                    Labels::from_pairs(entry.metadata.iter().map(|(n, v)| (n.as_str(), v.as_str())))
                 };
                 let body = entry.line.as_bytes();
                 batch.add_row(RowRef { ts_ns: entry.ts_ns, body, metadata: metadata.as_ref() });

@@ -175,7 +175,7 @@ fn in_log_record(record: &[u8], found: &mut TraceSink<'_>) -> Result<(), WireErr
                 }
             }
             (9, FieldValue::Bytes(id)) if !id.is_empty() => {
-                pairs.push((trace_id::OTLP_LABEL, base::hex::encode(id)))
+                pairs.push((trace_id::OTLP_LABEL, base::hex::encode(id)));
             }
             _ => {}
         }

@@ -87,7 +87,7 @@ mod tests {
         let agent = Agent::start(config(false), options).await.unwrap();
         let (served, reload) = (agent.clone(), tokio::sync::mpsc::channel(1).0);
         tokio::spawn(async move {
-            crate::server::serve(listener, &Default::default(), served, reload, std::future::pending()).await
+            crate::server::serve(listener, &Default::default(), served, reload, std::future::pending()).await;
         });
         let client = connect::client_builder(&Default::default()).unwrap().build().unwrap();
         let ask = async |query: &str| {

@@ -130,7 +130,7 @@ impl ContainerSampler {
             (CgroupKind::Pod { uid, .. }, Some(pods)) => pods.add_pod(&mut labels, uid)?,
             (CgroupKind::Pod { .. }, None) => {}
             (CgroupKind::Container { id, is_in_pod: true }, Some(pods)) => {
-                pods.add_container(&mut labels, id)?
+                pods.add_container(&mut labels, id)?;
             }
             (CgroupKind::Container { id, .. }, _) => self.docker.add_container(&mut labels, id),
         }

@@ -145,7 +145,7 @@ impl Driver {
             match self.plan.new_job(&self.context, &self.stages) {
                 Ok(job) => return Some(job),
                 Err(error) => {
-                    tracing::error!(job = %self.plan.name, %error, "cannot restart a source; trying again")
+                    tracing::error!(job = %self.plan.name, %error, "cannot restart a source; trying again");
                 }
             }
             stop.sleep(RETRY_PAUSE_MAX).await;

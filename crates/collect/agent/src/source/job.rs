@@ -307,7 +307,7 @@ impl Job {
     pub fn note_port<T>(&self, address: &str, bound: std::io::Result<T>) -> std::io::Result<T> {
         let error = bound.as_ref().err().map(ToString::to_string);
         self.sources.update(&self.name, address, |source| {
-            (source.is_closed_port, source.error) = (error.is_some(), error)
+            (source.is_closed_port, source.error) = (error.is_some(), error);
         });
         bound
     }

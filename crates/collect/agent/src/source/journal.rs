@@ -208,7 +208,7 @@ async fn read(child: &mut Child, journal: &Journal, job: &Job, stop: &mut Stop) 
                     });
                 }
                 Err(error) => {
-                    tracing::warn!(%error, bytes = text.len(), "an entry of the journal cannot be read")
+                    tracing::warn!(%error, bytes = text.len(), "an entry of the journal cannot be read");
                 }
             }
         }

@@ -23,16 +23,15 @@ impl LineLimits {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for a rate that lets nothing pass.
     pub fn new(config: &AgentLimitsConfig, context: &StageContext) -> Result<Self> {
-        let rate = match config.readline_rate_enabled {
-            true => {
-                let limit = json!({"limit": {
-                    "rate": config.readline_rate,
-                    "burst": config.readline_burst,
-                    "drop": config.readline_rate_drop,
-                }});
-                Some(Mutex::new(Pipeline::parse(&[limit], context)?))
-            }
-            false => None,
+        let rate = if config.readline_rate_enabled {
+            let limit = json!({"limit": {
+                "rate": config.readline_rate,
+                "burst": config.readline_burst,
+                "drop": config.readline_rate_drop,
+            }});
+            Some(Mutex::new(Pipeline::parse(&[limit], context)?))
+        } else {
+            None
         };
         Ok(Self { config: config.clone(), metrics: context.metrics.clone(), rate })
     }

@@ -111,7 +111,7 @@ pub async fn run(config: OtlpReceiverConfig, job: Arc<Job>, stop: Stop) -> Resul
         let (router, allowed, job, mut stop) = (router.clone(), allowed.clone(), &job, stop.clone());
         let tls = tls.clone();
         async move {
-            serve_with_tls(&connect::listen::address(host, port), tls, router, allowed, job, &mut stop).await
+            serve_with_tls(&connect::listen::address(host, port), tls, router, allowed, job, &mut stop).await;
         }
     });
     let packets = [config.jaeger_udp_port, config.jaeger_binary_port].into_iter().filter(|port| *port != 0);
@@ -264,10 +264,13 @@ impl OtlpReceiver {
                 }
                 Ok(())
             }
-            _ => match self.job.store_requests(requests, peer).await? {
-                true => Ok(()),
-                false => Err(unavailable(NOT_STORED)),
-            },
+            _ => {
+                if self.job.store_requests(requests, peer).await? {
+                    Ok(())
+                } else {
+                    Err(unavailable(NOT_STORED))
+                }
+            }
         }
     }
 }

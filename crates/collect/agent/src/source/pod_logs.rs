@@ -146,9 +146,10 @@ impl<'a> Follower<'a> {
     async fn run(mut self, stop: &mut Stop) {
         let (mut stored, mut changes) = (self.job.positions(KIND), self.pods.changes());
         let is_first_start = stored.is_empty();
-        let mut start = match self.config.start_at_end && is_first_start {
-            true => Position::at(self.job.clock.now_ns()),
-            false => Position::default(),
+        let mut start = if self.config.start_at_end && is_first_start {
+            Position::at(self.job.clock.now_ns())
+        } else {
+            Position::default()
         };
         changes.mark_changed();
         while !stop.is_set() {
@@ -209,11 +210,10 @@ impl<'a> Follower<'a> {
     fn labels_of(&self, container: &LoggingContainer) -> Option<Labels> {
         let own = &self.config.kubernetes_logs.as_ref()?.labels;
         let LoggingContainer { namespace, pod, name, .. } = container;
-        match self.config.relabel_configs.is_empty() {
-            true => {
-                self.labels.apply_all(own, [("namespace", &**namespace), ("pod", pod), ("container", name)])
-            }
-            false => self.labels.apply(own, container.labels.iter()),
+        if self.config.relabel_configs.is_empty() {
+            self.labels.apply_all(own, [("namespace", &**namespace), ("pod", pod), ("container", name)])
+        } else {
+            self.labels.apply(own, container.labels.iter())
         }
     }
 

@@ -29,10 +29,7 @@ pub async fn store_series<'s>(
     graph_input.add_external_labels(&mut series);
     let rows = || series.iter().map(SeriesRow::new).collect();
     let delivery = graph_input.series(|| encode(&series), rows, ts_ms.saturating_mul(1_000_000))?;
-    match intake.submit(delivery).await {
-        true => Ok(()),
-        false => Err(Error::unavailable("the agent is shutting down")),
-    }
+    if intake.submit(delivery).await { Ok(()) } else { Err(Error::unavailable("the agent is shutting down")) }
 }
 
 /// The requests of remote write for `series`.

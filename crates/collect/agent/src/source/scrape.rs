@@ -150,7 +150,7 @@ impl Receiver for ScrapedSamples {
                             match Sample::decode(row.body) {
                                 Some(Sample::Float(value)) => series.floats.push((ts_ms, value)),
                                 Some(Sample::Histogram(histogram)) => {
-                                    series.histograms.push((ts_ms, *histogram))
+                                    series.histograms.push((ts_ms, *histogram));
                                 }
                                 Some(Sample::Exemplar(value)) => {
                                     series.exemplars.push(Exemplar {
@@ -176,9 +176,10 @@ impl Receiver for ScrapedSamples {
                 ))
             };
             let delivery = self.graph_input.series(requests, rows, self.clock.now_ns())?;
-            match self.intake.submit(delivery).await {
-                true => Ok(()),
-                false => Err(Error::unavailable("the agent is shutting down")),
+            if self.intake.submit(delivery).await {
+                Ok(())
+            } else {
+                Err(Error::unavailable("the agent is shutting down"))
             }
         })
     }

@@ -197,7 +197,7 @@ impl Receiver {
             match read {
                 Ok(Ok(0)) | Err(_) => break Ok(()),
                 Ok(Ok(_)) => {
-                    self.deliver(self.take_messages(&mut framing, &mut buffer, false), source, ends).await
+                    self.deliver(self.take_messages(&mut framing, &mut buffer, false), source, ends).await;
                 }
                 Ok(Err(error)) => break Err(error),
             }

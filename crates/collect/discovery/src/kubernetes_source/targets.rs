@@ -238,9 +238,10 @@ impl Cluster {
             let addresses =
                 items(&service["status"]["loadBalancer"]["ingress"]).map(|entry| json_text(&entry["ip"]));
             let addresses: Vec<_> = addresses.filter(|address| !address.is_empty()).collect();
-            match addresses.is_empty() {
-                true => common.set_json("service_loadbalancer_ip", &spec["loadBalancerIP"]),
-                false => common.set("service_loadbalancer_ip", &addresses.join(",")),
+            if addresses.is_empty() {
+                common.set_json("service_loadbalancer_ip", &spec["loadBalancerIP"])
+            } else {
+                common.set("service_loadbalancer_ip", &addresses.join(","))
             };
         }
         let host = format!("{}.{}.svc", json_text(&metadata["name"]), json_text(&metadata["namespace"]));

@@ -89,7 +89,7 @@ impl Client {
                 None => break,
                 Some(Err(error)) => _ = first_error.get_or_insert(error),
                 Some(Ok(layout)) if self.epochs.lock().is_ahead_of(&layout, request.topics) => {
-                    older.push(layout)
+                    older.push(layout);
                 }
                 Some(Ok(layout)) => {
                     older.iter().for_each(|layout| self.warn(&outdated(layout)));

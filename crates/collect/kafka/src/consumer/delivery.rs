@@ -101,7 +101,7 @@ impl Delivery<'_> {
             put_message(&mut scope, 2, |log| {
                 put_time(log, self.time_ns(record));
                 put_message(log, BODY, |any| {
-                    put_bytes(any, 1, String::from_utf8_lossy(&record.value).as_bytes())
+                    put_bytes(any, 1, String::from_utf8_lossy(&record.value).as_bytes());
                 });
             });
         }
@@ -155,9 +155,10 @@ impl Delivery<'_> {
         };
         check_request(&part)?;
         let is_otlp_logs = self.signal == Signal::Line && self.encoding != Encoding::Loki;
-        match is_otlp_logs && lacks_time(&part, &LOG_PATH)? {
-            true => Ok(with_time(&part, &LOG_PATH, self.time_ns(record))?.into()),
-            false => Ok(part),
+        if is_otlp_logs && lacks_time(&part, &LOG_PATH)? {
+            Ok(with_time(&part, &LOG_PATH, self.time_ns(record))?.into())
+        } else {
+            Ok(part)
         }
     }
 }
@@ -212,7 +213,7 @@ fn with_time(message: &[u8], path: &[u32], time_ns: i64) -> Result<Vec<u8>, Wire
     while let Some((number, value)) = fields.next_field()? {
         match value {
             FieldValue::Bytes(inner) if number == *next => {
-                put_bytes(&mut out, number, &with_time(inner, rest, time_ns)?)
+                put_bytes(&mut out, number, &with_time(inner, rest, time_ns)?);
             }
             FieldValue::Bytes(inner) => put_bytes(&mut out, number, inner),
             _ => {}

@@ -119,7 +119,7 @@ impl Session<'_> {
             if partition.offset().is_none() {
                 match self.offset_at(address, partition, self.consumer.initial_offset).await? {
                     Ok(offset) => {
-                        partition.state.lock().position = Some(Position { offset, epoch: NO_EPOCH })
+                        partition.state.lock().position = Some(Position { offset, epoch: NO_EPOCH });
                     }
                     Err(error) => self.pause(partition, &error),
                 }

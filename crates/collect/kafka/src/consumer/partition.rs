@@ -227,12 +227,13 @@ impl Partition {
             self.state.lock().end_read = Some(tokio::time::Instant::now());
             session.note_progress();
         }
-        match result.is_ok() && has_bytes && self.offset() == start {
-            true => Err(Error::unavailable(format!(
+        if result.is_ok() && has_bytes && self.offset() == start {
+            Err(Error::unavailable(format!(
                 "{}: the broker sends no complete batch; raise max_fetch_size",
                 self.id
-            ))),
-            false => Ok(()),
+            )))
+        } else {
+            Ok(())
         }
     }
 
@@ -337,7 +338,7 @@ impl Partition {
                     }
                     Err(error) => {
                         self.keep_aside(session, records[0].offset, &records[0].value, &error.message())
-                            .await?
+                            .await?;
                     }
                 }
                 self.advance(session, end);

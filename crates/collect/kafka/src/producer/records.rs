@@ -113,9 +113,10 @@ impl<'a> Records<'a> {
             // JSON is larger than protobuf.
             let halves =
                 if text.len() > bytes_max { divide(&part, shape, 1, part.len() / 2)? } else { Vec::new() };
-            match halves.len() > 1 {
-                true => open.extend(halves.into_iter().rev().map(|(_, half)| (partition, half))),
-                false => records.push((partition, self.record(text))),
+            if halves.len() > 1 {
+                open.extend(halves.into_iter().rev().map(|(_, half)| (partition, half)));
+            } else {
+                records.push((partition, self.record(text)));
             }
         }
         Ok(records)

@@ -70,7 +70,7 @@ fn add_holders(field: &str, value: &Value, namespace: &str, holders: &mut BTreeS
         _ if FREE_MAPS.contains(&field) => {}
         (Some((holder, _)), _) => holders.extend(Some(holder).filter(|holder| !holder.name.is_empty())),
         (_, Value::Array(items)) => {
-            items.iter().for_each(|item| add_holders(field, item, namespace, holders))
+            items.iter().for_each(|item| add_holders(field, item, namespace, holders));
         }
         (_, Value::Object(fields)) => {
             fields.iter().for_each(|(field, value)| add_holders(field, value, namespace, holders));
@@ -194,12 +194,13 @@ impl References {
             Some((Err(error), _)) => Err(invalid(&error.to_string())),
             None => Err(invalid("it was not requested")),
         };
-        Some(text.and_then(|text| match holder.is_secret {
-            true => {
+        Some(text.and_then(|text| {
+            if holder.is_secret {
                 let text = STANDARD.decode(text).ok().and_then(|bytes| String::from_utf8(bytes).ok());
                 text.map(Value::from).ok_or_else(|| invalid("it is no text"))
+            } else {
+                Ok(text.into())
             }
-            false => Ok(text.into()),
         }))
     }
 }

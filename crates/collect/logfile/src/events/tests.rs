@@ -74,9 +74,10 @@ proptest! {
     fn events_are_those_of_a_parser(values in proptest::collection::vec("[a-z{}\\[\\]\",: é]{0,12}", 1..6), is_indented: bool) {
         let events: Vec<serde_json::Value> =
             values.iter().map(|text| serde_json::json!({"time": "2026-12-20T10:00:00Z", "msg": text, "n": [1, {"x": null}]})).collect();
-        let text = match is_indented {
-            true => serde_json::to_string_pretty(&events).unwrap(),
-            false => serde_json::to_string(&events).unwrap(),
+        let text = if is_indented {
+            serde_json::to_string_pretty(&events).unwrap()
+        } else {
+            serde_json::to_string(&events).unwrap()
         };
         let found = split(&text).unwrap();
         let parsed: Vec<serde_json::Value> = found.iter().map(|event| serde_json::from_str(event).unwrap()).collect();

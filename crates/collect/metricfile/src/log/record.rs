@@ -94,9 +94,8 @@ fn histogram(reader: &mut Reader<'_>, is_integer: bool) -> Result<Histogram> {
     let reset_hint = ResetHint::from_number(reader.byte()?).unwrap_or_default();
     let schema = reader.signed_varint()? as i32;
     let zero_threshold = reader.f64()?;
-    let number = |reader: &mut Reader<'_>| match is_integer {
-        true => reader.varint().map(|number| number as f64),
-        false => reader.f64(),
+    let number = |reader: &mut Reader<'_>| {
+        if is_integer { reader.varint().map(|number| number as f64) } else { reader.f64() }
     };
     let (zero_count, count, sum) = (number(reader)?, number(reader)?, reader.f64()?);
     let spans = |reader: &mut Reader<'_>| {

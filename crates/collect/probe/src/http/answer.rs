@@ -112,9 +112,10 @@ impl AnswerConditions {
         }
         let mut length = 0;
         let is_open_ended = connect::ends_with_connection(head.version, &head.headers);
-        let body = match is_redirect && !self.keeps_body {
-            true => Ok(Vec::new()),
-            false => report.timed(PHASES, "transfer", self.read(body, is_open_ended, &mut length)).await,
+        let body = if is_redirect && !self.keeps_body {
+            Ok(Vec::new())
+        } else {
+            report.timed(PHASES, "transfer", self.read(body, is_open_ended, &mut length)).await
         };
         report.set("probe_http_uncompressed_body_length", &[], length as f64);
         let is_listed = self.statuses.contains(&head.status.as_u16());

@@ -170,7 +170,7 @@ impl ServiceGraph {
         let Some(resource) = self.table.resource(tenant, Vec::new(), &Vec::new) else { return };
         let mut key = [&call.client.dimensions[..], &call.server.dimensions].concat();
         let mut put = |name: &str, text: &[u8]| {
-            put_attribute(&mut key, name.as_bytes(), &AnyValue::String(text.into()))
+            put_attribute(&mut key, name.as_bytes(), &AnyValue::String(text.into()));
         };
         put("client", &call.client.service);
         put("server", &call.server.service);

@@ -31,9 +31,10 @@ impl<'a> UniquePairs<'a> {
     }
 
     fn place(&self, key: &[u8]) -> Option<usize> {
-        match self.places.is_empty() {
-            true => self.pairs.iter().position(|pair| *pair.key == *key),
-            false => self.places.get(key).copied(),
+        if self.places.is_empty() {
+            self.pairs.iter().position(|pair| *pair.key == *key)
+        } else {
+            self.places.get(key).copied()
         }
     }
 

@@ -64,9 +64,10 @@ fn token(text: &str) -> Result<(Token, usize)> {
     if first.is_ascii_digit() || is_fraction {
         let length = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
         let number = &text[..length];
-        let token = match number.contains('.') {
-            true => number.parse().ok().map(Token::Float),
-            false => number.parse().ok().map(Token::Int),
+        let token = if number.contains('.') {
+            number.parse().ok().map(Token::Float)
+        } else {
+            number.parse().ok().map(Token::Int)
         };
         return Ok((token.ok_or_else(|| Error::invalid(format!("{number:?} is no number")))?, length));
     }

@@ -59,9 +59,10 @@ enum Text {
 
 impl Text {
     fn new(text: String, is_regex: bool) -> Result<Self> {
-        match is_regex {
-            true => GoRegex::new(&text).map(|regex| Self::Regex(Box::new(regex))),
-            false => Ok(Self::Exact(text)),
+        if is_regex {
+            GoRegex::new(&text).map(|regex| Self::Regex(Box::new(regex)))
+        } else {
+            Ok(Self::Exact(text))
         }
     }
 
@@ -110,9 +111,12 @@ impl Conditions {
             }
         };
         keys.allow(&[("regexp", "it only sets the size of a cache")]);
-        let matcher = |text: String| match match_type.is_empty() {
-            true => Err(Error::invalid("match_type is missing; set it to strict or regexp")),
-            false => Text::new(text, is_regex),
+        let matcher = |text: String| {
+            if match_type.is_empty() {
+                Err(Error::invalid("match_type is missing; set it to strict or regexp"))
+            } else {
+                Text::new(text, is_regex)
+            }
         };
         let texts = |texts: Vec<String>| -> Result<Vec<Text>> { texts.into_iter().map(matcher).collect() };
         let pairs = |sections: Vec<Settings>| -> Result<Vec<(String, Option<Text>)>> {

@@ -80,9 +80,10 @@ impl Route {
         let context = context.filter(|context| *context != Context::SpanEvent).ok_or_else(|| {
             Error::invalid("context must be resource, span, metric, datapoint or log; the agent cannot route by the headers of a request")
         })?;
-        let rule = match condition.is_empty() {
-            true => Rule::Statement(Statement::parse(&text, context)?),
-            false => Rule::Condition(Condition::parse(&text, context)?),
+        let rule = if condition.is_empty() {
+            Rule::Statement(Statement::parse(&text, context)?)
+        } else {
+            Rule::Condition(Condition::parse(&text, context)?)
         };
         let copies = match keys.take::<String>("action").as_str() {
             "" | "move" => false,

@@ -93,9 +93,10 @@ impl Sampler {
         };
         let is_kept = randomness >= threshold;
         if is_kept {
-            let kept = match is_hashed {
-                true => arrived.after(Draw { randomness, threshold }),
-                false => SamplingState { threshold: arrived.threshold.max(Some(threshold)), ..arrived },
+            let kept = if is_hashed {
+                arrived.after(Draw { randomness, threshold })
+            } else {
+                SamplingState { threshold: arrived.threshold.max(Some(threshold)), ..arrived }
             };
             state::write(kept, item, is_span);
         }

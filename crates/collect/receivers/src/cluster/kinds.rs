@@ -244,7 +244,7 @@ impl Reading {
                 );
             }
             States(words) => {
-                words.iter().for_each(|word| resource.int(metric, &[word], i64::from(value == word)))
+                words.iter().for_each(|word| resource.int(metric, &[word], i64::from(value == word)));
             }
             Amounts => {
                 for (name, amount) in value.as_object().into_iter().flatten() {

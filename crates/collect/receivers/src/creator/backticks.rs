@@ -42,7 +42,7 @@ fn replace_texts(value: &mut Value, key: &str, replace: &dyn Fn(&str, &str) -> R
         Value::String(text) => *value = replace(key, text)?,
         Value::Array(items) => items.iter_mut().try_for_each(|item| replace_texts(item, key, replace))?,
         Value::Object(fields) => {
-            fields.iter_mut().try_for_each(|(key, item)| replace_texts(item, key, replace))?
+            fields.iter_mut().try_for_each(|(key, item)| replace_texts(item, key, replace))?;
         }
         _ => {}
     }

@@ -120,9 +120,10 @@ impl Converter<'_> {
         if !leads_up && self.allowed_files.iter().any(|allowed| path.starts_with(allowed)) {
             return Ok(());
         }
-        let fix = match path == Path::new(OWN_TOKEN_FILE) {
-            true => "set prometheus_operator.service_account",
-            false => "add the file to prometheus_operator.allowed_files",
+        let fix = if path == Path::new(OWN_TOKEN_FILE) {
+            "set prometheus_operator.service_account"
+        } else {
+            "add the file to prometheus_operator.allowed_files"
         };
         Err(Error::invalid(format!("{key} names the file {path:?}; use a Secret, or {fix}")))
     }

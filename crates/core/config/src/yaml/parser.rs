@@ -155,10 +155,7 @@ fn start_with_header(text: &str, start: usize) -> usize {
     }
     let header = before[line..].split(" #").next().unwrap_or_default().trim_end();
     let indicators = header.trim_end_matches(|c: char| matches!(c, '+' | '-') || c.is_ascii_digit());
-    match indicators.ends_with(['|', '>']) {
-        true => line + indicators.len() - 1,
-        false => start,
-    }
+    if indicators.ends_with(['|', '>']) { line + indicators.len() - 1 } else { start }
 }
 
 fn byte_range(place: &serde_saphyr::Location) -> Option<Range<usize>> {

@@ -23,9 +23,10 @@ pub fn take(bytes: usize) -> Option<Vec<u8>> {
 
 /// Makes `buffer` shareable. It returns to the pool when the last reference is dropped.
 pub fn into_bytes(buffer: Vec<u8>) -> Bytes {
-    match POOLED_BYTES.contains(&buffer.capacity()) {
-        true => Bytes::from_owner(PooledBuffer(buffer)),
-        false => buffer.into(),
+    if POOLED_BYTES.contains(&buffer.capacity()) {
+        Bytes::from_owner(PooledBuffer(buffer))
+    } else {
+        buffer.into()
     }
 }
 

@@ -211,10 +211,8 @@ impl OpenStream {
     }
 
     fn add(&mut self, row: &RowRef<'_>) {
-        let (set, pair_bytes, is_new) = match row.metadata.is_empty() {
-            true => (0, 0, false),
-            false => self.number_of(row.metadata),
-        };
+        let (set, pair_bytes, is_new) =
+            if row.metadata.is_empty() { (0, 0, false) } else { self.number_of(row.metadata) };
         let new_set = is_new.then_some(row.metadata.bytes());
         RowHeaders::put(&mut self.headers, self.last_ns, row.ts_ns, row.body.len(), set, new_set);
         if let Some(new_set) = new_set

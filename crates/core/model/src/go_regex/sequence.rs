@@ -34,7 +34,7 @@ impl SequenceBuilder<'_> {
             HirKind::Look(Look::Start) if self.pieces.is_empty() => {}
             HirKind::Look(Look::End) => self.pieces.push(RegexpPiece::End),
             HirKind::Literal(text) if text.0.is_ascii() => {
-                self.pieces.push(RegexpPiece::Text(text.0.clone()))
+                self.pieces.push(RegexpPiece::Text(text.0.clone()));
             }
             HirKind::Class(class) => {
                 let bytes = byte_set(class)?;

@@ -51,11 +51,10 @@ struct Store {
 impl Append for Store {
     fn append(&self, batch: Batch) -> BoxFuture<'_, Result<Ack>> {
         let mut rejected = Vec::new();
-        match (self.rejects)(&batch) {
-            true => {
-                rejected.push(RejectedStream { stream: 0, reason: RejectReason::OwnerLimit { limit: 1 } })
-            }
-            false => self.stored.lock().push(batch),
+        if (self.rejects)(&batch) {
+            rejected.push(RejectedStream { stream: 0, reason: RejectReason::OwnerLimit { limit: 1 } });
+        } else {
+            self.stored.lock().push(batch);
         }
         Box::pin(std::future::ready(Ok(Ack { rejected })))
     }

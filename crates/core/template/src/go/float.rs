@@ -66,9 +66,10 @@ fn parse_hex(text: &str) -> Option<f64> {
     if exponent_digits.is_empty() || !exponent_digits.bytes().all(|c| c.is_ascii_digit()) {
         return None;
     }
-    let exponent = exponent_text.parse::<i32>().unwrap_or(match exponent_text.starts_with('-') {
-        true => -100_000,
-        false => 100_000,
+    let exponent = exponent_text.parse::<i32>().unwrap_or(if exponent_text.starts_with('-') {
+        -100_000
+    } else {
+        100_000
     });
     let (mut mantissa, mut shift, mut has_digits, mut after_point) = (0u64, 0i64, false, false);
     for c in mantissa_text.chars() {
@@ -142,10 +143,8 @@ fn general_form(value: f64, format: u8, precision: i32) -> String {
     };
     let (digits, exponent) = text.split_once('e').unwrap_or((&text, "0"));
     let exponent: i32 = exponent.parse().unwrap_or(0);
-    let digits = match digits.contains('.') {
-        true => digits.trim_end_matches('0').trim_end_matches('.'),
-        false => digits,
-    };
+    let digits =
+        if digits.contains('.') { digits.trim_end_matches('0').trim_end_matches('.') } else { digits };
     let digit_count = digits.bytes().filter(u8::is_ascii_digit).count() as i32;
     let threshold = match precision {
         // Exponent threshold of Go for the shortest text, before the correction for long numbers.

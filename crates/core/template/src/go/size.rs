@@ -12,10 +12,8 @@ pub fn parse_size(text: &str) -> Result<u64> {
     // Like `humanize`, uses a number of characters as a number of bytes. They are equal for all valid numbers.
     let number_len = text.chars().take_while(|c| is_digit(*c)).count();
     let (number, unit) = text.split_at_checked(number_len).unwrap_or((text, ""));
-    let number = match number.contains(',') {
-        true => parse_float(&number.replace(',', ""))?,
-        false => parse_float(number)?,
-    };
+    let number =
+        if number.contains(',') { parse_float(&number.replace(',', ""))? } else { parse_float(number)? };
     let unit = unit.trim().to_lowercase();
     let factor = factor(&unit).ok_or_else(|| Error::invalid(format!("unhandled size name: {unit}")))?;
     let bytes = number * factor;

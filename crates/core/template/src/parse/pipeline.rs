@@ -194,9 +194,10 @@ fn number(token: &Token) -> Result<Number> {
     if let Ok(float) = go::parse_float(&text) {
         if !text.contains(['.', 'e', 'E', 'p', 'P']) {
             let unsigned_only = text.parse::<u64>().is_ok();
-            return match unsigned_only {
-                true => Ok(Number { text, int: None, float: Some(float), unsigned_only }),
-                false => Err(Error::invalid(format!("integer overflow: {}", go::quote(&text)))),
+            return if unsigned_only {
+                Ok(Number { text, int: None, float: Some(float), unsigned_only })
+            } else {
+                Err(Error::invalid(format!("integer overflow: {}", go::quote(&text))))
             };
         }
         let int = (float as i64 as f64 == float).then_some(float as i64);

@@ -138,9 +138,10 @@ pub fn write_series(out: &mut String, name: &str, labels: &[LabelText<'_>]) {
         if !out.ends_with('{') {
             out.push(',');
         }
-        match is_legacy_name(name, false) {
-            true => out.push_str(name),
-            false => put_quoted(out, name),
+        if is_legacy_name(name, false) {
+            out.push_str(name);
+        } else {
+            put_quoted(out, name);
         }
         out.push('=');
         put_quoted(out, value);

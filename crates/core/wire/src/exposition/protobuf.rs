@@ -242,9 +242,10 @@ fn write_histogram<'a>(writer: &mut MetricWriter<'a, '_>, bytes: &'a [u8]) -> Re
             negative: fields.negative.buckets(is_integer),
             custom_values: Vec::new(),
         };
-        let exemplars = match fields.exemplars.is_empty() {
-            true => fields.classic.iter().filter_map(|(_, _, exemplar)| exemplar.clone()).collect(),
-            false => fields.exemplars,
+        let exemplars = if fields.exemplars.is_empty() {
+            fields.classic.iter().filter_map(|(_, _, exemplar)| exemplar.clone()).collect()
+        } else {
+            fields.exemplars
         };
         writer.write("", None, SampleValue::Histogram(Box::new(histogram)), exemplars)?;
     }

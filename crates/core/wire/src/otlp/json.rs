@@ -76,7 +76,7 @@ fn scope_logs<'a>(reader: &mut Reader<'a>) -> Result<ScopeLogs<'a>, WireError> {
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
             b"scope" | b"instrumentationLibrary" | b"instrumentation_library" => {
-                scope(reader, &mut out.scope)?
+                scope(reader, &mut out.scope)?;
             }
             b"logRecords" | b"log_records" => list(reader, &mut out.records, log_record)?,
             _ => drop(reader.skip()?),

@@ -50,7 +50,7 @@ pub fn read_request(body: &[u8]) -> Result<ReadRequest, WireError> {
             (1, _) => push_bounded(&mut queries, query(value.bytes("Queries")?)?, QUERIES_MAX, "queries")?,
             // A repeated enumeration may be packed. Only the first type counts.
             (2, FieldValue::Bytes(packed)) => {
-                first_type = first_type.or(packed.first().copied().map(u64::from))
+                first_type = first_type.or(packed.first().copied().map(u64::from));
             }
             (2, _) => first_type = first_type.or(Some(value.varint("AcceptedResponseTypes")?)),
             _ => {}

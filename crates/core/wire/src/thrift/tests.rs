@@ -33,9 +33,12 @@ impl Item {
     /// Appends the encoded value.
     pub(crate) fn put(&self, out: &mut Vec<u8>, protocol: Protocol) {
         let is_binary = protocol == Protocol::Binary;
-        let mut integer = |value: i64, length: usize| match is_binary {
-            true => out.extend_from_slice(&value.to_be_bytes()[8 - length..]),
-            false => varint::put(out, varint::zigzag(value)),
+        let mut integer = |value: i64, length: usize| {
+            if is_binary {
+                out.extend_from_slice(&value.to_be_bytes()[8 - length..]);
+            } else {
+                varint::put(out, varint::zigzag(value));
+            }
         };
         match self {
             Self::Bool(value) => out.push(u8::from(*value)),
@@ -45,9 +48,10 @@ impl Item {
             Self::Double(value) if is_binary => out.extend(value.to_be_bytes()),
             Self::Double(value) => out.extend(value.to_le_bytes()),
             Self::Text(text) => {
-                match is_binary {
-                    true => out.extend((text.len() as i32).to_be_bytes()),
-                    false => varint::put(out, text.len() as u64),
+                if is_binary {
+                    out.extend((text.len() as i32).to_be_bytes());
+                } else {
+                    varint::put(out, text.len() as u64);
                 }
                 out.extend_from_slice(text.as_bytes());
             }

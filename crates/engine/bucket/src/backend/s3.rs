@@ -87,10 +87,8 @@ fn with_identity(mut builder: AmazonS3Builder, config: &S3Config) -> Result<(Ama
     }
     use AmazonS3ConfigKey::{AccessKeyId, Region, WebIdentityTokenFile};
     let known = [AccessKeyId, WebIdentityTokenFile].map(|key| builder.get_config_value(&key));
-    let profile = match known.iter().flatten().any(|value| !value.is_empty()) {
-        true => None,
-        false => AmazonProfile::find()?,
-    };
+    let profile =
+        if known.iter().flatten().any(|value| !value.is_empty()) { None } else { AmazonProfile::find()? };
     let region = first_non_empty([
         &config.region,
         &builder.get_config_value(&Region).unwrap_or_default(),

@@ -105,9 +105,10 @@ async fn an_announcement_that_failed_follows_with_the_next_look_or_at_the_end_of
             if reader.version().await == 1 {
                 continue;
             }
-            match is_command {
-                true => writer.bucket.finish_announcements().await.unwrap(),
-                false => assert_eq!(writer.version().await, 1),
+            if is_command {
+                writer.bucket.finish_announcements().await.unwrap();
+            } else {
+                assert_eq!(writer.version().await, 1);
             }
             let version = reader.version().await;
             // The next look is as short of time as the first attempt.

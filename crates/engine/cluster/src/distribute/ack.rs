@@ -77,8 +77,5 @@ pub fn decode(mut bytes: &[u8]) -> Result<Ack> {
         };
         rejected.push(RejectedStream { stream, reason });
     }
-    match bytes.is_empty() {
-        true => Ok(Ack { rejected }),
-        false => Err(corrupt()),
-    }
+    if bytes.is_empty() { Ok(Ack { rejected }) } else { Err(corrupt()) }
 }

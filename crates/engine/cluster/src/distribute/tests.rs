@@ -249,15 +249,14 @@ proptest! {
     #[test]
     fn acknowledgements_are_read_as_written(rejected in prop::collection::vec((0usize..1000, any::<u64>(), any::<u64>(), any::<bool>()), 0..5)) {
         let rejected = rejected.into_iter().map(|(stream, limit, requested_bytes, is_rate)| {
-            let reason = match is_rate {
-                true => RejectReason::StreamRate { limit_bytes: limit, requested_bytes },
-                false => {
-                    let users = [|_| UsedBy::All, UsedBy::Holder, UsedBy::FirstOwner, UsedBy::SecondOwner];
+            let reason = if is_rate {
+                RejectReason::StreamRate { limit_bytes: limit, requested_bytes }
+            } else {
+                let users = [|_| UsedBy::All, UsedBy::Holder, UsedBy::FirstOwner, UsedBy::SecondOwner];
                     match users.get(stream % 5) {
                         Some(used_by) => RejectReason::StreamLimit { limit, used_by: used_by(requested_bytes >> 3) },
                         None => RejectReason::OwnerLimit { limit },
                     }
-                }
             };
             RejectedStream { stream, reason }
         });

@@ -249,7 +249,7 @@ async fn copies_take_the_version_along() {
         let copied = copy_version(&from, &to, is_storage).await;
         match expected {
             Ok(version) => {
-                assert_eq!(copied.and(stored::read(&to).await).unwrap(), version, "{source:?} {target:?}")
+                assert_eq!(copied.and(stored::read(&to).await).unwrap(), version, "{source:?} {target:?}");
             }
             Err(text) => assert!(copied.unwrap_err().to_string().contains(text), "{source:?} {target:?}"),
         }

@@ -108,7 +108,7 @@ impl BlockCaches {
             match self.copy_to(&receiver, bucket, name, block_bytes).await {
                 Ok(()) => return,
                 Err(error) => {
-                    tracing::debug!(block = name, node = %receiver.name, %error, "cannot copy a block to another cache")
+                    tracing::debug!(block = name, node = %receiver.name, %error, "cannot copy a block to another cache");
                 }
             }
         }

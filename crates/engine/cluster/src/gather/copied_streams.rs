@@ -27,7 +27,7 @@ impl CopiedStreams {
                 match kept.iter_mut().find(|run| run.min_ns <= other.max_ns && other.min_ns <= run.max_ns) {
                     Some(run) => {
                         (run.min_ns, run.max_ns) =
-                            (run.min_ns.min(other.min_ns), run.max_ns.max(other.max_ns))
+                            (run.min_ns.min(other.min_ns), run.max_ns.max(other.max_ns));
                     }
                     None => kept.push(other),
                 }

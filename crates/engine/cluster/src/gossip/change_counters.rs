@@ -67,7 +67,7 @@ impl ChangeCounters for GossipedCounters {
 
     fn increment(&self, folder: &str) {
         self.members.update_own(|own| {
-            *own.changes.get_or_insert_default().entry(folder.to_owned()).or_default() += 1
+            *own.changes.get_or_insert_default().entry(folder.to_owned()).or_default() += 1;
         });
     }
 

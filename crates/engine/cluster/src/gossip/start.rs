@@ -141,7 +141,7 @@ impl Gossip {
             self.note(address, answer.as_ref().map(|answer| &answer.from.name));
             match answer {
                 Ok(answer) => {
-                    others.extend(Some(self.take(address, answer)).filter(|from| from.name != own_name))
+                    others.extend(Some(self.take(address, answer)).filter(|from| from.name != own_name));
                 }
                 Err(_) if resolved.remembered.contains(address) => {}
                 Err(error) => {
@@ -157,7 +157,7 @@ impl Gossip {
         match refusal {
             Some(refusal) if others.is_empty() => return Err(refusal),
             Some(refusal) => {
-                tracing::warn!(error = %refusal, "a join address leads to a node of another cluster")
+                tracing::warn!(error = %refusal, "a join address leads to a node of another cluster");
             }
             None => {}
         }

@@ -43,13 +43,14 @@ impl Handoff {
             let mut disks = survey.absent_disks(self.network.copies);
             disks.retain(|disk| disk.may_miss_rows(|id| survey.has_disk(id)));
             let names: Vec<Arc<str>> = disks.into_iter().map(|disk| disk.node).collect();
-            match names.is_empty() {
-                true => Ok(()),
-                false => Err(Error::unavailable(format!(
+            if names.is_empty() {
+                Ok(())
+            } else {
+                Err(Error::unavailable(format!(
                     "the newest data of these ingesters is not flushed, because they do not answer: {}; \
                      start them, and try again",
                     names_text(&names)
-                ))),
+                )))
             }
         })
     }

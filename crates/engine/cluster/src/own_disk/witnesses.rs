@@ -97,7 +97,7 @@ pub fn tell_reaches<'a>(
     reaches: Vec<Reach>,
 ) -> BoxFuture<'a, ()> {
     Box::pin(async move {
-        drop(send(transport, member, Call { reaches, ..Call::new(member, member.disk_id()) }).await)
+        drop(send(transport, member, Call { reaches, ..Call::new(member, member.disk_id()) }).await);
     })
 }
 

@@ -162,9 +162,10 @@ impl Select for VisibleRows {
     fn streams(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
         Box::pin(async move {
             let deletions = self.hidden_streams(&query).await?;
-            match deletions.is_empty() {
-                true => self.store.streams(query).await,
-                false => self.store.remaining_streams(query, deletions).await,
+            if deletions.is_empty() {
+                self.store.streams(query).await
+            } else {
+                self.store.remaining_streams(query, deletions).await
             }
         })
     }

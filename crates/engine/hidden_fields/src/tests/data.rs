@@ -55,9 +55,10 @@ impl Generator {
     }
 
     fn stream_text(&self, name: &str, form: &str) -> String {
-        match self.variant == Variant::Masked && form.contains('«') {
-            true => expected(form) + &pseudonym::suffix(&Tenant::single(), name, &stored(form)),
-            false => stored(form),
+        if self.variant == Variant::Masked && form.contains('«') {
+            expected(form) + &pseudonym::suffix(&Tenant::single(), name, &stored(form))
+        } else {
+            stored(form)
         }
     }
 

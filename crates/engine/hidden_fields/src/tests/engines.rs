@@ -279,16 +279,17 @@ fn tested_lines(times: std::ops::Range<i64>) -> Batch {
     let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, RANGE.end_ns);
     for (app, hidden_share) in [("shop", 0.5), ("bank", 0.02), ("mail", 0.0)] {
         for at in times.clone() {
-            let (to, n, zone) = match random.random_bool(hidden_share) {
-                true => (
+            let (to, n, zone) = if random.random_bool(hidden_share) {
+                (
                     pick(
                         random,
                         &["u@example.com", "u%40example.com", "u password=a", "u 10.77.0.1", "u ORD-7"],
                     ),
                     pick(random, &[4111111111111111u64, 77]),
                     pick(random, &["a", "u@example.com"]),
-                ),
-                false => (pick(random, &["u", "v", "u two"]), pick(random, &[5, 78, 4111111111111112]), "a"),
+                )
+            } else {
+                (pick(random, &["u", "v", "u two"]), pick(random, &[5, 78, 4111111111111112]), "a")
             };
             let pin = if app == "shop" { format!(r#","user":{{"name":{}}}"#, at % 9) } else { String::new() };
             batch.add_row(RowRef {

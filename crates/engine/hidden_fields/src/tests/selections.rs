@@ -59,18 +59,30 @@ fn matcher(random: &mut StdRng, names: &[&str]) -> Matcher {
 }
 
 fn predicate(random: &mut StdRng, signal: Signal) -> Predicate {
-    let needle = |random: &mut StdRng| match random.random() {
-        true => Needle::text(
-            pick(
-                random,
-                &["secret", "secret@example.com", "status", MASK, "\"pan\":\"", "=*** s", "\",\"status", ""],
+    let needle = |random: &mut StdRng| {
+        if random.random() {
+            Needle::text(
+                pick(
+                    random,
+                    &[
+                        "secret",
+                        "secret@example.com",
+                        "status",
+                        MASK,
+                        "\"pan\":\"",
+                        "=*** s",
+                        "\",\"status",
+                        "",
+                    ],
+                )
+                .as_bytes(),
             )
-            .as_bytes(),
-        ),
-        false => Needle::Regex(Arc::new(
-            GoRegex::new(pick(random, &["sec.et", "200|500", "word=.{3} ", "(?i)GET", r"\d{4}", r"\*+"]))
-                .unwrap(),
-        )),
+        } else {
+            Needle::Regex(Arc::new(
+                GoRegex::new(pick(random, &["sec.et", "200|500", "word=.{3} ", "(?i)GET", r"\d{4}", r"\*+"]))
+                    .unwrap(),
+            ))
+        }
     };
     match (signal, random.random_range(0..4)) {
         (Signal::Line, 0..3) => {

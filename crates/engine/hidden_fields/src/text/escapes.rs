@@ -69,9 +69,10 @@ impl DecodedText {
 
     /// Translates an edit of the text, which is not empty, to one of the source.
     pub fn source_edit(&self, edit: &Edit) -> Edit {
-        let quote_escapes = match self.has_backslashes {
-            true => edit.quote_escapes.map(|count| 2 * count + 1),
-            false => edit.quote_escapes.filter(|_| self.has_colours),
+        let quote_escapes = if self.has_backslashes {
+            edit.quote_escapes.map(|count| 2 * count + 1)
+        } else {
+            edit.quote_escapes.filter(|_| self.has_colours)
         };
         Edit {
             place: self.source_of(edit.place.start).start..self.source_of(edit.place.end - 1).end,

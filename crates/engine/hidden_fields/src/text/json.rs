@@ -61,7 +61,7 @@ pub fn within_values(json: &[u8], mut edits: &[Edit]) -> Vec<Edit> {
         for Edit { place, .. } in edits.iter().take_while(|edit| edit.place.start < token.end) {
             match json[token.start] {
                 b'"' => {
-                    fitted.push(Edit::plain(place.start.max(token.start + 1)..place.end.min(token.end - 1)))
+                    fitted.push(Edit::plain(place.start.max(token.start + 1)..place.end.min(token.end - 1)));
                 }
                 b'{' | b'[' | b'}' | b']' => {}
                 _ => fitted.push(Edit::quoted(token.clone())),

@@ -95,9 +95,10 @@ impl<B: AsRef<[u8]>> Directory<B> {
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
     pub fn new(part: &PartMeta, bytes: B) -> Result<Self> {
-        match xxh3_64(bytes.as_ref()) == part.directory_checksum {
-            true => Ok(Self(bytes)),
-            false => Err(Error::corrupt("key index: wrong checksum of a directory")),
+        if xxh3_64(bytes.as_ref()) == part.directory_checksum {
+            Ok(Self(bytes))
+        } else {
+            Err(Error::corrupt("key index: wrong checksum of a directory"))
         }
     }
 

@@ -140,9 +140,10 @@ pub fn check_ranges(limits: &Limits, plan: &MetricPlan, is_instant: bool) -> Res
         return Ok(());
     }
     for leaf in &plan.leaves {
-        let range_ns = match is_instant && splits_range(limits, plan, leaf) {
-            true => limits.split_queries_by_interval.ns(),
-            false => leaf.range.range_ns,
+        let range_ns = if is_instant && splits_range(limits, plan, leaf) {
+            limits.split_queries_by_interval.ns()
+        } else {
+            leaf.range.range_ns
         };
         let range_ns =
             leaf.subqueries.iter().fold(range_ns, |sum, window| sum.saturating_add(window.range_ns));

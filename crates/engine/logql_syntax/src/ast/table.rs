@@ -102,9 +102,10 @@ impl TableExpr {
     /// Text of `| stats` alone.
     pub fn stats_text(&self) -> String {
         let statistics = JoinedItems(&self.statistics, ", ");
-        match self.by.is_empty() {
-            true => format!("| stats {statistics}"),
-            false => format!("| stats {statistics} by ({})", JoinedItems(&self.by, ", ")),
+        if self.by.is_empty() {
+            format!("| stats {statistics}")
+        } else {
+            format!("| stats {statistics} by ({})", JoinedItems(&self.by, ", "))
         }
     }
 

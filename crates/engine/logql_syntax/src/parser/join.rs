@@ -20,11 +20,12 @@ impl Parser<'_> {
     pub fn join(&mut self) -> Result<Option<Stage>> {
         let Token::Identifier(label) = *self.peek()? else { return Ok(None) };
         let (rest, position) = (self.lexer.rest(), self.lexer.position());
-        let read = match label == trace_id::ANY_LABEL && rest.starts_with('.') {
-            true => self.trace_condition(rest).map(Some),
-            false => self.joined.read_join(rest, label, trace_id::LABELS.contains(&label)).map(|read| {
+        let read = if label == trace_id::ANY_LABEL && rest.starts_with('.') {
+            self.trace_condition(rest).map(Some)
+        } else {
+            self.joined.read_join(rest, label, trace_id::LABELS.contains(&label)).map(|read| {
                 read.map(|(join, len)| (LineJoin { join, shorthand: None, searches_text: false }, len))
-            }),
+            })
         };
         let Some((join, len)) = read.map_err(|error| parse_error(position, error.message()))? else {
             return Ok(None);

@@ -48,10 +48,13 @@ impl Operators for ExprGrammar<'_, '_> {
             Token::Word(Word::OpenBrace) => parser.log_expression(),
             Token::Word(Word::OpenParen) => parser.in_parentheses(),
             Token::Number(_) | Token::Word(Word::Add | Word::Sub) => parser.literal(),
-            Token::RangeOp(op) => match parser.next_is_subquery() {
-                true => parser.subquery(op),
-                false => parser.range_aggregation(op),
-            },
+            Token::RangeOp(op) => {
+                if parser.next_is_subquery() {
+                    parser.subquery(op)
+                } else {
+                    parser.range_aggregation(op)
+                }
+            }
             Token::VectorOp(op) => parser.vector_aggregation(op),
             Token::Function(Function::Vector) => parser.vector_function(),
             Token::Function(Function::LabelReplace) => parser.label_replace(),

@@ -186,10 +186,7 @@ impl<'t> Parser<'t> {
 
     fn extraction(&mut self) -> Result<Extraction> {
         let label = self.expect_name(&["IDENTIFIER"])?.to_owned();
-        let expression = match self.take(Word::Equal)? {
-            true => self.expect_text()?,
-            false => label.clone(),
-        };
+        let expression = if self.take(Word::Equal)? { self.expect_text()? } else { label.clone() };
         Ok(Extraction { label, expression })
     }
 

@@ -78,9 +78,12 @@ fn label_filter() -> impl Strategy<Value = LabelFilter> {
             .prop_map(|(name, op, pattern)| LabelFilter::Ip { name, op, pattern }),
     ];
     leaf.prop_recursive(3, 8, 2, |inner| {
-        (inner.clone(), inner, any::<bool>()).prop_map(|(a, b, both)| match both {
-            true => LabelFilter::And(Box::new(a), Box::new(b)),
-            false => LabelFilter::Or(Box::new(a), Box::new(b)),
+        (inner.clone(), inner, any::<bool>()).prop_map(|(a, b, both)| {
+            if both {
+                LabelFilter::And(Box::new(a), Box::new(b))
+            } else {
+                LabelFilter::Or(Box::new(a), Box::new(b))
+            }
         })
     })
 }

@@ -48,9 +48,8 @@ impl<'a> CountQuery<'a> {
     ) -> Option<()> {
         let levels = self.table.map_or(&[][..], |table| &table.levels);
         let levels = std::iter::once(None).chain(levels.iter().map(|level| Some(level.as_str())));
-        let content = |(level, matches): (_, &bool)| match *matches {
-            true => counts.content(level).map(Some),
-            false => Some(None),
+        let content = |(level, matches): (_, &bool)| {
+            if *matches { counts.content(level).map(Some) } else { Some(None) }
         };
         let contents: Vec<Option<usize>> = levels.zip(&self.matches).map(content).collect::<Option<_>>()?;
         runs.into_iter()
@@ -82,9 +81,10 @@ impl<'a> CountQuery<'a> {
                 .checked_add(self.grid.width_ns)
                 .filter(|next| from > 0 && end_ns < first_ns && first_ns <= *next);
             end_ns = next_end_ns.unwrap_or_else(|| self.grid.cell_end_ns(first_ns));
-            let to = match self.is_nested {
-                true => cells.position_of(from, end_ns.div_euclid(table.width_ns)).max(from + 1),
-                false => from + 1,
+            let to = if self.is_nested {
+                cells.position_of(from, end_ns.div_euclid(table.width_ns)).max(from + 1)
+            } else {
+                from + 1
             };
             let last_cell_end = cells.numbers.get(to - 1)?.saturating_add(1);
             let last_ns = last_cell_end.saturating_mul(table.width_ns).min(stats.max_ns);

@@ -235,9 +235,10 @@ impl<'a> Reader<'a> {
         limit: usize,
     ) -> Result<Arc<Vec<u32>>> {
         let decode = || coding.decode(self.streams.get(stream)?.bytes, count, limit);
-        match coding.is_sequential() {
-            true => self.streams.get_or_decode(CacheKey::Indexes(stream.0), decode),
-            false => decode().map(Arc::new),
+        if coding.is_sequential() {
+            self.streams.get_or_decode(CacheKey::Indexes(stream.0), decode)
+        } else {
+            decode().map(Arc::new)
         }
     }
 

@@ -336,10 +336,7 @@ impl<'b> BodyReader<'b> {
                 hits.insert(row);
             }
         }
-        match condition.negated {
-            true => matching.subtract(&hits),
-            false => matching.intersect_with(&hits),
-        }
+        if condition.negated { matching.subtract(&hits) } else { matching.intersect_with(&hits) }
     }
 
     /// Returns the scratch buffer to the thread.

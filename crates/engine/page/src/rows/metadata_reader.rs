@@ -127,16 +127,19 @@ impl MetadataReader {
             Ok(SetNumbers { rows: Arc::new(rows), count })
         })?;
         let unread: Arc<OptionalTexts> = Arc::default();
-        let column = |tag: Tag, dictionary: Option<Tag>, is_needed: bool| match is_needed {
-            false => Ok(unread.clone()),
-            true => body.get_or_decode(CacheKey::Metadata(tag), || {
-                let (dictionary, mut raw) = (dictionary.filter(|tag| body.has(*tag)), Vec::new());
-                body.decode(dictionary.unwrap_or(tag), &mut raw)?;
-                match dictionary {
-                    Some(_) => dictionary_column::read(&raw, sets.count),
-                    None => read_column(raw, sets.count),
-                }
-            }),
+        let column = |tag: Tag, dictionary: Option<Tag>, is_needed: bool| {
+            if is_needed {
+                body.get_or_decode(CacheKey::Metadata(tag), || {
+                    let (dictionary, mut raw) = (dictionary.filter(|tag| body.has(*tag)), Vec::new());
+                    body.decode(dictionary.unwrap_or(tag), &mut raw)?;
+                    match dictionary {
+                        Some(_) => dictionary_column::read(&raw, sets.count),
+                        None => read_column(raw, sets.count),
+                    }
+                })
+            } else {
+                Ok(unread.clone())
+            }
         };
         let named = |(at, name)| column(column_tag(at), Some(dictionary_tag(at)), is_needed(name));
         let columns = names.iter().enumerate().map(named).collect::<Result<_>>()?;

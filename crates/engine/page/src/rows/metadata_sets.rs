@@ -32,9 +32,10 @@ impl Default for RowNumbers {
 impl MetadataSets {
     /// Sets that end at `ends` in `bytes`, and the set number of each row.
     pub fn new(bytes: Bytes, ends: Vec<u32>, row_numbers: impl Iterator<Item = u16> + Clone) -> Self {
-        let row_numbers = match ends.len() <= usize::from(u8::MAX) {
-            true => RowNumbers::U8(row_numbers.map(|number| number as u8).collect()),
-            false => RowNumbers::U16(row_numbers.collect()),
+        let row_numbers = if ends.len() <= usize::from(u8::MAX) {
+            RowNumbers::U8(row_numbers.map(|number| number as u8).collect())
+        } else {
+            RowNumbers::U16(row_numbers.collect())
         };
         Self { bytes, ends, row_numbers }
     }

@@ -143,10 +143,8 @@ impl PageScan {
         if candidates.is_empty() {
             return Ok(None);
         }
-        let metadata = match request.reads_metadata() {
-            true => MetadataReader::open(body, row_count, request)?,
-            false => None,
-        };
+        let metadata =
+            if request.reads_metadata() { MetadataReader::open(body, row_count, request)? } else { None };
         Ok(Some(Self { row_count, ts_ns, metadata, candidates }))
     }
 
@@ -277,9 +275,10 @@ pub fn read_times(
     let needed_rows: u64 = needed_rows.map(|(_, rows)| u64::from(*rows)).sum();
     let all_rows: u64 = run_rows.iter().map(|rows| u64::from(*rows)).sum();
     // If at least half is needed, the rest costs little, and complete columns can be cached.
-    match body.cache.is_some() && needed_rows * 2 >= all_rows {
-        true => body.get_or_decode(CacheKey::Times, || decode_times(body, run_rows, |_| true)),
-        false => decode_times(body, run_rows, is_needed).map(Arc::new),
+    if body.cache.is_some() && needed_rows * 2 >= all_rows {
+        body.get_or_decode(CacheKey::Times, || decode_times(body, run_rows, |_| true))
+    } else {
+        decode_times(body, run_rows, is_needed).map(Arc::new)
     }
 }
 

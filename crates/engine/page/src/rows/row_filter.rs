@@ -95,9 +95,10 @@ fn count_scanned(
     stats: &ScanStats,
 ) {
     let count = in_range.count();
-    let body_bytes = match count == rows.len() {
-        true => rows.ends.last().map_or(0, |end| u64::from(*end)),
-        false => in_range.iter(0..rows.len()).map(|row| rows.body_len(row) as u64).sum(),
+    let body_bytes = if count == rows.len() {
+        rows.ends.last().map_or(0, |end| u64::from(*end))
+    } else {
+        in_range.iter(0..rows.len()).map(|row| rows.body_len(row) as u64).sum()
     };
     let metadata_bytes = match covered {
         Some(run) => run.bytes.saturating_sub(body_bytes),

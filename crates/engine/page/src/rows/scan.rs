@@ -88,9 +88,10 @@ pub fn scan(
     let results = match contents {
         Some(contents) => page.reduced_runs(contents),
         None => {
-            match request.projection.body {
-                true => page.load_results(&mut bodies, matching.as_ref())?,
-                false => bodies.read_ends()?,
+            if request.projection.body {
+                page.load_results(&mut bodies, matching.as_ref())?;
+            } else {
+                bodies.read_ends()?;
             }
             page.plain_runs(matching.as_ref(), &bodies, request)
         }

@@ -109,10 +109,7 @@ pub fn filter_by_text(
             }
         }
     }
-    match condition.negated {
-        true => matching.subtract(&hits),
-        false => matching.intersect_with(&hits),
-    }
+    if condition.negated { matching.subtract(&hits) } else { matching.intersect_with(&hits) }
 }
 
 fn test_rows(

@@ -164,7 +164,7 @@ impl<'a> FloatColumn<'a> {
         let (start, Self { head, planes, count, .. }) = (out.len(), *self);
         match self.scale {
             Scale::Bits => {
-                head.append_as(planes, count, out, move |bits| item(scale::from_ordered_bits(bits)))
+                head.append_as(planes, count, out, move |bits| item(scale::from_ordered_bits(bits)));
             }
             _ => head.append_as(planes, count, out, move |integer| item(integer as f64)),
         }

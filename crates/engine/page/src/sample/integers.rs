@@ -54,9 +54,10 @@ impl IntegerColumn {
         let (least_rise, rises) = subtract_least(rises);
         let cost = |numbers: &[u64]| numbers.iter().map(|number| bit_length(*number)).sum::<u64>();
         let (step_bits, rise_bits) = (cost(&steps), cost(&rises));
-        let (base, rise, numbers) = match step_bits <= rise_bits {
-            true => (first.wrapping_add(least_steps.wrapping_mul(step as i64)), None, steps),
-            false => (first, Some(least_rise), rises),
+        let (base, rise, numbers) = if step_bits <= rise_bits {
+            (first.wrapping_add(least_steps.wrapping_mul(step as i64)), None, steps)
+        } else {
+            (first, Some(least_rise), rises)
         };
         let planes = bit_length(numbers.iter().fold(0, |all, number| all | number)).div_ceil(8) as u8;
         Self { head: ColumnHead { base, rise, step, planes }, bits: step_bits.min(rise_bits), numbers }

@@ -79,13 +79,14 @@ impl<'b> PageColumns<'b> {
     ) -> Result<Self> {
         let rows = trace_ids.numbers.len();
         let span_ids = needs_span_ids(fields).then(|| span_ids(body, rows)).transpose()?;
-        let durations_ns = match fields.durations {
-            true => body.get_or_decode(CacheKey::Spans(DURATIONS_TAG), || {
+        let durations_ns = if fields.durations {
+            body.get_or_decode(CacheKey::Spans(DURATIONS_TAG), || {
                 let mut durations_ns = vec![0i64; rows];
                 codec::decompress_numbers(body.required(DURATIONS_TAG)?.1, &mut durations_ns)?;
                 Ok(durations_ns)
-            })?,
-            false => Arc::default(),
+            })?
+        } else {
+            Arc::default()
         };
         let (forms, details) = (forms(body, rows)?, details(body, rows, fields)?);
         let no_ids = Arc::<Vec<SpanId>>::default();

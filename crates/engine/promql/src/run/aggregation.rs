@@ -132,9 +132,10 @@ impl Evaluator<'_> {
         parameter: &[f64],
     ) -> Result<Vec<Series>> {
         if let Some(invalid) = parameter.iter().find(|k| k.is_nan() || k.abs() >= i64::MAX as f64) {
-            return Err(Error::invalid(match invalid.is_nan() {
-                true => "Parameter value is NaN".to_owned(),
-                false => format!("Scalar value {} overflows int64", go::format_g(*invalid)),
+            return Err(Error::invalid(if invalid.is_nan() {
+                "Parameter value is NaN".to_owned()
+            } else {
+                format!("Scalar value {} overflows int64", go::format_g(*invalid))
             }));
         }
         if aggregation.op != AggregateOp::Limitk {
@@ -279,9 +280,10 @@ enum FloatState {
 
 impl SumOrMean {
     fn new(is_mean: bool) -> Self {
-        let floats = match is_mean {
-            true => FloatState::Mean(KahanMean::default()),
-            false => FloatState::Sum(KahanSum::default()),
+        let floats = if is_mean {
+            FloatState::Mean(KahanMean::default())
+        } else {
+            FloatState::Sum(KahanSum::default())
         };
         Self { floats, has_floats: false, histograms: None }
     }

@@ -56,16 +56,15 @@ impl Evaluator<'_> {
             let (a, b) = if scalar_is_left { (&number, value) } else { (value, &number) };
             operator.apply(a, b, value, &mut |annotation| insert(&mut annotations, annotation))
         };
-        let result = match keeps_name {
-            false => map_values(series, |step, value| combine(step, &value)),
-            true => {
-                let filtered = series.into_iter().map(|one| {
-                    let points = one.points.into_iter();
-                    let points = points.filter_map(|(step, value)| Some((step, combine(step, &value)?)));
-                    Series { points: points.collect(), ..one }
-                });
-                filtered.filter(|one| !one.points.is_empty()).collect()
-            }
+        let result = if keeps_name {
+            let filtered = series.into_iter().map(|one| {
+                let points = one.points.into_iter();
+                let points = points.filter_map(|(step, value)| Some((step, combine(step, &value)?)));
+                Series { points: points.collect(), ..one }
+            });
+            filtered.filter(|one| !one.points.is_empty()).collect()
+        } else {
+            map_values(series, |step, value| combine(step, &value))
         };
         self.annotate_operator(binary, annotations);
         result
@@ -81,10 +80,7 @@ impl Evaluator<'_> {
     fn vectors(&self, binary: &Binary, mut left: Vec<Series>, mut right: Vec<Series>) -> Result<Vec<Series>> {
         let op = binary.op;
         let modifiers = binary.matching.as_ref();
-        let metric_labels = match keeps_metric(op) {
-            true => MetricLabelsRule::Keep,
-            false => MetricLabelsRule::Drop,
-        };
+        let metric_labels = if keeps_metric(op) { MetricLabelsRule::Keep } else { MetricLabelsRule::Drop };
         let (on, labels) = modifiers.map_or((false, [].as_slice()), |m| (m.on, m.labels.as_slice()));
         let matching = MatchingLabels { on, labels, metric_labels };
         match op {

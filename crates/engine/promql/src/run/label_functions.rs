@@ -98,9 +98,10 @@ impl Evaluator<'_> {
             }
             let value = values.join(separator);
             let mut labels = LabelsBuilder::from(one.labels.as_ref());
-            match value.is_empty() {
-                true => labels.remove(dst),
-                false => labels.set(dst, &value),
+            if value.is_empty() {
+                labels.remove(dst)
+            } else {
+                labels.set(dst, &value)
             };
             one.labels = labels.build();
             one.drops_name &= dst != METRIC_NAME;
@@ -165,9 +166,10 @@ impl Evaluator<'_> {
 
 fn check_name(name: &str, what: &str) -> Result<()> {
     // Names must be UTF-8. The parser replaces invalid bytes by U+FFFD.
-    match name.is_empty() || name.contains('\u{fffd}') {
-        true => Err(Error::invalid(format!("invalid {what}: {name}"))),
-        false => Ok(()),
+    if name.is_empty() || name.contains('\u{fffd}') {
+        Err(Error::invalid(format!("invalid {what}: {name}")))
+    } else {
+        Ok(())
     }
 }
 

@@ -85,9 +85,12 @@ impl Pruning {
         if self.needs(Need::Extremes) {
             kept.extend(panes.iter().flat_map(|pane| extremes(values, pane.clone())).flatten());
         }
-        let sum = |positions: Range<usize>| match self.needs(Need::Sum) {
-            true => values[positions].iter().copied().collect(),
-            false => KahanSum::default(),
+        let sum = |positions: Range<usize>| {
+            if self.needs(Need::Sum) {
+                values[positions].iter().copied().collect()
+            } else {
+                KahanSum::default()
+            }
         };
         Some(self.finish(kept, &panes, (ts_ns, omitted), self.needs(Need::All), sum))
     }

@@ -173,9 +173,12 @@ impl Restoration {
             let head_count = u32::from(segment.start_ns <= before_ns);
             let tail_count =
                 if needs_last_two { 2 } else { u32::from(segment.end_ns > end_ns || segment.may_hide_reset) };
-            (first < end).then(|| match needs_each || end - first <= head_count + tail_count + FEW_SAMPLES {
-                true => Portion { head: first..end, tail: end..end },
-                false => Portion { head: first..first + head_count, tail: end - tail_count..end },
+            (first < end).then(|| {
+                if needs_each || end - first <= head_count + tail_count + FEW_SAMPLES {
+                    Portion { head: first..end, tail: end..end }
+                } else {
+                    Portion { head: first..first + head_count, tail: end - tail_count..end }
+                }
             })
         })
     }

@@ -291,9 +291,10 @@ impl Samples {
         let last_ns = [floats.last().map(|sample| sample.0), histograms.last().map(|sample| sample.0)];
         let starts_before_end = first_ns.into_iter().flatten().any(|first_ns| first_ns <= end_ns);
         let reaches_start = last_ns.into_iter().flatten().any(|last_ns| last_ns > before_ns);
-        match starts_before_end && reaches_start {
-            true => window,
-            false => Window { floats: &[], histograms: &[], ..window },
+        if starts_before_end && reaches_start {
+            window
+        } else {
+            Window { floats: &[], histograms: &[], ..window }
         }
     }
 
@@ -312,18 +313,12 @@ impl Samples {
         if let ([float, later_floats @ ..], [histogram, later_histograms @ ..]) = (floats, histograms)
             && float.0.max(histogram.0) <= before_ns
         {
-            match float.0 < histogram.0 {
-                true => floats = later_floats,
-                false => histograms = later_histograms,
-            }
+            if float.0 < histogram.0 { floats = later_floats } else { histograms = later_histograms }
         }
         if let ([earlier_floats @ .., float], [earlier_histograms @ .., histogram]) = (floats, histograms)
             && float.0.min(histogram.0) >= end_ns
         {
-            match float.0 > histogram.0 {
-                true => floats = earlier_floats,
-                false => histograms = earlier_histograms,
-            }
+            if float.0 > histogram.0 { floats = earlier_floats } else { histograms = earlier_histograms }
         }
         Window { floats, histograms, before_ns, end_ns, ..reachable }
     }

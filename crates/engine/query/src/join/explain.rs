@@ -179,9 +179,10 @@ impl Stores {
             let work = self.traces().estimate(pipeline, range, scope.tenants, scope.limits).await?;
             let reads = "columns of spans; whole traces only if a condition concerns several spans";
             let stages = traceql::run::explained_joins(pipeline)?.into_iter().map(|(text, is_in_store)| {
-                let (done_by, why) = match is_in_store {
-                    true => ("store", "only spans with its trace ids are read"),
-                    false => ("engine", "the field of each span is looked up among its values"),
+                let (done_by, why) = if is_in_store {
+                    ("store", "only spans with its trace ids are read")
+                } else {
+                    ("engine", "the field of each span is looked up among its values")
                 };
                 ExplainedStage {
                     text,

@@ -106,9 +106,10 @@ impl Runner {
             series
         });
         let middle = MetricAnswer::Vector(middle.filter(|series| !series.points.is_empty()).collect());
-        match compare::is_same_answer(&MetricAnswer::Vector(series.clone()), &middle) {
-            true => Ok(()),
-            false => Err(format!("as a step of a range query: {}", compare::answer_text(&middle))),
+        if compare::is_same_answer(&MetricAnswer::Vector(series.clone()), &middle) {
+            Ok(())
+        } else {
+            Err(format!("as a step of a range query: {}", compare::answer_text(&middle)))
         }
     }
 

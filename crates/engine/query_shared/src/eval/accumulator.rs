@@ -70,7 +70,7 @@ impl Accumulator {
             (Self::Samples(samples), _) => samples.push(sample),
             (Self::ValueCounts(panes), _) => panes.add(pane, sample.value, sample.count.into()),
             (Self::Aggregates(_), AccumulatorKind::Samples | AccumulatorKind::ValueCounts) => {
-                debug_assert!(false, "the accumulator is of another kind")
+                debug_assert!(false, "the accumulator is of another kind");
             }
         }
     }

@@ -86,11 +86,13 @@ pub fn is_continuous(samples: &[(i64, f64)]) -> bool {
 /// reset: the counter started again from zero.
 pub fn increase(samples: &[(i64, f64)]) -> f64 {
     let (Some(first), Some(last)) = (samples.first(), samples.last()) else { return 0.0 };
-    let corrections =
-        samples.windows(2).filter_map(|pair| match is_aggregated_between(pair[0].0, pair[1].0) {
-            true => Some(pair[0].1 - pair[1].1),
-            false => (pair[1].1 < pair[0].1).then_some(pair[0].1),
-        });
+    let corrections = samples.windows(2).filter_map(|pair| {
+        if is_aggregated_between(pair[0].0, pair[1].0) {
+            Some(pair[0].1 - pair[1].1)
+        } else {
+            (pair[1].1 < pair[0].1).then_some(pair[0].1)
+        }
+    });
     corrections.fold(last.1 - first.1, |sum, value| sum + value)
 }
 

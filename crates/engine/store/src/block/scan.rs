@@ -399,9 +399,10 @@ impl Block {
     ) -> Result<Vec<(u32, RunRows)>> {
         self.scan(page, request, |placed, run_numbers, summaries, request| {
             for (range, bytes) in missing.iter().zip(fetched) {
-                match has_own_buffer {
-                    true => cached.add_buffer(range.start - placed.body_start, bytes),
-                    false => cached.add(range.start - placed.body_start, bytes),
+                if has_own_buffer {
+                    cached.add_buffer(range.start - placed.body_start, bytes);
+                } else {
+                    cached.add(range.start - placed.body_start, bytes);
                 }
             }
             placed.page.scan_cached(cached, run_numbers, summaries, request, stats)

@@ -352,9 +352,10 @@ fn parse_line<'l, T: Deserialize<'l>>(line: &'l [u8]) -> Result<T> {
 /// program, and for one with parts: its change alone would pass for an empty catalogue.
 pub fn decode(bytes: &[u8]) -> Result<(Header, Change)> {
     let (header, change, list) = decode_with_parts(bytes)?;
-    match list.parts.is_empty() {
-        true => Ok((header, change)),
-        false => Err(Error::invalid("a catalogue object has parts where none are expected")),
+    if list.parts.is_empty() {
+        Ok((header, change))
+    } else {
+        Err(Error::invalid("a catalogue object has parts where none are expected"))
     }
 }
 

@@ -51,9 +51,10 @@ impl Catalogue {
         Box::pin(async move {
             let others = self.bucket.other_servers();
             let is_alone = others == OtherServers::None;
-            let mark = match is_alone || self.bucket.counts_all_changes() {
-                true => self.bucket.change_mark_of(&key_prefix(self.signal), MARK_AGE).await,
-                false => None,
+            let mark = if is_alone || self.bucket.counts_all_changes() {
+                self.bucket.change_mark_of(&key_prefix(self.signal), MARK_AGE).await
+            } else {
+                None
             };
             let mut log = self.log.lock().await;
             if mark.is_some() && mark == log.mark && self.is_recent(log.read_ns, UNANNOUNCED_NS) {
@@ -132,9 +133,10 @@ impl Catalogue {
     pub(super) fn catch_up<'a>(&'a self, log: &'a mut LogStatus) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let now_ns = self.clock.now_ns();
-            let is_continued = match self.is_stale(log) {
-                true => self.reads_by_day() && self.resume(log).await?,
-                false => self.is_anchored(self.anchor()).await? && self.follow(u64::MAX).await?,
+            let is_continued = if self.is_stale(log) {
+                self.reads_by_day() && self.resume(log).await?
+            } else {
+                self.is_anchored(self.anchor()).await? && self.follow(u64::MAX).await?
             };
             if !is_continued {
                 return self.reload(log).await;

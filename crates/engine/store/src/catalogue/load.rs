@@ -121,9 +121,10 @@ impl Catalogue {
             let bytes = bucket.get(&name).await?;
             run_snapshot_job(bytes.len() / LINE_BYTES, move || {
                 let (header, change, list) = decode_with_parts(&bytes)?;
-                match (header.sequence, header.kind) == id {
-                    true => Ok(LogObject { id, bytes, change, list }),
-                    false => Err(Error::corrupt(format!("{name} contains object {}", header.sequence))),
+                if (header.sequence, header.kind) == id {
+                    Ok(LogObject { id, bytes, change, list })
+                } else {
+                    Err(Error::corrupt(format!("{name} contains object {}", header.sequence)))
                 }
             })
             .await
@@ -138,9 +139,10 @@ impl Catalogue {
     ) -> BoxFuture<'a, Result<WholeObject>> {
         Box::pin(async move {
             let object = self.read_object(&self.bucket, id).await?;
-            let from_parts = match object.list.parts.is_empty() {
-                true => None,
-                false => Some(self.read_state_from_parts(&object, unreadable).await?),
+            let from_parts = if object.list.parts.is_empty() {
+                None
+            } else {
+                Some(self.read_state_from_parts(&object, unreadable).await?)
             };
             Ok(WholeObject { object, from_parts })
         })

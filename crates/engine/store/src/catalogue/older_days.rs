@@ -367,11 +367,10 @@ impl Catalogue {
                 Some(change) => change,
                 None => Arc::new(self.read_entry(next).await?.change),
             };
-            match change.reset {
-                true => {
-                    Err(Error::corrupt(format!("the repair {next} has replaced the snapshot {snapshot}")))
-                }
-                false => Ok((next, change)),
+            if change.reset {
+                Err(Error::corrupt(format!("the repair {next} has replaced the snapshot {snapshot}")))
+            } else {
+                Ok((next, change))
             }
         };
         futures_util::stream::iter(snapshot + 1..=last)

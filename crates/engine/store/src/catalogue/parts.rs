@@ -287,9 +287,12 @@ impl Catalogue {
     async fn read_part(&self, part: &PartMeta) -> Result<Vec<ListedBlock>> {
         let (name, xxh3) = (self.part_name(part), part.xxh3.clone());
         let bytes = self.bucket.get(&name).await?;
-        let job = move || match part_hash(&bytes) == xxh3 {
-            true => decode_part(&bytes),
-            false => Err(Error::corrupt(format!("{name}, a part of the catalogue, is damaged"))),
+        let job = move || {
+            if part_hash(&bytes) == xxh3 {
+                decode_part(&bytes)
+            } else {
+                Err(Error::corrupt(format!("{name}, a part of the catalogue, is damaged")))
+            }
         };
         run_snapshot_job(part.blocks as usize, job).await
     }
@@ -349,7 +352,7 @@ impl Catalogue {
                     remains.apply(0, &Change { added, ..Change::default() });
                 }
                 Err(error) if matches!(error.kind(), ErrorKind::Missing | ErrorKind::Corrupt) => {
-                    unreadable.push(part)
+                    unreadable.push(part);
                 }
                 Err(error) => return Err(error),
             }

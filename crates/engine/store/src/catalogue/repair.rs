@@ -151,9 +151,10 @@ impl Catalogue {
             // A snapshot does not tell which blocks were deleted before it.
             let shows_deletions = is_broken || loaded.base.is_none_or(|base| base.1 == ObjectKind::Entry);
             let knowledge = Knowledge {
-                freshness: match shows_deletions {
-                    true => self.freshness(log, last < known),
-                    false => Freshness::Outdated,
+                freshness: if shows_deletions {
+                    self.freshness(log, last < known)
+                } else {
+                    Freshness::Outdated
                 },
                 lacks_entries: lacks_entries || is_broken || has_strays,
                 deleted: self.tip.lock().deleted.clone(),

@@ -273,9 +273,10 @@ impl Catalogue {
             let footer = tail(FOOTER_BYTES as u64).await?;
             let tail = tail(block::tail_len(&footer)?).await?;
             let meta = block::read_meta(name, size, &tail)?;
-            match meta.signal == self.signal {
-                true => Ok(meta),
-                false => Err(Error::corrupt(format!("{name} belongs to another signal"))),
+            if meta.signal == self.signal {
+                Ok(meta)
+            } else {
+                Err(Error::corrupt(format!("{name} belongs to another signal")))
             }
         };
         match described.await {

@@ -149,9 +149,10 @@ impl OpenFloats {
         self.segments.is_ascending &= is_first || ts_ns > self.stats.max_ns;
         self.stats.min_ns = self.stats.min_ns.min(ts_ns);
         self.stats.max_ns = self.stats.max_ns.max(ts_ns);
-        match self.stats.rows.is_multiple_of(SEGMENT_ROWS.into()) {
-            true => self.begin_segment(ts_ns, value),
-            false => self.put(ts_ns, value),
+        if self.stats.rows.is_multiple_of(SEGMENT_ROWS.into()) {
+            self.begin_segment(ts_ns, value);
+        } else {
+            self.put(ts_ns, value);
         }
         self.stats.rows += 1;
         self.stats.bytes += FLOAT_BODY_BYTES as u64;
@@ -238,9 +239,10 @@ impl OpenFloats {
                 WHOLE_TIME
             }
         };
-        let (kind, integer) = match last.value.to_bits() == value.to_bits() {
-            true => (SAME_VALUE, last.integer),
-            false => self.put_value(value),
+        let (kind, integer) = if last.value.to_bits() == value.to_bits() {
+            (SAME_VALUE, last.integer)
+        } else {
+            self.put_value(value)
         };
         self.tail.set(at, time | kind);
         self.last = PreviousRow { ts_ns, step_ns, value, integer };

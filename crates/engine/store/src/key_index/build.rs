@@ -63,14 +63,11 @@ impl Engine {
     /// Reads a block with one request and past the caches, which queries need.
     async fn read_block_index(&self, meta: &BlockMeta, mode: CompactionMode) -> Result<BlockIndex> {
         let needs_rows = BlockKeys::needs_rows(self.signal);
-        let (object, tail) = match needs_rows {
-            true => {
-                let object = self.bucket.get(&meta.name).await?;
-                (object.clone(), slice(&object, &meta.tail_range())?)
-            }
-            false => {
-                (Bytes::new(), self.bucket.get_range(&meta.name, meta.size_bytes, meta.tail_range()).await?)
-            }
+        let (object, tail) = if needs_rows {
+            let object = self.bucket.get(&meta.name).await?;
+            (object.clone(), slice(&object, &meta.tail_range())?)
+        } else {
+            (Bytes::new(), self.bucket.get_range(&meta.name, meta.size_bytes, meta.tail_range()).await?)
         };
         let (meta, mut keys) = (meta.clone(), BlockKeys::new(self.signal, meta.size_bytes));
         let open = move || {

@@ -166,7 +166,7 @@ impl Engine {
                             .names()
                             .for_each(|name| writer.add_label(number, name, block.index().values(name))),
                         Err(error) if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Missing) => {
-                            writer.add_unknown(number)
+                            writer.add_unknown(number);
                         }
                         Err(error) => return Err(error),
                     }

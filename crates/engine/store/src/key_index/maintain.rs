@@ -126,15 +126,11 @@ impl Engine {
         Box::pin(async move {
             let (slot, Listing { objects, has_current_manifests }) = (self.key_indexes.of(tenant), listing);
             let mut unused = slot.merging.lock().await;
-            let set = match has_current_manifests {
-                true => {
-                    let manifests = objects.iter().filter(|object| object.name.ends_with(".manifest"));
-                    slot.set_listing(
-                        manifests.map(|object| object.name.clone()).collect(),
-                        self.clock.now_ns(),
-                    )
-                }
-                false => self.list_key_indexes(tenant).await?,
+            let set = if has_current_manifests {
+                let manifests = objects.iter().filter(|object| object.name.ends_with(".manifest"));
+                slot.set_listing(manifests.map(|object| object.name.clone()).collect(), self.clock.now_ns())
+            } else {
+                self.list_key_indexes(tenant).await?
             };
             let Some(indexes) = self.intact_indexes(tenant, &set).await? else { return Ok(()) };
             let mut work = Workspace { tenant, indexes, mode };

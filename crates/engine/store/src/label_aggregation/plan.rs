@@ -76,9 +76,10 @@ pub async fn plan(engine: &Engine, job: &Arc<Job>, limit_bytes: u64) -> Result<P
             break;
         }
     }
-    let declared = match planner.plan.series.is_empty() {
-        true => DeclaredTypes::new(),
-        false => engine.aggregation.declared_types(&job.tenant).await?,
+    let declared = if planner.plan.series.is_empty() {
+        DeclaredTypes::new()
+    } else {
+        engine.aggregation.declared_types(&job.tenant).await?
     };
     engine.pool.run(move || planner.finish(&declared)).await
 }

@@ -112,9 +112,10 @@ proptest! {
             for (name, samples) in streams {
                 for (ts_ns, value, is_exemplar) in samples {
                     let trace = Labels::from_pairs([("trace_id", "x")]);
-                    let (body, metadata) = match is_exemplar {
-                        true => (exemplar_body(value), trace.as_ref()),
-                        false => (float_body(value), LabelsRef::EMPTY),
+                    let (body, metadata) = if is_exemplar {
+                        (exemplar_body(value), trace.as_ref())
+                    } else {
+                        (float_body(value), LabelsRef::EMPTY)
                     };
                     builder.add_row(RowRef { ts_ns, body: &body, metadata });
                 }

@@ -177,11 +177,12 @@ impl PageSearch {
         let (mut whole, mut needs_rows) = (Vec::new(), false);
         for run in self.runs.iter().filter(|run| probe.concerns(run)) {
             let deletion = &probe.deletion;
-            match deletion.removes_streams()
+            if deletion.removes_streams()
                 && deletion.removes_run(block.stream(run.ordinal)?.labels.as_ref(), &run.stats())
             {
-                true => whole.push(run.position),
-                false => needs_rows = true,
+                whole.push(run.position);
+            } else {
+                needs_rows = true;
             }
         }
         for position in whole {
@@ -220,9 +221,10 @@ impl PageSearch {
         let (plan, cache) = (block.plan_runs(self.page, runs.copied().collect()), engine.block_cache.clone());
         let cached = cache.cached_page(block, self.page);
         let missing = block.missing_ranges(&plan, &cached.page);
-        let fetched = match missing.is_empty() {
-            true => Vec::new(),
-            false => cache.fetch_ranges(block.meta(), &missing, stats, round_trips).await?,
+        let fetched = if missing.is_empty() {
+            Vec::new()
+        } else {
+            cache.fetch_ranges(block.meta(), &missing, stats, round_trips).await?
         };
         let block = block.clone();
         let search = move || -> Result<Self> {

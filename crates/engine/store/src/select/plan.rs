@@ -134,9 +134,10 @@ pub async fn plan_block(
     let stats = &plan.stats;
     let (count_pages, count_ranges): (Vec<u32>, Vec<_>) = unread.into_iter().unzip();
     let read_counts = async {
-        match count_ranges.is_empty() {
-            true => Ok(Vec::new()),
-            false => engine.block_cache.fetch_ranges(meta, &count_ranges, stats, &round_trips).await,
+        if count_ranges.is_empty() {
+            Ok(Vec::new())
+        } else {
+            engine.block_cache.fetch_ranges(meta, &count_ranges, stats, &round_trips).await
         }
     };
     let read_filters = async {
@@ -432,9 +433,10 @@ impl PageTasks {
             let (_, stream) =
                 *stream.ok_or_else(|| Error::bug("a planned run belongs to an unknown stream"))?;
             if let Some(keys) = plan.order.key_range(run.min_ns, run.max_ns).intersection(plan.keys) {
-                match plan.request.returns_spans() {
-                    true => merger.cover(stream, self.source, keys),
-                    false => merger.expect(stream, self.source, keys),
+                if plan.request.returns_spans() {
+                    merger.cover(stream, self.source, keys);
+                } else {
+                    merger.expect(stream, self.source, keys);
                 }
                 expected.push((stream, keys.near));
             }

@@ -101,10 +101,7 @@ struct PendingKeys(VecDeque<(i64, u32)>);
 impl PendingKeys {
     fn add(&mut self, near: i64) {
         let is_last = self.0.back().is_some_and(|(last, _)| *last >= near);
-        let end = match is_last {
-            true => self.0.len(),
-            false => self.0.partition_point(|(other, _)| *other >= near),
-        };
+        let end = if is_last { self.0.len() } else { self.0.partition_point(|(other, _)| *other >= near) };
         match end.checked_sub(1).and_then(|before| self.0.get_mut(before)) {
             Some((other, count)) if *other == near => *count += 1,
             _ => self.0.insert(end, (near, 1)),
@@ -351,9 +348,8 @@ impl OverlapGroup {
             return merged(rows, 0);
         }
         let needs_hashes = by_origin.iter().any(|(_, has_hashes)| *has_hashes);
-        let comparable = |(rows, has_hashes): (RunRows, bool)| match needs_hashes && !has_hashes {
-            true => hash_bodies(&rows.into_plain()),
-            false => rows.into_plain(),
+        let comparable = |(rows, has_hashes): (RunRows, bool)| {
+            if needs_hashes && !has_hashes { hash_bodies(&rows.into_plain()) } else { rows.into_plain() }
         };
         let by_origin: Vec<RowColumns> = by_origin.into_iter().map(comparable).collect();
         let (rows, duplicates) = page::merge(&by_origin.iter().collect::<Vec<_>>());
@@ -387,16 +383,13 @@ fn split_complete(
     let times = run.rows.ts_ns();
     let is_complete = |ns: i64| order.key(ns) > pending;
     let all = 0..times.len();
-    let (complete, rest) = match times.first().is_some_and(|first| is_complete(*first)) {
+    let (complete, rest) = if times.first().is_some_and(|first| is_complete(*first)) {
         // In forward order, the oldest rows are complete first.
-        true => {
-            let at = times.partition_point(|ns| is_complete(*ns));
-            (0..at, at..all.end)
-        }
-        false => {
-            let at = times.partition_point(|ns| !is_complete(*ns));
-            (at..all.end, 0..at)
-        }
+        let at = times.partition_point(|ns| is_complete(*ns));
+        (0..at, at..all.end)
+    } else {
+        let at = times.partition_point(|ns| !is_complete(*ns));
+        (at..all.end, 0..at)
     };
     let slice = |range: Range<usize>| {
         let rows = (!range.is_empty()).then(|| run.rows.slice(range));

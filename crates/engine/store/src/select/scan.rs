@@ -358,9 +358,10 @@ impl Scan {
             self.tasks.extend(parts);
             return Ok(true);
         }
-        let mut request = match has_overlap && !self.plan.request.returns_spans() {
-            true => self.full_request.clone(),
-            false => self.plan.request.clone(),
+        let mut request = if has_overlap && !self.plan.request.returns_spans() {
+            self.full_request.clone()
+        } else {
+            self.plan.request.clone()
         };
         if has_grid && matches!(task.input, TaskInput::Pages(..)) {
             // Other tasks may read the other times of the same pages.
@@ -397,9 +398,10 @@ impl Scan {
             }
             Ok(JobOutput::TaskFinished { number, expected, output, needs_merge, lease })
         };
-        match fetches {
-            true => drop(self.jobs.spawn_job("scan_fetch", finished)),
-            false => self.computing.push(Box::pin(finished)),
+        if fetches {
+            drop(self.jobs.spawn_job("scan_fetch", finished));
+        } else {
+            self.computing.push(Box::pin(finished));
         }
     }
 
@@ -450,9 +452,10 @@ impl Scan {
         let mut groups: Vec<OverlapGroup> = Vec::new();
         for (stream, run) in output.runs {
             self.lease.grow(run.rows.held_bytes())?;
-            match needs_merge {
-                true => self.merger.add_run(stream, run),
-                false => groups.extend(self.merger.unmerged_group(stream, run)),
+            if needs_merge {
+                self.merger.add_run(stream, run);
+            } else {
+                groups.extend(self.merger.unmerged_group(stream, run));
             }
         }
         for (stream, near) in &expected {
@@ -486,10 +489,11 @@ impl Scan {
             run.rows.project(self.selection.projection);
             with_keys.extend(keys_of(order, &run.rows).map(|keys| (keys, run)));
         }
-        match self.plan.request.returns_floats() {
+        if self.plan.request.returns_floats() {
             // Queries of samples read all runs and sort them by their labels, which is nearly the order of a block.
-            true => with_keys.reverse(),
-            false => with_keys.sort_by_key(|(keys, _)| keys.near),
+            with_keys.reverse();
+        } else {
+            with_keys.sort_by_key(|(keys, _)| keys.near);
         }
         // Goes from the last run to the first. The bound of a run is the nearest key of everything behind it.
         let mut bound = self.nearest_pending();

@@ -245,9 +245,10 @@ impl ScanTask {
                 let is_short = request.returns_floats() && rows <= SHORT_SCAN_FLOATS;
                 let scan =
                     move || scan_head_runs(source, &head, &runs, &request, &stats).with_spans_for(&request);
-                match is_short {
-                    true => StartedTask::computing(async move { pool.run_unless_short(true, scan).await }),
-                    false => StartedTask::computing(pool.run(scan)),
+                if is_short {
+                    StartedTask::computing(async move { pool.run_unless_short(true, scan).await })
+                } else {
+                    StartedTask::computing(pool.run(scan))
                 }
             }
         }
@@ -350,9 +351,10 @@ impl CachedPagesScan {
         let pending = |plan: PagePlan| {
             let cached = cache.cached_page(&open.block, plan.page);
             let all = open.block.missing_ranges(&plan, &cached.page);
-            let first = match is_local && !all.is_empty() {
-                true => open.block.first_missing_ranges(&plan, &cached.page, &request),
-                false => None,
+            let first = if is_local && !all.is_empty() {
+                open.block.first_missing_ranges(&plan, &cached.page, &request)
+            } else {
+                None
             };
             let (missing, attempts_left) = first.map_or((all, 0), |first| (first, ATTEMPTS_MAX));
             let hidden = hidden_pages.of(plan.page).map(|hidden| &hidden.rows);
@@ -386,9 +388,10 @@ impl CachedPagesScan {
         while !self.pages.is_empty() {
             let meta = self.open.block.meta();
             let ranges: Vec<Range<u64>> = self.pages.iter().flat_map(|page| &page.missing).cloned().collect();
-            let fetched = match ranges.is_empty() {
-                true => Ok(Vec::new()),
-                false => self.cache.fetch_ranges(meta, &ranges, &self.stats, &self.open.round_trips).await,
+            let fetched = if ranges.is_empty() {
+                Ok(Vec::new())
+            } else {
+                self.cache.fetch_ranges(meta, &ranges, &self.stats, &self.open.round_trips).await
             };
             let fetched = match fetched {
                 Ok(fetched) => fetched,

@@ -113,10 +113,8 @@ async fn run_with_peers(
     mut reader: Box<dyn PeerReader>,
     output: mpsc::Sender<Result<Vec<Run>>>,
 ) -> Result<()> {
-    let mut content = match counts_only(&selection) {
-        true => HeadContent::MatchingHashes,
-        false => HeadContent::MatchingRows,
-    };
+    let mut content =
+        if counts_only(&selection) { HeadContent::MatchingHashes } else { HeadContent::MatchingRows };
     let mut peer_heads: Vec<PeerHead> = Vec::new();
     let (mut rest, mut end) = (selection.range, ScanEnd::default());
     let mut has_all_rows = content == HeadContent::MatchingRows && selection.row_limit.is_none();

@@ -41,7 +41,7 @@ impl Owner {
         match &update.content {
             UpdateContent::Whole(content) => self.texts = serde_json::from_slice(content).unwrap(),
             UpdateContent::Changes(changes) => {
-                changes.iter().for_each(|change| apply(&mut self.texts, change))
+                changes.iter().for_each(|change| apply(&mut self.texts, change));
             }
         }
         self.collection.advance(update);
@@ -84,9 +84,10 @@ async fn writers_that_fall_behind_lose_nothing() {
         let has_journals = !(700..750).contains(&step);
         documents.bucket().set_format_version(1 + u32::from(has_journals), "");
         let key = random.random_range(0..80).to_string();
-        let change = match random.random_bool(0.2) {
-            true => Record::deletion(&key),
-            false => record(&format!("{key} {step} {}", "x".repeat(random.random_range(0..1000)))),
+        let change = if random.random_bool(0.2) {
+            Record::deletion(&key)
+        } else {
+            record(&format!("{key} {step} {}", "x".repeat(random.random_range(0..1000))))
         };
         owners[writer].change(&change).await;
         apply(&mut expected, &change);

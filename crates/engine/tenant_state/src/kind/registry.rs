@@ -138,9 +138,10 @@ state_kinds! {
         place: documents("usage", Unannounced),
         readers: Readers::ByPolicy,
         on_deletion: OnDeletion::Erased,
-        on_removal: OnRemoval::Emptied(|name| match name.ends_with("/reads") {
-            true => r#"{"sinceMs":0,"widenedUntilMs":null,"selectors":[]}"#,
-            false => r#"{"completeFromNs":0,"untilNs":0,"labelNames":[],"groups":[]}"#,
+        on_removal: OnRemoval::Emptied(|name| if name.ends_with("/reads") {
+            r#"{"sinceMs":0,"widenedUntilMs":null,"selectors":[]}"#
+        } else {
+            r#"{"completeFromNs":0,"untilNs":0,"labelNames":[],"groups":[]}"#
         }),
         expiry: Expiry::Never,
         quota: Quota::Fixed("to 8 MiB of selectors, and 16 MiB for each signal and month"),

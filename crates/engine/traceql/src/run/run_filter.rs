@@ -155,14 +155,13 @@ impl RunTester<'_> {
         if range.is_empty() || !filter.of_origin.is_empty() && !holds(&filter.of_origin, range.start) {
             return Vec::new();
         }
-        let mut rows = match filter.of_form.is_empty() {
-            true => range.map(|row| row as u32).collect(),
-            false => {
-                if filter.forms_depend_on_origin {
-                    self.forms.values = None;
-                }
-                self.forms.rows(&columns.forms, range, |row| holds(&filter.of_form, row))
+        let mut rows = if filter.of_form.is_empty() {
+            range.map(|row| row as u32).collect()
+        } else {
+            if filter.forms_depend_on_origin {
+                self.forms.values = None;
             }
+            self.forms.rows(&columns.forms, range, |row| holds(&filter.of_form, row))
         };
         if filter.only_roots {
             rows.retain(|row| columns.parent_ids.get(*row as usize).is_none_or(|parent| *parent == [0; 8]));

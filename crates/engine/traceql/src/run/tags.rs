@@ -172,9 +172,10 @@ impl TraceEngine {
             if condition.is_some() || !is_only_in_streams(field) {
                 let fields: Vec<Field> =
                     condition.iter().flat_map(FieldExpr::fields).chain([field.clone()]).collect();
-                let columns = match condition.is_none() && is_in_dictionaries(field) {
-                    true => NeededColumns::of(&fields).with_distinct_values(),
-                    false => NeededColumns::of(&fields).with_relations(),
+                let columns = if condition.is_none() && is_in_dictionaries(field) {
+                    NeededColumns::of(&fields).with_distinct_values()
+                } else {
+                    NeededColumns::of(&fields).with_relations()
                 };
                 let visit = |run: &SpanRun, rows: &[u32]| {
                     values.add_field(field, &run.origin, &run.spans.columns, rows)

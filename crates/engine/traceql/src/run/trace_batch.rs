@@ -272,12 +272,11 @@ fn remove_earlier_versions(runs: &[SpanRun], keys: &mut Vec<SpanKey>) {
     let is_known = |(at, key): (usize, &SpanKey)| {
         keys.get(..at).unwrap_or_default().iter().any(|other| other.identity() == key.identity())
     };
-    let has_versions = match keys.len() <= COMPARED_SPANS_MAX {
-        true => keys.iter().enumerate().any(is_known),
-        false => {
-            let mut known = HashSet::with_capacity(keys.len());
-            keys.iter().any(|key| !known.insert(key.identity()))
-        }
+    let has_versions = if keys.len() <= COMPARED_SPANS_MAX {
+        keys.iter().enumerate().any(is_known)
+    } else {
+        let mut known = HashSet::with_capacity(keys.len());
+        keys.iter().any(|key| !known.insert(key.identity()))
     };
     if !has_versions {
         return;

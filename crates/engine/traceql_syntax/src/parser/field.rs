@@ -186,9 +186,10 @@ impl Parser<'_> {
         let position = self.position()?;
         let condition = self.field_expression()?;
         self.expect(Word::CloseBrace)?;
-        match condition.ty.is_boolean() {
-            true => Ok(condition),
-            false => Err(type_error(position, "a filter", "a condition", &condition)),
+        if condition.ty.is_boolean() {
+            Ok(condition)
+        } else {
+            Err(type_error(position, "a filter", "a condition", &condition))
         }
     }
 

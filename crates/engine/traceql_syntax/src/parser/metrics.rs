@@ -117,12 +117,11 @@ impl Parser<'_> {
         let position = self.position()?;
         let field = self.expect_field()?;
         let ty = Type::of_field(&field);
-        match ty.is_numeric() {
-            true => Ok(field),
-            false => {
-                let message = format!("{}() takes a number, not {}: {field}", function.text(), ty.name());
-                Err(parse_error(position, &message))
-            }
+        if ty.is_numeric() {
+            Ok(field)
+        } else {
+            let message = format!("{}() takes a number, not {}: {field}", function.text(), ty.name());
+            Err(parse_error(position, &message))
         }
     }
 
@@ -166,13 +165,12 @@ impl Parser<'_> {
         self.expect(Word::Comma)?;
         let end_ns = self.expect_integer()?;
         self.expect(Word::CloseParen)?;
-        match 0 < start_ns && start_ns < end_ns {
-            true => Ok((start_ns, end_ns)),
-            false => {
-                let message =
-                    format!("compare's start must be after 1970 and before its end: {start_ns}, {end_ns}");
-                Err(parse_error(position, &message))
-            }
+        if 0 < start_ns && start_ns < end_ns {
+            Ok((start_ns, end_ns))
+        } else {
+            let message =
+                format!("compare's start must be after 1970 and before its end: {start_ns}, {end_ns}");
+            Err(parse_error(position, &message))
         }
     }
 }

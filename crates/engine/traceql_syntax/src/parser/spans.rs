@@ -182,11 +182,12 @@ fn combine_scalars(word: Word, left: ScalarExpr, right: ScalarExpr) -> Option<Re
     }
     let op = word.comparison()?;
     let filter = ScalarFilter { op, left, right };
-    Some(match has_aggregate(&filter.left) || has_aggregate(&filter.right) {
-        true => Ok(AnyExpr::Spans(Pipeline { stages: vec![Stage::Scalar(filter)] })),
-        false => Err(Error::invalid(format!(
+    Some(if has_aggregate(&filter.left) || has_aggregate(&filter.right) {
+        Ok(AnyExpr::Spans(Pipeline { stages: vec![Stage::Scalar(filter)] }))
+    } else {
+        Err(Error::invalid(format!(
             "{filter} says nothing about spans: one side needs count(), avg(…) or the like"
-        ))),
+        )))
     })
 }
 
@@ -308,12 +309,11 @@ impl Parser<'_> {
         let position = self.position()?;
         let value = self.field_expression()?;
         self.expect(Word::CloseParen)?;
-        match value.has_field {
-            true => Ok((value.expr, value.depth)),
-            false => {
-                let message = format!("{function} needs a value of spans; {} is always the same", value.expr);
-                Err(parse_error(position, &message))
-            }
+        if value.has_field {
+            Ok((value.expr, value.depth))
+        } else {
+            let message = format!("{function} needs a value of spans; {} is always the same", value.expr);
+            Err(parse_error(position, &message))
         }
     }
 

@@ -20,9 +20,10 @@ impl Holder for DetailRequests {
                 let (version, mut stored) = TenantDocument::parse(tenant, present)?;
                 let count = stored.requests.len();
                 stored.requests.retain(|request| !is_covered(request, erasure));
-                Ok(match stored.requests.len() < count {
-                    true => Edit::Replace(stored.encode()?, true),
-                    false => Edit::Keep(version > 0),
+                Ok(if stored.requests.len() < count {
+                    Edit::Replace(stored.encode()?, true)
+                } else {
+                    Edit::Keep(version > 0)
                 })
             };
             let has_document = self.documents.update(tenant.as_str(), edit).await?;

@@ -179,9 +179,10 @@ impl Finder<'_> {
 
     async fn check(&mut self, queries: Vec<Query>) {
         for query in queries {
-            let result = match Instant::now() < self.deadline {
-                true => timeout_at(self.deadline, self.worst_finding(query.clone())).await.ok(),
-                false => None,
+            let result = if Instant::now() < self.deadline {
+                timeout_at(self.deadline, self.worst_finding(query.clone())).await.ok()
+            } else {
+                None
             };
             self.found.add(query, result.unwrap_or_else(|| Err(out_of_time())));
         }

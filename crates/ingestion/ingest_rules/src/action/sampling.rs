@@ -15,11 +15,12 @@ const RATE_MIN: f64 = 0.0001;
 const SEED: u64 = u64::from_be_bytes(*b"ingestrl");
 
 pub fn check_rate(rate: f64) -> Result<f64> {
-    match (RATE_MIN..=1.0).contains(&rate) {
-        true => Ok(rate),
-        false => Err(Error::invalid(format!(
+    if (RATE_MIN..=1.0).contains(&rate) {
+        Ok(rate)
+    } else {
+        Err(Error::invalid(format!(
             "the rate is {rate}; it must be the fraction to keep, from {RATE_MIN} to 1"
-        ))),
+        )))
     }
 }
 

@@ -13,9 +13,12 @@ fn assign(
     after_s: i64,
     node: (usize, usize),
 ) -> (Vec<i64>, PendingLines) {
-    let (mut documents, ()) = decoded(&Limits::default(), &[], |documents| match body.contains("create") {
-        true => elasticsearch::decode_bulk(body.as_bytes(), "", documents).map(drop),
-        false => json_lines::decode(body.as_bytes(), documents).map(drop),
+    let (mut documents, ()) = decoded(&Limits::default(), &[], |documents| {
+        if body.contains("create") {
+            elasticsearch::decode_bulk(body.as_bytes(), "", documents).map(drop)
+        } else {
+            json_lines::decode(body.as_bytes(), documents).map(drop)
+        }
     });
     let arrival = Arrival {
         tenant: &Tenant::single(),

@@ -107,9 +107,10 @@ impl LevelDetector {
 
     /// The level in the fields of a JSON or logfmt line.
     fn of_fields(&self, text: &[u8]) -> Option<&'static str> {
-        match json::is_object(text) {
-            true => json::find(text, &self.fields, self.json_depth_max).map(LogLevel::name),
-            false => logfmt::find(&colours::remove(text), &self.fields).and_then(canonical),
+        if json::is_object(text) {
+            json::find(text, &self.fields, self.json_depth_max).map(LogLevel::name)
+        } else {
+            logfmt::find(&colours::remove(text), &self.fields).and_then(canonical)
         }
     }
 

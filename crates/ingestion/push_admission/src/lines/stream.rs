@@ -76,10 +76,11 @@ impl<'p> TimestampIncrementer<'p> {
 impl<'a> StreamAdmission<'a> {
     pub fn new(context: AdmissionContext<'a>) -> Self {
         let AdmissionContext { tenant, limits, policies, streams, now_ns, is_backfill } = context;
-        let oldest_ns = match limits.reject_old_samples && !is_backfill {
-            true => now_ns.saturating_sub(limits.reject_old_samples_max_age.ns()).max(0),
+        let oldest_ns = if limits.reject_old_samples && !is_backfill {
+            now_ns.saturating_sub(limits.reject_old_samples_max_age.ns()).max(0)
+        } else {
             // Lines before 1970 are mistakes of the client. Loki cannot store them either.
-            false => 0,
+            0
         };
         Self {
             tenant,

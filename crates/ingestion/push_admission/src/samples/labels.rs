@@ -77,9 +77,10 @@ impl<'l, 'a> SeriesLabels<'l, 'a> {
             return Err((SampleRejectReason::MetricNameInvalid, text));
         }
         let is_info = metric.ends_with(b"_info");
-        let (count_max, setting) = match is_info {
-            true => (limits.max_label_names_per_info_series, "max_label_names_per_info_series"),
-            false => (limits.max_label_names_per_metric_series, "max_label_names_per_metric_series"),
+        let (count_max, setting) = if is_info {
+            (limits.max_label_names_per_info_series, "max_label_names_per_info_series")
+        } else {
+            (limits.max_label_names_per_metric_series, "max_label_names_per_metric_series")
         };
         if self.0.len() > count_max {
             let text =
@@ -159,9 +160,6 @@ impl fmt::Display for SeriesLabels<'_, '_> {
             out.push_str(&format!("{comma}{name}={}", GoQuoted(&value)));
         }
         let cut = out.floor_char_boundary(SHOWN_BYTES_MAX);
-        match cut < out.len() {
-            true => write!(f, "{}…}}", &out[..cut]),
-            false => write!(f, "{out}}}"),
-        }
+        if cut < out.len() { write!(f, "{}…}}", &out[..cut]) } else { write!(f, "{out}}}") }
     }
 }

@@ -276,7 +276,7 @@ fn native_histograms_must_fit_together() {
         match (outcome, expected) {
             (Ok(row), Ok(end)) => assert!(row.ends_with(end), "{at}: {row}"),
             (outcome, expected) => {
-                assert_eq!(outcome.as_ref().err().map(String::as_str), expected.err(), "{at}: {outcome:?}")
+                assert_eq!(outcome.as_ref().err().map(String::as_str), expected.err(), "{at}: {outcome:?}");
             }
         }
     }

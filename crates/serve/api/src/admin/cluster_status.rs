@@ -95,10 +95,8 @@ pub async fn confirm_time(_: Administrator, State(context): State<Context>, para
         HttpError::bad_request(format!("time={text}: give the present time, such as 2026-01-31T12:00:00Z"))
     })?;
     let nodes = context.cluster().confirm_time(time_ns).await;
-    let status = match nodes.iter().all(|node| node.error.is_none()) {
-        true => StatusCode::OK,
-        false => StatusCode::CONFLICT,
-    };
+    let status =
+        if nodes.iter().all(|node| node.error.is_none()) { StatusCode::OK } else { StatusCode::CONFLICT };
     Ok((status, Json(serde_json::json!({"nodes": nodes}))).into_response())
 }
 

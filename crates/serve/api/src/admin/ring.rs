@@ -98,9 +98,10 @@ fn is_json_wanted(headers: &HeaderMap) -> bool {
 
 fn health_text(health: &ClusterHealth) -> String {
     if health.problems.is_empty() {
-        return match health.notes.is_empty() {
-            true => "<p>Healthy: all acknowledged data survives the loss of one more node.</p>".to_owned(),
-            false => format!("<p>Healthy, but {}.</p>", escape(&health.notes.join(", "))),
+        return if health.notes.is_empty() {
+            "<p>Healthy: all acknowledged data survives the loss of one more node.</p>".to_owned()
+        } else {
+            format!("<p>Healthy, but {}.</p>", escape(&health.notes.join(", ")))
         };
     }
     let problems: String = health.problems.iter().map(|text| format!("<li>{}", escape(text))).collect();

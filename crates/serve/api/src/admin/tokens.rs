@@ -94,9 +94,10 @@ pub async fn revoke(
     State(context): State<Context>,
     Path(name): Path<String>,
 ) -> HttpResult {
-    match context.access().tokens.revoke(&name).await? {
-        true => Ok(StatusCode::NO_CONTENT.into_response()),
-        false => Err(HttpError::new(StatusCode::NOT_FOUND, format!("there is no token {name:?}"))),
+    if context.access().tokens.revoke(&name).await? {
+        Ok(StatusCode::NO_CONTENT.into_response())
+    } else {
+        Err(HttpError::new(StatusCode::NOT_FOUND, format!("there is no token {name:?}")))
     }
 }
 

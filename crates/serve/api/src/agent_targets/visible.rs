@@ -57,9 +57,12 @@ fn masked(target: &Arc<ListedTarget>, hidden: &HiddenFields) -> Arc<ListedTarget
     let labels = hidden.mask_labels(target.labels.as_ref());
     // The URL, the error and the discovered labels repeat the values of labels under other names.
     let has_hidden_label = labels != target.labels;
-    let text = |text: &str| match has_hidden_label && !text.is_empty() {
-        true => MASK.to_owned(),
-        false => hidden.mask_text(text).into_owned(),
+    let text = |text: &str| {
+        if has_hidden_label && !text.is_empty() {
+            MASK.to_owned()
+        } else {
+            hidden.mask_text(text).into_owned()
+        }
     };
     Arc::new(ListedTarget {
         pool: hidden.mask_value("job", &target.pool).into_owned(),

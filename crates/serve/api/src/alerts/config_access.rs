@@ -24,11 +24,10 @@ impl FromRequestParts<Context> for ConfigAccess {
     type Rejection = HttpError;
 
     async fn from_request_parts(request: &mut Parts, context: &Context) -> Result<Self, HttpError> {
-        let stands_for_operator = match context.config().trefoil.require_token {
-            true => {
-                request.extensions.get::<Arc<Principal>>().is_some_and(|caller| is_admin(caller, context))
-            }
-            false => local_caller::is_local(context.config(), request),
+        let stands_for_operator = if context.config().trefoil.require_token {
+            request.extensions.get::<Arc<Principal>>().is_some_and(|caller| is_admin(caller, context))
+        } else {
+            local_caller::is_local(context.config(), request)
         };
         Ok(Self { stands_for_operator })
     }

@@ -82,9 +82,10 @@ impl RequestFraming {
                 if line_end.is_some() {
                     self.end_line();
                 }
-                match is_request_line {
-                    true => (Part::RequestLine { is_complete: line_end.is_some() }, len),
-                    false => (Part::Other, len),
+                if is_request_line {
+                    (Part::RequestLine { is_complete: line_end.is_some() }, len)
+                } else {
+                    (Part::Other, len)
                 }
             }
         }

@@ -94,10 +94,11 @@ async fn write(context: &Context, tenants: TenantsResult, request: Request) -> R
             error => problems.extend(error.map(|error| error.message())),
         }
     }
-    match problems.is_empty() {
-        true => Ok(()),
+    if problems.is_empty() {
+        Ok(())
+    } else {
         // Clients know by these words that the rest was stored.
-        false => Err(PushError::bad_request(format!("partial write: {}", problems.join("; ")))),
+        Err(PushError::bad_request(format!("partial write: {}", problems.join("; "))))
     }
 }
 

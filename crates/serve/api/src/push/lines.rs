@@ -113,9 +113,10 @@ impl AdmittedRows for AdmittedLines {
         // A stream that exceeds its burst ranks first, because no retry can help it.
         let mut rate_limited = (false, 0_u64, 0_u64);
         // The store goes by the selectors, whichever policy the sender has named.
-        let policies = match ack.rejected.is_empty() {
-            true => IngestionPolicies::default(),
-            false => mapped_policies(Signal::Line, &push.limits)?,
+        let policies = if ack.rejected.is_empty() {
+            IngestionPolicies::default()
+        } else {
+            mapped_policies(Signal::Line, &push.limits)?
         };
         for (stream, reason) in ack.rejected_streams(&self.batch) {
             let policy = policies.of_stream(stream.labels);

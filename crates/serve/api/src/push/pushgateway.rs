@@ -80,9 +80,12 @@ pub async fn push(State(context): State<Context>, tenants: Tenants, request: Req
     };
     let reserve = move |bytes: u64| {
         // The series are in memory before and after admission.
-        upload.reserve(2 * bytes).map_err(|error| match error.status.is_server_error() {
-            true => Error::busy(error.message()),
-            false => Error::limit(error.message()),
+        upload.reserve(2 * bytes).map_err(|error| {
+            if error.status.is_server_error() {
+                Error::busy(error.message())
+            } else {
+                Error::limit(error.message())
+            }
         })
     };
     service.push(tenant, request, Box::new(reserve)).await?;

@@ -119,9 +119,10 @@ async fn count_in_metrics(context: &Context, batch: &Batch, ack: &Ack) -> Result
     };
     let rejected: Vec<_> = ack.rejected.iter().map(|rejected| rejected.stream).collect();
     let stored = if rejected.is_empty() { batch.clone() } else { batch.without_streams(&rejected) };
-    let is_new_tenant = match stored.bytes().len() <= INLINE_BYTES_MAX {
-        true => span_metrics.observe(&stored),
-        false => context.pool().run(move || span_metrics.observe(&stored)).await.map_err(HttpError::from)?,
+    let is_new_tenant = if stored.bytes().len() <= INLINE_BYTES_MAX {
+        span_metrics.observe(&stored)
+    } else {
+        context.pool().run(move || span_metrics.observe(&stored)).await.map_err(HttpError::from)?
     };
     if is_new_tenant {
         context.admission().metric_metadata.put(batch.tenant(), metric_metadata());

@@ -67,9 +67,10 @@ async fn store(
         || !Params::parse(request.uri().query().unwrap_or_default())?.get("channel").is_empty();
     let read = DocumentPush::read(context, tenants, request, false, move |body, params, documents| {
         let defaults = Defaults::new(&|name| params.get(name));
-        match is_raw {
-            true => decode_raw(body, &defaults, documents).map(|()| Vec::new()),
-            false => decode_events(body, &defaults, documents),
+        if is_raw {
+            decode_raw(body, &defaults, documents).map(|()| Vec::new())
+        } else {
+            decode_events(body, &defaults, documents)
         }
     });
     let (push, metrics) = read.await?;

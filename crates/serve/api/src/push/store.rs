@@ -220,12 +220,13 @@ fn observe_clock<R: AdmittedRows>(context: &Context, push: &Push, rows: &R) -> b
     };
     let behind = Period(behind_ns);
     context.registry().gauge(&CLOCK_BEHIND, &[]).set(behind.duration().as_secs_f64());
-    match behind.is_zero() {
-        true => tracing::info!("the clock of this server agrees with those of the senders again"),
-        false => tracing::error!(
+    if behind.is_zero() {
+        tracing::info!("the clock of this server agrees with those of the senders again")
+    } else {
+        tracing::error!(
             %behind,
             "the clock of this server is behind those of all senders; data is accepted with its timestamps; correct the clock"
-        ),
+        )
     }
     !behind.is_zero()
 }

@@ -135,10 +135,7 @@ fn condition(name: &str, value: &str) -> String {
     let is_typed = value.parse::<i64>().is_ok()
         || value.parse::<bool>().is_ok()
         || (value.parse::<f64>().is_ok() && value.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.'));
-    match is_typed {
-        true => format!("({name} = {text} || {name} = {value})"),
-        false => format!("{name} = {text}"),
-    }
+    if is_typed { format!("({name} = {text} || {name} = {value})") } else { format!("{name} = {text}") }
 }
 
 /// `text` as a string of TraceQL.
@@ -202,9 +199,10 @@ impl Traces {
     /// # Errors
     /// 404 without any.
     pub fn or_not_found(self) -> HttpResult<Self> {
-        match self.traces.is_empty() {
-            true => Err(HttpError::new(StatusCode::NOT_FOUND, "trace not found")),
-            false => Ok(self),
+        if self.traces.is_empty() {
+            Err(HttpError::new(StatusCode::NOT_FOUND, "trace not found"))
+        } else {
+            Ok(self)
         }
     }
 

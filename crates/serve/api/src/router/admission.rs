@@ -56,10 +56,7 @@ pub async fn admit(
             || tokio::time::timeout(LARGE_BODY_TIMEOUT, read_up_to(&mut body, &mut content, limit.value))
                 .await
                 .map_err(timed_out)??;
-        match has_ended {
-            true => Ok((content, turn)),
-            false => Err(too_large(&format!("more than {}", limit.value))),
-        }
+        if has_ended { Ok((content, turn)) } else { Err(too_large(&format!("more than {}", limit.value))) }
     };
     match read.await {
         Ok((content, turn)) => {

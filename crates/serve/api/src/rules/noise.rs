@@ -40,9 +40,10 @@ struct ReplayBody {
 
 fn range(context: &Context, params: &Params) -> HttpResult<TimeRange> {
     let now_ns = context.clock().now_ns();
-    match params.get("start").is_empty() && params.get("since").is_empty() && params.get("end").is_empty() {
-        true => Ok(TimeRange::new(now_ns - SINCE_DEFAULT_NS, now_ns)),
-        false => params.range(now_ns),
+    if params.get("start").is_empty() && params.get("since").is_empty() && params.get("end").is_empty() {
+        Ok(TimeRange::new(now_ns - SINCE_DEFAULT_NS, now_ns))
+    } else {
+        params.range(now_ns)
     }
 }
 

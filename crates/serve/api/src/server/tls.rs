@@ -22,8 +22,9 @@ pub fn open(section: &'static str, config: &TlsConfig, lowest_version: &str) -> 
             )));
         }
     };
-    match config.is_set() {
-        true => PortTls::open(section, &TlsConfig { min_version, ..config.clone() }, PROTOCOLS),
-        false => Ok(None),
+    if config.is_set() {
+        PortTls::open(section, &TlsConfig { min_version, ..config.clone() }, PROTOCOLS)
+    } else {
+        Ok(None)
     }
 }

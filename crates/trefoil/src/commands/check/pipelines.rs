@@ -25,9 +25,10 @@ pub fn tree(config: &AgentConfig) -> String {
         for source in sources {
             let _ = writeln!(tree.out, "  {}", list(&source.names));
             let next = tree.next(source.to, signal);
-            match source.stages.is_empty() {
-                true => tree.branches(&next, "  "),
-                false => tree.branches(&[Branch::Text(format!("stages: {}", source.stages), next)], "  "),
+            if source.stages.is_empty() {
+                tree.branches(&next, "  ")
+            } else {
+                tree.branches(&[Branch::Text(format!("stages: {}", source.stages), next)], "  ")
             }
         }
     }
@@ -67,9 +68,10 @@ fn sources(config: &AgentConfig, signal: Signal) -> Vec<Sources<'_>> {
         Signal::Sample => {
             let hosts = std::iter::once(&config.host_metrics).chain(&config.host_metrics_jobs);
             for host in hosts.filter(|host| host.enabled) {
-                let what = match host.collectors.is_empty() {
-                    true => "this host".to_owned(),
-                    false => format!("this host: {}", host.collectors.join(", ")),
+                let what = if host.collectors.is_empty() {
+                    "this host".to_owned()
+                } else {
+                    format!("this host: {}", host.collectors.join(", "))
                 };
                 add(what, String::new(), host.send_to.as_ref());
             }
@@ -87,11 +89,8 @@ fn sources(config: &AgentConfig, signal: Signal) -> Vec<Sources<'_>> {
                 add(format!("{} (scraped)", job.job_name), String::new(), to);
             }
             if config.kubernetes_state.enabled {
-                add(
-                    "state of Kubernetes".to_owned(),
-                    String::new(),
-                    config.kubernetes_state.send_to.as_ref(),
-                );
+                let to = config.kubernetes_state.send_to.as_ref();
+                add("state of Kubernetes".to_owned(), String::new(), to);
             }
         }
         Signal::Span => {}
@@ -179,9 +178,10 @@ fn stage_names(stages: &[Value]) -> String {
 }
 
 fn list(names: &[String]) -> String {
-    match names.len() > NAMES_MAX {
-        true => format!("{} and {} more", names[..NAMES_MAX].join(", "), names.len() - NAMES_MAX),
-        false => names.join(", "),
+    if names.len() > NAMES_MAX {
+        format!("{} and {} more", names[..NAMES_MAX].join(", "), names.len() - NAMES_MAX)
+    } else {
+        names.join(", ")
     }
 }
 

@@ -172,11 +172,12 @@ impl Request {
 
     fn send(&mut self, sender: &Sender<Batch>, source: usize, position: u64, bytes: u64) -> Result<()> {
         let Self { message, samples } = std::mem::take(self);
-        let body = match message.is_empty() {
-            true => Vec::new(),
-            false => snap::raw::Encoder::new()
+        let body = if message.is_empty() {
+            Vec::new()
+        } else {
+            snap::raw::Encoder::new()
                 .compress_vec(&message)
-                .map_err(|error| Error::bug("cannot compress a request").with_source(error))?,
+                .map_err(|error| Error::bug("cannot compress a request").with_source(error))?
         };
         let batch = Batch { body, samples, source, position, bytes };
         sender.blocking_send(batch).map_err(|_| Error::invalid("the import has ended"))

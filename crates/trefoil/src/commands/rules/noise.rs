@@ -173,9 +173,10 @@ fn changed(group: &Value, options: &RulesReplayOptions) -> Result<Value> {
         };
         rule["expr"] = changed.into();
     }
-    match changed == *group {
-        true => bail!("nothing would change; name another value for --threshold, --for or --keep-firing-for"),
-        false => Ok(changed),
+    if changed == *group {
+        bail!("nothing would change; name another value for --threshold, --for or --keep-firing-for")
+    } else {
+        Ok(changed)
     }
 }
 

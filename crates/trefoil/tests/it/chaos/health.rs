@@ -80,9 +80,10 @@ pub async fn wait(cluster: &mut Cluster, began: Instant, is_sudden: bool, watch:
             }
             return began.elapsed();
         };
-        match status.allows_loss() {
-            true => drop(healthy_since.get_or_insert_with(Instant::now)),
-            false => healthy_since = None,
+        if status.allows_loss() {
+            healthy_since.get_or_insert_with(Instant::now);
+        } else {
+            healthy_since = None
         }
         if let Some(since) = healthy_since
             && began.elapsed() >= earliest

@@ -60,9 +60,10 @@ async fn answer(
 ) -> Response {
     let Content { objects, requests } = &mut *content.lock().unwrap();
     let path = uri.path().trim_matches('/').replace("%3D", "=").replace("%40", "@");
-    let (operation, name) = match query.contains_key("list-type") {
-        true => ("LIST", format!("{path}/{}", query.get("prefix").map_or("", String::as_str))),
-        false => (method.as_str(), path),
+    let (operation, name) = if query.contains_key("list-type") {
+        ("LIST", format!("{path}/{}", query.get("prefix").map_or("", String::as_str)))
+    } else {
+        (method.as_str(), path)
     };
     let folder = name.split('/').take(2).collect::<Vec<_>>().join("/");
     *requests.entry((operation.to_owned(), folder)).or_default() += 1;

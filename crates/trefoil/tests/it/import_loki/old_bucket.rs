@@ -62,9 +62,10 @@ impl OldBucket {
         let handler = move |method: Method, uri: Uri, headers: HeaderMap, Query(params): Query<Params>| async move {
             was_written.fetch_or(!method.is_safe(), Ordering::Relaxed);
             tokio::time::sleep(latency).await;
-            match params.contains_key("list-type") {
-                true => list(&objects, &params).into_response(),
-                false => get(&objects, &uri, &headers),
+            if params.contains_key("list-type") {
+                list(&objects, &params).into_response()
+            } else {
+                get(&objects, &uri, &headers)
             }
         };
         task::spawn_job("old_bucket", async move {

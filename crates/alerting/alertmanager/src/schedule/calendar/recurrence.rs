@@ -248,9 +248,10 @@ impl Recurrence {
     }
 
     fn has_weekday(&self, day: Date) -> bool {
-        let positions = match self.frequency == Frequency::Yearly && self.months.0.is_empty() {
-            true => week_positions(day.day_of_year(), day.days_in_year()),
-            false => week_positions(day.day().into(), day.days_in_month().into()),
+        let positions = if self.frequency == Frequency::Yearly && self.months.0.is_empty() {
+            week_positions(day.day_of_year(), day.days_in_year())
+        } else {
+            week_positions(day.day().into(), day.days_in_month().into())
         };
         let weekday = day.weekday().to_monday_zero_offset();
         positions.into_iter().chain([0]).any(|position| self.weekdays.contains(&(weekday, position)))

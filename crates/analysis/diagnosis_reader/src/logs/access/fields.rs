@@ -96,9 +96,10 @@ pub fn parse(body: &[u8], metadata: LabelsRef<'_>) -> Option<AccessLine> {
         fields.extend(metadata.iter().take(FIELDS_MAX).map(field));
     }
     if SIGN.is_match(body) {
-        match is_json {
-            true => add_json(&mut fields, String::new(), serde_json::from_slice(body).unwrap_or_default(), 0),
-            false => add_pairs(&mut fields, &String::from_utf8_lossy(body)),
+        if is_json {
+            add_json(&mut fields, String::new(), serde_json::from_slice(body).unwrap_or_default(), 0);
+        } else {
+            add_pairs(&mut fields, &String::from_utf8_lossy(body));
         }
     }
     let mut parts = Parts::default();
@@ -128,7 +129,7 @@ fn add_json(fields: &mut Vec<Field>, name: String, value: Value, depth: usize) {
         _ if fields.len() >= FIELDS_MAX || name.len() > NAME_BYTES_MAX => {}
         Value::String(value) => fields.push(Field { label: name, value, is_in_line: true }),
         Value::Number(number) => {
-            fields.push(Field { label: name, value: number.to_string(), is_in_line: true })
+            fields.push(Field { label: name, value: number.to_string(), is_in_line: true });
         }
         Value::Object(members) if depth < DEPTH_MAX => {
             members

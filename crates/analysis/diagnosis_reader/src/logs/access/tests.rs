@@ -75,7 +75,7 @@ async fn requests_are_read_from_each_format_and_found_by_their_queries() {
                 check(expected, |status| {
                     (line.replace("STATUS", status).replace("ESC", "\x1b"), Labels::default())
                 })
-                .await
+                .await;
             }
         }
     }

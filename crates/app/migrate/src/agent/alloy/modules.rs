@@ -89,9 +89,10 @@ impl<'v> Modules<'v> {
         let scope = Scope { folder: folder.to_owned(), ..Scope::default() };
         modules.body(blocks, scope, "", 0)?;
         for block in blocks.iter().filter(|block| block.name == "declare") {
-            let effect = match modules.used.contains(&block.label) {
-                true => used_as("part of the components that name it"),
-                false => not_needed("nothing uses it"),
+            let effect = if modules.used.contains(&block.label) {
+                used_as("part of the components that name it")
+            } else {
+                not_needed("nothing uses it")
             };
             modules.effects.push((id(block), effect));
         }
@@ -363,9 +364,10 @@ impl<'v> Modules<'v> {
     fn replaced(&mut self, expression: &Expression, scope: &Scope) -> Result<Expression> {
         let replaced = self.replaced_copy(expression, scope);
         self.parts += replaced.parts();
-        match self.parts > PARTS_MAX {
-            true => bail!("the modules have more than {PARTS_MAX} parts"),
-            false => Ok(replaced),
+        if self.parts > PARTS_MAX {
+            bail!("the modules have more than {PARTS_MAX} parts")
+        } else {
+            Ok(replaced)
         }
     }
 

@@ -235,10 +235,7 @@ impl Parser {
     }
 
     fn expect(&mut self, mark: &str) -> Result<()> {
-        match self.take(mark) {
-            true => Ok(()),
-            false => bail!("{}: {mark:?} is expected", self.place()),
-        }
+        if self.take(mark) { Ok(()) } else { bail!("{}: {mark:?} is expected", self.place()) }
     }
 
     /// Attributes and blocks up to the end of their block.
@@ -332,9 +329,10 @@ impl Parser {
     }
 
     fn nested_operand(&mut self, depth: usize) -> Result<Expression> {
-        match depth > DEPTH_MAX {
-            true => bail!("{}: more than {DEPTH_MAX} values are nested", self.place()),
-            false => self.operand(depth),
+        if depth > DEPTH_MAX {
+            bail!("{}: more than {DEPTH_MAX} values are nested", self.place())
+        } else {
+            self.operand(depth)
         }
     }
 

@@ -193,9 +193,10 @@ fn remote_write(network: &mut Network, part: String, keys: &Keys, mut options: O
     let created = keys.section("export_created_metric");
     created.only("enabled", &json!(false), "the agent makes no _created series; remove the key");
     for name in keys.texts("include_metadata_keys") {
-        match name.eq_ignore_ascii_case(servers::TENANT_HEADER) {
-            true => _ = options.remove("forward_tenant"),
-            false => keys.refuse("include_metadata_keys", servers::ONLY_TENANT),
+        if name.eq_ignore_ascii_case(servers::TENANT_HEADER) {
+            _ = options.remove("forward_tenant");
+        } else {
+            keys.refuse("include_metadata_keys", servers::ONLY_TENANT);
         }
     }
     let mut settings = series_settings(keys);

@@ -41,9 +41,10 @@ pub fn add(file: &Keys, translation: &mut Translation) {
         }
     }
     for name in extensions.take_rest().keys() {
-        let effect = match listed.contains(name) {
-            true => effect_of(kind_of(name)),
-            false => not_needed("service.extensions does not list it"),
+        let effect = if listed.contains(name) {
+            effect_of(kind_of(name))
+        } else {
+            not_needed("service.extensions does not list it")
         };
         translation.note(extensions.child(name).path(), effect);
     }

@@ -154,9 +154,10 @@ impl Page {
         if self.has_timestamps && point.time_ns > 0 {
             let ts_ms = point.time_ns / 1_000_000;
             self.out.push(' ');
-            match self.is_open_metrics {
-                true => self.put_number(ts_ms as f64 / 1e3),
-                false => _ = write!(self.out, "{ts_ms}"),
+            if self.is_open_metrics {
+                self.put_number(ts_ms as f64 / 1e3);
+            } else {
+                _ = write!(self.out, "{ts_ms}");
             }
         }
         if let Some(exemplar) =

@@ -58,7 +58,7 @@ fn add(pairs: &mut Pairs, name: String, value: &AnyValue<'_>) {
         AnyValue::Empty => {}
         AnyValue::Map(fields) => add_all(pairs, &format!("{name}_"), fields),
         AnyValue::Array(items) => {
-            items.iter().enumerate().for_each(|(at, item)| add(pairs, format!("{name}_{at}"), item))
+            items.iter().enumerate().for_each(|(at, item)| add(pairs, format!("{name}_{at}"), item));
         }
         scalar => pairs.push((name, string(scalar))),
     }

@@ -75,11 +75,10 @@ impl SeriesExporter {
     fn add_info(&self, resource: &ResourceMetrics<'_>, now_ns: i64, rows: &mut Rows) {
         let is_alloy = self.naming.conventions == Conventions::Alloy;
         let metrics = resource.scopes.iter().flat_map(|scope| &scope.metrics);
-        let ts_ms = match is_alloy {
-            true => now_ns / 1_000_000,
-            false => {
-                metrics.flat_map(|metric| metric.data.headers()).map(PointHeader::ts_ms).max().unwrap_or(0)
-            }
+        let ts_ms = if is_alloy {
+            now_ns / 1_000_000
+        } else {
+            metrics.flat_map(|metric| metric.data.headers()).map(PointHeader::ts_ms).max().unwrap_or(0)
         };
         let mut add = |name: &str, labels: &LabelMap<'_>| {
             let labels = with(labels, &[("__name__", &self.naming.in_namespace(name))]);
@@ -116,7 +115,7 @@ fn number_points<'a>(data: &mut MetricData<'a>) -> Vec<Vec<KeyValue<'a>>> {
         MetricData::Sum(sum) => sum.points.points.iter_mut().for_each(|point| take(&mut point.header)),
         MetricData::Histogram(own) => own.points.iter_mut().for_each(|point| take(&mut point.header)),
         MetricData::ExponentialHistogram(own) => {
-            own.points.iter_mut().for_each(|point| take(&mut point.header))
+            own.points.iter_mut().for_each(|point| take(&mut point.header));
         }
         MetricData::Summary(points) => points.iter_mut().for_each(|point| take(&mut point.header)),
     }

@@ -39,7 +39,7 @@ fn row_bounds(content: &Content) -> Bounds {
     let mut add = |ts_ns: i64| bounds = union(bounds, (ts_ns, ts_ns));
     match content {
         Content::Lines(batch) => {
-            batch.streams().flat_map(|stream| stream.rows()).for_each(|row| add(row.ts_ns))
+            batch.streams().flat_map(|stream| stream.rows()).for_each(|row| add(row.ts_ns));
         }
         // Sampling has read these spans.
         Content::Request(request) => drop(spans(&request.body, &mut |span| add(span.start_ns.cast_signed()))),

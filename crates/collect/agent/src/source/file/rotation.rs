@@ -228,9 +228,10 @@ impl Sibling {
         if position.offset == 0 || !position.has_head(self.head()) {
             return None;
         }
-        let is_complete = match is_packed(&self.path) {
-            true => position.find_in_compressed(&self.path, self.file.try_clone().ok()?).ok()??,
-            false => position.matches(&self.file).then_some(false)?,
+        let is_complete = if is_packed(&self.path) {
+            position.find_in_compressed(&self.path, self.file.try_clone().ok()?).ok()??
+        } else {
+            position.matches(&self.file).then_some(false)?
         };
         // Times tell whether a file with the same number is this one.
         Some(FilePosition { is_complete, read_ns: modified_ns(&self.file), ..position.clone() })
@@ -265,9 +266,10 @@ impl Sibling {
     }
 
     fn into_unread(self, offset: u64, encoding: Option<Encoding>) -> Option<UnreadFile> {
-        let reader = match is_packed(&self.path) {
-            true => FileReader::compressed(&self.path, self.file, offset, encoding),
-            false => FileReader::plain(self.file, offset, encoding),
+        let reader = if is_packed(&self.path) {
+            FileReader::compressed(&self.path, self.file, offset, encoding)
+        } else {
+            FileReader::plain(self.file, offset, encoding)
         };
         match reader {
             Ok(reader) => Some(UnreadFile { path: self.path, id: self.id, reader }),

@@ -61,9 +61,10 @@ pub fn memory(samples: &mut Samples, host: &Host) {
         let Some((name, rest)) = line.split_once(':') else { continue };
         let Some(value) = numbers(rest).next() else { continue };
         let name = name.replace('(', "_").replace(')', "");
-        match rest.ends_with("kB") {
-            true => samples.add(&format!("node_memory_{name}_bytes"), &[], value * 1024.0),
-            false => samples.add(&format!("node_memory_{name}"), &[], value),
+        if rest.ends_with("kB") {
+            samples.add(&format!("node_memory_{name}_bytes"), &[], value * 1024.0);
+        } else {
+            samples.add(&format!("node_memory_{name}"), &[], value);
         }
     }
 }

@@ -58,11 +58,10 @@ impl Reader {
             if let Err(error) = result {
                 self.tell(ReaderEvent::Failure(error));
             }
-            let changed = match is_complete {
-                true => self.container.changed().await,
-                false => timeout(kubernetes::jittered(RETRY_PAUSE), self.container.changed())
-                    .await
-                    .unwrap_or(Ok(())),
+            let changed = if is_complete {
+                self.container.changed().await
+            } else {
+                timeout(kubernetes::jittered(RETRY_PAUSE), self.container.changed()).await.unwrap_or(Ok(()))
             };
             // The name of a pod that is gone may already be that of another one.
             if changed.is_err() || self.container.has_changed().is_err() {

@@ -248,7 +248,7 @@ impl Reader {
             });
             match input {
                 Ok(input) => {
-                    drop(connections.spawn_job("statsd_connection", self.clone().read_stream(input)))
+                    drop(connections.spawn_job("statsd_connection", self.clone().read_stream(input)));
                 }
                 Err(error) => self.pause_after(error).await,
             }
@@ -269,7 +269,7 @@ impl Reader {
             match self.read(&mut input, &mut buffer).await {
                 Some(Ok(0)) => break true,
                 Some(Ok(length)) => {
-                    framing.add(&buffer[..length], &mut self.aggregator.lock(), self.clock.now_ns())
+                    framing.add(&buffer[..length], &mut self.aggregator.lock(), self.clock.now_ns());
                 }
                 _ => break false,
             }

@@ -130,13 +130,14 @@ fn elements<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Element
 
 fn collect<'a>(elements: Vec<(Value<'a>, Value<'a>)>, is_map: bool) -> Value<'a> {
     let elements = elements.into_iter();
-    Value::Any(match is_map {
-        true => AnyValue::Map(
+    Value::Any(if is_map {
+        AnyValue::Map(
             elements
                 .map(|(key, value)| KeyValue { key: key.into_any().into_text(), value: value.into_any() })
                 .collect(),
-        ),
-        false => AnyValue::Array(elements.map(|(_, value)| value.into_any()).collect()),
+        )
+    } else {
+        AnyValue::Array(elements.map(|(_, value)| value.into_any()).collect())
     })
 }
 
@@ -164,9 +165,12 @@ fn sort<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> 
         return Err(Error::invalid("Sort: the list has other items than numbers, texts and truth values"));
     }
     let are_numbers = items.iter().all(|item| matches!(item, AnyValue::Int(_) | AnyValue::Double(_)));
-    let compare = |left: &AnyValue<'a>, right: &AnyValue<'a>| match are_numbers {
-        true => order(&Value::Any(left.clone()), &Value::Any(right.clone())).unwrap_or(Ordering::Equal),
-        false => left.text().cmp(&right.text()),
+    let compare = |left: &AnyValue<'a>, right: &AnyValue<'a>| {
+        if are_numbers {
+            order(&Value::Any(left.clone()), &Value::Any(right.clone())).unwrap_or(Ordering::Equal)
+        } else {
+            left.text().cmp(&right.text())
+        }
     };
     match &*direction {
         "asc" => items.sort_by(compare),
@@ -188,10 +192,10 @@ fn slice_to_map<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Val
     };
     let mut map = UniquePairs::default();
     for (at, item) in items.into_iter().enumerate() {
-        let key = match key_path.is_empty() {
-            true => AnyValue::String(at.to_string().into_bytes().into()),
-            false => follow(&item, &key_path)
-                .ok_or_else(|| Error::invalid("SliceToMap: an item has no such key"))?,
+        let key = if key_path.is_empty() {
+            AnyValue::String(at.to_string().into_bytes().into())
+        } else {
+            follow(&item, &key_path).ok_or_else(|| Error::invalid("SliceToMap: an item has no such key"))?
         };
         let AnyValue::String(key) = key else { return Err(Error::invalid("SliceToMap: a key is no text")) };
         let value = follow(&item, &value_path).ok_or_else(|| {

@@ -61,11 +61,13 @@ fn pairs_as_text<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Va
     if call.flag(3, false, ctx)? {
         map.sort_by(|left, right| left.key.cmp(&right.key));
     }
-    let escape =
-        |part: &str| match part.contains(&*delimiter) || part.contains(&*between) || part.contains('"') {
-            true => format!("\"{}\"", part.replace('"', "\\\"")),
-            false => part.to_owned(),
-        };
+    let escape = |part: &str| {
+        if part.contains(&*delimiter) || part.contains(&*between) || part.contains('"') {
+            format!("\"{}\"", part.replace('"', "\\\""))
+        } else {
+            part.to_owned()
+        }
+    };
     let pair = |pair: KeyValue<'a>| {
         format!("{}{delimiter}{}", escape(&lossy(pair.key)), escape(&lossy(pair.value.into_text())))
     };

@@ -54,9 +54,10 @@ pub const FUNCTIONS: &[Function] = &[
             text_budget::reserve(1, size_of::<AnyValue<'_>>())?;
             Ok(AnyValue::String(part.as_bytes().to_vec().into()))
         };
-        let parts: Result<Vec<_>> = match delimiter.is_empty() {
-            true => text.chars().map(|letter| part(&letter.to_string())).collect(),
-            false => text.split(&*delimiter).map(part).collect(),
+        let parts: Result<Vec<_>> = if delimiter.is_empty() {
+            text.chars().map(|letter| part(&letter.to_string())).collect()
+        } else {
+            text.split(&*delimiter).map(part).collect()
         };
         Ok(Value::Any(AnyValue::Array(parts?)))
     }),
@@ -279,16 +280,17 @@ fn decode<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>
     };
     let encoding = call.text(1, ctx)?;
     if let Some(variant) = encoding.strip_prefix("base64") {
-        let plain: Vec<u8> = match variant.contains("url") {
-            true => bytes
+        let plain: Vec<u8> = if variant.contains("url") {
+            bytes
                 .iter()
                 .map(|byte| match byte {
                     b'-' => b'+',
                     b'_' => b'/',
                     other => *other,
                 })
-                .collect(),
-            false => bytes.into_owned(),
+                .collect()
+        } else {
+            bytes.into_owned()
         };
         let decoded = from_base64(&plain)
             .ok_or_else(|| Error::invalid(format!("Decode: the text is no {encoding}")))?;

@@ -48,12 +48,11 @@ impl SpanTest {
             "string_attribute" => {
                 keys.allow(&[("cache_max_size", "it only sets the size of a cache")]);
                 let values: Vec<String> = keys.take("values");
-                let wanted = match keys.take("enabled_regex_matching") {
-                    true => {
-                        let patterns = values.iter().map(|value| GoRegex::new(value));
-                        ValueSet::Patterns(patterns.collect::<Result<_, _>>()?)
-                    }
-                    false => ValueSet::Texts(values),
+                let wanted = if keys.take("enabled_regex_matching") {
+                    let patterns = values.iter().map(|value| GoRegex::new(value));
+                    ValueSet::Patterns(patterns.collect::<Result<_, _>>()?)
+                } else {
+                    ValueSet::Texts(values)
                 };
                 Self::Attribute(key(keys)?, wanted)
             }

@@ -47,7 +47,7 @@ fn scope_metrics<'a>(reader: &mut Reader<'a>) -> Result<ScopeMetrics<'a>, WireEr
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
             b"scope" | b"instrumentationLibrary" | b"instrumentation_library" => {
-                scope(reader, &mut out.scope)?
+                scope(reader, &mut out.scope)?;
             }
             b"metrics" => list(reader, &mut out.metrics, metric)?,
             b"schemaUrl" | b"schema_url" => out.schema_url = reader.string()?,

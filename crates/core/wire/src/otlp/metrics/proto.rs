@@ -63,7 +63,7 @@ fn metric<'a>(bytes: &'a [u8], budget: &DecodeBudget) -> Result<Metric<'a>, Wire
             3 => out.unit = value.bytes("Unit")?.into(),
             5 => {
                 out.data =
-                    MetricData::Gauge(points(value.bytes("Gauge")?, "Gauge", budget, number_point)?.0.points)
+                    MetricData::Gauge(points(value.bytes("Gauge")?, "Gauge", budget, number_point)?.0.points);
             }
             7 => {
                 let (points, is_monotonic) = points(value.bytes("Sum")?, "Sum", budget, number_point)?;
@@ -239,7 +239,8 @@ fn exemplar<'a>(bytes: &'a [u8], budget: &DecodeBudget) -> Result<PointExemplar<
             5 => out.trace_id = id(value, "TraceID")?,
             6 => out.value = value.fixed64("AsInt")? as i64 as f64,
             7 => {
-                budget.push(&mut out.attributes, key_value(value.bytes("FilteredAttributes")?, 0, budget)?)?
+                budget
+                    .push(&mut out.attributes, key_value(value.bytes("FilteredAttributes")?, 0, budget)?)?;
             }
             _ => {}
         }

@@ -138,7 +138,7 @@ fn put_value(out: &mut Vec<u8>, value: FieldValue<'_>, kind: &Kind, depth: usize
         (Fixed32, FieldValue::Fixed32(number)) => put_integer(out, number),
         (Message(fields), FieldValue::Bytes(message)) => put_object(out, message, fields, depth)?,
         (Value, FieldValue::Bytes(message)) if depth <= DEPTH_MAX => {
-            put_object(out, message, &ANY_VALUE, depth + 1)?
+            put_object(out, message, &ANY_VALUE, depth + 1)?;
         }
         _ => {
             return Err(WireError::invalid(

@@ -84,7 +84,7 @@ fn scope_spans(reader: &mut Reader<'_>, rejected: &mut RejectedSpans) -> Result<
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
             b"scope" | b"instrumentationLibrary" | b"instrumentation_library" => {
-                decode_scope(reader, &mut scope)?
+                decode_scope(reader, &mut scope)?;
             }
             b"spans" => {
                 while reader.next_element()? {
@@ -127,7 +127,7 @@ fn decode_span(reader: &mut Reader<'_>) -> Result<SpanBuilder, WireError> {
             b"name" => span.name = to_text(reader.string()?),
             b"kind" => span.kind = decode_enum(reader, &SPAN_KINDS)?,
             b"startTimeUnixNano" | b"start_time_unix_nano" => {
-                builder.start_ns = number(reader, "ReadUint64")?
+                builder.start_ns = number(reader, "ReadUint64")?;
             }
             b"endTimeUnixNano" | b"end_time_unix_nano" => builder.end_ns = number(reader, "ReadUint64")?,
             b"attributes" => span.attributes = to_attributes(key_values(reader, 0)?),

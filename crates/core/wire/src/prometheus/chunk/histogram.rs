@@ -151,9 +151,10 @@ impl Layout {
 }
 
 fn bounded(count: u64) -> Result<u64, WireError> {
-    match count > PARTS_MAX {
-        true => Err(WireError::invalid(format!("a chunk has histograms with {count} buckets or spans"))),
-        false => Ok(count),
+    if count > PARTS_MAX {
+        Err(WireError::invalid(format!("a chunk has histograms with {count} buckets or spans")))
+    } else {
+        Ok(count)
     }
 }
 

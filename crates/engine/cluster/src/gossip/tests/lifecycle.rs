@@ -320,9 +320,10 @@ async fn a_cluster_starts_beside_a_single_server_and_both_say_so() {
 async fn a_node_does_not_start_alone_while_consul_refuses_it() {
     static IS_ALLOWED: AtomicBool = AtomicBool::new(false);
     let answer = || async {
-        match IS_ALLOWED.load(Ordering::Relaxed) {
-            true => (http::StatusCode::OK, r#"[{"Key":"trefoil/a","Value":"e30="}]"#),
-            false => (http::StatusCode::FORBIDDEN, "ACL not found"),
+        if IS_ALLOWED.load(Ordering::Relaxed) {
+            (http::StatusCode::OK, r#"[{"Key":"trefoil/a","Value":"e30="}]"#)
+        } else {
+            (http::StatusCode::FORBIDDEN, "ACL not found")
         }
     };
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -48,9 +48,12 @@ impl Etcd {
             ));
         }
         let scheme = if config.tls_enabled { "https" } else { "http" };
-        let url = |server: &String| match server.contains("://") {
-            true => server.trim_end_matches('/').to_owned(),
-            false => format!("{scheme}://{server}"),
+        let url = |server: &String| {
+            if server.contains("://") {
+                server.trim_end_matches('/').to_owned()
+            } else {
+                format!("{scheme}://{server}")
+            }
         };
         let servers = config.endpoints.iter().map(url).collect();
         let (username, password) = (config.username.clone(), config.password.reveal().to_owned());

@@ -192,9 +192,10 @@ struct KeyVerifier {
 
 impl KeyVerifier {
     fn check(&self, public_key: &CertificateDer<'_>) -> Result<(), Error> {
-        match self.public_keys.iter().any(|known| known == public_key.as_ref()) {
-            true => Ok(()),
-            false => Err(CertificateError::ApplicationVerificationFailure.into()),
+        if self.public_keys.iter().any(|known| known == public_key.as_ref()) {
+            Ok(())
+        } else {
+            Err(CertificateError::ApplicationVerificationFailure.into())
         }
     }
 }

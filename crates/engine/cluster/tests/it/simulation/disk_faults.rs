@@ -35,9 +35,10 @@ impl World {
             self.check_warnings(&told).await?;
             self.add().await;
             if were_witnesses_late && let Err(error) = self.wait_until_healthy(&told).await {
-                return match error.contains("is not healthy: [MayBeLost(") {
-                    true => self.check_needless_warning(&told).await,
-                    false => Err(error),
+                return if error.contains("is not healthy: [MayBeLost(") {
+                    self.check_needless_warning(&told).await
+                } else {
+                    Err(error)
                 };
             }
         }

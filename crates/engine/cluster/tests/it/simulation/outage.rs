@@ -84,9 +84,10 @@ impl World {
                     .map_err(|error| format!("after {told:?} the rule is frozen: {error}"))?;
             }
         }
-        match self.acknowledged.lock().unwrap().len() > acknowledged + EVALUATIONS {
-            true => Ok(()),
-            false => Err(format!("after {told:?} pushes have stopped")),
+        if self.acknowledged.lock().unwrap().len() > acknowledged + EVALUATIONS {
+            Ok(())
+        } else {
+            Err(format!("after {told:?} pushes have stopped"))
         }
     }
 

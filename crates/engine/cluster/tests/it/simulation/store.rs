@@ -170,9 +170,10 @@ impl Store {
     async fn work(&self, limit_ms: u64) -> Result<()> {
         let ms = self.random.lock().unwrap().below(limit_ms);
         sleep(Duration::from_millis(ms)).await;
-        match self.is_alive.load(Ordering::Relaxed) {
-            true => Ok(()),
-            false => Err(Error::unavailable("the connection was closed")),
+        if self.is_alive.load(Ordering::Relaxed) {
+            Ok(())
+        } else {
+            Err(Error::unavailable("the connection was closed"))
         }
     }
 
@@ -339,9 +340,10 @@ impl Recent for Store {
             own: Some(disk.log.to_string().into()),
             copied: copied.map(|log| log.to_string().into()).collect(),
             copies_log: None,
-            catalogue_entry: match heads.is_confirmed {
-                true => heads.applied.max(heads.learned) as u64,
-                false => UNCONFIRMED_ENTRY,
+            catalogue_entry: if heads.is_confirmed {
+                heads.applied.max(heads.learned) as u64
+            } else {
+                UNCONFIRMED_ENTRY
             },
         }
     }

@@ -122,9 +122,10 @@ impl Deployment {
         if written > OLD && !self.is_raised {
             return Err("the new formats are written, so a rollback is impossible".to_owned());
         }
-        match processes().any(|process| process.reads < written) {
-            true => Err("a node runs that cannot read what the others write".to_owned()),
-            false => Ok(()),
+        if processes().any(|process| process.reads < written) {
+            Err("a node runs that cannot read what the others write".to_owned())
+        } else {
+            Ok(())
         }
     }
 }

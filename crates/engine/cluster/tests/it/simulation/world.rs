@@ -65,9 +65,8 @@ struct ProcessTransport {
 impl Transport for ProcessTransport {
     fn send(&self, address: &str, request: Request) -> BoxFuture<'_, Result<Bytes>> {
         let (mut answer, is_alive) = (self.transport.send(address, request), self.is_alive.clone());
-        Box::pin(poll_fn(move |cx| match is_alive.load(Ordering::Relaxed) {
-            true => answer.as_mut().poll(cx),
-            false => Poll::Pending,
+        Box::pin(poll_fn(move |cx| {
+            if is_alive.load(Ordering::Relaxed) { answer.as_mut().poll(cx) } else { Poll::Pending }
         }))
     }
 }
@@ -444,12 +443,13 @@ impl World {
     /// Rows that are missing, and warnings.
     pub async fn query(&mut self, number: usize) -> Result<(), String> {
         let (missing, warnings) = self.read(number).await?;
-        match missing.is_empty() && warnings.is_empty() {
-            true => Ok(()),
-            false => Err(format!(
+        if missing.is_empty() && warnings.is_empty() {
+            Ok(())
+        } else {
+            Err(format!(
                 "node {number} misses {missing:?} with {warnings:?}; down: {:?}, faults: {:?}",
                 self.down, self.faults
-            )),
+            ))
         }
     }
 

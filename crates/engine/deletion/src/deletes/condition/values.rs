@@ -105,9 +105,10 @@ impl NamedValues {
         }
         // The name of a metric narrows a request as a filter does. Labels without that name may come from any other data of the source.
         let names_metric = self.series.iter().any(|one| one.name == METRIC_NAME && !one.matches(UNRELATED));
-        let names = match names_metric && !is_series {
-            true => self.labels.named_subjects(labels),
-            false => self.labels.named_labels(labels),
+        let names = if names_metric && !is_series {
+            self.labels.named_subjects(labels)
+        } else {
+            self.labels.named_labels(labels)
         };
         let filters_apply = self.filters_apply_to(labels);
         let is_filtered = |name: &str, value: &str| {

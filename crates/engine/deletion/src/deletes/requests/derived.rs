@@ -97,9 +97,10 @@ impl DeleteRequests {
             for parsed in for_holders(&of_tenant.requests) {
                 let DeleteRequest { id, created_ns, signal, query, .. } = &parsed.request;
                 let key = (tenant.clone(), id.clone(), *created_ns, *signal, query.clone());
-                match known.contains(&key) {
-                    true => drop(applied.insert(key)),
-                    false => new.push((key, parsed.clone())),
+                if known.contains(&key) {
+                    applied.insert(key);
+                } else {
+                    new.push((key, parsed.clone()));
                 }
             }
         }

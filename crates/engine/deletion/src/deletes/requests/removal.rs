@@ -65,10 +65,11 @@ pub(super) fn restored_removals(requests: &[ParsedRequest]) -> HashSet<&str> {
 
 /// Checks that a request for `queries` would not pass for a removal, which needs another permission.
 pub(super) fn check_no_removal(queries: &[(Signal, &str)]) -> Result<()> {
-    match queries.iter().any(|(_, query)| *query == WHOLE_TENANT) {
-        true => Err(Error::invalid(format!(
+    if queries.iter().any(|(_, query)| *query == WHOLE_TENANT) {
+        Err(Error::invalid(format!(
             "the query {WHOLE_TENANT} is reserved for the removal of a tenant; leave out its comment"
-        ))),
-        false => Ok(()),
+        )))
+    } else {
+        Ok(())
     }
 }

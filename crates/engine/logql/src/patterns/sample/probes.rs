@@ -93,7 +93,7 @@ impl Probes {
                 let probe = Probe::new(streams, &runs, border(at)..border(at + 1), offset)?;
                 match list.last_mut() {
                     Some(last) if (last.run, last.range) == (probe.run, probe.range) => {
-                        last.rows.end = probe.rows.end
+                        last.rows.end = probe.rows.end;
                     }
                     _ => list.push(probe),
                 }

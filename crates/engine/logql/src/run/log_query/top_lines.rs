@@ -195,12 +195,11 @@ impl TopLines {
                 break;
             }
             let Some(mut processed) = pipeline.line(&mut scratch, stored) else { continue };
-            let (sort_key, distinct_key) = match self.result_stages.is_empty() {
-                true => Default::default(),
-                false => {
-                    let labels = processed.labels();
-                    (self.result_stages.sort_key(labels), self.result_stages.distinct_key(labels))
-                }
+            let (sort_key, distinct_key) = if self.result_stages.is_empty() {
+                Default::default()
+            } else {
+                let labels = processed.labels();
+                (self.result_stages.sort_key(labels), self.result_stages.distinct_key(labels))
             };
             let (ts_ns, direction) = (stored.ts_ns, self.direction);
             let (labels, result) = label_cache.result_line(&mut processed, ts_ns, self.categorize);

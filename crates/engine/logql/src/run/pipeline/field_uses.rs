@@ -68,7 +68,7 @@ impl<'a> LabelUses<'a> {
             match &stage.operator {
                 Operator::LabelFilter(condition) => condition.single_conditions(&mut uses.conditions),
                 Operator::Drop(selection) | Operator::Keep(selection) => {
-                    uses.exact.extend(selection.matched_labels())
+                    uses.exact.extend(selection.matched_labels());
                 }
                 Operator::JsonExtractions(parser) => uses.labels = Some(parser.label_names()),
                 Operator::LogfmtExtractions(_, parser) => uses.labels = Some(parser.label_names()),
@@ -79,10 +79,7 @@ impl<'a> LabelUses<'a> {
         if let Some(extractor) = extractor {
             extractor.filters.iter().for_each(|filter| filter.single_conditions(&mut uses.conditions));
             let label = extractor.label.get().text();
-            match extractor.reads_plain_numbers() {
-                true => uses.number = Some(label),
-                false => uses.exact.push(label),
-            }
+            if extractor.reads_plain_numbers() { uses.number = Some(label) } else { uses.exact.push(label) }
         }
         Some(uses)
     }

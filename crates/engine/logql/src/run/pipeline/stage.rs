@@ -111,12 +111,10 @@ impl Operator {
             }
             Stage::Logfmt { strict, keep_empty, extractions } => {
                 let flags = Flags { strict: *strict, keep_empty: *keep_empty };
-                match extractions.is_empty() {
-                    true => Self::Logfmt(flags),
-                    false => Self::LogfmtExtractions(
-                        flags,
-                        LogfmtExtractor::compile(extractions).map_err(in_stage)?,
-                    ),
+                if extractions.is_empty() {
+                    Self::Logfmt(flags)
+                } else {
+                    Self::LogfmtExtractions(flags, LogfmtExtractor::compile(extractions).map_err(in_stage)?)
                 }
             }
             Stage::Pattern(pattern) => {

@@ -348,9 +348,10 @@ impl PartialSeries {
             Some(grouping) => group_labels(labels, Some(grouping)),
             None => labels.to_owned(),
         };
-        let series_labels = match aggregator.drops_empty_labels {
-            true => Labels::from_pairs(series_labels.iter().filter(|(_, value)| !value.is_empty())),
-            false => series_labels,
+        let series_labels = if aggregator.drops_empty_labels {
+            Labels::from_pairs(series_labels.iter().filter(|(_, value)| !value.is_empty()))
+        } else {
+            series_labels
         };
         let existing = self.positions.get(series_labels.bytes()).copied();
         let at = existing.unwrap_or_else(|| {

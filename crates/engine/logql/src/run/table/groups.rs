@@ -85,12 +85,13 @@ impl Layout {
 
 /// Value of a number, of a duration in seconds, or of a size in bytes.
 fn quantity(text: &str) -> Option<f64> {
-    let value = match text.ends_with(|last: char| last.is_ascii_digit() || last == '.') {
-        true => go::parse_float(text).ok(),
-        false => go::parse_duration(text)
+    let value = if text.ends_with(|last: char| last.is_ascii_digit() || last == '.') {
+        go::parse_float(text).ok()
+    } else {
+        go::parse_duration(text)
             .map(go::seconds)
             .or_else(|_| go::parse_size(text).map(|bytes| bytes as f64))
-            .ok(),
+            .ok()
     };
     value.filter(|value| value.is_finite())
 }

@@ -62,9 +62,10 @@ impl IndexCoding {
     fn check_limit(self, indexes: Vec<u32>, limit: usize) -> Result<Vec<u32>> {
         // A fold has no early exit, so it is vectorized.
         let max = indexes.iter().fold(0, |max, index| (*index).max(max));
-        match indexes.is_empty() || (max as usize) < limit {
-            true => Ok(indexes),
-            false => Err(Error::corrupt(format!("column page: index {max} of {limit}, {self:?}"))),
+        if indexes.is_empty() || (max as usize) < limit {
+            Ok(indexes)
+        } else {
+            Err(Error::corrupt(format!("column page: index {max} of {limit}, {self:?}")))
         }
     }
 

@@ -182,9 +182,8 @@ impl SlotProjection {
 
     /// Gives `positions` for each projected column, and an empty list for the others.
     fn repeat_for_columns<'p>(&self, positions: Positions<'p>) -> Vec<ValuePositions<'p>> {
-        let positions_of = |usage: &ColumnUsage| match usage.is_projected {
-            true => positions.map(Cow::Borrowed),
-            false => Some(Cow::default()),
+        let positions_of = |usage: &ColumnUsage| {
+            if usage.is_projected { positions.map(Cow::Borrowed) } else { Some(Cow::default()) }
         };
         self.columns.iter().map(positions_of).collect()
     }

@@ -150,9 +150,10 @@ impl Encoder<'_> {
         values: &[Span],
         depth: usize,
     ) -> ColumnEncoding {
-        let other = match values.len() >= VALUES_MIN {
-            true => self.try_encoding(|encoder| encoder.encode_references(rows, values, depth)),
-            false => None,
+        let other = if values.len() >= VALUES_MIN {
+            self.try_encoding(|encoder| encoder.encode_references(rows, values, depth))
+        } else {
+            None
         };
         let Some(other) = other else { return self.encode_values(values, depth) };
         let usual = self.try_encoding(|encoder| Some(encoder.encode_values(values, depth)));

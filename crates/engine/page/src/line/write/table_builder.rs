@@ -213,9 +213,10 @@ impl<'t> TableBuilder<'t> {
         let mut path = self.trie.path_up(node);
         let literal = path.next().map_or(&[][..], |node| node.literal.bytes_in(self.text));
         let mut previous = path.peekable();
-        let seed = match literal.len() <= SHORT_LITERAL_BYTES {
-            true => previous.peek().map_or(0, |node| node.column_key),
-            false => 0,
+        let seed = if literal.len() <= SHORT_LITERAL_BYTES {
+            previous.peek().map_or(0, |node| node.column_key)
+        } else {
+            0
         };
         let literal_end = literal.get(literal.len().saturating_sub(COLUMN_KEY_BYTES)..).unwrap_or(&[]);
         let key = xxhash_rust::xxh3::xxh3_64_with_seed(literal_end, seed);

@@ -222,9 +222,10 @@ proptest! {
         let request = request.with_reduction(Some(Arc::new(reduction)));
         let summaries = if has_summaries { summaries(&sealed, &selected, |run| run) } else { Vec::new() };
         let is_covered = |run: &RunSummary| range.covers(run.stats.min_ns, run.stats.max_ns);
-        let request = match has_summaries && summaries.iter().all(is_covered) {
-            true => request.with_all_times(),
-            false => request,
+        let request = if has_summaries && summaries.iter().all(is_covered) {
+            request.with_all_times()
+        } else {
+            request
         };
         let mut results = scan(&sealed, &selected, &summaries, &request, cache).into_iter();
         for position in selected {

@@ -66,9 +66,10 @@ pub fn scan(
     }
     // The short runs of a time slice share one column of times, so a part of it costs as much as the whole, which can be cached.
     let starts_ns = read_times(body, runs.run_rows, |_| true)?;
-    let attributes = match fields.attribute_names {
-        true => attribute_names(body, runs, request)?,
-        false => page.metadata.as_ref().map(MetadataReader::attributes).unwrap_or_default(),
+    let attributes = if fields.attribute_names {
+        attribute_names(body, runs, request)?
+    } else {
+        page.metadata.as_ref().map(MetadataReader::attributes).unwrap_or_default()
     };
     let columns = span::PageColumns::open(body, trace_ids, starts_ns, attributes, fields)?;
     runs_of(page, columns, matching.as_ref(), whole_traces.as_ref())

@@ -150,10 +150,7 @@ impl Histogram {
     /// as `histogram_count`. For others it is unknown whether the counter was reset.
     #[must_use]
     pub fn as_stored(self: &Arc<Self>, sees_resets: bool) -> Arc<Self> {
-        match self.hint == ResetHint::Reset && !sees_resets {
-            true => self.without_reset_hint(),
-            false => self.clone(),
-        }
+        if self.hint == ResetHint::Reset && !sees_resets { self.without_reset_hint() } else { self.clone() }
     }
 
     /// Whether a count or the sum is infinite.

@@ -237,9 +237,10 @@ fn expected(body: &[&str]) -> Result<Expectation, String> {
             }
         }
     }
-    match series.is_empty() == is_empty {
-        true => Ok(Expectation::Series { series, ordered }),
-        false => Err("no expected result, or several".to_owned()),
+    if series.is_empty() == is_empty {
+        Ok(Expectation::Series { series, ordered })
+    } else {
+        Err("no expected result, or several".to_owned())
     }
 }
 

@@ -23,9 +23,10 @@ pub fn check(eval: &Eval, outcome: &Result<MetricOutcome, Error>) -> Result<(), 
         (Ok(outcome), false) => return Err(format!("should fail, gave {}", answer_text(&outcome.answer))),
         (Err(error), false) => {
             let message = error.to_string();
-            return match fails.iter().all(|expectation| matches(expectation, &message)) {
-                true => Ok(()),
-                false => Err(format!("fails with another message: {message}")),
+            return if fails.iter().all(|expectation| matches(expectation, &message)) {
+                Ok(())
+            } else {
+                Err(format!("fails with another message: {message}"))
             };
         }
     };
@@ -41,11 +42,10 @@ pub fn check(eval: &Eval, outcome: &Result<MetricOutcome, Error>) -> Result<(), 
         // Each message must be expected, if any is.
         let same_kind = || eval.expectations.iter().filter(|other| other.kind == expectation.kind);
         let is_known = |message: &String| same_kind().any(|expectation| matches(expectation, message));
-        let is_right = match is_expected {
-            true => {
-                messages.iter().any(|message| matches(expectation, message)) && messages.iter().all(is_known)
-            }
-            false => messages.is_empty(),
+        let is_right = if is_expected {
+            messages.iter().any(|message| matches(expectation, message)) && messages.iter().all(is_known)
+        } else {
+            messages.is_empty()
         };
         if !is_right {
             return Err(format!("{}: {messages:?}", expectation.kind));

@@ -305,7 +305,8 @@ fn add_expectation(eval: &mut Eval, line: &str) -> Result<(), String> {
         match kind {
             "ordered" => eval.ordered = true,
             "string" => {
-                eval.result = ExpectedResult::Text(values::quoted(rest).map_err(|error| error.to_string())?.0)
+                eval.result =
+                    ExpectedResult::Text(values::quoted(rest).map_err(|error| error.to_string())?.0);
             }
             "range" => {
                 let (_, rest) = word(rest);

@@ -38,9 +38,10 @@ pub fn scan(text: &str) -> Result<usize> {
     if let Some(digit) = number.bad_digit.filter(|_| !fraction && !exponent) {
         return Err(Error::invalid(format!("invalid digit {digit:?} in {}", number.base.name())));
     }
-    match do_underscores_separate_digits(&text[..number.at]) {
-        true => Ok(number.at),
-        false => Err(Error::invalid("'_' must separate successive digits")),
+    if do_underscores_separate_digits(&text[..number.at]) {
+        Ok(number.at)
+    } else {
+        Err(Error::invalid("'_' must separate successive digits"))
     }
 }
 

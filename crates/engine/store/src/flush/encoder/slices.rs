@@ -60,7 +60,7 @@ impl HeadSlices {
                 match pieces.last_mut().filter(|last| Arc::ptr_eq(&last.stream, stream)) {
                     Some(last) => last.runs.push(run.clone()),
                     None => {
-                        pieces.push(SlicePiece { slice, stream: stream.clone(), runs: vec![run.clone()] })
+                        pieces.push(SlicePiece { slice, stream: stream.clone(), runs: vec![run.clone()] });
                     }
                 }
             }

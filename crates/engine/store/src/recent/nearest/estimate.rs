@@ -26,10 +26,7 @@ pub fn end_of_part(extents: &[Extent], first: i64, last: i64, bytes: u64) -> Opt
     while low < high {
         // The middle is rounded down, also of negative times.
         let middle = ((i128::from(low) + i128::from(high)) >> 1) as i64;
-        match bytes_until(middle) < bytes as f64 {
-            true => low = middle + 1,
-            false => high = middle,
-        }
+        if bytes_until(middle) < bytes as f64 { low = middle + 1 } else { high = middle }
     }
     (low < last).then(|| low + 1)
 }

@@ -101,9 +101,10 @@ impl Metrics {
         for (number, (name, label, _)) in scrape(pod, 0).into_iter().enumerate() {
             for at in scrapes.clone() {
                 let mut body = Vec::new();
-                match pod == 2 && at == scrapes.end - 1 {
-                    true => Sample::Float(f64::from_bits(STALE_BITS)).encode(&mut body),
-                    false => scrape(pod, at)[number].2.encode(&mut body),
+                if pod == 2 && at == scrapes.end - 1 {
+                    Sample::Float(f64::from_bits(STALE_BITS)).encode(&mut body);
+                } else {
+                    scrape(pod, at)[number].2.encode(&mut body);
                 }
                 let ts_ns = MIDNIGHT_NS + (15 * at + 3 * pod + 2) * SECOND_NS;
                 batch.add_row(RowRef { ts_ns, body: &body, metadata: LabelsRef::EMPTY });

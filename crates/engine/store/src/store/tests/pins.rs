@@ -31,9 +31,10 @@ impl ReadPins for TestPins {
             matchers: vec![Matcher::new("app", MatchOp::Equal, pin.app).unwrap()],
             predicate: pin.text.map(contains),
         });
-        Box::pin(std::future::ready(match self.is_unreadable.load(Ordering::Relaxed) {
-            true => Err(base::Error::corrupt("the pins are damaged")),
-            false => Ok(PinnedRows(selections.map(Arc::new).collect())),
+        Box::pin(std::future::ready(if self.is_unreadable.load(Ordering::Relaxed) {
+            Err(base::Error::corrupt("the pins are damaged"))
+        } else {
+            Ok(PinnedRows(selections.map(Arc::new).collect()))
         }))
     }
 }

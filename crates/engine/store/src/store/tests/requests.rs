@@ -448,7 +448,7 @@ async fn a_limited_selection_reads_few_pages() {
         let lines = &first.rows;
         match direction {
             Direction::Backward => {
-                assert_eq!((lines.ts_ns(), first.bound_ns), (&[190, 195][..], 185))
+                assert_eq!((lines.ts_ns(), first.bound_ns), (&[190, 195][..], 185));
             }
             Direction::Forward => assert_eq!((lines.ts_ns(), first.bound_ns), (&[0, 5][..], 10)),
         }

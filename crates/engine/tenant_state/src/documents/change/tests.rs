@@ -8,9 +8,10 @@ use futures_util::future::try_join_all;
 async fn add_line(documents: &Documents, line: String) -> Result<()> {
     let add = |present: Option<Document>| {
         let content = present.map_or_else(Vec::new, |present| present.content.to_vec());
-        Ok(match String::from_utf8_lossy(&content).contains(&line) {
-            true => Edit::Keep(()),
-            false => Edit::Replace([&content, line.as_bytes()].concat(), ()),
+        Ok(if String::from_utf8_lossy(&content).contains(&line) {
+            Edit::Keep(())
+        } else {
+            Edit::Replace([&content, line.as_bytes()].concat(), ())
         })
     };
     documents.update("shop", add).await

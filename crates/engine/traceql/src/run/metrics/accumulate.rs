@@ -204,9 +204,10 @@ pub(super) async fn accumulate(
             no_exemplars: no_exemplars.clone(),
             partial: None,
         };
-        let (traces, candidates) = match aggregate.is_span_local() {
-            true => accumulation.read_spans().await.map(|()| (0, 0))?,
-            false => accumulation.read_traces().await?,
+        let (traces, candidates) = if aggregate.is_span_local() {
+            accumulation.read_spans().await.map(|()| (0, 0))?
+        } else {
+            accumulation.read_traces().await?
         };
         let Totals { collector: filled, rounding, exemplars, is_extrapolated } =
             accumulation.totals.take()?;
@@ -408,9 +409,10 @@ impl SpanAccumulation<'_> {
             if let Some(part) = shared_part(&run, &versions.replaced) {
                 // Parts of one page share its distinct values and keep them alive, so the first pays for them.
                 let page = Arc::as_ptr(&part.spans.columns.trace_ids.values).addr();
-                let bytes = match reading.held_pages.insert(page) {
-                    true => part.spans.held_bytes(),
-                    false => run.spans.columns.row_bytes() * part.spans.len() as u64,
+                let bytes = if reading.held_pages.insert(page) {
+                    part.spans.held_bytes()
+                } else {
+                    run.spans.columns.row_bytes() * part.spans.len() as u64
                 };
                 reading.shared.push((part, self.fetcher.budget.lease(bytes)?));
             }

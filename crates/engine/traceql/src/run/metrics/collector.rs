@@ -69,7 +69,7 @@ impl Collector {
     pub fn add(&mut self, part: SeriesPart) -> Result<()> {
         match (&mut self.state, self.count_max) {
             (State::Complete { accumulators, .. }, None) => {
-                accumulators.merge(part.labels, part.accumulator)?
+                accumulators.merge(part.labels, part.accumulator)?;
             }
             (State::Complete { accumulators, spans }, Some(count_max)) => {
                 let count = spans.entry(fingerprint(group_of(&part.labels).bytes())).or_default();
@@ -82,7 +82,7 @@ impl Collector {
                 }
             }
             (State::Counting(counts), _) => {
-                counts.add(fingerprint(group_of(&part.labels).bytes()), part.spans)
+                counts.add(fingerprint(group_of(&part.labels).bytes()), part.spans);
             }
             (State::Ranking(ranking), count_max) => {
                 ranking.add(part, &self.budget)?;
@@ -114,9 +114,10 @@ impl Collector {
 /// Labels of the group to which a series belongs.
 fn group_of(labels: &Labels) -> Labels {
     let is_bucket = |name: &str| TextType::of_label(name).0 == BUCKET_LABEL;
-    match labels.iter().any(|(name, _)| is_bucket(name)) {
-        true => LabelsBuilder::from(labels.as_ref()).retain(|name| !is_bucket(name)).build(),
-        false => labels.clone(),
+    if labels.iter().any(|(name, _)| is_bucket(name)) {
+        LabelsBuilder::from(labels.as_ref()).retain(|name| !is_bucket(name)).build()
+    } else {
+        labels.clone()
     }
 }
 

@@ -38,10 +38,7 @@ fn operand(expr: &MetricsExpr, aggregates: &mut std::vec::IntoIter<Vec<StepSerie
             let mut left = without_name(operand(&sides.left, aggregates)?);
             let mut right = without_name(operand(&sides.right, aggregates)?);
             if let (Operand::Vector(left), Operand::Vector(right)) = (&mut left, &mut right) {
-                match right.iter().any(is_total) {
-                    true => repeat_total(right, left),
-                    false => repeat_total(left, right),
-                }
+                if right.iter().any(is_total) { repeat_total(right, left) } else { repeat_total(left, right) }
             }
             binary(arithmetic(sides.op), false, None, left, right)
         }

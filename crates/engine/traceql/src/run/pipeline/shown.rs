@@ -69,9 +69,10 @@ struct Passing<'q> {
 impl Trace<'_> {
     /// Returns the value of `field` with which the span at `at` appears in the result of a search; nil if it has none.
     pub fn shown_value<'q>(&'q self, uses: &FieldUses<'q>, field: &Field, at: usize) -> Value<'q> {
-        let last = match uses.read.contains(field) {
-            true => field::values(self, field, at).last().map(|(_, value)| value),
-            false => self.passing(uses, field, at).max_by_key(|one| one.passed_tests).map(|one| one.value),
+        let last = if uses.read.contains(field) {
+            field::values(self, field, at).last().map(|(_, value)| value)
+        } else {
+            self.passing(uses, field, at).max_by_key(|one| one.passed_tests).map(|one| one.value)
         };
         last.unwrap_or(Value::Nil)
     }

@@ -108,7 +108,7 @@ fn of_call(call: &Call, labels: &[String], out: &mut Vec<Selector>) -> Result<()
     }
     match call.function {
         Function::HistogramQuantile | Function::HistogramQuantiles | Function::HistogramFraction => {
-            labels.push("le".to_owned())
+            labels.push("le".to_owned());
         }
         Function::LabelReplace => labels.extend(texts.nth(2)),
         Function::LabelJoin => labels.extend(texts.skip(2)),
@@ -163,8 +163,9 @@ fn of_lines(lines: &LogExpr, mut labels: Vec<String>, out: &mut Vec<Selector>) -
 /// Fails for a selector whose metric is a variable. It would match all metrics, and so seem affected by every rule.
 pub fn check_metric_is_known(selector: &Selector) -> Result<()> {
     let is_named = selector.matched_labels.iter().any(|name| name == METRIC_NAME);
-    match is_named && selector.matchers.iter().all(|matcher| matcher.name != METRIC_NAME) {
-        true => Err(Error::invalid("the name of its metric is a variable")),
-        false => Ok(()),
+    if is_named && selector.matchers.iter().all(|matcher| matcher.name != METRIC_NAME) {
+        Err(Error::invalid("the name of its metric is a variable"))
+    } else {
+        Ok(())
     }
 }

@@ -64,11 +64,13 @@ impl Objects {
         selector: Arc<Selector>,
     ) -> base::Result<Option<Bytes>> {
         let (resource, uid, version) = (self.resource, uid.to_owned(), self.version.clone());
-        let object =
-            rewrite(&self.documents, content, move |content| match selector.matches_labels(content) {
-                true => resource.object(content, &uid, revision, &version),
-                false => String::new(),
-            });
+        let object = rewrite(&self.documents, content, move |content| {
+            if selector.matches_labels(content) {
+                resource.object(content, &uid, revision, &version)
+            } else {
+                String::new()
+            }
+        });
         Ok(Some(object.await?).filter(|object| !object.is_empty()))
     }
 

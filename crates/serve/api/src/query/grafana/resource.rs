@@ -52,9 +52,10 @@ impl Resource {
     /// # Errors
     /// 404 for an unknown group, version or plural.
     pub fn of_path(group: &str, version: &str, plural: &str) -> HttpResult<&'static Self> {
-        Self::find(group, version).and_then(|resource| match resource.plural == plural {
-            true => Ok(resource),
-            false => {
+        Self::find(group, version).and_then(|resource| {
+            if resource.plural == plural {
+                Ok(resource)
+            } else {
                 Err(HttpError::new(StatusCode::NOT_FOUND, format!("there are no objects called {plural:?}")))
             }
         })

@@ -46,9 +46,10 @@ async fn texts(request: &QueryRequest, name: Option<&str>) -> HttpResult<Vec<Str
     };
     let range = limits::clamp_range(range, &request.limits(), request.now_ns)?;
     // Lists of labels tell only which blocks overlap the range. A short one may lie between their lines.
-    let is_empty = match range.length_ns() < MARGIN_NS {
-        true => request.streams(Signal::Line, range, &matchers).await?.is_empty(),
-        false => request.label_names(Signal::Line, range, &matchers).await?.is_empty(),
+    let is_empty = if range.length_ns() < MARGIN_NS {
+        request.streams(Signal::Line, range, &matchers).await?.is_empty()
+    } else {
+        request.label_names(Signal::Line, range, &matchers).await?.is_empty()
     };
     let with_margin =
         TimeRange::new(range.start_ns.saturating_sub(MARGIN_NS), range.end_ns.saturating_add(MARGIN_NS));

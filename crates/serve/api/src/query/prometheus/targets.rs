@@ -168,9 +168,10 @@ pub async fn metadata(State(context): State<Context>, tenants: Tenants, params: 
         }
     }
     found.truncate(limit);
-    match found.is_empty() {
-        true => Err(HttpError::new(StatusCode::NOT_FOUND, "specified metadata not found")),
-        false => Ok(success(&found.into())),
+    if found.is_empty() {
+        Err(HttpError::new(StatusCode::NOT_FOUND, "specified metadata not found"))
+    } else {
+        Ok(success(&found.into()))
     }
 }
 

@@ -54,9 +54,10 @@ pub async fn instant(request: QueryRequest) -> HttpResult {
 /// Step for a range of `length_ns`: a round duration, as Tempo chooses it. Grafana leaves the step to the server.
 fn default_step_ns(length_ns: i64) -> i64 {
     let exact_ns = length_ns / STEPS_DEFAULT;
-    let unit_ns = match length_ns < MINUTE_NS {
-        true => SHORT_STEP_UNIT_NS,
-        false => STEP_UNITS_NS.into_iter().find(|unit_ns| *unit_ns < exact_ns).unwrap_or(SECOND_NS),
+    let unit_ns = if length_ns < MINUTE_NS {
+        SHORT_STEP_UNIT_NS
+    } else {
+        STEP_UNITS_NS.into_iter().find(|unit_ns| *unit_ns < exact_ns).unwrap_or(SECOND_NS)
     };
     (exact_ns / unit_ns).max(1) * unit_ns
 }

@@ -115,9 +115,10 @@ async fn answer(
     let body = response.into_body().collect().await;
     let body =
         body.map_err(|error| PushError::new(http::StatusCode::BAD_GATEWAY, error.to_string()))?.to_bytes();
-    match status.is_success() {
-        true => Ok(Reply { message: body, missing }),
-        false => Err(PushError::new(status, body.trim_ascii_end())),
+    if status.is_success() {
+        Ok(Reply { message: body, missing })
+    } else {
+        Err(PushError::new(status, body.trim_ascii_end()))
     }
 }
 

@@ -118,7 +118,7 @@ fn ends_with_any(row: &Row, ends: &[&str]) -> bool {
 
 /// Path and body of the requests that stand for `row`.
 fn requests(row: &Row) -> Vec<(String, Vec<u8>)> {
-    let tools = mcp::TOOLS.iter().map(|tool| tool.name);
+    let tools = ::mcp::TOOLS.iter().map(|tool| tool.name);
     let body = match row.path.rsplit('/').next().unwrap() {
         "mcp" => {
             let call = |name| json!({"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": {"name": name, "arguments": arguments(name)}});
@@ -197,9 +197,10 @@ async fn send(router: &Router, method: &Method, path: &str, body: Vec<u8>) -> An
     let (parts, body) =
         router.clone().oneshot(request.body(Body::from(body)).unwrap()).await.unwrap().into_parts();
     let body = axum::body::to_bytes(body, usize::MAX).await.unwrap();
-    let body = match path.contains("/incident") && parts.status.is_success() {
-        true => incident::IncidentFile::decode(&body).unwrap().manifest.warnings.concat(),
-        false => String::from_utf8_lossy(&body).into_owned(),
+    let body = if path.contains("/incident") && parts.status.is_success() {
+        incident::IncidentFile::decode(&body).unwrap().manifest.warnings.concat()
+    } else {
+        String::from_utf8_lossy(&body).into_owned()
     };
     Answer { status: parts.status.as_u16(), headers: parts.headers, body }
 }
@@ -248,13 +249,12 @@ async fn check(
     }
     outage.has_begun.store(true, Ordering::Relaxed);
     let answer = send(router, &row.method, path, body).await;
-    let is_told = match ends_with_any(row, FAILING) || row.path == "/api/traces/{id}" {
-        true => answer.is_refusal(),
-        false => {
-            let is_in_body = answer.body.contains(REASON) && !answer.body.contains(r#""isError":true"#);
-            let is_header_only = ends_with_any(row, HEADER_ONLY) || row.path == "/api/search";
-            answer.status == 200 && answer.has_header() && is_in_body != is_header_only
-        }
+    let is_told = if ends_with_any(row, FAILING) || row.path == "/api/traces/{id}" {
+        answer.is_refusal()
+    } else {
+        let is_in_body = answer.body.contains(REASON) && !answer.body.contains(r#""isError":true"#);
+        let is_header_only = ends_with_any(row, HEADER_ONLY) || row.path == "/api/search";
+        answer.status == 200 && answer.has_header() && is_in_body != is_header_only
     };
     if is_told { Ok(true) } else { Err(format!("does not tell in the expected way: {answer:?}")) }
 }

@@ -31,9 +31,10 @@ pub struct Outage {
 impl Outage {
     fn read(&self, completeness: &Completeness) -> Result<()> {
         self.reads.fetch_add(1, Ordering::Relaxed);
-        match self.has_begun.load(Ordering::Relaxed) {
-            true => completeness.report_missing(REASON.to_owned()),
-            false => Ok(()),
+        if self.has_begun.load(Ordering::Relaxed) {
+            completeness.report_missing(REASON.to_owned())
+        } else {
+            Ok(())
         }
     }
 }

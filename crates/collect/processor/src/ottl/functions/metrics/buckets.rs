@@ -42,10 +42,8 @@ pub fn percentile<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<V
     let points: Result<Vec<_>> = histograms
         .iter_mut()
         .map(|point| {
-            let value = match is_exponential {
-                true => of_exponential(point, percentile),
-                false => of_bounds(point, percentile),
-            };
+            let value =
+                if is_exponential { of_exponential(point, percentile) } else { of_bounds(point, percentile) };
             let value = value.ok_or_else(|| {
                 Error::invalid("extract_percentile_metric: the buckets count less than the histogram")
             })?;

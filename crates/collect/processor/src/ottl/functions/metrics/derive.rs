@@ -29,10 +29,11 @@ fn values<'a>(metric: &mut Record<'a>, is_count: bool) -> Vec<Record<'a>> {
     let is_summary = metric.inner_number() == SUMMARY;
     let mut points = metric.take_inner();
     let found = points.iter_mut().filter_map(|point| {
-        let value = match is_count {
-            true => Number::Int(point.number(4) as i64),
+        let value = if is_count {
+            Number::Int(point.number(4) as i64)
+        } else {
             // A summary always has a sum.
-            false => Number::Float(float(point, 5).or(is_summary.then_some(0.0))?),
+            Number::Float(float(point, 5).or(is_summary.then_some(0.0))?)
         };
         Some(number_point(point, value))
     });

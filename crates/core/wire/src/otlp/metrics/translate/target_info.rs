@@ -38,9 +38,10 @@ pub(super) fn target_info(
     }) else {
         return Ok(());
     };
-    let labels = match options.has_identifying_attributes {
-        true => to_labels(resource.attributes.iter(), options.keeps_utf8),
-        false => to_labels(others, options.keeps_utf8),
+    let labels = if options.has_identifying_attributes {
+        to_labels(resource.attributes.iter(), options.keeps_utf8)
+    } else {
+        to_labels(others, options.keeps_utf8)
     };
     // The series is left out if an attribute has no usable name. The data points are stored, so this is no error.
     let Ok(mut labels) = labels else { return Ok(()) };

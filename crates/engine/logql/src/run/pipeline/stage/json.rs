@@ -55,9 +55,10 @@ fn parse_object(
                 scratch.prefix.push('_');
             }
             append_label_name(&mut scratch.prefix, key);
-            let result = match row.hints.needs_prefix(&scratch.prefix) {
-                true => parse_object(value.text, row, scratch, depth + 1),
-                false => Ok(()),
+            let result = if row.hints.needs_prefix(&scratch.prefix) {
+                parse_object(value.text, row, scratch, depth + 1)
+            } else {
+                Ok(())
             };
             scratch.prefix.truncate(outer_len);
             result

@@ -171,21 +171,21 @@ pub fn collect(outer: Value<'_>, path: &[Segment], out: &mut String) {
 /// Value at `path` inside `outer`.
 fn find<'t>(outer: Value<'t>, path: &[Segment]) -> Option<Result<Value<'t>, JsonError>> {
     let Some((first, rest)) = path.split_first() else { return Some(Ok(outer)) };
-    let inner = match (first, outer.kind) {
-        (Segment::Index(index), Kind::Array) => element(outer.text, *index)?,
-        (Segment::Field(name), Kind::Object) => {
-            let result = for_each_field(outer.text, |key, value| match key == &**name {
-                true => Err(Stop::Requested(value)),
-                false => Ok(()),
-            });
-            match result {
-                Err(Stop::Requested(value)) => value,
-                Err(Stop::Error(error)) => return Some(Err(error)),
-                Ok(()) => return None,
+    let inner =
+        match (first, outer.kind) {
+            (Segment::Index(index), Kind::Array) => element(outer.text, *index)?,
+            (Segment::Field(name), Kind::Object) => {
+                let result = for_each_field(outer.text, |key, value| {
+                    if key == &**name { Err(Stop::Requested(value)) } else { Ok(()) }
+                });
+                match result {
+                    Err(Stop::Requested(value)) => value,
+                    Err(Stop::Error(error)) => return Some(Err(error)),
+                    Ok(()) => return None,
+                }
             }
-        }
-        _ => return None,
-    };
+            _ => return None,
+        };
     find(inner, rest)
 }
 

@@ -64,11 +64,14 @@ fn find_regexp(elements: &Elements<'_>, pieces: &[RegexpPiece]) -> Result<Option
             RegexpPiece::End if at == elements.len() => Comparison::MatchUpTo(at),
             RegexpPiece::End => Comparison::Mismatch,
             RegexpPiece::Run { bytes, at_least_one, .. } => match elements.run(at, bytes)? {
-                (end, Some(Ambiguity { value })) if *at_least_one => match end > at {
-                    // The run has only values that may be empty.
-                    true => Comparison::DependsOn(value),
-                    false => Comparison::Mismatch,
-                },
+                (end, Some(Ambiguity { value })) if *at_least_one => {
+                    if end > at {
+                        // The run has only values that may be empty.
+                        Comparison::DependsOn(value)
+                    } else {
+                        Comparison::Mismatch
+                    }
+                }
                 (end, _) => Comparison::MatchUpTo(end),
             },
         };

@@ -51,9 +51,10 @@ impl HistogramSum {
         if self.has_mixed_schemas {
             return;
         }
-        let added = match self.is_incremental {
-            true => self.update_mean(&total, &errors, histogram, annotate),
-            false => add_compensated(&total, &errors, histogram, annotate),
+        let added = if self.is_incremental {
+            self.update_mean(&total, &errors, histogram, annotate)
+        } else {
+            add_compensated(&total, &errors, histogram, annotate)
         };
         let Some((sum, sum_errors)) = added else {
             annotate(Annotation::MixedSchemas);
@@ -116,9 +117,10 @@ fn add_compensated(
     annotate: AnnotationSink<'_>,
 ) -> Option<(Histogram, Histogram)> {
     let (total, histogram) = total.align(histogram, HistogramOperation::Aggregation, annotate).ok()?;
-    let errors = match total.is_custom() {
-        true => errors.with_bounds(&total.bounds),
-        false => errors.with_schema(total.schema).with_zero_threshold(total.zero_threshold),
+    let errors = if total.is_custom() {
+        errors.with_bounds(&total.bounds)
+    } else {
+        errors.with_schema(total.schema).with_zero_threshold(total.zero_threshold)
     };
     let sum = combine(&total, &histogram, |a, b| a + b);
     let new_errors = combine(&total, &histogram, |a, b| {

@@ -54,14 +54,15 @@ fn histogram_change(
     // A first sample before a reset does not count, so its schema need not be compatible either.
     let second = samples.get(1).map(|sample| &sample.1)?;
     let begins_with_reset = is_counter && second.is_reset_after(first);
-    let begin = match begins_with_reset {
-        true => Histogram {
+    let begin = if begins_with_reset {
+        Histogram {
             schema: second.schema,
             bounds: second.bounds.clone(),
             zero_threshold: second.zero_threshold,
             ..Histogram::default()
-        },
-        false => (**first).clone(),
+        }
+    } else {
+        (**first).clone()
     };
     let later = || samples.iter().skip(1).map(|sample| &sample.1);
     if later().any(|histogram| histogram.is_custom() != begin.is_custom()) {
@@ -119,15 +120,16 @@ pub fn instant_change(
             if !is_counter && gauge_count < 2 {
                 annotate(Annotation::NotGauge);
             }
-            let change = match is_counter && b.is_reset_after(a) {
-                true => Histogram { hint: ResetHint::Gauge, ..(**b).clone() },
-                false => match b.subtract(a, annotate) {
+            let change = if is_counter && b.is_reset_after(a) {
+                Histogram { hint: ResetHint::Gauge, ..(**b).clone() }
+            } else {
+                match b.subtract(a, annotate) {
                     Ok(change) => change,
                     Err(_) => {
                         annotate(Annotation::MixedSchemas);
                         return None;
                     }
-                },
+                }
             };
             change.without_empty_buckets().into()
         }
