@@ -27,7 +27,6 @@ use model::stream::fingerprint;
 use model::{Batch, BatchBuilder, FLOAT_BODY_BYTES, LabelsRef, Limits, RowRef, Signal, Tenant};
 use request_rows::RequestRows;
 use sample_time::{AcceptedTimes, TimeProblem};
-use std::borrow::Cow;
 use std::hash::BuildHasher as _;
 use wire::WireError;
 pub use wire::port::SampleCounts;
@@ -333,15 +332,33 @@ impl<'a> SampleAdmission<'a> {
         }
     }
 
-    /// Adds a 0 where the counter began. A counter whose first sample is 5 has then increased by 5. A sample at that time
-    /// takes precedence.
-    fn starts(&mut self, hash: u64, starts_ms: &[i64]) -> Result<(), WireError> {
-        for ts_ns in starts_ms.iter().map(|ts_ms| ts_ms.saturating_mul(MS_NS)) {
-            if !self.rows.has_row(hash, ts_ns) {
-                let body = float_body(0.0);
-                self.reserve(body.len())?;
-                self.batch.add_row(RowRef { ts_ns, body: &body, metadata: LabelsRef::EMPTY });
-            }
+    /// Adds the floats of `series` to their sum in `sums`, and adds the samples of that sum.
+    fn deltas(
+        &mut self,
+        sums: &DeltaSums,
+        labels: &SeriesLabels<'_, '_>,
+        (encoded, hash): (LabelsRef<'_>, u64),
+        series: &Series<'_>,
+    ) -> Result<(), WireError> {
+        let mut floats = series.floats.clone();
+        // A delta from the future would make all following ones late.
+        floats.retain(|(ts_ms, _)| self.check_time(labels, *ts_ms).is_some());
+        let outcome =
+            sums.add_up(self.tenant, (encoded, hash), series.starts_ms.first().copied(), &mut floats);
+        self.reject_late_deltas(labels, outcome.too_late);
+        if let Some(baseline) = outcome.baseline {
+            self.baseline(hash, baseline)?;
+        }
+        self.floats(labels, hash, &floats)
+    }
+
+    /// Adds the value that a counter had before the samples of the request. A sample of the request at that time takes precedence.
+    fn baseline(&mut self, hash: u64, (ts_ms, value): (i64, f64)) -> Result<(), WireError> {
+        let ts_ns = ts_ms.saturating_mul(MS_NS);
+        if !self.rows.has_row(hash, ts_ns) {
+            let body = float_body(value);
+            self.reserve(body.len())?;
+            self.batch.add_row(RowRef { ts_ns, body: &body, metadata: LabelsRef::EMPTY });
         }
         Ok(())
     }
@@ -458,19 +475,14 @@ impl SeriesVisitor for SampleAdmission<'_> {
         let hash = fingerprint(&bytes);
         self.reserve(bytes.len())?;
         let admitted = self.admitted.samples;
-        let mut begins = true;
-        let mut floats = Cow::Borrowed(series.floats.as_slice());
         if let Some(sums) = self.delta_sums.filter(|_| series.is_delta) {
-            // A delta from the future would make all following ones late.
-            floats.to_mut().retain(|(ts_ms, _)| self.check_time(&labels, *ts_ms).is_some());
-            let key = (LabelsRef::from_canonical(&bytes), hash);
-            let outcome = sums.add_up(self.tenant, key, series.starts_ms.first().copied(), floats.to_mut());
-            self.reject_late_deltas(&labels, outcome.too_late);
-            begins = outcome.begins;
-        }
-        self.floats(&labels, hash, &floats)?;
-        if begins && self.admitted.samples > admitted {
-            self.starts(hash, &series.starts_ms)?;
+            self.deltas(sums, &labels, (LabelsRef::from_canonical(&bytes), hash), series)?;
+        } else {
+            self.floats(&labels, hash, &series.floats)?;
+            if self.admitted.samples > admitted {
+                // With a 0 where it began, a counter whose first sample is 5 has increased by 5.
+                series.starts_ms.iter().try_for_each(|start_ms| self.baseline(hash, (*start_ms, 0.0)))?;
+            }
         }
         self.histograms(&labels, hash, series)?;
         self.exemplars(&labels, &series.exemplars)?;

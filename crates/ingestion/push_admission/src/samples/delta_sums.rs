@@ -16,6 +16,8 @@ const COUNTERS_MAX: usize = 1 << 20;
 const IDLE_MS: i64 = HOUR_NS / 1_000_000;
 /// Number of the last deltas of a counter that are always remembered.
 pub const RECENT_MIN: usize = 8;
+/// Longest time between two deltas that can count as regular. SDKs export once a minute by default.
+const REGULAR_DISTANCE_MAX_MS: i64 = 75_000;
 /// Most delete requests that a counter waits to be checked against. With more, it begins again.
 const UNCHECKED_MAX: usize = 64;
 
@@ -41,6 +43,10 @@ struct DeltaSum {
     older_half_ms: i64,
     /// Deltas up to this time may be in the sum although they are not in `recent`.
     forgotten_ms: i64,
+    /// Shortest time between two consecutive deltas, which estimates the sender's export interval. It is 0 while unknown.
+    distance_min_ms: i64,
+    /// The newest [`DeltaOutcome::baseline`]. A retry repeats it, because the first attempt may have stored nothing.
+    baseline: Option<(i64, f64)>,
     unchecked: Option<Arc<PendingErasures>>,
 }
 
@@ -66,8 +72,9 @@ impl std::fmt::Debug for PendingErasures {
 /// Result of [`DeltaSums::add_up`].
 #[derive(Debug, Default, PartialEq)]
 pub struct DeltaOutcome {
-    /// Whether the sum begins with these samples.
-    pub begins: bool,
+    /// Sample with the sum before the deltas, if they are the first or follow a pause: Unix milliseconds and value. Without it, a window
+    /// that has the deltas may have no earlier sample to compare them with.
+    pub baseline: Option<(i64, f64)>,
     /// Number of deltas that were not added, because they are too old to tell them from a retry.
     pub too_late: u64,
 }
@@ -80,18 +87,29 @@ impl DeltaSum {
         recent: [0; 2 * RECENT_MIN],
         older_half_ms: i64::MIN,
         forgotten_ms: i64::MIN,
+        distance_min_ms: 0,
+        baseline: None,
         unchecked: None,
     };
 
     /// Adds a delta unless the sum has it. Returns false if that is unknown.
-    fn add(&mut self, start_ms: Option<i64>, ts_ms: i64, value: f64) -> bool {
+    fn add(&mut self, start_ms: Option<i64>, (ts_ms, value): (i64, f64), outcome: &mut DeltaOutcome) -> bool {
         let hash =
             foldhash::quality::FixedState::default().hash_one((start_ms, ts_ms, value.to_bits())) as u32 | 1;
         if ts_ms <= self.last_ms && self.recent.contains(&hash) {
+            outcome.baseline = self.baseline;
             return true;
         }
         if ts_ms <= self.forgotten_ms {
             return false;
+        }
+        if let Some(baseline) = start_ms.and_then(|start_ms| self.baseline_before(start_ms, ts_ms)) {
+            (self.baseline, outcome.baseline) = (Some(baseline), Some(baseline));
+        }
+        let distance_ms = ts_ms.saturating_sub(self.last_ms);
+        let is_shortest = self.distance_min_ms == 0 || distance_ms < self.distance_min_ms;
+        if self.count > 0 && distance_ms > 0 && is_shortest {
+            self.distance_min_ms = distance_ms;
         }
         if self.count.is_multiple_of(RECENT_MIN) {
             self.forgotten_ms = std::mem::replace(&mut self.older_half_ms, self.last_ms);
@@ -102,6 +120,18 @@ impl DeltaSum {
         // Stored samples cannot change, so a late delta counts right after the newest one.
         self.last_ms = ts_ms.max(self.last_ms.saturating_add(1));
         true
+    }
+
+    /// Returns the sample that a new delta from `start_ms` to `ts_ms` needs before it, if any.
+    fn baseline_before(&self, start_ms: i64, ts_ms: i64) -> Option<(i64, f64)> {
+        if self.count == 0 {
+            // After a restart, the last sample of the earlier sum is at `start_ms`, and queries would prefer it to a 0.
+            return Some((start_ms.saturating_add(1), 0.0)).filter(|(zero_ms, _)| *zero_ms < ts_ms);
+        }
+        // SDKs export nothing for an idle counter. A gap alone is no pause, because some senders begin an interval with its first event.
+        let has_gap = start_ms.saturating_sub(self.last_ms) > ts_ms.saturating_sub(start_ms) / 2;
+        let regular_ms = REGULAR_DISTANCE_MAX_MS.min(self.distance_min_ms.saturating_mul(3) / 2);
+        (has_gap && ts_ms.saturating_sub(self.last_ms) > regular_ms).then_some((start_ms, self.sum))
     }
 }
 
@@ -160,17 +190,16 @@ impl DeltaSums {
         {
             **counter = DeltaSum::EMPTY;
         }
-        let (received, mut begins) = (floats.len(), false);
+        let (received, mut outcome) = (floats.len(), DeltaOutcome::default());
         floats.retain_mut(|(ts_ms, value)| {
             if is_stale(*value) {
                 return true;
             }
-            let is_in_sum = counter.add(start_ms, *ts_ms, *value);
-            begins |= counter.count == 1;
+            let is_in_sum = counter.add(start_ms, (*ts_ms, *value), &mut outcome);
             (*ts_ms, *value) = (counter.last_ms, counter.sum);
             is_in_sum
         });
-        DeltaOutcome { begins, too_late: (received - floats.len()) as u64 }
+        DeltaOutcome { too_late: (received - floats.len()) as u64, ..outcome }
     }
 }
 
@@ -185,12 +214,13 @@ mod tests {
         let sums = DeltaSums::default();
         let add_up = |floats: &[(i64, f64)]| {
             let mut floats = floats.to_vec();
-            (sums.add_up(&Tenant::single(), (LabelsRef::EMPTY, 1), None, &mut floats).begins, floats)
+            let outcome = sums.add_up(&Tenant::single(), (LabelsRef::EMPTY, 1), Some(0), &mut floats);
+            (outcome.baseline.is_some(), floats)
         };
         assert_eq!(add_up(&[(20, 5.0), (10, 1.0)]), (true, vec![(10, 1.0), (20, 6.0)]));
-        assert_eq!(add_up(&[(20, 5.0)]), (false, vec![(20, 6.0)]), "sent again");
+        assert_eq!(add_up(&[(20, 5.0)]), (true, vec![(20, 6.0)]), "sent again");
         assert_eq!(add_up(&[(15, 3.0)]), (false, vec![(21, 9.0)]), "late");
-        assert_eq!(add_up(&[(15, 3.0)]), (false, vec![(21, 9.0)]), "late, and sent again");
+        assert_eq!(add_up(&[(15, 3.0)]), (true, vec![(21, 9.0)]), "late, and sent again");
         assert_eq!(add_up(&[(30, 2.0)]), (false, vec![(30, 11.0)]));
     }
 

@@ -73,6 +73,49 @@ fn each_process_of_a_cluster_adds_up_deltas_by_itself() {
     }
 }
 
+/// Rows that each of the `deltas` of a counter adds, as milliseconds and value. A delta has a start and an end in seconds, and a value.
+fn rows_of_deltas(sums: &DeltaSums, deltas: &[(i64, i64, f64)]) -> Vec<String> {
+    let (tenant, limits) = (Tenant::single(), Limits::default());
+    let rows = |(start_s, end_s, value): &(i64, i64, f64)| {
+        let mut admission = SampleAdmission::new(&tenant, &limits, NOW_NS + 3_600_000 * MS_NS, 1 << 20)
+            .with_delta_sums(sums, None);
+        let delta = floats(&[UP], &[(NOW_MS + end_s * 1000, *value)]);
+        let starts_ms = vec![NOW_MS + start_s * 1000];
+        admission.visit_series(&Series { is_delta: true, starts_ms, ..delta }).unwrap();
+        shown(&admission.finish().batch).join(", ").replace(r#"{__name__="up"} "#, "")
+    };
+    deltas.iter().map(rows).collect()
+}
+
+#[test]
+fn a_delta_after_a_pause_rises_from_the_sum_before_it() {
+    let deltas = [(0, 10, 1.0), (10, 20, 1.0), (60, 70, 5.0), (110, 120, 1.0), (900, 910, 50.0)];
+    let (sums, burst) = (DeltaSums::default(), "900000 8, 910000 58");
+    let expected = ["20000 2", "60000 2, 70000 7", "110000 7, 120000 8", burst];
+    assert_eq!(rows_of_deltas(&sums, &deltas)[1..], expected);
+    assert_eq!(rows_of_deltas(&sums, &deltas[4..]), [burst], "the first attempt may have stored nothing");
+    assert_eq!(rows_of_deltas(&sums, &[(910, 920, 1.0), (500, 510, 1.0)]), ["920000 59", "920001 60"]);
+
+    let always_rare = [(0, 60, 1.0), (600, 660, 1.0), (1200, 1260, 1.0)];
+    assert_eq!(rows_of_deltas(&DeltaSums::default(), &always_rare)[2], "1200000 2, 1260000 3");
+}
+
+#[test]
+fn regular_deltas_add_one_sample_each() {
+    // Some senders begin an interval a little late, or with its first event.
+    for (period_s, length_s) in [(10, 10), (10, 1), (60, 59), (60, 1), (240, 239)] {
+        let delta = |number: i64| (number * period_s - length_s, number * period_s, 1.0);
+        let rows = rows_of_deltas(&DeltaSums::default(), &(1..10).map(delta).collect::<Vec<_>>());
+        assert!(rows[2..].iter().all(|rows| !rows.contains(',')), "{rows:?}");
+    }
+}
+
+#[test]
+fn a_sum_restarts_after_the_last_sample_of_the_earlier_process() {
+    assert_eq!(rows_of_deltas(&DeltaSums::default(), &[(0, 60, 5.0), (60, 120, 5.0)])[1], "120000 10");
+    assert_eq!(rows_of_deltas(&DeltaSums::default(), &[(120, 180, 40.0)]), ["120001 0, 180000 40"]);
+}
+
 #[test]
 fn the_sender_learns_of_deltas_that_are_not_added() {
     let (tenant, limits, sums) = (Tenant::single(), Limits::default(), DeltaSums::default());
