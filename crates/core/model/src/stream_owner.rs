@@ -1,6 +1,7 @@
 //! Whom a stream belongs to, as its labels tell. Limits on the streams of a tenant hold for those who have used them up.
 
 use crate::labels::{GoQuoted, LabelsRef};
+use crate::service::{NAME_LABELS, PlacePart};
 use crate::signal::Signal;
 use crate::stream::fingerprint;
 use base::shares::{Holder, UsedBy};
@@ -9,15 +10,15 @@ use base::shares::{Holder, UsedBy};
 type Names = &'static [&'static str];
 
 impl Signal {
-    /// Labels with the two owners of a stream: the metric and the service of a series; the service of the others, and where they come
-    /// from.
+    /// Labels that name the two owners of a stream. A series belongs to its metric and its service. A stream of lines or spans belongs
+    /// to its service and to its host or namespace.
     fn owner_names(self) -> [Names; 2] {
         match self {
             Self::Line => [
                 &["service_name", "service", "app", "job", "container"],
                 &["host", "hostname", "instance", "namespace", "k8s_namespace_name"],
             ],
-            Self::Sample => [&["__name__"], &["job", "service_name", "service", "app"]],
+            Self::Sample => [&["__name__"], &NAME_LABELS],
             Self::Span => [
                 &["resource.service.name"],
                 &["resource.host.name", "resource.k8s.namespace.name", "resource.service.namespace"],
@@ -28,30 +29,36 @@ impl Signal {
 
 /// Owners of a stream: names and values of labels. Both together are the holder of the stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct StreamOwner<'a>([Option<(&'static str, &'a str)>; 2]);
+pub struct StreamOwner<'a> {
+    owners: [Option<(&'static str, &'a str)>; 2],
+    /// Namespace of a series. It is part of the holder, because teams can have services with the same name.
+    namespace: Option<(&'static str, &'a str)>,
+}
 
 impl<'a> StreamOwner<'a> {
     /// Finds out whom the stream with these labels belongs to.
     pub fn of(signal: Signal, labels: LabelsRef<'a>) -> Self {
         let find = |names: Names| names.iter().find_map(|name| Some((*name, labels.get(name)?)));
-        Self(signal.owner_names().map(find))
+        let namespace = if signal == Signal::Sample { find(PlacePart::Namespace.labels()) } else { None };
+        Self { owners: signal.owner_names().map(find), namespace }
     }
 
     /// The hashed names.
     pub fn hashed(&self) -> Holder {
         let hash = |(name, value): (&str, &str)| fingerprint(&[name.as_bytes(), value.as_bytes()].concat());
-        let owners = self.0.map(|owner| owner.map(hash));
-        let name = owners.iter().fold(0, |name: u64, owner| name.rotate_left(1) ^ owner.unwrap_or(0));
+        let owners = self.owners.map(|owner| owner.map(hash));
+        let namespace = self.namespace.map_or(0, hash);
+        let name = owners.iter().fold(namespace, |name: u64, owner| name.rotate_left(1) ^ owner.unwrap_or(0));
         Holder { name: name as u32, owners: owners.map(|owner| owner.map(|owner| owner as u32)) }
     }
 
     /// Selector of the streams of whoever has used up a limit, and their number; `None` if it is nobody in particular.
     pub fn selector(&self, used_by: UsedBy) -> Option<(String, u64)> {
-        let (owners, count) = match (used_by, self.0) {
+        let (owners, count) = match (used_by, self.owners) {
             (UsedBy::All, _) => return None,
-            (UsedBy::Holder(count), owners) => (owners, count),
+            (UsedBy::Holder(count), [first, second]) => ([first, second, self.namespace], count),
             (UsedBy::FirstOwner(count), [owner, _]) | (UsedBy::SecondOwner(count), [_, owner]) => {
-                ([owner, None], count)
+                ([owner, None, None], count)
             }
         };
         let pairs: Vec<_> =
@@ -78,9 +85,22 @@ mod tests {
 
     #[test]
     fn a_series_belongs_to_its_metric_and_service() {
-        let found = selectors(Signal::Sample, &[("__name__", "orders"), ("job", "shop"), ("app", "other")]);
+        let found = selectors(Signal::Sample, &[("__name__", "orders"), ("job", "shop")]);
         let both = r#"{__name__="orders", job="shop"}"#;
         assert_eq!(found, texts([both, r#"{__name__="orders"}"#, r#"{job="shop"}"#]));
+    }
+
+    #[test]
+    fn teams_that_share_a_job_hold_their_series_apart() {
+        let of =
+            |app, namespace| [("__name__", "up"), ("job", "pods"), ("app", app), ("namespace", namespace)];
+        let holder =
+            |pairs| StreamOwner::of(Signal::Sample, Labels::from_pairs(pairs).as_ref()).hashed().name;
+        assert_ne!(holder(of("shop", "a")), holder(of("bank", "a")));
+        assert_ne!(holder(of("shop", "a")), holder(of("shop", "b")));
+        let all = r#"{__name__="up", app="shop", namespace="a"}"#;
+        let expected = texts([all, r#"{__name__="up"}"#, r#"{app="shop"}"#]);
+        assert_eq!(selectors(Signal::Sample, &of("shop", "a")), expected);
     }
 
     #[test]
