@@ -61,8 +61,7 @@ pub(super) struct LineRewrite<'a> {
 impl LineRewrite<'_> {
     /// The new text of a line; `None` if it stays.
     pub(super) fn apply(self, line: &[u8]) -> Option<String> {
-        let mut eraser =
-            Eraser { rewrite: self, labels: BTreeSet::new(), filters_apply: false, is_changed: false };
+        let mut eraser = Eraser::new(self);
         let Ok(mut fields) = serde_json::from_slice::<Map<String, Value>>(line) else {
             // Earlier releases let clients push to these streams.
             let mut text = String::from_utf8_lossy(line).into_owned();
@@ -76,7 +75,7 @@ impl LineRewrite<'_> {
     }
 }
 
-/// The rewriting of one line.
+/// The rewriting of one line, or of one alert in a notification.
 struct Eraser<'a> {
     rewrite: LineRewrite<'a>,
     /// Names and values of the labels that are replaced. Their values also leave the texts, into which templates have copied them.
@@ -86,7 +85,11 @@ struct Eraser<'a> {
     is_changed: bool,
 }
 
-impl Eraser<'_> {
+impl<'a> Eraser<'a> {
+    fn new(rewrite: LineRewrite<'a>) -> Self {
+        Self { rewrite, labels: BTreeSet::new(), filters_apply: false, is_changed: false }
+    }
+
     fn find_labels(&mut self, line: &Map<String, Value>) {
         let Values::Named(values) = self.rewrite.values else { return };
         let list = |name: &str| line.get(name).and_then(Value::as_array).into_iter().flatten();
@@ -127,12 +130,24 @@ impl Eraser<'_> {
                         .filter_map(Value::as_object_mut)
                         .for_each(|labels| self.erase_labels(labels));
                 }
+                ("alerts", Value::Array(alerts)) => {
+                    alerts.iter_mut().for_each(|alert| self.erase_alert(alert))
+                }
                 ("annotations", Value::Object(annotations)) => self.erase_annotations(annotations),
                 ("group", Value::String(key)) => self.erase_group_key(key),
                 ("generator_url", Value::String(url)) => self.erase_link(url),
                 (_, value) => self.erase_value(value),
             }
         }
+    }
+
+    /// Erases only the values that the alert itself has. A short id of another alert may be a count in this one.
+    fn erase_alert(&mut self, alert: &mut Value) {
+        let Value::Object(fields) = alert else { return self.erase_value(alert) };
+        let mut eraser = Self::new(self.rewrite);
+        eraser.find_labels(fields);
+        eraser.erase_fields(fields);
+        self.is_changed |= eraser.is_changed;
     }
 
     fn erase_value(&mut self, value: &mut Value) {

@@ -107,6 +107,19 @@ fn a_named_label_leaves_labels_texts_links_and_the_key_of_the_group() {
 }
 
 #[test]
+fn the_other_alerts_of_a_notification_keep_their_texts() {
+    let alert = |user: &str, count: &str| {
+        let summary = format!("user {user} failed {count} times");
+        json!({"labels": {"user": user}, "annotations": {"summary": summary}})
+    };
+    let line = json!({"alerts": [alert("17", "7"), alert("7", "3")], "answer": "paged for 7"}).to_string();
+    let request = request(Signal::Sample, r#"{user="7"}"#, TimeRange::ALL);
+    let left: Value = serde_json::from_str(&after(Signal::Sample, &request, &line, WRITTEN_NS)[0]).unwrap();
+    let alerts = [alert("17", "7"), alert("[deleted]", "3")];
+    assert_eq!(left, json!({"alerts": alerts, "answer": "paged for [deleted]"}));
+}
+
+#[test]
 fn the_name_of_an_alert_stays_and_its_link_stays_a_url() {
     let line = &rewritten(Signal::Line, r#"{app="shop"} |~ "(?i)fail""#)[NOTIFIED];
     assert_eq!(line["alerts"][0]["generator_url"], "http://localhost:3100/graph");
