@@ -49,7 +49,7 @@ impl RowDeletion {
     /// Chooses the rows of `signal` in `range` that pass `query`, whenever they were received.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Invalid`] for anything but a query that chooses single rows; for lines with Loki's text.
+    /// [`base::ErrorKind::Invalid`] for anything but a query that chooses single rows.
     pub fn new(signal: Signal, tenant: &Tenant, query: &str, range: TimeRange) -> Result<Self> {
         let is_whole_tenant = signal == Signal::Line && query == WHOLE_TENANT;
         let (matchers, condition, values) = match signal {
@@ -157,9 +157,13 @@ fn no_audit_log() -> Result<Matcher> {
 }
 
 fn lines(query: &str) -> Result<(Vec<Matcher>, Condition, NamedValues)> {
-    let Ok(Expr::Log(log)) = logql_syntax::parse(query) else {
-        return Err(Error::invalid("invalid query expression"));
+    let invalid = |problem: &str| Error::invalid(format!("invalid query expression {query}: {problem}"));
+    let Expr::Log(log) = logql_syntax::parse(query).map_err(|error| invalid(&error.to_string()))? else {
+        return Err(invalid("a metric query selects no lines; use only its selector and filters"));
     };
+    if log.stages.iter().any(|stage| matches!(stage, Stage::Distinct(_) | Stage::Sort(_))) {
+        return Err(invalid("distinct and sort cannot select lines to delete; remove these stages"));
+    }
     let condition = match log.stages.as_slice() {
         [] => Condition::None,
         stages => Condition::Lines(Pipeline::compile(stages, PipelineOutput::Lines)?, stages.into()),

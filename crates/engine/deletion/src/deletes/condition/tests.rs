@@ -84,10 +84,19 @@ fn lines_outside_of_the_range_stay() {
 }
 
 #[test]
-fn metric_queries_are_refused() {
-    let error =
-        RowDeletion::new(Signal::Line, &Tenant::single(), "rate({a=\"b\"}[1m])", TimeRange::ALL).unwrap_err();
-    assert_eq!(error.to_string(), "invalid query expression");
+fn a_query_that_does_not_choose_single_lines_is_named_in_the_error() {
+    for (query, problem) in [
+        (r#"rate({a="b"}[1m])"#, "metric query"),
+        (r#"{a="b"} | logfmt | distinct user"#, "distinct and sort"),
+        (r#"{a="b"} | logfmt | sort by user"#, "distinct and sort"),
+        (r#"{a="b"} |= "#, "line 1, col"),
+    ] {
+        let error = RowDeletion::new(Signal::Line, &Tenant::single(), query, TimeRange::ALL).unwrap_err();
+        let text = error.to_string();
+        assert_eq!(error.kind(), base::ErrorKind::Invalid, "{text}");
+        assert!(text.starts_with(&format!("invalid query expression {query}: ")), "{text}");
+        assert!(text.contains(problem), "{text}");
+    }
 }
 
 #[test]
