@@ -7,7 +7,7 @@ use base::unit::{MS_NS, SECOND_NS};
 use model::sample::STALE_BITS;
 use model::{Batch, BatchBuilder, Labels, Signal, Tenant, float_body};
 use push_admission::samples::{SampleRejectReason, count_discarded};
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 /// Size at which a batch ends.
@@ -49,18 +49,20 @@ impl SampleWriter {
         let (tenant, ts_ns) = (self.tenant.clone(), self.last_ns);
         let (batches, ended) =
             task::run_blocking(move || (batches(&tenant, ts_ns, &families, &ended), ended)).await;
+        let mut discarded = BTreeMap::new();
         for batch in batches {
             let ack = self.environment.append.append(batch.clone()).await?;
-            let series = ack.rejected_streams(&batch).map(|(stream, _)| stream.labels.to_owned());
-            rejected.series.extend(series.filter(|labels| !ended.contains(labels)));
+            for (stream, reason) in ack.rejected_streams(&batch) {
+                let labels = stream.labels.to_owned();
+                if !ended.contains(&labels) && rejected.series.insert(labels) {
+                    *discarded.entry(SampleRejectReason::of_series(reason)).or_default() += 1;
+                }
+            }
             rejected.reason = ack.series_text(&batch).unwrap_or(rejected.reason);
         }
-        count_discarded(
-            &self.environment.registry,
-            &self.tenant,
-            SampleRejectReason::MaxSeries,
-            rejected.series.len() as u64,
-        );
+        for (reason, samples) in discarded {
+            count_discarded(&self.environment.registry, &self.tenant, reason, samples);
+        }
         Ok(rejected)
     }
 }

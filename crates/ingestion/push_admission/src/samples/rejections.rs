@@ -2,7 +2,7 @@
 //! the error in Mimir, which users search for.
 
 use base::metrics::{Metric, Registry};
-use model::Tenant;
+use model::{Ack, RejectReason, Tenant};
 use std::collections::BTreeMap;
 
 /// Reason why samples were not stored.
@@ -58,11 +58,30 @@ pub enum SampleRejectReason {
     RateLimited,
     /// The tenant has too many series.
     MaxSeries,
+    /// The metric has too many series.
+    MaxSeriesOfMetric,
     /// The tenant has too many pairs of Prometheus servers.
     TooManyHaClusters,
 }
 
 impl SampleRejectReason {
+    /// Reason for the samples of a series that the store has rejected.
+    pub fn of_series(reason: &RejectReason) -> Self {
+        match reason {
+            RejectReason::OwnerLimit { .. } => Self::MaxSeriesOfMetric,
+            RejectReason::StreamLimit { .. } | RejectReason::StreamRate { .. } => Self::MaxSeries,
+        }
+    }
+
+    /// Divides the series that the store has rejected by their reason.
+    pub fn divide(ack: &Ack) -> BTreeMap<Self, Ack> {
+        let mut parts = BTreeMap::<Self, Ack>::new();
+        for rejected in &ack.rejected {
+            parts.entry(Self::of_series(&rejected.reason)).or_default().rejected.push(rejected.clone());
+        }
+        parts
+    }
+
     /// Id of the error in Mimir, without the prefix `err-mimir-`.
     pub fn id(self) -> &'static str {
         match self {
@@ -91,6 +110,7 @@ impl SampleRejectReason {
             Self::Untranslatable => "otlp-parse-error",
             Self::RateLimited => "tenant-max-ingestion-rate",
             Self::MaxSeries => "max-series-per-user",
+            Self::MaxSeriesOfMetric => "max-series-per-metric",
             Self::TooManyHaClusters => "tenant-too-many-ha-clusters",
         }
     }

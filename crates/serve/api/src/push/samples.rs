@@ -110,11 +110,12 @@ impl AdmittedRows for DecodedSamples {
         let AdmittedSamples { batch, mut rejections, metadata, duplicates, replica, .. } = admitted;
         context.admission().metric_metadata.put(&push.tenant, metadata);
         let rejected = rejected_samples(&batch, ack);
-        if let Some(why) = ack.series_text(&batch) {
+        for (reason, part) in SampleRejectReason::divide(ack) {
             context.note_rejection(&push.tenant, Signal::Sample, LimitKind::Cardinality);
-            let (reason, series) = (SampleRejectReason::MaxSeries, ack.rejected.len());
-            count_discarded(context.registry(), &push.tenant, reason, rejected.total());
-            rejections.add(reason, rejected.total(), || {
+            let (series, samples) = (part.rejected.len(), rejected_samples(&batch, &part).total());
+            count_discarded(context.registry(), &push.tenant, reason, samples);
+            rejections.add(reason, samples, || {
+                let why = part.series_text(&batch).unwrap_or_default();
                 format!("{series} new series were rejected: {why}; send fewer series or raise the limit")
             });
         }

@@ -256,14 +256,17 @@ async fn by_default_a_sender_catches_up_at_full_speed() {
     assert_eq!(store.row_count(), 300_000);
 }
 
-/// A store that accepts one series per batch.
+/// A store that accepts one series per batch. The fourth exceeds the limit of its metric, and the others that of the tenant.
 struct OneSeries(MemoryStore);
 
 impl Append for OneSeries {
     fn append(&self, batch: Batch) -> BoxFuture<'_, base::Result<Ack>> {
-        let reason = RejectReason::StreamLimit { limit: 1, used_by: UsedBy::All };
+        let reason = |stream| match stream {
+            3 => RejectReason::OwnerLimit { limit: 1 },
+            _ => RejectReason::StreamLimit { limit: 1, used_by: UsedBy::All },
+        };
         let rejected =
-            (1..batch.stream_count()).map(|stream| RejectedStream { stream, reason: reason.clone() });
+            (1..batch.stream_count()).map(|stream| RejectedStream { stream, reason: reason(stream) });
         let rejected: Vec<_> = rejected.collect();
         let positions: Vec<_> = rejected.iter().map(|rejected| rejected.stream).collect();
         let accepted = batch.without_streams(&positions);
@@ -280,6 +283,14 @@ async fn series_rejected_by_the_store_are_counted_and_reported() {
     assert_eq!((answer.status, answer.written(), store.row_count()), (400, Some([1, 0, 0]), 1));
     assert!(answer.text().contains("2 new series were rejected"), "{}", answer.text());
     assert!(answer.text().contains("(err-mimir-max-series-per-user)"), "{}", answer.text());
+
+    let text = post(&context, "/api/v1/push", V2, snappy(&v2(&["a", "b", "c", "d"]))).await.text();
+    for (line, parts) in
+        text.lines().zip([["2 new", "per_user", "per-user)"], ["1 new", "per_metric", "per-metric)"]])
+    {
+        assert!(parts.iter().all(|part| line.contains(part)), "{text}");
+    }
+    assert_eq!(text.lines().count(), 2, "{text}");
 }
 
 /// A store that cannot append.
