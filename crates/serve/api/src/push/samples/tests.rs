@@ -293,6 +293,17 @@ async fn series_rejected_by_the_store_are_counted_and_reported() {
     assert_eq!(text.lines().count(), 2, "{text}");
 }
 
+#[tokio::test]
+async fn a_delete_request_with_an_empty_value_does_not_select_all_series() {
+    let (context, form) =
+        (context(&MemoryStore::new()), [("content-type", "application/x-www-form-urlencoded")]);
+    for (selector, status) in [(r#"{user=""}"#, 400), ("{}", 400), (r#"up{user=""}"#, 200)] {
+        let body = format!("dry_run=true&metrics={selector}").into_bytes();
+        let answer = post(&context, "/trefoil/api/v1/deletes", &form, body).await;
+        assert_eq!(answer.status, status, "{selector}: {}", answer.text());
+    }
+}
+
 /// A store that cannot append.
 struct FailingStore;
 

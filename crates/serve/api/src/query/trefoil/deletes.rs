@@ -11,9 +11,10 @@ use axum::Extension;
 use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
 use deletion::deletes::requests::DeleteRequest;
+use deletion::deletes::{compile_in_turn, query_memory_bytes};
 use http::StatusCode;
 use model::time::rfc3339;
-use model::{Signal, TimeRange};
+use model::{Matcher, Signal, TimeRange};
 use serde_json::{Value, json};
 
 /// `POST /trefoil/api/v1/deletes`. The parameters `logs`, `metrics` and `traces` choose rows in the language of each signal.
@@ -27,6 +28,10 @@ pub async fn add(State(context): State<Context>, tenants: Tenants, params: Param
             "set logs, metrics or traces to a query for the data to delete, such as logs={app=\"shop\"} |= \"user=7\"",
         ));
     }
+    let selectors: Vec<String> = params.all(Signal::Sample.name()).map(str::to_owned).collect();
+    let check =
+        move || selectors.iter().filter(|text| !text.is_empty()).try_for_each(|text| check_selector(text));
+    compile_in_turn(tenants.single()?, check).await?;
     let time = |name: &str, default_ns: i64| {
         timestamp(params.get(name), default_ns)
             .map_err(|error| HttpError::bad_request(format!("could not parse '{name}' parameter: {error}")))
@@ -48,6 +53,17 @@ pub async fn add(State(context): State<Context>, tenants: Tenants, params: Param
     *response.status_mut() = StatusCode::ACCEPTED;
     let change = Change::deletion(&id, &queries, range);
     Ok(([(REQUEST_ID, id)], Extension(change), response).into_response())
+}
+
+/// Rejects a selector of series that a query rejects too. With an empty variable, `{user="$ID"}` would delete nearly all metrics.
+fn check_selector(selector: &str) -> HttpResult<()> {
+    query_memory_bytes(selector)?;
+    if query::promql::parse_selector(selector)?.iter().all(Matcher::matches_empty) {
+        return Err(HttpError::bad_request(format!(
+            "metrics={selector} must contain at least one non-empty matcher; to delete all series, use {{__name__=~\".+\"}}"
+        )));
+    }
+    Ok(())
 }
 
 /// `GET /trefoil/api/v1/deletes`: all requests, or the parts of one.
