@@ -1,6 +1,7 @@
 //! Requests to delete rows, kept in the bucket.
 
 mod derived;
+mod expiry;
 mod removal;
 mod restore;
 mod restored_times;
@@ -151,6 +152,8 @@ pub struct DeleteRequests {
     waiting: Mutex<BTreeSet<(Tenant, Signal, i64)>>,
     /// Requests by tenant and identity whose streams this node does not count as active any more.
     ended: Mutex<BTreeSet<(Tenant, String)>>,
+    /// Tenants for which this node has removed expired requests that the previous version of their document still has.
+    with_expired_history: Mutex<BTreeSet<Tenant>>,
     derived: derived::DerivedState,
 }
 
@@ -158,8 +161,19 @@ impl DeleteRequests {
     /// Keeps requests in `documents`.
     pub fn new(documents: Documents, clock: Clock) -> Self {
         let restored_times = documents.of_kind(StateKind::RestoredDeleteTimes);
-        let (quotas, loaded, waiting, ended, derived) = Default::default();
-        Self { documents, restored_times, clock, quotas, loaded, stores: None, waiting, ended, derived }
+        let (quotas, loaded, waiting, ended, with_expired_history, derived) = Default::default();
+        Self {
+            documents,
+            restored_times,
+            clock,
+            quotas,
+            loaded,
+            stores: None,
+            waiting,
+            ended,
+            with_expired_history,
+            derived,
+        }
     }
 
     /// Charges the requests to `quotas`.
@@ -301,7 +315,7 @@ impl DeleteRequests {
     /// # Errors
     /// [`ErrorKind::Limit`] with too many requests, and errors of the bucket.
     pub async fn ensure_room(&self, tenant: &Tenant, queries: &[(Signal, &str)]) -> Result<()> {
-        self.forget_expired(tenant).await?;
+        self.forget_expired(tenant, self.clock.now_ns()).await?;
         self.check_room(tenant, &self.of_tenant(tenant)?.requests, queries)
     }
 
@@ -575,7 +589,7 @@ impl DeleteRequests {
             let (version, mut requests) = (known.version, known.requests.to_vec());
             edit(&mut requests)?;
             let now_ns = self.clock.confirmed_ns();
-            requests.retain(|parsed| !parsed.request.is_expired(now_ns));
+            let expired = requests.extract_if(.., |parsed| parsed.request.is_expired(now_ns)).count();
             let content: Vec<_> = requests.iter().map(|parsed| &parsed.request).collect();
             // First, because without it a request would hide rows that were loaded again.
             if content.iter().any(|request| request.received_until_ns.is_some()) {
@@ -583,6 +597,9 @@ impl DeleteRequests {
             }
             if !turn.replace(version, &encode(&content)?).await? {
                 return Ok(None);
+            }
+            if expired > 0 {
+                self.with_expired_history.lock().insert(tenant.clone());
             }
             let changed = TenantRequests { version: version + 1, requests: Arc::new(requests) };
             self.apply(self.loaded.write().get_or_insert_default(), tenant.clone(), changed);
@@ -643,15 +660,6 @@ impl DeleteRequests {
         let bytes: usize = known.chain(queries.iter().map(|(_, query)| query.len())).sum();
         let subject = "the size in bytes of the queries of all delete requests of the last 30 days";
         self.quotas.check(tenant, kind, TEXT_BYTES_MAX, bytes as u64, subject)
-    }
-
-    /// Removes the requests that were finished long ago, so that they leave room for a new one.
-    async fn forget_expired(&self, tenant: &Tenant) -> Result<()> {
-        let now_ns = self.clock.now_ns();
-        if self.of_tenant(tenant)?.requests.iter().any(|parsed| parsed.request.is_expired(now_ns)) {
-            self.change(tenant, |_| Ok(())).await?;
-        }
-        Ok(())
     }
 }
 

@@ -52,9 +52,12 @@ async fn work(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operate>>, c
                 tracing::debug!(%error, "deleted streams count as active for now");
             }
             let is_any_due = !requests.due(config.cancel_period_ns).is_empty();
-            if is_any_due && requests.refresh().await.is_ok() && requests.are_current() {
+            // A store that is starting would fail the deletion, and one that cannot start reports that itself.
+            let are_ready = Signal::ALL.iter().all(|signal| stores[*signal].ready().is_ok());
+            if is_any_due && are_ready && requests.refresh().await.is_ok() && requests.are_current() {
                 delete_due(requests, stores, config).await;
             }
+            requests.erase_expired((config.is_active)(Signal::Line)).await;
         }
         tokio::time::sleep(INTERVAL).await;
     }
@@ -102,3 +105,6 @@ async fn rewrite_alert_logs(
     let lines = stores[Signal::Line].delete(rewrite).await?;
     Ok(if is_counted { lines } else { 0 })
 }
+
+#[cfg(test)]
+mod tests;
