@@ -6,7 +6,7 @@ use base::Pool;
 use bucket::Bucket;
 use config::Config;
 use deletion::deletes::worker::{self, WorkerConfig};
-use deletion::deletes::{DeleteRequests, VisibleRows};
+use deletion::deletes::{DeleteRequests, StaleMarkerFilter, VisibleRows};
 use model::{PerSignal, Signal, Tenant};
 use quota::Quotas;
 use std::sync::Arc;
@@ -44,6 +44,8 @@ pub fn start(
     for store in stores.values_mut() {
         store.select = Arc::new(VisibleRows::new(store.select.clone(), requests.clone(), pool.clone()));
     }
+    let SignalStore { append, select, .. } = &mut stores.metrics;
+    *append = Arc::new(StaleMarkerFilter::new(append.clone(), select.clone(), requests.clone()));
     let quotas = quotas.clone();
     let worker = WorkerConfig {
         cancel_period_ns: config.compactor.delete_request_cancel_period.ns(),

@@ -13,8 +13,10 @@ mod hidden;
 mod memory;
 pub mod preview;
 pub mod requests;
+mod stale_markers;
 pub mod worker;
 
 pub use hidden::VisibleRows;
 pub use memory::{compile_in_turn, query_memory_bytes};
 pub use requests::DeleteRequests;
+pub use stale_markers::StaleMarkerFilter;

@@ -511,6 +511,17 @@ impl DeleteRequests {
         })
     }
 
+    /// Deletions of the requests for `signal` that have arrived in the last `period_ns`, finished ones included.
+    pub(super) fn recent(&self, signal: Signal, tenant: &Tenant, period_ns: i64) -> Vec<Arc<dyn Deletion>> {
+        let loaded = self.loaded.read();
+        let Some(known) = loaded.as_ref().and_then(|loaded| loaded.get(tenant)) else { return Vec::new() };
+        let since_ns = self.clock.now_ns().saturating_sub(period_ns);
+        let is_recent = |parsed: &&ParsedRequest| {
+            parsed.request.signal == signal && parsed.request.received_until_ns() >= since_ns
+        };
+        known.requests.iter().filter(is_recent).map(ParsedRequest::rows).collect()
+    }
+
     /// Deletions whose streams lists for `signal` must not show.
     ///
     /// # Errors
