@@ -13,6 +13,9 @@ pub(crate) const REQUEST_RATE: &str = "slo:requests:rate5m";
 const REQUESTS: &str = "traces_slo_requests_total";
 const BAD_REQUESTS: &str = "traces_slo_bad_requests_total";
 
+/// Time before a range in which a sample shows that a series of a counter is not new.
+const GAP_MAX: &str = "1h";
+
 /// An indicator that is counted where spans arrive.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct SpanSli {
@@ -79,14 +82,18 @@ pub(crate) fn span_rates(service: &str, latency: Option<Period>, range: Period) 
 
 /// Like [`span_rates`], for the selectors of a user's counters.
 ///
-/// `rate` ignores the first sample of a series, and libraries create a series with its first error. That sample counts here if its
-/// target reported before the range: on a newly scraped target, the errors may have any age.
+/// `rate` ignores the first sample of a series, and libraries create a series with its first error. That sample counts here only if
+/// the series is new beside an older one of its target. On a newly scraped or relabelled target, the errors may have any age.
 pub(crate) fn counter_rates(requests: &str, errors: &str, range: Period) -> (String, String) {
     let (seconds, range) = (range.ns() / SECOND_NS, range.prometheus_text());
     let rate = |selector: &str| format!("sum(rate({selector}[{range}]))");
+    // The times are compared because a series that ends without a stale marker has a value for five more minutes.
+    let older = format!("max by (job, instance) (timestamp({requests}) and {requests} offset {range})");
     let first = |selector: &str| {
-        let new = format!("min_over_time({selector}[{range}]) unless {selector} offset {range}");
-        format!("(sum({new} and on (job, instance) {requests} offset {range}) / {seconds} or vector(0))")
+        let known = format!("last_over_time({selector}[{GAP_MAX}] offset {range})");
+        let beside_older = format!("timestamp({selector}) <= on (job, instance) group_left () {older}");
+        let new = format!("min_over_time({selector}[{range}]) unless {known} and {beside_older}");
+        format!("(sum({new}) / {seconds} or vector(0))")
     };
     let all = rate(requests);
     (

@@ -149,3 +149,32 @@ async fn errors_in_the_first_sample_of_a_series_count_unless_its_target_is_new()
     let slo = r#"{service: shop, target: 99, requests: http_total, errors: 'http_total{code="500"}'}"#;
     assert_eq!(failures(slo, test).await, [""; 0]);
 }
+
+#[tokio::test]
+async fn old_errors_do_not_count_after_a_new_label_or_a_gap() {
+    let relabelled = |end: &str| {
+        [
+            (r#"code="200""#, format!("90000+60x9 {end}")),
+            (r#"code="500""#, format!("5000+0x9 {end}")),
+            (r#"code="200", team="x""#, "_x10 90600+60x10".to_owned()),
+            (r#"code="500", team="x""#, "_x10 5000+0x10".to_owned()),
+        ]
+        .to_vec()
+    };
+    let gap = vec![
+        (r#"code="200", pod="a""#, "90000+60x20".to_owned()),
+        (r#"code="500", pod="b""#, "5000+0x6 stale _x5 5000+0x7".to_owned()),
+    ];
+    let slo = r#"{service: shop, target: 99, requests: http_total, errors: 'http_total{code="500"}'}"#;
+    for series in [relabelled("stale"), relabelled(""), gap] {
+        let input = series.iter().map(|(labels, values)| {
+            format!("  - {{series: 'http_total{{instance=\"a\", {labels}}}', values: '{values}'}}\n")
+        });
+        let test = format!(
+            "  input_series:\n{}  promql_expr_test:\n  \
+             - {{eval_time: 16m, expr: 'sum(slo:budget_left:ratio)', exp_samples: [{{labels: '{{}}', value: 1}}]}}\n",
+            input.collect::<String>()
+        );
+        assert_eq!(failures(slo, &test).await, [""; 0], "{series:?}");
+    }
+}
