@@ -33,6 +33,9 @@ const NO_DATA_ALERT: &str = "SloHasNoData";
 const FAST_BURNS: [(f64, i64); 2] = [(0.02, HOUR_NS), (0.05, 6 * HOUR_NS)];
 const SLOW_BURNS: [(f64, i64); 2] = [(0.1, DAY_NS), (0.1, 3 * DAY_NS)];
 
+/// Highest share of bad requests that an alert requires. With a low target or a long window, its burn rate would need more than all.
+const BAD_SHARE_MAX: f64 = 0.9;
+
 /// An SLO as written.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -197,7 +200,8 @@ impl Slo {
     /// Expression with the burn rate if one of `burns` holds. At the rate 1 the budget lasts exactly the window.
     fn burns(&self, burns: [(f64, i64); 2]) -> String {
         let condition = |(share, range_ns): (f64, i64)| {
-            let rate_min = rounded(share * self.window().ns() as f64 / range_ns as f64).max(1.0);
+            let rate = share * self.window().ns() as f64 / range_ns as f64;
+            let rate_min = rounded(rate.min(BAD_SHARE_MAX / self.budget())).max(1.0);
             let above = |range_ns| format!("{} / {} > {rate_min}", self.error_ratio(range_ns), self.budget());
             format!("({} and {})", above(range_ns), above(range_ns / 12))
         };

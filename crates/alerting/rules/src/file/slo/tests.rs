@@ -178,3 +178,15 @@ async fn old_errors_do_not_count_after_a_new_label_or_a_gap() {
         assert_eq!(failures(slo, &test).await, [""; 0], "{series:?}");
     }
 }
+
+#[tokio::test]
+async fn a_total_outage_fires_the_fast_alert_of_a_low_target() {
+    let test = r#"
+  input_series:
+  - {series: 'http_total{code="500"}', values: '0+20x5'}
+  promql_expr_test:
+  - {eval_time: 5m, expr: 'count(ALERTS{severity="critical"})', exp_samples: [{labels: '{}', value: 1}]}
+"#;
+    let slo = "{service: shop, target: 50, window: 90d, requests: http_total, errors: http_total}";
+    assert_eq!(failures(slo, test).await, [""; 0]);
+}
