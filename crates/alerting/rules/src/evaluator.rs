@@ -659,4 +659,6 @@ mod freeze_tests;
 #[cfg(test)]
 mod limit_tests;
 #[cfg(test)]
+mod slo_tests;
+#[cfg(test)]
 mod tests;

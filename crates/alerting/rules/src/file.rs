@@ -8,6 +8,7 @@ mod slo;
 
 pub use draft::GroupDraft;
 pub use size::GroupSize;
+pub(crate) use slo::owner::separate_by_owner;
 
 use crate::owner::Owner;
 use base::unit::Period;

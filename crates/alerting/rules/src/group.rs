@@ -5,7 +5,7 @@ use crate::blind::BlindSelector;
 use crate::expand::{AlertTemplates, METRIC_NAME};
 use crate::expression::{Ambiguous, Expression};
 use crate::failure::{Statement, WAIT_FOR_CAUSE};
-use crate::file::{Rule, RuleGroup};
+use crate::file::{Rule, RuleGroup, separate_by_owner};
 use base::Result;
 use model::{Labels, LabelsBuilder, Limits, Tenant};
 use parking_lot::Mutex;
@@ -349,7 +349,7 @@ impl ParsedRule {
         };
         let is_paused = is_set(PAUSED);
         let keep_firing_ns = if is_paused { 0 } else { rule.keep_firing_for.ns() };
-        let expression = Expression::parse(&rule.expr, ambiguous)?;
+        let expression = Expression::parse(&separate_by_owner(&mut definition, &group.policy()), ambiguous)?;
         Ok(Self {
             id: rule_id(&definition, &group.policy()),
             provenance: Arc::new(provenance(&definition, group.policy())),

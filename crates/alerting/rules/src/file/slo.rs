@@ -1,5 +1,7 @@
 //! SLOs. Each stands for rules that record its error budget and alert when it is used up too fast.
 
+pub(crate) mod owner;
+
 use super::raw::{Rule, map_bytes, texts};
 use crate::sli::{REQUEST_RATE, counter_rates, span_rates};
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, Period};
@@ -11,6 +13,9 @@ use template::go::quote;
 
 /// Metric that exactly one rule of each SLO records. Stored groups have only the rules, so it tells their number of SLOs.
 pub const SLO_TARGET: &str = "slo:target:ratio";
+
+const ERROR_RATE: &str = "slo:errors:rate5m";
+const BUDGET_LEFT: &str = "slo:budget_left:ratio";
 
 /// Number of rules that an SLO stands for.
 pub const RULES_PER_SLO: usize = 7;
@@ -51,7 +56,7 @@ pub struct Slo {
     errors: String,
     /// Time for which the target holds.
     window: Option<Period>,
-    /// Name, unique among the SLOs of the tenant. Empty: that of the service, with `-latency` for such an SLO.
+    /// Name, unique among the SLOs with the same policy. Empty: that of the service, with `-latency` for such an SLO.
     name: String,
     /// Labels and annotations of the alerts.
     #[serde(deserialize_with = "texts")]
@@ -120,12 +125,9 @@ impl Slo {
         no_data.annotations = Some(BTreeMap::from([("summary".to_owned(), self.no_data_summary())]));
         Ok(vec![
             record(REQUEST_RATE, requests),
-            record("slo:errors:rate5m", errors),
+            record(ERROR_RATE, errors),
             target,
-            record(
-                "slo:budget_left:ratio",
-                format!("1 - ({} >= 0) / {budget}", self.error_ratio(self.window().ns())),
-            ),
+            record(BUDGET_LEFT, format!("1 - ({} >= 0) / {budget}", self.error_ratio(self.window().ns()))),
             alert(FAST_ALERT, "critical", 2 * MINUTE_NS, self.burns(FAST_BURNS)),
             alert(
                 SLOW_ALERT,

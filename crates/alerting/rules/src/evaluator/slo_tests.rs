@@ -1,0 +1,59 @@
+//! SLOs with one name and different owners.
+
+use super::tests::{Fixture, S, START, evaluate};
+use super::*;
+use crate::file::{RuleGroup, parse_group};
+use crate::group::{GroupDefaults, GroupKey, Origin};
+use crate::owner::Owner;
+use model::Tenant;
+use policy::{HiddenFields, Policy};
+
+/// An SLO `web` whose bad requests are `errors`. With `is_of_team`, the team `shop` owns it.
+fn evaluator(fixture: &Fixture, errors: &str, is_of_team: bool) -> GroupEvaluator {
+    let slo = format!("{{service: web, target: 99, requests: total, errors: {errors}, labels: {{a.b: c}}}}");
+    let policy = Policy::new(&[r#"{team="shop"}"#.to_owned()], HiddenFields::default()).unwrap();
+    let owner = is_of_team.then(|| Owner { name: "ada".to_owned(), policy });
+    let definition = RuleGroup { owner, ..parse_group(&format!("{{name: g, slos: [{slo}]}}")).unwrap() };
+    let (namespace, name) = (errors.to_owned(), "g".to_owned());
+    let key = GroupKey { tenant: Tenant::single(), origin: Origin::PrometheusApi, namespace, name };
+    let group = Group::new(key, definition, GroupDefaults::every(15 * S)).unwrap();
+    GroupEvaluator::new(fixture.environment.clone(), Arc::new(group), None)
+}
+
+/// Writes series that rise from 0 to their value in the minute before `START + second`.
+async fn push(fixture: &Fixture, second: i64, series: &[(&str, (&str, &str), f64)]) {
+    let mut recorder = Recorder::new(Arc::new(fixture.store.clone()), Tenant::single());
+    for (name, label, value) in series {
+        let labels = Labels::from_pairs([(METRIC_NAME, *name), ("slo", "web"), *label]);
+        recorder.add(labels.clone(), (START + second - 60) * S, &0.0.into());
+        recorder.add(labels, (START + second) * S, &(*value).into());
+    }
+    recorder.flush(0).await.unwrap();
+}
+
+const SHOP: (&str, &str) = ("team", "shop");
+
+#[tokio::test]
+async fn the_slo_of_a_team_changes_neither_the_budget_nor_the_alerts_of_a_wider_one() {
+    let fixture = Fixture::new();
+    push(&fixture, 0, &[("total", SHOP, 100.0), ("many", SHOP, 100.0), ("few", SHOP, 2.0)]).await;
+    evaluate(&mut evaluator(&fixture, "many", true), 1).await;
+    evaluate(&mut evaluator(&fixture, "few", false), 2).await;
+    for (team, budget, alert) in [("shop", -99, "ErrorBudgetBurnsFast"), ("", -1, "ErrorBudgetBurnsSlowly")] {
+        let left = format!("round(sum(slo:budget_left:ratio{{team=\"{team}\"}}))");
+        assert_eq!(fixture.query(&left, 3).await, format!("{{}} {budget}"));
+        let alerts = format!("count by (alertname) (ALERTS{{team=\"{team}\"}})");
+        assert_eq!(fixture.query(&alerts, 3).await, format!("{{alertname=\"{alert}\"}} 1"));
+    }
+}
+
+#[tokio::test]
+async fn the_budget_keeps_the_rates_of_earlier_releases_and_of_earlier_group_labels() {
+    for (is_of_team, label) in [(true, SHOP), (false, ("tier", "web"))] {
+        let fixture = Fixture::new();
+        push(&fixture, -3600, &[("slo:requests:rate5m", label, 100.0), ("slo:errors:rate5m", label, 3.0)])
+            .await;
+        evaluate(&mut evaluator(&fixture, "none", is_of_team), 1).await;
+        assert_eq!(fixture.query("round(sum(slo:budget_left:ratio))", 2).await, "{} -2");
+    }
+}

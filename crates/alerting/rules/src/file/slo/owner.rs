@@ -1,0 +1,50 @@
+//! Keeps SLOs with the same name apart if their owners have different policies. A team cannot see which names others use, and an SLO
+//! with a wider policy can read the team's series. Stored groups have only the rules of their SLOs, so this works on rules.
+
+use super::{BUDGET_LEFT, ERROR_RATE, FAST_ALERT, NO_DATA_ALERT, SLOW_ALERT};
+use crate::file::Rule;
+use crate::sli::REQUEST_RATE;
+use policy::Policy;
+use template::go::quote;
+
+/// Label of the rates that a restricted owner records, with the id of the owner's selectors.
+const OWNER: &str = "slo_owner";
+
+/// Returns the expression to evaluate for `rule`, and adds [`OWNER`] to the rates that it records. Other rules than those of SLOs
+/// do not change.
+pub(crate) fn separate_by_owner(rule: &mut Rule, policy: &Policy) -> String {
+    let mut expr = rule.expr.clone();
+    if !rule.labels.contains_key("slo") {
+        return expr;
+    }
+    match rule.name() {
+        REQUEST_RATE | ERROR_RATE => {
+            rule.labels.extend(policy.selectors_id().map(|id| (OWNER.to_owned(), id)))
+        }
+        BUDGET_LEFT | FAST_ALERT | SLOW_ALERT | NO_DATA_ALERT => {
+            // Rates that an earlier release recorded for a team have no owner, and are still part of its budget.
+            let own = policy.selectors_id().map_or("=\"\"".to_owned(), |id| format!("=~\"|{id}\""));
+            for metric in [REQUEST_RATE, ERROR_RATE] {
+                expr =
+                    expr.replace(&format!("({metric}{{slo=\""), &format!("({metric}{{{OWNER}{own}, slo=\""));
+            }
+            let any_fast_alert = format!("unless on () ALERTS{{alertname=\"{FAST_ALERT}\"");
+            expr = expr.replace(&any_fast_alert, &unless_own_fast_alert(rule, policy));
+        }
+        _ => {}
+    }
+    expr
+}
+
+/// The start of a condition that the SLO of `rule` has no fast alert. That alert has the labels of `rule` and of the policy, and no
+/// others. It does not get [`OWNER`], because a new label would notify of firing alerts again.
+fn unless_own_fast_alert(rule: &Rule, policy: &Policy) -> String {
+    let fixed = policy.fixed_labels().map(|(name, _)| name);
+    let names = Vec::from_iter(rule.labels.keys().cloned().chain(fixed).map(|name| quote(&name)));
+    let plain = rule.labels.iter().filter(|(name, value)| *name != "severity" && !value.contains("{{"));
+    let matchers: String = plain.map(|(name, value)| format!(", {}={}", quote(name), quote(value))).collect();
+    format!(
+        "unless ignoring (alertname, alertstate, {}) ALERTS{{alertname=\"{FAST_ALERT}\"{matchers}",
+        names.join(", ")
+    )
+}
