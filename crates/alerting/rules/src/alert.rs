@@ -10,6 +10,7 @@ use crate::failure::ServiceFailure;
 use base::unit::MINUTE_NS;
 use base::{Error, Result};
 use model::Labels;
+use model::service::ServiceId;
 use policy::Provenance;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -91,6 +92,9 @@ pub struct Alert {
     /// Service that fails, if the alert says so.
     #[serde(default)]
     pub failure: Option<ServiceFailure>,
+    /// Services that the evidence names as causes, whatever the alert says about its own service.
+    #[serde(skip)]
+    pub(crate) causes: Vec<ServiceId>,
     /// Evaluation after which the alert was sent for the last time.
     last_sent_ns: Option<i64>,
     /// Newest state in the history of alerts.
@@ -127,6 +131,8 @@ pub struct AlertMessage {
     pub provenance: Option<Arc<Provenance>>,
     /// Service that fails, if the alert says so.
     pub failure: Option<ServiceFailure>,
+    /// Services that the evidence names as causes. Pins keep their data.
+    pub causes: Vec<ServiceId>,
     /// Source of its texts; `None` if they do not come from rows.
     pub reading: Option<Arc<Reading>>,
 }
@@ -470,6 +476,7 @@ impl Alert {
             value: Some(self.value),
             provenance: Some(provenance.clone()),
             failure: self.failure.clone(),
+            causes: self.causes.clone(),
             reading: self.reading.clone(),
         }
     }
@@ -481,7 +488,8 @@ impl Alert {
 
     /// Memory of the alert and its copies.
     pub fn bytes(&self) -> usize {
-        let causes = self.failure.as_ref().map_or(0, ServiceFailure::bytes);
+        let named = self.causes.iter().map(|cause| size_of::<ServiceId>() + cause.name.len()).sum::<usize>();
+        let causes = named + self.failure.as_ref().map_or(0, ServiceFailure::bytes);
         let texts = annotation_bytes(&self.texts.annotations) + annotation_bytes(&self.evidence);
         let reference = self.reference.as_deref().map_or(0, EvidenceReference::bytes);
         alert_bytes(&self.texts.labels) + reference + ANNOTATION_COPIES * (texts + causes)
@@ -502,6 +510,7 @@ impl Alert {
             reading: None,
             is_outdated: false,
             failure: None,
+            causes: Vec::new(),
             last_sent_ns: None,
             logged: AlertState::Pending,
         }

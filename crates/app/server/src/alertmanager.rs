@@ -231,6 +231,7 @@ fn to_message(alert: PostedAlert) -> Option<AlertMessage> {
         generator_url: alert.generator_url,
         value: alert.value,
         failure: None,
+        causes: Vec::new(),
         provenance: alert.provenance,
         reading: alert.reading,
     })

@@ -170,6 +170,7 @@ impl DiskWarnings {
             // Readers who may see only some streams do not get the alert.
             provenance: Some(Provenance::opaque(Policy::unrestricted()).into()),
             failure: None,
+            causes: Vec::new(),
             reading: None,
         };
         self.sink.send(&self.tenant(), vec![message]);

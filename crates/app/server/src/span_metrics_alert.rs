@@ -55,6 +55,7 @@ fn message(limit: &ReachedLimit, url: &str, now_ns: i64) -> AlertMessage {
         value: None,
         provenance: Some(Provenance::opaque(Policy::unrestricted()).into()),
         failure: None,
+        causes: Vec::new(),
         reading: None,
     }
 }

@@ -47,6 +47,7 @@ pub fn pin_of(alert: &AlertMessage, rule_link: &str, window_ms: i64) -> Pin {
     subjects.places.extend(alert.failure.iter().flat_map(ServiceFailure::services));
     let name = name_labels().find_map(|label| Some(name_in_label(label, labels.get(label)?)));
     add_service(&mut subjects, name.map(str::to_owned), labels);
+    subjects.places.extend(alert.causes.iter().cloned());
     // A rule's own annotation of this name may lead anywhere.
     let is_own = |link: &&str| link.split("/ui/").next() == rule_link.split("/ui/").next();
     let link = annotation(alert, EVIDENCE_URL).filter(is_own).unwrap_or("");

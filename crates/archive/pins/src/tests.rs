@@ -96,6 +96,7 @@ fn alert(service: &str, starts_ns: i64, annotations: &[(&str, &str)]) -> AlertMe
         value: None,
         provenance: None,
         failure: None,
+        causes: Vec::new(),
         reading: None,
     }
 }
@@ -299,4 +300,12 @@ async fn a_pin_of_one_service_keeps_no_rows_of_its_namesakes() {
     for name in ["cart", "db"] {
         assert_eq!(Vec::from_iter(of_alert(name).await.subjects.services), [name]);
     }
+}
+
+#[test]
+fn the_causes_in_the_evidence_are_pinned() {
+    let causes = vec![model::service::ServiceId { name: "payment".to_owned(), ..Default::default() }];
+    let mut messages = [AlertMessage { causes, ..alert("nginx", NOW_MS * MS_NS, &[]) }];
+    let pin = link_and_pin(&mut messages, Ambiguous::LogQl, WINDOW_MS, NOW_MS * MS_NS).remove(0);
+    assert_eq!(Vec::from_iter(pin.subjects.services), ["nginx", "payment"]);
 }

@@ -69,7 +69,14 @@ impl Alert {
             AlertEraser::new(self.missed(known, tenant), &self.texts.labels, self.reading.as_ref()?)?;
         let annotations = eraser.annotations(&annotation_set(self.texts.annotations.iter()), plain);
         let texts = AlertTexts { labels: eraser.labels(), annotations: annotation_list(&annotations) };
-        Some(Self { texts, evidence: Vec::new(), reference: None, failure: None, ..self.clone() })
+        Some(Self {
+            texts,
+            evidence: Vec::new(),
+            reference: None,
+            failure: None,
+            causes: Vec::new(),
+            ..self.clone()
+        })
     }
 }
 

@@ -74,6 +74,8 @@ impl GroupEvaluator {
             if let Some(state) = found {
                 (state.failure, state.evidence) = (failure, annotations.unwrap_or_default());
                 state.reference = reference.map(Arc::new);
+                let causes = alert.single_service().map(|service| diagnosis.named_causes(service, &graph));
+                state.causes = causes.unwrap_or_default();
             }
         }
         true

@@ -502,6 +502,12 @@ async fn alerts_on_metrics_say_why_their_service_fails() {
     assert_eq!(evidence, expected);
     assert!(url.starts_with("http://trefoil/ui/logs?q=") && url.contains("payment"), "{url}");
     assert_eq!(status.rules[0].alerts[0].annotations().count(), 2, "the page shows it, too");
+
+    let other = "{name: g, rules: [{alert: Other, expr: 'count_over_time({service_name=\"shop\"}[1m])'}]}";
+    evaluate(&mut fixture.evaluator(other, None), 10).await;
+    let message = fixture.inbox.0.lock().pop().unwrap();
+    let causes = Vec::from_iter(message.causes.iter().map(|cause| cause.name.as_str()));
+    assert_eq!((message.failure, causes), (None, vec!["payment"]), "its words do not tell a failure");
 }
 
 #[tokio::test]

@@ -51,6 +51,7 @@ fn message(name: &str) -> AlertMessage {
         generator_url: "http://x/graph".to_owned(),
         value: None,
         failure: None,
+        causes: Vec::new(),
         provenance: None,
         reading: None,
     }

@@ -6,6 +6,7 @@ use super::namesakes::Services;
 use crate::engines::{Engines, Scope};
 use base::unit::{MINUTE_NS, SECOND_NS};
 use diagnosis::report::{Confidence, Finding, Kind, Section, State};
+use model::service::ServiceId;
 use model::{Tenant, TimeRange};
 use policy::Policy;
 use std::sync::Arc;
@@ -121,6 +122,15 @@ impl OngoingFindings {
         } else {
             format!("{service} {doubt} affected by {cause}: {summary}{mark}")
         })
+    }
+
+    /// The services that the evidence about `service` names as causes: that of [`Self::sentence`], and [`Self::causes_of`].
+    pub fn named_causes(&self, service: &Service, graph: &ServiceGraph) -> Vec<ServiceId> {
+        let of_graph =
+            self.causes_of(service, graph).into_iter().map(|name| graph.services().identity(&name));
+        let finding =
+            self.first_about(service).filter(|(one, own)| one.service != *own && !one.service.is_empty());
+        of_graph.chain(finding.map(|(one, _)| self.services.identity(&one.service))).collect()
     }
 
     /// Whether [`Self::sentence`] is about the failed requests of `service` itself.

@@ -10,6 +10,7 @@ fn alert(tenant: &str, name: &str, ends_ns: i64) -> Arc<QueuedAlert> {
         generator_url: String::new(),
         value: None,
         failure: None,
+        causes: Vec::new(),
         provenance: None,
         reading: None,
     };

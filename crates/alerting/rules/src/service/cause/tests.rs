@@ -93,3 +93,12 @@ async fn a_service_gets_no_sentence_about_its_namesake() {
         assert_eq!(findings.sentence(&service).as_deref(), expected, "{namespace}");
     }
 }
+
+#[test]
+fn the_causes_in_the_evidence_are_named_also_for_a_service_without_spans() {
+    let findings = ongoing(vec![finding("c", &["a", "b", "proxy"])]);
+    let chain = graph(&[("user", "a", 50.0, 20.0), ("a", "b", 50.0, 20.0)]);
+    let names =
+        |service| findings.named_causes(&Service::named(service), &chain).into_iter().map(|id| id.name);
+    assert_eq!(["proxy", "a", "c"].map(|service| Vec::from_iter(names(service)).join(" ")), ["c", "b c", ""]);
+}
