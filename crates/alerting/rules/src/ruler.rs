@@ -246,6 +246,16 @@ impl Ruler {
         }
     }
 
+    /// Notes that [`Ruler::erase`] has got all requests from before the start.
+    pub fn confirm_earlier_erasures(&self) {
+        self.environment.shares.has_earlier_erasures.send_replace(true);
+    }
+
+    /// Waits for [`Ruler::confirm_earlier_erasures`].
+    pub async fn wait_for_earlier_erasures(&self) {
+        let _ = self.environment.shares.has_earlier_erasures.subscribe().wait_for(|has_all| *has_all).await;
+    }
+
     /// Drops the alerts of `tenant` without a message. Groups that are still defined begin again without a state.
     pub async fn forget_tenant(&self, tenant: &Tenant) {
         let mut ended = Vec::new();

@@ -4,15 +4,25 @@ use anyhow::{Result, ensure};
 use api::context::Context;
 use bucket::Bucket;
 use deletion::deletes::DeleteRequests;
+use model::Tenant;
 use pushgateway::GroupHolder;
-use std::sync::Arc;
+use rules::Ruler;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
 use tenant_state::{Documents, Holders, StateKind};
+
+/// Time between two checks whether the delete requests have been read.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Collects the holders, and passes the delete requests to them for as long as the result lives.
 ///
 /// # Errors
 /// If a kind lacks its holder. Every test that starts a server fails then.
-pub async fn start(context: &Context, bucket: &Bucket, deletes: &DeleteRequests) -> Result<Arc<Holders>> {
+pub async fn start(
+    context: &Context,
+    bucket: &Bucket,
+    deletes: &Arc<DeleteRequests>,
+) -> Result<Arc<Holders>> {
     let mut holders = Holders::default();
     crate::alert_holders::add(&mut holders, context);
     add_objects(&mut holders, context);
@@ -25,7 +35,25 @@ pub async fn start(context: &Context, bucket: &Bucket, deletes: &DeleteRequests)
     );
     let holders = Arc::new(holders);
     deletes.set_holders(&holders).await;
+    if let Some(rules) = &context.services().rules {
+        let confirmed =
+            confirm_earlier_erasures(deletes.clone(), Arc::downgrade(&holders), rules.ruler.clone());
+        task::spawn("earlier_erasures", confirmed);
+    }
     Ok(holders)
+}
+
+/// Tells `ruler` when it has got the requests from before the start. They are read in the background, so the first round of the
+/// holders may have had none.
+async fn confirm_earlier_erasures(deletes: Arc<DeleteRequests>, holders: Weak<Holders>, ruler: Arc<Ruler>) {
+    while deletes.all(&Tenant::single()).is_err() {
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+    if let Some(holders) = holders.upgrade() {
+        // It waits for a round in progress, and passes on what is left.
+        deletes.set_holders(&holders).await;
+        ruler.confirm_earlier_erasures();
+    }
 }
 
 /// Adds the holders of what people have written.

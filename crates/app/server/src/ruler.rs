@@ -34,6 +34,9 @@ use tokio::sync::watch;
 /// Time between two checks whether rule files have changed.
 const FILE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
+/// Longest wait for the delete requests at the start. After it, rules are evaluated and restore their alerts later.
+const ERASURE_WAIT: Duration = Duration::from_secs(5);
+
 /// Parts of the process that rules use.
 pub struct RulerParts<'a> {
     /// Configuration.
@@ -110,6 +113,7 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
     let objects = parts.objects.cloned();
     task::spawn("ruler_start", async move {
         wait_until_ready(&stores).await;
+        let _ = tokio::time::timeout(ERASURE_WAIT, ruler.wait_for_earlier_erasures()).await;
         if let Some(objects) = objects {
             task::spawn("kubernetes_rules", objects.follow_rules(ruler.clone()));
         }
@@ -177,7 +181,7 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
         external: Arc::new(External { labels: Labels::from_pairs(labels), url: external_url(parts.config) }),
         pool,
         clock: parts.clock.clone(),
-        shares: Shares::new(ruler.max_concurrent_evals),
+        shares: Shares::new(ruler.max_concurrent_evals).awaiting_earlier_erasures(),
         quotas: parts.quotas.clone(),
         resend_ns: ruler.resend_delay.ns(),
         outage_tolerance_ns: ruler.for_outage_tolerance.ns(),

@@ -127,6 +127,10 @@ impl GroupEvaluator {
         lookback_ns: i64,
         now_ns: i64,
     ) -> Result<Option<i64>> {
+        // Only a delete request tells that an alert has ended by it, because its series have no stale marker.
+        if !*self.environment.shares.has_earlier_erasures.borrow() {
+            return Err(base::Error::unavailable("the delete requests are not read yet"));
+        }
         let (environment, share) = (self.environment.clone(), self.share.clone());
         let _permit = environment.shares.evaluation(&share).await;
         let group = GoQuoted(&self.group.key.to_string()).to_string();

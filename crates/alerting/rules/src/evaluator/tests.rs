@@ -604,3 +604,18 @@ async fn evidence_and_causes_are_those_of_the_alerts_own_service() {
     assert_eq!((all.lines().next(), failure), (Some(expected), None));
     assert!(!all.contains("runs version"), "{all}");
 }
+
+#[tokio::test]
+async fn no_alert_is_restored_before_the_earlier_delete_requests_are_known() {
+    let (fixture, group) = (Fixture::new(), "{name: g, rules: [{alert: Down, expr: up == 0}]}");
+    fixture.push("a", 0, 0.0).await;
+    evaluate(&mut fixture.evaluator(group, None), 1).await;
+    let mut restarted = Fixture::over(fixture.store.clone());
+    Arc::make_mut(&mut restarted.environment).shares = Shares::new(1).awaiting_earlier_erasures();
+    let mut evaluator = restarted.evaluator(group, None);
+    assert!(freeze::freezes(&evaluator.restore((START + 16) * S).await.unwrap_err()), "it is tried again");
+    assert_eq!(evaluator.rules[0].alerts.active().count(), 0);
+    restarted.environment.shares.has_earlier_erasures.send_replace(true);
+    evaluator.restore((START + 16) * S).await.unwrap();
+    assert_eq!(evaluator.rules[0].alerts.active().count(), 1);
+}
