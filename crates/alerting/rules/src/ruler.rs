@@ -232,6 +232,16 @@ impl Ruler {
         slis
     }
 
+    /// Names of the labels in the policies of all groups, each with the tenant of its group.
+    pub fn policy_labels(&self) -> BTreeSet<(Tenant, String)> {
+        let mut labels = BTreeSet::new();
+        for GroupTask { group, .. } in self.groups.lock().values() {
+            let matchers = group.definition.owner.iter().flat_map(|owner| owner.policy.matchers()).flatten();
+            labels.extend(matchers.map(|matcher| (group.key.tenant.clone(), matcher.name.clone())));
+        }
+        labels
+    }
+
     /// Hides what `erasure` may have deleted in the alerts of all groups that read its tenant, and lets these confirm their alerts.
     pub fn erase(&self, erasure: &Erasure) {
         if !self.environment.shares.erasures.learn(erasure, self.environment.clock.now_ns()) {

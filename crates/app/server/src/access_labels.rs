@@ -1,40 +1,49 @@
 //! Tells the span metrics and label aggregation which labels the access policies of each tenant use.
 
-use api::context::Access;
+use api::context::{Access, RuleServices};
 use auth::token::Restriction;
 use config::Config;
 use model::{Signal, Tenant};
+use rules::Ruler;
 use spanmetrics::{AccessLabels, SpanMetrics};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// Time after which the selectors of a new token count.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
+/// Shortest time between two updates while many rule groups change.
+const PAUSE: Duration = Duration::from_millis(100);
+
 /// Label that the policies of a gateway are taken to use, since they arrive only with queries.
 const GATEWAY_LABEL: &str = "namespace";
 
-/// Follows the role bindings and service tokens from now on. Personal tokens do not count, or any viewer could add series.
-pub fn start(config: Arc<Config>, access: Access, metrics: Arc<SpanMetrics>) {
-    metrics.set_access_labels(by_tenant(&config, &access));
-    if config.trefoil.require_token {
-        task::spawn_restarting("access_labels", move || {
-            follow(config.clone(), access.clone(), metrics.clone())
-        });
-    }
+/// Follows the role bindings, service tokens and rule groups from now on. A group keeps its policy when its token is revoked. Personal
+/// tokens do not count, or any viewer could add series.
+pub fn start(config: Arc<Config>, access: Access, ruler: Arc<Ruler>, metrics: Arc<SpanMetrics>) {
+    metrics.set_access_labels(by_tenant(&config, &access, &ruler.policy_labels()));
+    task::spawn_restarting("access_labels", move || {
+        follow(config.clone(), access.clone(), ruler.clone(), metrics.clone())
+    });
 }
 
 /// Keeps label aggregation from removing the labels of policies. A team would lose its data, and a selector such as
 /// `{team!="bank"}` would permit the bank's sums.
-pub fn protect(config: Arc<Config>, access: Access, metrics: &store::Store) {
+pub fn protect(config: Arc<Config>, access: Access, rules: &RuleServices, metrics: &store::Store) {
+    // The ruler holds the stores.
+    let (ruler, store) = (Arc::downgrade(&rules.ruler), rules.store.as_ref().map(Arc::downgrade));
     metrics.set_policy_labels(Arc::new(move |tenant, mut labels| {
-        let (config, access) = (config.clone(), access.clone());
+        let (config, access, ruler, store) = (config.clone(), access.clone(), ruler.clone(), store.clone());
         Box::pin(async move {
             if config.trefoil.require_token {
                 access.tokens.refresh().await?;
             }
-            let all = by_tenant(&config, &access);
+            let is_read = store.is_none_or(|store| store.upgrade().is_some_and(|store| store.is_read()));
+            let Some(ruler) = ruler.upgrade().filter(|_| is_read) else {
+                return Err(base::Error::unavailable("the rules are not read yet"));
+            };
+            let all = by_tenant(&config, &access, &ruler.policy_labels());
             let names =
                 [None, Some(tenant)].into_iter().filter_map(|key| all.get(&key)).flat_map(|of| of.keys());
             let used: Vec<String> =
@@ -49,15 +58,25 @@ pub fn protect(config: Arc<Config>, access: Access, metrics: &store::Store) {
     }));
 }
 
-async fn follow(config: Arc<Config>, access: Access, metrics: Arc<SpanMetrics>) {
+async fn follow(config: Arc<Config>, access: Access, ruler: Arc<Ruler>, metrics: Arc<SpanMetrics>) {
+    let mut changes = ruler.changes();
+    let mut of_rules = ruler.policy_labels();
     loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        metrics.set_access_labels(by_tenant(&config, &access));
+        metrics.set_access_labels(by_tenant(&config, &access, &of_rules));
+        tokio::time::sleep(PAUSE).await;
+        tokio::select! {
+            _ = changes.changed() => of_rules = ruler.policy_labels(),
+            () = tokio::time::sleep(POLL_INTERVAL - PAUSE), if config.trefoil.require_token => {}
+        }
     }
 }
 
 /// Returns the labels of each tenant; `None` stands for all tenants.
-fn by_tenant(config: &Config, access: &Access) -> BTreeMap<Option<Tenant>, AccessLabels> {
+fn by_tenant(
+    config: &Config,
+    access: &Access,
+    of_rules: &BTreeSet<(Tenant, String)>,
+) -> BTreeMap<Option<Tenant>, AccessLabels> {
     let mut all = BTreeMap::<_, AccessLabels>::new();
     let mut add = |tenant: Option<Tenant>, name: &str| {
         all.entry(tenant)
@@ -67,6 +86,7 @@ fn by_tenant(config: &Config, access: &Access) -> BTreeMap<Option<Tenant>, Acces
     if config.lbac.enabled {
         add(None, GATEWAY_LABEL);
     }
+    of_rules.iter().for_each(|(tenant, name)| add(Some(tenant.clone()), name));
     let of_bindings = config.trefoil.role_bindings.iter().map(|binding| {
         let tenants = binding.tenants.iter().map(|id| Tenant::new(id).ok().filter(|_| id != "*"));
         (tenants.collect::<Vec<_>>(), binding.selectors.clone())

@@ -140,8 +140,8 @@ pub async fn start(
     let access = open_access(foundation, &core)?;
     crate::daily_export::start(&core, bucket, stores, node, cluster.clone())?;
     let metadata = keep_metric_metadata(&core, bucket, &stores.shared().metrics)?;
-    crate::access_labels::protect(config.clone(), access.clone(), &stores.shared().metrics);
-    crate::access_labels::start(config.clone(), access.clone(), span_metrics.clone());
+    crate::access_labels::protect(config.clone(), access.clone(), &rules, &stores.shared().metrics);
+    crate::access_labels::start(config.clone(), access.clone(), rules.ruler.clone(), span_metrics.clone());
     let scraper = scraper::start(&core, stores, tenant_rules.clone(), node.sources())?;
     remote_write::send_metadata(&forwarder, core.admission.clone(), tenancy.clone());
     let reloaded = ReloadedParts { scraper: scraper.clone(), forwarder, rule_files };

@@ -619,3 +619,15 @@ async fn no_alert_is_restored_before_the_earlier_delete_requests_are_known() {
     evaluator.restore((START + 16) * S).await.unwrap();
     assert_eq!(evaluator.rules[0].alerts.active().count(), 1);
 }
+
+#[tokio::test]
+async fn the_ruler_names_the_labels_in_the_policies_of_its_groups() {
+    let fixture = Fixture::new();
+    let ruler = crate::Ruler::new(Environment::clone(&fixture.environment), GroupDefaults::every(HOUR_NS));
+    let group = fixture.evaluator(ALERT, None).group;
+    let Group { key, definition, .. } = &*group;
+    let policy = policy::Policy::new(&[r#"{team="shop"}"#.to_owned()], Default::default()).unwrap();
+    let owner = Some(crate::owner::Owner { name: "revoked".to_owned(), policy });
+    ruler.set_groups(|_| true, vec![(key.clone(), crate::file::RuleGroup { owner, ..definition.clone() })]);
+    assert_eq!(ruler.policy_labels(), [(Tenant::single(), "team".to_owned())].into());
+}
