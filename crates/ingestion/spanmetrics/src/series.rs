@@ -25,9 +25,6 @@ const OVERFLOW_KEY: u8 = u8::MAX - 1;
 /// Time after which a group without new spans is forgotten, in nanoseconds.
 const STALE_NS: i64 = 15 * base::unit::MINUTE_NS;
 
-/// Time between two samples of a group without new spans, in nanoseconds. Queries find samples of the last five minutes.
-const IDLE_NS: i64 = 2 * base::unit::MINUTE_NS;
-
 /// Shortest time between two exemplars of a histogram, in nanoseconds.
 const EXEMPLAR_INTERVAL_NS: i64 = base::unit::MINUTE_NS;
 
@@ -55,10 +52,8 @@ pub struct Group {
     began_ns: i64,
     /// Time of the last change, Unix nanoseconds.
     updated_ns: i64,
-    /// Time of the last samples, Unix nanoseconds.
-    written_ns: i64,
-    /// Whether values begin at 0, and only grow.
-    is_counter: bool,
+    /// Whether these are counters whose first sample of 0 is not written yet.
+    needs_zero: bool,
     /// Hashed name of the service.
     holder: u32,
     room: Room,
@@ -77,8 +72,6 @@ enum Room {
 struct Series {
     labels: Labels,
     value: f64,
-    /// Value of the last sample.
-    written: f64,
 }
 
 #[derive(Debug)]
@@ -151,14 +144,12 @@ impl Family<'_> {
             Histogram { buckets, sum, count, slowest: None, exemplar_ns: i64::MIN }
         });
         let histograms = histograms.collect();
-        let is_counter = !self.is_gauge;
         Group {
             counters,
             histograms,
             began_ns: i64::MAX,
             updated_ns: 0,
-            written_ns: i64::MIN,
-            is_counter,
+            needs_zero: !self.is_gauge,
             holder,
             room,
         }
@@ -167,7 +158,7 @@ impl Family<'_> {
 
 impl Series {
     fn new(labels: Labels) -> Self {
-        Self { labels, value: 0.0, written: 0.0 }
+        Self { labels, value: 0.0 }
     }
 }
 
@@ -313,9 +304,8 @@ impl SeriesTable {
         (self.series.total() + self.reserves.total() + self.fixed_series) as usize
     }
 
-    /// Adds a sample of each series at `now_ns` to `batch`, of idle ones only now and then. Where the last collection, at
-    /// `last_ns`, left out a series that changed since, its old value is added for that time; for a new series that is 0. So
-    /// an increase is found where it was. Groups that got nothing for long end.
+    /// Adds a sample of each series at `now_ns` to `batch`. A new counter also gets a 0 at the last collection, `last_ns`, so that
+    /// `rate` finds its first increase. Groups that got nothing for long end.
     pub fn collect(&mut self, batch: &mut BatchBuilder, now_ns: i64, last_ns: i64, trace_id_label: &str) {
         self.remove_groups(|group| {
             let is_stale = now_ns.saturating_sub(group.updated_ns) > STALE_NS;
@@ -360,20 +350,14 @@ impl Group {
         is_stale: bool,
         trace_id_label: &str,
     ) {
-        let is_changed = self.updated_ns >= last_ns;
-        if !is_changed && !is_stale && now_ns.saturating_sub(self.written_ns) < IDLE_NS {
-            return;
-        }
-        let before_ns = (self.is_counter && is_changed && self.written_ns < last_ns).then_some(last_ns);
-        self.written_ns = now_ns;
-        let mut add = |series: &mut Series, value: f64, exemplar: Option<Exemplar>| {
+        let needs_zero = std::mem::take(&mut self.needs_zero);
+        let mut add = |series: &Series, value: f64, exemplar: Option<Exemplar>| {
             let mut row = |ts_ns: i64, value: f64| {
                 batch.add_row(RowRef { ts_ns, body: &float_body(value), metadata: LabelsRef::EMPTY });
             };
-            if let Some(before_ns) = before_ns {
-                row(before_ns, series.written);
+            if needs_zero {
+                row(last_ns, 0.0);
             }
-            series.written = value;
             row(now_ns, if is_stale { f64::from_bits(STALE_BITS) } else { value });
             if let Some(Exemplar { value, trace, ts_ns, .. }) = exemplar {
                 let metadata = Labels::from_pairs([(trace_id_label, hex::encode(&trace).as_str())]);
@@ -382,20 +366,18 @@ impl Group {
             }
             batch.end_stream(series.labels.as_ref());
         };
-        for counter in &mut self.counters {
-            let value = counter.value;
-            add(counter, value, None);
+        for counter in &self.counters {
+            add(counter, counter.value, None);
         }
         for histogram in &mut self.histograms {
             let exemplar = histogram.exemplar(now_ns);
             let mut cumulative = 0.0;
-            for (at, bucket) in histogram.buckets.iter_mut().enumerate() {
+            for (at, bucket) in histogram.buckets.iter().enumerate() {
                 cumulative += bucket.value;
                 add(bucket, cumulative, exemplar.filter(|exemplar| exemplar.bucket == at));
             }
-            for series in [&mut histogram.sum, &mut histogram.count] {
-                let value = series.value;
-                add(series, value, None);
+            for series in [&histogram.sum, &histogram.count] {
+                add(series, series.value, None);
             }
         }
     }

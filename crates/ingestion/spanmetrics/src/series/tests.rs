@@ -62,22 +62,14 @@ fn series_begin_at_zero_and_go_on() {
 }
 
 #[test]
-fn idle_series_are_written_now_and_then() {
+fn idle_series_get_a_sample_at_each_collection() {
     let mut table = SeriesTable::default();
     add(&mut table, "a", 0.5, SECOND_NS);
     collected(&mut table, 15 * SECOND_NS, 0);
-    let written: Vec<i64> = (2..20)
-        .map(|at| 15 * at)
-        .filter(|second| !collected(&mut table, second * SECOND_NS, (second - 15) * SECOND_NS).is_empty())
-        .collect();
-    assert_eq!(written, [135, 255]);
-    add(&mut table, "a", 0.5, 290 * SECOND_NS);
-    let samples = collected(&mut table, 300 * SECOND_NS, 285 * SECOND_NS);
-    assert!(
-        samples.contains(&"c,a=1@285".to_owned()) && samples.contains(&"c,a=2@300".to_owned()),
-        "{samples:?}"
-    );
-    assert_eq!(samples.len(), 6 * 2 + 1);
+    for second in (30..=900).step_by(15) {
+        let samples = collected(&mut table, second * SECOND_NS, (second - 15) * SECOND_NS);
+        assert!(samples.len() == 6 && samples.contains(&format!("c,a=1@{second}")), "{second}: {samples:?}");
+    }
 }
 
 #[test]

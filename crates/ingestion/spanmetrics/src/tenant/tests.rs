@@ -55,7 +55,6 @@ fn metrics(limits: Limits) -> TenantMetrics {
 
 /// Values of `metric` by the other labels, as `name=value,…`. Zeros are left out.
 fn values(metrics: &mut TenantMetrics, metric: &str) -> BTreeMap<String, f64> {
-    // Late enough for series that other calls have read.
     let now_ns = metrics.collected_ns + 200 * SECOND_NS;
     let (batch, _) = metrics.collect(&Tenant::single(), now_ns);
     let streams = batch.streams().filter(|stream| stream.labels.get("__name__") == Some(metric));
