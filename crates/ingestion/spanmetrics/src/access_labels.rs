@@ -2,25 +2,67 @@
 //! can read them.
 
 use crate::settings::RESERVED_LABELS;
-use crate::spans::{attribute, set};
+use crate::spans::{attribute, cut, set};
+use model::span::RESOURCE;
 use model::{Labels, LabelsBuilder, LabelsRef};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 /// Labels that have another meaning in histograms, the service graph and the counters of SLOs.
 const FIXED_LABELS: [&str; 5] = ["le", "client", "server", "connection_type", "latency"];
 
+/// Prefixes of a label that holds for a whole series, or for one end of an edge.
+const SIDES: [&str; 3] = ["", "client_", "server_"];
+
 /// Names of access labels, each with the labels of a stream of spans that may hold its value, in the order of precedence.
 pub type AccessLabels = BTreeMap<String, Vec<String>>;
+
+/// The access labels whose names have no other meaning in span metrics.
+fn inherited(names: &AccessLabels) -> impl Iterator<Item = (&String, &Vec<String>)> {
+    let is_fixed = |name: &str| RESERVED_LABELS.contains(&name) || FIXED_LABELS.contains(&name);
+    names.iter().filter(move |(name, _)| !(name.starts_with("__") || is_fixed(name)))
+}
+
+/// Returns the name under which the dimension `label` is stored in a series with the labels `access`; `None` if it adds nothing.
+///
+/// Policies select by the resource, and a dimension can come from a span. So a label that policies test gets the prefix `__` if the
+/// resource has another value.
+pub fn dimension_label<'a>(
+    names: &AccessLabels,
+    access: &Labels,
+    label: &'a str,
+    value: &str,
+) -> Option<Cow<'a, str>> {
+    let value = cut(value);
+    if value.is_empty() || access.get(label) == Some(value) {
+        return None;
+    }
+    let is_foreign = |(name, sources): (&String, &Vec<String>)| {
+        SIDES.iter().any(|side| {
+            let is_tested = label
+                .strip_prefix(side)
+                .is_some_and(|rest| rest == name || sources.iter().any(|source| is_label_of(rest, source)));
+            let ends = SIDES.iter().filter(|end| side.is_empty() || end.is_empty() || *end == side);
+            let is_of_end = |own: &str| ends.clone().any(|end| own.strip_prefix(end) == Some(name.as_str()));
+            let mut values = access.iter().filter(|(own, _)| is_of_end(own)).peekable();
+            is_tested && values.peek().is_some() && values.all(|(_, own)| own != value)
+        })
+    };
+    Some(if inherited(names).any(is_foreign) { format!("__{label}").into() } else { label.into() })
+}
+
+/// Whether `label` is the name that the resource attribute in `source` has in metrics.
+fn is_label_of(label: &str, source: &str) -> bool {
+    let attribute = source.strip_prefix(RESOURCE).unwrap_or(source);
+    attribute.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).eq(label.chars())
+}
 
 /// Returns the access labels of a stream of spans.
 pub fn of_stream(names: &AccessLabels, stream: LabelsRef<'_>) -> Labels {
     let mut labels = LabelsBuilder::default();
-    for (name, sources) in names {
-        if !(name.starts_with("__") || RESERVED_LABELS.iter().chain(&FIXED_LABELS).any(|fixed| fixed == name))
-        {
-            let mut values = sources.iter().filter_map(|source| attribute(stream, source));
-            set(&mut labels, name, values.find(|value| !value.is_empty()).unwrap_or(""));
-        }
+    for (name, sources) in inherited(names) {
+        let mut values = sources.iter().filter_map(|source| attribute(stream, source));
+        set(&mut labels, name, values.find(|value| !value.is_empty()).unwrap_or(""));
     }
     labels.build()
 }

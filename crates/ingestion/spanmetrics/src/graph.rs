@@ -11,7 +11,7 @@ use crate::access_labels;
 use crate::overflow::Subject;
 use crate::series::{Family, SeriesTable, holder};
 use crate::settings::{Dimension, Settings};
-use crate::spans::{ResourceLabels, attribute, set, set_access};
+use crate::spans::{ResourceLabels, attribute, end_key, set, set_access};
 use base::shares::Shares;
 use hashbrown::HashMap;
 use model::span::{SpanHead, SpanId, TraceId};
@@ -465,14 +465,15 @@ impl<'a> Request<'a> {
             return;
         }
         let dimensions = self.dimensions(settings);
+        let dimensions = Vec::from_iter(dimensions.iter().filter_map(|(label, value)| {
+            Some((access_labels::dimension_label(&table.access, &self.access, label, value)?, value.as_str()))
+        }));
         let mut key = Vec::with_capacity(KEY_BYTES);
         key.push(GRAPH_KEY);
         for text in [self.client, self.server, self.connection] {
             varint::put_bytes(&mut key, text.as_bytes());
         }
-        dimensions.iter().for_each(|(_, value)| varint::put_bytes(&mut key, value.as_bytes()));
-        let is_free = |name: &[u8]| dimensions.iter().all(|(label, _)| label.as_bytes() != name);
-        self.access.as_ref().write_filtered(|name, _| is_free(name), &mut key);
+        end_key(&mut key, &self.access, &dimensions);
         let family = Family {
             counters: &[REQUESTS, FAILED],
             histograms: &[SERVER_SECONDS, CLIENT_SECONDS],
@@ -481,7 +482,7 @@ impl<'a> Request<'a> {
             subject: Subject::Connection,
         };
         let group = table.group(&key, &family, self.client, settings.max_series, now_ns, |labels| {
-            set_access(labels, &self.access, is_free);
+            set_access(labels, &self.access);
             set(labels, "client", self.client);
             set(labels, "server", self.server);
             set(labels, "connection_type", self.connection);

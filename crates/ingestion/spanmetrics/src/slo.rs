@@ -57,7 +57,7 @@ pub fn observe(
     // The limits on rules bound these series. But senders choose the values of access labels, so these need a bound of their own.
     let max_series = if resource.access.is_empty() { usize::MAX } else { max_series.saturating_mul(2) };
     let group = table.group(key, &FAMILY, service, max_series, now_ns, |labels| {
-        set_access(labels, &resource.access, |_| true);
+        set_access(labels, &resource.access);
         set(labels, "service", service);
         if let Some(latency_ns) = latency_ns {
             set(labels, "latency", &(latency_ns as f64 / 1e9).to_string());

@@ -1,11 +1,13 @@
 //! Span metrics: calls, latencies and bytes by service, operation, kind and status.
 
+use crate::access_labels::dimension_label;
 use crate::overflow::Subject;
 use crate::series::{Family, SeriesTable};
 use crate::settings::{Dimension, INTRINSIC_LABELS, Settings, label_name};
 use model::span::{RESOURCE, SPAN_KINDS, STATUS_CODES, SpanHead};
 use model::varint;
 use model::{Labels, LabelsBuilder, LabelsRef, RowRef};
+use std::borrow::Cow;
 use std::sync::Arc;
 
 /// Counter of spans.
@@ -119,23 +121,20 @@ pub fn observe(
         let labels = INTRINSIC_LABELS.into_iter().zip(values).zip(settings.intrinsic);
         labels.filter(|(_, is_enabled)| *is_enabled).map(|(label, _)| label)
     };
-    let value_of =
-        |dimension: &Dimension| resource.attribute(row.metadata, &dimension.attribute).unwrap_or("");
+    let dimensions =
+        Vec::from_iter(settings.dimensions.iter().filter_map(|Dimension { attribute, label }| {
+            let value = resource.attribute(row.metadata, attribute)?;
+            Some((dimension_label(&table.access, &resource.access, label, value)?, value))
+        }));
     key.clear();
     key.push(SPAN_KEY);
     intrinsic().for_each(|(_, value)| varint::put_bytes(key, cut(value).as_bytes()));
-    settings
-        .dimensions
-        .iter()
-        .for_each(|dimension| varint::put_bytes(key, cut(value_of(dimension)).as_bytes()));
     if settings.target_info {
         let (job, instance) = target(resource);
         varint::put_bytes(key, cut(&job).as_bytes());
         varint::put_bytes(key, cut(instance).as_bytes());
     }
-    let is_free =
-        |name: &[u8]| settings.dimensions.iter().all(|dimension| dimension.label.as_bytes() != name);
-    resource.access.as_ref().write_filtered(|name, _| is_free(name), key);
+    end_key(key, &resource.access, &dimensions);
     let counters: &[_] = match (settings.calls, settings.size) {
         (true, true) => &[CALLS, SIZE],
         (true, false) => &[CALLS],
@@ -146,9 +145,9 @@ pub fn observe(
     let subject = if status == "STATUS_CODE_ERROR" { Subject::FailedSpans } else { Subject::OtherSpans };
     let family = Family { counters, histograms, bounds: &settings.latency_bounds, is_gauge: false, subject };
     let group = table.group(key, &family, resource.service, settings.max_series, now_ns, |labels| {
-        set_access(labels, &resource.access, is_free);
+        set_access(labels, &resource.access);
         intrinsic().for_each(|(label, value)| set(labels, label, value));
-        settings.dimensions.iter().for_each(|dimension| set(labels, &dimension.label, value_of(dimension)));
+        dimensions.iter().for_each(|(label, value)| set(labels, label, value));
         if settings.target_info {
             let (job, instance) = target(resource);
             set(labels, "job", &job);
@@ -201,22 +200,35 @@ pub fn observe_target(
         subject: Subject::Target,
     };
     let group = table.group(key, &family, resource.service, settings.max_series, now_ns, |labels| {
-        set_access(labels, &resource.access, |_| true);
         for (name, value) in resource.labels.iter() {
             if let Some(label) = target_label(name) {
                 set(labels, &label, value);
             }
         }
+        set_access(labels, &resource.access);
         set(labels, "job", &job);
         set(labels, "instance", instance);
     });
     group.set(0, 1.0);
 }
 
-/// Sets the labels of `access` for whose names `is_free` holds.
-pub fn set_access(labels: &mut LabelsBuilder, access: &Labels, is_free: impl Fn(&[u8]) -> bool) {
-    access
-        .iter()
-        .filter(|(name, _)| is_free(name.as_bytes()))
-        .for_each(|(name, value)| set(labels, name, value));
+/// Sets the labels of `access`.
+pub fn set_access(labels: &mut LabelsBuilder, access: &Labels) {
+    access.iter().for_each(|(name, value)| set(labels, name, value));
+}
+
+/// Ends the key of a group with its access labels and dimensions. They are sorted together, because a label can come from either,
+/// and equal labels need equal keys.
+pub fn end_key(key: &mut Vec<u8>, access: &Labels, dimensions: &[(Cow<'_, str>, &str)]) {
+    let put = |(label, value): (&str, &str)| {
+        varint::put_bytes(key, label.as_bytes());
+        varint::put_bytes(key, cut(value).as_bytes());
+    };
+    if dimensions.is_empty() {
+        return access.iter().for_each(put);
+    }
+    let mut all =
+        Vec::from_iter(dimensions.iter().map(|(label, value)| (&**label, *value)).chain(access.iter()));
+    all.sort_unstable();
+    all.into_iter().for_each(put);
 }

@@ -1,3 +1,4 @@
+mod dimensions;
 mod overflow;
 
 use super::*;
