@@ -330,6 +330,10 @@ pub fn refusal(status: u16, text: &str, path: &str) -> String {
         (401, text) => {
             format!("{text} (status 401); see --token, --username and --bearer-token, or run `trefoil login`")
         }
+        (404, _) if path.ends_with("/alerts") => format!(
+            "the server has no {path}; is --addr the address of Trefoil, without a path? \
+             The alerts of an opened incident file are only in its UI: click the title of the incident"
+        ),
         (404, _) => format!("the server has no {path}; is --addr the address of Trefoil, without a path?"),
         (301..=303, _) => {
             format!(

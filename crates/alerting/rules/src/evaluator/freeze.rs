@@ -126,7 +126,7 @@ impl GroupEvaluator {
             return Ok(());
         }
         Err(Error::unavailable(
-            "pushes could not be stored for a while, and senders have not delivered the data of this rule yet",
+            "the server was down or could not store pushes for a while, and senders have not delivered the data of this rule yet",
         ))
     }
 

@@ -19,6 +19,13 @@ pub const KEYS: &Table<'_> = &[
     ("scrape_config_files", used_as("scrape_config_files")),
     ("rule_files", used_as("rule_files")),
     ("alerting", used_as("alerting")),
+    (
+        "alertmanager",
+        refused(
+            "Prometheus has no such key; to use the built-in Alertmanager with a file of Prometheus, remove the key and pass \
+             --set alertmanager.fallback_config_file=FILE",
+        ),
+    ),
     ("remote_write", used_as("remote_write")),
     ("remote_read", ignored("queries read only what is stored here; Trefoil itself answers remote read")),
     ("storage.tsdb.retention.time", used_as("limits_config.compactor_blocks_retention_period")),
