@@ -7,10 +7,12 @@ use super::value::Value;
 use crate::go;
 use base::{Error, Result};
 use jiff::tz::TimeZone;
-use jiff::{SignedDuration, Timestamp, Zoned};
+use jiff::{SignedDuration, Span, Timestamp, Zoned};
 use std::rc::Rc;
 
 const TIME: &[Type] = &[Type::Time];
+
+const RFC3339_NANO: &str = "2006-01-02T15:04:05.999999999Z07:00";
 
 pub(super) const FUNCTIONS: &[Function] = &[
     function("__timestamp__", &[], None, |context, _| Ok(time_value(context.ts_ns))),
@@ -30,13 +32,14 @@ pub(super) const FUNCTIONS: &[Function] = &[
         Ok(parse_time(text(args, 0), text(args, 1), TimeZone::UTC))
     }),
     function("toDateInZone", &[Text, Text, Text], None, |_, args| {
-        let zone = TimeZone::get(text(args, 1)).unwrap_or(TimeZone::UTC);
+        let zone = time_zone(text(args, 1)).unwrap_or(TimeZone::UTC);
         Ok(parse_time(text(args, 0), text(args, 2), zone))
     }),
     function("unixToTime", &[Text], None, |_, args| unix_to_time(text(args, 0))),
 ];
 
-/// Methods of `time.Time`.
+/// Methods of `time.Time`. Go's templates cannot call those with several results, such as `Date` and `Zone`. The binary encodings
+/// are left out.
 pub(super) const TIME_METHODS: &[Function] = &[
     function("Year", &[], None, |_, args| Ok(Value::Int(time(args, 0).year().into()))),
     function("Month", &[], None, |_, args| Ok(Value::Month(time(args, 0).month().into()))),
@@ -60,36 +63,42 @@ pub(super) const TIME_METHODS: &[Function] = &[
     function("IsZero", &[], None, |_, args| {
         Ok(Value::Bool(time(args, 0).timestamp() == zero_time().timestamp()))
     }),
-    function("UTC", &[], None, |_, args| Ok(to_utc(args))),
-    function("Local", &[], None, |_, args| Ok(to_utc(args))),
+    // Go returns bytes, which are readable only through `printf "%s"`. A text gives the same there.
+    function("MarshalText", &[], None, |_, args| Ok(Value::text(format(&time(args, 0), RFC3339_NANO)))),
+    function("MarshalJSON", &[], None, |_, args| {
+        Ok(Value::text(go::quote(&format(&time(args, 0), RFC3339_NANO))))
+    }),
+    function("GoString", &[], None, |_, args| Ok(Value::text(go_syntax(&time(args, 0))))),
+    function("IsDST", &[], None, |_, args| {
+        let time = time(args, 0);
+        Ok(Value::Bool(time.time_zone().to_offset_info(time.timestamp()).dst().is_dst()))
+    }),
+    function("Location", &[], None, |_, args| Ok(Value::Location(time(args, 0).time_zone().clone()))),
+    function("UTC", &[], None, |_, args| Ok(in_zone(args, TimeZone::UTC))),
+    function("Local", &[], None, |_, args| Ok(in_zone(args, TimeZone::system()))),
+    function("In", &[Type::Location], None, |_, args| match args.get(1) {
+        Some(Value::Location(zone)) => Ok(in_zone(args, zone.clone())),
+        _ => Ok(Value::Nil),
+    }),
     function("Add", &[Duration], None, |_, args| {
         let time = time(args, 0);
         let result = time.checked_add(SignedDuration::from_nanos(int(args, 1))).unwrap_or(time);
         Ok(Value::Time(Rc::new(result)))
     }),
     function("AddDate", &[Int, Int, Int], None, |_, args| {
-        let span = jiff::Span::new()
-            .try_years(int(args, 1))
-            .and_then(|span| span.try_months(int(args, 2)))
-            .and_then(|span| span.try_days(int(args, 3)));
         let time = time(args, 0);
-        let result = span.and_then(|span| time.checked_add(span)).unwrap_or(time);
+        let result = add_date(&time, int(args, 1), int(args, 2), int(args, 3)).unwrap_or(time);
         Ok(Value::Time(Rc::new(result)))
     }),
-    function("Sub", TIME, None, |_, args| {
-        let ns = unix_ns(args, 0) - unix_ns(args, 1);
-        Ok(Value::Duration(i64::try_from(ns).unwrap_or(if ns < 0 { i64::MIN } else { i64::MAX })))
-    }),
+    function("Sub", TIME, None, |_, args| Ok(saturated_duration(unix_ns(args, 0) - unix_ns(args, 1)))),
     function("Before", TIME, None, |_, args| Ok(Value::Bool(unix_ns(args, 0) < unix_ns(args, 1)))),
     function("After", TIME, None, |_, args| Ok(Value::Bool(unix_ns(args, 0) > unix_ns(args, 1)))),
     function("Equal", TIME, None, |_, args| Ok(Value::Bool(unix_ns(args, 0) == unix_ns(args, 1)))),
-    function("Truncate", &[Duration], None, |_, args| {
-        let (ns, unit) = (unix_ns(args, 0) - unix_ns_of(&zero_time()), i128::from(int(args, 1)));
-        let rest = if unit > 0 { ns.rem_euclid(unit) } else { 0 };
-        let time = time(args, 0);
-        let result = time.checked_sub(SignedDuration::from_nanos(rest as i64)).unwrap_or(time);
-        Ok(Value::Time(Rc::new(result)))
+    function("Compare", TIME, None, |_, args| {
+        Ok(Value::Int((unix_ns(args, 0) - unix_ns(args, 1)).signum() as i64))
     }),
+    function("Truncate", &[Duration], None, |_, args| Ok(aligned_time(args, truncated))),
+    function("Round", &[Duration], None, |_, args| Ok(aligned_time(args, rounded))),
 ];
 
 /// Methods of `time.Duration`.
@@ -100,10 +109,13 @@ pub(super) const DURATION_METHODS: &[Function] = &[
     function("Milliseconds", &[], None, |_, args| Ok(Value::Int64(int(args, 0) / 1_000_000))),
     function("Microseconds", &[], None, |_, args| Ok(Value::Int64(int(args, 0) / 1_000))),
     function("Nanoseconds", &[], None, |_, args| Ok(Value::Int64(int(args, 0)))),
+    function("Abs", &[], None, |_, args| Ok(Value::Duration(int(args, 0).saturating_abs()))),
+    function("Truncate", &[Duration], None, |_, args| Ok(aligned_duration(args, truncated))),
+    function("Round", &[Duration], None, |_, args| Ok(aligned_duration(args, rounded))),
     STRING,
 ];
 
-/// Methods of `time.Month` and `time.Weekday`.
+/// Methods of `time.Month`, `time.Weekday` and `*time.Location`.
 pub(super) const NAME_METHODS: &[Function] = &[STRING];
 
 const STRING: Function = function("String", &[], None, |_, args| {
@@ -135,8 +147,64 @@ fn time(args: &[Value<'_>], at: usize) -> Zoned {
     }
 }
 
-fn to_utc<'a>(args: &[Value<'a>]) -> Value<'a> {
-    Value::Time(Rc::new(time(args, 0).with_time_zone(TimeZone::UTC)))
+/// Finds a time zone by its name, as Go's `time.LoadLocation` does.
+pub fn time_zone(name: &str) -> Option<TimeZone> {
+    match name {
+        "" => Some(TimeZone::UTC),
+        "Local" => Some(TimeZone::system()),
+        name => TimeZone::get(name).ok(),
+    }
+}
+
+fn in_zone<'a>(args: &[Value<'a>], zone: TimeZone) -> Value<'a> {
+    Value::Time(Rc::new(time(args, 0).with_time_zone(zone)))
+}
+
+fn go_syntax(time: &Zoned) -> String {
+    let zone = match time.time_zone().iana_name().unwrap_or_default() {
+        "UTC" => "time.UTC".to_owned(),
+        name => format!("time.Location({})", go::quote(name)),
+    };
+    let (year, month_and_day) = (time.year(), format(time, "January, 2"));
+    let clock =
+        format!("{}, {}, {}, {}", time.hour(), time.minute(), time.second(), time.subsec_nanosecond());
+    format!("time.Date({year}, time.{month_and_day}, {clock}, {zone})")
+}
+
+/// Adds to the date. As in Go, days beyond the end of a month count into the next: a month after 31 January is in March.
+fn add_date(time: &Zoned, years: i64, months: i64, days: i64) -> Option<Zoned> {
+    let months = Span::new().try_months(years.checked_mul(12)?.checked_add(months)?).ok()?;
+    let days = Span::new().try_days(days.checked_add(i64::from(time.day()) - 1)?).ok()?;
+    let date = time.date().first_of_month().checked_add(months).ok()?.checked_add(days).ok()?;
+    date.to_datetime(time.time()).to_zoned(time.time_zone().clone()).ok()
+}
+
+/// Function that moves nanoseconds to a multiple of a unit. A unit that is not positive changes nothing.
+type Alignment = fn(i128, i128) -> i128;
+
+fn truncated(ns: i128, unit_ns: i128) -> i128 {
+    if unit_ns > 0 { ns - ns.rem_euclid(unit_ns) } else { ns }
+}
+
+fn rounded(ns: i128, unit_ns: i128) -> i128 {
+    truncated(ns + unit_ns.max(0) / 2, unit_ns)
+}
+
+/// Aligns the time since Go's zero time, so the time zone makes no difference.
+fn aligned_time<'a>(args: &[Value<'a>], align: Alignment) -> Value<'a> {
+    let (time, ns) = (time(args, 0), unix_ns(args, 0) - unix_ns_of(&zero_time()));
+    let change_ns = align(ns, int(args, 1).into()) - ns;
+    Value::Time(Rc::new(time.checked_add(SignedDuration::from_nanos(change_ns as i64)).unwrap_or(time)))
+}
+
+/// Aligns the magnitude of a duration, and keeps its sign.
+fn aligned_duration<'a>(args: &[Value<'a>], align: Alignment) -> Value<'a> {
+    let ns = i128::from(int(args, 0));
+    saturated_duration(ns.signum() * align(ns.abs(), int(args, 1).into()))
+}
+
+fn saturated_duration<'a>(ns: i128) -> Value<'a> {
+    Value::Duration(i64::try_from(ns).unwrap_or(if ns < 0 { i64::MIN } else { i64::MAX }))
 }
 
 fn unix_ns_of(time: &Zoned) -> i128 {

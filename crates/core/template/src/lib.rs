@@ -19,7 +19,7 @@ pub mod strings;
 mod tree;
 mod value;
 
-pub use dates::{time_value, zero_time_value};
+pub use dates::{time_value, time_zone, zero_time_value};
 pub use functions::{
     Call, Context, Function, FunctionTable, Host, Regexes, TEXT_BYTES_MAX, function, int, text, too_long,
 };

@@ -231,8 +231,8 @@ fn print_arg(out: &mut String, arg: &Value<'_>, verb: char, spec: FormatSpec) {
         (_, Value::Object(object)) if object.kind != ObjectKind::Struct => {
             print_arg(out, &object.content, verb, spec);
         }
-        ('v' | 's', Value::Object(_)) => pad(out, &arg.to_text(), spec),
-        _ => bad_verb(out, verb, arg),
+        ('v' | 's', Value::Object(_) | Value::Location(_)) => pad(out, &arg.to_text(), spec),
+        _ => bad_verb(out, verb, spec, arg),
     }
 }
 
@@ -250,14 +250,14 @@ fn map(out: &mut String, pairs: &[(&str, Value<'_>)], verb: char, spec: FormatSp
     out.push(']');
 }
 
-fn bad_verb(out: &mut String, verb: char, arg: &Value<'_>) {
+fn bad_verb(out: &mut String, verb: char, spec: FormatSpec, arg: &Value<'_>) {
     out.push_str(&format!("%!{verb}("));
     if let Value::Nil = arg {
         out.push_str("<nil>");
     } else {
         out.push_str(arg.type_name());
         out.push('=');
-        arg.write(out);
+        print_arg(out, arg, 'v', FormatSpec { sharp: false, ..spec });
     }
     out.push(')');
 }
@@ -300,7 +300,7 @@ fn string(out: &mut String, text: &str, verb: char, spec: FormatSpec, arg: &Valu
             }
             pad(out, &hex, spec);
         }
-        _ => bad_verb(out, verb, arg),
+        _ => bad_verb(out, verb, spec, arg),
     }
 }
 
@@ -319,7 +319,7 @@ fn integer(out: &mut String, value: i64, verb: char, spec: FormatSpec, arg: &Val
             let text = if verb == 'c' { c.to_string() } else { quoted_char(c) };
             return pad(out, &text, FormatSpec { zero: false, ..spec });
         }
-        _ => return bad_verb(out, verb, arg),
+        _ => return bad_verb(out, verb, spec, arg),
     };
     let sign = match (value < 0, spec.plus, spec.space) {
         (true, ..) => "-",
@@ -352,7 +352,7 @@ fn float(out: &mut String, value: f64, verb: char, spec: FormatSpec, arg: &Value
         'g' | 'G' => (verb as u8, -1),
         'e' | 'E' => (verb as u8, 6),
         'f' | 'F' => (b'f', 6),
-        _ => return bad_verb(out, verb, arg),
+        _ => return bad_verb(out, verb, spec, arg),
     };
     let precision = spec.precision.map_or(default_precision, |precision| precision as i32);
     let number = go::format_float(value, format, precision);

@@ -61,6 +61,64 @@ fn pipelines_and_variables() {
     ]);
 }
 
+/// The expected texts are the output of Go 1.26.
+#[test]
+fn times_and_durations_have_the_methods_of_go() {
+    let variables = "{{ $t := __timestamp__ }}{{ $d := ($t.Add 103500000000).Sub $t }}\
+        {{ $back := $t.Sub ($t.Add $d) }}{{ $least := ($t.AddDate -400 0 0).Sub $t }}\
+        {{ $berlin := toDateInZone `2006-01-02` `Europe/Berlin` `2025-07-01` }}";
+    for (text, expected) in [
+        ("{{ $d.Truncate 1e9 }} {{ $d.Round 1e9 }}", "1m43s 1m44s"),
+        ("{{ $d.Round 0 }} {{ $d.Truncate -1 }}", "1m43.5s 1m43.5s"),
+        ("{{ $back.Truncate 1e9 }} {{ $back.Round 1e9 }} {{ $back.Abs }}", "-1m43s -1m44s 1m43.5s"),
+        ("{{ $least.Round 3600e9 }} {{ $least.Abs }}", "-2562047h47m16.854775808s 2562047h47m16.854775807s"),
+        ("{{ $t.Round 1e9 }}", "2025-03-10 21:00:02 +0000 UTC"),
+        ("{{ $t.Round 0 }}", "2025-03-10 21:00:02.31755827 +0000 UTC"),
+        ("{{ (($t.Truncate 1e9).Add 5e8).Round 1e9 }}", "2025-03-10 21:00:03 +0000 UTC"),
+        ("{{ $t.Compare $t }} {{ $t.Compare ($t.Add 1) }}", "0 -1"),
+        ("{{ $berlin.Location }} {{ $t.Location.String }}", "Europe/Berlin UTC"),
+        ("{{ $berlin.IsDST }} {{ $t.IsDST }}", "true false"),
+        ("{{ $t.In $berlin.Location }}", "2025-03-10 22:00:02.31755827 +0100 CET"),
+        ("{{ printf `%s` $t.MarshalText }}", "2025-03-10T21:00:02.31755827Z"),
+        ("{{ printf `%s` $t.MarshalJSON }}", "\"2025-03-10T21:00:02.31755827Z\""),
+        ("{{ $t.GoString }}", "time.Date(2025, time.March, 10, 21, 0, 2, 317558270, time.UTC)"),
+        ("{{ (toDate `2006-01-02` `2025-01-31`).AddDate 0 1 0 }}", "2025-03-03 00:00:00 +0000 UTC"),
+        ("{{ $t.AddDate 0 1 -1 }}", "2025-04-09 21:00:02.31755827 +0000 UTC"),
+        ("{{ $t.AddDate 1 -14 0 }}", "2025-01-10 21:00:02.31755827 +0000 UTC"),
+    ] {
+        assert_eq!(run(&format!("{variables}{text}")), expected, "{text}");
+    }
+}
+
+/// The test starts itself again, because a process with threads cannot change its environment.
+#[test]
+fn local_times_are_in_the_zone_of_the_system() {
+    const ZONE: &str = "Asia/Shanghai";
+    if std::env::var("TZ").as_deref() == Ok(ZONE) {
+        return check(&[
+            ("{{ __timestamp__.Local.Format `15:04 MST` }}", "05:00 CST"),
+            ("{{ toDateInZone `2006` `Local` `2025` }}", "2025-01-01 00:00:00 +0800 CST"),
+        ]);
+    }
+    let mut command = std::process::Command::new(std::env::current_exe().unwrap());
+    let output = command.env("TZ", ZONE).arg("local_times_are_in_the_zone_of_the_system").output().unwrap();
+    let report = String::from_utf8_lossy(&output.stdout);
+    assert!(report.contains("1 passed"), "{report}");
+}
+
+#[test]
+fn a_wrong_verb_keeps_its_width_and_precision() {
+    check(&[(
+        "{{ printf `%.2f|%5d|%5s|%.1d|%4t` `3.14159` `a` 5 1.25 nil }}",
+        "%!f(string=3.)|%!d(string=    a)|%!s(int=    5)|%!d(float64=1)|%!t(<nil>)",
+    )]);
+}
+
+#[test]
+fn an_empty_match_does_not_split_a_character() {
+    check(&[("{{ count `o|` `öo` }}", "2"), ("{{ regexReplaceAll `x*` `öa` `-` }}", "-ö-a-")]);
+}
+
 #[test]
 fn ranges() {
     check(&[

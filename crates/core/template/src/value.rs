@@ -5,6 +5,7 @@ use super::layout;
 use crate::go;
 use base::{Error, Result};
 use jiff::Zoned;
+use jiff::tz::TimeZone;
 use std::borrow::Cow;
 use std::fmt::Write;
 use std::rc::Rc;
@@ -43,6 +44,8 @@ pub enum Value<'a> {
     Month(i64),
     /// Go type `time.Weekday`, from 0 for Sunday.
     Weekday(i64),
+    /// Go type `*time.Location`.
+    Location(TimeZone),
     /// Value of a type with a name, such as a struct.
     Object(Rc<Object<'a>>),
 }
@@ -80,6 +83,7 @@ pub enum Type {
     Float,
     Time,
     Duration,
+    Location,
 }
 
 impl Type {
@@ -91,6 +95,7 @@ impl Type {
             Self::Float => "float64",
             Self::Time => "time.Time",
             Self::Duration => "time.Duration",
+            Self::Location => "*time.Location",
         }
     }
 }
@@ -171,6 +176,7 @@ impl<'a> Value<'a> {
             Self::Duration(_) => "time.Duration",
             Self::Month(_) => "time.Month",
             Self::Weekday(_) => "time.Weekday",
+            Self::Location(_) => "*time.Location",
             Self::Object(object) => object.type_name,
         }
     }
@@ -185,6 +191,7 @@ impl<'a> Value<'a> {
                 | (Type::Float, Self::Float(_))
                 | (Type::Time, Self::Time(_))
                 | (Type::Duration, Self::Duration(_))
+                | (Type::Location, Self::Location(_))
         )
     }
 
@@ -198,7 +205,7 @@ impl<'a> Value<'a> {
             Self::Fields(fields) => !fields.is_empty(),
             Self::List(items) => !items.is_empty(),
             Self::Map(pairs) => !pairs.is_empty(),
-            Self::Time(_) | Self::Object(_) => true,
+            Self::Time(_) | Self::Location(_) | Self::Object(_) => true,
             Self::Int(v) | Self::Int64(v) | Self::Duration(v) | Self::Month(v) | Self::Weekday(v) => *v != 0,
         }
     }
@@ -310,6 +317,7 @@ impl<'a> Value<'a> {
             Self::Duration(ns) => write!(out, "{}", base::unit::go_duration_text(*ns)),
             Self::Month(month) => write!(out, "{}", layout::month_name(*month)),
             Self::Weekday(day) => write!(out, "{}", layout::weekday_name(*day)),
+            Self::Location(zone) => write!(out, "{}", zone.iana_name().unwrap_or_default()),
             Self::Time(time) => write!(out, "{}", layout::default_text(time)),
             Self::List(items) => {
                 out.push('[');

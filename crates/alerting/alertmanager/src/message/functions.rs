@@ -43,10 +43,9 @@ pub const FUNCTIONS: &[Function] = &[
         _ => Ok(Value::text("")),
     }),
     function("tz", &[Text, template::Type::Time], None, |_, args| match args.get(1) {
-        Some(Value::Time(time)) => time
-            .in_tz(text(args, 0))
-            .map(|time| Value::Time(time.into()))
-            .map_err(|_| Error::invalid(format!("unknown time zone {}", text(args, 0)))),
+        Some(Value::Time(time)) => template::time_zone(text(args, 0))
+            .map(|zone| Value::Time(time.with_time_zone(zone).into()))
+            .ok_or_else(|| Error::invalid(format!("unknown time zone {}", text(args, 0)))),
         _ => Ok(Value::Nil),
     }),
     function("since", &[template::Type::Time], None, |context, args| match args.first() {

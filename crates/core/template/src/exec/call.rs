@@ -39,7 +39,7 @@ impl<'t: 'a, 'a> Executor<'t, '_, 'a> {
         let methods = match &receiver {
             Value::Time(_) => TIME_METHODS,
             Value::Duration(_) => DURATION_METHODS,
-            Value::Month(_) | Value::Weekday(_) => NAME_METHODS,
+            Value::Month(_) | Value::Weekday(_) | Value::Location(_) => NAME_METHODS,
             Value::Object(object) => object.methods,
             Value::Nil => return Ok(Value::Nil),
             _ => &[],
@@ -165,7 +165,7 @@ impl<'t: 'a, 'a> Executor<'t, '_, 'a> {
             (Type::Int, _) => (int.map(Value::Int), "integer"),
             (Type::Duration, _) => (int.map(Value::Duration), "integer"),
             (Type::Float, _) => (number.and_then(|number| number.float).map(Value::Float), "float"),
-            (Type::Time, _) => {
+            (Type::Time | Type::Location, _) => {
                 return self
                     .fail(&format!("can't handle {operand} for arg of type {}", expected_type.name()));
             }
