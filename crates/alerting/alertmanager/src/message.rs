@@ -2,6 +2,7 @@
 
 mod excerpt;
 mod functions;
+mod html;
 mod markup;
 mod route_labels;
 mod values;
@@ -11,6 +12,7 @@ use crate::notification_log::Reason;
 use base::{Clock, Result};
 pub use excerpt::OmittedAlerts;
 use excerpt::common;
+use html::HtmlEscaper;
 pub use markup::Markup;
 use model::Labels;
 use route_labels::KnownLabels;
@@ -117,7 +119,7 @@ impl Templates {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] with the error of the template.
     pub fn format(&self, text: &str, message: &Message, markup: Markup) -> Result<String> {
-        self.format_with(text, message, markup, &mut KnownLabels { labels: &message.route_labels, markup })
+        self.format_with(text, message, markup, &mut KnownLabels { labels: &message.route_labels })
     }
 
     /// Formats the labels of a route for the group in `message`. Those with errors are left out.
@@ -144,14 +146,19 @@ impl Templates {
         let (clock, mut regexes, mut out) =
             (Clock::manual(message.now_ns), Regexes::default(), String::new());
         let context = Context {
-            // Notifications have no log line, so its place tells `plainText` the markup.
+            // Notifications have no log line, so its place tells functions the markup.
             line: markup.name(),
             ts_ns: message.now_ns,
             clock: &clock,
             regexes: &mut regexes,
             host: Some(route_labels),
         };
-        template.execute(values::data(message, markup), context, &mut out)?;
+        let data = values::data(message, markup);
+        if markup.is_html() {
+            template.execute_escaped(data, context, &mut out, &mut HtmlEscaper::default())?;
+        } else {
+            template.execute(data, context, &mut out)?;
+        }
         Ok(out)
     }
 }

@@ -5,7 +5,7 @@ mod call;
 use super::functions::{Context, TEXT_BYTES_MAX, too_long};
 use super::tree::{Branch, Command, Node, Number, Operand, OperandKind, Pipeline, Position};
 use super::value::{Type, Value};
-use super::{Budget, Outcome, Template};
+use super::{Budget, Escaper, Outcome, Template};
 use crate::go;
 use smallvec::SmallVec;
 
@@ -51,6 +51,7 @@ pub(super) struct Executor<'t: 'a, 'c, 'a> {
     depth: usize,
     steps: usize,
     budget: Option<Budget>,
+    escaper: Option<&'c mut dyn Escaper>,
 }
 
 impl<'t: 'a, 'c, 'a> Executor<'t, 'c, 'a> {
@@ -70,7 +71,12 @@ impl<'t: 'a, 'c, 'a> Executor<'t, 'c, 'a> {
             depth: 0,
             steps: 0,
             budget,
+            escaper: None,
         }
+    }
+
+    pub(super) fn with_escaper(self, escaper: &'c mut dyn Escaper) -> Self {
+        Self { escaper: Some(escaper), ..self }
     }
 
     /// Executes the template with the dot `data`.
@@ -130,7 +136,7 @@ impl<'t: 'a, 'c, 'a> Executor<'t, 'c, 'a> {
 
     /// Counts the steps for an evaluated text.
     fn count_text(&mut self, value: &Value<'a>) -> Result<()> {
-        match value {
+        match value.underlying() {
             Value::Text(text) => self.step(text.len() / STEP_BYTES),
             _ => Ok(()),
         }
@@ -158,6 +164,10 @@ impl<'t: 'a, 'c, 'a> Executor<'t, 'c, 'a> {
     }
 
     fn print(&mut self, value: &Value<'a>) -> Result<()> {
+        if let Some(escaper) = &mut self.escaper {
+            escaper.print(value, self.out);
+            return self.check_output();
+        }
         match value {
             Value::Nil => self.out.push_str("<no value>"),
             Value::Text(text) => self.out.push_str(text),

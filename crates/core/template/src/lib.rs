@@ -83,6 +83,12 @@ pub enum Outcome {
     TooSlow,
 }
 
+/// Printer of the results of actions, for output that has a syntax of its own, such as HTML.
+pub trait Escaper {
+    /// Appends `value` to `out`, which has all output so far.
+    fn print(&mut self, value: &Value<'_>, out: &mut String);
+}
+
 /// Cache of regular expressions, which all executions of templates can share.
 #[derive(Debug, Default)]
 pub struct TemplateScratch {
@@ -140,6 +146,20 @@ impl Template {
         out: &'c mut String,
     ) -> Result<()> {
         outcome(Executor::new(self, context, out, None).run(data)).map(drop)
+    }
+
+    /// Executes the template as [`Template::execute`] does, but lets `escaper` print the results of its actions.
+    ///
+    /// # Errors
+    /// The errors of [`Template::run`].
+    pub fn execute_escaped<'c, 'a>(
+        &'a self,
+        data: Value<'a>,
+        context: Context<'c, 'a>,
+        out: &'c mut String,
+        escaper: &'c mut dyn Escaper,
+    ) -> Result<()> {
+        outcome(Executor::new(self, context, out, None).with_escaper(escaper).run(data)).map(drop)
     }
 
     /// Executes the template as [`Template::execute`] does, but stops at the end of `budget`. The elements of lists that functions

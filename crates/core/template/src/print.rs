@@ -36,7 +36,7 @@ pub(super) fn sprint(args: &[Value<'_>]) -> Result<String> {
     let mut out = String::new();
     let mut before_is_text = true;
     for arg in args {
-        let is_text = matches!(arg, Value::Text(_));
+        let is_text = matches!(arg.underlying(), Value::Text(_));
         if !is_text && !before_is_text {
             out.push(' ');
         }

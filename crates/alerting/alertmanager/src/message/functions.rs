@@ -1,14 +1,15 @@
 //! Functions that templates of notifications can call, with the rules of Alertmanager.
 
 use super::Markup;
+use super::html::{TRUSTED_HTML, TRUSTED_URL, trusted};
 use super::values::{list_texts, owned_text};
-use base::Error;
+use base::{Error, Result};
 use base64::prelude::{BASE64_URL_SAFE, Engine as _};
 use jiff::tz::TimeZone;
 use template::Type::{Any, Int, Text};
 use template::humanize::{duration, to_float};
 use template::strings::{lower, regex_replace, repeat, title, upper, url_decode};
-use template::{Function, TEXT_BYTES_MAX, Value, function, text, too_long};
+use template::{BUILTIN_FUNCTIONS, Context, Function, TEXT_BYTES_MAX, Value, function, text, too_long};
 
 const TEXT: &[template::Type] = &[Text];
 
@@ -29,11 +30,17 @@ pub const FUNCTIONS: &[Function] = &[
     function("reReplaceAll", &[Text, Text, Text], None, |context, args| {
         regex_replace(context, text(args, 0), text(args, 2), text(args, 1), true)
     }),
-    function("safeHtml", TEXT, None, |_, args| Ok(Value::text(unescaped(text(args, 0))))),
-    function("plainText", TEXT, None, |context, args| {
-        Ok(Value::text(Markup::named(context.line).plain_text(text(args, 0))))
+    function("safeHtml", TEXT, None, |context, args| {
+        Ok(trusted_in_html(context, TRUSTED_HTML, Value::text(owned_text(args, 0))))
     }),
-    function("safeUrl", TEXT, None, |_, args| Ok(Value::text(owned_text(args, 0)))),
+    function("safeUrl", TEXT, None, |context, args| {
+        Ok(trusted_in_html(context, TRUSTED_URL, Value::text(owned_text(args, 0))))
+    }),
+    function("html", &[], Some(Any), |context, args| escape_once(context, "html", TRUSTED_HTML, args)),
+    function("urlquery", &[], Some(Any), |context, args| escape_once(context, "urlquery", TRUSTED_URL, args)),
+    function("plainText", TEXT, None, |context, args| {
+        Ok(Value::text(Markup::named(context.line).escape(text(args, 0))))
+    }),
     function("urlUnescape", TEXT, None, |_, args| Ok(Value::text(url_decode(text(args, 0))?))),
     function("stringSlice", &[], Some(Text), |_, args| {
         Ok(Value::list("[]string", &[], args.iter().cloned()))
@@ -106,13 +113,22 @@ fn parsed_time<'a>(args: &[Value<'a>]) -> Option<Value<'a>> {
     Some(Value::Time(time.into()))
 }
 
-/// Text of data that was escaped for HTML.
-fn unescaped(text: &str) -> String {
-    text.replace("&#39;", "'")
-        .replace("&#34;", "\"")
-        .replace("&gt;", ">")
-        .replace("&lt;", "<")
-        .replace("&amp;", "&")
+/// Gives `text` the type `type_name` if the template writes HTML. Other templates have no use for it.
+fn trusted_in_html<'a>(context: &Context<'_, 'a>, type_name: &'static str, text: Value<'a>) -> Value<'a> {
+    if Markup::named(context.line).is_html() { trusted(type_name, text) } else { text }
+}
+
+/// Calls the built-in function `name`, and marks its result so that it is not escaped a second time.
+fn escape_once<'a>(
+    context: &mut Context<'_, 'a>,
+    name: &str,
+    type_name: &'static str,
+    args: &[Value<'a>],
+) -> Result<Value<'a>> {
+    let builtin = BUILTIN_FUNCTIONS.iter().find(|function| function.name == name);
+    let builtin = builtin.ok_or_else(|| Error::bug("a built-in function of templates is missing"))?;
+    let text = (builtin.call)(context, args)?;
+    Ok(trusted_in_html(context, type_name, text))
 }
 
 /// The value as JSON; `None` when it takes more than `bytes_left`.

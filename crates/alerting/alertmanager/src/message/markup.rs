@@ -21,7 +21,7 @@ const SEARCHED_VALUES_MAX: usize = 32;
 pub enum Markup {
     /// The text is shown as it is.
     Plain,
-    /// HTML, in which all fields are escaped, as in Alertmanager.
+    /// HTML, in which all printed values are escaped, as in Alertmanager.
     Html,
     /// Text in which some elements of HTML work.
     Tags,
@@ -77,13 +77,9 @@ impl Markup {
         NAMES.iter().find(|(_, known)| *known == name).map_or(Self::WithoutEscapes, |(markup, _)| *markup)
     }
 
-    fn escapes_all_fields(self) -> bool {
+    /// Whether templates escape all that they print for HTML, after their functions have seen the original text.
+    pub(super) fn is_html(self) -> bool {
         matches!(self, Self::Html | Self::TelegramHtml)
-    }
-
-    /// A field of an alert as templates see it. Outside of HTML it is unchanged, so that they can compare it and put it into links.
-    pub(super) fn of_field(self, text: &str) -> String {
-        if self.escapes_all_fields() { Self::Html.escape(text) } else { text.to_owned() }
     }
 
     /// An annotation as templates see it. A rule inserts `label_values` into it without knowing the receiver, so those that could be a
@@ -91,8 +87,8 @@ impl Markup {
     pub(super) fn of_annotation(self, text: &str, label_values: &[&str]) -> String {
         let values: Vec<_> =
             label_values.iter().filter(|value| value.contains(['<', '@', '[', ']'])).collect();
-        if self.escapes_all_fields() || self == Self::Plain || values.is_empty() {
-            return self.of_field(text);
+        if self.is_html() || self == Self::Plain || values.is_empty() {
+            return text.to_owned();
         }
         if values.len() > SEARCHED_VALUES_MAX {
             return self.escape(text);
@@ -117,16 +113,8 @@ impl Markup {
         out
     }
 
-    /// The function `plainText`, whose argument comes from [`Markup::of_field`].
-    pub(super) fn plain_text(self, field: &str) -> String {
-        match self {
-            Self::Html => field.to_owned(),
-            Self::TelegramHtml => Self::TelegramPlain.escape(field),
-            _ => self.escape(field),
-        }
-    }
-
-    /// `text` in a form that the service shows as text. A URL stays a link, which shows where it leads.
+    /// `text` in a form that the service shows as text. A URL stays a link, which shows where it leads. HTML
+    /// gets its entities later, when the text is printed.
     pub(super) fn escape(self, text: &str) -> String {
         let keeps_urls =
             matches!(self, Self::Slack | Self::Markdown | Self::Discord | Self::WithoutEscapes | Self::Jira);
@@ -175,13 +163,11 @@ impl Markup {
     }
 
     fn replacement(self, place: Place<'_>) -> Option<&'static str> {
-        use Markup::{Html, Jira, Markdown, Slack, Tags, TelegramHtml, WithoutEscapes};
+        use Markup::{Jira, Markdown, Slack, Tags, WithoutEscapes};
         Some(match (self, place.c) {
-            (Html | TelegramHtml | Tags | Slack | Markdown, '&') => "&amp;",
-            (Html | TelegramHtml | Tags | Slack | Markdown, '<') => "&lt;",
-            (Html | TelegramHtml | Tags | Slack | Markdown, '>') => "&gt;",
-            (Html | TelegramHtml, '"') => "&#34;",
-            (Html | TelegramHtml, '\'') => "&#39;",
+            (Tags | Slack | Markdown, '&') => "&amp;",
+            (Tags | Slack | Markdown, '<') => "&lt;",
+            (Tags | Slack | Markdown, '>') => "&gt;",
             // Two backslashes are a line break.
             (Jira, '\\') => "&#92;",
             (Slack | WithoutEscapes, '*') => "\u{2217}",

@@ -15,12 +15,11 @@ const BYTES_MAX: usize = 64 << 10;
 /// Labels that are formatted already.
 pub struct KnownLabels<'a> {
     pub labels: &'a Labels,
-    pub markup: Markup,
 }
 
 impl Host for KnownLabels<'_> {
     fn query(&mut self, name: &str) -> Result<Value<'static>> {
-        Ok(Value::text(self.markup.of_field(self.labels.get(name).unwrap_or_default())))
+        Ok(Value::text(self.labels.get(name).unwrap_or_default().to_owned()))
     }
 }
 

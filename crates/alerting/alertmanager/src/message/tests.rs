@@ -56,6 +56,40 @@ fn templates_see_the_data_of_alertmanager() {
 }
 
 #[test]
+fn html_is_escaped_where_it_is_printed() {
+    let labels = [("v", "R&D \"a\"<b>'"), ("u", "http://p/g?q=a b&x=%41%zz'"), ("j", "JavaScript:x")];
+    let message = Message { group_labels: Labels::from_pairs(labels), ..message() };
+    let templates = Templates::parse(&BTreeMap::new()).unwrap();
+    let variables = "{{ $v := .GroupLabels.v }}{{ $u := .GroupLabels.u }}{{ $j := .GroupLabels.j }}";
+    for (text, expected) in [
+        ("{{ if eq (slice $v 0 4) `R&D ` }}ours{{ end }} {{ len $v }}", "ours 11"),
+        ("{{ $v | toUpper }}", "R&amp;D &#34;A&#34;&lt;B&gt;&#39;"),
+        ("{{ $v | html }}", "R&amp;D &#34;a&#34;&lt;b&gt;&#39;"),
+        ("{{ `<br>` }}{{ $x := safeHtml `<br>&lt;` }}{{ $x }}", "&lt;br&gt;<br>&lt;"),
+        ("{{ printf `<i>%s</i>` (html `<`) | safeHtml }}{{ safeHtml `<` | toUpper }}", "<i>&lt;</i>&lt;"),
+        ("{{ (dict).none }}", ""),
+        ("<a href=\"/?q={{ $v }}\">", "<a href=\"/?q=R%26D%20%22a%22%3cb%3e%27\">"),
+        ("<a href=\"/?q={{ $v | urlquery }}\">", "<a href=\"/?q=R%26D+%22a%22%3Cb%3E%27\">"),
+        ("<img src='/a/{{ $j }}/{{ $v }}'>", "<img src='/a/JavaScript:x/R&amp;D%20%22a%22%3cb%3e%27'>"),
+        (
+            "<a href=\"{{ $u }}\">{{ $u }}</a>",
+            "<a href=\"http://p/g?q=a%20b&amp;x=%41%25zz%27\">http://p/g?q=a b&amp;x=%41%zz&#39;</a>",
+        ),
+        ("<a id=a HREF = '{{ $j }}'>", "<a id=a HREF = '#ZgotmplZ'>"),
+        ("<a href='{{ `java` }}{{ `script:x` }}'>", "<a href='java#ZgotmplZ'>"),
+        ("<a href='{{ $j | safeUrl }}'>", "<a href='JavaScript:x'>"),
+        ("<a href='http://{{ `host:80` }}'>", "<a href='http://host:80'>"),
+        ("<a title='>{{ safeHtml `'` }}' id={{ `a b=` }}>", "<a title='>&#39;' id=a&#32;b&#61;>"),
+        ("1 < 2 href='{{ $j }} a'", "1 < 2 href='JavaScript:x a'"),
+    ] {
+        for markup in [Markup::Html, Markup::TelegramHtml] {
+            let html = templates.format(&format!("{variables}{text}"), &message, markup).unwrap();
+            assert_eq!(html, expected, "{text}");
+        }
+    }
+}
+
+#[test]
 fn the_default_texts_name_the_alerts() {
     let text = format("{{ template \"telegram.default.message\" . }}", Markup::Plain);
     assert!(

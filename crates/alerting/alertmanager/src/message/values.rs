@@ -26,18 +26,18 @@ pub fn data(message: &Message, markup: Markup) -> Value<'static> {
         "*template.Data",
         &[],
         [
-            ("Receiver", Value::text(markup.of_field(&message.receiver))),
+            ("Receiver", Value::text(message.receiver.clone())),
             ("Status", Value::text(message.status())),
             ("Alerts", Value::list("template.Alerts", ALERTS, alerts)),
             ("FiringCount", count(firing)),
             ("ResolvedCount", count(message.alerts_count() - firing)),
             ("TruncatedAlerts", count(message.alerts_count() - message.alerts.len())),
-            ("GroupLabels", pairs(&message.group_labels, markup)),
-            ("CommonLabels", pairs(&message.common_labels(), markup)),
+            ("GroupLabels", pairs(&message.group_labels)),
+            ("CommonLabels", pairs(&message.common_labels())),
             ("CommonAnnotations", annotations(&message.common_annotations(), first_labels, markup)),
-            ("RouteLabels", pairs(&message.route_labels, markup)),
+            ("RouteLabels", pairs(&message.route_labels)),
             ("NotificationReason", Value::text(message.reason.name())),
-            ("ExternalURL", Value::text(markup.of_field(&message.external_url))),
+            ("ExternalURL", Value::text(message.external_url.clone())),
         ],
     )
 }
@@ -51,11 +51,11 @@ fn alert_value(alert: &Alert, now_ns: i64, markup: Markup) -> Value<'static> {
         &[],
         [
             ("Status", Value::text(if is_resolved { "resolved" } else { "firing" })),
-            ("Labels", pairs(&alert.labels, markup)),
+            ("Labels", pairs(&alert.labels)),
             ("Annotations", annotations(&alert.annotations, &alert.labels, markup)),
             ("StartsAt", time_value(alert.starts_ns)),
             ("EndsAt", ends),
-            ("GeneratorURL", Value::text(markup.of_field(&alert.generator_url))),
+            ("GeneratorURL", Value::text(alert.generator_url.clone())),
             ("Value", Value::text(alert.value.filter(|_| !is_resolved).map(readable).unwrap_or_default())),
             ("Fingerprint", Value::text(format!("{:016x}", alert.fingerprint()))),
         ],
@@ -71,8 +71,8 @@ fn readable(value: f64) -> String {
     }
 }
 
-fn pairs(labels: &Labels, markup: Markup) -> Value<'static> {
-    key_values(labels.iter().map(|(name, value)| (markup.of_field(name), markup.of_field(value))))
+fn pairs(labels: &Labels) -> Value<'static> {
+    key_values(labels.iter().map(|(name, value)| (name.to_owned(), value.to_owned())))
 }
 
 fn annotations(annotations: &Labels, labels: &Labels, markup: Markup) -> Value<'static> {
@@ -82,7 +82,7 @@ fn annotations(annotations: &Labels, labels: &Labels, markup: Markup) -> Value<'
         if DATA_ANNOTATIONS.contains(&name) {
             (name.to_owned(), markup.escape(value))
         } else {
-            (markup.of_field(name), markup.of_annotation(value, &values))
+            (name.to_owned(), markup.of_annotation(value, &values))
         }
     }))
 }

@@ -179,6 +179,10 @@ impl<'t: 'a, 'a> Executor<'t, '_, 'a> {
     fn check_type(&self, value: Value<'a>, expected_type: Type) -> Result<Value<'a>> {
         match value {
             value if value.is_a(expected_type) => Ok(value),
+            // A text with a type of its own, such as trusted HTML, becomes an ordinary text.
+            value if expected_type == Type::Text && value.underlying().is_a(Type::Text) => {
+                Ok(value.underlying().clone())
+            }
             Value::Nil => self.fail(&format!("invalid value; expected {}", expected_type.name())),
             value => {
                 let (expected, got) = (expected_type.name(), value.type_name());
