@@ -1,12 +1,12 @@
 //! Mails: a text and an HTML version in one message.
 
 use super::request::{Receipt, Request};
-use super::texts::Formatter;
+use super::texts::{Formatter, truncated};
 use super::{Delivery, Receiver, named, or_default, or_global, require, secret, settings};
 use crate::global::GlobalConfig;
 use crate::message::Markup;
 use crate::smtp::{self, Credentials, Mail, MailServer};
-use base::Result;
+use base::{Error, Result};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use config::client::TlsClientConfig;
 use config::{LocalPath, Secret};
@@ -18,6 +18,9 @@ use std::collections::BTreeMap;
 
 /// Longest line.
 const LINE_CHARS_MAX: usize = 76;
+
+/// Longest word of a header that is not encoded. A word cannot be folded, and a line may have 998 characters.
+const WORD_CHARS_MAX: usize = 900;
 
 /// Headers with addresses. Only the names before the addresses may be encoded.
 const ADDRESS_HEADERS: [&str; 5] = ["From", "To", "Cc", "Reply-To", "Sender"];
@@ -243,8 +246,22 @@ fn compose(
             .push_str(&format!("\r\n--{boundary}\r\n{headers}\r\n{}", lines(&BASE64_STANDARD.encode(bytes))));
     }
     content.push_str(&format!("\r\n--{boundary}--\r\n"));
-    let to = to.split(',').map(address).filter(|address| address.contains('@')).collect();
-    Ok(Mail { from: address(&from), to, content })
+    Ok(Mail { from: address(&from), to: recipients(&to)?, content })
+}
+
+/// Returns the addresses in the list `to`. An entry that is no address does not keep the mail from the others.
+fn recipients(to: &str) -> Result<Vec<String>> {
+    let (addresses, others): (Vec<_>, Vec<_>) = to.split(',').map(address).partition(|one| one.contains('@'));
+    if addresses.is_empty() {
+        let to = truncated(to.to_owned(), LINE_CHARS_MAX);
+        return Err(Error::invalid(format!("to: {to:?} has no email address; write it as name@example.org")));
+    }
+    // A quoted name, such as `"Lee, Anna"`, may have a comma.
+    let skipped = others.iter().filter(|other| !other.is_empty() && !other.contains('"')).count();
+    if skipped > 0 {
+        tracing::warn!(skipped, "entries in `to` of an email are skipped; write each as name@example.org");
+    }
+    Ok(addresses)
 }
 
 /// The address in `Name <address>`.
@@ -289,7 +306,7 @@ fn folded(text: &str) -> String {
 }
 
 fn encoded_words(text: &str) -> String {
-    if text.is_ascii() {
+    if text.is_ascii() && text.split(' ').all(|word| word.len() <= WORD_CHARS_MAX) {
         return folded(text);
     }
     // An encoded word may have 75 characters.

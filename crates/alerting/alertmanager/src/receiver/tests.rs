@@ -224,6 +224,22 @@ fn mails_have_a_text_and_an_html_part() {
 }
 
 #[test]
+fn a_mail_needs_an_address_and_may_have_a_long_word() {
+    let mail = |to: &str, subject: &str| {
+        let receiver = format!(
+            "email_configs: [{{to: '{to}', from: t@example.org, smarthost: localhost, headers: {{subject: {subject}}}}}]"
+        );
+        let settings = &config(&receiver).receivers["r"].email_configs[0];
+        email::mail(settings, &Formatter::new(&templates(), &message(), Markup::Plain)).map(|(_, mail)| mail)
+    };
+    let long = mail("\"Lee, Anna\" <a@example.org>", &"x".repeat(1500)).unwrap();
+    assert_eq!(long.to, ["a@example.org"]);
+    assert!(long.content.lines().all(|line| line.len() < 100), "{}", long.content);
+    let error = mail("root", "x").err().unwrap().to_string();
+    assert!(error.contains("\"root\"") && error.contains("name@example.org"), "{error}");
+}
+
+#[test]
 fn mails_have_short_lines() {
     let to = (0..100).map(|number| format!("user{number}@example.org")).collect::<Vec<_>>().join(", ");
     let receiver = format!(
