@@ -7,6 +7,7 @@ pub mod config;
 mod config_access;
 pub mod history;
 pub mod on_call;
+mod posted;
 pub mod routing;
 pub mod silences;
 

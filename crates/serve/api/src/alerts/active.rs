@@ -1,6 +1,6 @@
 //! Current alerts, their groups, receivers, and the state of the Alertmanager.
 
-use super::{alertmanager, json_response, write_json};
+use super::{alertmanager, json_response, posted, write_json};
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::list_reply::ListReply;
@@ -8,9 +8,7 @@ use crate::ownership::policy_of;
 use crate::params::Params;
 use crate::tenant::Tenants;
 use ::alertmanager::matchers::Matchers;
-use ::alertmanager::tenant::{
-    AlertFilter, AlertStatus, Alertmanager, GroupStatus, PostedAlert, ReceiverAccess,
-};
+use ::alertmanager::tenant::{AlertFilter, AlertStatus, Alertmanager, GroupStatus, ReceiverAccess};
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse as _, Redirect};
 use base::Error;
@@ -18,13 +16,11 @@ use bytes::Bytes;
 use http::StatusCode;
 use model::Labels;
 use model::go_regex::GoRegex;
-use model::time::{parse_rfc3339, rfc3339};
-use serde::{Deserialize, Serialize};
+use model::time::rfc3339;
+use serde::Serialize;
 use serde_json::json;
 use serde_json::value::RawValue;
-
-/// Start of Go's zero time, which stands for a missing one.
-const NO_TIME: &str = "0001-01-01";
+use std::fmt::Display;
 
 /// Alerts of a request that are kept between their check and their admission. Further ones are parsed twice, because a small
 /// alert takes ten times its JSON.
@@ -32,42 +28,6 @@ const PARSED_ALERTS_MAX: usize = 10_000;
 
 /// Configuration in the status for restricted callers. Clients parse it, so it must be valid.
 const HIDDEN_CONFIG: &str = "route:\n  receiver: hidden\nreceivers:\n- name: hidden\n";
-
-/// Alert as senders write it.
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct AlertBody {
-    labels: Labels,
-    #[serde(default)]
-    annotations: Labels,
-    #[serde(default)]
-    starts_at: String,
-    #[serde(default)]
-    ends_at: String,
-    #[serde(default, rename = "generatorURL")]
-    generator_url: String,
-}
-
-impl AlertBody {
-    fn into_posted(self) -> HttpResult<PostedAlert> {
-        let time = |text: &str| match text {
-            "" => Ok(None),
-            text if text.starts_with(NO_TIME) => Ok(None),
-            text => parse_rfc3339(text).map(Some),
-        };
-        Ok(PostedAlert {
-            labels: self.labels,
-            annotations: self.annotations,
-            starts_ns: time(&self.starts_at)?,
-            ends_ns: time(&self.ends_at)?,
-            generator_url: self.generator_url,
-            value: None,
-            failure: None,
-            provenance: None,
-            reading: None,
-        })
-    }
-}
 
 /// `POST /api/v2/alerts`: takes messages about alerts.
 pub async fn post(State(context): State<Context>, tenants: Tenants, body: Bytes) -> HttpResult {
@@ -78,10 +38,10 @@ pub async fn post(State(context): State<Context>, tenants: Tenants, body: Bytes)
 
 /// Gives the alerts in `body` to `alertmanager`, unless any is malformed.
 fn put(alertmanager: &Alertmanager, body: &[u8]) -> HttpResult<()> {
-    let malformed = |error| HttpError::bad_request(format!("parsing alerts body failed: {error}"));
-    let parse =
-        |json: &&RawValue| serde_json::from_str::<AlertBody>(json.get()).map_err(malformed)?.into_posted();
-    let all: Vec<&RawValue> = serde_json::from_slice(body).map_err(malformed)?;
+    let malformed =
+        |error: &dyn Display| HttpError::bad_request(format!("parsing alerts body failed: {error}"));
+    let parse = |json: &&RawValue| posted::alert(json).map_err(|error| malformed(&error));
+    let all: Vec<&RawValue> = serde_json::from_slice(body).map_err(|error| malformed(&error))?;
     let (first, further) = all.split_at(all.len().min(PARSED_ALERTS_MAX));
     let first = first.iter().map(parse).collect::<HttpResult<Vec<_>>>()?;
     further.iter().try_for_each(|json| parse(json).map(drop))?;

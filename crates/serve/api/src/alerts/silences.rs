@@ -1,7 +1,7 @@
 //! Silences.
 
 use super::active::matchers;
-use super::{alertmanager, json_response};
+use super::{alertmanager, json_response, posted};
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::list_reply::ListReply;
@@ -59,7 +59,7 @@ pub async fn all(State(context): State<Context>, tenants: Tenants, params: Param
 
 /// `POST /api/v2/silences`: creates a silence, or changes the one with the same `id`.
 pub async fn set(State(context): State<Context>, tenants: Tenants, body: Bytes) -> HttpResult {
-    let mut silence: Silence = serde_json::from_slice(&body)
+    let mut silence = posted::silence(&body)
         .map_err(|error| HttpError::bad_request(format!("parsing silence body failed: {error}")))?;
     silence.created_by = author(&tenants, silence.created_by);
     if tenants.is_restricted() {

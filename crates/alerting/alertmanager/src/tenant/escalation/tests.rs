@@ -1,5 +1,7 @@
+use crate::schedule::Override;
+use crate::silence::Silence;
 use crate::tenant::tests::{S, START, environment, settle, silence, start};
-use crate::tenant::{AlertFilter, Alertmanager, ConfigFiles, PostedAlert};
+use crate::tenant::{AlertFilter, Alertmanager, ConfigFiles, HistoryFilter, PostedAlert};
 use crate::testing::UNRESTRICTED;
 use crate::testing::{Requests, server};
 use base::ErrorKind;
@@ -113,6 +115,135 @@ async fn the_time_runs_for_a_message_that_fails_but_not_during_a_silence() {
     alertmanager.put(vec![alert(200)]).unwrap();
     let messages = until(70, &alertmanager, &mut requests).await;
     assert!(messages == ["62 ben firing"] || messages == ["67 ben firing"], "{messages:?}");
+}
+
+/// Both `routes` match all alerts. `eu` and `us` escalate after seven minutes, which is longer than `group_interval`.
+fn config_with_routes(url: &str, routes: [&str; 2]) -> String {
+    let ([first, second], hook) = (routes, format!("webhook_configs: [{{url: '{url}'}}]"));
+    format!(
+        "route: {{receiver: eu, group_wait: 0s, routes: [{{{first}, continue: true}}, {{{second}}}]}}\n\
+         time_intervals: [{{name: now, time_intervals: [{{years: ['2023']}}]}}]\n\
+         receivers:\n\
+         - {{name: eu, {hook}, escalation: [{{after: 7m, receiver: ben}}]}}\n\
+         - {{name: us, {hook}, escalation: [{{after: 7m, receiver: carla}}]}}\n\
+         - {{name: ben, {hook}}}\n\
+         - {{name: carla, {hook}}}\n"
+    )
+}
+
+/// Returns the messages of the first 20 minutes of an alert. The server restarts after `restart_minute`.
+async fn messages_of_routes(routes: [&str; 2], restart_minute: i64) -> Vec<String> {
+    let (url, mut requests) = server(&[]).await;
+    let environment = environment(&Bucket::memory(), &Arc::new(MemoryStore::new()));
+    let mut messages = Vec::new();
+    for end_minute in [restart_minute, 20] {
+        let alertmanager = start(&environment, &config_with_routes(&url, routes));
+        alertmanager.ready().await;
+        alertmanager.put(vec![alert(200)]).unwrap();
+        messages.extend(until(end_minute, &alertmanager, &mut requests).await);
+    }
+    messages
+}
+
+#[tokio::test]
+async fn routes_with_equal_matchers_and_receiver_have_their_own_times() {
+    let (muted, active) = ("mute_time_intervals: [now]", "active_time_intervals: [now]");
+    for routes in [[muted, active], [active, muted], [active, active]] {
+        for restart_minute in [3, 19] {
+            let messages = messages_of_routes(routes, restart_minute).await;
+            assert_eq!(messages, ["0 eu firing", "7 ben firing"], "{routes:?} {restart_minute}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn routes_with_equal_matchers_escalate_independently() {
+    let (eu, muted) = ("receiver: eu", "receiver: us, mute_time_intervals: [now]");
+    for routes in [[eu, muted], [muted, eu]] {
+        assert_eq!(messages_of_routes(routes, 6).await, ["0 eu firing", "7 ben firing"], "{routes:?}");
+    }
+    let expected = ["0 eu firing", "4 us firing", "7 ben firing", "11 carla firing"];
+    assert_eq!(messages_of_routes([eu, "receiver: us, group_wait: 4m"], 6).await, expected);
+}
+
+#[tokio::test]
+async fn a_restart_keeps_the_timer_of_a_message_that_failed() {
+    let ((url, mut requests), (broken, _refused)) = (server(&[]).await, server(&[(400, "")]).await);
+    let environment = environment(&Bucket::memory(), &Arc::new(MemoryStore::new()));
+    for (end_minute, expected) in [(1, &[][..]), (5, &["2 ben firing"])] {
+        let alertmanager = start(&environment, &config(&url, &broken));
+        alertmanager.ready().await;
+        alertmanager.put(vec![PostedAlert { starts_ns: Some(START), ..alert(200) }]).unwrap();
+        assert_eq!(until(end_minute, &alertmanager, &mut requests).await, expected);
+        let history = alertmanager
+            .history(&HistoryFilter { limit: 9, ..Default::default() }, &UNRESTRICTED)
+            .await
+            .unwrap();
+        assert!(history.iter().all(|entry| entry.status == "firing"), "timers are not listed: {history:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_restart_does_not_count_the_time_of_a_silence() {
+    let (url, mut requests) = server(&[]).await;
+    let environment = environment(&Bucket::memory(), &Arc::new(MemoryStore::new()));
+    let alertmanager = start(&environment, &config(&url, &url));
+    alertmanager.put(vec![alert(200)]).unwrap();
+    assert_eq!(until(1, &alertmanager, &mut requests).await, ["0 anna firing"]);
+    alertmanager.set_silence(Silence { ends_at: START + 20 * 60 * S, ..silence("A") }).await.unwrap();
+    assert!(until(21, &alertmanager, &mut requests).await.is_empty());
+    drop(alertmanager);
+    let alertmanager = start(&environment, &config(&url, &url));
+    alertmanager.ready().await;
+    alertmanager.put(vec![alert(200)]).unwrap();
+    assert_eq!(until(25, &alertmanager, &mut requests).await, ["23 ben firing"]);
+}
+
+#[tokio::test]
+async fn a_step_notifies_the_same_person_again() {
+    let (url, mut requests) = server(&[]).await;
+    let environment = environment(&Bucket::memory(), &Arc::new(MemoryStore::new()));
+    let config = config(&url, &url).replace("receiver: ben", "receiver: anna");
+    for (end_minute, expected) in [(8, &["0 anna firing", "2 anna firing"][..]), (30, &["12 carla firing"])] {
+        let alertmanager = start(&environment, &config);
+        alertmanager.ready().await;
+        alertmanager.put(vec![alert(200)]).unwrap();
+        assert_eq!(until(end_minute, &alertmanager, &mut requests).await, expected);
+    }
+}
+
+#[tokio::test]
+async fn an_acknowledged_alert_that_begins_again_is_notified_before_it_escalates() {
+    let (url, mut requests) = server(&[]).await;
+    let environment = environment(&Bucket::memory(), &Arc::new(MemoryStore::new()));
+    let alertmanager = start(&environment, &config(&url, &url));
+    alertmanager.put(vec![alert(3)]).unwrap();
+    assert_eq!(until(1, &alertmanager, &mut requests).await, ["0 anna firing"]);
+    alertmanager.acknowledge(&fingerprints(&alertmanager), "anna", &UNRESTRICTED).await.unwrap();
+    assert!(until(6, &alertmanager, &mut requests).await.is_empty());
+    alertmanager.put(vec![alert(200)]).unwrap();
+    assert_eq!(until(15, &alertmanager, &mut requests).await, ["7 anna firing", "8 ben firing"]);
+}
+
+#[tokio::test]
+async fn a_person_who_takes_over_again_is_notified_again() {
+    let (url, mut requests) = server(&[]).await;
+    let environment = environment(&Bucket::memory(), &Arc::new(MemoryStore::new()));
+    let config = config(&url, &url).replace("after: ", "after: 9h");
+    let alertmanager = start(&environment, &config);
+    alertmanager.ready().await;
+    let stand_in = Override {
+        id: String::new(),
+        schedule: "shop".to_owned(),
+        person: "ben".to_owned(),
+        starts_ns: START + 4 * 60 * S,
+        ends_ns: START + 14 * 60 * S,
+        level: None,
+    };
+    alertmanager.add_override(stand_in).await.unwrap();
+    alertmanager.put(vec![alert(200)]).unwrap();
+    let expected = ["0 anna firing", "5 ben firing", "15 anna firing"];
+    assert_eq!(until(30, &alertmanager, &mut requests).await, expected);
 }
 
 #[tokio::test]
