@@ -22,6 +22,9 @@ pub struct GroupId {
     pub route: String,
     /// Labels that all alerts of the group have.
     pub labels: Labels,
+    /// See [`Route::ordinal`]. Groups that differ only in this have the same displayed key, and so share their entries in the log of
+    /// notifications: the receiver gets each message once.
+    pub ordinal: u32,
 }
 
 /// The form that webhooks get: `{}/{severity="page"}:{alertname="A"}`.
@@ -53,12 +56,14 @@ impl GroupId {
             receiver: receiver.to_owned(),
             route,
             labels: Labels::from_pairs(pairs.into_iter().rev()),
+            ordinal: 0,
         })
     }
 
-    /// Whether the routes below `root` put an alert with `labels` into this group.
+    /// Whether the routes below `root` put an alert with `labels` into a group with this receiver and displayed key.
     pub fn gets(&self, root: &Route, labels: &Labels) -> bool {
-        root.matching(labels).into_iter().any(|route| Self::of(route, labels) == *self)
+        let is_same = |route| Self { ordinal: self.ordinal, ..Self::of(route, labels) } == *self;
+        root.matching(labels).into_iter().any(is_same)
     }
 
     /// The group of an alert with `labels` on `route`.
@@ -67,6 +72,7 @@ impl GroupId {
             receiver: route.receiver.clone(),
             route: route.key.clone(),
             labels: route.group_labels(labels),
+            ordinal: route.ordinal,
         }
     }
 }

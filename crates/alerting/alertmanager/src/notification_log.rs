@@ -37,6 +37,9 @@ pub const HELD: &str = "held";
 /// [`Notification::status`] of an entry without a message: a former recipient has yet to learn of the end of these alerts.
 pub const STILL_OPEN: &str = "open";
 
+/// [`Notification::status`] of an entry without a message, which has the [`Timers`] of a group.
+const TIMERS: &str = "timers";
+
 /// Memory for reading the log.
 const READ_BYTES_MAX: u64 = 256 << 20;
 
@@ -103,6 +106,19 @@ pub struct Notification {
     /// Facts that the integration needs at the next notification.
     #[serde(default, skip_serializing_if = "Memory::is_empty")]
     pub memory: Memory,
+    /// Escalation timers, in an entry that has nothing else.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timers: Option<Timers>,
+}
+
+/// Escalation timers of a group. Sent notifications do not tell them, because a timer also starts with a message that fails, and stops
+/// without any message.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Timers {
+    /// See [`GroupId::ordinal`].
+    ordinal: u32,
+    /// Start of the timer of each alert, by its fingerprint.
+    since_ns: BTreeMap<String, i64>,
 }
 
 /// A firing alert that a receiver knows.
@@ -199,10 +215,14 @@ pub enum Reason {
     AllResolved,
     /// Nothing has changed for the time in `repeat_interval`.
     Repeated,
+    /// A step of the escalation names a receiver that knows the alerts already.
+    Escalated,
+    /// A person who knows the alerts is on call again.
+    HandedOver,
 }
 
 impl Reason {
-    /// Text of Alertmanager, for templates and webhooks.
+    /// Text for templates and webhooks. Reasons that Alertmanager has keep its texts.
     pub fn name(self) -> &'static str {
         match self {
             Self::Unknown => "unknown",
@@ -211,6 +231,8 @@ impl Reason {
             Self::SomeResolved => "some alerts resolved",
             Self::AllResolved => "all alerts resolved",
             Self::Repeated => "repeat interval elapsed",
+            Self::Escalated => "escalation step reached",
+            Self::HandedOver => "on-call shift began",
         }
     }
 }

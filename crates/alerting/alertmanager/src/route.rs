@@ -54,6 +54,8 @@ impl RouteConfig {
 pub struct Route {
     /// Matchers of this node and of those above it. Part of the identity of groups.
     pub key: String,
+    /// Number of earlier nodes with the same key and receiver. Each of these nodes has its own groups, because its times can differ.
+    pub ordinal: u32,
     /// Name of the receiver.
     pub receiver: String,
     /// Labels by which alerts are grouped; `None` for all.
@@ -96,6 +98,7 @@ impl Route {
         }
         let defaults = Self {
             key: String::new(),
+            ordinal: 0,
             receiver,
             group_by: Some(BTreeSet::new()),
             group_wait: Period::seconds(30),
@@ -109,7 +112,20 @@ impl Route {
             matchers: Matchers::default(),
             continues: false,
         };
-        Self::with_parent(config, &defaults)
+        let mut root = Self::with_parent(config, &defaults)?;
+        root.set_ordinals();
+        Ok(root)
+    }
+
+    /// Sets [`Route::ordinal`] in the whole tree below this root.
+    pub(crate) fn set_ordinals(&mut self) {
+        let (mut counts, mut nodes) = (BTreeMap::new(), vec![self]);
+        while let Some(Self { key, receiver, ordinal, routes, .. }) = nodes.pop() {
+            let count = counts.entry((&*key, &*receiver)).or_insert(0);
+            *ordinal = *count;
+            *count += 1;
+            nodes.extend(routes.iter_mut().rev());
+        }
     }
 
     pub(crate) fn with_parent(config: &RouteConfig, parent: &Self) -> Result<Self> {
@@ -133,6 +149,7 @@ impl Route {
                 "" => matchers.to_string(),
                 key => format!("{key}/{matchers}"),
             },
+            ordinal: 0,
             receiver: config.receiver.clone().unwrap_or_else(|| parent.receiver.clone()),
             group_by,
             group_wait: config.group_wait.unwrap_or(parent.group_wait),

@@ -163,6 +163,8 @@ struct State {
     rule_alerts: rule_alerts::RuleAlerts,
     /// Time of the last report of a skipped recipient, by the receivers of this configuration.
     skips_reported_ns: HashMap<String, i64>,
+    /// People on call at the last look at each schedule, and since when they are.
+    on_call_since_ns: HashMap<String, HashMap<String, i64>>,
     tenant: Tenant,
     quotas: Quotas,
 }
@@ -186,6 +188,7 @@ impl State {
             refusals: admission::Refusals::default(),
             rule_alerts: rule_alerts::RuleAlerts::default(),
             skips_reported_ns: HashMap::new(),
+            on_call_since_ns: HashMap::new(),
             tenant: tenant.clone(),
             quotas: quotas.clone(),
         }

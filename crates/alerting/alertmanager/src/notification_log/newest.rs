@@ -5,7 +5,7 @@
 
 mod erased;
 
-use super::{KnownAlert, Notification, NotificationKey, Reason};
+use super::{KnownAlert, Notification, NotificationKey, Reason, TIMERS, Timers};
 use crate::alert::Alert;
 use crate::dispatch::GroupId;
 use crate::memory::Memory;
@@ -36,15 +36,19 @@ fn key_of(key: &NotificationKey) -> Key {
     [hash(&key.receiver), hash(&key.group), hash(&key.integration)]
 }
 
-/// Key of the entry with the alerts that fire unsuppressed in `group`, at whatever receiver.
-fn ringing_key(group: &str) -> Key {
-    [0, hash(group), 0]
+/// Key of the entry with the alerts that fire unsuppressed in a group. Routes with equal matchers share the key of a group, so the
+/// `receiver` and `ordinal` of the route tell their entries apart.
+fn ringing_key(group_hash: u64, receiver: &str, ordinal: u32) -> Key {
+    [0, group_hash, hash(receiver).wrapping_add(ordinal.into())]
+}
+
+fn number(fingerprint: &str) -> u64 {
+    u64::from_str_radix(fingerprint, 16).unwrap_or_else(|_| hash(fingerprint))
 }
 
 /// Sorted numbers for the fingerprints in `texts`.
 fn numbers(texts: &BTreeSet<String>) -> Box<[u64]> {
-    let mut numbers: Box<[u64]> =
-        texts.iter().map(|text| u64::from_str_radix(text, 16).unwrap_or_else(|_| hash(text))).collect();
+    let mut numbers: Box<[u64]> = texts.iter().map(|text| number(text)).collect();
     numbers.sort_unstable();
     numbers
 }
@@ -172,6 +176,11 @@ impl NotificationLog {
         (last.sent_ns < now_ns - repeat_interval.ns()).then_some(Reason::Repeated)
     }
 
+    /// Returns the time of the last notification with `key`.
+    pub fn sent_ns(&self, key: &NotificationKey) -> Option<i64> {
+        self.entries.get(&key_of(key)).map(|last| last.sent_ns)
+    }
+
     /// Whether the receiver may have been notified since its last known notification that one of `alerts` has
     /// ended: the log is incomplete, and the alert began again after that notification.
     pub fn may_lack_end(&self, key: &NotificationKey, alerts: &[Alert], now_ns: i64) -> bool {
@@ -251,17 +260,37 @@ impl NotificationLog {
 
     /// Notes that exactly `alerts` fire unsuppressed in `group` at `now_ns`, whether or not messages arrive.
     /// Returns the time since which each alert does. That is later than its start if it was silenced,
-    /// inhibited or muted.
-    pub fn ring(&mut self, group: &str, alerts: &[&Alert], now_ns: i64) -> Vec<i64> {
-        let key = ringing_key(group);
+    /// inhibited or muted. Also returns an entry for the stored log if these alerts have changed.
+    pub fn ring(
+        &mut self,
+        group: &GroupId,
+        alerts: &[&Alert],
+        now_ns: i64,
+    ) -> (Vec<i64>, Option<Notification>) {
+        let key = ringing_key(hash(&group.to_string()), &group.receiver, group.ordinal);
         let mut firing: Box<[u64]> = alerts.iter().map(|alert| alert.fingerprint()).collect();
         firing.sort_unstable();
+        let has_changed = self.entries.get(&key).map_or(!firing.is_empty(), |last| last.firing != firing);
         self.set_ringing(key, firing, now_ns);
         // An alert with the same labels may have ended and begun again between two looks at the group.
         let since_ns = |alert: &&Alert| {
             self.since_ns(&key, alert.fingerprint()).map_or(now_ns, |ns| alert.starts_ns.min(now_ns).max(ns))
         };
-        alerts.iter().map(since_ns).collect()
+        let entry = if has_changed { self.timers_entry(&key, group) } else { None };
+        (alerts.iter().map(since_ns).collect(), entry)
+    }
+
+    /// Makes the stored form of the entry with a [`ringing_key`]. It has no labels, so delete requests need not change it.
+    fn timers_entry(&self, key: &Key, group: &GroupId) -> Option<Notification> {
+        let Entry { firing, since_ns, .. } = self.entries.get(key)?;
+        let since_ns = firing.iter().map(|number| format!("{number:016x}")).zip(since_ns.iter().copied());
+        Some(Notification {
+            key: NotificationKey { receiver: group.receiver.clone(), ..NotificationKey::default() },
+            group_hash: format!("{:016x}", key[1]),
+            status: TIMERS.to_owned(),
+            timers: Some(Timers { ordinal: group.ordinal, since_ns: since_ns.collect() }),
+            ..Notification::default()
+        })
     }
 
     fn since_ns(&self, key: &Key, fingerprint: u64) -> Option<i64> {
@@ -312,8 +341,17 @@ impl NotificationLog {
     /// The same for a notification from the stored log. Its alerts are kept if there is memory for them.
     pub(super) fn restore(&mut self, sent_ns: i64, mut notification: Notification) {
         let (key, mut entry) = (erased::original_key(&notification), Entry::of(sent_ns, &mut notification));
+        let receiver =
+            if notification.via.is_empty() { &notification.key.receiver } else { &notification.via };
+        if let Some(Timers { ordinal, since_ns }) = &notification.timers {
+            let timers: BTreeMap<_, _> = since_ns.iter().map(|(text, ns)| (number(text), *ns)).collect();
+            (entry.firing, entry.since_ns) =
+                (timers.keys().copied().collect(), timers.into_values().collect());
+            return self.put(ringing_key(key[1], receiver, *ordinal), entry);
+        }
+        // Earlier releases store no timers, and stored ones can be older than the part of the log that is read.
         if !notification.is_follow_up {
-            self.set_ringing([0, key[1], 0], entry.firing.clone(), sent_ns);
+            self.set_ringing(ringing_key(key[1], receiver, 0), entry.firing.clone(), sent_ns);
         }
         if !notification.alerts.is_empty() {
             entry.restored = Some(Box::new((notification.key, notification.alerts)));

@@ -142,6 +142,19 @@ impl State {
         self.acknowledgements.of(alert).next_back()
     }
 
+    /// Whether `alert` has begun again after `sent_ns`, and has thereby lost an acknowledgement. Whoever gave it must learn of that.
+    pub(super) fn has_lost_acknowledgement(&self, alert: &Alert, sent_ns: i64, now_ns: i64) -> bool {
+        let is_new = sent_ns < alert.starts_ns && alert.starts_ns <= now_ns && !alert.is_resolved(now_ns);
+        is_new && self.acknowledgement(alert).is_none() && {
+            let fingerprint = alert.fingerprint();
+            self.acknowledgements
+                .all
+                .range((fingerprint, i64::MIN)..(fingerprint, alert.starts_ns))
+                .next()
+                .is_some()
+        }
+    }
+
     fn firing_alerts(&self, fingerprint: u64, now_ns: i64) -> impl Iterator<Item = &Arc<Alert>> {
         self.alerts.with_fingerprint(fingerprint).filter(move |alert| !alert.is_resolved(now_ns))
     }

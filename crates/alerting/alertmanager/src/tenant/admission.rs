@@ -326,6 +326,8 @@ impl State {
                 .into_groups(),
         );
         self.skips_reported_ns.clear();
+        let setup = self.setup().clone();
+        self.on_call_since_ns.retain(|name, _| setup.config.schedules.contains_key(name));
         self.inhibitors = Inhibitors::new(self.quotas.charge(&self.tenant, ObjectKind::Alert));
         self.regrouping = Some(Regrouping { earlier, ..Regrouping::default() });
         self.continue_regrouping(now_ns);

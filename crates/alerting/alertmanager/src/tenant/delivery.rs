@@ -85,6 +85,7 @@ struct Target<'a> {
 struct Attempts<'a> {
     setup: &'a Setup,
     group: &'a DueGroup,
+    recipients: &'a Recipients,
     /// End of the retries.
     deadline: Instant,
     /// Each entry of the log names all alerts of the group, so only one is made at a time.
@@ -137,7 +138,7 @@ impl AlertmanagerState {
         if !alerts.is_empty() || !group.departed.is_empty() {
             let message = self.message(&setup, &group.id, &group.route, alerts, now_ns);
             // Many groups can be due at once. The state of a delivery is boxed, so that those which only wait to begin stay small.
-            is_complete = Box::pin(self.deliver(&setup, &group, &message, &recipients.names, flight)).await;
+            is_complete = Box::pin(self.deliver(&setup, &group, &message, &recipients, flight)).await;
             if !is_complete || !recipients.skipped.is_empty() {
                 Box::pin(self.check_delivery(&setup, &group, &message.alerts, &recipients, now_ns)).await;
             }
@@ -147,17 +148,17 @@ impl AlertmanagerState {
         }
     }
 
-    /// Returns whether all `receivers` know everything in `message` now, and former recipients the ends in it.
+    /// Returns whether all `recipients` know everything in `message` now, and former recipients the ends in it.
     async fn deliver(
         &self,
         setup: &Setup,
         group: &DueGroup,
         message: &Message,
-        receivers: &[String],
+        recipients: &Recipients,
         flight: Flight,
     ) -> bool {
-        let targets = self.targets(setup, message, receivers, &group.route);
-        let former = self.former_targets(setup, &group.id, receivers);
+        let targets = self.targets(setup, message, recipients, &group.route);
+        let former = self.former_targets(setup, &group.id, &recipients.names);
         if targets.is_empty() && former.is_empty() {
             return true;
         }
@@ -182,28 +183,28 @@ impl AlertmanagerState {
             }
         };
         let deadline = Instant::now() + retry_time;
-        let attempts = &Attempts { setup, group, deadline, logging: tokio::sync::Mutex::new(()) };
+        let attempts = &Attempts { setup, group, recipients, deadline, logging: tokio::sync::Mutex::new(()) };
         let deliveries = join_all(targets.iter().map(|target| self.notify_one(attempts, target, message)));
         let follow_ups = join_all(former.iter().map(|target| self.follow_up(attempts, target, message)));
         let (delivered, followed_up) = join(deliveries, follow_ups).await;
         delivered.into_iter().chain(followed_up).all(|is_sent| is_sent)
     }
 
-    /// The integrations of `receivers` that do not know `message` yet, or must hear it again.
+    /// The integrations of `recipients` that do not know `message` yet, or must hear it again.
     fn targets<'a>(
         &self,
         setup: &'a Setup,
         message: &Message,
-        receivers: &'a [String],
+        recipients: &'a Recipients,
         route: &Route,
     ) -> Vec<Target<'a>> {
         let (mut targets, mut entry) = (Vec::new(), None);
-        for receiver in receivers {
+        for receiver in &recipients.names {
             for integration in setup.receivers.get(receiver).into_iter().flatten() {
                 let entry = entry.get_or_insert_with(|| notification(integration, message));
                 entry.key.receiver.clone_from(receiver);
                 entry.key.integration.clone_from(&integration.name);
-                let reason = self.reason(entry, integration, message, route);
+                let reason = self.reason(entry, integration, message, route, recipients);
                 targets.extend(reason.map(|reason| Target { receiver, integration, reason }));
             }
         }
@@ -217,18 +218,30 @@ impl AlertmanagerState {
         integration: &Integration,
         message: &Message,
         route: &Route,
+        recipients: &Recipients,
     ) -> Option<Reason> {
         let state = self.state.lock();
         let reason =
             state.log.reason(entry, integration.sends_resolved, route.repeat_interval, message.now_ns);
         let is_new = || state.log.may_lack_end(&entry.key, &message.alerts, message.now_ns);
         let reason = reason.or_else(|| is_new().then_some(Reason::First));
-        reason.filter(|reason| *reason != Reason::Repeated || !state.is_acknowledged(message))
+        if reason.is_some_and(|reason| reason != Reason::Repeated) {
+            return reason;
+        }
+        // The receiver knows all these alerts. It hears of them again only while one needs somebody.
+        let sent_ns = state.log.sent_ns(&entry.key)?;
+        if message.alerts.iter().any(|alert| state.has_lost_acknowledgement(alert, sent_ns, message.now_ns)) {
+            return Some(Reason::NewAlerts);
+        }
+        recipients
+            .reminder(&entry.key.receiver, sent_ns)
+            .or(reason)
+            .filter(|_| !state.is_acknowledged(message))
     }
 
     /// Sends `message` to `target`. Returns whether it knows everything now.
     async fn notify_one(&self, attempts: &Attempts<'_>, target: &Target<'_>, message: &Message) -> bool {
-        let Attempts { group, deadline, .. } = *attempts;
+        let Attempts { group, recipients, deadline, .. } = *attempts;
         // The previous notification of this group may still be on its way, and make this one needless.
         let key = target.key(message);
         let Ok(_order) = tokio::time::timeout_at(latest_start(deadline), self.delivery.in_order(&key)).await
@@ -241,6 +254,7 @@ impl AlertmanagerState {
             target.integration,
             message,
             &group.route,
+            recipients,
         );
         let Some(reason) = reason else { return true };
         self.send_and_log(attempts, &Target { reason, ..*target }, message, false).await
@@ -455,7 +469,12 @@ impl Alertmanager {
             let mut answer = None;
             for receiver in receivers {
                 let integrations = setup.receivers.get(&receiver).map_or(&[][..], Vec::as_slice);
-                let group = GroupId { receiver, route: letter.subject.clone(), labels: Labels::default() };
+                let group = GroupId {
+                    receiver,
+                    route: letter.subject.clone(),
+                    labels: Labels::default(),
+                    ordinal: 0,
+                };
                 let message = self.shared.message(&setup, &group, &setup.config.route, Vec::new(), now_ns);
                 for integration in integrations.iter().filter(|integration| integration.sends_mails()) {
                     let clients = self.shared.clients_for(integration)?;

@@ -1,12 +1,14 @@
 //! Escalation: further receivers are notified of alerts that nobody acknowledges.
 
-use super::recipients::Recipients;
+use super::recipients::{Recipients, Reminder};
 use super::{AlertmanagerState, Setup, State};
 use crate::alert::Alert;
 use crate::dispatch::GroupId;
 use crate::message::Message;
+use crate::notification_log::{Notification, Reason};
 use crate::schedule::Override;
 use model::Labels;
+use std::collections::HashMap;
 
 /// Annotation with the address of the page on which the alerts of a message are acknowledged.
 const ACKNOWLEDGE_URL: &str = "acknowledge_url";
@@ -23,22 +25,30 @@ impl State {
         alerts: &[Alert],
         now_ns: i64,
     ) -> Recipients {
-        let (mut recipients, is_vacant) = setup.duty(&group.receiver, overrides, now_ns);
+        let (mut recipients, is_vacant) = self.duty(setup, &group.receiver, overrides, now_ns);
         // A vacant place passes its time on to the next step.
         let mut vacancy = is_vacant.then_some((now_ns, &group.receiver));
         let mut steps: Vec<_> =
             setup.config.receivers.get(&group.receiver).into_iter().flat_map(|own| &own.escalation).collect();
         steps.sort_by_key(|step| step.after.ns());
-        let since_ns = if steps.is_empty() { None } else { self.unanswered_since_ns(group, alerts, now_ns) };
+        let (since_ns, timers) =
+            if steps.is_empty() { (None, None) } else { self.unanswered_since_ns(group, alerts, now_ns) };
+        recipients.timers = timers;
         for step in steps {
             let own_ns = since_ns.map_or(i64::MAX, |since_ns| since_ns.saturating_add(step.after.ns()));
+            let fills_vacancy = vacancy.is_some();
             let (due_ns, place) = vacancy.take().unwrap_or((own_ns, &step.receiver));
             if due_ns > now_ns {
                 self.dispatcher.hasten(group, due_ns);
                 recipients.has_next_step = true;
                 break;
             }
-            let (more, is_vacant) = setup.duty(&step.receiver, overrides, now_ns);
+            let (more, is_vacant) = self.duty(setup, &step.receiver, overrides, now_ns);
+            if !fills_vacancy {
+                let reminder =
+                    |name: &String| Reminder { receiver: name.clone(), due_ns, reason: Reason::Escalated };
+                recipients.reminders.extend(more.names.iter().map(reminder));
+            }
             recipients.add(more);
             vacancy = is_vacant.then_some((due_ns, place));
         }
@@ -48,13 +58,46 @@ impl State {
         recipients
     }
 
-    /// Notes that `alerts` are those of `group`, and returns since when one of them has fired without an acknowledgement.
-    fn unanswered_since_ns(&mut self, group: &GroupId, alerts: &[Alert], now_ns: i64) -> Option<i64> {
+    /// Returns [`Setup::duty`], with a reminder for each person who has taken over a schedule.
+    fn duty(
+        &mut self,
+        setup: &Setup,
+        receiver: &str,
+        overrides: &[Override],
+        now_ns: i64,
+    ) -> (Recipients, bool) {
+        let (mut recipients, is_vacant) = setup.duty(receiver, overrides, now_ns);
+        if setup.config.schedules.contains_key(receiver) {
+            // The first look after a start shows no handover.
+            let earlier = self.on_call_since_ns.get(receiver);
+            let since_ns = |name| {
+                earlier.map_or(i64::MIN, |people| people.get(name).map_or(now_ns, |ns| now_ns.min(*ns)))
+            };
+            let people: HashMap<_, _> =
+                recipients.names.iter().map(|name| (name.clone(), since_ns(name))).collect();
+            recipients.reminders.extend(people.iter().map(|(name, since_ns)| Reminder {
+                receiver: name.clone(),
+                due_ns: *since_ns,
+                reason: Reason::HandedOver,
+            }));
+            self.on_call_since_ns.insert(receiver.to_owned(), people);
+        }
+        (recipients, is_vacant)
+    }
+
+    /// Notes that `alerts` are those of `group`, and returns since when one of them has fired without an acknowledgement. Also returns
+    /// an entry for the log if the timers have changed.
+    fn unanswered_since_ns(
+        &mut self,
+        group: &GroupId,
+        alerts: &[Alert],
+        now_ns: i64,
+    ) -> (Option<i64>, Option<Notification>) {
         let firing: Vec<&Alert> = alerts.iter().filter(|alert| !alert.is_resolved(now_ns)).collect();
-        let rung_ns = self.log.ring(&group.to_string(), &firing, now_ns);
+        let (rung_ns, timers) = self.log.ring(group, &firing, now_ns);
         let unanswered =
             firing.iter().zip(rung_ns).filter(|(alert, _)| self.acknowledgement(alert).is_none());
-        unanswered.map(|(_, rung_ns)| rung_ns).min()
+        (unanswered.map(|(_, rung_ns)| rung_ns).min(), timers)
     }
 
     /// Whether somebody takes care of all alerts that fire in `message`.

@@ -64,6 +64,7 @@ fn merge(
         }
     }
     config.route.routes.extend(main_routes);
+    config.route.set_ordinals();
     setup
 }
 

@@ -217,7 +217,8 @@ impl AlertmanagerState {
         if !group.departed.is_empty() && alerts.iter().all(|alert| alert.is_resolved(now_ns)) {
             recipients.names.clear();
         }
-        let entries = state.new_held(&group.id, held, now_ns);
+        let mut entries = state.new_held(&group.id, held, now_ns);
+        entries.extend(recipients.timers.take());
         drop(state);
         self.log_later(entries);
         if !is_muted {

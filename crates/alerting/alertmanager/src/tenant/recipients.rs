@@ -1,6 +1,7 @@
 //! The people behind a receiver, and who takes their place when they cannot be notified.
 
 use super::Setup;
+use crate::notification_log::{Notification, Reason};
 use crate::schedule::Override;
 
 /// Words in the name of a receiver which say that it is empty on purpose.
@@ -29,10 +30,28 @@ pub(super) struct Recipients {
     pub skipped: Vec<String>,
     /// Whether a step of the escalation is still to come.
     pub has_next_step: bool,
+    pub reminders: Vec<Reminder>,
+    /// Entry for the log of notifications, if the escalation timers have changed.
+    pub timers: Option<Notification>,
+}
+
+/// Reason to notify a receiver again if its last message is from before `due_ns`, although the alerts are the same.
+#[derive(Debug)]
+pub(super) struct Reminder {
+    pub receiver: String,
+    pub due_ns: i64,
+    pub reason: Reason,
 }
 
 impl Recipients {
+    /// Returns why `receiver`, whose last message was sent at `sent_ns`, needs another.
+    pub fn reminder(&self, receiver: &str, sent_ns: i64) -> Option<Reason> {
+        let due = self.reminders.iter().find(|one| one.receiver == receiver && one.due_ns > sent_ns);
+        due.map(|reminder| reminder.reason)
+    }
+
     pub fn add(&mut self, other: Self) {
+        self.reminders.extend(other.reminders);
         for (own, more) in [(&mut self.names, other.names), (&mut self.skipped, other.skipped)] {
             for name in more {
                 if !own.contains(&name) {
@@ -90,7 +109,7 @@ impl Setup {
         let (names, skipped): (Vec<_>, Vec<_>) =
             people.into_iter().partition(|person| self.can_take_shift(person));
         let is_vacant = names.is_empty();
-        found.add(Recipients { names, skipped, has_next_step: false });
+        found.add(Recipients { names, skipped, ..Recipients::default() });
         (found, is_vacant)
     }
 

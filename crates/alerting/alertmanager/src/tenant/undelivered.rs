@@ -40,7 +40,7 @@ impl AlertmanagerState {
         });
         // A server without any integration only lists its alerts, and the UI says so.
         let Some(example) = firing.clone().next().filter(|_| setup.has_integrations()) else { return };
-        let Recipients { names, skipped, has_next_step } = recipients;
+        let Recipients { names, skipped, has_next_step, .. } = recipients;
         let reachable: Vec<&str> =
             names.iter().map(String::as_str).filter(|name| setup.is_reachable(name)).collect();
         if !skipped.is_empty() {
