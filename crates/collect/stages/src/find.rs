@@ -12,6 +12,8 @@ use std::collections::HashMap;
 
 /// An entry ends when no line came for this long.
 const WAIT_NS: i64 = SECOND_NS;
+/// An entry ends this long after its first line, unless it has a stack trace. Lines that keep coming are new events.
+const JOIN_NS_MAX: i64 = 10 * SECOND_NS;
 /// Longest joined entry. Servers reject longer lines.
 const ENTRY_BYTES_MAX: usize = 256 << 10;
 /// Lines without any time after which a source has none.
@@ -23,6 +25,7 @@ pub struct FindTimes {
     sources: HashMap<SourceId, SourceTimes>,
 }
 
+#[derive(Default)]
 struct SourceTimes {
     times: LiveTimes,
     /// Lines from which the times were learned.
@@ -34,6 +37,7 @@ struct SourceTimes {
 struct OpenEntry {
     entry: Entry,
     is_in_trace: bool,
+    begun_ns: i64,
     changed_ns: i64,
 }
 
@@ -45,33 +49,20 @@ impl FindTimes {
 
 impl Stage for FindTimes {
     fn learn(&mut self, source: SourceId, lines: &[&str], is_past: bool) {
-        let now_ns = self.clock.now_ns();
-        let known = self.sources.get_mut(&source);
-        let needs_more =
-            |known: &SourceTimes| !known.times.has_times() && known.learned_lines < LINES_WITHOUT_TIME_MAX;
-        if lines.is_empty() || known.as_deref().is_some_and(|known| !needs_more(known)) {
+        if lines.is_empty() {
             return;
         }
+        let known = self.sources.entry(source).or_default();
+        if known.times.has_times() || known.learned_lines >= LINES_WITHOUT_TIME_MAX {
+            return;
+        }
+        let now_ns = self.clock.now_ns();
         let settings =
             TimeSettings { zone: TimeZone::system(), order: None, first_year: None, latest_ns: now_ns };
-        let mut times = LiveTimes::learn(lines.iter().map(|line| line.as_bytes()), &settings);
+        known.times.learn(lines.iter().map(|line| line.as_bytes()), &settings);
+        known.learned_lines += lines.len();
         if is_past {
-            // Lines that were sent before a restart. Equal ones that follow must get other times.
-            for line in lines {
-                times.next(line.as_bytes(), now_ns);
-            }
-        }
-        match known {
-            Some(known) => {
-                known.learned_lines += lines.len();
-                if times.has_times() {
-                    known.times = times;
-                }
-            }
-            None => {
-                let new = SourceTimes { times, learned_lines: lines.len(), open: None };
-                self.sources.insert(source, new);
-            }
+            lines.iter().for_each(|line| known.times.skip(line.as_bytes(), now_ns));
         }
     }
 
@@ -80,6 +71,7 @@ impl Stage for FindTimes {
         let (line, now_ns) = (entry.line.as_bytes(), self.clock.now_ns());
         if let Some(open) = &mut source.open
             && open.entry.line.len() + line.len() < ENTRY_BYTES_MAX
+            && (open.is_in_trace || now_ns.saturating_sub(open.begun_ns) < JOIN_NS_MAX)
             && source.times.continues(open.entry.line.as_bytes(), line, open.is_in_trace)
         {
             open.is_in_trace |= begins_trace(line);
@@ -88,12 +80,20 @@ impl Stage for FindTimes {
             open.changed_ns = now_ns;
             return None;
         }
+        let has_warned = source.times.has_time_ahead();
         entry.ts_ns = source.times.next(line, now_ns);
+        if source.times.has_time_ahead() && !has_warned {
+            tracing::warn!(
+                file = entry.labels.get("filename"),
+                "timestamps of a log are ahead of the clock, so its lines get the time of reading; if the log is written in \
+                 another time zone, set TZ for the agent or use a timestamp stage with a location"
+            );
+        }
         if !source.times.has_times() {
             return Some(entry);
         }
         let is_in_trace = begins_trace(line);
-        let new = OpenEntry { entry, is_in_trace, changed_ns: now_ns };
+        let new = OpenEntry { entry, is_in_trace, begun_ns: now_ns, changed_ns: now_ns };
         source.open.replace(new).map(|finished| finished.entry)
     }
 

@@ -330,7 +330,22 @@ fn times_are_found_and_traces_joined() {
     let texts: Vec<&str> = found.iter().map(|entry| entry.line.as_str()).collect();
     assert_eq!(texts, [lines[..3].join("\n").as_str(), lines[3], lines[4]]);
     assert_eq!(found[1].ts_ns, NOW_NS - 1_000_000_000);
-    assert_eq!(found[2].ts_ns, found[1].ts_ns + 1, "two equal lines are two events");
+}
+
+#[test]
+fn lines_that_keep_coming_do_not_stay_in_an_old_entry() {
+    let context = context();
+    let (mut pipeline, first) = (Pipeline::default(), "2026-12-20 09:00:00Z starting");
+    pipeline.find_times(&context);
+    pipeline.learn(0, &[first], false);
+    let mut found = Vec::from_iter(pipeline.apply(entry(first)));
+    for _ in 0..30 {
+        context.clock.advance(500_000_000);
+        found.extend(pipeline.apply(entry("working")));
+    }
+    pipeline.flush(Flush::All, &mut found);
+    let seconds: Vec<i64> = found.iter().map(|entry| (entry.ts_ns - NOW_NS) / 1_000_000_000).collect();
+    assert_eq!(seconds, [-3600, 10]);
 }
 
 #[test]

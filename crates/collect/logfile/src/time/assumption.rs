@@ -24,6 +24,8 @@ pub enum Assumption {
     UnknownDates,
     /// Times of day without a date, or with one in an unknown form.
     NoDates,
+    /// Times in the sentences of a few lines, which may be about something else.
+    Mentions,
     /// The zone of W3C's format, though the user has named another one.
     FormatInUtc,
 }
@@ -63,6 +65,9 @@ impl fmt::Display for Assumption {
             Self::NoDates => f.write_str(
                 "the times have no date in a known form, so the days were counted back from the last change of the file; a date \
                  such as 2026-12-20 directly before the time is read",
+            ),
+            Self::Mentions => f.write_str(
+                "the lines have no timestamps, so each got the last time that a message before it mentions",
             ),
             Self::FormatInUtc => {
                 f.write_str("the times are in UTC, as W3C's format says; --timezone does not change them")

@@ -21,6 +21,11 @@ const HEAD_WORDS_MAX: usize = 2;
 const UNTIMED_MAX: usize = 30;
 /// Numbers behind times are their zone if more lines than this have the same.
 const SURE_LINES: usize = 10;
+/// Starts of the names of levels. Any other word before a time belongs to a sentence.
+const LEVELS: &[&[u8]] = &[
+    b"trace", b"debug", b"verbose", b"info", b"notice", b"warn", b"err", b"crit", b"fatal", b"alert",
+    b"emerg",
+];
 /// Words before a time at the start of a line.
 const LABELS: &[&[u8]] = &[b"Time: ", b"time: ", b"Date: ", b"date: ", b"Timestamp: ", b"timestamp: "];
 
@@ -47,7 +52,24 @@ pub struct TimeFinder {
     is_regular: bool,
     /// A number such as `+07` behind a time belongs to the text, because lines have many different ones.
     has_numbers_behind: bool,
+    mentions: Option<Mentions>,
     assumptions: Vec<Assumption>,
+}
+
+/// Counts the lines of a sample whose only times stand in sentences, such as `Last backup: 2026-12-01 03:00:00`.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Mentions {
+    /// Lines with such a time.
+    pub timed: usize,
+    /// Lines without any time.
+    pub untimed: usize,
+}
+
+impl Mentions {
+    /// Whether the times are too rare to be the timestamps of the lines.
+    pub fn are_rare(self) -> bool {
+        self.timed <= self.untimed
+    }
 }
 
 /// Facts about the lines of a sample.
@@ -59,6 +81,10 @@ struct Sample {
     columns: Vec<(usize, usize)>,
     timed: usize,
     untimed: usize,
+    /// Number of times that stand in a sentence, the first of them, and whether another one differs from it.
+    mentioned: usize,
+    first_mention: Option<WrittenTime>,
+    has_other_mention: bool,
     /// Different numbers that could be zones, and how many lines have one.
     zone_hours: (Vec<i32>, usize),
     /// Lines that begin like a date with an unknown month, and the day of the last.
@@ -76,7 +102,13 @@ impl TimeFinder {
         for line in lines {
             sample.add(&without_colors(line));
         }
-        let best = sample.best_vote();
+        let mentions = (sample.mentioned == sample.timed)
+            .then_some(Mentions { timed: sample.timed, untimed: sample.untimed });
+        let are_rare = mentions.is_some_and(Mentions::are_rare);
+        // A single date, such as that of a build in a banner, says nothing about the other lines.
+        let best = sample.best_vote().filter(|_| !are_rare || sample.has_other_mention);
+        let mut assumptions = sample.assumptions();
+        assumptions.extend((are_rare && best.is_some()).then_some(Assumption::Mentions));
         // Where records begin with a date, the lines behind it belong to them, however many there are.
         let has_headers =
             best.is_some_and(|(place, layout)| place == Place::Start && has_date_and_time(layout));
@@ -89,8 +121,14 @@ impl TimeFinder {
             is_regular: sample.untimed <= untimed_max,
             // Summer and winter have different ones.
             has_numbers_behind: sample.zone_hours.0.len() > 2,
-            assumptions: sample.assumptions(),
+            mentions,
+            assumptions,
         }
+    }
+
+    /// Counts of the sample, unless one of its lines has a time outside a sentence.
+    pub fn mentions(&self) -> Option<Mentions> {
+        self.mentions
     }
 
     /// Whether the sample had any time.
@@ -161,6 +199,10 @@ impl Sample {
             return;
         };
         self.timed += 1;
+        if place == Place::Inside && is_mentioned(line, &time) {
+            self.mentioned += 1;
+            self.has_other_mention |= *self.first_mention.get_or_insert(time) != time;
+        }
         match self.votes.iter_mut().find(|vote| (vote.0, vote.1) == (place, time.layout)) {
             Some(vote) => vote.2 += 1,
             None => self.votes.push((place, time.layout, 1)),
@@ -253,6 +295,20 @@ fn has_date_and_time(layout: DateLayout) -> bool {
 /// Whether `text` before a time is a level, a number or a name, and not the start of a message.
 fn is_head(text: &[u8]) -> bool {
     words_in(text) <= HEAD_WORDS_MAX && !text.iter().any(|byte| matches!(byte, b'"' | b'\'' | b'=' | b'`'))
+}
+
+/// Whether `time` follows a word of a sentence in `line`, and not a level, a bracket or the name of a field.
+fn is_mentioned(line: &[u8], time: &WrittenTime) -> bool {
+    let found = times_inside(line, SEARCHED_BYTES).find(|(_, other)| other == time);
+    let Some(before) = found.and_then(|(at, _)| line[..at].strip_suffix(b" ")) else { return false };
+    let before = before.trim_ascii_end();
+    let before = before.strip_suffix(b":").unwrap_or(before);
+    let word = before.rsplit(|byte| matches!(byte, b' ' | b'(')).next().unwrap_or_default();
+    let is_level =
+        |level: &&[u8]| word.get(..level.len()).is_some_and(|start| start.eq_ignore_ascii_case(level));
+    word.iter().all(u8::is_ascii_alphabetic)
+        && word.last().is_some_and(u8::is_ascii_lowercase)
+        && !LEVELS.iter().any(is_level)
 }
 
 /// Number of words in `text`.

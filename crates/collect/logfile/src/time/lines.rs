@@ -2,7 +2,7 @@
 
 use super::assumption::Assumption;
 use super::calendar::{Calendar, Survey};
-use super::finder::TimeFinder;
+use super::finder::{Mentions, TimeFinder};
 use super::w3c::{self, W3cLog};
 use super::{TimeSettings, WrittenTime};
 use crate::colors::without_colors;
@@ -63,6 +63,11 @@ impl LineTimes {
     /// Whether lines have times of their own.
     pub fn has_times(&self) -> bool {
         self.finder.has_times()
+    }
+
+    /// Counts of the sample, unless one of its lines has a time outside a sentence.
+    pub(super) fn mentions(&self) -> Option<Mentions> {
+        self.finder.mentions()
     }
 
     /// Assumptions that were made where times have several readings.

@@ -1,54 +1,97 @@
 //! Times of the lines of a file that is still written.
 
+use super::finder::Mentions;
 use super::{LineTimes, TimeSettings};
-use crate::spacing::DuplicateSpacer;
-use base::unit::MINUTE_NS;
+use base::unit::{MINUTE_NS, SECOND_NS};
 
 /// A line cannot be newer than the moment in which it is read, apart from small differences of clocks.
 const AHEAD_NS_MAX: i64 = MINUTE_NS;
+/// A line without a time inherits that of an earlier line only if it is read within this time. Otherwise it was written later.
+const INHERIT_NS_MAX: i64 = 2 * SECOND_NS;
 
-/// Gives each line its own time, or that of reading it if the file has no times.
+/// Gives each line its own time, or that of reading it if it has no usable one.
 pub struct LiveTimes {
-    times: LineTimes,
+    /// `None` while the lines have no timestamps.
+    times: Option<LineTimes>,
+    /// Counts of all samples without timestamps.
+    mentions: Mentions,
     /// Time of the last line.
     last_ns: i64,
-    spacer: DuplicateSpacer,
+    /// Time until which lines without a time get `last_ns`.
+    inherits_until_ns: i64,
+    has_time_ahead: bool,
+}
+
+impl Default for LiveTimes {
+    fn default() -> Self {
+        Self {
+            times: None,
+            mentions: Mentions::default(),
+            last_ns: i64::MIN,
+            inherits_until_ns: i64::MIN,
+            has_time_ahead: false,
+        }
+    }
 }
 
 impl LiveTimes {
-    /// Learns from lines of the file where its times are and how they are written.
-    pub fn learn<'a>(sample: impl Iterator<Item = &'a [u8]> + Clone, settings: &TimeSettings) -> Self {
+    /// Learns from further lines of the file where its times are and how they are written.
+    pub fn learn<'a>(&mut self, sample: impl Iterator<Item = &'a [u8]> + Clone, settings: &TimeSettings) {
         let times = LineTimes::learn(sample, settings, || None);
-        Self { times, last_ns: i64::MIN, spacer: DuplicateSpacer::default() }
+        if let Some(Mentions { timed, untimed }) = times.mentions() {
+            self.mentions.timed += timed;
+            self.mentions.untimed += untimed;
+            if self.mentions.are_rare() {
+                return;
+            }
+        }
+        self.times = Some(times).filter(LineTimes::has_times);
+    }
+
+    /// Notes a line that was read before a restart. Its date helps to complete later ones, but no line inherits its time.
+    pub fn skip(&mut self, line: &[u8], now_ns: i64) {
+        self.time_of(line, now_ns);
     }
 
     /// Whether `line` has no time of its own and belongs to `entry`, the text before it, which `is_in_trace` if it has the start of a
     /// stack trace.
     pub fn continues(&self, entry: &[u8], line: &[u8], is_in_trace: bool) -> bool {
-        self.times.has_times() && !self.times.has_time(line) && self.times.continues(entry, line, is_in_trace)
+        self.times
+            .as_ref()
+            .is_some_and(|times| !times.has_time(line) && times.continues(entry, line, is_in_trace))
     }
 
     /// Whether lines have times of their own.
     pub fn has_times(&self) -> bool {
-        self.times.has_times()
+        self.times.is_some()
+    }
+
+    /// Whether the time of any line was ahead of the clock, and was replaced.
+    pub fn has_time_ahead(&self) -> bool {
+        self.has_time_ahead
     }
 
     /// Time of the next line, which is read at `now_ns`.
     pub fn next(&mut self, line: &[u8], now_ns: i64) -> i64 {
-        if !self.times.has_times() {
-            // All times differ, which keeps the order of lines and equal lines apart.
-            self.last_ns = now_ns.max(self.last_ns.saturating_add(1));
+        // These times all differ, which keeps the order of lines and equal lines apart.
+        let read_ns = now_ns.max(self.last_ns.saturating_add(1));
+        let Some(ts_ns) = self.time_of(line, now_ns) else {
+            if now_ns >= self.inherits_until_ns {
+                self.last_ns = read_ns;
+            }
             return self.last_ns;
-        }
-        self.times.set_latest(now_ns);
-        let time = self.times.time_of(line);
-        self.last_ns = match time.filter(|ts_ns| *ts_ns <= now_ns.saturating_add(AHEAD_NS_MAX)) {
-            Some(ts_ns) => ts_ns,
-            // A stack trace follows its line.
-            None if self.last_ns > i64::MIN => self.last_ns,
-            None => now_ns,
         };
-        self.spacer.next(self.last_ns, line)
+        let is_ahead = ts_ns > now_ns.saturating_add(AHEAD_NS_MAX);
+        self.has_time_ahead |= is_ahead;
+        self.last_ns = if is_ahead { read_ns } else { ts_ns };
+        self.inherits_until_ns = now_ns.saturating_add(INHERIT_NS_MAX);
+        self.last_ns
+    }
+
+    fn time_of(&mut self, line: &[u8], now_ns: i64) -> Option<i64> {
+        let times = self.times.as_mut()?;
+        times.set_latest(now_ns);
+        times.time_of(line)
     }
 }
 
