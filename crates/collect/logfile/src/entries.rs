@@ -86,7 +86,7 @@ impl<'a> EntryReader<'a> {
             is_live,
             times,
             last_ns,
-            spacer: DuplicateSpacer::default(),
+            spacer: DuplicateSpacer::of_log(None),
             next: Entry::default(),
             has_next: false,
             error: None,

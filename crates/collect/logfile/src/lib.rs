@@ -30,6 +30,6 @@ pub use entries::{Entry, EntryReader, survey_file};
 pub use find::find_files;
 pub use lines::LineReader;
 pub use open::{LogText, SkippedText, open, open_stream};
-pub use spacing::DuplicateSpacer;
+pub use spacing::{DuplicateSpacer, SpacingMark};
 pub use time::{Assumption, TimeSettings};
 pub use unpack::open_compressed;

@@ -4,6 +4,7 @@
 //! such lines are two events. The second gets a time one nanosecond later. The result depends on the file alone, so loading it
 //! again stores nothing twice.
 
+use base::unit::SECOND_NS;
 use std::collections::{HashSet, VecDeque};
 use std::hash::BuildHasher as _;
 
@@ -11,6 +12,41 @@ use std::hash::BuildHasher as _;
 const TIMES_MAX: usize = 32;
 /// Texts that are remembered for a time.
 const TEXTS_MAX: usize = 1 << 20;
+/// Lines after a rotation or restart can repeat times that are this much older than the newest one before it.
+const OVERLAP_NS: i64 = 10 * SECOND_NS;
+
+/// The newest time of a log and the first offset that no line has got, in nanoseconds. Another spacer can go on from there.
+pub type SpacingMark = (i64, i64);
+
+/// Summary of the times of a log that are no longer remembered one by one.
+struct PastTimes {
+    /// Newest time of the previous file or process.
+    resumed_ns: Option<i64>,
+    /// Oldest and newest of the forgotten times in whole seconds.
+    forgotten_ns: Option<(i64, i64)>,
+    /// First offset that no line of these times has got.
+    free_offset_ns: i64,
+}
+
+impl PastTimes {
+    fn add(&mut self, moment: &Moment) {
+        if moment.ts_ns % SECOND_NS == 0 {
+            let (oldest_ns, newest_ns) = self.forgotten_ns.unwrap_or((moment.ts_ns, moment.ts_ns));
+            self.forgotten_ns = Some((oldest_ns.min(moment.ts_ns), newest_ns.max(moment.ts_ns)));
+            self.free_offset_ns = self.free_offset_ns.max(moment.offset_ns.saturating_add(1));
+        }
+    }
+
+    /// Offset for the next line at `ts_ns`. Finer times than whole seconds hardly recur, and stay exact.
+    fn first_offset_ns(&self, ts_ns: i64) -> i64 {
+        let overlap = self.resumed_ns.map(|newest_ns| (newest_ns.saturating_sub(OVERLAP_NS), newest_ns));
+        let mut ranges = overlap.into_iter().chain(self.forgotten_ns);
+        let may_recur = self.resumed_ns == Some(ts_ns)
+            || ts_ns % SECOND_NS == 0
+                && ranges.any(|(oldest_ns, newest_ns)| (oldest_ns..=newest_ns).contains(&ts_ns));
+        if may_recur { self.free_offset_ns } else { 0 }
+    }
+}
 
 /// Lines of one time.
 struct Moment {
@@ -26,29 +62,48 @@ struct Moment {
 pub struct DuplicateSpacer {
     /// The last times, the newest at the end.
     moments: VecDeque<Moment>,
+    /// `None` for messages of many senders, whose times overlap all the time.
+    past: Option<PastTimes>,
     hasher: foldhash::fast::FixedState,
 }
 
 impl Default for DuplicateSpacer {
     fn default() -> Self {
-        Self { moments: VecDeque::new(), hasher: foldhash::fast::FixedState::with_seed(0) }
+        Self { moments: VecDeque::new(), past: None, hasher: foldhash::fast::FixedState::with_seed(0) }
     }
 }
 
 impl DuplicateSpacer {
+    /// A spacer for the lines of one log, however far they are out of order. It goes on from `mark`.
+    pub fn of_log(mark: Option<SpacingMark>) -> Self {
+        let (resumed_ns, free_offset_ns) = (mark.map(|mark| mark.0), mark.map_or(0, |mark| mark.1));
+        Self { past: Some(PastTimes { resumed_ns, forgotten_ns: None, free_offset_ns }), ..Self::default() }
+    }
+
+    /// Returns the mark behind the lines so far, if there were any.
+    pub fn mark(&self) -> Option<SpacingMark> {
+        let newest_ns = self.moments.iter().map(|moment| moment.ts_ns).max()?;
+        let offsets = self.moments.iter().map(|moment| moment.offset_ns.saturating_add(1));
+        Some((newest_ns, offsets.chain(self.past.as_ref().map(|past| past.free_offset_ns)).max()?))
+    }
+
     /// Time for the next line, which was written at `ts_ns`.
     pub fn next(&mut self, ts_ns: i64, text: &[u8]) -> i64 {
         let text = self.hasher.hash_one(text);
         let Some(moment) = self.moments.iter_mut().rev().find(|moment| moment.ts_ns == ts_ns) else {
-            if self.moments.len() == TIMES_MAX {
-                self.moments.pop_front();
+            if self.moments.len() == TIMES_MAX
+                && let Some(oldest) = self.moments.pop_front()
+                && let Some(past) = &mut self.past
+            {
+                past.add(&oldest);
             }
-            self.moments.push_back(Moment { ts_ns, offset_ns: 0, first_text: text, texts: HashSet::new() });
-            return ts_ns;
+            let offset_ns = self.past.as_ref().map_or(0, |past| past.first_offset_ns(ts_ns));
+            self.moments.push_back(Moment { ts_ns, offset_ns, first_text: text, texts: HashSet::new() });
+            return ts_ns.saturating_add(offset_ns);
         };
         let is_repeated = moment.first_text == text || !moment.texts.insert(text);
         if is_repeated || moment.texts.len() >= TEXTS_MAX {
-            moment.offset_ns += 1;
+            moment.offset_ns = moment.offset_ns.saturating_add(1);
             moment.first_text = text;
             moment.texts = HashSet::new();
         }

@@ -12,6 +12,8 @@ mod reader;
 mod records;
 mod rotation;
 mod search;
+mod spacing;
+mod start;
 mod targets;
 
 pub use containers::FileLabels;
@@ -34,6 +36,7 @@ use position::FileId;
 use reader::{Chunk, FileReader, ReadBuffer};
 use records::FileRecords;
 use rotation::LogState;
+use spacing::LogSpacer;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fs::File;
 use std::io;
@@ -89,6 +92,8 @@ pub struct FileFollower {
     /// Files that were created until then are read from their end if they are there at the first search, Unix nanoseconds.
     skipped_until_ns: Option<i64>,
     logs: BTreeMap<PathBuf, Log>,
+    /// Spacers of the logs whose files were opened.
+    spacers: HashMap<PathBuf, LogSpacer>,
     /// Positions of all files that were ever read.
     known: HashMap<FileKey, FilePosition>,
     /// Positions in the `legacy_positions_file` of the job.
@@ -185,6 +190,7 @@ impl FileFollower {
             encoding,
             skipped_until_ns: config.start_at_end.then_some(i64::MAX),
             logs: BTreeMap::new(),
+            spacers: HashMap::new(),
             last_order: known.values().map(|position| position.order).max().unwrap_or(0),
             last_ns: 0,
             known,
@@ -228,7 +234,7 @@ impl FileFollower {
             return;
         }
         self.since_ns = self.since_ns.saturating_sub(START_NS_MAX);
-        // With other settings before, files that have appeared meanwhile are new.
+        // If the job has run with other settings, `start_at_end` skips only the files that existed then. Newer files are read in full.
         let searched_ns = known.values().filter_map(|text| text.parse().ok());
         let last_ns = searched_ns.chain(self.known.values().map(|position| position.read_ns)).max();
         self.skipped_until_ns = self.skipped_until_ns.map(|until_ns| last_ns.unwrap_or(until_ns));
@@ -432,62 +438,6 @@ impl FileFollower {
         Ok(())
     }
 
-    /// Finds out where reading `file` begins, which is at `path` now. `None` if it must wait: it is the copy of a log that is about to
-    /// be cut.
-    fn start_of(&self, path: &Path, id: FileId, file: &File) -> Option<u64> {
-        let own = self.known.iter().filter(|((other, _), _)| *other == id).map(|(_, position)| position);
-        let own = own.filter(|position| !position.is_older_than(file) && position.matches(file));
-        if let Some(position) = own.max_by_key(|position| position.offset) {
-            return Some(position.offset);
-        }
-        // A restored file system has other numbers. A new log can begin with the same short text.
-        if let Some((last_id, position)) = self.last_position(path) {
-            let is_restored = position.matches(file)
-                && (position.is_unique() || position::modified_ns(file) == position.read_ns)
-                && !rotation::is_rotated(&rotation::origin(path), last_id);
-            return Some(if is_restored { position.offset } else { 0 });
-        }
-        // A copy of a log that is about to be cut is no new log.
-        let is_copy = |position: &&FilePosition| {
-            rotation::is_rotated_path(&position.path, path) && position.matches(file)
-        };
-        match self.known.values().find(is_copy) {
-            Some(position) if self.logs.get(&position.path).is_some_and(|log| log.current.is_some()) => None,
-            Some(position) => Some(position.offset),
-            None => {
-                let is_skipped = || self.skipped_until_ns.is_some_and(|ns| position::created_ns(file) <= ns);
-                let end = || file.metadata().map_or(0, |metadata| metadata.len());
-                let imported = self.job.imported_offset(path).or_else(|| self.legacy.offset(path));
-                Some(imported.unwrap_or_else(|| if is_skipped() { end() } else { 0 }))
-            }
-        }
-    }
-
-    /// Finds out where `filelog` begins in a compressed file without a position: behind the text that it has read before the rotation.
-    fn start_of_compressed(&self, path: &Path, file: &File) -> io::Result<u64> {
-        if self.targets.filelog().is_none() {
-            return Ok(0);
-        }
-        let mut offset = 0;
-        for known in self.known.values().filter(|known| known.path.parent() == path.parent()) {
-            let is_same_log = known.is_unique() || rotation::is_rotated_path(&known.path, path);
-            if is_same_log
-                && known.offset > offset
-                && known.find_in_compressed(path, File::open(path)?)?.is_some()
-            {
-                offset = known.offset;
-            }
-        }
-        if offset == 0
-            && self.skipped_until_ns.is_some_and(|ns| position::created_ns(file) <= ns)
-            && let Some(mut text) =
-                logfile::open_compressed(path, File::open(path)?).map_err(io::Error::other)?
-        {
-            return io::copy(&mut text, &mut io::sink());
-        }
-        Ok(offset)
-    }
-
     /// The newest position in the files of a log.
     fn last_position(&self, path: &Path) -> Option<(FileId, &FilePosition)> {
         let of_log = self.known.iter().filter(|((_, log), _)| log == path);
@@ -552,6 +502,7 @@ impl FileFollower {
         let Some(current) = &mut log.current else { return };
         tracing::info!(file = %path.display(), "log file was truncated; reading it from its start");
         self.finish(current).await;
+        self.begin_spacing(path);
         current.reader.restart();
         current.records = None;
         (current.source, current.stored_offset, current.is_new) = (self.next_source, u64::MAX, true);
@@ -560,6 +511,7 @@ impl FileFollower {
     }
 
     fn open_file(&mut self, path: &Path, id: FileId, reader: FileReader) -> OpenFile {
+        self.begin_spacing(path);
         let source = self.next_source;
         self.next_source += 1;
         let stored_offset = self.known_position(id, path).map_or(u64::MAX, |known| known.offset);
@@ -579,6 +531,22 @@ impl FileFollower {
             is_new,
             copies: 0,
             records: None,
+        }
+    }
+
+    /// Prepares the spacer of the log at `path` for its next file.
+    fn begin_spacing(&mut self, path: &Path) {
+        if let Some(spacer) = self.spacers.get_mut(path) {
+            return spacer.begin_file();
+        }
+        let mark = self.last_position(path).and_then(|(_, position)| position.spacing);
+        self.spacers.insert(path.to_owned(), LogSpacer::new(mark));
+    }
+
+    /// Moves equal lines of the log at `path` apart. Call it before the position behind them is made.
+    fn space(&mut self, path: &Path, entries: &mut [Entry]) {
+        if let Some(spacer) = self.spacers.get_mut(path) {
+            entries.iter_mut().for_each(|entry| spacer.space(entry));
         }
     }
 
@@ -603,7 +571,10 @@ impl FileFollower {
             Some(_) => self.process_records(labels, file, text, is_final, now_ns),
             None => self.process_lines(labels, file, text, is_final, now_ns),
         };
-        let Some(ProcessedLines { entries, lines_read, bytes_read }) = processed else { return Ok(false) };
+        let Some(ProcessedLines { mut entries, lines_read, bytes_read }) = processed else {
+            return Ok(false);
+        };
+        self.space(&file.path, &mut entries);
         let pause = self.job.pipeline.lock().take_pause();
         (file.changed, file.is_new) = (Instant::now(), false);
         file.lag_bytes = file.reader.lag_bytes();
@@ -684,6 +655,7 @@ impl FileFollower {
         let mut position = file.reader.position(&file.path, offset, self.job.clock.now_ns());
         self.last_order += 1;
         position.order = self.last_order;
+        position.spacing = self.spacers.get(&file.path).and_then(LogSpacer::mark);
         self.note_position(file.id, &file.path, position)
     }
 
@@ -698,6 +670,7 @@ impl FileFollower {
     async fn finish(&mut self, file: &mut OpenFile) {
         let mut entries = Vec::new();
         file.sources().for_each(|source| self.job.pipeline.lock().flush(Flush::Source(source), &mut entries));
+        self.space(&file.path, &mut entries);
         if file.reader.has_ended() {
             // It was not known before that nothing comes behind the last line.
             file.stored_offset = u64::MAX;
@@ -718,6 +691,13 @@ impl FileFollower {
         }
         let sources: HashSet<SourceId> = entries.iter().map(|entry| entry.source % COPY_STEP).collect();
         let mut logs = std::mem::take(&mut self.logs);
+        let released = logs.values().flat_map(Log::files).filter(|file| sources.contains(&file.source));
+        let paths: HashMap<SourceId, &Path> = released.map(|file| (file.source, &*file.path)).collect();
+        for entry in &mut entries {
+            if let Some(path) = paths.get(&(entry.source % COPY_STEP)) {
+                self.space(path, std::slice::from_mut(entry));
+            }
+        }
         let files = logs.values_mut().flat_map(|log| log.current.iter_mut().chain(&mut log.rotated));
         // `recombine` can release the lines of one file within a record of another.
         let changed = files.filter(|file| {

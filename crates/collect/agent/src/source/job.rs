@@ -129,7 +129,7 @@ impl std::fmt::Debug for Spacers {
 }
 
 /// A number for the way of a line; 0 if it goes to all servers.
-fn way_of(entry: &Entry) -> usize {
+pub(super) fn way_of(entry: &Entry) -> usize {
     entry.route.as_ref().map_or(0, |route| Arc::as_ptr(route).addr())
 }
 

@@ -270,3 +270,18 @@ fn a_quote_that_is_never_closed_joins_no_rows() {
     let rows = ["row", "\"row\"", "\"row", "row", "row"].map(|cell| format!("2026-03-14 10:00:00,{cell}\n"));
     assert_eq!(times_of_rows(&rows.concat()).len(), 5);
 }
+
+#[test]
+fn the_date_in_a_banner_is_not_that_of_the_file() {
+    let found = entries("shop 1.4.2 (built 2026-05-01T10:00:00Z)\nlistening\nfailed\n");
+    assert!(found.iter().all(|entry| entry.starts_with("2026-12-20T12:00:00")), "{found:?}");
+    let runs = entries("started at 2026-05-01 10:00:00\na\nb\nstarted at 2026-05-02 10:00:00\nc\nd\n");
+    assert_eq!(runs[5], "2026-05-02T10:00:00Z d");
+}
+
+#[test]
+fn equal_lines_stay_apart_however_late_they_are() {
+    let line = |n: usize| format!("2026-12-20 10:{:02}:{:02} poll\n", n * 7 % 600 / 60, n * 7 % 60);
+    let found = entries(&(0..2000).map(line).collect::<String>());
+    assert_eq!(found.iter().collect::<std::collections::HashSet<_>>().len(), 2000);
+}

@@ -19,3 +19,11 @@ fn the_result_depends_only_on_the_lines() {
     };
     assert_eq!(place(), place());
 }
+
+#[test]
+fn only_times_that_may_recur_are_moved_after_a_mark() {
+    let mut spacer = DuplicateSpacer::of_log(Some((100 * SECOND_NS, 7)));
+    let times = [50 * SECOND_NS, 95 * SECOND_NS, 95 * SECOND_NS + 500, 100 * SECOND_NS, 101 * SECOND_NS];
+    assert_eq!(times.map(|ts_ns| spacer.next(ts_ns, b"a") - ts_ns), [0, 7, 0, 7, 0]);
+    assert!((102..200).all(|second| spacer.next(second * SECOND_NS, b"a") == second * SECOND_NS));
+}

@@ -1,5 +1,6 @@
 //! Positions in files, with marks by which a file is recognised after it was renamed, copied or compressed.
 
+use logfile::SpacingMark;
 use serde::{Deserialize, Serialize};
 use std::fs::{File, Metadata};
 use std::io::{self, Read as _};
@@ -45,6 +46,9 @@ pub struct FilePosition {
     /// Whether the file ends here forever, as a compressed one does.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_complete: bool,
+    /// Mark from which equal lines with one timestamp are moved apart after a restart.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub spacing: Option<SpacingMark>,
 }
 
 impl FileId {
@@ -99,6 +103,7 @@ impl FilePosition {
             read_ns,
             order: 0,
             is_complete: false,
+            spacing: None,
         }
     }
 

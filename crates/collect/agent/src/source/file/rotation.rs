@@ -191,7 +191,7 @@ fn move_position(
             // Lines that were written while the log was copied are not in the copy.
             let is_part = is_cut && at == last && sibling.is_part_before(position);
             let end = is_part.then(|| FilePosition::in_file(&position.path, &sibling.file, sibling.length));
-            end?.ok().map(|end| FilePosition { order: position.order, ..end })
+            end?.ok().map(|end| FilePosition { order: position.order, spacing: position.spacing, ..end })
         })?;
         Some((sibling, found))
     })?;

@@ -50,6 +50,7 @@ impl FileFollower {
             }
             is_kept
         });
+        self.spacers.retain(|path, _| self.logs.contains_key(path));
     }
 
     /// Fails if the missing file at `path` is a link that was never read. Links of logs that were read dangle during a rotation, and

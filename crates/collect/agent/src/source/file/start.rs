@@ -1,0 +1,65 @@
+//! Finds the offset at which reading a file begins.
+
+use super::position::{self, FileId, FilePosition};
+use super::{FileFollower, rotation};
+use std::fs::File;
+use std::io;
+use std::path::Path;
+
+impl FileFollower {
+    /// Finds out where reading `file` begins, which is at `path` now. `None` if it must wait: it is the copy of a log that is about to
+    /// be cut.
+    pub(super) fn start_of(&self, path: &Path, id: FileId, file: &File) -> Option<u64> {
+        let own = self.known.iter().filter(|((other, _), _)| *other == id).map(|(_, position)| position);
+        let own = own.filter(|position| !position.is_older_than(file) && position.matches(file));
+        if let Some(position) = own.max_by_key(|position| position.offset) {
+            return Some(position.offset);
+        }
+        // A restored file system has other numbers. A new log can begin with the same short text.
+        if let Some((last_id, position)) = self.last_position(path) {
+            let is_restored = position.matches(file)
+                && (position.is_unique() || position::modified_ns(file) == position.read_ns)
+                && !rotation::is_rotated(&rotation::origin(path), last_id);
+            return Some(if is_restored { position.offset } else { 0 });
+        }
+        // A copy of a log that is about to be cut is no new log.
+        let is_copy = |position: &&FilePosition| {
+            rotation::is_rotated_path(&position.path, path) && position.matches(file)
+        };
+        match self.known.values().find(is_copy) {
+            Some(position) if self.logs.get(&position.path).is_some_and(|log| log.current.is_some()) => None,
+            Some(position) => Some(position.offset),
+            None => {
+                let is_skipped = || self.skipped_until_ns.is_some_and(|ns| position::created_ns(file) <= ns);
+                let end = || file.metadata().map_or(0, |metadata| metadata.len());
+                let imported = self.job.imported_offset(path).or_else(|| self.legacy.offset(path));
+                Some(imported.unwrap_or_else(|| if is_skipped() { end() } else { 0 }))
+            }
+        }
+    }
+
+    /// Finds out where `filelog` begins in a compressed file without a position: behind the text that it has read before the rotation.
+    pub(super) fn start_of_compressed(&self, path: &Path, file: &File) -> io::Result<u64> {
+        if self.targets.filelog().is_none() {
+            return Ok(0);
+        }
+        let mut offset = 0;
+        for known in self.known.values().filter(|known| known.path.parent() == path.parent()) {
+            let is_same_log = known.is_unique() || rotation::is_rotated_path(&known.path, path);
+            if is_same_log
+                && known.offset > offset
+                && known.find_in_compressed(path, File::open(path)?)?.is_some()
+            {
+                offset = known.offset;
+            }
+        }
+        if offset == 0
+            && self.skipped_until_ns.is_some_and(|ns| position::created_ns(file) <= ns)
+            && let Some(mut text) =
+                logfile::open_compressed(path, File::open(path)?).map_err(io::Error::other)?
+        {
+            return io::copy(&mut text, &mut io::sink());
+        }
+        Ok(offset)
+    }
+}
