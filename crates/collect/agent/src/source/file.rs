@@ -5,6 +5,7 @@
 
 mod containers;
 mod folders;
+mod names;
 mod old;
 mod pods;
 mod position;
@@ -48,7 +49,7 @@ use std::time::{Duration, Instant};
 const KEY_SEPARATOR: char = '|';
 /// Shortest time between two searches for new files.
 const SEARCH_PAUSE: Duration = Duration::from_secs(1);
-/// Rotated files are closed when nothing was written to them for this long.
+/// Rotated files are closed when nothing was written to them for this long, once the new file has lines.
 const ROTATED_WAIT: Duration = Duration::from_secs(10);
 /// Bytes at the start of a file that tell its content.
 const START_BYTES: usize = 512;
@@ -150,6 +151,13 @@ impl OpenFile {
     fn sources(&self) -> impl Iterator<Item = SourceId> {
         (0..=self.copies).map(|copy| self.source + copy * COPY_STEP)
     }
+}
+
+/// The result of a search for the rotated files of a log.
+#[derive(Default)]
+struct RotationSummary {
+    has_unread: bool,
+    has_known_text: bool,
 }
 
 /// The result of passing a piece of a file through the stages.
@@ -327,7 +335,7 @@ impl FileFollower {
             return Ok(true);
         }
         // The log may have been rotated again between the search for older files and the first look at this one.
-        if is_new(log) && !text.is_empty() && self.open_unread(path, log).await {
+        if is_new(log) && !text.is_empty() && self.open_unread(path, log).await.has_unread {
             return Ok(true);
         }
         let Some(current) = &mut log.current else { return Ok(false) };
@@ -346,6 +354,7 @@ impl FileFollower {
             return Ok(false);
         }
         // The writer may go on until it notices the rotation.
+        current.changed = Instant::now();
         log.rotated.extend(log.current.take());
         self.open_log(path, log).await?;
         Ok(true)
@@ -374,11 +383,14 @@ impl FileFollower {
             }
             let is_last = log.rotated.len() == 1;
             let Some(file) = log.rotated.first_mut() else { break };
-            // The writer can still have the newest of them open.
+            // The writer can still have the newest of them open, for any time until it writes to the new file.
+            let is_awaited = log.current.as_ref().is_some_and(|current| current.is_new)
+                && text.is_empty()
+                && file.reader.is_linked();
             let may_grow = is_last
                 && !has_failed
                 && !file.reader.is_compressed()
-                && file.changed.elapsed() < ROTATED_WAIT;
+                && (is_awaited || file.changed.elapsed() < ROTATED_WAIT);
             if may_grow {
                 return Ok(false);
             }
@@ -401,7 +413,7 @@ impl FileFollower {
             // It was renamed, and is read under its old name.
             return Ok(());
         }
-        if rotation::is_packed(path) {
+        if names::is_packed(path) {
             let offset = match self.known_position(id, path) {
                 Some(known) => known.offset,
                 None => self.start_of_compressed(path, &file)?,
@@ -426,7 +438,16 @@ impl FileFollower {
         }
         log.current = Some(file);
         if offset == 0 {
-            self.open_unread(path, log).await;
+            let is_replaced =
+                self.last_position(path).is_some_and(|(last_id, last)| last_id != id && last.offset > 0);
+            let has_known_text = self.open_unread(path, log).await.has_known_text;
+            if is_replaced && !has_known_text && log.rotated.is_empty() {
+                tracing::warn!(
+                    file = %path.display(),
+                    "a log file was replaced, and its previous file is neither beside it nor in a subfolder; lines that were \
+                     written to that file after the last read are missing"
+                );
+            }
         }
         if (self.skipped_until_ns.is_some() || (offset > 0 && self.known_position(id, path).is_none()))
             && let Some(file) = &mut log.current
@@ -445,21 +466,21 @@ impl FileFollower {
         last.map(|((id, _), position)| (*id, position))
     }
 
-    /// Opens rotated files of a log with text that was not read. Returns whether there are any.
-    async fn open_unread(&mut self, path: &Path, log: &mut Log) -> bool {
-        let Some(current) = &log.current else { return false };
-        let Some(file) = current.reader.file() else { return false };
+    /// Opens rotated files of a log with text that was not read.
+    async fn open_unread(&mut self, path: &Path, log: &mut Log) -> RotationSummary {
+        let Some(current) = &log.current else { return RotationSummary::default() };
+        let Some(file) = current.reader.file() else { return RotationSummary::default() };
         let others = self.logs.values().flat_map(Log::files).map(|file| (file.id, None));
         let own = log.rotated.iter().map(|file| (file.id, file.reader.file()));
         let damaged = log.damaged.iter().map(|id| (*id, None));
         // With a pattern such as `*.log*`, a rotated file can have been read under its own name.
         let known =
-            self.known.iter().filter(|((_, log), _)| log == path || rotation::is_rotated_path(path, log));
+            self.known.iter().filter(|((_, log), _)| log == path || names::is_rotated_path(path, log));
         let mut known: Vec<_> = known.map(|((id, _), position)| (*id, position)).collect();
         known.sort_by_key(|(_, position)| (position.order, position.read_ns));
         // A log is new since its job looks for it, and so are the files into which it was rotated.
         let since_ns = self.last_position(path).map(|(_, position)| position.read_ns);
-        let origin = rotation::origin(path);
+        let origin = names::origin(path);
         let state = LogState {
             path: &origin,
             current: (current.id, file),
@@ -494,7 +515,7 @@ impl FileFollower {
             // Its position is that of the log, so that a restart goes on from here.
             log.rotated.push(self.open_file(path, unread.id, unread.reader));
         }
-        has_unread
+        RotationSummary { has_unread, has_known_text: found.has_known_text }
     }
 
     /// Reads a file from its start again, because it was cut. Text that was not read before is in its copy.

@@ -190,7 +190,8 @@ pub fn created_ns(file: &File) -> i64 {
     file.metadata().and_then(|metadata| metadata.created()).map_or(0, unix_ns)
 }
 
-fn unix_ns(time: SystemTime) -> i64 {
+/// Converts a time of a file to Unix nanoseconds.
+pub fn unix_ns(time: SystemTime) -> i64 {
     let since_epoch = time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since_epoch.as_nanos()).unwrap_or(i64::MAX)
 }

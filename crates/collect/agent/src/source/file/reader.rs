@@ -5,7 +5,7 @@ use logfile::Encoding;
 use logfile::encoding;
 use std::fs::File;
 use std::io::{self, Read};
-use std::os::unix::fs::FileExt as _;
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
 /// Bytes that are read at once.
@@ -135,6 +135,11 @@ impl FileReader {
             Input::Plain(file) => Some(file),
             Input::Compressed { .. } => None,
         }
+    }
+
+    /// Whether the file is not compressed and has not been removed.
+    pub fn is_linked(&self) -> bool {
+        self.file().is_some_and(|file| file.metadata().is_ok_and(|metadata| metadata.nlink() > 0))
     }
 
     /// Whether all lines were taken of a file that cannot grow.

@@ -1,7 +1,7 @@
 //! Reads the log records of one file for the receiver `filelog`.
 
+use super::names::is_packed;
 use super::reader::{Chunk, FileReader, ReadBuffer};
-use super::rotation::is_packed;
 use crate::stage::log_receiver::{Filelog, SplitState, Token};
 use operators::{Attributes, LogRecord, Value, text};
 use std::fs::File;

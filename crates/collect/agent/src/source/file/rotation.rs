@@ -1,21 +1,16 @@
 //! Finds rotated files that were not read to their end: renamed, copied or compressed ones.
 
-use super::position::{FileId, FilePosition, HEAD_BYTES, modified_ns};
+use super::names::{doubtful_scheme, is_packed, is_rotated_path, number_of, rotated_paths};
+use super::position::{FileId, FilePosition, HEAD_BYTES, modified_ns, unix_ns};
 use super::reader::FileReader;
 use logfile::Encoding;
 use std::cell::OnceCell;
-use std::collections::{BTreeSet, HashSet};
-use std::ffi::OsString;
+use std::collections::HashSet;
 use std::fs::{self, File, Metadata};
 use std::io::Read;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
-
-/// Extensions of compressed files.
-const PACKED: &[&str] = &[".gz", ".xz", ".zst", ".bz2", ".lz4"];
-/// Rotated files of one log that are looked at.
-const FILES_MAX: usize = 1000;
 
 /// Looks at a folder until two have the same result: logrotate renames files one after the other.
 const LOOKS_MAX: usize = 50;
@@ -43,6 +38,8 @@ pub struct RotatedFiles {
     pub unread: Vec<UnreadFile>,
     /// Positions that apply to another file now, because the text was copied or compressed.
     pub moved: Vec<MovedPosition>,
+    /// Whether any of the files has text that was read.
+    pub has_known_text: bool,
 }
 
 /// A rotated file with text that was not read.
@@ -93,7 +90,7 @@ impl LogState<'_> {
     /// compressed into another file. So each position is first assigned to the file that has its text now. Behind the newest file with
     /// a position, everything is new.
     pub fn rotated_files(&self) -> RotatedFiles {
-        let mut siblings = siblings(self.path);
+        let mut siblings = self.own_siblings();
         // The file at the path may have been rotated and compressed since it was opened. Its archive is no older text.
         let current = siblings
             .iter()
@@ -110,6 +107,7 @@ impl LogState<'_> {
             found.moved.extend(moved.map(|(to, position)| MovedPosition { from: id, to, position }));
         }
         let last_read = siblings.iter().rposition(|sibling| sibling.read.is_some());
+        found.has_known_text = last_read.is_some();
         let since = SystemTime::UNIX_EPOCH + Duration::from_nanos(u64::try_from(self.since_ns).unwrap_or(0));
         for (at, sibling) in siblings.into_iter().enumerate() {
             let offset = match (sibling.read, last_read) {
@@ -126,6 +124,32 @@ impl LogState<'_> {
             }
         }
         found
+    }
+
+    /// The rotated files of this log, the oldest first. Files whose names other logs can have count only if one with the same scheme
+    /// has text of this log.
+    fn own_siblings(&self) -> Vec<Sibling> {
+        let is_own = |(id, position): &&(FileId, &FilePosition)| {
+            !is_rotated_path(self.path, &position.path) && !self.is_unmoved(*id, position)
+        };
+        let own: Vec<_> = self.known.iter().filter(is_own).collect();
+        let has_own_text = |sibling: &Sibling| {
+            let is_in = |(id, position): &&(FileId, &FilePosition)| {
+                (sibling.id == *id && sibling.has_read(position)) || sibling.find(position).is_some()
+            };
+            sibling.id == self.current.0 || own.iter().any(is_in)
+        };
+        let mut siblings = siblings(self.path, !own.is_empty());
+        let mut proven = HashSet::new();
+        for sibling in &siblings {
+            let scheme = doubtful_scheme(self.path, &sibling.path);
+            let scheme = scheme.filter(|scheme| !proven.contains(scheme) && has_own_text(sibling));
+            proven.extend(scheme);
+        }
+        siblings.retain(|sibling| {
+            doubtful_scheme(self.path, &sibling.path).is_none_or(|scheme| proven.contains(&scheme))
+        });
+        without_copies(siblings)
     }
 
     /// Assigns positions to the files in which they are, and returns the others, whose texts have moved.
@@ -149,10 +173,14 @@ impl LogState<'_> {
         }
         elsewhere.retain(|(id, position)| {
             let is_open = self.open.iter().any(|(open, _)| open == id);
-            let is_unmoved = self.is_current(*id, position) && position.matches(self.current.1);
-            !is_open && !is_unmoved
+            !is_open && !self.is_unmoved(*id, position)
         });
         elsewhere
+    }
+
+    /// Whether the text before `position`, which is that of the file `id`, is still in the file at the path.
+    fn is_unmoved(&self, id: FileId, position: &FilePosition) -> bool {
+        self.is_current(id, position) && position.matches(self.current.1)
     }
 
     /// Whether `position`, which is that of the file `id`, was in the file at the path.
@@ -183,10 +211,12 @@ fn move_position(
     if is_cut && siblings.iter().any(|sibling| sibling.read.is_some() && sibling.find(position).is_some()) {
         return None;
     }
-    let (last, mut unread) =
-        (siblings.len() - 1, siblings.iter_mut().enumerate().filter(|(_, sibling)| sibling.read.is_none()));
-    // Several files can have the same short text. Each of them takes one position.
-    let (sibling, position) = unread.find_map(|(at, sibling)| {
+    let last = siblings.len() - 1;
+    let mut unread: Vec<_> =
+        siblings.iter_mut().enumerate().filter(|(_, sibling)| sibling.read.is_none()).collect();
+    // Several files can have the same short text. Each of them takes one position, and an archive keeps the time of its original.
+    unread.sort_by_key(|(_, sibling)| unix_ns(sibling.modified) != position.read_ns);
+    let (sibling, position) = unread.into_iter().find_map(|(at, sibling)| {
         let found = sibling.find(position).or_else(|| {
             // Lines that were written while the log was copied are not in the copy.
             let is_part = is_cut && at == last && sibling.is_part_before(position);
@@ -294,36 +324,25 @@ fn read_start(text: &mut dyn Read, start: &mut [u8]) -> usize {
     length
 }
 
-/// Whether the name of a file says that it is compressed.
-pub fn is_packed(path: &Path) -> bool {
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    PACKED.iter().any(|extension| name.ends_with(extension))
-}
-
-/// Files beside `path` whose names say that they were rotated from it, the oldest first. While names change, the folder is looked at
-/// again: otherwise a file could be missing, or be there twice.
-fn siblings(path: &Path) -> Vec<Sibling> {
+/// Opens the [`rotated_paths`] of a log. While names change, the folder is looked at again: otherwise a file could be missing, or be
+/// there twice.
+fn siblings(path: &Path, has_history: bool) -> Vec<Sibling> {
     let open = || -> Vec<Sibling> {
-        let names = rotated_names(path);
-        names.iter().filter_map(|name| Sibling::open(path.with_file_name(name))).collect()
+        rotated_paths(path, has_history).into_iter().filter_map(Sibling::open).collect()
     };
     let mut siblings = open();
-    if siblings.is_empty() && rotated_names(path).is_empty() {
-        return siblings;
-    }
     for _ in 0..LOOKS_MAX {
-        let names = rotated_names(path);
-        let is_same = |(name, sibling): (&OsString, &Sibling)| {
-            let now = fs::metadata(path.with_file_name(name));
-            sibling.path.file_name() == Some(name) && now.is_ok_and(|now| FileId::of(&now) == sibling.id)
+        let paths = rotated_paths(path, has_history);
+        let is_same = |(path, sibling): (&PathBuf, &Sibling)| {
+            sibling.path == *path && fs::metadata(path).is_ok_and(|now| FileId::of(&now) == sibling.id)
         };
-        if names.len() == siblings.len() && names.iter().zip(&siblings).all(is_same) {
+        if paths.len() == siblings.len() && paths.iter().zip(&siblings).all(is_same) {
             break;
         }
         std::thread::sleep(LOOK_PAUSE);
         siblings = open();
     }
-    without_copies(siblings)
+    siblings
 }
 
 /// Leaves out compressed files whose original is still there: they are not complete. Sorts the others, the oldest first.
@@ -339,59 +358,6 @@ fn without_copies(siblings: Vec<Sibling>) -> Vec<Sibling> {
         None => siblings.sort_by_key(|sibling| sibling.modified),
     }
     siblings
-}
-
-/// The number of a rotated log like `app.log.3.gz`; the newest one has the lowest.
-fn number_of(path: &Path) -> Option<u64> {
-    let name = path.file_name()?.to_str()?;
-    let name = PACKED.iter().find_map(|extension| name.strip_suffix(extension)).unwrap_or(name);
-    let (_, number) = name.rsplit_once('.')?;
-    // Longer ones are dates, of which the newest is the highest.
-    number.parse().ok().filter(|_| number.len() < 6)
-}
-
-/// The path beside which the log at `path` is rotated. Docker rotates the target of a pod's link.
-pub fn origin(path: &Path) -> PathBuf {
-    let is_link = path.is_symlink() && rotated_names(path).is_empty();
-    is_link.then(|| fs::canonicalize(path).ok()).flatten().unwrap_or_else(|| path.to_owned())
-}
-
-fn rotated_names(path: &Path) -> BTreeSet<OsString> {
-    let (Some(directory), Some(name)) = (path.parent(), path.file_name()) else { return BTreeSet::new() };
-    let name = name.to_string_lossy();
-    let names = fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.file_name());
-    names.filter(|other| is_rotated_name(&name, &other.to_string_lossy())).take(FILES_MAX).collect()
-}
-
-/// Whether the file `id` has one of the names into which the log at `path` is rotated.
-pub fn is_rotated(path: &Path, id: FileId) -> bool {
-    let mut files = rotated_names(path).into_iter().map(|name| fs::metadata(path.with_file_name(name)));
-    files.any(|metadata| metadata.is_ok_and(|metadata| FileId::of(&metadata) == id))
-}
-
-/// Whether the log at `path` may have become the file at `other`.
-pub fn is_rotated_path(path: &Path, other: &Path) -> bool {
-    let names = path.file_name().zip(other.file_name());
-    path.parent() == other.parent()
-        && names
-            .is_some_and(|(name, other)| is_rotated_name(&name.to_string_lossy(), &other.to_string_lossy()))
-}
-
-/// Whether a log called `name` may have become `other`: `app.log.1`, `app.log-20261220.gz`, `app-2026-12-20.log`, `app.1.log`,
-/// `app.log.old`.
-pub fn is_rotated_name(name: &str, other: &str) -> bool {
-    let other = PACKED.iter().find_map(|extension| other.strip_suffix(extension)).unwrap_or(other);
-    let is_mark = |mark: &str| {
-        let mark = mark.trim_start_matches(['.', '-', '_']);
-        let is_number = |c: char| c.is_ascii_digit() || matches!(c, '.' | '-' | '_' | ':' | 'T' | 'Z' | '+');
-        mark == "old" || (mark.starts_with(|c: char| c.is_ascii_digit()) && mark.chars().all(is_number))
-    };
-    if let Some(mark) = other.strip_prefix(name) {
-        return mark.starts_with(['.', '-', '_']) && is_mark(mark);
-    }
-    let Some((stem, extension)) = name.rsplit_once('.') else { return false };
-    let mark = other.strip_prefix(stem).and_then(|rest| rest.strip_suffix(extension)?.strip_suffix('.'));
-    mark.is_some_and(|mark| mark.starts_with(['.', '-', '_']) && is_mark(mark))
 }
 
 #[cfg(test)]
@@ -418,40 +384,5 @@ mod tests {
         fs::write(dir.path().join("a.log.1"), "a newer line\n").unwrap();
         fs::remove_file(&path).unwrap();
         assert_eq!(unread(), [older]);
-    }
-
-    #[test]
-    fn numbers_tell_the_order_of_rotated_files() {
-        for (name, number) in [
-            ("app.log.3.gz", Some(3)),
-            ("app.log.12", Some(12)),
-            ("app.log.20261220", None),
-            ("app-3.log", None),
-            ("app.log.old", None),
-        ] {
-            assert_eq!(number_of(Path::new(name)), number, "{name}");
-        }
-    }
-
-    #[test]
-    fn rotated_files_are_known_by_their_names() {
-        for other in [
-            "app.log.1",
-            "app.log.12.gz",
-            "app.log-20261220",
-            "app.log-20261220-1766188800.zst",
-            "app-2026-12-20.log",
-            "app.1.log",
-            "app.log.old",
-            "app-2026-12-20T10.log.gz",
-        ] {
-            assert!(is_rotated_name("app.log", other), "{other}");
-        }
-        for other in
-            ["app.log", "app-error.log", "app.log.bak1", "apple.log", "app2.log", "other.log.1", "app.txt"]
-        {
-            assert!(!is_rotated_name("app.log", other), "{other}");
-        }
-        assert!(is_rotated_name("syslog", "syslog.1") && !is_rotated_name("syslog", "syslog2"));
     }
 }

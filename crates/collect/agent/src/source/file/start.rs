@@ -1,7 +1,7 @@
 //! Finds the offset at which reading a file begins.
 
 use super::position::{self, FileId, FilePosition};
-use super::{FileFollower, rotation};
+use super::{FileFollower, names};
 use std::fs::File;
 use std::io;
 use std::path::Path;
@@ -16,19 +16,27 @@ impl FileFollower {
             return Some(position.offset);
         }
         // A restored file system has other numbers. A new log can begin with the same short text.
-        if let Some((last_id, position)) = self.last_position(path) {
-            let is_restored = position.matches(file)
-                && (position.is_unique() || position::modified_ns(file) == position.read_ns)
-                && !rotation::is_rotated(&rotation::origin(path), last_id);
-            return Some(if is_restored { position.offset } else { 0 });
+        let last = self.last_position(path);
+        if let Some((last_id, position)) = last
+            && position.matches(file)
+            && (position.is_unique() || position::modified_ns(file) == position.read_ns)
+            && !names::is_rotated(&names::origin(path), last_id)
+        {
+            return Some(position.offset);
         }
-        // A copy of a log that is about to be cut is no new log.
+        // A copy of a log that is about to be cut is no new log. Under a name that was followed before, only the newest text counts.
+        let is_newest = |position: &FilePosition| {
+            self.last_position(&position.path).is_some_and(|(_, newest)| newest == position)
+        };
         let is_copy = |position: &&FilePosition| {
-            rotation::is_rotated_path(&position.path, path) && position.matches(file)
+            names::is_rotated_path(&position.path, path)
+                && position.matches(file)
+                && (last.is_none() || is_newest(position))
         };
         match self.known.values().find(is_copy) {
             Some(position) if self.logs.get(&position.path).is_some_and(|log| log.current.is_some()) => None,
             Some(position) => Some(position.offset),
+            None if last.is_some() => Some(0),
             None => {
                 let is_skipped = || self.skipped_until_ns.is_some_and(|ns| position::created_ns(file) <= ns);
                 let end = || file.metadata().map_or(0, |metadata| metadata.len());
@@ -45,7 +53,7 @@ impl FileFollower {
         }
         let mut offset = 0;
         for known in self.known.values().filter(|known| known.path.parent() == path.parent()) {
-            let is_same_log = known.is_unique() || rotation::is_rotated_path(&known.path, path);
+            let is_same_log = known.is_unique() || names::is_rotated_path(&known.path, path);
             if is_same_log
                 && known.offset > offset
                 && known.find_in_compressed(path, File::open(path)?)?.is_some()

@@ -2,9 +2,9 @@
 
 use super::containers::{Containers, FileLabels, streams_of};
 use super::folders::folder_of;
+use super::names::{has_rotated_ending, is_packed};
 use super::pods::Pods;
 use super::position;
-use super::rotation::is_packed;
 use crate::stage::log_receiver::{Filelog, Input};
 use agent_config::{LogSourceConfig, StaticLogsConfig};
 use base::{Error, Result};
@@ -399,7 +399,8 @@ fn search(folder: &Path, depth: usize, found: &mut Vec<PathBuf>) {
                 search(&path, depth + 1, found);
             }
         } else if path.is_file()
-            && is_in_use(&name)
+            && !IGNORED_FILES.contains(&&*name)
+            && !has_rotated_ending(&path)
             && content_of(&path).map_or_else(
                 |error| is_denied(&error) && !is_archive_name(&name),
                 |content| content == Content::Text,
@@ -413,13 +414,6 @@ fn search(folder: &Path, depth: usize, found: &mut Vec<PathBuf>) {
 
 fn is_archive_name(name: &str) -> bool {
     name.rsplit_once('.').is_some_and(|(_, extension)| ["gz", "xz", "zst", "bz2", "zip"].contains(&extension))
-}
-
-fn is_in_use(name: &str) -> bool {
-    let extension = name.rsplit('.').next().unwrap_or_default();
-    let is_rotated =
-        extension.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-') || extension == "old";
-    !is_rotated && !IGNORED_FILES.contains(&name)
 }
 
 /// Whether a program has just created the archive at `path`, and not written its first bytes. It would pass for an empty log.

@@ -1,3 +1,5 @@
+mod rotation;
+
 use super::*;
 use crate::outbox::{Content, Importance, Outbox, OutboxReader};
 use crate::source::job::JobContext;
@@ -69,6 +71,11 @@ impl Logs {
 
     /// Waits for `count` further lines and returns them.
     async fn lines(&mut self, count: usize) -> Vec<String> {
+        self.rows(count).await.into_iter().map(|(_, _, line)| line).collect()
+    }
+
+    /// Waits for `count` further lines and returns them with the names of their files and their times.
+    async fn rows(&mut self, count: usize) -> Vec<(String, i64, String)> {
         let mut lines = Vec::new();
         let deadline = Instant::now() + Duration::from_secs(20);
         while lines.len() < count {
@@ -77,8 +84,13 @@ impl Logs {
                 Some(record) => {
                     for part in record.parts {
                         let Content::Lines(batch) = part.content else { continue };
-                        let rows = batch.streams().flat_map(|stream| stream.rows()).collect::<Vec<_>>();
-                        lines.extend(rows.iter().map(|row| String::from_utf8(row.body.to_vec()).unwrap()));
+                        for stream in batch.streams() {
+                            let labels = stream.labels.to_string();
+                            let name = labels.rsplit('/').next().unwrap().split('"').next().unwrap();
+                            lines.extend(stream.rows().map(|row| {
+                                (name.to_owned(), row.ts_ns, String::from_utf8(row.body.to_vec()).unwrap())
+                            }));
+                        }
                     }
                 }
                 None => tokio::time::sleep(Duration::from_millis(5)).await,

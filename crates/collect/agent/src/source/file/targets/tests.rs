@@ -175,3 +175,14 @@ fn wrong_patterns_are_refused() {
         assert_eq!(error.split(':').next(), Some(expected), "{error}");
     }
 }
+
+#[test]
+fn a_folder_has_live_logs_whose_names_end_in_numbers() {
+    let dir = tempfile::tempdir().unwrap();
+    let live = ["192.168.1.1", "a.log", "log.192.168.1.5", "ssl_log.2026-12-31"];
+    for name in live.iter().chain(&["192.168.1.1.1", "a.log.2026-12-30", "gone.log.1", "gone.log.old"]) {
+        std::fs::write(dir.path().join(name), "x").unwrap();
+    }
+    let found = find(json!({"static_configs": [{"labels": {"__path__": dir.path()}}]}));
+    assert_eq!(found.into_iter().map(|(name, _)| name).collect::<Vec<_>>(), live);
+}
