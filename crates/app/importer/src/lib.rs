@@ -6,6 +6,7 @@
 //!                 └───────────────── state ◀────────────────┘
 //! ```
 
+mod halves;
 mod location;
 mod loki;
 mod output;
@@ -18,6 +19,7 @@ mod target;
 mod tempo;
 mod workers;
 
+pub use halves::halves;
 pub use loki::{DeleteSource, Detection, LokiOptions};
 pub use plan::{Amount, Plan, Problems, TenantPlan};
 pub use progress::{Progress, Totals};

@@ -2,7 +2,7 @@
 
 use crate::state::State;
 use crate::target::{Server, Target};
-use crate::{Options, Progress};
+use crate::{Options, Progress, halves};
 use base::{Backoff, Error, Result};
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -34,12 +34,14 @@ pub struct Sender {
     runtime: Handle,
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 struct PushResponse {
     rejected: u64,
     #[serde(default)]
     deleted: u64,
     error: Option<String>,
+    #[serde(skip)]
+    is_too_large: bool,
 }
 
 impl Sender {
@@ -73,7 +75,7 @@ impl Sender {
         if self.rate_bytes > 0 {
             sleep_until(self.reserve(bytes)).await;
         }
-        let PushResponse { rejected, deleted, error } = self.send_with_retries(tenant, body, rows).await?;
+        let PushResponse { rejected, deleted, error, .. } = self.send_in_parts(tenant, body, rows).await?;
         if rejected > 0 && self.rejections.fetch_add(1, Ordering::Relaxed) < SHOWN_REJECTIONS_MAX {
             // With `block_ingestion_status_code: 200`, the server discards rows without an error.
             let error = error.as_deref().unwrap_or("it gave no reason; check block_ingestion_until");
@@ -88,6 +90,24 @@ impl Sender {
         Ok(rejected == 0)
     }
 
+    /// Sends `body`, in halves as long as it is too large, and adds up the responses.
+    async fn send_in_parts(&self, tenant: &str, body: Bytes, rows: u64) -> Result<PushResponse> {
+        let (mut parts, mut total) = (vec![(body, rows)], PushResponse::default());
+        while let Some((body, rows)) = parts.pop() {
+            let response = self.send_with_retries(tenant, body.clone(), rows).await?;
+            if response.is_too_large
+                && let Some([first, second]) = halves(&body)
+            {
+                parts.extend([(second.into(), rows - rows / 2), (first.into(), rows / 2)]);
+                continue;
+            }
+            total.rejected = total.rejected.saturating_add(response.rejected);
+            total.deleted = total.deleted.saturating_add(response.deleted);
+            total.error = total.error.or(response.error);
+        }
+        Ok(total)
+    }
+
     async fn send_with_retries(&self, tenant: &str, body: Bytes, rows: u64) -> Result<PushResponse> {
         let (started, mut has_warned) = (Instant::now(), false);
         let mut backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
@@ -98,8 +118,9 @@ impl Sender {
                         |_| Error::invalid(format!("{} does not answer as Trefoil", self.server.address()));
                     return serde_json::from_str(&text).map_err(invalid);
                 }
-                Ok((400 | 413 | 422, text)) => {
-                    return Ok(PushResponse { rejected: rows.max(1), deleted: 0, error: Some(text) });
+                Ok((status @ (400 | 413 | 422), text)) => {
+                    let (error, is_too_large) = (Some(text), status == 413);
+                    return Ok(PushResponse { rejected: rows.max(1), deleted: 0, error, is_too_large });
                 }
                 Ok((status, text)) => {
                     let failure = format!("the server answered with status {status}: {}", text.trim());

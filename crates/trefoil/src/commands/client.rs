@@ -335,6 +335,11 @@ pub fn refusal(status: u16, text: &str, path: &str) -> String {
              The alerts of an opened incident file are only in its UI: click the title of the incident"
         ),
         (404, _) => format!("the server has no {path}; is --addr the address of Trefoil, without a path?"),
+        (413, text) if text.is_empty() || text.starts_with('<') => {
+            format!(
+                "a proxy finds the request to {path} too large (status 413); raise its limit, which is client_max_body_size in nginx"
+            )
+        }
         (301..=303, _) => {
             format!(
                 "{path} leads to another page, perhaps a login (status {status}); is --addr the address of the server itself?"

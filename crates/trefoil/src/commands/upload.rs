@@ -6,6 +6,8 @@ use anyhow::{Result, anyhow};
 use base::Backoff;
 use model::{Labels, LabelsRef, RowRef};
 use outbox::{Attempt, Verdict, retry};
+use reqwest::StatusCode;
+use std::borrow::Cow;
 use std::io::IsTerminal;
 use std::sync::Arc;
 use std::time::Duration;
@@ -226,7 +228,8 @@ async fn push(
     Ok(PushResult { lines, bytes, refusal })
 }
 
-/// Pushes `body` to `path` until the server has stored it. Returns the server's reason if it rejects a part for ever.
+/// Pushes `body` to `path` until the server has stored it, in halves as long as it is too large. Returns the server's reason if it
+/// rejects a part for ever.
 ///
 /// # Errors
 /// No server answers, or it fails again and again.
@@ -237,6 +240,30 @@ pub async fn push_body(
     is_backfill: bool,
     has_answered: bool,
 ) -> Result<Option<String>> {
+    let (mut parts, mut refusal) = (vec![Cow::Borrowed(body)], None);
+    while let Some(part) = parts.pop() {
+        let Some((status, text)) = push_part(client, path, &part, is_backfill, has_answered).await? else {
+            continue;
+        };
+        if status == StatusCode::PAYLOAD_TOO_LARGE
+            && let Some([first, second]) = importer::halves(&part)
+        {
+            parts.extend([Cow::Owned(second), Cow::Owned(first)]);
+        } else {
+            refusal.get_or_insert_with(|| super::client::refusal(status, &text, path));
+        }
+    }
+    Ok(refusal)
+}
+
+/// Pushes `body` again while the server is busy. Returns the status and text of a rejection.
+async fn push_part(
+    client: &Client,
+    path: &str,
+    body: &[u8],
+    is_backfill: bool,
+    has_answered: bool,
+) -> Result<Option<(u16, String)>> {
     let attempts = retry(Backoff::new(RETRY_PAUSE_MIN, RETRY_PAUSE_MAX), |attempt| async move {
         let response = client.push(path, body.to_vec(), is_backfill);
         let response = if has_answered { response.await } else { first_answer(client, response).await };
@@ -257,7 +284,7 @@ pub async fn push_body(
                 Attempt::Last(Err(anyhow!("{} (status {status} after {attempt} attempts)", text.trim())))
             }
             Verdict::Refused | Verdict::Blocked | Verdict::Unknown | Verdict::Denied => {
-                Attempt::Last(Ok(Some(super::client::refusal(status, &text, path))))
+                Attempt::Last(Ok(Some((status, text))))
             }
         }
     });
@@ -290,3 +317,6 @@ pub async fn stop_signal() {
         _ = terminate.recv() => {}
     }
 }
+
+#[cfg(test)]
+mod tests;
