@@ -3,6 +3,8 @@
 use super::lines::Line;
 use super::time::REQUEST_RANGE_NS;
 use crate::args::QueryOptions;
+use crate::terminal::count_text;
+use anyhow::{Result, bail};
 use std::collections::HashSet;
 
 /// Server's default for `limits_config.max_entries_limit_per_query`.
@@ -21,6 +23,10 @@ pub struct Pager {
     is_forward: bool,
     /// Number of lines per request.
     page_lines: usize,
+    /// Most lines that the server returns for a request, once it has said so.
+    page_lines_max: usize,
+    /// Timestamps whose lines filled the largest page, so that some may be missing.
+    crowded: Option<CrowdedTimes>,
     /// Number of lines until the limit.
     remaining: usize,
     line_count: usize,
@@ -29,6 +35,12 @@ pub struct Pager {
     is_single_page: bool,
     /// Lines of the last page with the timestamp at which the next one begins.
     overlap: HashSet<Line>,
+}
+
+/// Timestamps with more lines than a page can have.
+struct CrowdedTimes {
+    first_ns: i64,
+    count: u64,
 }
 
 impl Pager {
@@ -41,6 +53,8 @@ impl Pager {
             range_ns: (start_ns, end_ns),
             is_forward: options.forward,
             page_lines: options.batch.max(1),
+            page_lines_max: usize::MAX,
+            crowded: None,
             remaining,
             line_count: 0,
             is_finished: false,
@@ -91,6 +105,32 @@ impl Pager {
         self.page_lines.min(self.remaining.saturating_add(self.overlap.len()))
     }
 
+    /// Takes the server's limit from the `error` of a request for too many lines. Returns whether the request can be repeated.
+    pub fn lower_limit(&mut self, error: &str) -> bool {
+        let limit = error
+            .split_once("max entries limit")
+            .and_then(|(_, rest)| rest.rsplit_once(" > ")?.1.split(')').next()?.parse::<usize>().ok());
+        // The size of the first page is the user's choice.
+        let Some(limit) = limit.filter(|limit| self.line_count > 0 && (1..self.limit()).contains(limit))
+        else {
+            return false;
+        };
+        (self.page_lines, self.page_lines_max) = (limit, limit);
+        true
+    }
+
+    /// Fails if lines may be missing because too many have one timestamp.
+    pub fn require_complete(&self) -> Result<()> {
+        let Some(CrowdedTimes { first_ns, count }) = self.crowded else { return Ok(()) };
+        bail!(
+            "lines may be missing at {}, first at {}: the server returns at most {} lines with one timestamp; raise its \
+             limits_config.max_entries_limit_per_query, or select fewer streams",
+            count_text(count, "timestamp"),
+            model::time::rfc3339(first_ns),
+            self.page_lines_max
+        )
+    }
+
     /// Adds a page and returns its new lines in order.
     pub fn add_page(&mut self, mut lines: Vec<Line>) -> Vec<Line> {
         if self.is_single_page {
@@ -102,9 +142,12 @@ impl Pager {
         lines.sort_by_key(|line| if self.is_forward { line.ts_ns } else { -line.ts_ns });
         let last_ns = lines.last().map(|line| line.ts_ns);
         let overlap = lines.iter().filter(|line| Some(line.ts_ns) == last_ns).cloned().collect();
-        if is_full && lines.iter().all(|line| self.overlap.contains(line)) {
-            // More lines have this timestamp than fit on a page, so the same page would come again.
-            self.page_lines = self.page_lines.saturating_mul(2);
+        // If more lines have this timestamp than fit on a page, the same page comes again.
+        let is_stuck = is_full && lines.iter().all(|line| self.overlap.contains(line));
+        let is_crowded =
+            lines.len() >= self.page_lines_max && lines.first().map(|line| line.ts_ns) == last_ns;
+        if is_stuck {
+            self.page_lines = self.page_lines.saturating_mul(2).min(self.page_lines_max);
         }
         let mut new: Vec<Line> = lines.into_iter().filter(|line| !self.overlap.contains(line)).collect();
         new.truncate(self.remaining);
@@ -112,6 +155,7 @@ impl Pager {
         self.line_count += new.len();
         let requested = self.request_range_ns();
         match last_ns.filter(|_| is_full) {
+            Some(last_ns) if is_crowded && self.remaining > 0 => self.skip_crowded(last_ns),
             Some(last_ns) if self.is_forward => self.start_ns = last_ns,
             // The end of a time range is exclusive.
             Some(last_ns) => self.end_ns = last_ns.saturating_add(1),
@@ -121,6 +165,16 @@ impl Pager {
         self.is_finished = self.remaining == 0 || self.start_ns >= self.end_ns;
         self.overlap = if is_full { overlap } else { HashSet::new() };
         new
+    }
+
+    /// Goes on behind `ts_ns`, whose further lines no request can reach.
+    fn skip_crowded(&mut self, ts_ns: i64) {
+        self.crowded.get_or_insert(CrowdedTimes { first_ns: ts_ns, count: 0 }).count += 1;
+        if self.is_forward {
+            self.start_ns = ts_ns.saturating_add(1);
+        } else {
+            self.end_ns = ts_ns;
+        }
     }
 
     /// Length of the time range in milliseconds.

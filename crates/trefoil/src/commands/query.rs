@@ -89,7 +89,10 @@ async fn lines(client: &Client, options: &QueryOptions, (start_ns, end_ns): (i64
     let mut progress = ProgressBar::new("reading", pager.total_ms(), options.quiet);
     let mut printer = LinePrinter::new(options.output, options.no_labels);
     while !pager.is_finished() {
-        let response = client.get("/loki/api/v1/query_range", &pager.params(options)).await?;
+        let response = match client.get("/loki/api/v1/query_range", &pager.params(options)).await {
+            Err(error) if pager.lower_limit(&error.to_string()) => continue,
+            response => response?,
+        };
         progress.clear();
         let data = &response["data"];
         for line in pager.add_page(parse_lines(data)?) {
@@ -105,7 +108,7 @@ async fn lines(client: &Client, options: &QueryOptions, (start_ns, end_ns): (i64
     if !options.quiet {
         eprintln!("{}", Colors::stderr().dim(&summary(options, &pager, end_ns - start_ns)));
     }
-    Ok(())
+    pager.require_complete()
 }
 
 fn summary(options: &QueryOptions, pager: &Pager, range_ns: i64) -> String {

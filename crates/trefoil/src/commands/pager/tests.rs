@@ -78,3 +78,26 @@ fn years_are_read_in_parts() {
         assert_eq!(returned, lines);
     }
 }
+
+#[test]
+fn pages_grow_only_up_to_the_limit_of_the_server() {
+    for (crowd, is_complete, expected) in [(9, true, 11), (12, false, 12)] {
+        let lines: Vec<Line> = (0..crowd).map(|n| line(100, n)).chain([line(50, 0), line(200, 0)]).collect();
+        for direction in [&["--forward"][..], &[]] {
+            let flags: Vec<&str> =
+                direction.iter().copied().chain(["--limit", "0", "--batch", "4"]).collect();
+            let mut pager = Pager::new(&options(&flags), 0, 1000);
+            for _ in 0..20 {
+                if pager.limit() > 10 {
+                    assert!(pager.lower_limit(
+                        "max entries limit per query exceeded, limit > max_entries_limit_per_query (16 > 10)"
+                    ));
+                } else if !pager.is_finished() {
+                    pager.add_page(response(&lines, &pager));
+                }
+            }
+            let result = (pager.is_finished(), pager.require_complete().is_ok(), pager.line_count());
+            assert_eq!(result, (true, is_complete, expected), "{crowd} {direction:?}");
+        }
+    }
+}
