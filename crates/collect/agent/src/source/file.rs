@@ -444,7 +444,7 @@ impl FileFollower {
             if is_replaced && !has_known_text && log.rotated.is_empty() {
                 tracing::warn!(
                     file = %path.display(),
-                    "a log file was replaced, and its previous file is neither beside it nor in a subfolder; lines that were \
+                    "a log file was replaced, and its previous file is neither beside it nor in a subfolder; any lines that were \
                      written to that file after the last read are missing"
                 );
             }
@@ -535,7 +535,9 @@ impl FileFollower {
         self.begin_spacing(path);
         let source = self.next_source;
         self.next_source += 1;
-        let stored_offset = self.known_position(id, path).map_or(u64::MAX, |known| known.offset);
+        // A position at another offset is that of an earlier text, and must be replaced even if the new text is equally long.
+        let known_offset = self.known_position(id, path).map(|known| known.offset);
+        let stored_offset = known_offset.filter(|offset| *offset == reader.offset()).unwrap_or(u64::MAX);
         let lag_bytes = reader.lag_bytes();
         self.job
             .sources

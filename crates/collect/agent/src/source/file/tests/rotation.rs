@@ -122,3 +122,14 @@ async fn equal_lines_of_one_second_stay_apart_across_rotations_and_restarts() {
     assert_eq!(rows.len(), 9, "after a restart");
     logs.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_text_of_the_same_length_gets_a_position_of_its_own() {
+    let mut logs = Logs::new();
+    for (text, expected) in [("a\n", "a"), ("b\n", "b"), ("b\nc\n", "c")] {
+        fs::write(logs.path("a.log"), text).unwrap();
+        logs.start("a.log");
+        assert_eq!(logs.lines(1).await, [expected]);
+        logs.stop().await;
+    }
+}
