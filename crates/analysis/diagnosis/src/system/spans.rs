@@ -1,62 +1,52 @@
-//! Fills the system from spans. Of a sample, only the lists of examples are kept.
+//! Fills the system from spans. If the spans are only a sample, the series come from aggregates, and spans serve only as examples.
 
-use super::{Load, System, accumulate};
-use crate::observations::{PeerKind, SpanKind};
-use crate::timeline::weighted_quantile;
-use crate::traces::{Traces, union_length};
+mod calls;
+mod ids;
+mod load;
+
+use super::{System, accumulate};
+use crate::traces::union_length;
+use calls::Call;
+use ids::{NodeId, OperationId, SpanId};
+use load::Event;
 use std::collections::{BTreeMap, HashMap};
 
 /// Operations of a service that get series of their own. The others count only in its total.
 const OPERATIONS_MAX: usize = 20;
 /// Requests that an operation needs for series of its own.
 const OPERATION_REQUESTS_MIN: usize = 20;
-/// A request is slow only if it exceeds the median by this time.
-const SLOWER_SECONDS_MIN: f64 = 0.015;
 
-/// A request or a call.
+/// The node of the service that sent each span.
+struct Owners(Vec<Option<NodeId>>);
+
+/// A call for which a request had to wait.
 #[derive(Clone, Copy)]
-struct Event {
-    span: usize,
-    /// Events of one operation have comparable durations.
-    operation: usize,
-    seconds: f64,
+struct Wait {
+    request: SpanId,
+    /// The node that handled the request.
+    caller: NodeId,
+    call: SpanId,
+    answer: Option<SpanId>,
 }
 
-/// A call along an edge. `client` is missing if the caller has no client span, and `server` if nobody answered.
-struct Call {
-    edge: usize,
-    client: Option<usize>,
-    server: Option<usize>,
-}
-
+/// Adds the requests and calls of all spans. `is_complete` says that the spans are more than a sample.
 pub fn add(system: &mut System<'_>, is_complete: bool) {
-    let mut owners = vec![None; system.traces.spans.len()];
-    let mut by_operation: HashMap<usize, Option<usize>> = HashMap::new();
-    let mut requests: BTreeMap<usize, Vec<Event>> = BTreeMap::new();
-    for position in 0..system.traces.order.len() {
-        let span = system.traces.order[position];
-        let (operation, service) =
-            (system.traces.operations[span], &system.traces.spans[span].source.service);
-        owners[span] = *by_operation.entry(operation).or_insert_with(|| system.add_node(service));
-        if let Some(node) = owners[span].filter(|_| system.traces.is_request(span)) {
-            requests.entry(node).or_default().push(Event {
-                span,
-                operation,
-                seconds: system.traces.seconds(span),
-            });
+    let owners = Owners::add_nodes(system);
+    for (node, requests) in requests_by_node(system, &owners) {
+        if is_complete {
+            add_requests(system, node, &requests);
+        } else {
+            add_example_requests(system, node, &requests);
         }
     }
-    for (node, events) in requests {
-        add_requests(system, node, events, is_complete);
-    }
-    let mut calls = find_calls(system, &owners);
+    let mut calls = calls::find(system, &owners);
     calls.sort_by_key(|call| call.edge);
-    for calls in calls.chunk_by(|a, b| a.edge == b.edge) {
+    for of_edge in calls.chunk_by(|a, b| a.edge == b.edge) {
+        let edge = of_edge[0].edge;
         if is_complete {
-            add_calls(system, calls);
+            calls::add_series(system, edge, of_edge);
         } else {
-            let edge = &mut system.edges[calls[0].edge];
-            edge.calls.spans = calls.iter().filter_map(|call| call.client.or(call.server)).collect();
+            system[edge].calls.spans = of_edge.iter().filter_map(Call::span).map(SpanId::index).collect();
         }
     }
     if is_complete {
@@ -64,159 +54,104 @@ pub fn add(system: &mut System<'_>, is_complete: bool) {
     }
 }
 
-/// Series of events that are sorted by operation and then by step.
-fn load_of(system: &System<'_>, events: &[Event]) -> Load {
-    let zeros = || system.timeline.zeros();
-    let mut load =
-        Load { count: zeros(), failed: zeros(), seconds: zeros(), slow: zeros(), ..Load::default() };
-    for events in events.chunk_by(|a, b| a.operation == b.operation) {
-        let early = &events[..(events.len() / 3).max(30).min(events.len())];
-        let mut seconds: Vec<_> =
-            early.iter().map(|event| (event.seconds, system.traces.weight(event.span))).collect();
-        let (median, high) = (weighted_quantile(&mut seconds, 0.5), weighted_quantile(&mut seconds, 0.9));
-        let limit = (1.5 * median).max(1.2 * high).max(median + SLOWER_SECONDS_MIN);
-        for event in events {
-            let (step, weight) = (system.traces.steps[event.span], system.traces.weight(event.span));
-            load.count[step] += weight;
-            load.failed[step] += weight * f64::from(system.traces.spans[event.span].is_failed);
-            load.seconds[step] += weight * event.seconds;
-            load.slow[step] += weight * f64::from(event.seconds > limit);
-            load.spans.push(event.span);
+impl Owners {
+    /// Adds a node for the service of each span.
+    fn add_nodes(system: &mut System<'_>) -> Self {
+        let spans = system.traces.spans;
+        let mut owners = vec![None; spans.len()];
+        // Spans of one operation have the same service, so its name is looked up only once.
+        let mut by_operation: HashMap<OperationId, Option<NodeId>> = HashMap::new();
+        for span in SpanId::all(&system.traces) {
+            let service = &spans[span.index()].source.service;
+            let owner = by_operation.entry(span.operation(&system.traces));
+            owners[span.index()] = *owner.or_insert_with(|| system.add_node(service).map(NodeId));
         }
+        Self(owners)
     }
-    load
+
+    /// Returns `None` if the service was left out.
+    fn of(&self, span: SpanId) -> Option<NodeId> {
+        self.0[span.index()]
+    }
 }
 
-fn sort(events: &mut [Event], traces: &Traces<'_>) {
-    events.sort_by_cached_key(|event| (event.operation, traces.steps[event.span]));
+/// The requests of each node, in the order of [`load::sort`].
+fn requests_by_node(system: &System<'_>, owners: &Owners) -> BTreeMap<NodeId, Vec<Event>> {
+    let traces = &system.traces;
+    let mut requests: BTreeMap<NodeId, Vec<Event>> = BTreeMap::new();
+    for span in SpanId::all(traces) {
+        if let Some(node) = owners.of(span).filter(|_| span.is_request(traces)) {
+            requests.entry(node).or_default().push(Event::of_span(traces, span));
+        }
+    }
+    requests.values_mut().for_each(|events| load::sort(events, traces));
+    requests
 }
 
-fn add_requests(system: &mut System<'_>, node: usize, mut events: Vec<Event>, is_complete: bool) {
-    sort(&mut events, &system.traces);
-    let spans = system.traces.spans;
-    let mut operations: Vec<&[Event]> = events.chunk_by(|a, b| a.operation == b.operation).collect();
-    if !is_complete {
-        let node = &mut system.nodes[node];
-        node.requests.spans = events.iter().map(|event| event.span).collect();
-        for (name, load) in &mut node.operations {
-            let own = operations.iter().find(|events| spans[events[0].span].name == *name);
-            load.spans = own.into_iter().flat_map(|events| events.iter().map(|event| event.span)).collect();
-        }
-        return;
-    }
-    system.nodes[node].requests = load_of(system, &events);
+/// Sets the series of a node, and those of its busiest operations if it has several.
+fn add_requests(system: &mut System<'_>, node: NodeId, requests: &[Event]) {
+    system[node].requests = load::of_events(system, requests);
+    let mut operations: Vec<&[Event]> = load::by_operation(requests).collect();
     if operations.len() > 1 {
         operations.retain(|events| events.len() >= OPERATION_REQUESTS_MIN);
         operations.sort_by_key(|events| std::cmp::Reverse(events.len()));
-        let named = |events: &&[Event]| (spans[events[0].span].name.clone(), load_of(system, events));
-        system.nodes[node].operations = operations.iter().take(OPERATIONS_MAX).map(named).collect();
+        let named =
+            |events: &&[Event]| (system.traces[events[0].span].name.clone(), load::of_events(system, events));
+        system[node].operations = operations.iter().take(OPERATIONS_MAX).map(named).collect();
     }
 }
 
-/// The calls of all spans. A call without an answer goes to the service that answered calls like it, or else to its peer.
-fn find_calls(system: &mut System<'_>, owners: &[Option<usize>]) -> Vec<Call> {
+/// Lists sampled requests as examples for the series that a node has from aggregates.
+fn add_example_requests(system: &mut System<'_>, node: NodeId, requests: &[Event]) {
     let spans = system.traces.spans;
-    // Calls are alike if they name the same peer, or else have the same name and parent.
-    let likeness = |traces: &Traces<'_>, span: usize| match &spans[span].peer {
-        Some((_, peer)) => (&**peer, owners[span], None),
-        None => {
-            ("", Some(traces.operations[span]), traces.parents[span].map(|parent| traces.operations[parent]))
-        }
-    };
-    let mut servers = HashMap::new();
-    let (mut calls, mut open) = (Vec::new(), Vec::new());
-    for position in 0..system.traces.order.len() {
-        let (traces, span) = (&system.traces, system.traces.order[position]);
-        let is_passed_on = |child: &usize| traces.is_request(*child) || traces.is_call(*child);
-        let is_published = spans[span].kind == SpanKind::Producer && spans[span].peer.is_some();
-        if traces.is_call(span) && (is_published || !traces.children(span).iter().any(is_passed_on)) {
-            open.push(span);
-        }
-        let Some(parent) = traces.parents[span].filter(|_| traces.is_request(span)) else { continue };
-        let (Some(from), Some(to)) = (owners[parent], owners[span]) else { continue };
-        let is_queued = spans[span].kind == SpanKind::Consumer || spans[parent].kind == SpanKind::Producer;
-        let client = traces.is_call(parent).then_some(parent);
-        if client.is_some() && !is_queued {
-            let server = servers.entry(likeness(traces, parent)).or_insert(Some(to));
-            *server = server.filter(|server| *server == to);
-        }
-        let edge = system.add_edge(from, to, if is_queued { PeerKind::Queue } else { PeerKind::Service });
-        calls.extend(edge.map(|edge| Call { edge, client, server: Some(span) }));
+    let indexes = |events: &[Event]| events.iter().map(|event| event.span.index()).collect::<Vec<_>>();
+    let operations: Vec<&[Event]> = load::by_operation(requests).collect();
+    system[node].requests.spans = indexes(requests);
+    for (name, load) in &mut system[node].operations {
+        let examples = operations.iter().find(|events| spans[events[0].span.index()].name == *name);
+        load.spans = examples.copied().map(indexes).unwrap_or_default();
     }
-    for span in open {
-        let usual = servers.get(&likeness(&system.traces, span)).copied().flatten();
-        let (kind, server) = match &spans[span].peer {
-            Some((PeerKind::Service, peer)) => (
-                PeerKind::Service,
-                usual.or_else(|| system.service_at(peer)).or_else(|| system.add_node(peer)),
-            ),
-            Some((kind, peer)) => (*kind, system.add_node(peer)),
-            None => (PeerKind::Service, usual),
-        };
-        let edge = owners[span].zip(server).and_then(|(from, to)| system.add_edge(from, to, kind));
-        calls.extend(edge.map(|edge| Call { edge, client: Some(span), server: None }));
-    }
-    calls
 }
 
-fn add_calls(system: &mut System<'_>, calls: &[Call]) {
-    let (traces, id) = (&system.traces, calls[0].edge);
-    let (mut all, mut gaps, mut requests) = (Vec::new(), Vec::new(), Vec::new());
-    let (mut lost, mut callers) = (system.timeline.zeros(), system.timeline.zeros());
-    for call in calls {
-        let Some(span) = call.client.or(call.server) else { continue };
-        all.push(Event { span, operation: traces.operations[span], seconds: traces.seconds(span) });
-        requests.extend(call.client.or(traces.parents[span]).and_then(|span| traces.request_of(span)));
-        let Some(server) = call.server else {
-            lost[traces.steps[span]] += traces.weight(span) * f64::from(traces.spans[span].is_failed);
-            continue;
-        };
-        // Each duration comes from one clock, so skew does not change their difference. It shifts a wait, but by a constant.
-        gaps.push(if system.edges[id].kind == PeerKind::Queue {
-            let sent_ns = traces.parents[server].map_or(0, |parent| traces.spans[parent].start_ns);
-            let seconds = traces.spans[server].start_ns.saturating_sub(sent_ns).max(0) as f64 / 1e9;
-            Event { span: server, operation: 0, seconds }
-        } else {
-            Event { span, operation: 0, seconds: (traces.seconds(span) - traces.seconds(server)).max(0.0) }
-        });
-    }
-    requests.sort_unstable();
-    requests.dedup();
-    requests.into_iter().for_each(|request| callers[traces.steps[request]] += traces.weight(request));
-    sort(&mut all, traces);
-    sort(&mut gaps, traces);
-    let (all, gaps) = (load_of(system, &all), load_of(system, &gaps));
-    let edge = &mut system.edges[id];
-    (edge.calls, edge.gaps, edge.lost, edge.callers) = (all, gaps, lost, callers);
-}
-
-/// Takes from the time and the failures of each service the part that its calls account for.
+/// Sets the own time and the own failures of each service: the totals, less the part that its calls account for.
 fn add_own_parts(system: &mut System<'_>, calls: &[Call]) {
-    let (traces, timeline) = (&system.traces, &system.timeline);
-    let mut waits = Vec::new();
-    for call in calls.iter().filter(|call| !system.is_asynchronous(&system.edges[call.edge])) {
-        let Some(span) = call.client.or(call.server) else { continue };
-        let request = call.client.or(traces.parents[span]).and_then(|span| traces.request_of(span));
-        waits.extend(request.map(|request| (request, system.edges[call.edge].client, span, call.server)));
-    }
     for node in system.nodes.iter_mut().filter(|node| !node.requests.spans.is_empty()) {
-        accumulate(&mut node.own_seconds, &node.requests.seconds, timeline);
-        accumulate(&mut node.own_failed, &node.requests.failed, timeline);
+        accumulate(&mut node.own_seconds, &node.requests.seconds, &system.timeline);
+        accumulate(&mut node.own_failed, &node.requests.failed, &system.timeline);
     }
-    waits.sort_unstable();
-    let mut intervals = Vec::new();
-    for waits in waits.chunk_by(|a, b| a.0 == b.0) {
-        let (request, node) = (waits[0].0, &mut system.nodes[waits[0].1]);
-        let calls = || waits.iter().map(|wait| &traces.spans[wait.2]);
-        intervals.clear();
-        intervals.extend(calls().map(|call| (call.start_ns, call.start_ns.saturating_add(call.duration_ns))));
-        let (step, weight) = (traces.steps[request], traces.weight(request));
-        node.own_seconds[step] -=
-            weight * traces.seconds(request).min(union_length(&mut intervals) as f64 / 1e9);
-        let is_answer_failed =
-            waits.iter().filter_map(|wait| wait.3).any(|server| traces.spans[server].is_failed);
-        if traces.spans[request].is_failed && (is_answer_failed || calls().any(|call| call.is_failed)) {
-            node.own_failed[step] -= weight;
+    let mut waits: Vec<Wait> = calls.iter().filter_map(|call| Wait::of(system, call)).collect();
+    waits.sort_unstable_by_key(|wait| (wait.request, wait.caller));
+    let mut intervals_ns = Vec::new();
+    for of_request in waits.chunk_by(|a, b| a.request == b.request) {
+        let (traces, Wait { request, caller, .. }) = (&system.traces, of_request[0]);
+        let call_spans = of_request.iter().map(|wait| &traces[wait.call]);
+        intervals_ns.clear();
+        intervals_ns
+            .extend(call_spans.map(|call| (call.start_ns, call.start_ns.saturating_add(call.duration_ns))));
+        let waited_seconds = request.seconds(traces).min(union_length(&mut intervals_ns) as f64 / 1e9);
+        let is_failed_by_call =
+            traces[request].is_failed && of_request.iter().any(|wait| wait.has_failed(system));
+        let (step, weight) = (request.step(traces), request.weight(traces));
+        system[caller].own_seconds[step] -= weight * waited_seconds;
+        if is_failed_by_call {
+            system[caller].own_failed[step] -= weight;
         }
+    }
+}
+
+impl Wait {
+    /// Returns `None` if no known request has waited for `call`.
+    fn of(system: &System<'_>, call: &Call) -> Option<Self> {
+        let edge = &system[call.edge];
+        if system.is_asynchronous(edge) {
+            return None;
+        }
+        let request = call.calling_request(&system.traces)?;
+        Some(Self { request, caller: NodeId(edge.client), call: call.span()?, answer: call.server })
+    }
+
+    fn has_failed(&self, system: &System<'_>) -> bool {
+        let is_failed = |span: SpanId| system.traces[span].is_failed;
+        is_failed(self.call) || self.answer.is_some_and(is_failed)
     }
 }

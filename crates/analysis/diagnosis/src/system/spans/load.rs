@@ -1,0 +1,76 @@
+//! Sums single requests or calls into series.
+
+use super::ids::{OperationId, SpanId};
+use crate::system::{Load, System};
+use crate::timeline::weighted_quantile;
+use crate::traces::Traces;
+
+/// The usual durations of an operation are those of the first of this many parts of its events.
+const EARLY_PARTS: usize = 3;
+/// Least number of events from which the usual durations are taken, if there are that many.
+const EARLY_EVENTS_MIN: usize = 30;
+/// An event is slow only if it exceeds the usual median by this factor.
+const MEDIAN_FACTOR_MIN: f64 = 1.5;
+/// An event is slow only if it exceeds the usual 90th percentile by this factor.
+const P90_FACTOR_MIN: f64 = 1.2;
+/// An event is slow only if it exceeds the usual median by this time.
+const SLOWER_SECONDS_MIN: f64 = 0.015;
+
+/// A request, a call, or the gap between a call and its answer.
+#[derive(Clone, Copy)]
+pub struct Event {
+    pub span: SpanId,
+    /// Events of one operation have comparable durations. Gaps have no operation, because all gaps of an edge are comparable.
+    operation: Option<OperationId>,
+    seconds: f64,
+}
+
+impl Event {
+    pub fn of_span(traces: &Traces<'_>, span: SpanId) -> Self {
+        Self { span, operation: Some(span.operation(traces)), seconds: span.seconds(traces) }
+    }
+
+    pub fn gap(span: SpanId, seconds: f64) -> Self {
+        Self { span, operation: None, seconds }
+    }
+}
+
+/// Sorts events by operation and then by step.
+pub fn sort(events: &mut [Event], traces: &Traces<'_>) {
+    events.sort_by_cached_key(|event| (event.operation, event.span.step(traces)));
+}
+
+/// Splits sorted events into those of each operation. No part is empty.
+pub fn by_operation(events: &[Event]) -> impl Iterator<Item = &[Event]> {
+    events.chunk_by(|a, b| a.operation == b.operation)
+}
+
+/// Returns the series of events that are in the order of [`sort`].
+pub fn of_events(system: &System<'_>, events: &[Event]) -> Load {
+    let traces = &system.traces;
+    let zeros = || system.timeline.zeros();
+    let mut load =
+        Load { count: zeros(), failed: zeros(), seconds: zeros(), slow: zeros(), ..Load::default() };
+    for of_operation in by_operation(events) {
+        let limit_seconds = slow_limit_seconds(traces, of_operation);
+        for event in of_operation {
+            let (step, weight) = (event.span.step(traces), event.span.weight(traces));
+            load.count[step] += weight;
+            load.failed[step] += weight * f64::from(traces[event.span].is_failed);
+            load.seconds[step] += weight * event.seconds;
+            load.slow[step] += weight * f64::from(event.seconds > limit_seconds);
+            load.spans.push(event.span.index());
+        }
+    }
+    load
+}
+
+/// The duration above which an event of one operation is slow.
+fn slow_limit_seconds(traces: &Traces<'_>, events: &[Event]) -> f64 {
+    let early = events.iter().take((events.len() / EARLY_PARTS).max(EARLY_EVENTS_MIN));
+    let mut weighted_seconds: Vec<_> =
+        early.map(|event| (event.seconds, event.span.weight(traces))).collect();
+    let median = weighted_quantile(&mut weighted_seconds, 0.5);
+    let p90 = weighted_quantile(&mut weighted_seconds, 0.9);
+    (MEDIAN_FACTOR_MIN * median).max(P90_FACTOR_MIN * p90).max(median + SLOWER_SECONDS_MIN)
+}
