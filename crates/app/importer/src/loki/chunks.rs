@@ -18,6 +18,8 @@ use tokio::task::JoinHandle;
 
 /// Requests of all workers to an object store at the same time. Each takes one of usually 1,024 file descriptors.
 const REQUESTS_MAX: usize = 512;
+/// Reads of one worker from a local folder at the same time.
+const LOCAL_REQUESTS_MAX: usize = 4;
 /// Bytes that one worker fetches ahead.
 const PREFETCH_BYTES: u64 = 16 << 20;
 /// Time between two records of the progress within a job.
@@ -39,64 +41,36 @@ impl Reader {
     pub fn new(context: &Context, detection: Detection) -> Self {
         let buckets = context.location.buckets.clone();
         let is_local = buckets.iter().all(ReadOnlyBucket::is_local);
-        let requests_max =
-            if is_local { 4 } else { REQUESTS_MAX / context.options.workers.clamp(2, REQUESTS_MAX) };
+        let requests_max = if is_local {
+            LOCAL_REQUESTS_MAX
+        } else {
+            REQUESTS_MAX / context.options.workers.clamp(2, REQUESTS_MAX)
+        };
         Self { buckets, state: context.state.clone(), range: context.range.clone(), detection, requests_max }
     }
 
     pub fn run(&self, job: &ChunkJob, output: &mut Output) -> Result<()> {
         let mut lines = LineSender::new(self.range.clone(), self.detection);
-        let (mut fetches, mut fetched_bytes, mut failures) = (VecDeque::new(), 0, 0);
-        let (mut ids, mut is_accepted, mut recorded) = (Vec::new(), true, Instant::now());
+        let mut downloads = Downloads::new(self, &job.chunks);
+        let mut checkpoints = Checkpoints::new(&self.state);
         for (at, chunk) in job.chunks.iter().enumerate() {
-            while fetches.len() < self.requests_max
-                && fetched_bytes < PREFETCH_BYTES
-                && let Some(ahead) = job.chunks.get(at + fetches.len())
-            {
-                fetched_bytes += u64::from(ahead.stored.bytes);
-                fetches.push_back(self.fetch(ahead));
-            }
-            let fetch = fetches.pop_front().ok_or_else(|| Error::bug("a chunk was not requested"))?;
-            let fetch = fetch.map_err(|error| Error::bug("a download failed").with_source(error));
-            let object = output.block_on(output.progress().unless_stopped(fetch))?;
-            fetched_bytes -= u64::from(chunk.stored.bytes);
-            failures = if object.as_ref().is_err_and(|error| error.kind() == ErrorKind::Unavailable) {
-                failures + 1
-            } else {
-                0
-            };
             let next = job.chunks.get(at + 1);
-            let outcome = match object {
+            let outcome = match downloads.wait_for_next(output)? {
                 Ok(object) => lines.send_chunk(chunk, next, &object, output)?,
-                Err(error) if failures >= FAILURES_MAX => return Err(error),
+                Err(error) if downloads.is_bucket_down() => return Err(error),
                 Err(error) => Outcome::Failed(format!("cannot be read: {error}")),
             };
-            match outcome {
-                Outcome::Complete
-                    if self.state.has_room_for_details() || self.state.contains(chunk.exception_id()) =>
-                {
-                    ids.push(chunk.id);
-                }
-                Outcome::Complete => {}
-                Outcome::Filtered => ids.extend([chunk.exception_id(), chunk.filtered_id()]),
-                Outcome::Failed(reason) => {
-                    output.problem(format!("the chunk {} {reason}", chunk.name()));
-                    ids.push(chunk.exception_id());
-                }
+            checkpoints.note(chunk, &outcome);
+            if let Outcome::Failed(reason) = outcome {
+                output.problem(format!("the chunk {} {reason}", chunk.name()));
             }
             output.advance(1, chunk.stored.bytes.into());
-            if next.is_none() || recorded.elapsed() >= CHECKPOINT_INTERVAL {
+            if next.is_none() || checkpoints.is_due() {
                 lines.push(output)?;
-                if output.flush()? {
-                    self.state.record(&ids)?;
-                } else {
-                    is_accepted = false;
-                }
-                ids.clear();
-                recorded = Instant::now();
+                checkpoints.record(output)?;
             }
         }
-        if is_accepted { output.finish(&[job.id]) } else { Ok(()) }
+        if checkpoints.is_all_accepted { output.finish(&[job.id]) } else { Ok(()) }
     }
 
     fn fetch(&self, chunk: &PlannedChunk) -> JoinHandle<Result<Bytes>> {
@@ -110,5 +84,100 @@ impl Reader {
                 bucket.get(&name).await
             }
         })
+    }
+}
+
+/// Downloads the chunks of a job in their order, ahead of the decoder.
+struct Downloads<'a> {
+    reader: &'a Reader,
+    unrequested: &'a [PlannedChunk],
+    running: VecDeque<Download>,
+    /// Sum of the sizes of the running downloads.
+    running_bytes: u64,
+    /// Number of downloads in a row for which the bucket was unavailable.
+    failures_in_a_row: usize,
+}
+
+struct Download {
+    task: JoinHandle<Result<Bytes>>,
+    bytes: u64,
+}
+
+impl<'a> Downloads<'a> {
+    fn new(reader: &'a Reader, chunks: &'a [PlannedChunk]) -> Self {
+        Self { reader, unrequested: chunks, running: VecDeque::new(), running_bytes: 0, failures_in_a_row: 0 }
+    }
+
+    /// Returns the object of the next chunk. The outer error ends the job, whereas the inner one concerns only this chunk.
+    fn wait_for_next(&mut self, output: &mut Output) -> Result<Result<Bytes>> {
+        self.request_ahead();
+        let download = self.running.pop_front().ok_or_else(|| Error::bug("a chunk was not requested"))?;
+        let task = download.task.map_err(|error| Error::bug("a download failed").with_source(error));
+        let object = output.block_on(output.progress().unless_stopped(task))?;
+        self.running_bytes -= download.bytes;
+        let is_unavailable = object.as_ref().is_err_and(|error| error.kind() == ErrorKind::Unavailable);
+        self.failures_in_a_row = if is_unavailable { self.failures_in_a_row + 1 } else { 0 };
+        Ok(object)
+    }
+
+    fn request_ahead(&mut self) {
+        while self.running.len() < self.reader.requests_max
+            && self.running_bytes < PREFETCH_BYTES
+            && let Some((chunk, rest)) = self.unrequested.split_first()
+        {
+            let bytes = u64::from(chunk.stored.bytes);
+            self.running.push_back(Download { task: self.reader.fetch(chunk), bytes });
+            self.running_bytes += bytes;
+            self.unrequested = rest;
+        }
+    }
+
+    fn is_bucket_down(&self) -> bool {
+        self.failures_in_a_row >= FAILURES_MAX
+    }
+}
+
+/// Records the progress within a job, so that a later run can continue there.
+struct Checkpoints<'a> {
+    state: &'a State,
+    /// Ids that are recorded once the server has accepted the lines of their chunks.
+    pending_ids: Vec<u64>,
+    last_at: Instant,
+    /// Whether the server has accepted all lines up to the last checkpoint.
+    is_all_accepted: bool,
+}
+
+impl<'a> Checkpoints<'a> {
+    fn new(state: &'a State) -> Self {
+        Self { state, pending_ids: Vec::new(), last_at: Instant::now(), is_all_accepted: true }
+    }
+
+    fn note(&mut self, chunk: &PlannedChunk, outcome: &Outcome) {
+        match outcome {
+            Outcome::Complete => {
+                // The id of the job will cover this chunk, unless an earlier run has made it an exception.
+                if self.state.has_room_for_details() || self.state.contains(chunk.exception_id()) {
+                    self.pending_ids.push(chunk.id);
+                }
+            }
+            Outcome::Filtered => self.pending_ids.extend([chunk.exception_id(), chunk.filtered_id()]),
+            Outcome::Failed(_) => self.pending_ids.push(chunk.exception_id()),
+        }
+    }
+
+    fn is_due(&self) -> bool {
+        self.last_at.elapsed() >= CHECKPOINT_INTERVAL
+    }
+
+    /// Waits for the pushes, and records the pending ids if the server has accepted all lines since the last checkpoint.
+    fn record(&mut self, output: &mut Output) -> Result<()> {
+        if output.flush()? {
+            self.state.record(&self.pending_ids)?;
+        } else {
+            self.is_all_accepted = false;
+        }
+        self.pending_ids.clear();
+        self.last_at = Instant::now();
+        Ok(())
     }
 }

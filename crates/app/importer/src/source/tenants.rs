@@ -25,36 +25,54 @@ struct Description {
     notes: Vec<String>,
 }
 
+/// A tenant of the bucket that is imported into a tenant of the server.
+#[derive(Clone)]
+struct Import {
+    source: String,
+    /// Whether the user has named the server's tenant with `--tenant SOURCE=NAME`, which confirms a merge.
+    is_confirmed: bool,
+}
+
 /// See [`Context::select_tenants`].
 pub async fn select(context: &Context, found: Vec<String>) -> Result<Vec<Arc<Target>>> {
     let mut targets = Vec::new();
-    // The first source of each tenant of the server, and whether the user has named that tenant for it.
-    let mut sources: BTreeMap<String, (String, bool)> = BTreeMap::new();
+    let mut first_imports: BTreeMap<String, Import> = BTreeMap::new();
     for TenantChoice { source, new_name } in choices(context, found)? {
         let Some(target) = find(context, &source).await? else { continue };
-        let name = &target.name;
-        let is_explicit = new_name.as_ref() == Some(name);
-        let had_other = context.state.changes_choice(work_id(&[b"source", name.as_bytes()]), &source)?;
-        let (first, is_first_explicit) = sources.entry(name.clone()).or_insert((source.clone(), is_explicit));
-        let other = if *first != source && !(is_explicit && *is_first_explicit) {
-            Some(format!("{first:?}"))
-        } else {
-            (had_other && !is_explicit).then(|| "a tenant of an earlier run".to_owned())
-        };
-        if let Some(other) = other {
-            let remedy = if context.options.org_id.is_some() {
-                "remove --org-id and LOKI_ORG_ID"
-            } else {
-                "keep them apart on a server with auth_enabled: true"
-            };
-            return Err(Error::invalid(format!(
-                "the tenant {source:?} would be merged with {other} in the server's tenant {name:?}; {remedy}, import only one \
-                 with --tenant NAME, or confirm the merge with --tenant NAME={name} for each"
-            )));
-        }
-        targets.push(target.clone());
+        let import = Import { source, is_confirmed: new_name.as_ref() == Some(&target.name) };
+        let first = first_imports.entry(target.name.clone()).or_insert_with(|| import.clone());
+        check_merge(context, &target.name, &import, first)?;
+        targets.push(target);
     }
     Ok(targets)
+}
+
+/// Rejects an import that would merge two tenants in the server's tenant `name`, unless the user has confirmed that. `first` is this
+/// run's first import into that tenant, and may be `import` itself.
+fn check_merge(context: &Context, name: &str, import: &Import, first: &Import) -> Result<()> {
+    let source = &import.source;
+    let earlier_runs_had_other_source =
+        context.state.changes_choice(work_id(&[b"source", name.as_bytes()]), source)?;
+    let are_both_confirmed = import.is_confirmed && first.is_confirmed;
+    if first.source != *source && !are_both_confirmed {
+        return Err(merge_error(context, name, source, &format!("{:?}", first.source)));
+    }
+    if earlier_runs_had_other_source && !import.is_confirmed {
+        return Err(merge_error(context, name, source, "a tenant of an earlier run"));
+    }
+    Ok(())
+}
+
+fn merge_error(context: &Context, name: &str, source: &str, other: &str) -> Error {
+    let remedy = if context.options.org_id.is_some() {
+        "remove --org-id and LOKI_ORG_ID"
+    } else {
+        "keep them apart on a server with auth_enabled: true"
+    };
+    Error::invalid(format!(
+        "the tenant {source:?} would be merged with {other} in the server's tenant {name:?}; {remedy}, import only one \
+         with --tenant NAME, or confirm the merge with --tenant NAME={name} for each"
+    ))
 }
 
 /// Asks the server about the tenant `source` of the bucket. Returns `None` if the tenant is not selected.
