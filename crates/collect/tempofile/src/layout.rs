@@ -1,15 +1,69 @@
 //! Finds the columns of each OTLP field. All differences between the versions are decided here.
 
+mod field_numbers;
+
 use crate::footer::Leaf;
 use crate::meta::{BlockMeta, Version};
 use crate::rows::{ColumnId, List};
 use base::{Error, Result};
+use field_numbers::{event, link, resource, scope, span, status};
 
 const RESOURCE: &str = "rs.Resource";
 const SCOPE: &str = "rs.ss.Scope";
 const SPAN: &str = "rs.ss.Spans";
 const EVENT: &str = "rs.ss.Spans.Events";
 const LINK: &str = "rs.ss.Spans.Links";
+
+/// An OTLP message that has attributes.
+struct AttributeOwner {
+    /// Path of its columns.
+    group: &'static str,
+    /// Its name in the block's list of dedicated columns.
+    scope: &'static str,
+    /// Number of lists around it.
+    depth: i16,
+    attributes_field: u32,
+    dropped_count_field: u32,
+}
+
+const OF_RESOURCE: AttributeOwner = AttributeOwner {
+    group: RESOURCE,
+    scope: "resource",
+    depth: 1,
+    attributes_field: resource::ATTRIBUTES,
+    dropped_count_field: resource::DROPPED_ATTRIBUTES_COUNT,
+};
+const OF_SCOPE: AttributeOwner = AttributeOwner {
+    group: SCOPE,
+    scope: "scope",
+    depth: 2,
+    attributes_field: scope::ATTRIBUTES,
+    dropped_count_field: scope::DROPPED_ATTRIBUTES_COUNT,
+};
+const OF_SPAN: AttributeOwner = AttributeOwner {
+    group: SPAN,
+    scope: "span",
+    depth: 3,
+    attributes_field: span::ATTRIBUTES,
+    dropped_count_field: span::DROPPED_ATTRIBUTES_COUNT,
+};
+const OF_EVENT: AttributeOwner = AttributeOwner {
+    group: EVENT,
+    scope: "event",
+    depth: 4,
+    attributes_field: event::ATTRIBUTES,
+    dropped_count_field: event::DROPPED_ATTRIBUTES_COUNT,
+};
+const OF_LINK: AttributeOwner = AttributeOwner {
+    group: LINK,
+    scope: "link",
+    depth: 4,
+    attributes_field: link::ATTRIBUTES,
+    dropped_count_field: link::DROPPED_ATTRIBUTES_COUNT,
+};
+
+/// The names of dedicated columns end with a number of two digits.
+const DEDICATED_COLUMNS_MAX: usize = 99;
 
 /// Group, column and key of the attributes that have fixed columns before vParquet5.
 const FIXED_COLUMNS: [(&str, &str, &str); 11] = [
@@ -126,15 +180,16 @@ impl Builder<'_> {
     }
 
     fn resource(&mut self) -> Result<Message> {
-        let mut fields = vec![(1, Field::ServiceName(self.column(RESOURCE, "ServiceName")?))];
-        fields.extend(self.attributes(RESOURCE, "resource", 1, 1)?);
+        let mut fields =
+            vec![(resource::ATTRIBUTES, Field::ServiceName(self.column(RESOURCE, "ServiceName")?))];
+        fields.extend(self.attributes(&OF_RESOURCE)?);
         Ok(fields)
     }
 
     fn scope(&mut self) -> Result<Message> {
-        let mut fields = self.scalars(SCOPE, &[(1, "Name"), (2, "Version")])?;
+        let mut fields = self.scalars(SCOPE, &[(scope::NAME, "Name"), (scope::VERSION, "Version")])?;
         if self.version != Version::V3 {
-            fields.extend(self.attributes(SCOPE, "scope", 2, 3)?);
+            fields.extend(self.attributes(&OF_SCOPE)?);
         }
         Ok(fields)
     }
@@ -142,13 +197,25 @@ impl Builder<'_> {
     fn span(&mut self) -> Result<Message> {
         let mut fields = self.scalars(
             SPAN,
-            &[(2, "SpanID"), (3, "TraceState"), (4, "ParentSpanID"), (5, "Name"), (6, "Kind")],
+            &[
+                (span::SPAN_ID, "SpanID"),
+                (span::TRACE_STATE, "TraceState"),
+                (span::PARENT_SPAN_ID, "ParentSpanID"),
+                (span::NAME, "Name"),
+                (span::KIND, "Kind"),
+            ],
         )?;
-        fields.push((8, Field::Offset(self.column(SPAN, "DurationNano")?)));
-        fields.extend(self.attributes(SPAN, "span", 3, 9)?);
-        fields.extend([(11, self.events()?), (13, self.links()?)]);
-        fields.extend(self.scalars(SPAN, &[(12, "DroppedEventsCount"), (14, "DroppedLinksCount")])?);
-        fields.push((15, Field::Message(self.scalars(SPAN, &[(2, "StatusMessage"), (3, "StatusCode")])?)));
+        fields.push((span::END_TIME, Field::Offset(self.column(SPAN, "DurationNano")?)));
+        fields.extend(self.attributes(&OF_SPAN)?);
+        fields.extend([(span::EVENTS, self.events()?), (span::LINKS, self.links()?)]);
+        let dropped_counts = [
+            (span::DROPPED_EVENTS_COUNT, "DroppedEventsCount"),
+            (span::DROPPED_LINKS_COUNT, "DroppedLinksCount"),
+        ];
+        fields.extend(self.scalars(SPAN, &dropped_counts)?);
+        let status =
+            self.scalars(SPAN, &[(status::MESSAGE, "StatusMessage"), (status::CODE, "StatusCode")])?;
+        fields.push((span::STATUS, Field::Message(status)));
         Ok(fields)
     }
 
@@ -158,8 +225,8 @@ impl Builder<'_> {
             Version::V3 => Field::Time(self.column(EVENT, "TimeUnixNano")?),
             Version::V4 | Version::V5 => Field::Offset(self.column(EVENT, "TimeSinceStartNano")?),
         };
-        let mut fields = vec![(1, time), (2, Field::Scalar(self.column(EVENT, "Name")?))];
-        fields.extend(self.attributes(EVENT, "event", 4, 3)?);
+        let mut fields = vec![(event::TIME, time), (event::NAME, Field::Scalar(self.column(EVENT, "Name")?))];
+        fields.extend(self.attributes(&OF_EVENT)?);
         Ok(Field::Messages(first..self.leaves.len(), fields))
     }
 
@@ -168,29 +235,33 @@ impl Builder<'_> {
             return self.column(SPAN, "Links").map(Field::EncodedLinks);
         }
         let first = self.leaves.len();
-        let mut fields = self.scalars(LINK, &[(1, "TraceID"), (2, "SpanID"), (3, "TraceState")])?;
-        fields.extend(self.attributes(LINK, "link", 4, 4)?);
+        let mut fields = self.scalars(
+            LINK,
+            &[(link::TRACE_ID, "TraceID"), (link::SPAN_ID, "SpanID"), (link::TRACE_STATE, "TraceState")],
+        )?;
+        fields.extend(self.attributes(&OF_LINK)?);
         Ok(Field::Messages(first..self.leaves.len(), fields))
     }
 
-    /// Returns the attributes of `group` as the field `number`, and their dropped count as the next field.
-    fn attributes(&mut self, group: &str, scope: &str, depth: i16, number: u32) -> Result<Message> {
-        let mut fields = vec![(number, Field::Attributes(self.general_attributes(group, depth)?))];
+    /// Returns the fields for the attributes of `owner`, and for the number of its dropped attributes.
+    fn attributes(&mut self, owner: &AttributeOwner) -> Result<Message> {
+        let &AttributeOwner { group, scope, depth, attributes_field, dropped_count_field } = owner;
+        let mut fields = vec![(attributes_field, Field::Attributes(self.general_attributes(group, depth)?))];
         let mut named = Vec::new();
         for (kind, prefix) in [("string", "String"), ("int", "Int")] {
-            let names = (1..100).map(|at| format!("DedicatedAttributes.{prefix}{at:02}"));
+            let names = (1..=DEDICATED_COLUMNS_MAX).map(|at| format!("DedicatedAttributes.{prefix}{at:02}"));
             named.extend(names.zip(self.meta.dedicated(scope, kind)));
         }
-        let fixed = FIXED_COLUMNS.iter().filter(|(owner, ..)| *owner == group);
+        let fixed = FIXED_COLUMNS.iter().filter(|(own_group, ..)| *own_group == group);
         named.extend(fixed.map(|(_, name, key)| ((*name).to_owned(), *key)));
         for (name, key) in named {
             // Without its column, the attribute is in the general list.
             if let Ok(column) = self.column(group, &name) {
-                fields.push((number, Field::Attribute { key: key.to_owned(), column, depth }));
+                fields.push((attributes_field, Field::Attribute { key: key.to_owned(), column, depth }));
             }
         }
         if (self.version, group) != (Version::V3, RESOURCE) {
-            fields.extend(self.scalars(group, &[(number + 1, "DroppedAttributesCount")])?);
+            fields.extend(self.scalars(group, &[(dropped_count_field, "DroppedAttributesCount")])?);
         }
         Ok(fields)
     }
