@@ -16,10 +16,11 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-/// Sizes in bytes of the indexes that are merged while [`crate::loaded_indexes::TenantIndexes::merging`] is held, and of the others.
+/// Sizes in bytes of the indexes that are merged while [`crate::loaded_indexes::TenantIndexes::merging`] is held.
 pub const SMALL: Range<u64> = 0..4 << 30;
+/// Sizes in bytes of all other indexes.
 pub const LARGE: Range<u64> = SMALL.end..u64::MAX;
-/// The parts that a merge reads take at most this fraction of the memory for compaction.
+/// The memory for compaction is divided by this number to get the most that the input parts of a merge may take.
 const INPUTS_SHARE: u64 = 3;
 /// An index with removed blocks is written again at this age, so that no hashes of deleted rows stay.
 const REWRITE_NS: i64 = 5 * DAY_NS;
@@ -34,6 +35,42 @@ pub struct Workspace<'w> {
     pub mode: CompactionMode,
 }
 
+impl Workspace<'_> {
+    fn indexes_with(&self, sizes: &Range<u64>) -> Vec<Arc<KeyIndex>> {
+        self.indexes.iter().filter(|index| sizes.contains(&index.size_bytes)).cloned().collect()
+    }
+}
+
+/// Chooses the inputs of the next merge. The result is empty if no merge is worth the work.
+fn next_inputs(candidates: &[Arc<KeyIndex>], policy: MergePolicy, now_ns: i64) -> Vec<Arc<KeyIndex>> {
+    let size_of = |index: &Arc<KeyIndex>| IndexSize {
+        bytes: index.size_bytes + index.manifest.blocks.len() as u64,
+        blocks: index.manifest.blocks.len(),
+        part_bytes: index.manifest.parts.first().map_or(0, |part| part.size_bytes),
+        age_ns: now_ns.saturating_sub(index.manifest.written_ns),
+    };
+    let sizes: Vec<IndexSize> = candidates.iter().map(size_of).collect();
+    let mut inputs: Vec<_> =
+        plan_merge(&sizes, policy).into_iter().map(|at| candidates[at].clone()).collect();
+    // Blocks of the same time have similar labels, which take less space in the summary as neighbours.
+    inputs.sort_by_key(|index| index.times_ns);
+    inputs
+}
+
+/// Whether an index, of whose blocks `live_blocks` still exist, is worth writing again without the others.
+fn needs_rewrite(index: &KeyIndex, live_blocks: usize, retention_ns: i64, now_ns: i64) -> bool {
+    let (_, newest_row_ns) = index.times_ns;
+    let expired_for_ns = now_ns.saturating_sub(newest_row_ns.saturating_add(retention_ns));
+    if retention_ns > 0 && EXPIRING_NS.contains(&expired_for_ns) {
+        return false;
+    }
+    let all_blocks = index.manifest.blocks.len();
+    let is_half_removed = 2 * live_blocks <= all_blocks;
+    let has_removed_blocks = live_blocks < all_blocks;
+    let is_old = now_ns.saturating_sub(index.manifest.written_ns) >= REWRITE_NS;
+    is_half_removed || (has_removed_blocks && is_old)
+}
+
 impl Engine {
     /// Merges the small indexes of the tenants that get many new ones. The future can be dropped at any point.
     ///
@@ -43,23 +80,24 @@ impl Engine {
         Box::pin(async move {
             let mut result = Ok(());
             for tenant in self.key_indexes.busy_tenants() {
-                let merged = async {
-                    let slot = self.key_indexes.of(&tenant);
-                    let mut unused = slot.merging.lock().await;
-                    let set = self.list_key_indexes(&tenant).await?;
-                    let mut merges = 0;
-                    if let Some(indexes) = self.intact_indexes(&tenant, &set).await? {
-                        let mut work =
-                            Workspace { tenant: &tenant, indexes, mode: CompactionMode::Background };
-                        merges = self.merge_by_size(&mut work, SMALL, &mut unused).await?;
-                    }
-                    slot.is_busy.store(merges > 0, Relaxed);
-                    Ok(())
-                };
-                result = merged.await.and(result);
+                result = self.merge_small_indexes(&tenant).await.and(result);
             }
             result
         })
+    }
+
+    /// Merges the small indexes of `tenant`. It counts as busy until a call finds nothing to merge.
+    async fn merge_small_indexes(&self, tenant: &Tenant) -> Result<()> {
+        let slot = self.key_indexes.of(tenant);
+        let mut unused = slot.merging.lock().await;
+        let set = self.list_key_indexes(tenant).await?;
+        let mut merges = 0;
+        if let Some(indexes) = self.intact_indexes(tenant, &set).await? {
+            let mut work = Workspace { tenant, indexes, mode: CompactionMode::Background };
+            merges = self.merge_by_size(&mut work, SMALL, &mut unused).await?;
+        }
+        slot.is_busy.store(merges > 0, Relaxed);
+        Ok(())
     }
 
     /// Merges indexes with `sizes` until no merge is worth the work. Returns the number of merges.
@@ -73,21 +111,10 @@ impl Engine {
         let policy = MergePolicy { memory_bytes: self.memory.merge_bytes / INPUTS_SHARE, is_forced };
         let mut merges = 0;
         loop {
-            let (now_ns, mut candidates) = (self.clock.now_ns(), work.indexes.clone());
-            candidates.retain(|index| sizes.contains(&index.size_bytes));
-            let size = |index: &Arc<KeyIndex>| IndexSize {
-                bytes: index.size_bytes + index.manifest.blocks.len() as u64,
-                blocks: index.manifest.blocks.len(),
-                part_bytes: index.manifest.parts.first().map_or(0, |part| part.size_bytes),
-                age_ns: now_ns.saturating_sub(index.manifest.written_ns),
-            };
-            let planned = plan_merge(&candidates.iter().map(size).collect::<Vec<_>>(), policy);
-            let mut inputs: Vec<_> = planned.into_iter().map(|at| candidates[at].clone()).collect();
+            let inputs = next_inputs(&work.indexes_with(&sizes), policy, self.clock.now_ns());
             if inputs.is_empty() {
                 return Ok(merges);
             }
-            // Blocks of the same time have similar labels, which take less space in the summary as neighbours.
-            inputs.sort_by_key(|index| index.times_ns);
             let merged = self.merge_indexes(work.tenant, &inputs, work.mode).await?;
             self.replace_indexes(work, &inputs, Some(merged), unused).await?;
             merges += 1;
@@ -102,22 +129,12 @@ impl Engine {
         unused: &mut UnusedObjects,
     ) -> Result<()> {
         let retention_ns = self.signal.retention_period(&(self.limits)(work.tenant)).ns();
-        let mut candidates = work.indexes.clone();
-        candidates.retain(|index| sizes.contains(&index.size_bytes));
-        for index in candidates {
-            let (state, tenant, counted) = (self.catalogue.state(), work.tenant.clone(), index.clone());
-            let count = move || {
-                counted.manifest.blocks.iter().filter(|block| state.has(&tenant, &block.name)).count()
-            };
-            let (listed, all, now_ns) =
-                (self.pool.run(count).await?, index.manifest.blocks.len(), self.clock.now_ns());
-            let is_old = now_ns.saturating_sub(index.manifest.written_ns) >= REWRITE_NS;
-            let expired_for_ns = now_ns.saturating_sub(index.times_ns.1.saturating_add(retention_ns));
-            let is_expiring = retention_ns > 0 && EXPIRING_NS.contains(&expired_for_ns);
-            let inputs = [index];
-            if listed == 0 {
-                self.replace_indexes(work, &inputs, None, unused).await?;
-            } else if !is_expiring && (2 * listed <= all || listed < all && is_old) {
+        for index in work.indexes_with(&sizes) {
+            let live_blocks = self.count_live_blocks(work.tenant, &index).await?;
+            if live_blocks == 0 {
+                self.replace_indexes(work, &[index], None, unused).await?;
+            } else if needs_rewrite(&index, live_blocks, retention_ns, self.clock.now_ns()) {
+                let inputs = [index];
                 let written = self.merge_indexes(work.tenant, &inputs, work.mode).await?;
                 self.replace_indexes(work, &inputs, Some(written), unused).await?;
             }
@@ -125,8 +142,16 @@ impl Engine {
         Ok(())
     }
 
-    /// Deletes the manifests of `inputs`, for which `output` was stored. Their other objects become `unused`, or are deleted
-    /// too if replaced blocks get no delay either.
+    /// Counts the blocks of `index` that the catalogue still lists.
+    async fn count_live_blocks(&self, tenant: &Tenant, index: &Arc<KeyIndex>) -> Result<usize> {
+        let (state, tenant, index) = (self.catalogue.state(), tenant.clone(), index.clone());
+        let count =
+            move || index.manifest.blocks.iter().filter(|block| state.has(&tenant, &block.name)).count();
+        self.pool.run(count).await
+    }
+
+    /// Deletes the manifests of `inputs`, for which `output` was stored. Their parts and summaries are added to `unused`. If replaced
+    /// blocks are deleted without a delay, so are these objects.
     pub(super) async fn replace_indexes(
         &self,
         work: &mut Workspace<'_>,
@@ -152,18 +177,19 @@ impl Engine {
         Ok(())
     }
 
-    /// Deletes the parts and summaries of the `replaced` indexes at once, unless one of `work` has the same.
+    /// Deletes the parts and summaries of the `replaced` indexes at once, except those that an index of `work` still uses.
     async fn delete_replaced(&self, work: &Workspace<'_>, replaced: &[Arc<KeyIndex>]) -> Result<()> {
-        let (mut parts, mut names) = (HashMap::new(), Vec::new());
-        for index in replaced.iter().filter(|index| work.indexes.iter().all(|used| used.name != index.name)) {
-            parts.extend(index.manifest.parts.iter().map(|part| (part.hash, part)));
+        let is_in_use = |index: &KeyIndex| work.indexes.iter().any(|used| used.name == index.name);
+        let mut names = Vec::new();
+        let mut parts_by_hash = HashMap::new();
+        for index in replaced.iter().filter(|index| !is_in_use(index)) {
             names.push(index.summary_name());
+            parts_by_hash.extend(index.manifest.parts.iter().map(|part| (part.hash, part)));
         }
-        work.indexes
-            .iter()
-            .flat_map(|index| &index.manifest.parts)
-            .for_each(|used| _ = parts.remove(&used.hash));
-        names.extend(parts.into_values().map(|part| part_name(self.signal, work.tenant, part)));
+        for used in work.indexes.iter().flat_map(|index| &index.manifest.parts) {
+            parts_by_hash.remove(&used.hash);
+        }
+        names.extend(parts_by_hash.into_values().map(|part| part_name(self.signal, work.tenant, part)));
         self.delete_objects(&names.iter().map(String::as_str).collect::<Vec<_>>()).await
     }
 
