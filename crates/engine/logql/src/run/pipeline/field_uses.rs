@@ -24,6 +24,16 @@ struct LabelUses<'a> {
     labels: Option<Vec<&'a str>>,
 }
 
+/// The way in which a pipeline uses one field.
+enum FieldUse {
+    /// Its value is needed as it is, or nothing reads it.
+    Value,
+    /// Only `unwrap` reads it, as a plain number.
+    Number,
+    /// Only these conditions read it.
+    Tests(Vec<Condition>),
+}
+
 /// Adds to `fields` how they are used. `series_labels` are the only labels that the result shows.
 pub(super) fn with_uses(
     mut fields: FieldProjection,
@@ -32,23 +42,22 @@ pub(super) fn with_uses(
     series_labels: &[String],
 ) -> FieldProjection {
     let Some(uses) = LabelUses::new(stages, extractor, series_labels) else { return fields };
-    let is_traced = fields.format.has_keys();
-    // Names that begin with `__` are also those of errors.
-    for (at, field) in fields.names.iter().enumerate().filter(|(_, field)| !field.starts_with("__")) {
-        let reads = |label: &str| uses.may_come_from(label, field, &fields.names);
-        if fields.names[..at].contains(field) || uses.exact.iter().any(|label| reads(label)) {
+    let has_keys = fields.format.has_keys();
+    // Without keys, the store may take any capture for the number, so no stage may read the others.
+    let is_parser_alone = stages.len() == 1 && uses.conditions.is_empty();
+    let may_be_logfmt = fields.format != LineFormat::Json;
+    for (at, field) in fields.names.iter().enumerate() {
+        let may_be_error_label = field.starts_with("__");
+        let is_repeated = fields.names[..at].contains(field);
+        if may_be_error_label || is_repeated {
             continue;
         }
-        let conditions =
-            uses.conditions.iter().filter(|condition| condition.single_label().is_some_and(reads));
-        let conditions: Vec<Condition> = conditions.map(|condition| (*condition).clone()).collect();
-        match (uses.number.is_some_and(reads), conditions.len()) {
-            // The store may take any capture for the number, so no stage may read the others.
-            (true, 0) if is_traced || stages.len() == 1 && uses.conditions.is_empty() => {
+        match uses.use_of(field, &fields.names) {
+            FieldUse::Number if has_keys || is_parser_alone => {
                 fields.number.get_or_insert_with(|| field.clone());
             }
-            (false, 1..=CONDITIONS_MAX) if is_traced => {
-                fields.tested.push(tested_field(field, conditions, fields.format != LineFormat::Json));
+            FieldUse::Tests(conditions) if has_keys && conditions.len() <= CONDITIONS_MAX => {
+                fields.tested.push(tested_field(field, conditions, may_be_logfmt));
             }
             _ => {}
         }
@@ -57,7 +66,7 @@ pub(super) fn with_uses(
 }
 
 impl<'a> LabelUses<'a> {
-    /// `None` if a stage may read any label.
+    /// Returns `None` if a stage may read any label.
     fn new(
         stages: &'a [CompiledStage<'_>],
         extractor: Option<&'a SampleExtractor>,
@@ -84,6 +93,26 @@ impl<'a> LabelUses<'a> {
         Some(uses)
     }
 
+    /// Classifies `field`, which is one of the projected `fields`.
+    fn use_of(&self, field: &str, fields: &[String]) -> FieldUse {
+        let comes_from_field = |label: &str| self.may_come_from(label, field, fields);
+        if self.exact.iter().copied().any(comes_from_field) {
+            return FieldUse::Value;
+        }
+        let tests_field = |condition: &&Condition| condition.single_label().is_some_and(comes_from_field);
+        let conditions: Vec<Condition> =
+            self.conditions.iter().copied().filter(tests_field).cloned().collect();
+        let is_unwrapped = self.number.is_some_and(comes_from_field);
+        let is_tested = !conditions.is_empty();
+        if is_unwrapped && !is_tested {
+            FieldUse::Number
+        } else if is_tested && !is_unwrapped {
+            FieldUse::Tests(conditions)
+        } else {
+            FieldUse::Value
+        }
+    }
+
     /// Whether `label` may have the value of `field`, which is one of the projected `fields`.
     fn may_come_from(&self, label: &str, field: &str, fields: &[String]) -> bool {
         let is_label = |name: &str| label == name || label.strip_suffix(EXTRACTED_SUFFIX) == Some(name);
@@ -99,13 +128,15 @@ fn tested_field(name: &str, conditions: Vec<Condition>, may_be_logfmt: bool) -> 
     let outcome = move |value: &str| {
         // Parsers change or skip such values, so the label would be another text.
         let is_special =
-            |c: char| matches!(c, '\\' | char::REPLACEMENT_CHARACTER) || may_be_logfmt && c == '=';
+            |c: char| matches!(c, '\\' | char::REPLACEMENT_CHARACTER) || (may_be_logfmt && c == '=');
         if value.is_empty() || value.contains(is_special) {
             return None;
         }
-        conditions
-            .iter()
-            .try_fold(0, |bits, condition| Some(bits << 1 | u8::from(condition.holds_for(value)?)))
+        let mut outcome_bits = 0_u8;
+        for condition in &conditions {
+            outcome_bits = (outcome_bits << 1) | u8::from(condition.holds_for(value)?);
+        }
+        Some(outcome_bits)
     };
     TestedField { name: name.to_owned(), description, outcome: Arc::new(outcome) }
 }
