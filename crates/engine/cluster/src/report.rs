@@ -25,45 +25,45 @@ pub const REPORT: &str = "report";
 
 /// Time that a node has for its report.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(3);
-/// Time for which a failure is reported. Steps that fail are repeated sooner.
+/// Time for which reports mention a failed repair step. The step is retried sooner, so a lasting failure is always mentioned.
 const FAILURE_TOLD_FOR: Duration = Duration::from_secs(15);
 
-/// Rows of one node that are in no block.
+/// A node's description of the rows that it has not yet written to blocks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Report {
-    /// Id of its disk. In a [`Survey`] it is empty if the disk holds less than it has confirmed.
+    /// Id of the node's disk. In a [`Survey`], it is empty if the disk has lost records that it had confirmed.
     pub disk: Arc<str>,
-    /// It writes its rows to blocks and ends then.
+    /// Whether the node is leaving: it writes its rows to blocks, and then stops.
     pub is_leaving: bool,
-    /// Sets of disks with copies that the others know when it is gone.
+    /// Sets of disks that the node has announced as holding copies of its rows. Other nodes rely on them once it is gone.
     #[serde(default)]
     pub announced: Vec<CopySet>,
-    /// In the order of [`model::Signal::ALL`].
+    /// One report for each store, in the order of [`model::Signal::ALL`].
     pub stores: Vec<StoreReport>,
-    /// Runs on its disk. Nodes of an older release do not tell.
+    /// History of the runs on the node's disk. Nodes of an older release do not send it.
     #[serde(default)]
     pub history: Option<History>,
-    /// Reaches of its disk and of those with its copies.
+    /// Confirmed log positions of the node's disk, and of the disks that hold copies of its rows.
     #[serde(default)]
     pub reaches: Vec<Reach>,
-    /// Its write-ahead log has lost rows that are in no block yet.
+    /// Whether the node's write-ahead log has lost rows that are in no block yet.
     #[serde(default)]
     pub lacks_rows: bool,
-    /// Cause for which its repairs do not succeed.
+    /// The reason why the node's repairs fail, if they do.
     #[serde(default)]
     pub failure: Option<String>,
 }
 
-/// Rows of one store of a node.
+/// The part of a [`Report`] about one store.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoreReport {
-    /// Log that it writes; `None` while it replays.
+    /// Name of the write-ahead log that the store writes. It is `None` while the store replays that log.
     pub own: Option<Arc<str>>,
-    /// Name that the WAL had before, while rows that were replayed are in no block.
+    /// Name that the write-ahead log had before the last start. It is set until all rows that were replayed then are in blocks.
     pub replayed: Option<Arc<str>>,
-    /// Logs of other nodes of which it has copies that are in no block.
+    /// Names of the logs of other nodes from which the store holds copied rows that are in no block yet.
     pub copied: Vec<Arc<str>>,
-    /// Disks with copies of its own rows, for each group of rows.
+    /// The disks that hold copies of the store's own rows, with one entry for each group of rows.
     pub rows: BTreeSet<Disks>,
 }
 
@@ -72,7 +72,7 @@ impl Report {
         Self { disk: member.disk_id(), is_leaving: member.state == State::Leaving, stores, ..Self::default() }
     }
 
-    /// Whether the node reads its write-ahead log.
+    /// Whether the node is still replaying a write-ahead log.
     pub fn is_replaying(&self) -> bool {
         self.stores.iter().any(|store| store.own.is_none())
     }
@@ -80,7 +80,7 @@ impl Report {
 
 /// Answers the operation [`REPORT`].
 pub struct ReportService {
-    /// In the order of [`model::Signal::ALL`].
+    /// The stores, in the order of [`model::Signal::ALL`].
     stores: [Arc<dyn Recent>; 3],
     network: Arc<Network>,
     members: Members,
@@ -102,7 +102,7 @@ impl ReportService {
         Self { stores, network, members, replicator, disk, failure: Mutex::default() }
     }
 
-    /// Logs that a step of a repair has failed, and tells it in the next reports. `what` completes "cannot …".
+    /// Logs that a step of a repair has failed, and mentions it in the next reports. `what` completes "cannot …".
     pub fn note_failure(&self, what: &str, error: &Error) {
         let text = format!("cannot {what}: {error}");
         let last = self.failure.lock().replace((text.clone(), Instant::now()));
@@ -111,7 +111,7 @@ impl ReportService {
         }
     }
 
-    /// The report of this node, after a look at its files.
+    /// Checks the files of this node, and returns its report.
     async fn own(&self) -> Report {
         self.disk.check().await;
         let states: Vec<LogState> = self.stores.iter().map(|store| store.log_state()).collect();
@@ -152,7 +152,7 @@ impl ReportService {
             reports.values().for_each(|report| reaches.note(&report.reaches));
             for (name, report) in &mut reports {
                 if report.history.as_ref().is_some_and(|history| !reaches.verify(&report.disk, history)) {
-                    // The disk with this id is gone, although its node does not know that yet.
+                    // The disk has lost confirmed records, so its id counts as gone. Its node does not know that yet, and is told.
                     let known = reaches.of(&std::mem::replace(&mut report.disk, "".into()));
                     let other = view.member(name).filter(|_| !view.is_own(name));
                     telling.extend(
@@ -178,9 +178,9 @@ impl Service for ReportService {
 /// Reports of all ingesters that answer.
 #[derive(Clone, Debug)]
 pub struct Survey {
-    /// Members at that time.
+    /// The members at the time of the survey.
     pub view: Arc<View>,
-    /// By the name of the node.
+    /// The reports, by the name of their node.
     pub reports: BTreeMap<Arc<str>, Report>,
 }
 
@@ -190,14 +190,15 @@ impl Survey {
         self.reports.values().any(|report| *report.disk == *id)
     }
 
-    /// Whether the disk called `id` can be read, and will be there.
+    /// Whether the disk called `id` can be read, and its node is not leaving.
     pub fn keeps_disk(&self, id: &str) -> bool {
         self.reports.values().any(|report| *report.disk == *id && !report.is_leaving)
     }
 
-    /// Disks with rows in no block that cannot be read.
+    /// Returns the disks that cannot be read, although they have rows that are in no block.
     pub fn absent_disks(&self, copies: usize) -> Vec<Disk> {
-        // A node answers from its disk, also if its record came from an older node, which has cut the id.
+        // A node of an older release drops the disk id from the member records that it passes on. If the node that such a record
+        // describes has answered, its disk can be read.
         let is_own =
             |disk: &Disk| disk.id == unknown_disk_of(&disk.node) && self.reports.contains_key(&disk.node);
         let mut disks = self.view.disks(copies);
@@ -205,7 +206,8 @@ impl Survey {
         disks
     }
 
-    /// Logs without a writer of which nodes have copies that are in no block, with the numbers of their stores and these nodes.
+    /// Returns the logs that no node writes any more, but from which nodes hold copied rows that are in no block. A key is the number
+    /// of the store and the name of the log, and its value lists those nodes.
     pub fn orphans(&self) -> BTreeMap<(usize, Arc<str>), Vec<Arc<str>>> {
         let mut orphans: BTreeMap<_, Vec<Arc<str>>> = BTreeMap::new();
         for (name, report) in &self.reports {
@@ -223,8 +225,8 @@ impl Survey {
         stores.any(|store| store.own.as_ref() == Some(log) || store.replayed.as_ref() == Some(log))
     }
 
-    /// Whether rows of the node called `name` are in fewer logs than a new row has to be. Of the copies only those count for which
-    /// `is_there` holds.
+    /// Whether rows of the node called `name` have fewer copies than the quorum for a new row. A copy counts only if
+    /// `is_there` accepts its disk.
     pub fn has_few_copies(&self, name: &str, copies: usize, is_there: impl Fn(&str) -> bool) -> bool {
         let quorum = self.view.quorum(copies);
         let rows = self.reports.get(name).into_iter().flat_map(|report| &report.stores);
@@ -232,8 +234,8 @@ impl Survey {
         groups.any(|disks| disks.iter().filter(|disk| is_there(disk)).count() + 1 < quorum)
     }
 
-    /// Whether the others would take rows of the node called `name` for lost if it were gone, although they have copies. Of these only
-    /// those count for which `is_there` holds.
+    /// Whether other nodes would consider rows of the node called `name` lost if it were gone, because the sets that it has announced
+    /// do not guarantee a quorum. A copy counts only if `is_there` accepts its disk.
     pub fn is_distrusted(&self, name: &str, copies: usize, is_there: impl Fn(&str) -> bool) -> bool {
         let quorum = self.view.quorum(copies);
         let certain = |set: &CopySet| {
