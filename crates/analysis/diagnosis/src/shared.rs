@@ -104,13 +104,20 @@ impl Period {
     }
 
     fn coincides(&self, other: &Self, slack: usize) -> bool {
-        let (a, b) = (&self.steps, &other.steps);
         let is_near =
             |onset: &usize| other.onsets.range(onset.saturating_sub(slack)..=onset + slack).next().is_some();
+        self.overlaps(&other.steps, slack)
+            && (self.shares_most_time(other) || self.onsets.iter().any(is_near))
+    }
+
+    fn shares_most_time(&self, other: &Self) -> bool {
+        let (a, b) = (&self.steps, &other.steps);
         let common = a.end.min(b.end).saturating_sub(a.start.max(b.start));
-        self.overlaps(b, slack)
-            && (common as f64 >= COMMON_SHARE_MIN * a.len().max(b.len()) as f64
-                || self.onsets.iter().any(is_near))
+        common as f64 >= COMMON_SHARE_MIN * a.len().max(b.len()) as f64
+    }
+
+    fn first_onset(&self) -> usize {
+        self.onsets.first().copied().unwrap_or(self.steps.start)
     }
 }
 
@@ -255,6 +262,17 @@ impl Inquiry<'_> {
 
     fn coincide(&self, a: usize, b: usize) -> bool {
         self.suspects[a].period.coincides(&self.suspects[b].period, self.slack)
+    }
+
+    /// Whether the harm of `effect` began too long before `origin` to be its result. They can coincide nevertheless, because a
+    /// problem has a further onset wherever it goes on after a pause or a gap in the data.
+    fn began_before(&self, effect: &Suspect, origin: &Suspect) -> bool {
+        // Scrapes and probes date an outage exactly, whereas rare events blur an onset.
+        let is_dated = |symptom: &Symptom| symptom.sign == Kind::Unreachable && symptom.measure.is_some();
+        let has_exact_onset = origin.symptoms.first().is_some_and(|index| is_dated(&self.symptoms[*index]));
+        effect.is_incident
+            && effect.period.steps.start + self.slack < origin.period.first_onset()
+            && (has_exact_onset || !origin.period.shares_most_time(&effect.period))
     }
 
     /// The suspect at a node that began with another one.

@@ -5,7 +5,7 @@ use crate::change::{Episode, Noise, SIGNIFICANCE_STRONG, Test, runs_of};
 use crate::observations::{Measure, MeasureKind};
 use crate::report::{Kind, Unit};
 use crate::symptom::{Standing, Symptom, chart};
-use crate::system::Role;
+use crate::system::{Node, Role};
 use crate::timeline::{Timeline, quantile, total};
 use crate::wording::{duration, number, window};
 use std::ops::Range;
@@ -81,12 +81,16 @@ impl Workload<'_> {
         }
     }
 
-    /// The host of a target, if its own metrics stopped while the target was down.
+    /// The host of a target, if its own metrics and the services on it stopped while the target was down.
     fn silent_host(&self, measure: &Measure, steps: &Range<usize>) -> Option<usize> {
         let host = self.system.nodes[self.node].processes.get(&measure.instance)?.places[0]?;
-        let (samples, middle) = (self.host_samples.get(&host)?, steps.start.midpoint(steps.end));
-        let is_silent = total(samples, &(middle..steps.end.saturating_sub(1))) <= 0.0 && steps.len() > 3;
-        (is_silent && total(samples, &(0..steps.start)) > 0.0).then_some(host)
+        let samples = self.host_samples.get(&host)?;
+        let second_half = steps.start.midpoint(steps.end)..steps.end.saturating_sub(1);
+        let is_silent = total(samples, &second_half) <= 0.0 && steps.len() > 3;
+        let is_working_there =
+            |node: &Node| node.runs_only_in(host) && total(&node.requests.count, &second_half) > 0.0;
+        let had_samples = total(samples, &(0..steps.start)) > 0.0;
+        (is_silent && had_samples && !self.system.nodes.iter().any(is_working_there)).then_some(host)
     }
 
     /// The number of faults of the whole workload is compared with its start. A series often exists only while there is a fault.

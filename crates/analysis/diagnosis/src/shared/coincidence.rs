@@ -42,6 +42,7 @@ pub fn blame(inquiry: &mut Inquiry<'_>) {
             cause.parent.is_none()
                 && cause.cause != own.cause
                 && inquiry.coincide(*origin, effect)
+                && !inquiry.began_before(own, cause)
                 && (has_shared_error && errors[*origin] == errors[effect] || explains(inquiry, cause, own))
         };
         let earlier =
@@ -160,7 +161,13 @@ fn explains(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) -> bool {
             && effect.standing <= Standing::OwnError
             && effect.shows(&[Kind::Errors, Kind::Latency]);
     }
-    let is_side_effect = effect.has_relayed_errors || !effect.shows(&FAILURES) && !effect.shows(&SLOWNESS);
+    let is_only_traffic = !effect.shows(&FAILURES) && !effect.shows(&SLOWNESS);
+    let is_isolated = cause.has_known_calls() && cause.incoming.is_empty() && cause.outgoing.is_empty();
+    if is_isolated && is_only_traffic && origin.standing != Standing::Surge {
+        // A service that calls nobody, and that nobody calls, cannot change the traffic of others.
+        return false;
+    }
+    let is_side_effect = effect.has_relayed_errors || is_only_traffic;
     match (origin.standing, effect.standing) {
         (Standing::Surge, Standing::Surge) => true,
         (Standing::Surge, Standing::Exhausted) => effect.shows(&[Kind::TrafficSurge]),
