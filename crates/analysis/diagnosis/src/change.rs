@@ -19,7 +19,7 @@ const PASSES: usize = 3;
 /// Only the latest episodes of each pass are reported.
 const EPISODES_MAX: usize = 24;
 /// A counter that is sampled every minute spreads a sudden change over four of the shortest steps.
-const TRANSITION_STEPS_MAX: usize = 4;
+pub const TRANSITION_STEPS_MAX: usize = 4;
 /// Median of the square of a standard normal variable.
 const MEDIAN_OF_SQUARES: f64 = 0.455;
 /// Least variance of a logarithm: no gauge counts as steadier than 3 %.
@@ -306,8 +306,29 @@ impl<'a> Test<'a> {
             masses[run.clone()].iter().filter(|mass| mass.weight > 0.0).count().min(filled.len() / 5).max(1);
         let dispersion = self.dispersion(&filled, 1).max(self.dispersion(&filled, block));
         let significance = self.noise.contrast(before, within) / dispersion.max(self.dispersion_min(&filled));
+        let baseline = self.without_fringes(masses, baseline);
         let episode = Episode { steps: run.clone(), baseline, significance, is_recurring: false };
         (significance >= SIGNIFICANCE_MIN).then_some(episode)
+    }
+
+    /// Takes the steps next to episodes out of a baseline, if no other step has events. These few events are too weak to be
+    /// [transitions](Self::transitions), but they belong to the episodes, and must not be reported as the usual level.
+    fn without_fringes(&self, masses: &[Mass], baseline: Vec<Range<usize>>) -> Vec<Range<usize>> {
+        if self.noise == Noise::Gaussian || self.factor < 1.0 {
+            return baseline;
+        }
+        let has_events = |step: &usize| masses[*step].sum > 0.0;
+        let mut inner = baseline.clone();
+        for (index, steps) in inner.iter_mut().enumerate() {
+            steps.end -= steps.clone().rev().take(TRANSITION_STEPS_MAX).take_while(has_events).count();
+            let follows_episode = index > 0;
+            if follows_episode {
+                steps.start += steps.clone().take(TRANSITION_STEPS_MAX).take_while(has_events).count();
+            }
+        }
+        inner.retain(|steps| !steps.is_empty());
+        let rest = inner.iter().fold(Mass::default(), |sum, steps| sum.plus(sum_of(&masses[steps.clone()])));
+        if rest.sum <= 0.0 && rest.weight > 0.0 { inner } else { baseline }
     }
 
     /// Pearson's ratio of the observed variance of blocks to the variance that their nature predicts.

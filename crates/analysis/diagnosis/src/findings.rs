@@ -55,6 +55,8 @@ struct Group<'a> {
     is_incident: bool,
     /// The times of the symptoms that matter, in order.
     occurrences: Vec<Range<usize>>,
+    /// Whether each occurrence showed the sign of the lead, so that the lead's sentence describes all of them.
+    is_always_alike: bool,
 }
 
 /// The findings, ranked. Symptoms are sorted by strength, and `earlier` is the system a day before.
@@ -70,7 +72,13 @@ pub fn rank(
         let merged = match by_id.remove(&key) {
             Some(earlier) if earlier.is_incident && !group.is_incident => earlier,
             Some(earlier) if earlier.is_incident == group.is_incident => {
-                Group { occurrences: [earlier.occurrences, group.occurrences].concat(), ..group }
+                let is_always_alike =
+                    earlier.is_always_alike && group.is_always_alike && is_alike(earlier.lead, group.lead);
+                Group {
+                    occurrences: [earlier.occurrences, group.occurrences].concat(),
+                    is_always_alike,
+                    ..group
+                }
             }
             _ => group,
         };
@@ -141,7 +149,13 @@ impl<'a> Group<'a> {
             return None;
         }
         let lead = lead_of(system, &symptoms, latest, is_incident)?;
-        Some(Self { symptoms, lead, is_incident, occurrences })
+        let shows_lead = |occurrence: &Range<usize>| {
+            let is_within =
+                |steps: &Range<usize>| steps.start < occurrence.end && occurrence.start < steps.end;
+            symptoms.iter().any(|one| is_alike(one, lead) && is_within(&one.episode.steps))
+        };
+        let is_always_alike = occurrences.iter().all(shows_lead);
+        Some(Self { symptoms, lead, is_incident, occurrences, is_always_alike })
     }
 
     /// The strongest symptom counts in full, and each further kind of sign adds a part. An earlier start wins a close race, and a
@@ -173,6 +187,23 @@ impl<'a> Group<'a> {
 
     fn latest(&self) -> Range<usize> {
         self.occurrences.last().cloned().unwrap_or_default()
+    }
+
+    /// Whether a symptom had ended before the latest occurrence.
+    fn is_past(&self, symptom: &Symptom) -> bool {
+        symptom.episode.steps.end <= self.latest().start
+    }
+
+    /// The end of a summary that says how often the problem occurred; empty if it did once.
+    fn repetitions(&self, system: &System<'_>) -> String {
+        let [first, _, ..] = &self.occurrences[..] else { return String::new() };
+        let span = duration(system.timeline.seconds_of(&(first.start..system.timeline.steps)));
+        let times = counted(self.occurrences.len() as f64, "time");
+        if self.is_always_alike {
+            return format!("; it happened {times} in the last {span}");
+        }
+        let name = if self.lead.cause == WHOLE { "the system" } else { system.name(self.lead.cause) };
+        format!("; {name} had problems {times} in the last {span}")
     }
 
     fn deployment<'o>(&self, system: &System<'_>, observations: &'o Observations) -> Option<&'o Deployment> {
@@ -266,9 +297,9 @@ impl<'a> Group<'a> {
 
     /// The summary without its full stop, and the evidence.
     fn account(&self, system: &System<'_>, deployment: Option<&Deployment>) -> (String, Vec<Evidence>) {
-        let (lead, timeline) = (self.lead, &system.timeline);
+        let lead = self.lead;
         let mut summary = lead.text.clone();
-        let mut evidence = vec![evidence_of(lead)];
+        let mut evidence = vec![evidence_of(system, lead)];
         let mut fact =
             |text: String, time_ms| evidence.push(Evidence { text, time_ms, ..Evidence::default() });
         let own =
@@ -293,26 +324,22 @@ impl<'a> Group<'a> {
                 if previous.is_empty() { String::new() } else { format!(" in place of {previous}") };
             fact(format!("Version {version} of {service} was deployed{replaced}."), Some(at_ns / 1_000_000));
         }
-        if self.occurrences.len() > 1 {
-            let span = duration(timeline.seconds_of(&(self.occurrences[0].start..timeline.steps)));
-            summary += &format!(
-                "; it happened {} in the last {span}",
-                counted(self.occurrences.len() as f64, "time")
-            );
-        }
-        evidence
-            .extend([lead].iter().chain(&self.symptoms).find_map(|symptom| commonest_error(system, symptom)));
-        evidence
-            .extend([lead].iter().chain(&self.symptoms).find_map(|symptom| slow_statement(system, symptom)));
+        summary += &self.repetitions(system);
+        let current =
+            || [lead].into_iter().chain(self.symptoms.iter().copied().filter(|one| !self.is_past(one)));
+        evidence.extend(current().find_map(|symptom| commonest_error(system, symptom)));
+        evidence.extend(current().find_map(|symptom| slow_statement(system, symptom)));
         let mut others: Vec<&Symptom> = self.symptoms.clone();
-        others.sort_by_key(|one| (one.node != lead.cause, one.episode.steps.end <= self.latest().start));
+        others.sort_by_key(|one| (one.node != lead.cause, self.is_past(one)));
         let mut titles = BTreeSet::from([&lead.chart.title]);
         let mut signs = BTreeMap::from([((lead.node, lead.sign), 1)]);
         for symptom in others.into_iter().filter(|one| titles.insert(&one.chart.title)) {
             let count = signs.entry((symptom.node, symptom.sign)).or_default();
             *count += 1;
             if *count <= 2 && evidence.len() < EVIDENCE_MAX {
-                evidence.push(evidence_of(symptom));
+                let mut item = evidence_of(system, symptom);
+                item.trace_id.take_if(|_| self.is_past(symptom));
+                evidence.push(item);
             }
         }
         (summary, evidence)
@@ -372,8 +399,16 @@ fn lead_of<'a>(
     largest(rated).map(|(symptom, _)| symptom).or(symptoms.first().copied())
 }
 
-fn evidence_of(symptom: &Symptom) -> Evidence {
-    let trace_id = symptom.trace_ids.first().map(|id| format!("{id:032x}"));
+fn is_alike(a: &Symptom, b: &Symptom) -> bool {
+    (a.node, a.sign) == (b.node, b.sign)
+}
+
+fn evidence_of(system: &System<'_>, symptom: &Symptom) -> Evidence {
+    // The traces of a message are those of all its episodes. A trace may begin a step before its message.
+    let steps = symptom.episode.steps.start.saturating_sub(1)..=symptom.episode.steps.end;
+    let may_be_within =
+        |id: &&u128| system.traces.step_of_trace(**id).is_none_or(|step| steps.contains(&step));
+    let trace_id = symptom.trace_ids.iter().find(may_be_within).map(|id| format!("{id:032x}"));
     Evidence { text: format!("{}.", symptom.text), time_ms: None, query: symptom.query.clone(), trace_id }
 }
 
@@ -412,7 +447,7 @@ fn slow_statement(system: &System<'_>, symptom: &Symptom) -> Option<Evidence> {
         *counts.entry(&system.traces.spans[span].name).or_insert(0.0) += 1.0;
     }
     let text = format!("The most frequent slow call to {} is {}.", server.name, quote(largest(counts)?.0));
-    Some(Evidence { text, ..evidence_of(symptom) })
+    Some(Evidence { text, ..evidence_of(system, symptom) })
 }
 
 /// A URL-safe id. A name that had to be changed or cut is followed by its FNV-1a hash, so that ids stay distinct.

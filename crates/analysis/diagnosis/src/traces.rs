@@ -63,6 +63,12 @@ impl<'a> Traces<'a> {
         &self.children[self.offsets[span]..self.offsets[span + 1]]
     }
 
+    /// The step of one span of a trace; `None` if the observations have none.
+    pub fn step_of_trace(&self, trace_id: u128) -> Option<usize> {
+        let position = self.order.binary_search_by_key(&trace_id, |span| self.spans[*span].trace_id).ok()?;
+        Some(self.steps[self.order[position]])
+    }
+
     pub fn seconds(&self, span: usize) -> f64 {
         self.spans[span].duration_ns.max(0) as f64 / 1e9
     }

@@ -1,6 +1,6 @@
 //! Exceptions and log patterns that are new or more frequent, and crashes.
 
-use crate::change::{Episode, Noise, SIGNIFICANCE_STRONG, Test};
+use crate::change::{Episode, Noise, SIGNIFICANCE_STRONG, TRANSITION_STEPS_MAX, Test};
 use crate::observations::{Level, Message};
 use crate::queries;
 use crate::report::{Kind, Unit};
@@ -209,7 +209,9 @@ fn episodes(system: &System<'_>, node: usize, counts: &[f64]) -> Vec<Episode> {
 fn describe(system: &System<'_>, node: usize, what: &str, counts: &[f64], episode: Episode) -> Symptom {
     let (name, timeline) = (system.name(node), &system.timeline);
     let usual = episode.rates(counts).0;
+    let earlier_steps = 0..episode.steps.start.saturating_sub(TRANSITION_STEPS_MAX);
     let comparison = match usual * episode.steps.len() as f64 {
+        0.0 if total(counts, &earlier_steps) > 0.0 => "as in an earlier burst".to_owned(),
         0.0 => "which is new".to_owned(),
         ..1.0 => "which used to be rare".to_owned(),
         count => format!("where {count:.0} would be usual"),

@@ -1,6 +1,8 @@
 //! Requests and calls that fail or are slow, and calls that multiply.
 
-use crate::change::{Episode, Noise, SIGNIFICANCE_MIN, SIGNIFICANCE_STRONG, Test, logarithms};
+use crate::change::{
+    Episode, Noise, SIGNIFICANCE_MIN, SIGNIFICANCE_STRONG, Test, contrast_of_shares, logarithms,
+};
 use crate::describe::describe;
 use crate::report::Kind;
 use crate::symptom::{Subject, Symptom};
@@ -11,6 +13,8 @@ use crate::timeline::{first_step, ratio, ratios, total};
 const SHARE_RISE_MIN: f64 = 0.01;
 /// Failed share that is reported even if it is as old as the data, and the share from which that is an incident.
 const CHRONIC_SHARES: (f64, f64) = (0.1, 0.25);
+/// Time without failures at the start of the data from which later failures are not as old as the data.
+const HEALTHY_START_SECONDS_MIN: f64 = 60.0;
 /// Rise of the mean duration that is reported, and the rise from which users feel it.
 const ADDED_SECONDS: (f64, f64) = (0.01, 0.04);
 /// Least ratio of mean durations.
@@ -68,16 +72,16 @@ fn failures(system: &System<'_>, subject: Subject, load: &Load, symptoms: &mut V
     let test = Test::new(Noise::Binomial, &load.failed, &load.count, 3.0, &system.timeline);
     let unit = load.unit_of_failures(&system.traces);
     let mut episodes = Test { difference: SHARE_RISE_MIN, unit, ..test }.episodes();
-    if episodes.is_empty() {
+    let is_chronic = episodes.is_empty();
+    if is_chronic {
         episodes.extend(chronic_failures(system, load, unit));
     }
     for episode in episodes {
         let mut symptom = describe(system, subject, Kind::Errors, episode);
         let (usual, share) = symptom.episode.levels(&load.failed, &load.count);
-        let is_chronic = symptom.episode.baseline.is_empty();
         let is_new =
             matches!(subject, Subject::Calls(edge) if system.is_new(&system.edges[edge], &symptom.episode));
-        symptom.is_old = is_chronic && !is_new;
+        symptom.is_old = symptom.episode.baseline.is_empty() && !is_new;
         symptom.is_harmful = if is_chronic {
             share >= CHRONIC_SHARES.1 && matches!(subject, Subject::Requests(_, None))
         } else {
@@ -88,17 +92,22 @@ fn failures(system: &System<'_>, subject: Subject, load: &Load, symptoms: &mut V
     }
 }
 
-/// Failures that are as old as the data and still go on, for which no baseline exists.
+/// Failures that still go on, and began too early to be tested against a baseline.
 fn chronic_failures(system: &System<'_>, load: &Load, unit: f64) -> Option<Episode> {
     let steps = first_step(&load.count)..system.timeline.steps;
     let is_high = |steps| ratio(total(&load.failed, steps), total(&load.count, steps)) >= CHRONIC_SHARES.0;
     let present = system.timeline.present();
     let is_chronic = is_high(&steps) && is_high(&present) && total(&load.failed, &steps) >= 10.0 * unit;
-    is_chronic.then(|| Episode {
-        steps: steps.clone(),
-        significance: SIGNIFICANCE_STRONG,
-        ..Episode::default()
-    })
+    if !is_chronic {
+        return None;
+    }
+    let onset = first_step(&load.failed).max(steps.start);
+    let (healthy, failing) = (steps.start..onset, onset..steps.end);
+    let share = |steps| (total(&load.failed, steps), total(&load.count, steps));
+    let has_healthy_start = system.timeline.seconds_of(&healthy) >= HEALTHY_START_SECONDS_MIN
+        && contrast_of_shares(share(&healthy), share(&failing)) >= SIGNIFICANCE_STRONG * unit;
+    let (steps, baseline) = if has_healthy_start { (failing, vec![healthy]) } else { (steps, Vec::new()) };
+    Some(Episode { steps, baseline, significance: SIGNIFICANCE_STRONG, is_recurring: false })
 }
 
 fn slowness(system: &System<'_>, subject: Subject, sign: Kind, load: &Load, symptoms: &mut Vec<Symptom>) {

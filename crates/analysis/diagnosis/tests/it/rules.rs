@@ -280,3 +280,44 @@ fn a_few_busy_minutes_at_the_start_are_no_baseline_for_less_traffic() {
     assert!(is_incident(STEP_NS, 60, 45.0));
     assert!(is_incident(16 * STEP_NS, 16, 45.0));
 }
+
+#[test]
+fn a_crash_of_a_service_without_calls_does_not_explain_the_silence_of_others() {
+    let affected = |callees: &[(&'static str, i64)]| {
+        let mut observations = nothing();
+        trace(&mut observations, "import", |_, _| callees.to_vec());
+        let count = (0..STEPS).map(|step| f64::from(step == STEPS - 20)).collect();
+        let crash = Message { service: "import".into(), is_crash: true, count, ..Message::default() };
+        observations.messages.push(crash);
+        let requests = vec![requests("shop", jump(40.0, STEPS - 18, 0.0))];
+        observations.aggregates = Some(Aggregates { requests, calls: Vec::new() });
+        diagnose(&observations).findings.into_iter().find(|it| it.service == "import").map(|it| it.affected)
+    };
+    assert_eq!(affected(&[]), Some(Vec::new()));
+    assert_eq!(affected(&[("gateway", 3)]), Some(vec!["shop".into()]));
+}
+
+#[test]
+fn the_evidence_of_a_second_outage_links_none_of_the_traces_of_the_first() {
+    let (first, second) = (STEPS - 40..STEPS - 16, STEPS - 10);
+    let mut observations = nothing();
+    trace(&mut observations, "web", |_, _| Vec::new());
+    for span in &mut observations.spans {
+        let step = (span.start_ns / STEP_NS) as usize;
+        span.is_failed = first.contains(&step) || step >= second;
+        span.error = span.is_failed.then(|| "the table is locked".into());
+    }
+    let is_of_first = |span: &&Span| first.contains(&((span.start_ns / STEP_NS) as usize));
+    let trace_ids: Vec<u128> = observations.spans.iter().filter(is_of_first).map(|it| it.trace_id).collect();
+    let count = (0..STEPS).map(|step| 4.0 * f64::from(first.contains(&step) || step >= second)).collect();
+    let message =
+        Message { service: "web".into(), count, trace_ids: trace_ids.clone(), ..Message::default() };
+    observations.messages.push(message);
+    let down = Measure { kind: MeasureKind::Up, service: "web".into(), ..Measure::default() };
+    observations.measures.push(Measure { values: jump(1.0, second, 0.0), ..down });
+
+    let finding = diagnose(&observations).findings.remove(0);
+    let linked: Vec<&String> = finding.evidence.iter().filter_map(|it| it.trace_id.as_ref()).collect();
+    assert_eq!((finding.occurrences, linked.is_empty()), (2, false));
+    assert!(trace_ids.iter().all(|id| !linked.contains(&&format!("{id:032x}"))), "{:?}", finding.evidence);
+}

@@ -310,3 +310,94 @@ fn far_fewer_lines_are_worth_a_look_where_requests_are_not_counted() {
     assert_eq!(heads(&found(8.0)), [("worker", Kind::TrafficDrop, WorthALook)]);
     assert!(found(30.0).is_empty());
 }
+
+/// The CPU usage and the scrapes of a host whose node exporter ends at the step `end`.
+fn lost_exporter(end: usize) -> Vec<Measure> {
+    let up = measure(MeasureKind::Up, "up", "node", jump(1.0, end, 0.0));
+    vec![host_cpu("node-1", jump(0.3, end, f64::NAN)), Measure { instance: "node-1:9100".into(), ..up }]
+}
+
+#[test]
+fn a_later_outage_does_not_explain_failures_that_paused_and_went_on() {
+    let causes = |outage: usize| {
+        let mut locked = error("payment", "unable to open the database file", None);
+        locked.count[ONSET + 9..ONSET + 12].fill(0.0);
+        let observations = system(&["payment"], vec![serving("payment", 20.0, 0.05)], vec![locked]);
+        let found = findings(&Observations { measures: lost_exporter(outage), ..observations });
+        found.into_iter().map(|it| (it.service, it.start_ms / 15_000)).collect::<Vec<_>>()
+    };
+    assert_eq!(causes(ONSET), [("node-1".into(), ONSET as i64)]);
+    for outage in [ONSET + 8, ONSET + 12] {
+        assert_eq!(causes(outage), [("payment".into(), ONSET as i64), ("node-1".into(), outage as i64)]);
+    }
+}
+
+#[test]
+fn a_host_whose_services_still_work_is_not_down() {
+    let cause = |requests_after: f64| {
+        let count = jump(40.0, ONSET, requests_after);
+        let requests =
+            vec![Requests { count, ..serving("shop", 0.0, 0.05) }, serving("elsewhere", 0.0, 0.05)];
+        let shop = Instance {
+            service: "shop".into(),
+            name: "shop-1".into(),
+            node: "node-1".into(),
+            ..Instance::default()
+        };
+        let observations = system(&[], requests, Vec::new());
+        let found =
+            findings(&Observations { measures: lost_exporter(ONSET), instances: vec![shop], ..observations });
+        found.into_iter().map(|it| it.service).find(|name| name.starts_with("node"))
+    };
+    assert_eq!([cause(0.0), cause(40.0)], [Some("node-1".into()), Some("node".into())]);
+}
+
+#[test]
+fn the_first_failures_of_an_outage_are_not_called_usual() {
+    let texts = |failed_long_before: f64| {
+        let (mut requests, mut locked) =
+            (serving("shop", 28.0, 0.05), error("shop", "the table is locked", None));
+        for counts in [&mut requests.failed, &mut locked.count] {
+            (counts[20], counts[ONSET - 1]) = (failed_long_before, 2.0);
+        }
+        let evidence = findings(&system(&["shop"], vec![requests], vec![locked])).remove(0).evidence;
+        evidence.into_iter().map(|it| it.text).collect::<Vec<_>>().join(" ")
+    };
+    let (new, known) = (texts(0.0), texts(2.0));
+    assert!(new.contains("up from none") && new.contains("which is new"), "{new}");
+    assert!(known.contains("up from 0.1") && known.contains("would be usual"), "{known}");
+}
+
+#[test]
+fn an_error_that_comes_back_is_not_new() {
+    let mut locked = error("shop", "the table is locked", None);
+    locked.count[30..40].fill(20.0);
+    let summary = findings(&system(&["shop"], Vec::new(), vec![locked])).remove(0).summary;
+    assert!(summary.contains("in the last 8 minutes, as in an earlier burst"), "{summary}");
+}
+
+#[test]
+fn failures_after_a_short_healthy_start_are_not_as_old_as_the_data() {
+    let finding = |healthy_steps: usize| {
+        let count = jump(0.0, ONSET - healthy_steps, 40.0);
+        findings(&system(&[], vec![Requests { count, ..serving("shop", 28.0, 0.05) }], Vec::new())).remove(0)
+    };
+    let (new, old) = (finding(5), finding(0));
+    assert!(new.summary.ends_with("up from none."), "{}", new.summary);
+    assert_eq!((new.start_ms, new.section), (ONSET as i64 * 15_000, Now));
+    assert!(old.summary.ends_with("for as long as there is data."), "{}", old.summary);
+}
+
+#[test]
+fn a_problem_has_happened_twice_only_if_it_was_the_same() {
+    let summary = |is_down_twice: bool| {
+        let (mut requests, mut up) = (serving("shop", 28.0, 0.05), jump(1.0, ONSET, 0.0));
+        requests.failed[ONSET - 13..ONSET - 4].fill(28.0);
+        up[ONSET - 13..ONSET - 4].fill(f64::from(!is_down_twice));
+        let measures = vec![measure(MeasureKind::Up, "up", "shop", up)];
+        findings(&Observations { measures, ..system(&[], vec![requests], Vec::new()) }).remove(0).summary
+    };
+    let (once, twice) = (summary(false), summary(true));
+    assert!(once.contains("was down") && once.contains("shop had problems 2 times"), "{once}");
+    assert!(twice.contains("was down") && twice.contains("it happened 2 times"), "{twice}");
+}
