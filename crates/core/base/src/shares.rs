@@ -1,26 +1,27 @@
-//! A limit that many share, such as that on the streams of a tenant.
+//! A limit that many holders share, such as the limit on the streams of a tenant.
 //!
-//! Below the limit everybody gets more. Beyond it there is a reserve, so that one accident does not stop the others: a fifth of the
-//! limit, for holders with less than a tenth of it. A holder belongs to two owners, as a metric of a service belongs to all that have
-//! the metric and to the service. No owner gets more than half of the reserve. So a mistake in one holder costs nobody else anything,
-//! and one in all holders of an owner stays with it.
+//! Below the limit, every request for more items is granted. Beyond it, there is a reserve of a fifth of the limit, so that one accident
+//! does not stop everybody. Only holders with less than a tenth of the limit may use the reserve.
+//!
+//! A holder has up to two owners. For example, the owners of one metric of one service are the metric's name and the service. No owner
+//! gets more than half of the reserve, so even an accident in all holders of one owner leaves room for the others.
 
 use hashbrown::HashMap;
 
-/// Holders with one part in this many of the limit get nothing of the reserve.
+/// A holder is large, and may not use the reserve, once it has the limit divided by this number.
 const LARGE_PART: u64 = 10;
-/// Number of such parts in the reserve. A limit below 10 has none.
+/// The reserve is this many times the size of a large holder. A limit below 10 has no reserve.
 const RESERVE_PARTS: u64 = 2;
-/// One part in this many of the reserve goes to an owner at most.
+/// An owner gets at most the reserve divided by this number.
 const OWNER_PART: u64 = 2;
 
-/// Counts of the things that all share, by holder. Names are hashed: two with the same hash count as one.
+/// The numbers of items of each holder and owner. Names are hashed, so two names with the same hash count as one.
 #[derive(Debug, Default)]
 pub struct Shares {
     total: u64,
     holders: HashMap<u32, HolderCount>,
     owners: HashMap<u32, OwnerCount>,
-    /// Whether owners may have got something of the reserve.
+    /// Whether items were taken from the reserve since the total was last within the limit.
     is_reserve_used: bool,
 }
 
@@ -33,11 +34,11 @@ struct HolderCount {
 #[derive(Clone, Copy, Debug, Default)]
 struct OwnerCount {
     count: u32,
-    /// Number that it got of the reserve since the total was below the limit.
+    /// Number of items that the owner has taken from the reserve since the total was last within the limit.
     from_reserve: u32,
 }
 
-/// A holder that asks for more. All names are hashes.
+/// A holder that asks for more items. All names are hashes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Holder {
     /// Name of the holder.
@@ -46,22 +47,22 @@ pub struct Holder {
     pub owners: [Option<u32>; 2],
 }
 
-/// The one that has used up a limit.
+/// The party that has used up a limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum UsedBy {
-    /// All together.
+    /// All holders together.
     #[default]
     All,
-    /// The holder that asks, which has this many.
+    /// The holder that asks, with its number of items.
     Holder(u64),
-    /// The first of its owners, which has this many.
+    /// The holder's first owner, with its number of items.
     FirstOwner(u64),
-    /// The second of its owners.
+    /// The holder's second owner, with its number of items.
     SecondOwner(u64),
 }
 
 impl UsedBy {
-    /// The same where each of `nodes` has an equal part of the things.
+    /// Scales the number of items from one node to a cluster of `nodes` that hold equal parts.
     #[must_use]
     pub fn on_nodes(self, nodes: u64) -> Self {
         match self {
@@ -74,12 +75,12 @@ impl UsedBy {
 }
 
 impl Shares {
-    /// Number of things that all have together.
+    /// Number of items of all holders.
     pub fn total(&self) -> u64 {
         self.total
     }
 
-    /// Number of things that the holders of an owner have.
+    /// Number of items of all holders that belong to `owner`.
     pub fn owned(&self, owner: u32) -> u64 {
         self.owners.get(&owner).map_or(0, |owned| owned.count.into())
     }
@@ -88,10 +89,10 @@ impl Shares {
         self.holders.get(&holder).map_or(0, |held| held.count.into())
     }
 
-    /// Gives `holder` `count` more.
+    /// Adds `count` items to `holder`, if the limit or the reserve has room for them.
     ///
     /// # Errors
-    /// The `limit` is used up, and by this one.
+    /// Returns the party that has used up `limit`. Nothing is added then.
     pub fn take(&mut self, holder: Holder, count: u32, limit: u64) -> Result<(), UsedBy> {
         let wanted = self.total + u64::from(count);
         let is_beyond = wanted > limit;
@@ -128,19 +129,19 @@ impl Shares {
         Ok(())
     }
 
-    /// Notes that `holder` has `count` more, whatever the limit is.
+    /// Adds `count` items to `holder` without checking the limit.
     pub fn add(&mut self, holder: Holder, count: u32) {
         self.total += u64::from(count);
         let held = self.holders.entry(holder.name).or_insert(HolderCount { count: 0, owners: holder.owners });
         held.count = held.count.saturating_add(count);
-        // The owners of the entry are also the ones from which is taken when the holder gives back.
+        // The stored owners are charged, not those of the argument, because `remove` subtracts from the stored ones.
         for owner in held.owners.iter().flatten() {
             let owned = self.owners.entry(*owner).or_default();
             owned.count = owned.count.saturating_add(count);
         }
     }
 
-    /// Notes that the holder with this name has `count` less.
+    /// Subtracts `count` items from the holder whose name is `holder`, and from its owners.
     pub fn remove(&mut self, holder: u32, count: u32) {
         self.total = self.total.saturating_sub(count.into());
         let Some(held) = self.holders.get_mut(&holder) else { return };
