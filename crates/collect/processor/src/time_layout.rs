@@ -98,20 +98,7 @@ impl TimeLayout {
 
     /// Parses `text`. A time that names no zone is in `zone`.
     pub fn parse(&self, text: &str, zone: &TimeZone) -> Option<Zoned> {
-        let exact = self.alternatives.iter().find_map(|layout| parse_in_named_zone(layout, text, zone));
-        // Go also reads an hour of one digit, and takes a comma or a point before a fraction.
-        exact.or_else(|| {
-            self.alternatives.iter().find_map(|layout| {
-                let other_separator = if layout.contains(",9") {
-                    layout.replace(",9", ".9")
-                } else {
-                    layout.replace(".9", ",9")
-                };
-                [layout.replace("15", "3"), other_separator]
-                    .iter()
-                    .find_map(|layout| parse_in_named_zone(layout, text, zone))
-            })
-        })
+        self.alternatives.iter().find_map(|layout| parse_in_named_zone(layout, text, zone))
     }
 }
 

@@ -116,13 +116,12 @@ impl Format {
     fn parse(&self, text: &str, zone: &TimeZone, now_ns: i64) -> Option<i64> {
         let layout = match self {
             Self::Unix(unit_ns) => return unix_ns(text, *unit_ns),
-            Self::Layout(layout)
-                if layout.starts_with("2006-01-02T15:04:05") && layout.ends_with("Z07:00") =>
-            {
-                return rfc3339_ns(text);
-            }
             Self::Layout(layout) => layout,
         };
+        let is_rfc3339 = layout.starts_with("2006-01-02T15:04:05") && layout.ends_with("Z07:00");
+        if is_rfc3339 && let Some(ts_ns) = rfc3339_ns(text) {
+            return Some(ts_ns);
+        }
         let time = template::parse_time(layout, text, zone)?;
         if time.year() != 0 {
             return to_ns(&time);

@@ -3,7 +3,10 @@
 use super::{MONTHS, OffsetFormat, Part, WEEKDAYS, parts};
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::{Offset, TimeZone};
-use jiff::{Timestamp, Zoned};
+use jiff::{SignedDuration, Timestamp, Zoned};
+
+/// Number of transitions of a zone in which an abbreviation is searched.
+const TRANSITIONS_MAX: usize = 400;
 
 /// Components of a parsed time.
 #[derive(Debug)]
@@ -58,15 +61,15 @@ fn parse_part<'t>(
         Part::LongWeekday => return name(text, &WEEKDAYS, usize::MAX).map(|(_, rest)| rest),
         Part::ShortWeekday => return name(text, &WEEKDAYS, 3).map(|(_, rest)| rest),
         Part::LongYear => digits(text, 4, 4)?,
-        Part::ShortYear
-        | Part::Hour24
-        | Part::Month(2)
-        | Part::Hour12(2)
-        | Part::Minute(2)
-        | Part::Second(2) => digits(text, 2, 2)?,
-        Part::Month(_) | Part::Hour12(_) | Part::Minute(_) | Part::Second(_) | Part::Day(0, _) => {
-            digits(text, 1, 2)?
+        Part::ShortYear | Part::Month(2) | Part::Hour12(2) | Part::Minute(2) | Part::Second(2) => {
+            digits(text, 2, 2)?
         }
+        Part::Month(_)
+        | Part::Hour24
+        | Part::Hour12(_)
+        | Part::Minute(_)
+        | Part::Second(_)
+        | Part::Day(0, _) => digits(text, 1, 2)?,
         Part::Day(_, '_') => digits(text.strip_prefix(' ').unwrap_or(text), 1, 2)?,
         Part::Day(..) => digits(text, 2, 2)?,
         Part::YearDay(pad) => {
@@ -76,9 +79,7 @@ fn parse_part<'t>(
         Part::HalfDay(is_upper) => return parse_half_day(parsed, text, is_upper),
         Part::ZoneName => return parse_zone_name(parsed, text),
         Part::Zone(format) => return parse_offset(parsed, text, format),
-        Part::Fraction(separator, count, is_optional) => {
-            return parse_fraction(parsed, text, separator, count, is_optional);
-        }
+        Part::Fraction(_, count, is_optional) => return parse_fraction(parsed, text, count, is_optional),
     };
     match part {
         Part::LongMonth | Part::ShortMonth => parsed.month = Some(value as i8 + 1),
@@ -160,21 +161,19 @@ fn nanoseconds(digits: &str) -> Option<i32> {
     format!("{digits:0<9}").parse().ok()
 }
 
+/// Parses a fraction of a second after a point or a comma, whichever of them the layout has.
 fn parse_fraction<'t>(
     parsed: &mut ParsedTime,
     text: &'t str,
-    separator: char,
     count: usize,
     is_optional: bool,
 ) -> Option<&'t str> {
-    let Some(rest) = text.strip_prefix(separator) else { return is_optional.then_some(text) };
+    let Some(rest) = text.strip_prefix(['.', ',']) else { return is_optional.then_some(text) };
     let available = rest.bytes().take_while(u8::is_ascii_digit).count();
-    let count = match is_optional {
-        true if available == 0 => return Some(text),
-        true => available,
-        false if available < count => return None,
-        false => count,
-    };
+    if is_optional && available == 0 {
+        return Some(text);
+    }
+    let count = if is_optional { available } else { (count <= available).then_some(count)? };
     parsed.nanosecond = nanoseconds(&rest[..count])?;
     Some(&rest[count..])
 }
@@ -193,14 +192,12 @@ fn parse_offset<'t>(parsed: &mut ParsedTime, text: &'t str, format: OffsetFormat
     };
     let mut rest = &text[1..];
     let mut total = 0;
-    for (is_present, unit, first) in
-        [(true, 3600, true), (format.minutes, 60, false), (format.seconds, 1, false)]
-    {
+    for (is_present, unit, max) in [(true, 3600, 24), (format.minutes, 60, 60), (format.seconds, 1, 60)] {
         if is_present {
-            if format.colons && !first {
+            if format.colons && unit < 3600 {
                 rest = rest.strip_prefix(':')?;
             }
-            let (value, tail) = digits(rest, 2, 2)?;
+            let (value, tail) = digits(rest, 2, 2).filter(|(value, _)| *value <= max)?;
             total += value as i32 * unit;
             rest = tail;
         }
@@ -210,13 +207,64 @@ fn parse_offset<'t>(parsed: &mut ParsedTime, text: &'t str, format: OffsetFormat
 }
 
 fn parse_zone_name<'t>(parsed: &mut ParsedTime, text: &'t str) -> Option<&'t str> {
-    let length = text.bytes().take_while(u8::is_ascii_uppercase).count();
-    let (name, rest) = text.split_at(length);
-    if !(3..=5).contains(&length) {
-        return None;
-    }
+    let (name, rest) = text.split_at(zone_name_len(text)?);
     parsed.zone_name = Some(name.to_owned());
     Some(rest)
+}
+
+/// Returns the length of the abbreviation of a zone that `text` begins with, such as `CET`, `GMT+8` or `+03`.
+fn zone_name_len(text: &str) -> Option<usize> {
+    if text.starts_with("UTC") {
+        return Some(3);
+    }
+    if text.starts_with("ChST") || text.starts_with("MeST") {
+        return Some(4);
+    }
+    if let Some(rest) = text.strip_prefix("GMT") {
+        return Some(3 + signed_hours_len(rest).unwrap_or(0));
+    }
+    let capitals = &text[..text.bytes().take_while(u8::is_ascii_uppercase).count()];
+    match capitals.len() {
+        0 => signed_hours_len(text),
+        3 => Some(3),
+        4 | 5 if capitals.ends_with('T') || capitals == "WITA" => Some(capitals.len()),
+        _ => None,
+    }
+}
+
+fn signed_hours_len(text: &str) -> Option<usize> {
+    let (hours, rest) = digits(text.strip_prefix(['+', '-'])?, 1, usize::MAX)?;
+    (hours < 24).then_some(text.len() - rest.len())
+}
+
+/// Returns the offset that the abbreviation `name` has in `zone`: the one in force at `local`, or else the latest one.
+fn offset_of_name(zone: &TimeZone, name: &str, local: DateTime) -> Option<Offset> {
+    let near = Offset::UTC.to_timestamp(local).ok()?;
+    // On the day of a transition, the clock can show a time with either offset.
+    let in_force = [-24, 24].into_iter().find_map(|hours| {
+        let offset = zone.to_offset(near.checked_add(SignedDuration::from_hours(hours)).ok()?);
+        let info = zone.to_offset_info(offset.to_timestamp(local).ok()?);
+        (info.abbreviation() == name).then_some(info.offset())
+    });
+    in_force.or_else(|| {
+        // The rules of a zone repeat for ever, so the search goes back from a fixed time, 2038.
+        let mut transitions = zone.preceding(Timestamp::constant(i32::MAX.into(), 0)).take(TRANSITIONS_MAX);
+        transitions.find(|transition| transition.abbreviation() == name).map(|transition| transition.offset())
+    })
+}
+
+/// Returns the time at which a clock with `offset` shows `local`. It keeps `zone` only if that has this offset at that time.
+fn at_offset(local: DateTime, offset: Offset, zone: &TimeZone) -> Option<Zoned> {
+    let instant = offset.to_timestamp(local).ok()?;
+    let is_same_offset = zone.to_offset(instant) == offset;
+    Some(instant.to_zoned(if is_same_offset { zone.clone() } else { TimeZone::fixed(offset) }))
+}
+
+/// Returns the time at which the clocks of `zone` show `local`. For a repeated or skipped hour it chooses the offset that Go does.
+fn in_zone(local: DateTime, zone: &TimeZone) -> Option<Zoned> {
+    let guess = zone.to_offset(Offset::UTC.to_timestamp(local).ok()?);
+    let offset = zone.to_offset(guess.to_timestamp(local).ok()?);
+    Some(offset.to_timestamp(local).ok()?.to_zoned(zone.clone()))
 }
 
 impl ParsedTime {
@@ -226,26 +274,27 @@ impl ParsedTime {
             Some(false) if self.hour == 12 => 0,
             _ => self.hour,
         };
-        let date = match (self.year_day, self.month, self.day) {
-            (Some(day), None, None) => {
-                let first = Date::new(self.year, 1, 1).ok()?;
-                first.with().day_of_year(day).build().ok()?
-            }
-            (_, month, day) => Date::new(self.year, month.unwrap_or(1), day.unwrap_or(1)).ok()?,
-        };
         let time = Time::new(hour, self.minute, self.second, self.nanosecond).ok()?;
-        let local = DateTime::from_parts(date, time);
-        if let Some(offset_s) = self.offset_s {
-            let offset = Offset::from_seconds(offset_s).ok()?;
-            let instant: Timestamp = offset.to_timestamp(local).ok()?;
-            // The time zone is only kept if it has this offset at that time.
-            let is_same_offset = zone.to_offset(instant) == offset;
-            let zone = if is_same_offset { zone.clone() } else { TimeZone::fixed(offset) };
-            return Some(instant.to_zoned(zone));
-        }
-        if self.zone_name.as_deref() == Some("UTC") {
-            return local.to_zoned(TimeZone::UTC).ok();
-        }
-        local.to_zoned(zone.clone()).ok()
+        let local = DateTime::from_parts(self.date()?, time);
+        let offset = match (self.zone_name.as_deref(), self.offset_s) {
+            (Some("UTC"), _) => None,
+            (_, Some(offset_s)) => Some(Offset::from_seconds(offset_s).ok()?),
+            (Some(name), None) => offset_of_name(zone, name, local),
+            (None, None) => return in_zone(local, zone),
+        };
+        // An abbreviation that the zone lacks counts as UTC, as in Go.
+        offset.map_or_else(|| in_zone(local, &TimeZone::UTC), |offset| at_offset(local, offset, zone))
+    }
+
+    fn date(&self) -> Option<Date> {
+        let Some(year_day) = self.year_day else {
+            return Date::new(self.year, self.month.unwrap_or(1), self.day.unwrap_or(1)).ok();
+        };
+        let date = Date::new(self.year, 1, 1).ok()?.with().day_of_year(year_day).build().ok()?;
+        let agrees = |written: Option<i8>, actual: i8| written.is_none_or(|written| written == actual);
+        (agrees(self.month, date.month()) && agrees(self.day, date.day())).then_some(date)
     }
 }
+
+#[cfg(test)]
+mod tests;
