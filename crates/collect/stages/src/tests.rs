@@ -114,6 +114,11 @@ fn timestamps_are_read_in_many_formats() {
         NOW_NS - 354 * 24 * hour_ns,
         "last year"
     );
+    assert_eq!(time("format: RFC3339", "2026-12-20T9:00:00Z"), NOW_NS - hour_ns);
+    let named = "format: 'Jan _2 15:04:05 MST', location: Europe/Berlin";
+    for text in ["Dec 20 09:00:00 GMT", "Dec 20 10:00:00 CET"] {
+        assert_eq!(time(named, text), NOW_NS - hour_ns, "{text}");
+    }
     assert_eq!(time("format: RFC3339, action_on_failure: skip", "x"), NOW_NS);
 }
 
@@ -512,4 +517,17 @@ fn arrays_are_split_and_long_texts_cut() {
     assert_eq!(out[2].extracted.text("truncated").unwrap(), "line");
     let luhn = "[{luhn: {replacement: x, skip_regex: 'id=\\d+'}}]";
     assert_eq!(run(luhn, "id=4242424242424242 4242424242424242").unwrap().line, "id=4242424242424242 x");
+}
+
+#[test]
+fn half_a_surrogate_pair_does_not_make_json_malformed() {
+    let line = r#"{"log":"cut \ud83d \ud83d\ude00 \\ud83d \udce9"}"#;
+    for yaml in [
+        "[{json: {expressions: {log: }, drop_malformed: true}}, {output: {source: log}}]",
+        "[{template: {source: t, template: '{{ (fromJson .Entry).log }}'}}, {output: {source: t}}]",
+        r#"[{transform: {statements: ['set(log.body, ParseJSON(log.body)["log"])']}}]"#,
+    ] {
+        assert_eq!(run(yaml, line).unwrap().line, "cut \u{fffd} 😀 \\ud83d \u{fffd}", "{yaml}");
+    }
+    assert_eq!(run("[{docker: {}}]", r#"{"log":"cut \ud83d\n"}"#).unwrap().line, "cut \u{fffd}");
 }

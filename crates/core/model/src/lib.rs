@@ -49,6 +49,7 @@ mod span_weights;
 pub mod sparse_time;
 pub mod stream;
 pub mod stream_owner;
+pub mod surrogates;
 pub mod tenant;
 pub mod time;
 pub mod trace;

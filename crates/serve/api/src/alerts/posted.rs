@@ -5,6 +5,7 @@ use ::alertmanager::silence::{Silence, SilenceMatcher};
 use ::alertmanager::tenant::PostedAlert;
 use base::{Error, Result};
 use model::Labels;
+use model::surrogates::replace_lone;
 use model::time::parse_rfc3339;
 use policy::Policy;
 use serde::Deserialize;
@@ -16,7 +17,8 @@ const NO_TIME: &str = "0001-01-01";
 
 /// Parses one alert of a request.
 pub(super) fn alert(json: &RawValue) -> Result<PostedAlert> {
-    let fields: Fields<'_> = parse(json.get().as_bytes())?;
+    let json = replace_lone(json.get());
+    let fields: Fields<'_> = parse(json.as_bytes())?;
     let labels = |texts: BTreeMap<String, String>| {
         Labels::from_pairs(texts.iter().map(|(name, value)| (name.as_str(), value.as_str())))
     };
