@@ -51,6 +51,7 @@ pub mod stream;
 pub mod stream_owner;
 pub mod surrogates;
 pub mod tenant;
+pub mod tenant_label;
 pub mod time;
 pub mod trace;
 pub mod varint;

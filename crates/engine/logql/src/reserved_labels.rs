@@ -9,9 +9,5 @@ pub const ERROR_DETAILS_LABEL: &str = "__error_details__";
 pub const PRESERVE_ERROR_LABEL: &str = "__preserve_error__";
 /// Suffix for parsed fields and metadata that have the name of a stream label.
 pub const EXTRACTED_SUFFIX: &str = "_extracted";
-/// Names the tenant of a stream in the answer to a query over several tenants.
-pub const TENANT_LABEL: &str = "__tenant_id__";
-/// Name that a stored label called [`TENANT_LABEL`] gets in such an answer.
-pub const ORIGINAL_TENANT_LABEL: &str = "original___tenant_id__";
 /// Name of a metric. Lines have none, and Loki ignores matchers on it.
 pub const METRIC_NAME_LABEL: &str = "__name__";

@@ -34,7 +34,6 @@ mod selector;
 mod series_collector;
 mod streamed_aggregation;
 mod subquery;
-mod tenants;
 
 pub use annotations::Annotations;
 pub use engine::MetricEngine;

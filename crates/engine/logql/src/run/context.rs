@@ -5,15 +5,16 @@ use super::limits;
 use super::series_limit::SeriesLimit;
 use super::{PartialResults, QueryOutcome};
 use crate::plan::pushdown::Pushdown;
-use crate::reserved_labels::{METRIC_NAME_LABEL, ORIGINAL_TENANT_LABEL, TENANT_LABEL};
+use crate::reserved_labels::METRIC_NAME_LABEL;
 use crate::run::LogEngine;
 use crate::volume::index_stats;
 use base::{ByteBudget, Error, ErrorKind, Lease, Pool, Result};
 use futures_util::future::{Either, select};
+use model::tenant_label::{labels_with_tenant, tenant_matchers};
 use model::{
-    Estimate, FieldValue, Labels, LabelsBuilder, Limits, LineFilter, MatchOp, Matcher, Needle, Predicate,
-    QueryResult, ResultLine, ResultStream, ScanCounts, ScanStats, Select, Selection, Signal, Stream,
-    StreamQuery, Tenant, TimeRange,
+    Estimate, FieldValue, Labels, Limits, LineFilter, MatchOp, Matcher, Needle, Predicate, QueryResult,
+    ResultLine, ResultStream, ScanCounts, ScanStats, Select, Selection, Signal, Stream, StreamQuery, Tenant,
+    TimeRange,
 };
 use parking_lot::Mutex;
 use query_shared::engine::QueryStats;
@@ -118,12 +119,11 @@ impl<'a> QueryContext<'a> {
     /// Tenants that match `matchers`, each with the matchers for its streams. A matcher on `__tenant_id__`
     /// selects tenants if the query has several.
     fn matching_tenants(&self, matchers: &[Matcher]) -> impl Iterator<Item = (&Tenant, Vec<Matcher>)> {
-        let matchers = matchers.iter().filter(|matcher| matcher.name != METRIC_NAME_LABEL).cloned();
-        let (tenant_matchers, stream_matchers): (Vec<Matcher>, Vec<Matcher>) =
-            matchers.partition(|matcher| self.tenants.len() > 1 && matcher.name == TENANT_LABEL);
-        let matches =
-            move |tenant: &&Tenant| tenant_matchers.iter().all(|matcher| matcher.matches(tenant.as_str()));
-        self.tenants.iter().filter(matches).map(move |tenant| (tenant, stream_matchers.clone()))
+        let matchers: Vec<_> =
+            matchers.iter().filter(|matcher| matcher.name != METRIC_NAME_LABEL).cloned().collect();
+        self.tenants
+            .iter()
+            .filter_map(move |tenant| Some((tenant, tenant_matchers(&self.tenants, tenant, &matchers)?)))
     }
 
     /// Estimates how much `selections` would read, without reading rows.
@@ -146,15 +146,7 @@ impl<'a> QueryContext<'a> {
 
     /// Labels of a stream in this query: with several tenants they name the tenant.
     pub fn stream_labels(&self, tenant: &Tenant, stream: &Stream) -> Labels {
-        if self.tenants.len() <= 1 {
-            return stream.labels.clone();
-        }
-        let mut labels = LabelsBuilder::from(stream.labels.as_ref());
-        if let Some(original) = stream.labels.get(TENANT_LABEL) {
-            labels.set(ORIGINAL_TENANT_LABEL, original);
-        }
-        labels.set(TENANT_LABEL, tenant.as_str());
-        labels.build()
+        labels_with_tenant(&self.tenants, tenant, &stream.labels)
     }
 
     /// Rejects the query if the matching streams hold more bytes in `range` than `max_query_bytes_read`.

@@ -1,10 +1,10 @@
 //! Exemplars: single observations, mostly with a trace id, that are stored beside the samples of a series.
 
-use super::tenants::{labels_with_tenant, tenant_matchers};
 use crate::run::MetricEngine;
 use base::{Lease, Result};
 use futures_util::StreamExt as _;
 use model::sample::Sample;
+use model::tenant_label::{labels_with_tenant, tenant_matchers};
 use model::{BoxFuture, Labels, Limits, Matcher, ScanStats, Selection, Signal, Tenant, TimeRange};
 use promql_syntax::ast::Expr;
 use std::collections::{BTreeMap, BTreeSet};

@@ -4,12 +4,12 @@ use super::fetched_series::{Origin, ReadSamples, is_worth_pruning};
 use super::pruning::Pruning;
 use super::restoration::Restoration;
 use super::series_collector::{CollectedSeries, SeriesCollector};
-use super::tenants::{labels_with_tenant, tenant_matchers};
 use crate::plan::SeriesScan;
 use base::unit::DAY_NS;
 use base::{ByteBudget, Error, Pool, Result};
 use futures_util::{FutureExt as _, StreamExt as _};
 use hashbrown::HashSet;
+use model::tenant_label::{labels_with_tenant, tenant_matchers};
 use model::{
     Labels, Matcher, Projection, Reduction, Run, RunRows, RunStream, ScanStats, Select, Selection, Signal,
     SparseTime, Stream, Tenant, TimeRange,

@@ -14,23 +14,18 @@ use base::{Lease, Result};
 use bytes::Bytes;
 use hashbrown::HashSet;
 use http::{HeaderMap, Uri};
+use model::tenant_label::{labels_with_tenant, tenant_matchers};
 use model::{
-    LabelsBuilder, Limits, Matcher, PerSignal, Select, Selection, Signal, Stream, StreamQuery, StreamStats,
-    Tenant, TimeRange,
+    Limits, Matcher, PerSignal, Select, Selection, Signal, Stream, StreamQuery, StreamStats, Tenant,
+    TimeRange,
 };
 use policy::{Policy, TenantViews};
 use query::join::Stores;
 use std::hash::{BuildHasher as _, RandomState};
-use std::ops::Deref;
+use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, LazyLock};
 use std::time::Instant;
 use wire::response::missing_data::add_warnings;
-
-/// Label with the tenant of a stream, in answers to requests that name several tenants.
-const TENANT_LABEL: &str = "__tenant_id__";
-
-/// New name of a stream's own label [`TENANT_LABEL`] in such answers.
-const ORIGINAL_TENANT_LABEL: &str = "original___tenant_id__";
 
 /// A query as received.
 pub struct QueryRequest {
@@ -83,6 +78,12 @@ impl Deref for StreamList {
 
     fn deref(&self) -> &[StreamStats] {
         &self.streams
+    }
+}
+
+impl DerefMut for StreamList {
+    fn deref_mut(&mut self) -> &mut [StreamStats] {
+        &mut self.streams
     }
 }
 
@@ -241,16 +242,14 @@ impl QueryRequest {
 
     /// A selection for each tenant of the request. With several tenants, matchers on the label of the tenant choose among them.
     pub fn selections(&self, signal: Signal, range: TimeRange, matchers: &[Matcher]) -> Vec<Selection> {
-        let is_multi_tenant = self.tenants.all().len() > 1;
-        let (tenant_matchers, matchers): (Vec<_>, Vec<_>) =
-            matchers.iter().cloned().partition(|matcher| is_multi_tenant && matcher.name == TENANT_LABEL);
-        let is_chosen =
-            |tenant: &&Tenant| tenant_matchers.iter().all(|matcher| matcher.matches(tenant.as_str()));
-        let selection = |tenant: &Tenant| Selection {
-            matchers: matchers.clone(),
-            ..Selection::new(tenant.clone(), signal, range, self.resources.memory.clone())
+        let tenants = self.tenants.all();
+        let selection = |tenant: &Tenant| {
+            Some(Selection {
+                matchers: tenant_matchers(tenants, tenant, matchers)?,
+                ..Selection::new(tenant.clone(), signal, range, self.resources.memory.clone())
+            })
         };
-        self.tenants.all().iter().filter(is_chosen).map(selection).collect()
+        tenants.iter().filter_map(selection).collect()
     }
 
     /// Statistics of the streams of `signal` that match, for all tenants of the request. The end of `range` is part
@@ -274,7 +273,8 @@ impl QueryRequest {
             lease.grow(tenant_streams.iter().map(StreamStats::held_bytes).sum())?;
             if is_multi_tenant {
                 for stats in &mut tenant_streams {
-                    stats.stream = labeled(&stats.stream, tenant.as_str());
+                    let labels = labels_with_tenant(self.tenants.all(), &tenant, &stats.stream.labels);
+                    stats.stream = Arc::new(Stream::new(labels));
                 }
             }
             streams.append(&mut tenant_streams);
@@ -339,13 +339,4 @@ impl QueryRequest {
 fn distinct<'a>(texts: impl Iterator<Item = &'a str>) -> Vec<String> {
     let texts: HashSet<&str> = texts.collect();
     texts.into_iter().map(str::to_owned).collect()
-}
-
-/// `stream` with the label of its tenant.
-fn labeled(stream: &Stream, tenant: &str) -> Arc<Stream> {
-    let mut labels = LabelsBuilder::from(stream.labels.as_ref());
-    if let Some(original) = stream.labels.get(TENANT_LABEL) {
-        labels.set(ORIGINAL_TENANT_LABEL, original);
-    }
-    Arc::new(Stream::new(labels.set(TENANT_LABEL, tenant).build()))
 }
