@@ -24,6 +24,26 @@ pub struct Section {
     pub settings: &'static [Setting],
 }
 
+/// A list as it is written: as a list, or as one text with commas.
+#[derive(Debug, serde::Deserialize)]
+#[serde(untagged, expecting = "expected a list, or a text with commas")]
+pub enum ListOrText {
+    /// The items.
+    List(Vec<String>),
+    /// The items, separated by commas.
+    Text(String),
+}
+
+/// Returns the items of a list, for `#[read_with(list)]`.
+pub fn list(written: ListOrText) -> Vec<String> {
+    match written {
+        ListOrText::List(items) => items,
+        ListOrText::Text(text) => {
+            text.split(',').map(str::trim).filter(|item| !item.is_empty()).map(str::to_owned).collect()
+        }
+    }
+}
+
 /// Declares a struct of settings. A field is either a setting (`key: Type = default`) or a section (`key:
 /// Type`, where `Type` is declared by this macro, too). The doc comment of a field is what operators read in
 /// the reference page.

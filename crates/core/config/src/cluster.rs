@@ -1,7 +1,7 @@
 //! Sections that make one system of several processes.
 
 use crate::storage::Secret;
-use base::setting::settings;
+use base::setting::{list, settings};
 use base::{Error, Result};
 use serde::{Deserialize, Serialize};
 
@@ -179,23 +179,6 @@ impl Role {
         roles.sort_unstable();
         roles.dedup();
         Ok(roles)
-    }
-}
-
-/// A list, or a text with commas as flags have it.
-#[derive(Deserialize)]
-#[serde(untagged)]
-enum ListOrText {
-    List(Vec<String>),
-    Text(String),
-}
-
-fn list(written: ListOrText) -> Vec<String> {
-    match written {
-        ListOrText::List(items) => items,
-        ListOrText::Text(text) => {
-            text.split(',').map(str::trim).filter(|item| !item.is_empty()).map(str::to_owned).collect()
-        }
     }
 }
 

@@ -12,7 +12,7 @@ pub use networks::Networks;
 pub use policies::{FilterAttribute, FilterMatch, FilterPolicy, FilterValue, PolicyLimits, PolicySelector};
 pub use raw_setting::RawSetting;
 
-use base::setting::settings;
+use base::setting::{list, settings};
 use base::unit::{ByteSize, DAY_NS, HOUR_NS, MINUTE_NS, Period};
 use combine::limits;
 use std::collections::BTreeMap;
@@ -484,6 +484,7 @@ settings! {
         /// FNV-1 hash of the query text; 0: compare `pattern`.
         hash: u32 = 0,
         /// Types of queries that the rule applies to: `metric`, `filter`, `limited`. Empty: all.
+        #[read_with(list)]
         types: Vec<String> = Vec::new(),
     }
 }
