@@ -4,7 +4,6 @@ use crate::effect::RefusedKey;
 use anyhow::Result;
 use config::Limits;
 use model::{Signal, SpanFilter};
-use std::collections::BTreeMap;
 
 /// Checks that all policies can be applied.
 ///
@@ -85,17 +84,4 @@ fn selector_fault(text: &str) -> Option<String> {
         }
         Err(error) => Some(format!("the selector {text:?} is invalid: {error}")),
     }
-}
-
-/// Adds the ingestion policies of `defaults` that a tenant's overrides do not name, so that blocking one does not unblock another.
-pub fn inherit(limits: &mut Limits, defaults: &Limits) {
-    fn add<T: Clone>(own: &mut BTreeMap<String, T>, defaults: &BTreeMap<String, T>) {
-        for (name, value) in defaults {
-            own.entry(name.clone()).or_insert_with(|| value.clone());
-        }
-    }
-    add(&mut limits.policy_stream_mapping, &defaults.policy_stream_mapping);
-    add(&mut limits.policy_enforced_labels, &defaults.policy_enforced_labels);
-    add(&mut limits.block_ingestion_policy_until, &defaults.block_ingestion_policy_until);
-    add(&mut limits.policy_override_limits, &defaults.policy_override_limits);
 }

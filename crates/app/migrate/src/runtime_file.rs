@@ -90,7 +90,6 @@ fn tenant_limits(tenant: &str, limits: &Value, defaults: &Limits) -> Result<(Lim
     let mut limits = config::with_overrides(defaults, changed)
         .map_err(|error| anyhow::anyhow!(public::value_error(&format!("{error:#}"))))
         .with_context(invalid)?;
-    policies::inherit(&mut limits, defaults);
     limits::check(&mut limits).with_context(invalid)?;
     let (mut warnings, inherited) = (effect::warnings(&translation.effects), policies::warnings(defaults));
     let unmapped = policies::warnings(&limits).into_iter().filter(|warning| !inherited.contains(warning));

@@ -145,3 +145,38 @@ fn a_duration_of_zero_in_the_grouped_limits_of_a_tenant_is_inherited() {
     assert_eq!(translated(serde_json::json!({"read": zero})), serde_json::json!({}));
     assert_eq!(translated(zero.clone()), zero);
 }
+
+#[test]
+fn overrides_keep_the_nested_keys_that_they_do_not_name() {
+    let text = "
+limits_config:
+  otlp_config:
+    log_attributes: [{action: drop, attributes: [password]}]
+    scope_attributes: [{action: drop, attributes: [scope]}]
+    resource_attributes: {attributes_config: [{action: index_label, attributes: [team]}]}
+  ruler_max_rules_per_rule_group_by_namespace: {a: 1, b: 2}";
+    let defaults = load_on_host(text, &[]).config.limits_config;
+    let overrides = "
+overrides:
+  t:
+    otlp_config: {scope_attributes: [], log_attributes: , resource_attributes: {ignore_defaults: true}}
+    ruler_max_rules_per_rule_group_by_namespace: {b: 3}";
+    let mut expected = defaults.clone();
+    expected.otlp_config.scope_attributes.clear();
+    expected.otlp_config.resource_attributes.ignore_defaults = true;
+    expected.ruler_max_rules_per_rule_group_by_namespace.insert("b".to_owned(), 3);
+    assert_eq!(parse_overrides(overrides, &defaults).unwrap().0["t"], expected);
+}
+
+#[test]
+fn types_of_blocked_queries_are_a_list_or_a_text_with_commas() {
+    let parse = |types: &str| {
+        let text = format!("overrides: {{t: {{blocked_queries: [{{types: {types}}}]}}}}");
+        parse_overrides(&text, &config::Limits::default())
+    };
+    for types in ["'filter, limited'", "[filter, limited]"] {
+        assert_eq!(parse(types).unwrap().0["t"].blocked_queries[0].types, ["filter", "limited"]);
+    }
+    let error = format!("{:#}", parse("{a: b}").unwrap_err());
+    assert!(error.contains("blocked_queries[0].types"), "{error}");
+}
