@@ -8,6 +8,7 @@ mod loki;
 mod loki_stores;
 mod mimir;
 mod prometheus;
+mod stored_objects;
 mod tempo;
 mod tempo_remote_write;
 
@@ -183,6 +184,7 @@ pub(crate) fn translate_with_flags(product: Product, file: &Value, flags: &Value
     match product {
         Product::Trefoil | Product::Loki => {
             loki::complete(file, &mut translation.file);
+            stored_objects::warn_for_loki(file, &mut translation.effects);
             loki_stores::name_unread(file, &SCHEMA, &mut translation.effects);
         }
         Product::Mimir => mimir::complete(file, &mut translation),

@@ -1,5 +1,6 @@
 //! Keys of Cortex and Mimir in a file that is read as Trefoil's own, because it has `auth_enabled` or the section `trefoil`.
 
+use super::stored_objects::CONFIGURATIONS_NOT_READ;
 use crate::effect::{KeyEffect, ignored, not_needed, used_as};
 use crate::walk::Table;
 
@@ -21,5 +22,5 @@ pub const KEYS: &Table<'_> = &[
         ),
     ),
     ("store_gateway|parquet_converter", NOT_NEEDED),
-    ("alertmanager_storage", not_needed("configurations of tenants are in the bucket of common.storage")),
+    ("alertmanager_storage", CONFIGURATIONS_NOT_READ),
 ];

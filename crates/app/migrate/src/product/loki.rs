@@ -2,6 +2,7 @@
 //! files of both look alike.
 
 use super::NO_SUCH_SETTING;
+use super::stored_objects::RULES_NOT_READ;
 use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
 use crate::tree::{self, set_default};
 use crate::walk::Table;
@@ -11,10 +12,8 @@ const NOT_NEEDED: KeyEffect = not_needed("Trefoil's nodes do not need it");
 const ADDRESS: KeyEffect =
     not_needed("set common.instance_addr, if other nodes do not reach the address that this host uses");
 const OWN_METRICS: KeyEffect = not_needed("results of recording rules are in Trefoil's own metrics");
-const RULES_IN_BUCKET: KeyEffect = not_needed("rules of the API are in the bucket of common.storage");
-const RULES_OF_OTHER_BUCKET: KeyEffect = ignored(
-    "rules that are stored there are not read; upload them again with lokitool or mimirtool, or use rule files",
-);
+const RULES_IN_BUCKET: KeyEffect =
+    not_needed("rules that are sent to Trefoil are kept in the bucket of common.storage");
 const NO_ALERTMANAGERS_BY_TENANT: KeyEffect = refused(
     "all tenants have the Alertmanagers of the section ruler, which would get the alerts of this one; remove the key",
 );
@@ -151,9 +150,9 @@ pub const OTHER_KEYS: &Table<'_> = &[
     ("runtime_config.azure|gcs|s3|swift", ignored("the runtime file is read from the local disk")),
     ("compactor.deletion_mode", used_as("limits_config.deletion_mode")),
     ("ruler.storage", RULES_IN_BUCKET),
-    ("ruler.storage.alibabacloud|azure|bos|cos|gcs|s3|swift", RULES_OF_OTHER_BUCKET),
+    ("ruler.storage.alibabacloud|azure|bos|cos|gcs|s3|swift", RULES_NOT_READ),
     ("ruler_storage", RULES_IN_BUCKET),
-    ("ruler_storage.azure|gcs|s3|swift|filesystem", RULES_OF_OTHER_BUCKET),
+    ("ruler_storage.azure|gcs|s3|swift|filesystem", RULES_NOT_READ),
     ("memberlist", NOT_NEEDED),
     ("memberlist.advertise_addr", not_needed("set common.instance_addr")),
     ("memberlist.advertise_port", not_needed("set common.ring.instance_port")),

@@ -1,5 +1,6 @@
 //! Keys of Grafana Mimir.
 
+use super::stored_objects::{CONFIGURATIONS_NOT_READ, warn_for_mimir};
 use super::{FIXED_QUEUE, NO_SUCH_SETTING, keep_backend, replace_effect};
 use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
 use crate::tree::{self, set_default};
@@ -171,7 +172,7 @@ pub const KEYS: &Table<'_> = &[
         "alertmanager_storage.local",
         ignored("files of tenants are not read; use alertmanager.fallback_config_file, or upload them again"),
     ),
-    ("alertmanager_storage", not_needed("configurations of tenants are in the bucket of common.storage")),
+    ("alertmanager_storage", CONFIGURATIONS_NOT_READ),
 ];
 
 const EXPORTER_TARGET: &str = "target overrides-exporter";
@@ -189,6 +190,7 @@ pub fn target_warning(target: &str) -> Option<String> {
 pub fn complete(original: &Value, translation: &mut Translation) {
     let Translation { file, effects } = translation;
     let text = |path: &str| tree::text(original, path);
+    warn_for_mimir(original, effects);
     replace_effect(effects, BLOCKED_QUERIES);
     replace_effect(effects, MAX_QUERY_LENGTH);
     if text("target").is_some_and(has_exporter) {

@@ -441,3 +441,28 @@ fn misspelt_keys_of_prometheus_are_refused() {
     let config = load_text("{global: {scrape_interval: 5s}}", &[]).unwrap().config;
     assert!(!config.trefoil.enable_admin_api && Config::default().trefoil.enable_admin_api);
 }
+
+#[test]
+fn rules_and_configurations_that_another_product_has_stored_get_a_warning() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("config.yaml");
+    let loki = "schema_config: {}, common: {storage: {s3: {bucketnames: b}}}";
+    let mimir = "blocks_storage: {}, common: {storage: {backend: s3, s3: {bucket_name: b}}}";
+    for (product, keys, expected) in [
+        (loki, "ruler: {enable_api: true}", &["ruler.storage"][..]),
+        (loki, "ruler: {storage: {type: s3}}", &["ruler.storage"]),
+        (loki, "ruler: {storage: {type: local, local: {directory: /r}}}", &[]),
+        (loki, "", &[]),
+        ("schema_config: {}", "ruler: {enable_api: true}", &[]),
+        ("common: {storage: {s3: {bucketnames: b}}}", "ruler: {enable_api: true}", &[]),
+        (mimir, "", &["ruler_storage"]),
+        (mimir, "ruler_storage: {backend: local, local: {directory: /r}}", &[]),
+        (mimir, "target: 'all,alertmanager'", &["ruler_storage", "alertmanager_storage"]),
+    ] {
+        std::fs::write(&file, format!("{{{product}, {keys}}}")).unwrap();
+        let warnings = load(Sources { file: Some(&file), ..Sources::default() }).unwrap().warnings;
+        let about_uploads = warnings.iter().filter(|warning| warning.contains("upload them again"));
+        let named: Vec<_> = about_uploads.filter_map(|warning| warning.split(':').next()).collect();
+        assert_eq!(named, expected, "{product}, {keys}");
+    }
+}
