@@ -276,11 +276,11 @@ export async function fetchVolume(
   range: TimeRange,
   targetLabel: string,
   signal?: AbortSignal,
-): Promise<LabeledValue[]> {
+): Promise<{ volumes: LabeledValue[]; warnings: string[] }> {
   const params = { query: `{${targetLabel}=~".+"}`, ...rangeParams(range), targetLabels: targetLabel, limit: 20 }
-  const { data } = await getJson<QueryAnswer>(`${API}index/volume`, params, { signal })
+  const { data, warnings = [] } = await getJson<QueryAnswer>(`${API}index/volume`, params, { signal })
   const result = data.result as { metric: Labels; value: [number, string] }[]
-  return result.map(({ metric, value }) => ({ labels: metric, value: numberOf(value[1]) }))
+  return { volumes: result.map(({ metric, value }) => ({ labels: metric, value: numberOf(value[1]) })), warnings }
 }
 
 export interface TailFrame {

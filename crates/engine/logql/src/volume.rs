@@ -1,7 +1,11 @@
-//! Statistics of streams for `index/stats` and `index/volume`, estimated without reading rows.
+//! Statistics of streams for `index/stats` and `index/volume`, from the statistics of their stored runs.
 //!
-//! A stored run that overlaps the time range only in part counts in proportion to the overlap, as if its rows
-//! were spread evenly.
+//! A run that overlaps a time range only in part counts in proportion to the overlap, as if its rows were spread evenly. [`Recount`]
+//! replaces such runs by exact counts where that is cheap.
+
+mod recount;
+
+pub use recount::{Exactness, Recount};
 
 use base::pool::check_cancelled;
 use base::{Lease, Result};

@@ -20,7 +20,7 @@
     url?: string
   }
   const lines = $derived(
-    volume.data?.map(({ labels, value }): Row => {
+    volume.data?.volumes.map(({ labels, value }): Row => {
       // The answer may still be that for the label before.
       const [label = '', name = ''] = Object.entries(labels)[0] ?? []
       return { name, value, text: bytesText(value), url: href('logs', { q: `{${label}=${quoted(name)}}` }) }
@@ -72,6 +72,7 @@
       </label>
     </div>
     {@render table(label, 'Bytes', lines, volume.error?.message)}
+    {#each volume.data?.warnings ?? [] as warning, at (at)}<p class="dim" role="status">{warning}</p>{/each}
   </section>
   <section>
     <div class="title row"><h2>Metrics with the most series</h2></div>

@@ -94,3 +94,45 @@ proptest! {
         prop_assert_eq!(index_stats(&streams, range).bytes, whole.round() as u64);
     }
 }
+
+#[test]
+fn only_the_runs_at_the_ends_of_a_long_range_are_read_and_only_within_the_limit() {
+    let runs: Vec<_> = (0..1000).map(|n| run(n * 100, n * 100 + 99, 1000)).collect();
+    let streams = [stream(&[("a", "1")], &runs)];
+    let plan =
+        |start_ns, end_ns, bytes_max| Exactness::of(&streams, &[TimeRange::new(start_ns, end_ns)], bytes_max);
+    assert!(matches!(plan(100, 90_000, 0), Exactness::Exact));
+    assert!(matches!(plan(150, 90_050, 10_000), Exactness::Estimate));
+    let Exactness::Needs(recount) = plan(150, 90_050, 20_000) else { panic!("nothing is read") };
+    assert_eq!(recount.windows(), [TimeRange::new(150, 200), TimeRange::new(90_000, 90_050)]);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn recounted_volumes_are_exact(
+        runs in prop::collection::vec((0..2usize, 0..300i64, prop::collection::vec(0..40i64, 1..5)), 1..12),
+        (start_ns, length_ns, step_ns) in (0..200i64, 1..200i64, 20..300i64),
+    ) {
+        let mut streams = [stream(&[("a", "0")], &[]), stream(&[("a", "1")], &[])];
+        let mut times_ns = [Vec::new(), Vec::new()];
+        for (at, base_ns, offsets_ns) in runs {
+            let (min_ns, max_ns) = (offsets_ns.iter().min().unwrap(), offsets_ns.iter().max().unwrap());
+            streams[at].runs.push(run(base_ns + min_ns, base_ns + max_ns, 10 * offsets_ns.len() as u64));
+            times_ns[at].extend(offsets_ns.iter().map(|offset_ns| base_ns + offset_ns));
+        }
+        let ranges = aligned_ranges(TimeRange::new(start_ns, start_ns + length_ns), step_ns);
+        let within = |at: usize, range: TimeRange| times_ns[at].iter().filter(move |ts_ns| range.contains(**ts_ns));
+        if let Exactness::Needs(mut recount) = Exactness::of(&streams, &ranges, u64::MAX) {
+            let row = |ts_ns: &i64| model::RowRef { ts_ns: *ts_ns, body: b"0123456789", metadata: model::LabelsRef::EMPTY };
+            for (at, window) in recount.windows().into_iter().flat_map(|window| [(0, window), (1, window)]) {
+                recount.add(&streams[at].stream.labels, &model::RowColumns::from_rows(within(at, window).map(row)));
+            }
+            recount.apply(&mut streams);
+        }
+        for (at, range) in ranges.iter().flat_map(|range| [(0, *range), (1, *range)]) {
+            prop_assert_eq!(index_stats(&streams[at..=at], range).bytes, 10 * within(at, range).count() as u64);
+        }
+    }
+}

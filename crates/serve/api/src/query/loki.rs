@@ -16,6 +16,7 @@ pub mod query;
 mod query_log;
 mod selector;
 pub mod series;
+mod sizes;
 pub mod tail;
 
 use crate::query::QueryRequest;

@@ -1,7 +1,7 @@
 //! `/loki/api/v1/index/volume` and `/loki/api/v1/index/volume_range`: bytes of streams, grouped by labels.
 
 use crate::error::{HttpError, HttpResult};
-use crate::query::loki::selector;
+use crate::query::loki::{selector, sizes};
 use crate::query::{QueryRequest, json_response, limits};
 use base::unit::MS_NS;
 use http::StatusCode;
@@ -91,13 +91,15 @@ impl VolumeQuery {
         Ok(Self { range, matchers, group_by, limit, groups_max: limits.volume_max_series })
     }
 
-    /// Volumes of the groups in each of `ranges`, the largest first, and a warning if the limit on series has removed some.
+    /// Volumes of the groups in each of `ranges`, the largest first, and warnings if they are estimates or the limit on series has
+    /// removed some.
     async fn run(
         &self,
         request: &QueryRequest,
         ranges: &[TimeRange],
     ) -> HttpResult<(Vec<Volume>, Vec<String>)> {
         let streams = request.streams(Signal::Line, self.range, &self.matchers).await?;
+        let (streams, estimate) = sizes::make_exact(request, streams, ranges, &self.matchers).await?;
         let (ranges, group_by) = (ranges.to_vec(), self.group_by.clone());
         let mut lease = request.resources.memory.lease(0)?;
         let volumes = request.resources.pool.run(move || volumes(&streams, &ranges, &group_by, &mut lease));
@@ -110,7 +112,7 @@ impl VolumeQuery {
             )
         });
         volumes.truncate(self.groups_max);
-        Ok((volumes, warning.into_iter().collect()))
+        Ok((volumes, warning.into_iter().chain(estimate).collect()))
     }
 }
 
