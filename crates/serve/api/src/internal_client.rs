@@ -6,6 +6,7 @@ use crate::cluster::keep_uri;
 use crate::context::Context;
 use crate::error::HttpError;
 use crate::missing_data::MissingData;
+use crate::query::limits;
 use crate::query::tempo::streaming::HttpApi;
 use crate::shutdown::ShutdownSignal;
 use crate::tenant::{LABEL_POLICY_HEADER, Tenants};
@@ -13,6 +14,7 @@ use auth::Principal;
 use axum::body::Body;
 use axum::extract::{FromRequestParts, Request};
 use base::Lease;
+use base::unit::Period;
 use http::request::Parts;
 use http::{Extensions, HeaderMap, HeaderValue, Uri};
 use mcp::protocol::Runner;
@@ -44,6 +46,7 @@ pub struct InternalClient {
     extensions: Extensions,
     /// Reasons of the client's own request, to which those of all answers are added.
     missing: MissingData,
+    lookback: Period,
     /// Memory of the answers, until the client's request ends.
     memory: Mutex<Vec<Lease>>,
 }
@@ -52,7 +55,8 @@ impl FromRequestParts<Context> for InternalClient {
     type Rejection = HttpError;
 
     async fn from_request_parts(request: &mut Parts, context: &Context) -> Result<Self, HttpError> {
-        Tenants::from_request_parts(request, context).await?;
+        let tenants = Tenants::from_request_parts(request, context).await?;
+        let lookback = limits::strictest(context.limits(), &tenants).max_query_lookback;
         let api = request.extensions.get::<HttpApi>().cloned();
         let api = api.ok_or_else(|| base::Error::bug("this endpoint cannot call others"))?;
         let mut headers = HeaderMap::new();
@@ -68,7 +72,7 @@ impl FromRequestParts<Context> for InternalClient {
         copy::<ForwardedFor>(&request.extensions, &mut extensions);
         copy::<ClientAddress>(&request.extensions, &mut extensions);
         let Ok(missing) = MissingData::from_request_parts(request, context).await;
-        Ok(Self { api, headers, extensions, missing, memory: Mutex::default() })
+        Ok(Self { api, headers, extensions, missing, lookback, memory: Mutex::default() })
     }
 }
 
@@ -134,6 +138,10 @@ fn escape(text: &str, uri: &mut String) {
 }
 
 impl Api for InternalClient {
+    fn lookback(&self) -> Period {
+        self.lookback
+    }
+
     fn get<'a>(
         &'a self,
         path: &'a str,

@@ -23,6 +23,9 @@ pub trait Api: Send + Sync {
         path: &'a str,
         params: &'a [(&str, String)],
     ) -> BoxFuture<'a, Result<ApiAnswer, ToolError>>;
+
+    /// Returns the caller's `max_query_lookback`; 0 is no limit.
+    fn lookback(&self) -> Period;
 }
 
 /// A successful answer of the API.
@@ -179,6 +182,12 @@ impl<'a> Call<'a> {
 
     /// Queries the API for `range`.
     pub async fn get_in(&self, path: &str, range: TimeRange, params: &[(&str, String)]) -> ToolResult {
+        let lookback = self.api.lookback();
+        let is_cut = !lookback.is_zero() && range.start_ns < self.now_ns.saturating_sub(lookback.ns());
+        // The APIs of Loki, Prometheus and Tempo cut the range without a warning.
+        if is_cut && !path.starts_with("/trefoil/") {
+            self.note(format!("Data older than max_query_lookback ({lookback}) was not read."));
+        }
         let times = [("start", rfc3339(range.start_ns)), ("end", rfc3339(range.end_ns))];
         self.get(path, &[params, &times].concat()).await
     }

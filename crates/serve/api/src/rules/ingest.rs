@@ -156,12 +156,14 @@ pub async fn preview(State(context): State<Context>, request: Parts, body: Bytes
     let mut groups =
         context.services().rules.as_ref().map(|rules| rules.ruler.groups(tenant)).unwrap_or_default();
     groups.retain(|group| is_visible(group, tenants));
+    let range = limits::clamp_range(TimeRange::new(start_ns, end_ns), &limits, request.now_ns)?;
+    let lookback = limits.max_query_lookback;
     let preview = Preview {
         rules,
         hash_key: hash_key(&context),
         tenant: tenant.clone(),
         signal,
-        range: limits::clamp_range(TimeRange::new(start_ns, end_ns), &limits, request.now_ns)?,
+        range,
         read_bytes_max: (request.params.count("max_bytes", usize::MAX)? as u64).min(READ_BYTES_MAX),
         store: request.store(signal),
         dashboards: context.dashboards_of(tenants).ok(),
@@ -171,6 +173,9 @@ pub async fn preview(State(context): State<Context>, request: Parts, body: Bytes
         pool: request.resources.pool.clone(),
     };
     let mut report = preview.run().await?;
+    if range.start_ns > start_ns {
+        report.warnings.push(format!("Data older than max_query_lookback ({lookback}) was not read."));
+    }
     if tenants.is_restricted() || !tenants.permits_all_folders() {
         let text = "The preview covers only the data, dashboards and rules that you may see. The rule would apply to the whole tenant.";
         report.warnings.push(text.to_owned());

@@ -63,7 +63,7 @@ async fn index_sizes() {
     let empty = r#"{"status":"success","data":{"resultType":"vector","result":[]"#;
     good("index/volume", &[("query", r#"{app="c"}"#)], empty).await;
     bad("index/volume", &[all, ("aggregateBy", "x")], 400, "invalid aggregation option").await;
-    let steps = r#"{"status":"success","data":{"resultType":"matrix","result":[{"metric":{"app":"a"},"values":[[1741640401.999,"36"],[1741640403.999,"0"]]}]"#;
+    let steps = r#"{"status":"success","data":{"resultType":"matrix","result":[{"metric":{"app":"a"},"values":[[1741640401.999,"14"],[1741640403.999,"22"]]}]"#;
     good("index/volume_range", &[("query", r#"{app="a"}"#), ("step", "2")], steps).await;
     let shards = r#"{"shards":[{"bounds":{"max":18446744073709551615,"min":0},"stats":{"bytes":60,"chunks":2,"entries":3,"streams":2}}]}"#;
     good("index/shards", &[all, ("targetBytesPerShard", "1MB")], shards).await;
@@ -225,6 +225,15 @@ async fn tenants_are_separate_and_can_be_queried_together() {
         asked("a|b", "label/__tenant_id__/values").await.body,
         r#"{"status":"success","data":["a","b"]}"#
     );
+    for (operator, expected, other) in [("%3D", "b", "a"), ("!%3D", "a", "b")] {
+        let selector = format!("%7Bapp%3D%22x%22,original___tenant_id__{operator}%22old%22%7D");
+        for path in [format!("series?match[]={selector}&"), format!("query_range?query={selector}&")] {
+            let request = Request::get(format!("{API}/{path}{RANGE}")).header("X-Scope-OrgID", "a|b");
+            let body = send(&app, request.body(Body::empty()).unwrap()).await.body;
+            let has = |tenant: &str| body.contains(&format!(r#""__tenant_id__":"{tenant}""#));
+            assert!(has(expected) && !has(other), "{path}: {body}");
+        }
+    }
     assert_eq!(asked("a/b", "labels").await.body, "tenant ID 'a/b' contains unsupported character '/'\n");
     assert_eq!(asked("a|b", "tail").await.body, "multiple org IDs present\n");
 }
@@ -363,5 +372,22 @@ async fn agents_report_and_load_their_configuration() {
     for other in ["none", "..%2Fweb", "secret.txt"] {
         let answer = get(&app, &format!("{AGENTS}/configurations/{other}")).await;
         assert_eq!(answer.status, StatusCode::NOT_FOUND, "{other}");
+    }
+}
+
+#[tokio::test]
+async fn previews_and_tools_say_that_the_lookback_has_cut_their_range() {
+    let rule = r#"{"name":"x","signal":"logs","selector":"{app=\"a\"}","action":"drop"}"#;
+    for (lookback, is_cut) in [("10m", true), ("2d", false)] {
+        let limits = config::Limits { max_query_lookback: lookback.parse().unwrap(), ..Default::default() };
+        let context = Context::with_store(Arc::new(small_store().await), Pool::new(1).unwrap());
+        let context = context.with(|parts| parts.core.limits = limits.fixed());
+        let app = http_service(&context, &ShutdownSignal::never());
+        for (path, body) in [("ingest_preview", rule), ("tools/search", "{}")] {
+            let request = Request::post(format!("/trefoil/api/v1/{path}")).body(Body::from(body)).unwrap();
+            let answer = send(&app, request).await;
+            let has_note = answer.body.contains("older than max_query_lookback (10m)");
+            assert_eq!((answer.status, has_note), (StatusCode::OK, is_cut), "{path}: {}", answer.body);
+        }
     }
 }

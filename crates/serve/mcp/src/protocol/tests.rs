@@ -5,6 +5,10 @@ use crate::{Api, ApiAnswer};
 struct Refusing;
 
 impl Api for Refusing {
+    fn lookback(&self) -> base::unit::Period {
+        base::unit::Period(0)
+    }
+
     fn get<'a>(
         &'a self,
         path: &'a str,
