@@ -1,7 +1,7 @@
 //! `trefoil restore`: merges a state of a backup into the configured storage, and prints the report.
 
 use crate::args::RestoreOptions;
-use crate::terminal::{ProgressBar, bytes_text, count_text};
+use crate::terminal::{Colors, ProgressBar, bytes_text, count_text};
 use anyhow::{Result, bail};
 use base::Clock;
 use base::metrics::Registry;
@@ -10,6 +10,8 @@ use model::{Signal, Tenant};
 use server::RuntimeLimits;
 use server::backup::State;
 use server::restore::{Options, Outcome, Progress, ReopenedRequest, Report};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
 use store::CopyStats;
 
 /// Restores blocks and records from a folder to the configured storage.
@@ -24,7 +26,13 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
     let limits = RuntimeLimits::open(&config).ok().map(|limits| limits.by_tenant());
     let (overwrite, dry_run) = (arguments.overwrite, arguments.dry_run);
     let options = Options { tenant, overwrite, dry_run, is_offline: false, limits };
-    let report = server::restore::restore(&state, &storage, &options, &mut show_progress()).await?;
+    let report = server::restore::restore(&state, &storage, &options, &mut show_progress()).await;
+    // A restore that fails may have written files, too.
+    let user = rustix::process::geteuid().as_raw();
+    if let Some(warning) = storage.local_directory().and_then(|directory| owner_warning(directory, user)) {
+        eprintln!("{}", Colors::stderr().warning(&warning));
+    }
+    let report = report?;
     print_changes(&report, dry_run);
     println!("{} to {}", summary(&report, dry_run), storage.address());
     for note in &report.notes {
@@ -32,6 +40,16 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
     }
     print_requests(&report.reopened, dry_run, &config.compactor.delete_request_cancel_period.to_string());
     check_complete(&report, dry_run)
+}
+
+/// Returns a warning if `directory` belongs to another user than `user`, whose files a server of that owner cannot change.
+fn owner_warning(directory: &Path, user: u32) -> Option<String> {
+    let owner = directory.metadata().ok().map(|metadata| metadata.uid()).filter(|owner| *owner != user)?;
+    let directory = directory.display();
+    Some(format!(
+        "The storage belongs to user {owner}, but restored files belong to user {user}, so the server may be unable to store data beside \
+         them. After the restore, run:\n  chown -R --reference='{directory}' '{directory}'"
+    ))
 }
 
 fn show_progress() -> impl FnMut(Progress) + Send {
@@ -102,3 +120,6 @@ fn check_complete(report: &Report, dry_run: bool) -> Result<()> {
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests;
