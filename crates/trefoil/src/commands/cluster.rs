@@ -9,6 +9,7 @@ use super::time::parse_duration;
 use crate::args::{ClusterCommand, ClusterStatusOptions, ConfirmLossOptions};
 use crate::terminal::Colors;
 use anyhow::{Result, bail};
+use api::cluster::DiskReport;
 use serde::Deserialize;
 use std::time::{Duration, Instant};
 
@@ -60,7 +61,9 @@ async fn status(options: ClusterStatusOptions) -> Result<()> {
         let answer = client.get("/cluster/status", &[("wait", wait_s.to_string())]).await;
         let is_last = !options.wait || left.is_zero();
         match answer.and_then(|answer| Ok(serde_json::from_value::<Status>(answer)?)) {
-            Ok(status) if status.healthy || status.only_lost_blocks || is_last => return print(&status),
+            Ok(status) if status.healthy || status.only_lost_blocks || is_last => {
+                return print(&status, &disks(&client).await);
+            }
             Ok(status) => {
                 if shown != status.problems {
                     status.problems.iter().for_each(|problem| eprintln!("waiting: {problem}"));
@@ -75,12 +78,28 @@ async fn status(options: ClusterStatusOptions) -> Result<()> {
     }
 }
 
-fn print(status: &Status) -> Result<()> {
+/// Returns the disks of all nodes. Only administrators may list them, while everybody gets the status.
+async fn disks(client: &Client) -> Vec<DiskReport> {
+    let mut answer = client.get("/cluster/disks", &[]).await.unwrap_or_default();
+    answer.get_mut("disks").and_then(|disks| serde_json::from_value(disks.take()).ok()).unwrap_or_default()
+}
+
+fn print(status: &Status, disks: &[DiskReport]) -> Result<()> {
     for Ingester { name, state } in &status.ingesters {
         println!("{name}  {}", state.to_lowercase());
     }
     status.format.iter().for_each(format_version::print);
     status.notes.iter().for_each(|note| println!("note: {note}"));
+    for (node, warning) in disks.iter().filter_map(|disk| Some((&disk.node, disk.warning.as_ref()?))) {
+        println!("note: {node}: {} {}", warning.problem, warning.fix);
+    }
+    if status.healthy && disks.iter().any(|disk| disk.full) {
+        println!(
+            "{}",
+            Colors::stdout().warning("no data is lost, but a disk is full, so its node rejects pushes")
+        );
+        return Ok(());
+    }
     if status.healthy && status.flush_failure.is_some() {
         println!("{}", Colors::stdout().warning("no data is lost, but blocks cannot be stored"));
         return Ok(());
