@@ -18,6 +18,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub const VERSIONS_MAX: usize = 500;
 /// Former groups that a group remembers, apart from those that have a mark or are asked for.
 pub const FORMERS_MAX: usize = 32;
+/// Former groups that a group remembers after others were merged into it.
+const MERGED_FORMERS_MAX: usize = 8 * FORMERS_MAX;
 const OCCURRENCES_MAX: usize = 20;
 /// Longest message in a list or an occurrence.
 const MESSAGE_BYTES_MAX: usize = 500;
@@ -29,10 +31,19 @@ pub struct Sighting {
     pub version: String,
 }
 
+/// A trace in which the error occurred. The greatest is the best example, so the order of the fields matters.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct ExampleTrace {
+    /// The trace of a log line may have been dropped by sampling.
+    has_stored_span: bool,
+    ts_ns: i64,
+    id: TraceId,
+}
+
 /// The parts that only the detail of a group needs.
 #[derive(Clone, Default)]
 pub struct Examples {
-    /// The newest that was parsed, with its time.
+    /// The newest exception that was parsed, with its time.
     exception: Option<(i64, Exception)>,
     /// The newest first.
     occurrences: Vec<Occurrence>,
@@ -49,21 +60,60 @@ impl Examples {
 
     /// Adds the examples of another time or source.
     pub fn append(&mut self, other: Self) {
-        self.exception =
-            other.exception.into_iter().chain(self.exception.take()).max_by_key(|(ts_ns, _)| *ts_ns);
+        if let Some((ts_ns, exception)) = other.exception {
+            self.keep_newer_exception(ts_ns, exception);
+        }
         self.occurrences.extend(other.occurrences);
         self.occurrences.sort_by_key(|one| Reverse(one.time_ms));
         self.occurrences.truncate(OCCURRENCES_MAX);
     }
+
+    /// Adds an occurrence if it is among the newest. Only then is `parse` called.
+    fn add(&mut self, ts_ns: i64, context: &Context<'_>, parse: &dyn Fn() -> Exception) {
+        let time_ms = ts_ns.div_euclid(MS_NS);
+        let position = self.occurrences.partition_point(|newer| newer.time_ms >= time_ms);
+        if position >= OCCURRENCES_MAX {
+            return;
+        }
+        let exception = parse();
+        let occurrence = Occurrence {
+            time_ms,
+            message: cut(&exception.message, MESSAGE_BYTES_MAX).to_owned(),
+            trace_id: context.trace_id().map(|id| hex::encode(&id)).unwrap_or_default(),
+            instance: context.instance.to_owned(),
+            user: context.user.to_owned(),
+        };
+        self.occurrences.insert(position, occurrence);
+        self.occurrences.truncate(OCCURRENCES_MAX);
+        self.keep_newer_exception(ts_ns, exception);
+    }
+
+    fn keep_newer_exception(&mut self, ts_ns: i64, exception: Exception) {
+        let is_newer = self.exception.as_ref().is_none_or(|(newest_ns, _)| ts_ns > *newest_ns);
+        if is_newer {
+            self.exception = Some((ts_ns, exception));
+        }
+    }
+
+    /// Gives the user of `context` to the occurrences of its trace that have none.
+    fn fill_missing_users(&mut self, context: &Context<'_>) {
+        for occurrence in &mut self.occurrences {
+            let is_same_trace = !context.trace.is_empty() && occurrence.trace_id == context.trace;
+            if is_same_trace && occurrence.user.is_empty() {
+                context.user.clone_into(&mut occurrence.user);
+            }
+        }
+    }
 }
 
-/// Until [`crate::collector::Collector::join`], a group has the rows of one place as their streams state it, and no mark.
+/// The counts and examples of a group. Before [`crate::collector::Collector::join`], a group has no mark, and has only the rows
+/// of streams that state the same place.
 #[derive(Clone)]
 pub struct GroupStats {
     pub id: String,
     /// The number of the error in all places.
     pub error: u64,
-    /// The numbers that earlier releases give its occurrences. They did not see crashes at the level of another line.
+    /// The group numbers that earlier releases give its occurrences. A crash that was joined to a line of another level has none.
     pub formers: BTreeSet<u64>,
     pub aliases: Aliases,
     pub merged_ids: Vec<String>,
@@ -79,10 +129,11 @@ pub struct GroupStats {
     pub matches_search: bool,
     pub first: Sighting,
     pub last: Sighting,
+    /// The state that a user has set, and the time of that in Unix milliseconds.
     pub mark: Option<(MarkState, i64)>,
     /// The first occurrence after the group was resolved.
     pub returned_ns: Option<i64>,
-    /// The same for each resolution that may turn out to be its mark, by the time of the resolution in milliseconds.
+    /// The first occurrence after each resolution that may become its mark, by the time of the resolution in milliseconds.
     pub returns_ns: BTreeMap<i64, Option<i64>>,
     pub users: Users,
     /// Occurrences by version.
@@ -95,12 +146,11 @@ pub struct GroupStats {
     message: String,
     pattern: String,
     top_frame: String,
-    /// The greatest is the best: one whose span is stored, and then the newest.
-    trace: Option<(bool, i64, TraceId)>,
+    trace: Option<ExampleTrace>,
 }
 
 impl GroupStats {
-    /// A group without occurrences, which are counted in the empty histogram `steps`.
+    /// Creates a group without occurrences. `steps` is the empty histogram in which they will be counted.
     pub fn new(
         error: u64,
         service: &ServiceId,
@@ -149,14 +199,11 @@ impl GroupStats {
 
     /// Adds the occurrences of the same error in another slice of time, from streams with other labels, or of a merged group.
     pub fn merge(&mut self, other: &Self) {
-        other.returns_ns.values().flatten().for_each(|ts_ns| self.note_return(*ts_ns));
-        if other.first.ts_ns <= other.last.ts_ns {
-            self.see(other.first.ts_ns, &other.first.version);
-            self.see(other.last.ts_ns, &other.last.version);
-        }
-        // Traces may be sampled and logs are not.
-        if (self.signal, other.signal) == (Signal::Span, Signal::Line) {
-            (self.signal, self.query) = (Signal::Line, other.query.clone());
+        self.merge_times(other);
+        // Traces may be sampled and logs are not, so the query for the log lines finds more occurrences.
+        if self.signal == Signal::Span && other.signal == Signal::Line {
+            self.signal = Signal::Line;
+            self.query = other.query.clone();
         }
         self.count += other.count;
         self.matches_search |= other.matches_search;
@@ -164,12 +211,26 @@ impl GroupStats {
         if let Some(others) = &other.examples {
             self.examples.get_or_insert_default().append(Examples::clone(others));
         }
-        let room = (8 * FORMERS_MAX).saturating_sub(self.formers.len());
+        let room = MERGED_FORMERS_MAX.saturating_sub(self.formers.len());
         self.formers.extend(other.formers.iter().take(room));
         self.trace = self.trace.max(other.trace);
         self.users.merge(&other.users);
         self.histogram.merge(&other.histogram);
-        other.versions.iter().for_each(|(version, count)| self.count_version(version, *count));
+        for (version, count) in &other.versions {
+            self.count_version(version, *count);
+        }
+    }
+
+    /// Takes the returns and the first and last occurrence of `other`.
+    fn merge_times(&mut self, other: &Self) {
+        for ts_ns in other.returns_ns.values().flatten() {
+            self.note_return(*ts_ns);
+        }
+        let was_seen = other.first.ts_ns <= other.last.ts_ns;
+        if was_seen {
+            self.see(other.first.ts_ns, &other.first.version);
+            self.see(other.last.ts_ns, &other.last.version);
+        }
     }
 
     fn count_version(&mut self, version: &str, count: u64) {
@@ -185,34 +246,40 @@ impl GroupStats {
         let names = [&self.id, &self.kind, &self.short_kind, &self.top_frame];
         let texts = [&self.title, &self.message, &self.pattern, &self.query.text];
         let versions = [&self.first.version, &self.last.version].into_iter().chain(self.versions.keys());
-        let all = names.into_iter().chain(texts).chain(versions);
-        all.map(|text| text.capacity() + 2 * size_of::<String>()).sum::<usize>()
-            + self.histogram.values.len() * size_of::<u32>()
-            + self.formers.len() * 2 * size_of::<u64>()
-            + text_bytes(&self.service)
-            + self.users.held_bytes()
+        let strings = names.into_iter().chain(texts).chain(versions);
+        let string_bytes: usize = strings.map(|text| text.capacity() + 2 * size_of::<String>()).sum();
+        let histogram_bytes = self.histogram.values.len() * size_of::<u32>();
+        let former_bytes = self.formers.len() * 2 * size_of::<u64>();
+        string_bytes + histogram_bytes + former_bytes + text_bytes(&self.service) + self.users.held_bytes()
     }
 
     /// Sets the mark, after the occurrences in the range were added. Summaries know no resolutions, so a return in them is an
     /// occurrence after the mark, but perhaps not the first.
     pub fn set_mark(&mut self, mark: Option<&Mark>) {
         let mark = mark.map(|mark| (mark.state, mark.time_ms));
-        if std::mem::replace(&mut self.mark, mark) != mark {
+        if self.mark != mark {
+            self.mark = mark;
             self.returned_ns = None;
         }
-        let returns_ns = std::mem::take(&mut self.returns_ns).into_values().flatten();
-        let ends_ns = [self.first.ts_ns, self.last.ts_ns].into_iter().filter(|_| self.count > 0);
-        Vec::from_iter(ends_ns.chain(returns_ns)).into_iter().for_each(|ts_ns| self.note_return(ts_ns));
+        let mut known_times_ns = Vec::from_iter(std::mem::take(&mut self.returns_ns).into_values().flatten());
+        if self.count > 0 {
+            known_times_ns.extend([self.first.ts_ns, self.last.ts_ns]);
+        }
+        for ts_ns in known_times_ns {
+            self.note_return(ts_ns);
+        }
     }
 
-    /// Takes the occurrence at `ts_ns` for the return after each earlier resolution, unless an earlier one is known.
+    /// Records the occurrence at `ts_ns` as the return after each resolution before it, unless an earlier return is known.
     fn note_return(&mut self, ts_ns: i64) {
         let time_ms = ts_ns.div_euclid(MS_NS);
-        let is_after_mark =
-            self.mark.is_some_and(|(state, marked_ms)| state == MarkState::Resolved && time_ms > marked_ms);
-        let own = is_after_mark.then_some(&mut self.returned_ns);
-        for first_ns in self.returns_ns.range_mut(..time_ms).map(|(_, first_ns)| first_ns).chain(own) {
-            *first_ns = Some(first_ns.map_or(ts_ns, |first_ns| first_ns.min(ts_ns)));
+        for (_, first_ns) in self.returns_ns.range_mut(..time_ms) {
+            keep_earlier(first_ns, ts_ns);
+        }
+        if let Some((MarkState::Resolved, resolved_ms)) = self.mark
+            && time_ms > resolved_ms
+        {
+            keep_earlier(&mut self.returned_ns, ts_ns);
         }
     }
 
@@ -233,35 +300,18 @@ impl GroupStats {
         self.see(ts_ns, context.version);
         self.change_count(ts_ns, 1);
         self.count_version(context.version, 1);
-        let Some(examples) = &mut self.examples else { return };
-        let time_ms = ts_ns.div_euclid(MS_NS);
-        let position = examples.occurrences.partition_point(|newer| newer.time_ms >= time_ms);
-        if position < OCCURRENCES_MAX {
-            let exception = exception();
-            let occurrence = Occurrence {
-                time_ms,
-                message: cut(&exception.message, MESSAGE_BYTES_MAX).to_owned(),
-                trace_id: context.trace_id().map(|id| hex::encode(&id)).unwrap_or_default(),
-                instance: context.instance.to_owned(),
-                user: context.user.to_owned(),
-            };
-            examples.occurrences.insert(position, occurrence);
-            examples.occurrences.truncate(OCCURRENCES_MAX);
-            if examples.exception.as_ref().is_none_or(|(newest_ns, _)| *newest_ns < ts_ns) {
-                examples.exception = Some((ts_ns, exception));
-            }
+        if let Some(examples) = &mut self.examples {
+            examples.add(ts_ns, context, exception);
         }
     }
 
     /// Takes the user and the trace of an occurrence, also of a second report of it. Returns whether the user is new.
     pub fn add_context(&mut self, ts_ns: i64, context: &Context<'_>, signal: Signal) -> bool {
-        self.trace = self.trace.max(context.trace_id().map(|id| (signal == Signal::Span, ts_ns, id)));
+        let has_stored_span = signal == Signal::Span;
+        let trace = context.trace_id().map(|id| ExampleTrace { has_stored_span, ts_ns, id });
+        self.trace = self.trace.max(trace);
         if let Some(examples) = &mut self.examples {
-            let same_trace = examples
-                .occurrences
-                .iter_mut()
-                .filter(|one| !one.trace_id.is_empty() && one.trace_id == context.trace);
-            same_trace.filter(|one| one.user.is_empty()).for_each(|one| one.user = context.user.to_owned());
+            examples.fill_missing_users(context);
         }
         !context.user.is_empty() && self.users.add(context.user)
     }
@@ -295,7 +345,7 @@ impl GroupStats {
     }
 
     pub fn trace_id(&self) -> String {
-        self.trace.map(|(_, _, id)| hex::encode(&id)).unwrap_or_default()
+        self.trace.map(|trace| hex::encode(&trace.id)).unwrap_or_default()
     }
 
     pub fn answer(&self, is_new: bool) -> Group {
@@ -325,26 +375,40 @@ impl GroupStats {
     }
 
     pub fn detail(&self, is_new: bool, log_selector: String, notes: Vec<String>) -> Detail {
-        let none = Examples::default();
-        let examples = self.examples.as_deref().unwrap_or(&none);
-        let exception = examples.exception.clone().unwrap_or_default().1;
-        let Exception { kind, message, stack_trace, frames, causes, .. } = exception;
-        let versions =
-            self.versions.iter().map(|(value, count)| VersionCount { value: value.clone(), count: *count });
-        let mut versions: Vec<VersionCount> = versions.collect();
-        versions.sort_by_key(|version| Reverse(version.count));
-        let group = self.answer(is_new);
-        let group = if examples.is_empty() { group } else { Group { kind, message, ..group } };
+        let no_examples = Examples::default();
+        let examples = self.examples.as_deref().unwrap_or(&no_examples);
+        let (_, newest) = examples.exception.clone().unwrap_or_default();
+        let mut group = self.answer(is_new);
+        if !examples.is_empty() {
+            // The type and the message must be those of the stack trace that is shown.
+            group.kind = newest.kind;
+            group.message = newest.message;
+        }
         Detail {
             group,
             log_selector,
-            stack_trace,
-            frames,
-            causes,
-            versions,
+            stack_trace: newest.stack_trace,
+            frames: newest.frames,
+            causes: newest.causes,
+            versions: self.versions_by_count(),
             occurrences: examples.occurrences.clone(),
             notes,
         }
+    }
+
+    /// The versions, the most frequent first.
+    fn versions_by_count(&self) -> Vec<VersionCount> {
+        let counts =
+            self.versions.iter().map(|(value, count)| VersionCount { value: value.clone(), count: *count });
+        let mut versions = Vec::from_iter(counts);
+        versions.sort_by_key(|version| Reverse(version.count));
+        versions
+    }
+}
+
+fn keep_earlier(first_ns: &mut Option<i64>, ts_ns: i64) {
+    if first_ns.is_none_or(|known_ns| ts_ns < known_ns) {
+        *first_ns = Some(ts_ns);
     }
 }
 
