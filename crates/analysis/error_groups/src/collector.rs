@@ -18,7 +18,7 @@ use crate::context::{Context, USER_ATTRIBUTES};
 use crate::group::GroupStats;
 use crate::marks::Marks;
 use crate::merges::Merges;
-use crate::pairing::Pairing;
+use crate::pairing::{Pairing, Recording};
 use crate::regrouping::FormerGroups;
 use crate::services::{Services, Source};
 use crate::{Histogram, Request, id, search_query};
@@ -27,7 +27,7 @@ use classify::Class;
 use exceptions::{ErrorAttributes, Exception, FINGERPRINT_FIELD, custom_fingerprint};
 use model::attribute::Value;
 use model::service::ServiceId;
-use model::span::Event;
+use model::span::{Event, TraceId};
 use model::{DETECTED_LEVEL, RowRef, Run, RunRows, Signal, SpanColumns, SpanRef, TimeRange};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -418,7 +418,8 @@ impl Collector {
             if self.is_looking_back {
                 self.see(class, report.ts_ns, &context);
             } else {
-                let (number, is_counted) = self.pair(span, class.number, report.ts_ns);
+                let recording = Recording::new(span, if message.is_empty() { stack } else { message });
+                let (number, is_counted) = self.pair(span.trace_id(), class.number, report.ts_ns, recording);
                 self.has_events = true;
                 if !self.counted.contains(span.start_ns()) {
                     continue;
@@ -435,16 +436,16 @@ impl Collector {
     }
 
     /// The group that an event of the group `number` belongs to, and whether it is an occurrence that is not counted yet.
-    fn pair(&mut self, span: SpanRef<'_>, number: u64, ts_ns: i64) -> (u64, bool) {
+    fn pair(&mut self, trace: TraceId, number: u64, ts_ns: i64, recording: Recording) -> (u64, bool) {
         let Some(event) = self.groups.get(&number) else { return (number, false) };
-        if !self.pairing.add_event(span.trace_id(), number, ts_ns) {
+        if !self.pairing.add_event(trace, number, ts_ns, recording) {
             return (number, false);
         }
         let is_similar = |other| self.groups.get(&other).is_some_and(|other| other.may_report(event));
         let twins = self.groups.range(id::related(number)).filter_map(|(key, other)| {
             (*key != number && other.error == event.error && other.may_share_service(event)).then_some(*key)
         });
-        let Some(line) = self.pairing.take_line(span.trace_id(), number, ts_ns, twins, &is_similar) else {
+        let Some(line) = self.pairing.take_line(trace, number, ts_ns, twins, &is_similar) else {
             return (number, true);
         };
         if !line.has_trace {

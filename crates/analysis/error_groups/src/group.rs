@@ -325,9 +325,21 @@ impl GroupStats {
 
     /// Whether a line of this group may be the report of an event of the group `event` in the same trace.
     pub fn may_report(&self, event: &Self) -> bool {
-        let has_type = !self.short_kind.is_empty() && self.short_kind == event.short_kind;
-        self.may_share_service(event)
-            && (has_type || (!event.pattern.is_empty() && self.pattern.contains(&event.pattern)))
+        let has_same_type = !self.short_kind.is_empty() && self.short_kind == event.short_kind;
+        self.may_share_service(event) && (has_same_type || self.quotes_message_of(event))
+    }
+
+    fn quotes_message_of(&self, event: &Self) -> bool {
+        if event.pattern.is_empty() {
+            return false;
+        }
+        let have_stack_traces = self.language.is_some() && event.language.is_some();
+        if have_stack_traces {
+            // Loggers append the messages of causes. A cause is another exception, and must leave the line to the event of its own.
+            self.pattern.starts_with(&event.pattern)
+        } else {
+            self.pattern.contains(&event.pattern)
+        }
     }
 
     /// Whether the labels of both groups may be those of one service.

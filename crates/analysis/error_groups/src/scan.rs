@@ -110,7 +110,12 @@ impl Reader {
                     names: Some(
                         USER_ATTRIBUTES.into_iter().chain([FINGERPRINT_FIELD]).map(str::to_owned).collect(),
                     ),
-                    spans: Some(SpanFields { details: true, ..SpanFields::default() }),
+                    spans: Some(SpanFields {
+                        details: true,
+                        durations: true,
+                        parents: true,
+                        ..SpanFields::default()
+                    }),
                     ..Reduction::default()
                 };
                 let spans =

@@ -1,3 +1,5 @@
+mod pairing;
+
 use super::*;
 use base::unit::{HOUR_NS, MINUTE_NS, MS_NS};
 use model::attribute::Value;
@@ -95,8 +97,13 @@ impl World {
         let text = |name: &str, value: &str| vec![(name.to_owned(), Value::String(value.to_owned()))];
         let mut span =
             Span { trace_id: trace.to_be_bytes(), span_id: ts_ns.to_be_bytes(), start_ns, ..Span::default() };
+        span.name = format!("step at {ts_ns}");
         span.attributes = text("enduser.id", &format!("user{trace}"));
         span.details.events.push(Event { ts_ns, attributes: text(name, value), ..Event::default() });
+        self.append_span(labels, &span).await;
+    }
+
+    async fn append_span(&self, labels: &[(&str, &str)], span: &Span) {
         let (mut body, metadata) = (Vec::new(), span.metadata());
         span.encode_body(&mut body);
         let row = RowRef { ts_ns: span.start_ns, body: &body, metadata: metadata.as_ref() };
