@@ -3,6 +3,10 @@
 //! PromQL would hold all samples at once, and its `increase` needs windows of several samples, which blur the
 //! start of a failure.
 
+mod native;
+
+pub use native::HistogramPart;
+
 use crate::context::{Context, Sink, too_many};
 use crate::grid::{self, spread, step_of};
 use base::unit::{MINUTE_NS, SECOND_NS};
@@ -63,6 +67,8 @@ struct Partial {
 struct Reducer {
     grid: Grid,
     reading: Reading,
+    /// Set if native histograms are read instead of floats.
+    part: Option<HistogramPart>,
     series: HashMap<(usize, Labels), Partial>,
     series_max: usize,
     samples: usize,
@@ -81,6 +87,17 @@ pub async fn read(
     reading: Reading,
     series_max: usize,
 ) -> Result<Metric> {
+    read_part(context, selector, None, reading, series_max).await
+}
+
+/// Reads `part` of the native histograms of `selector`, or its floats if `part` is `None`.
+pub async fn read_part(
+    context: &Context<'_>,
+    selector: &Selector,
+    part: Option<HistogramPart>,
+    reading: Reading,
+    series_max: usize,
+) -> Result<Metric> {
     let margin_ns = if reading == Reading::Gauge { 0 } else { MARGIN_NS };
     let range =
         TimeRange::new(context.range.start_ns - margin_ns, context.range.end_ns.saturating_add(margin_ns));
@@ -95,7 +112,7 @@ pub async fn read(
     let (grid, memory, now_ns) = (context.grid, context.lease()?, context.now_ns);
     let samples_max = if context.is_overview { usize::MAX } else { SAMPLES_MAX };
     let reducer =
-        Reducer { grid, reading, series: HashMap::new(), series_max, samples: 0, samples_max, memory };
+        Reducer { grid, reading, part, series: HashMap::new(), series_max, samples: 0, samples_max, memory };
     let reducer = context.scan(selection, reducer).await?;
     context.reader.pool.run(move || reducer.finish(now_ns)).await
 }
@@ -106,7 +123,26 @@ impl Sink for Reducer {
         if self.samples > self.samples_max {
             return Err(too_many(self.samples_max, "samples"));
         }
-        let (grid, reading, key) = (self.grid, self.reading, (tenant, run.stream.labels.clone()));
+        if let Some(part) = self.part {
+            let histograms = native::Histograms::of_run(run);
+            for (labels, values) in histograms.series(part, &run.stream.labels) {
+                self.add_values(tenant, labels, &histograms.ts_ns, &values)?;
+            }
+            return Ok(());
+        }
+        let labels = run.stream.labels.clone();
+        if let Some((ts_ns, values)) = run.rows.floats() {
+            return self.add_values(tenant, labels, ts_ns, values);
+        }
+        let values: Vec<f64> =
+            run.rows.rows().map(|row| decode_float(row.body).unwrap_or(f64::NAN)).collect();
+        self.add_values(tenant, labels, run.rows.ts_ns(), &values)
+    }
+}
+
+impl Reducer {
+    fn add_values(&mut self, tenant: usize, labels: Labels, ts_ns: &[i64], values: &[f64]) -> Result<()> {
+        let (grid, reading, key) = (self.grid, self.reading, (tenant, labels));
         let mut bytes = size_of::<(Point, Point)>();
         if !self.series.contains_key(&key) {
             if self.series.len() >= self.series_max {
@@ -121,18 +157,10 @@ impl Sink for Reducer {
             ends: Vec::new(),
             newest: [None; 2],
         });
-        if let Some((ts_ns, values)) = run.rows.floats() {
-            partial.add_run(grid, reading, ts_ns, values);
-        } else {
-            let values: Vec<f64> =
-                run.rows.rows().map(|row| decode_float(row.body).unwrap_or(f64::NAN)).collect();
-            partial.add_run(grid, reading, run.rows.ts_ns(), &values);
-        }
+        partial.add_run(grid, reading, ts_ns, values);
         Ok(())
     }
-}
 
-impl Reducer {
     fn finish(self, now_ns: i64) -> Metric {
         let Self { grid, reading, series, memory, .. } = self;
         let mut partials: Vec<(Labels, Partial)> =

@@ -6,7 +6,7 @@ mod tally;
 
 use crate::context::Context;
 use crate::inventory::Inventory;
-use crate::metric::{self, Metric, Reading, SERIES_MAX};
+use crate::metric::{self, HistogramPart, Metric, Reading, SERIES_MAX};
 use base::{ErrorKind, Result};
 use diagnosis::observations::{Aggregates, Calls, Instance, Name, Requests};
 use integrations::meanings::{self, Histogram, Selector, Source};
@@ -68,7 +68,7 @@ impl MetricTraffic {
         inventory: &Inventory,
         meanings: Vec<&meanings::Requests>,
     ) -> Result<()> {
-        for meaning in meanings {
+        for meaning in &with_native_forms(meanings) {
             let Some(count) = inventory.stored(&meaning.count) else { continue };
             let part = format!("The requests in {}", count.name);
             let read = Box::pin(read_requests(context, inventory, (meaning, count), &self.known)).await;
@@ -114,9 +114,13 @@ pub fn selectors(inventory: &Inventory) -> Vec<Selector> {
         .iter()
         .any(|one| one.source == Source::Spans && inventory.stored(&one.count).is_some());
     let is_read = |source: Source| (source == Source::Spans) == has_span_metrics;
-    for one in meanings.requests.iter().chain(&inventory.unknown_counters).filter(|one| is_read(one.source)) {
-        selectors.extend([Some(one.count.clone()), one.failures.clone()]);
-        selectors.push(part_of(one.duration.as_ref(), "sum", &one.count));
+    let requests = meanings.requests.iter().chain(&inventory.unknown_counters);
+    for one in with_native_forms(requests.filter(|one| is_read(one.source))) {
+        selectors.extend([
+            Some(one.count.clone()),
+            one.failures.clone(),
+            durations_of(&one, HistogramPart::Sum),
+        ]);
     }
     for one in meanings.calls.iter().filter(|one| one.source == Source::Spans || is_read(one.source)) {
         selectors.extend([Some(one.count.clone()), one.failures.clone()]);
@@ -124,6 +128,20 @@ pub fn selectors(inventory: &Inventory) -> Vec<Selector> {
         selectors.extend(durations.map(|duration| part_of(duration.as_ref(), "sum", &one.count)));
     }
     selectors.iter().flatten().filter_map(|selector| inventory.stored(selector)).collect()
+}
+
+/// Each meaning, followed by its form for a native histogram. A service that sends both counts by the first.
+fn with_native_forms<'a>(all: impl IntoIterator<Item = &'a meanings::Requests>) -> Vec<meanings::Requests> {
+    all.into_iter().flat_map(|one| [Some(one.clone()), one.native_form()]).flatten().collect()
+}
+
+/// The metric that has the sums or the buckets of the durations of requests.
+fn durations_of(meaning: &meanings::Requests, part: HistogramPart) -> Option<Selector> {
+    if meaning.is_native() {
+        Some(meaning.count.clone())
+    } else {
+        part_of(meaning.duration.as_ref(), part.suffix(), &meaning.count)
+    }
 }
 
 /// The sums or the buckets of a histogram, with the conditions of the counter `count`.
@@ -142,6 +160,20 @@ async fn increases(
     metric::read(context, &stored, Reading::Increase, series_max).await.map(Some)
 }
 
+/// Increases of `part` of the durations of requests; `None` if there is no such metric.
+async fn duration_increases(
+    context: &Context<'_>,
+    inventory: &Inventory,
+    meaning: &meanings::Requests,
+    part: HistogramPart,
+    series_max: usize,
+) -> Result<Option<Metric>> {
+    let selector = durations_of(meaning, part);
+    let Some(stored) = selector.and_then(|selector| inventory.stored(&selector)) else { return Ok(None) };
+    let native_part = meaning.is_native().then_some(part);
+    metric::read_part(context, &stored, native_part, Reading::Increase, series_max).await.map(Some)
+}
+
 /// The requests of the services that are not `known`, by operation and by instance. `count` is the stored counter.
 async fn read_requests(
     context: &Context<'_>,
@@ -149,7 +181,8 @@ async fn read_requests(
     (meaning, count): (&meanings::Requests, Selector),
     known: &BTreeSet<Name>,
 ) -> Result<(Vec<Requests>, Vec<Instance>)> {
-    let counts = metric::read(context, &count, Reading::Increase, SERIES_MAX).await?;
+    let part = meaning.is_native().then_some(HistogramPart::Count);
+    let counts = metric::read_part(context, &count, part, Reading::Increase, SERIES_MAX).await?;
     let (grid, series) = (context.grid, counts.series.len());
     let mut tally = Tally::new(context, inventory, meaning, known);
     let mut tally = context
@@ -170,12 +203,13 @@ async fn read_requests(
             count.name
         ));
     }
-    let part = |part| part_of(meaning.duration.as_ref(), part, &count);
     let failures = increases(context, inventory, meaning.failures.clone(), SERIES_MAX).await?;
-    let sums = increases(context, inventory, part("sum"), SERIES_MAX).await?;
+    let sums = duration_increases(context, inventory, meaning, HistogramPart::Sum, SERIES_MAX).await?;
     let mut buckets = None;
     if series <= COUNTERS_WITH_BUCKETS_MAX && !context.is_day_before && !context.is_overview {
-        buckets = match increases(context, inventory, part("bucket"), BUCKETS_MAX).await {
+        buckets = match duration_increases(context, inventory, meaning, HistogramPart::Buckets, BUCKETS_MAX)
+            .await
+        {
             // Means tell of latency without them.
             Err(error) if error.kind() == ErrorKind::Limit => None,
             other => other?,

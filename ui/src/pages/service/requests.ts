@@ -16,7 +16,8 @@ export const QUANTILES = [0.5, 0.95, 0.99]
 /** Metrics of requests under the names that a library or a standard gives them. */
 interface Family {
   counter: string
-  buckets: string
+  /** Missing if `counter` is a native histogram, which has its own buckets. */
+  buckets?: string
   /** Selects the requests that a service handles. */
   selector: (service: string) => string
   /** Each selects the failed requests; a program has one of these labels. */
@@ -35,15 +36,17 @@ const SPAN_METRICS: Family = {
   route: 'span_name',
 }
 
+const HTTP_SERVER: Family = {
+  counter: 'http_server_request_duration_seconds',
+  selector: ofJob,
+  failed: ['http_response_status_code=~"5.."'],
+  route: 'http_route',
+}
+
 const FAMILIES: Family[] = [
   SPAN_METRICS,
-  {
-    counter: 'http_server_request_duration_seconds_count',
-    buckets: 'http_server_request_duration_seconds_bucket',
-    selector: ofJob,
-    failed: ['http_response_status_code=~"5.."'],
-    route: 'http_route',
-  },
+  { ...HTTP_SERVER, counter: `${HTTP_SERVER.counter}_count`, buckets: `${HTTP_SERVER.counter}_bucket` },
+  HTTP_SERVER,
   {
     counter: 'http_requests_total',
     buckets: 'http_request_duration_seconds_bucket',
@@ -117,23 +120,26 @@ const spanQueries = (service: string, condition: string, by: string): Queries =>
   latency: `${spansQuery(service, REQUESTS, condition)} | quantile_over_time(duration, ${QUANTILES.join(', ')})${by}`,
 })
 
-/** PromQL. The latency is given as buckets with the label `le`. Without `windowS`, the window follows the step and the samples. */
+/**
+ * PromQL. The latency is given as buckets with the label `le` or, for a native histogram, as quantiles with the label `p`. Without
+ * `windowS`, the window follows the step and the samples.
+ */
 function metricQueries(family: Family, service: string, condition: string, by: string, windowS?: number): Queries {
   const window = windowS === undefined ? '$__rate_interval' : `${Math.max(WINDOW_S_MIN, windowS)}s`
   const rate = (metric: string, more = '') =>
     `rate(${metric}{${[family.selector(service), condition, more].filter(Boolean).join(', ')}}[${window}])`
+  const all = `sum by (${by}) (${rate(family.counter)})`
+  const failed = `sum by (${by}) (${family.failed.map((failed) => rate(family.counter, failed)).join(' or ')})`
+  if (family.buckets) return { rates: [all, failed], latency: `sum by (le, ${by}) (${rate(family.buckets)})` }
   return {
-    rates: [
-      `sum by (${by}) (${rate(family.counter)})`,
-      `sum by (${by}) (${family.failed.map((failed) => rate(family.counter, failed)).join(' or ')})`,
-    ],
-    latency: `sum by (le, ${by}) (${rate(family.buckets)})`,
+    rates: [`histogram_count(${all})`, `histogram_count(${failed})`],
+    latency: QUANTILES.map((p) => `label_replace(histogram_quantile(${p}, ${all}), "p", "${p}", "", "")`).join(' or '),
   }
 }
 
 /** Seconds in the order of QUANTILES, from the result of a query for the latency of one route at one time. */
 function latenciesOf(values: InstantValue[], family: Family | undefined): (number | undefined)[] {
-  if (!family) return QUANTILES.map((p) => values.find(({ labels }) => Number(labels.p) === p)?.value)
+  if (!family?.buckets) return QUANTILES.map((p) => values.find(({ labels }) => Number(labels.p) === p)?.value)
   const buckets = values.map(({ labels, value }) => ({ le: labels.le ?? '', count: value }))
   return QUANTILES.map((p) => quantileOf(p, buckets))
 }

@@ -1,11 +1,11 @@
 //! Adds up the series of one meaning by service, and by operation and instance.
 
 use super::attribution::{self, named, service_pair};
-use super::part_of;
+use super::durations_of;
 use crate::context::Context;
 use crate::inventory::{Inventory, Scope};
 use crate::measures::NODE;
-use crate::metric::Metric;
+use crate::metric::{HistogramPart, Metric};
 use crate::namesakes::{any_of, place_label_names};
 use crate::{grid, instances};
 use diagnosis::observations::{Grid, Instance, Name, OTHER_OPERATIONS, Requests, Series};
@@ -71,7 +71,7 @@ impl Tally {
         meaning: &meanings::Requests,
         known: &BTreeSet<Name>,
     ) -> Self {
-        let sums = part_of(meaning.duration.as_ref(), "sum", &meaning.count);
+        let sums = durations_of(meaning, HistogramPart::Sum);
         Self {
             grid: context.grid,
             scope: inventory.scope.clone(),
@@ -240,15 +240,31 @@ impl Tally {
         let route = route.and_then(|label| any_of(label, [&operation.to_owned()]).ok());
         let own: Vec<Matcher> = identity.chain(route).collect();
         let rate = |selector: &Selector| format!("rate({}[5m])", selector.and(&own));
+        let part_rate = |selector: &Selector, part: HistogramPart| {
+            if self.meaning.is_native() {
+                format!("histogram_{}({})", part.suffix(), rate(selector))
+            } else {
+                rate(selector)
+            }
+        };
         let [count, failures, sums] = &self.stored;
         let met = service
             .failures
             .iter()
             .filter_map(|position| Some(count.as_ref()?.and(&self.failed[*position].0)));
-        let failed: Vec<String> = met.chain(failures.clone()).map(|selector| rate(&selector)).collect();
+        let failed: Vec<String> = met
+            .map(|selector| part_rate(&selector, HistogramPart::Count))
+            .chain(failures.iter().map(rate))
+            .collect();
         let failed = (!failed.is_empty()).then(|| format!("sum({})", failed.join(" or ")));
         let durations = sums.as_ref().zip(count.as_ref());
-        let durations = durations.map(|(sums, count)| format!("sum({}) / sum({})", rate(sums), rate(count)));
+        let durations = durations.map(|(sums, count)| {
+            format!(
+                "sum({}) / sum({})",
+                part_rate(sums, HistogramPart::Sum),
+                part_rate(count, HistogramPart::Count)
+            )
+        });
         let query = |text| Query { language: Language::Promql, text };
         (failed.map(query), durations.map(query))
     }

@@ -85,6 +85,42 @@ async fn a_request_counts_once_however_many_programs_see_it() {
 }
 
 #[tokio::test]
+async fn native_histograms_count_requests_beside_classic_ones() {
+    use model::sample::{Buckets, Histogram, Sample};
+    let world = World::new();
+    // 60 requests a minute of 30 ms each, in the bucket from 1/64 to 1/32 s.
+    let row = |minute: i64| {
+        let count = minute as f64 * 60.0;
+        let positive = Buckets { spans: vec![(-5, 1)], counts: vec![count] };
+        let histogram = Histogram { count, sum: count * 0.03, positive, ..Histogram::default() };
+        let mut body = Vec::new();
+        Sample::Histogram(Box::new(histogram)).encode(&mut body);
+        (START_NS + minute * MINUTE_NS, body, Labels::default())
+    };
+    for labels in ["job=native,code=200", "job=native,code=500", "job=both,code=200"] {
+        let text = format!("http_server_request_duration_seconds{{{labels}}}");
+        world.append(Signal::Sample, &series(&text), (0..61).map(row).collect()).await;
+    }
+    world
+        .counters(&[
+            "http_server_request_duration_seconds_count{job=both,code=200}",
+            "http_server_request_duration_seconds{job=summary,quantile=0.5}",
+        ])
+        .await;
+    assert_eq!(world.rates().await, ["both 1 0", "native 2 1"]);
+    let all = world.observe().await.aggregates.unwrap().requests;
+    let native = all.iter().find(|one| &*one.service == "native").unwrap();
+    assert_eq!((native.seconds[100] / native.count[100] * 1e3).round(), 30.0);
+    assert!((1.0 / 64.0..=1.0 / 32.0).contains(&native.p95_seconds[100]), "{}", native.p95_seconds[100]);
+    let rate = r#"rate(http_server_request_duration_seconds{job="native"}[5m])"#;
+    assert_eq!(
+        native.durations_query.as_ref().unwrap().text,
+        format!("sum(histogram_sum({rate})) / sum(histogram_count({rate}))")
+    );
+    assert!(native.failures_query.as_ref().unwrap().text.starts_with("sum(histogram_count(rate("));
+}
+
+#[tokio::test]
 async fn requests_have_durations_and_queries() {
     let world = World::new();
     world

@@ -74,6 +74,19 @@ impl Requests {
             operation: usual_operation_labels(),
         }
     }
+
+    /// The same meaning for a native histogram, if `count` is the `_count` of a classic one.
+    pub fn native_form(&self) -> Option<Self> {
+        let name = self.duration.as_ref()?.name.as_str();
+        let is_histogram_count = self.count.name.strip_suffix("_count") == Some(name);
+        is_histogram_count
+            .then(|| Self { count: Selector::of_name(name).and(&self.count.conditions), ..self.clone() })
+    }
+
+    /// Whether `count` is a native histogram, which has the counts and the durations in one series.
+    pub fn is_native(&self) -> bool {
+        self.duration.as_ref().is_some_and(|histogram| histogram.name == self.count.name)
+    }
 }
 
 /// A counter of the calls from one service to another. The keys that [`Requests`] has too mean the same.
