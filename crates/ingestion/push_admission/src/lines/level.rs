@@ -94,8 +94,14 @@ impl LevelDetector {
     ) -> &'s [u8] {
         let hints = own.or_shared(shared);
         let field = hints.field.map(|(_, value)| value);
-        // A word that is no known level is kept, as in Loki.
-        if let Some(word) = hints.detected.or(label).or(field.filter(|value| !log_level::is_number(value))) {
+        // A word that is no known level is kept, as in Loki. It must not hide an error, though: an attribute such as
+        // `level=gold` belongs to the application.
+        let is_error = || {
+            hints.severity_number.is_some_and(|number| matches!(severity_level(number), "error" | "fatal"))
+        };
+        let is_level =
+            |value: &&[u8]| !log_level::is_number(value) && (canonical(value).is_some() || !is_error());
+        if let Some(word) = hints.detected.or(label).or_else(|| field.filter(is_level)) {
             return canonical(word).map_or(word, str::as_bytes);
         }
         match (hints.severity_number, hints.stated) {

@@ -168,6 +168,10 @@ fn hints_count_before_the_text() {
     assert_eq!(level(None, &[("severity_text", "WARN"), ("severity_number", "1")], &[]), "warn");
     assert_eq!(level(None, &[("severity_text", "WARN")], &[("level", "Fatal")]), "fatal");
     assert_eq!(level(None, &[("level", "info")], &[("level", "own word")]), "own word");
+    assert_eq!(level(None, &[("level", "gold"), ("severity_number", "17")], &[]), "error");
+    assert_eq!(level(None, &[("severity", "low"), ("severity_number", "21")], &[]), "fatal");
+    assert_eq!(level(None, &[("severity_text", "AUDIT"), ("severity_number", "9")], &[]), "AUDIT");
+    assert_eq!(level(None, &[("level", "warn"), ("severity_number", "17")], &[]), "warn");
     assert_eq!(level(Some("Trc"), &[("level", "info")], &[]), "trace");
     assert_eq!(level(Some("info"), &[("detected_level", "forced")], &[]), "forced");
     assert_eq!(level(None, &[("level", "")], &[]), "");
