@@ -14,6 +14,8 @@ export interface Frame {
   /** Unix seconds, ascending. */
   times: number[]
   series: Series[]
+  /** Whether some values are the counts of native histograms. */
+  hasHistograms?: boolean
 }
 
 export interface MatrixEntry {
@@ -25,8 +27,16 @@ export interface MatrixEntry {
 export const numberOf = (text: string): number =>
   text === '+Inf' ? Infinity : text === '-Inf' ? -Infinity : Number(text)
 
+/** Replaces the native histograms of a series by their counts. */
+function withCounts(entry: MatrixEntry): MatrixEntry {
+  if (!entry.histograms) return entry
+  const counts = entry.histograms.map(([time, { count }]): [number, string] => [time, count])
+  return { metric: entry.metric, values: [...(entry.values ?? []), ...counts].sort((a, b) => a[0] - b[0]) }
+}
+
 /** Puts the series of a matrix on one axis with a point at each step. */
-export function frameOf(entries: MatrixEntry[], range: TimeRange, stepS: number): Frame {
+export function frameOf(matrix: MatrixEntry[], range: TimeRange, stepS: number): Frame {
+  const entries = matrix.map(withCounts)
   let first = Infinity
   let last = -Infinity
   for (const { values = [] } of entries) {
@@ -48,7 +58,7 @@ export function frameOf(entries: MatrixEntry[], range: TimeRange, stepS: number)
     }
     return { labels: metric, values }
   })
-  return { times, series }
+  return { times, series, hasHistograms: matrix.some(({ histograms }) => histograms) }
 }
 
 /** `{a="x", b="y"}`, with the metric's name before it. */

@@ -95,17 +95,23 @@ pub fn print_values(series: &[ResultSeries]) {
 /// Prints each series as a plot over the whole time range.
 pub fn print_plot(series: &[ResultSeries], range_ns: (i64, i64), step_ns: i64) {
     let axis = TimeAxis { start_ns: range_ns.0, end_ns: range_ns.1, step_ns, width: PLOT_WIDTH };
-    let rows = series.iter().map(|series| {
-        let points: Vec<(i64, f64)> =
-            series.points.iter().filter_map(|(ts_ns, value)| Some((*ts_ns, number(value)?))).collect();
-        let numbers = || points.iter().map(|(_, value)| *value).filter(|value| !value.is_nan());
-        let last = points.last().map_or(String::new(), |(_, value)| short(*value));
-        let (min, max) =
-            (numbers().fold(f64::INFINITY, f64::min), numbers().fold(f64::NEG_INFINITY, f64::max));
-        vec![series.labels.to_string(), axis.draw(&points), short(min), short(max), last]
-    });
+    let rows = series.iter().map(|series| plot_row(series, &axis));
     let labels = axis.labels(&jiff::tz::TimeZone::system());
     print_table(&["series", &labels, "min", "max", "last"], rows.collect());
+}
+
+/// The name, plot, minimum, maximum and last value of a series. Native histograms are shown as their counts.
+fn plot_row(series: &ResultSeries, axis: &TimeAxis) -> Vec<String> {
+    let plotted = |value: &Value| number(value.get("count").unwrap_or(value));
+    let points: Vec<(i64, f64)> =
+        series.points.iter().filter_map(|(ts_ns, value)| Some((*ts_ns, plotted(value)?))).collect();
+    let numbers = || points.iter().map(|(_, value)| *value);
+    let (min, max) = (numbers().reduce(f64::min), numbers().reduce(f64::max));
+    let [min, max, last] =
+        [min, max, numbers().next_back()].map(|value| value.map(short).unwrap_or_default());
+    let has_histograms = series.points.iter().any(|(_, value)| value.is_object());
+    let remark = if has_histograms { " (count of the histogram)" } else { "" };
+    vec![format!("{}{remark}", series.labels), axis.draw(&points), min, max, last]
 }
 
 /// A number with up to four significant digits behind the point, as nobody reads more in a table.

@@ -26,6 +26,8 @@
     if (!isSeen) return undefined
     return fetchSeries(query, route.range, niceStep(route.range, POINTS), { signal })
   })
+  const unit = $derived(answer.data?.hasHistograms ? undefined : unitOf(query))
+  const kindText = $derived(answer.data?.hasHistograms ? 'count of a histogram' : kind === 'unknown' ? '' : kind)
   const count = $derived(answer.data?.series.length ?? 0)
   const names = $derived(seriesNames(answer.data?.series.map((one) => one.labels) ?? []))
 
@@ -55,8 +57,8 @@
           values: one.values,
           fill: answer.data?.series.length === 1 ? 0.12 : undefined,
         }))}
-        format={unitFormat(unitOf(query))}
-        binary={unitOf(query) === 'bytes'}
+        format={unitFormat(unit)}
+        binary={unit === 'bytes'}
       />
     {:else if answer.error}
       <p class="dim">{answer.error.message}</p>
@@ -65,9 +67,7 @@
     {/if}
   </div>
   <p class="dim cut">
-    {[count > SERIES_MAX && `${SERIES_MAX} of ${count} series`, kind === 'unknown' ? '' : kind, help]
-      .filter(Boolean)
-      .join(' · ')}
+    {[count > SERIES_MAX && `${SERIES_MAX} of ${count} series`, kindText, help].filter(Boolean).join(' · ')}
   </p>
 </a>
 

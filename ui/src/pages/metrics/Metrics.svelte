@@ -100,6 +100,7 @@
     )
     return { frames, stepS }
   }
+  const hasHistograms = $derived(answer.data?.frames.some(({ now }) => now.hasHistograms) ?? false)
   const exemplars = ask((signal) => (queries[0] ? fetchTraceMarks(queries[0], route.range, signal) : undefined))
 
   /** All frames on the times of the longest; queries over one range have the same steps. */
@@ -136,7 +137,7 @@
   })
   const units = $derived(queries.map((query) => describeQuery(query, 'promql').unit))
   /** Queries with different units share a plain axis. */
-  const unit = $derived(new Set(units).size === 1 ? units[0] : undefined)
+  const unit = $derived(new Set(units).size === 1 && !hasHistograms ? units[0] : undefined)
   const format = $derived(unitFormat(unit))
   const marks = $derived(unitOf(queries[0] ?? '') === 's' ? (exemplars.data ?? []) : [])
 
@@ -301,6 +302,12 @@
       </div>
       <Waiting query={answer} />
       {#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />{/if}
+      {#if hasHistograms}
+        <p class="dim">
+          The result has native histograms, so the chart shows their number of observations. Use
+          <code>histogram_quantile</code> or <code>histogram_avg</code> for the observed values.
+        </p>
+      {/if}
       <div class="result">
         {#if shown.series.length > 0}
           <SeriesView

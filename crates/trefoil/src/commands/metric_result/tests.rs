@@ -40,3 +40,13 @@ fn numbers_are_short() {
     let expected = ["0", "12", "0.12346", "1234.6", "99990", "0.0000001", "NaN", "inf"];
     assert_eq!(numbers.map(short), expected);
 }
+
+#[test]
+fn a_plot_shows_the_counts_of_native_histograms() {
+    let histograms = json!([[1, {"count": "7", "sum": "90"}], [2, {"count": "3", "sum": "10"}]]);
+    let series = parse_data(&json!({"result": [{"metric": {"a": "b"}, "histograms": histograms}]}));
+    let axis = TimeAxis { start_ns: 0, end_ns: 2_000_000_000, step_ns: 1_000_000_000, width: 3 };
+    let row = plot_row(&series[0], &axis);
+    assert_eq!(row[0], r#"{a="b"} (count of the histogram)"#);
+    assert_eq!(row[2..], ["3", "7", "3"]);
+}
