@@ -12,6 +12,10 @@ export interface ServiceCalls {
   connectionType: string
   /** Only in the calls of one service. */
   p95Seconds?: number
+  /** The bound of the first bucket, if the percentile lies in it. */
+  p95BelowSeconds?: number
+  /** The bound of the last bucket, if the percentile lies beyond it. */
+  p95AboveSeconds?: number
 }
 
 /** Requests from and to a service. If `service` is empty, those between all services, without the costly durations. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { callsOf, isCounted, type SampledSpan } from './callSample'
+import { callsOf, isCounted, peerOf, type SampledSpan } from './callSample'
 
 const span = (id: string, parent: string, service: string, kind: string, peer = '', more = {}): SampledSpan => ({
   id,
@@ -31,4 +31,10 @@ test('span metrics that lack most requests do not count', () => {
   const calls = callsOf([trace], rates)
   expect(isCounted(calls, rates)).toBe(true)
   expect(isCounted(calls, new Map([['cart', 200]]))).toBe(false)
+})
+
+test('a URL names the peer if no other attribute does, and its password is left out', () => {
+  expect(peerOf({ 'http.url': 'http://ann:p@ss@bank.example:8443/pay?to=a@b' })).toBe('bank.example:8443')
+  expect(peerOf({ 'url.full': 'https://10.0.0.1/', 'server.address': 'bank.example' })).toBe('bank.example')
+  expect(peerOf({ 'http.url': '/login?next=http://shop.example' })).toBe('')
 })

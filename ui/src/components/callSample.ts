@@ -10,6 +10,8 @@ export interface Call {
   perSecond: number
   failedShare: number
   p95S: number
+  /** Set if the percentile is only known to be less or greater than `p95S`. */
+  p95Sign?: '<' | '>'
   /** Whether the figures come from a sample of traces. */
   isEstimate: boolean
 }
@@ -20,6 +22,30 @@ export const PEER_TITLES: Record<Call['kind'], string> = {
   queue: 'queue',
   external: 'external host',
 }
+
+/** Attributes that name the far end of a call, in the order in which the service graph tries them. */
+export const PEER_ATTRIBUTES = [
+  'peer.service',
+  'db.namespace',
+  'db.name',
+  'db.system',
+  'db.system.name',
+  'messaging.destination.name',
+  'server.address',
+  'net.peer.name',
+  'messaging.system',
+]
+
+/** Attributes with the URL of a call. Some instrumentations name the host nowhere else. */
+export const URL_ATTRIBUTES = ['url.full', 'http.url']
+
+/** The host and port of a URL, without the user and password before them. */
+const hostOf = (url = '') => /^[^/]+:\/\/(?:[^/?#]*@)?([^/?#]*)/.exec(url)?.[1]
+
+/** The far end that the attributes of a span name, or empty. */
+export const peerOf = (values: Labels): string =>
+  [...PEER_ATTRIBUTES.map((key) => values[key]), ...URL_ATTRIBUTES.map((key) => hostOf(values[key]))].find(Boolean) ??
+  ''
 
 export interface SampledSpan {
   id: string

@@ -6,8 +6,17 @@ import { server as info } from '../api/info.svelte'
 import { fetchServiceCalls, type ServiceCalls } from '../api/serviceCalls'
 import { attributesOf, type Attribute } from '../api/tempo'
 import type { TimeRange } from '../state/time'
-import { callsOf, isCounted, keyOf, type Call, type SampledSpan } from './callSample'
-import { PEER_ATTRIBUTES, peerCondition } from './serviceLinks'
+import {
+  callsOf,
+  isCounted,
+  keyOf,
+  PEER_ATTRIBUTES,
+  peerOf,
+  URL_ATTRIBUTES,
+  type Call,
+  type SampledSpan,
+} from './callSample'
+import { peerCondition } from './serviceLinks'
 
 /** Parts of the range from which traces are sampled, traces of each part, and spans of each trace. */
 const [PARTS, TRACES, SPANS] = [6, 40, 100]
@@ -15,7 +24,13 @@ const [PARTS, TRACES, SPANS] = [6, 40, 100]
 /** Longest part in seconds if the sample only adds peers to the counted calls. */
 const ADDING_PART_S_MAX = 3600
 
-const SELECTED = ['span:parentID', 'resource.service.name', 'status', 'kind']
+const SELECTED = [
+  'span:parentID',
+  'resource.service.name',
+  'status',
+  'kind',
+  ...[...PEER_ATTRIBUTES, ...URL_ATTRIBUTES].map((key) => `span.${key}`),
+]
 
 interface SearchAnswer {
   traces?: { spanSets?: { spans?: { spanID?: string; durationNanos?: string; attributes?: Attribute[] }[] }[] }[]
@@ -29,7 +44,7 @@ async function sampleTraces(
   signal: AbortSignal,
 ): Promise<SampledSpan[][]> {
   const own = name && `{ resource.service.name = ${JSON.stringify(name)} || ${peerCondition(name)} } && `
-  const q = `${own}{ } | select(${[...SELECTED, ...PEER_ATTRIBUTES.map((key) => `span.${key}`)].join(', ')})`
+  const q = `${own}{ } | select(${SELECTED.join(', ')})`
   const lengthS = (range.endMs - range.startMs) / 1000 / PARTS
   const parts = Array.from({ length: PARTS }, (_, at) => {
     const end = range.startMs / 1000 + (at + 1) * lengthS
@@ -49,13 +64,18 @@ async function sampleTraces(
         .flatMap(({ spans = [] }) => spans)
         .map(({ spanID = '', durationNanos = '0', attributes }) => {
           const values = attributesOf(attributes)
-          const peer = PEER_ATTRIBUTES.map((key) => values[key]).find(Boolean) ?? ''
-          return { id: spanID, seconds: Number(durationNanos) / 1e9, peer, values }
+          return { id: spanID, seconds: Number(durationNanos) / 1e9, peer: peerOf(values), values }
         }),
     )
 }
 
 const KINDS: Record<string, Call['kind']> = { database: 'database', virtual_node: 'external' }
+
+function p95Of({ p95Seconds, p95BelowSeconds, p95AboveSeconds }: ServiceCalls): Pick<Call, 'p95S' | 'p95Sign'> {
+  if (p95BelowSeconds) return { p95S: p95BelowSeconds, p95Sign: '<' }
+  if (p95AboveSeconds) return { p95S: p95AboveSeconds, p95Sign: '>' }
+  return { p95S: p95Seconds ?? 0 }
+}
 
 /** One call for each pair of client and server, which the server lists by type of connection. */
 function joined(counted: ServiceCalls[]): Call[] {
@@ -64,7 +84,7 @@ function joined(counted: ServiceCalls[]): Call[] {
     const ends = { from: one.client, to: one.server }
     // `user` stands for clients that send no spans, so the server of such a call is a service.
     const kind = one.client === 'user' ? 'service' : (KINDS[one.connectionType] ?? 'service')
-    const empty: Call = { ...ends, kind, perSecond: 0, failedShare: 0, p95S: one.p95Seconds ?? 0, isEstimate: false }
+    const empty: Call = { ...ends, kind, perSecond: 0, failedShare: 0, ...p95Of(one), isEstimate: false }
     const call = calls.get(keyOf(ends)) ?? empty
     const failures = call.perSecond * call.failedShare + one.failuresPerSecond
     call.perSecond += one.requestsPerSecond

@@ -1,25 +1,12 @@
 // Queries and addresses for the data of one service.
 
 import type { NamedService } from '../api/findings'
-import { quoted } from '../language/tokens'
+import { escapedRegex, quoted } from '../language/tokens'
 import { href, route } from '../state/route.svelte'
-import type { Call } from './callSample'
+import { PEER_ATTRIBUTES, URL_ATTRIBUTES, type Call } from './callSample'
 
 /** Spans that handle a request or a message. */
 export const REQUESTS = '(kind = server || kind = consumer)'
-
-/** Attributes that name the far end of a call, in the order in which the service graph tries them. */
-export const PEER_ATTRIBUTES = [
-  'peer.service',
-  'db.namespace',
-  'db.name',
-  'db.system',
-  'db.system.name',
-  'messaging.destination.name',
-  'server.address',
-  'net.peer.name',
-  'messaging.system',
-]
 
 const anyEquals = (fields: string[], value: string) =>
   `(${fields.map((field) => `${field} = ${JSON.stringify(value)}`).join(' || ')})`
@@ -56,11 +43,12 @@ export function spansQuery(service: Service, ...conditions: string[]): string {
 }
 
 /** Condition for the client spans that name a database, a queue or an outside host. */
-export const peerCondition = (name: string): string =>
-  anyEquals(
-    PEER_ATTRIBUTES.map((key) => `span.${key}`),
-    name,
-  )
+export function peerCondition(name: string): string {
+  const isNamed = PEER_ATTRIBUTES.map((key) => `span.${key} = ${JSON.stringify(name)}`)
+  const url = JSON.stringify(`^[^/]+://([^/?#]*@)?${escapedRegex(name)}([/?#].*)?$`)
+  const hasUrl = URL_ATTRIBUTES.map((key) => `span.${key} =~ ${url}`)
+  return `(${isNamed.join(' || ')} || (kind = client && (${hasUrl.join(' || ')})))`
+}
 
 export const logsQuery = (service: Service): string =>
   named(service).selectors?.lines ?? `{service_name=${quoted(named(service).name)}}`

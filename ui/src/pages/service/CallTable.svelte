@@ -24,6 +24,7 @@
   )
   const note = $derived(
     (own.some((call) => call.isEstimate) ? 'Rows with ≈ are estimated from a sample of traces. ' : '') +
+      (own.some((call) => !call.isEstimate) ? 'Percentiles of counted calls are estimated from histograms. ' : '') +
       (own.length > SHOWN_MAX ? `The first ${SHOWN_MAX} of ${own.length} are shown.` : ''),
   )
 </script>
@@ -56,7 +57,7 @@
             </a>
           </td>
           <td class="number"><a href={callUrl(call, true)}>{percentText(call.failedShare)}</a></td>
-          <td class="number">{orDash(call.p95S || null, secondsText)}</td>
+          <td class="number">{call.p95Sign ?? ''} {orDash(call.p95S || null, secondsText)}</td>
         </tr>
       {/each}
     </tbody>

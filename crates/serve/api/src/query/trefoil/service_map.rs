@@ -6,8 +6,9 @@ use super::notes::Notes;
 use crate::error::{HttpError, HttpResult};
 use crate::query::prometheus::instant_values;
 use crate::query::{QueryRequest, json_text};
+use ::query::promql::run::sample::bucket::{CumulativeBucket, quantile};
 use base::unit::SECOND_NS;
-use model::{MatchOp, Matcher, TimeRange};
+use model::{Labels, MatchOp, Matcher, TimeRange};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,6 +38,28 @@ struct Calls {
     /// 95% of the requests are quicker, by the same measure.
     #[serde(skip_serializing_if = "Option::is_none")]
     p95_seconds: Option<f64>,
+    /// The bound of the first bucket, if the percentile lies in it. `p95_seconds` may then be many times too high.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    p95_below_seconds: Option<f64>,
+    /// The last finite bound, if the percentile lies beyond it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    p95_above_seconds: Option<f64>,
+}
+
+impl Calls {
+    /// Estimates the percentile, unless `buckets` are empty.
+    fn set_p95(&mut self, mut buckets: Vec<CumulativeBucket>) {
+        const SHARE: f64 = 0.95;
+        buckets.sort_by(|a, b| a.upper.total_cmp(&b.upper));
+        let ([first, ..], [.., last_finite, all]) = (&buckets[..], &buckets[..]) else { return };
+        let rank = SHARE * all.count;
+        let below = (first.count >= rank).then_some(first.upper);
+        let above = (last_finite.count < rank).then_some(last_finite.upper);
+        let p95 = quantile(SHARE, buckets).value;
+        if p95.is_finite() {
+            (self.p95_seconds, self.p95_below_seconds, self.p95_above_seconds) = (Some(p95), below, above);
+        }
+    }
 }
 
 /// Body of the response.
@@ -49,6 +72,10 @@ struct ServiceMap {
 
 /// Values of [`LABELS`].
 type Connection = [String; 3];
+
+fn connection_of(labels: &Labels) -> Connection {
+    ["client", "server", "connection_type"].map(|name| labels.get(name).unwrap_or_default().to_owned())
+}
 
 /// Returns the requests from and to `service`, or between all services without that parameter. `durations=false` leaves out the
 /// histograms, which are most of the samples.
@@ -148,22 +175,31 @@ impl<'a> Graph<'a> {
     /// The finite values of the query `text`.
     async fn values(&self, text: String) -> HttpResult<BTreeMap<Connection, f64>> {
         let values = instant_values(self.request, text, self.range.end_ns).await?;
-        let finite = values.into_iter().filter(|(_, value)| value.is_finite()).map(|(labels, value)| {
-            let label = |name: &str| labels.get(name).unwrap_or_default().to_owned();
-            ([label("client"), label("server"), label("connection_type")], value)
-        });
-        Ok(finite.collect())
+        let finite = values.into_iter().filter(|(_, value)| value.is_finite());
+        Ok(finite.map(|(labels, value)| (connection_of(&labels), value)).collect())
+    }
+
+    /// The buckets of each connection, from the query `text`.
+    async fn buckets(&self, text: String) -> HttpResult<BTreeMap<Connection, Vec<CumulativeBucket>>> {
+        let mut buckets: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (labels, count) in instant_values(self.request, text, self.range.end_ns).await? {
+            if let Some(upper) = labels.get("le").and_then(|bound| bound.parse().ok()) {
+                buckets.entry(connection_of(&labels)).or_default().push(CumulativeBucket { upper, count });
+            }
+        }
+        Ok(buckets)
     }
 
     /// Gives the `calls` that lack durations those that `side` has measured.
     async fn fill_durations(&self, side: &str, calls: &mut BTreeMap<Connection, Calls>) -> HttpResult<()> {
         let rate = |suffix: &str, labels: &str| self.rate(&format!("{side}_seconds_{suffix}"), labels);
         let means = self.values(format!("{} / {}", rate("sum", LABELS), rate("count", LABELS))).await?;
-        let buckets = rate("bucket", &format!("le, {LABELS}"));
-        let p95s = self.values(format!("histogram_quantile(0.95, {buckets})")).await?;
+        let mut buckets = self.buckets(rate("bucket", &format!("le, {LABELS}"))).await?;
         for (connection, one) in calls {
             one.mean_seconds = one.mean_seconds.or(means.get(connection).copied());
-            one.p95_seconds = one.p95_seconds.or(p95s.get(connection).copied());
+            if one.p95_seconds.is_none() {
+                one.set_p95(buckets.remove(connection).unwrap_or_default());
+            }
         }
         Ok(())
     }

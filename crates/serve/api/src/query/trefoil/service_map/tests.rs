@@ -61,7 +61,7 @@ async fn parts_of_the_map_equal_those_of_the_whole() {
     assert!((0.4..=0.8).contains(&outside["p95Seconds"].as_f64().unwrap()), "{whole}");
     assert_eq!(map_of(&router, "service=back").await, json!({"calls": [outside, inside]}));
     for one in whole["calls"].as_array_mut().unwrap() {
-        one.as_object_mut().unwrap().retain(|name, _| !matches!(name.as_str(), "meanSeconds" | "p95Seconds"));
+        one.as_object_mut().unwrap().retain(|name, _| !name.ends_with("Seconds"));
     }
     assert_eq!(map_of(&router, "durations=false").await, whole);
 }
@@ -94,4 +94,18 @@ async fn requests_are_listed_with_their_rates_and_durations() {
     );
     assert!((number("meanSeconds") - 0.4).abs() < 1e-9, "{map}");
     assert!((0.2..=0.4).contains(&number("p95Seconds")), "{map}");
+}
+
+#[tokio::test]
+async fn a_percentile_beyond_the_buckets_is_given_as_a_bound() {
+    for (micros, below, above) in [
+        ("400", json!(0.1), Value::Null),
+        ("400000", Value::Null, Value::Null),
+        ("15000000", Value::Null, json!(12.8)),
+    ] {
+        let spans = SPANS.replace("400000", micros);
+        let map = map_of(&server(Limits::default(), &[&spans]).await, "").await;
+        let calls = &map["calls"][0];
+        assert_eq!((&calls["p95BelowSeconds"], &calls["p95AboveSeconds"]), (&below, &above), "{map}");
+    }
 }
