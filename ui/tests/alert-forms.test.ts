@@ -128,7 +128,7 @@ test('on a phone, a form makes a receiver, and a posted alert is listed with its
   await page.goto(`${server.url}/ui/alerts`)
   await page.getByRole('button', { name: /Firing 4/ }).waitFor()
   const card = (name: string) => page.getByRole('region', { name: `Rule ${name}` })
-  await card('DatabaseDown').getByText('Sent to db.').waitFor()
+  await card('DatabaseDown').getByText('Notifications go to db.').waitFor()
   await card('DatabaseDown').getByText(annotations.description).waitFor()
   await card('Forgotten').getByText('Nobody is notified').waitFor()
   await card('Watchdog').getByText('The route discards this alert.').waitFor()

@@ -39,7 +39,7 @@ test('ten clicks lead to an alert on an error log, which arrives once in Slack',
   expect(await violations(page)).toEqual([])
   await log(url, 'ERROR', 'the card was declined')
   await button(page, 'Save').click()
-  await page.getByRole('region', { name: 'Rule ErrorLogged' }).getByText('Sent to slack.').waitFor()
+  await page.getByRole('region', { name: 'Rule ErrorLogged' }).getByText('Notifications go to slack.').waitFor()
   expect(await clicks()).toBeLessThanOrEqual(10)
 
   await expect.poll(() => slack.messages, PATIENTLY).toHaveLength(1)

@@ -116,7 +116,7 @@ test('routes and receivers are shown, tested and changed, and their secrets stay
   await dialog.getByLabel('Name', { exact: true }).fill('Chosen')
   await dialog.getByLabel('Receiver', { exact: true }).selectOption('team')
   await dialog.getByRole('button', { name: 'Save' }).click()
-  await page.getByRole('region', { name: 'Rule Chosen' }).getByText('Sent to team.').waitFor()
+  await page.getByRole('region', { name: 'Rule Chosen' }).getByText('Notifications go to team.').waitFor()
   await page.goto(`${server.url}/ui/alerts?view=routes`)
   await page.getByRole('button', { name: 'Add a route below all alerts' }).click()
   expect(await dialog.getByLabel('Position').inputValue(), 'a new route goes behind it').toBe('1')

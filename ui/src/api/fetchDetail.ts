@@ -3,7 +3,7 @@
 import { asApiError, getJson } from './client'
 import { notice } from '../state/notice.svelte'
 import { route } from '../state/route.svelte'
-import { fullCount } from '../state/units'
+import { countText } from '../state/units'
 
 interface Request {
   id: string
@@ -33,7 +33,7 @@ export async function fetchDetail(selector: string): Promise<void> {
       const request = (await getJson<{ requests: Request[] }>(DETAIL)).requests.find((one) => one.id === id)
       if (!request || request.agents <= agents) continue
       agents = request.agents
-      const sent = `${fullCount(request.lines)} lines and ${fullCount(request.spans)} spans`
+      const sent = `${countText(request.lines, 'line')} and ${countText(request.spans, 'span')}`
       notice.show(`${agents === 1 ? 'One agent has' : `${agents} agents have`} sent ${sent}.`)
       route.refresh()
     }

@@ -29,6 +29,9 @@ export const shortCount = (value: number) => scaled(value, 1000, ['', 'k', 'M', 
 /** `12,345` */
 export const fullCount = (value: number) => value.toLocaleString('en')
 
+/** `1 span`, `12,345 spans` */
+export const countText = (count: number, noun: string) => `${fullCount(count)} ${noun}${count === 1 ? '' : 's'}`
+
 /** `12.3 MB` */
 export const bytesText = (value: number) => scaled(value, 1000, [' B', ' kB', ' MB', ' GB', ' TB', ' PB'])
 

@@ -138,7 +138,7 @@
       {/if}
     {:else if needsRoute}
       <ChangeNote {config} />
-      <p class="dim">Sent to {receiver}, by a new route for the label {RECEIVER_LABEL}={receiver}.</p>
+      <p class="dim">Notifications go to {receiver}, by a new route for the label {RECEIVER_LABEL}={receiver}.</p>
     {:else if labels}<SentTo {config} alerts={[labels]} isPrediction />{/if}
     <div class="row wrap">
       {#if !isNew && (offered.length > 0 || receiver)}

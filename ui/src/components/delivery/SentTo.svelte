@@ -34,7 +34,7 @@
 </script>
 
 <p class="dim">
-  {#if targets.length > 0}Sent to {targets.join(', ')}.
+  {#if targets.length > 0}Notifications go to {targets.join(', ')}.
   {:else if !lost}The route discards this alert.{/if}
   {#if lost && !hasExternal}
     <span class="level-warn">

@@ -34,7 +34,7 @@
   import { go, href, open as openUrl, permanentAddress, route } from '../../state/route.svelte'
   import { rememberQuery } from '../../state/settings.svelte'
   import { isoText } from '../../state/time'
-  import { bytesText, fullCount, secondsText } from '../../state/units'
+  import { bytesText, countText, secondsText } from '../../state/units'
   import FieldPanel from './FieldPanel.svelte'
   import Histogram from './Histogram.svelte'
   import { searchedTexts } from './line'
@@ -198,7 +198,7 @@
     event.preventDefault()
     const texts = lines.filter((line) => selected.has(line)).map((line) => line.text)
     event.clipboardData?.setData('text/plain', texts.join('\n'))
-    notice.show(`${texts.length} lines copied.`)
+    notice.show(`${countText(texts.length, 'line')} copied.`)
   }
 
   $effect(() =>
@@ -367,7 +367,7 @@
     <span class="keys">
       <kbd>j</kbd> <kbd>k</kbd> move · <kbd>Enter</kbd> open · <kbd>x</kbd> trace · <kbd>?</kbd> all shortcuts
     </span>
-    {#if total !== undefined}<span class="hidden" role="status">{fullCount(total)} lines</span>{/if}
+    {#if total !== undefined}<span class="hidden" role="status">{countText(total, 'line')}</span>{/if}
   </footer>
 </div>
 {#if isExplained}

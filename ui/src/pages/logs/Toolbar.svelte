@@ -13,7 +13,7 @@
   import { download, notice } from '../../state/notice.svelte'
   import { loadPart } from '../../state/parts'
   import { go, route } from '../../state/route.svelte'
-  import { fullCount } from '../../state/units'
+  import { countText, fullCount } from '../../state/units'
   import type { Format } from './download'
   import { allLines } from './lines.svelte'
   import type { Tail } from './tail.svelte'
@@ -104,8 +104,8 @@
       {:else if tail.paused}<button class="button small" onclick={resume}>
           {fullCount(tail.waiting)} new · <kbd>Space</kbd> to resume
         </button>
-      {:else}<span class="live">Live</span> {fullCount(lines.length)} lines{/if}
-      {#if tail.dropped > 0}<span class="level-warn">{fullCount(tail.dropped)} lines dropped</span>{/if}
+      {:else}<span class="live">Live</span> {countText(lines.length, 'line')}{/if}
+      {#if tail.dropped > 0}<span class="level-warn">{countText(tail.dropped, 'line')} dropped</span>{/if}
     </span>
   {:else}
     <span class="sum" role="status">{sum}</span>

@@ -17,7 +17,7 @@
   import { query as ask } from '../../api/query.svelte'
   import { go, href, hrefHere, route } from '../../state/route.svelte'
   import { dateTimeText } from '../../state/time'
-  import { fullCount, percentText, secondsText } from '../../state/units'
+  import { countText, percentText, secondsText } from '../../state/units'
   import SpanDetail from './SpanDetail.svelte'
   import { findSpans, nextMatch } from './spanSearch'
   import SpanSearch from './SpanSearch.svelte'
@@ -115,7 +115,7 @@
     {#if tree && root}
       <span class="fact">{secondsText((tree.endMs - tree.startMs) / 1000)}</span>
       <span class="dim">{dateTimeText(tree.startMs, route.zone)}</span>
-      <span>{fullCount(tree.nodes.length)} spans</span>
+      <span>{countText(tree.nodes.length, 'span')}</span>
       {#if errors > 0}<span class="level-error"><b>{errors}</b> {errors === 1 ? 'error' : 'errors'}</span>{/if}
     {/if}
     <span class="gap"></span>

@@ -34,7 +34,7 @@
   import { go, hrefHere, route } from '../../state/route.svelte'
   import { rememberQuery } from '../../state/settings.svelte'
   import { dateTimeText, niceStep } from '../../state/time'
-  import { bytesText, fullCount, secondsText } from '../../state/units'
+  import { bytesText, countText, fullCount, secondsText } from '../../state/units'
   import Differs from './Differs.svelte'
   import { withEmptyRows } from './durationRows'
   import SpanFields from './SpanFields.svelte'
@@ -117,7 +117,7 @@
 
   async function costText(signal: AbortSignal): Promise<string> {
     const { traces: count, spans, bytes } = await fetchSearchCost(query, route.range, limit, signal)
-    return `${fullCount(count)} traces with ${fullCount(spans)} spans scanned, ${bytesText(bytes)}.`
+    return `${countText(count, 'trace')} with ${countText(spans, 'span')} scanned, ${bytesText(bytes)}.`
   }
 
   const sortBy = (column: keyof FoundTrace) =>
@@ -203,7 +203,7 @@
         <span role="status">
           {#if traces.data}{traces.data.length >= limit
               ? `Newest ${fullCount(limit)} traces`
-              : `${fullCount(traces.data.length)} traces`}{/if}
+              : countText(traces.data.length, 'trace')}{/if}
         </span>
         {#if traces.data && traces.data.length >= limit}
           <button class="button small quiet" onclick={() => go({ limit: limit * 5 }, { replace: true })}>More</button>
@@ -266,7 +266,7 @@
                   <td class="name"><a href={hrefHere({ id: trace.id })}>{trace.name || trace.id.slice(0, 12)}</a></td>
                   <td class="duration">
                     <i style:width="{(100 * trace.durationMs) / longest}%" class:failed={trace.errors > 0}></i><span>
-                      {secondsText(trace.durationMs / 1000)}
+                      {trace.durationMs < 1 ? '< 1 ms' : secondsText(trace.durationMs / 1000)}
                     </span>
                   </td>
                   <td class="number" title={trace.services.join(', ')}>{trace.spans}</td>

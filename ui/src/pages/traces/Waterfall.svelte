@@ -6,7 +6,7 @@
   import { isPlaceholder } from '../../api/tempo'
   import VirtualList from '../../components/VirtualList.svelte'
   import { addShortcuts } from '../../state/keys.svelte'
-  import { secondsText } from '../../state/units'
+  import { countText, secondsText } from '../../state/units'
   import { roundTicks } from './ticks'
   import { opened, rowsOf, targetOf, type SpanNode, type SpanRow, type TraceTree } from './trace'
 
@@ -179,7 +179,9 @@
     {/if}
   </div>
   <div class="head">
-    <span>{rows.length === tree.nodes.length ? '' : `${rows.length} rows of `}{tree.nodes.length} spans</span>
+    <span>
+      {rows.length === tree.nodes.length ? '' : `${rows.length} rows of `}{countText(tree.nodes.length, 'span')}
+    </span>
     <div class="ticks">
       {#each ticks as { value, share }, index (index)}<span style:left="{100 * share}%">
           {secondsText(value / 1000)}
