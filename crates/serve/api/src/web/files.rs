@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-075d892f1ae1";
+pub const VERSION: &str = "v-4e7501b78753";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
