@@ -288,6 +288,8 @@ impl NotificationLog {
             key: NotificationKey { receiver: group.receiver.clone(), ..NotificationKey::default() },
             group_hash: format!("{:016x}", key[1]),
             status: TIMERS.to_owned(),
+            // An earlier release would take any other entry for the group's list of firing alerts, and clear its timers.
+            is_follow_up: true,
             timers: Some(Timers { ordinal: group.ordinal, since_ns: since_ns.collect() }),
             ..Notification::default()
         })

@@ -19,7 +19,7 @@ pub(crate) fn separate_by_owner(rule: &mut Rule, policy: &Policy) -> String {
     }
     match rule.name() {
         REQUEST_RATE | ERROR_RATE => {
-            rule.labels.extend(policy.selectors_id().map(|id| (OWNER.to_owned(), id)))
+            rule.labels.extend(policy.selectors_id().map(|id| (OWNER.to_owned(), id)));
         }
         BUDGET_LEFT | FAST_ALERT | SLOW_ALERT | NO_DATA_ALERT => {
             // Rates that an earlier release recorded for a team have no owner, and are still part of its budget.
