@@ -51,6 +51,8 @@ const KEY_SEPARATOR: char = '|';
 const SEARCH_PAUSE: Duration = Duration::from_secs(1);
 /// Rotated files are closed when nothing was written to them for this long, once the new file has lines.
 const ROTATED_WAIT: Duration = Duration::from_secs(10);
+/// Longest time for which a rotated file stays open because the new one is empty.
+const IDLE_WRITER_WAIT: Duration = Duration::from_secs(24 * 3600);
 /// Bytes at the start of a file that tell its content.
 const START_BYTES: usize = 512;
 /// Text that is read from a rotated file before others have their turn.
@@ -383,9 +385,10 @@ impl FileFollower {
             }
             let is_last = log.rotated.len() == 1;
             let Some(file) = log.rotated.first_mut() else { break };
-            // The writer can still have the newest of them open, for any time until it writes to the new file.
+            // The writer can still have the newest of them open until it writes to the new file.
             let is_awaited = log.current.as_ref().is_some_and(|current| current.is_new)
                 && text.is_empty()
+                && file.changed.elapsed() < IDLE_WRITER_WAIT
                 && file.reader.is_linked();
             let may_grow = is_last
                 && !has_failed

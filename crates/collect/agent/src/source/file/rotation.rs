@@ -127,7 +127,7 @@ impl LogState<'_> {
     }
 
     /// The rotated files of this log, the oldest first. Files whose names other logs can have count only if one with the same scheme
-    /// has text of this log.
+    /// has text of this log, or if no file has and they ended just before the current file began.
     fn own_siblings(&self) -> Vec<Sibling> {
         let is_own = |(id, position): &&(FileId, &FilePosition)| {
             !is_rotated_path(self.path, &position.path) && !self.is_unmoved(*id, position)
@@ -146,10 +146,23 @@ impl LogState<'_> {
             let scheme = scheme.filter(|scheme| !proven.contains(scheme) && has_own_text(sibling));
             proven.extend(scheme);
         }
-        siblings.retain(|sibling| {
-            doubtful_scheme(self.path, &sibling.path).is_none_or(|scheme| proven.contains(&scheme))
-        });
+        let is_doubtful = |sibling: &Sibling| {
+            doubtful_scheme(self.path, &sibling.path).is_some_and(|scheme| !proven.contains(&scheme))
+        };
+        let lacks_own_text = siblings.iter().any(is_doubtful) && !siblings.iter().any(has_own_text);
+        siblings
+            .retain(|sibling| !is_doubtful(sibling) || (lacks_own_text && self.has_ended_unseen(sibling)));
         without_copies(siblings)
+    }
+
+    /// Whether `sibling` lies beside the log, is not followed under its own name, and was last written between the last read and the
+    /// creation of the current file. Then the known text was probably rotated away, or the log was empty.
+    fn has_ended_unseen(&self, sibling: &Sibling) -> bool {
+        let created = self.current.1.metadata().and_then(|metadata| metadata.created());
+        sibling.path.parent() == self.path.parent()
+            && !self.known.iter().any(|(_, position)| position.path == sibling.path)
+            && unix_ns(sibling.modified) > self.since_ns
+            && created.is_ok_and(|created| sibling.modified < created)
     }
 
     /// Assigns positions to the files in which they are, and returns the others, whose texts have moved.

@@ -22,8 +22,8 @@ impl LogSpacer {
         Self { resumed: mark, spacers: HashMap::new() }
     }
 
-    /// Forgets all but the last seconds. A file that was rewritten with its old lines gives them their old times, so the server
-    /// stores them once.
+    /// Forgets all but the last seconds. A file that was rewritten with its old lines gives the earlier ones their old times, so the
+    /// server stores those once. Lines of the last seconds cannot be told from new ones, and are stored again.
     pub fn begin_file(&mut self) {
         *self = Self::new(self.mark());
     }

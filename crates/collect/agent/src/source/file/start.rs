@@ -28,10 +28,18 @@ impl FileFollower {
         let is_newest = |position: &FilePosition| {
             self.last_position(&position.path).is_some_and(|(_, newest)| newest == position)
         };
+        let length = file.metadata().map_or(0, |metadata| metadata.len());
+        // Two live logs can begin with the same header, but a copy is never longer than an original that is not cut yet.
+        let fits_into = |position: &FilePosition| {
+            let uncut = File::open(&position.path).ok().filter(|original| position.matches(original));
+            uncut
+                .and_then(|original| original.metadata().ok())
+                .is_none_or(|original| length <= original.len())
+        };
         let is_copy = |position: &&FilePosition| {
             names::is_rotated_path(&position.path, path)
                 && position.matches(file)
-                && (last.is_none() || is_newest(position))
+                && (last.is_none() || (is_newest(position) && fits_into(position)))
         };
         match self.known.values().find(is_copy) {
             Some(position) if self.logs.get(&position.path).is_some_and(|log| log.current.is_some()) => None,
@@ -39,9 +47,8 @@ impl FileFollower {
             None if last.is_some() => Some(0),
             None => {
                 let is_skipped = || self.skipped_until_ns.is_some_and(|ns| position::created_ns(file) <= ns);
-                let end = || file.metadata().map_or(0, |metadata| metadata.len());
                 let imported = self.job.imported_offset(path).or_else(|| self.legacy.offset(path));
-                Some(imported.unwrap_or_else(|| if is_skipped() { end() } else { 0 }))
+                Some(imported.unwrap_or_else(|| if is_skipped() { length } else { 0 }))
             }
         }
     }

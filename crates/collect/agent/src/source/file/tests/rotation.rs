@@ -133,3 +133,22 @@ async fn a_new_text_of_the_same_length_gets_a_position_of_its_own() {
         logs.stop().await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_numbered_rotation_is_read_although_the_known_text_is_gone() {
+    let mut logs = Logs::new();
+    logs.append("a.log", "1\n");
+    logs.start("a.log");
+    logs.lines(1).await;
+    logs.stop().await;
+    // The times of files advance in ticks of some milliseconds.
+    let tick = || tokio::time::sleep(Duration::from_millis(20));
+    tick().await;
+    logs.append("a.1.log", "2\n");
+    tick().await;
+    logs.append("next", "3\n");
+    logs.rename("next", "a.log");
+    logs.start("a.log");
+    assert_eq!(logs.lines(2).await, ["2", "3"]);
+    logs.stop().await;
+}
