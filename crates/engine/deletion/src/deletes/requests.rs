@@ -511,7 +511,7 @@ impl DeleteRequests {
         })
     }
 
-    /// Deletions of the requests for `signal` that have arrived in the last `period_ns`, finished ones included.
+    /// Deletions of the requests for `signal` that have arrived in the last `period_ns` and cover a part of it, even if finished.
     pub(super) fn recent(&self, signal: Signal, tenant: &Tenant, period_ns: i64) -> Vec<Arc<dyn Deletion>> {
         let loaded = self.loaded.read();
         let Some(known) = loaded.as_ref().and_then(|loaded| loaded.get(tenant)) else { return Vec::new() };
@@ -519,7 +519,8 @@ impl DeleteRequests {
         let is_recent = |parsed: &&ParsedRequest| {
             parsed.request.signal == signal && parsed.request.received_until_ns() >= since_ns
         };
-        known.requests.iter().filter(is_recent).map(ParsedRequest::rows).collect()
+        let recent = known.requests.iter().filter(is_recent).map(ParsedRequest::rows);
+        recent.filter(|deletion| deletion.range().overlaps(since_ns, i64::MAX)).collect()
     }
 
     /// Deletions whose streams lists for `signal` must not show.

@@ -52,9 +52,7 @@ async fn work(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operate>>, c
                 tracing::debug!(%error, "deleted streams count as active for now");
             }
             let is_any_due = !requests.due(config.cancel_period_ns).is_empty();
-            // A store that is starting would fail the deletion, and one that cannot start reports that itself.
-            let are_ready = Signal::ALL.iter().all(|signal| stores[*signal].ready().is_ok());
-            if is_any_due && are_ready && requests.refresh().await.is_ok() && requests.are_current() {
+            if is_any_due && requests.refresh().await.is_ok() && requests.are_current() {
                 delete_due(requests, stores, config).await;
             }
             requests.erase_expired((config.is_active)(Signal::Line)).await;
@@ -66,6 +64,10 @@ async fn work(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operate>>, c
 async fn delete_due(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operate>>, config: &WorkerConfig) {
     for (tenant, request, deletion) in requests.due(config.cancel_period_ns) {
         if !(config.is_active)(request.signal) || !(config.deletes)(&tenant) {
+            continue;
+        }
+        // A store that is starting would fail the deletion, and one that cannot start reports that itself.
+        if [request.signal, Signal::Line].iter().any(|signal| stores[*signal].ready().is_err()) {
             continue;
         }
         let (id, signal) = (&request.id, request.signal.name());

@@ -97,7 +97,9 @@ impl DeltaSum {
         let hash =
             foldhash::quality::FixedState::default().hash_one((start_ms, ts_ms, value.to_bits())) as u32 | 1;
         if ts_ms <= self.last_ms && self.recent.contains(&hash) {
-            outcome.baseline = self.baseline;
+            // The baseline of an earlier delta is stored already, and may be weeks old.
+            let is_own = |(at_ms, _): &(i64, f64)| start_ms.is_some_and(|start_ms| *at_ms >= start_ms);
+            outcome.baseline = self.baseline.filter(is_own);
             return true;
         }
         if ts_ms <= self.forgotten_ms {

@@ -95,6 +95,7 @@ fn a_delta_after_a_pause_rises_from_the_sum_before_it() {
     assert_eq!(rows_of_deltas(&sums, &deltas)[1..], expected);
     assert_eq!(rows_of_deltas(&sums, &deltas[4..]), [burst], "the first attempt may have stored nothing");
     assert_eq!(rows_of_deltas(&sums, &[(910, 920, 1.0), (500, 510, 1.0)]), ["920000 59", "920001 60"]);
+    assert_eq!(rows_of_deltas(&sums, &[(910, 920, 1.0)]), ["920001 60"], "a retry repeats no older baseline");
 
     let always_rare = [(0, 60, 1.0), (600, 660, 1.0), (1200, 1260, 1.0)];
     assert_eq!(rows_of_deltas(&DeltaSums::default(), &always_rare)[2], "1200000 2, 1260000 3");

@@ -131,7 +131,7 @@ impl<'a> Eraser<'a> {
                         .for_each(|labels| self.erase_labels(labels));
                 }
                 ("alerts", Value::Array(alerts)) => {
-                    alerts.iter_mut().for_each(|alert| self.erase_alert(alert))
+                    alerts.iter_mut().for_each(|alert| self.erase_alert(alert));
                 }
                 ("annotations", Value::Object(annotations)) => self.erase_annotations(annotations),
                 ("group", Value::String(key)) => self.erase_group_key(key),

@@ -62,4 +62,11 @@ async fn only_a_marker_that_would_be_the_only_row_of_a_deleted_series_is_dropped
     clock.advance(SCRAPE_INTERVAL_MAX_NS);
     filter.append(batch(&clock, &samples[..1])).await.unwrap();
     assert_eq!(*last.0.lock(), ["gone"], "older requests cost a push nothing");
+
+    requests
+        .add(&Tenant::single(), &[(Signal::Sample, r#"{user="old"}"#)], TimeRange::new(0, 1))
+        .await
+        .unwrap();
+    filter.append(batch(&clock, &[("old", STALE)])).await.unwrap();
+    assert_eq!(*last.0.lock(), ["old"], "a request for a past range has not emptied the series");
 }

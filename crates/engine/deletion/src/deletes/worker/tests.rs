@@ -35,10 +35,12 @@ async fn with_one_request(bucket: &Bucket, clock: &Clock) -> DeleteRequests {
     requests
 }
 
-/// Runs the worker for one pass.
+/// Runs the worker for one pass. The store of traces never starts, which must not hold up the other signals.
 async fn pass(requests: &DeleteRequests, store: &Arc<CountingStore>) {
     let store: Arc<dyn Operate> = store.clone();
-    let stores = PerSignal { logs: store.clone(), metrics: store.clone(), traces: store };
+    let traces: Arc<dyn Operate> =
+        Arc::new(CountingStore { is_starting: true.into(), ..CountingStore::default() });
+    let stores = PerSignal { logs: store.clone(), metrics: store, traces };
     let config =
         WorkerConfig { cancel_period_ns: 0, is_active: Arc::new(|_| true), deletes: Box::new(|_| true) };
     tokio::time::timeout(INTERVAL / 2, work(requests, &stores, &config)).await.unwrap_err();
