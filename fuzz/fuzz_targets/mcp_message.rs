@@ -13,6 +13,10 @@ impl Api for Echo {
     fn get<'a>(&'a self, _: &'a str, _: &'a [(&str, String)]) -> BoxFuture<'a, Result<ApiAnswer, ToolError>> {
         Box::pin(async { Ok(ApiAnswer { json: self.0.clone(), missing: Vec::new() }) })
     }
+
+    fn lookback(&self) -> base::unit::Period {
+        base::unit::Period(base::unit::DAY_NS)
+    }
 }
 
 impl Runner for Echo {

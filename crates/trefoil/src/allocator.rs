@@ -26,7 +26,7 @@ pub fn return_free_memory() {
     if RETURNED.get().elapsed() >= RETURN_INTERVAL {
         #[expect(unsafe_code, reason = "the function takes no pointer and can be called at any time")]
         unsafe {
-            mi_collect(true)
+            mi_collect(true);
         };
         RETURNED.set(Instant::now());
     }
@@ -81,7 +81,7 @@ pub fn keep_freed_memory_briefly() {
             reason = "threads that read the setting at the same time get the old or the new value"
         )]
         unsafe {
-            mi_option_set(PURGE_DELAY, 100)
+            mi_option_set(PURGE_DELAY, 100);
         };
     }
 }

@@ -53,7 +53,7 @@ pub fn visible(text: &str) -> String {
             '\r' if rest.peek() == Some(&'\n') => {}
             // Characters that change the direction of writing make a text look like another one.
             '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => {
-                visible.push_str(&format!("\\u{:04x}", c as u32))
+                visible.push_str(&format!("\\u{:04x}", c as u32));
             }
             c if c.is_control() => visible.push_str(&format!("\\x{:02x}", c as u32)),
             c => visible.push(c),

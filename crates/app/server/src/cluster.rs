@@ -529,7 +529,7 @@ impl ClusterNode {
                 self.members.update_own(|own| own.read_only = reason.is_some());
                 match reason {
                     Some(reason) => {
-                        tracing::warn!(reason, "this node accepts no new data; other nodes ingest it")
+                        tracing::warn!(reason, "this node accepts no new data; other nodes ingest it");
                     }
                     None => tracing::info!("this node accepts new data again"),
                 }
@@ -589,7 +589,7 @@ async fn find_missing(disks: &DiskList, members: &Members) {
         // The stores of this node read the catalogue later.
         Ok(Ok(found)) => found.removed.iter().for_each(|(node, disk)| members.release(node, disk)),
         Ok(Err(error)) => {
-            tracing::warn!(%error, "cannot read which ingesters may have unflushed data; will try again")
+            tracing::warn!(%error, "cannot read which ingesters may have unflushed data; will try again");
         }
         Err(_) => tracing::warn!(
             "the bucket has not returned the list of ingesters with unflushed data yet; will try again"

@@ -85,10 +85,12 @@ pub async fn start(
         match tokio::time::timeout(timeout, older.copy_documents()).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => {
-                tracing::warn!(%error, "cannot copy rules and other documents yet; will try again")
+                tracing::warn!(%error, "cannot copy rules and other documents yet; will try again");
             }
             Err(_) => {
-                tracing::warn!("copying rules and other documents takes long; it continues in the background")
+                tracing::warn!(
+                    "copying rules and other documents takes long; it continues in the background"
+                );
             }
         }
         task::spawn("older_blocks", older.copy(missing.clone()));
@@ -96,10 +98,10 @@ pub async fn start(
     match tokio::time::timeout(START_TIMEOUT, bucket.unless_away(Box::pin(missing.refresh()))).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => {
-            tracing::warn!(%error, "cannot read yet whether nodes have older blocks that the bucket lacks")
+            tracing::warn!(%error, "cannot read yet whether nodes have older blocks that the bucket lacks");
         }
         Err(_) => {
-            tracing::warn!("checking whether nodes have older blocks that the bucket lacks timed out")
+            tracing::warn!("checking whether nodes have older blocks that the bucket lacks timed out");
         }
     }
     let watched = missing.clone();

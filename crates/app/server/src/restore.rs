@@ -85,7 +85,7 @@ pub async fn restore(
     let mut blocks = planned;
     if !options.dry_run {
         let mut on_bytes = |signal, done_bytes, total_bytes| {
-            on_progress(Progress::Copying { signal, done_bytes, total_bytes })
+            on_progress(Progress::Copying { signal, done_bytes, total_bytes });
         };
         blocks = state.restore_blocks(storage, false, &mut on_bytes).await?;
         // The cancel period counts from the arrival of the rows, and a server may have finished a request during the copy.

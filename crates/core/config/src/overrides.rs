@@ -28,7 +28,7 @@ fn merge_section(
         let section = settings.iter().find(|setting| setting.name == key).and_then(|setting| setting.section);
         match (old, new, section) {
             (Value::Object(old), Value::Object(new), Some(section)) => {
-                merge_section(old, new, section.settings)?
+                merge_section(old, new, section.settings)?;
             }
             // An entry of a map, such as the limits of one policy, is replaced as a whole, as in Loki.
             (Value::Object(old), Value::Object(new), None) => old.extend(new),

@@ -86,9 +86,9 @@ fn print_outcome(outcome: &BackupOutcome, folder: &Path) {
     }
     println!("{} to {folder}", summary(outcome.blocks, outcome.documents));
     if outcome.is_new {
-        println!("recorded state {state}")
+        println!("recorded state {state}");
     } else {
-        println!("nothing has changed since state {state}")
+        println!("nothing has changed since state {state}");
     }
 }
 

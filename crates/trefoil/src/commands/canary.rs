@@ -68,7 +68,7 @@ pub async fn run(options: CanaryOptions) -> Result<()> {
         if push(&client, &labels, ts_ns, &text).await {
             written.insert(ts_ns, text);
         } else {
-            failed_pushes += 1
+            failed_pushes += 1;
         }
         if last_check.elapsed() > CHECK_INTERVAL {
             last_check = Instant::now();

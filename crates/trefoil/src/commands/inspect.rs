@@ -32,9 +32,9 @@ pub async fn run(options: InspectOptions) -> Result<()> {
     let page = inspection.page(page_number, &block.read(range).await?)?;
     let inspected = InspectedBlock { inspection, page_number, page };
     if options.json {
-        println!("{}", serde_json::to_string_pretty(&json::to_json(&inspected))?)
+        println!("{}", serde_json::to_string_pretty(&json::to_json(&inspected))?);
     } else {
-        print!("{}", report::report(&inspected, &options))
+        print!("{}", report::report(&inspected, &options));
     }
     Ok(())
 }

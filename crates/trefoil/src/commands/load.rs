@@ -87,9 +87,9 @@ fn find_files(paths: &[PathBuf]) -> Result<Vec<PathBuf>> {
     let mut files: Vec<PathBuf> = Vec::new();
     for path in paths {
         if path == Path::new("-") {
-            files.push(path.clone())
+            files.push(path.clone());
         } else {
-            files.extend(logfile::find_files(path)?)
+            files.extend(logfile::find_files(path)?);
         }
     }
     let mut seen = std::collections::HashSet::new();

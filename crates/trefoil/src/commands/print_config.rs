@@ -6,9 +6,9 @@ use anyhow::Result;
 /// Runs `trefoil config`.
 pub fn run(options: &ConfigOptions) -> Result<()> {
     if options.reference {
-        print!("{}", config::reference_page())
+        print!("{}", config::reference_page());
     } else {
-        print!("{}", migrate::to_public_yaml(&options.run.source().load()?.config)?)
+        print!("{}", migrate::to_public_yaml(&options.run.source().load()?.config)?);
     }
     Ok(())
 }

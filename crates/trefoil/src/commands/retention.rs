@@ -37,9 +37,9 @@ pub async fn run(options: RetentionOptions) -> Result<()> {
         }
     }
     if rows.is_empty() {
-        println!("no data in {} is older than its retention period", bucket.address())
+        println!("no data in {} is older than its retention period", bucket.address());
     } else {
-        print_table(&["tenant", "signal", "entries", "text", "oldest", "newest"], rows)
+        print_table(&["tenant", "signal", "entries", "text", "oldest", "newest"], rows);
     }
     if config.compactor.retention_free_space.0 > 0 {
         eprintln!(

@@ -204,7 +204,7 @@ async fn the_service_graph_has_requests_whose_spans_arrive_at_different_nodes() 
     let node = |name, port| {
         let node = Server::node(name, "all", bucket.path(), port, &join);
         node.change_config(|config| {
-            config["limits_config"] = json!({"metrics_generator_collection_interval": "1s"})
+            config["limits_config"] = json!({"metrics_generator_collection_interval": "1s"});
         });
         node
     };

@@ -50,7 +50,7 @@ impl Record {
             let nested = |key: String| if name.is_empty() { key } else { format!("{name}{separator}{key}") };
             match value {
                 Value::Object(members) => {
-                    pending.extend(members.into_iter().map(|(key, value)| (nested(key), value)))
+                    pending.extend(members.into_iter().map(|(key, value)| (nested(key), value)));
                 }
                 Value::Array(_) => fields.push((name, json!(value.to_string()))),
                 Value::Null => {}

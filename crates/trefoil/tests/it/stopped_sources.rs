@@ -179,7 +179,7 @@ async fn take_over_pushgateway(is_copy_current: bool) {
     }
     let url = format!("{}/metrics/job/backup", ruler.url());
     let push = async |body: &'static str| {
-        assert_eq!(http_client().put(&url).body(body).send().await.unwrap().status(), 200)
+        assert_eq!(http_client().put(&url).body(body).send().await.unwrap().status(), 200);
     };
     push(if is_copy_current { "backup_ok 0" } else { "backup_ok 1" }).await;
     let samples = async |node: &Server| node.metric("trefoil_pushgateway_groups", "").await > 0.0;

@@ -267,7 +267,7 @@ impl fmt::Display for Doubt {
         match self.cause {
             Cause::Contradicted(owner) => write!(f, "the system clock is {size} ahead of that of {owner}")?,
             Cause::Step => {
-                write!(f, "the system clock has stepped, and is {size} ahead of the confirmed time")?
+                write!(f, "the system clock has stepped, and is {size} ahead of the confirmed time")?;
             }
             Cause::Gap | Cause::LongGap => {
                 write!(f, "the system clock is {size} ahead of the last time that the server has recorded")?;

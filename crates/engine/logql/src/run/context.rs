@@ -123,7 +123,7 @@ impl<'a> QueryContext<'a> {
             matchers.iter().filter(|matcher| matcher.name != METRIC_NAME_LABEL).cloned().collect();
         self.tenants
             .iter()
-            .filter_map(move |tenant| Some((tenant, tenant_matchers(&self.tenants, tenant, &matchers)?)))
+            .filter_map(move |tenant| Some((tenant, tenant_matchers(self.tenants, tenant, &matchers)?)))
     }
 
     /// Estimates how much `selections` would read, without reading rows.
@@ -146,7 +146,7 @@ impl<'a> QueryContext<'a> {
 
     /// Labels of a stream in this query: with several tenants they name the tenant.
     pub fn stream_labels(&self, tenant: &Tenant, stream: &Stream) -> Labels {
-        labels_with_tenant(&self.tenants, tenant, &stream.labels)
+        labels_with_tenant(self.tenants, tenant, &stream.labels)
     }
 
     /// Rejects the query if the matching streams hold more bytes in `range` than `max_query_bytes_read`.

@@ -221,12 +221,12 @@ fn observe_clock<R: AdmittedRows>(context: &Context, push: &Push, rows: &R) -> b
     let behind = Period(behind_ns);
     context.registry().gauge(&CLOCK_BEHIND, &[]).set(behind.duration().as_secs_f64());
     if behind.is_zero() {
-        tracing::info!("the clock of this server agrees with those of the senders again")
+        tracing::info!("the clock of this server agrees with those of the senders again");
     } else {
         tracing::error!(
             %behind,
             "the clock of this server is behind those of all senders; data is accepted with its timestamps; correct the clock"
-        )
+        );
     }
     !behind.is_zero()
 }

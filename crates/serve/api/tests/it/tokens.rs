@@ -58,7 +58,7 @@ impl Server {
         context = context.with(|parts| parts.core.clock = Clock::manual((START + 60) * S));
         let clock = context.clock().clone();
         context = context.with(|parts| {
-            parts.access.audit = Some(Arc::new(AuditLog::new(store, Tenant::new("a").unwrap(), clock, None)))
+            parts.access.audit = Some(Arc::new(AuditLog::new(store, Tenant::new("a").unwrap(), clock, None)));
         });
         config.querier.multi_tenant_queries_enabled = true;
         config.alertmanager.enable_api = Some(true);

@@ -84,7 +84,7 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
                 let (agent, reload) = (agent.clone(), reload.clone());
                 let stopped = async { drop(server_stopped.await) };
                 task::spawn("agent_http", async move {
-                    agent::server::serve(listener, &server, agent, reload, stopped).await
+                    agent::server::serve(listener, &server, agent, reload, stopped).await;
                 });
             }
             // Collecting is more important than showing it.

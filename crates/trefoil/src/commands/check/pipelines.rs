@@ -26,9 +26,9 @@ pub fn tree(config: &AgentConfig) -> String {
             let _ = writeln!(tree.out, "  {}", list(&source.names));
             let next = tree.next(source.to, signal);
             if source.stages.is_empty() {
-                tree.branches(&next, "  ")
+                tree.branches(&next, "  ");
             } else {
-                tree.branches(&[Branch::Text(format!("stages: {}", source.stages), next)], "  ")
+                tree.branches(&[Branch::Text(format!("stages: {}", source.stages), next)], "  ");
             }
         }
     }

@@ -83,7 +83,7 @@ pub async fn wait(cluster: &mut Cluster, began: Instant, is_sudden: bool, watch:
         if status.allows_loss() {
             healthy_since.get_or_insert_with(Instant::now);
         } else {
-            healthy_since = None
+            healthy_since = None;
         }
         if let Some(since) = healthy_since
             && began.elapsed() >= earliest

@@ -104,7 +104,7 @@ fn normalize(key: &str, value: &mut Value) {
             }
         }
         Value::Number(number) => {
-            *value = rounded(number.as_f64().filter(|_| number.is_f64())).unwrap_or(value.take())
+            *value = rounded(number.as_f64().filter(|_| number.is_f64())).unwrap_or(value.take());
         }
         Value::String(text)
             if text.contains('.') && matches!(key, "value" | "values" | "count" | "sum" | "buckets") =>

@@ -49,7 +49,7 @@ pub async fn wait_for<O: Outcome>(what: &str, mut check: impl AsyncFnMut() -> O)
         match check().await.into_result() {
             Ok(value) => return value,
             Err(found) => {
-                assert!(started.elapsed() < TIMEOUT, "timed out after {TIMEOUT:?}: {what}: {found}")
+                assert!(started.elapsed() < TIMEOUT, "timed out after {TIMEOUT:?}: {what}: {found}");
             }
         }
         if clock::exists() && clock::advanced() < advanced_max {

@@ -62,7 +62,7 @@ impl Host {
             }
             ("bucket", ahead) => self.bucket_ahead_ns = ahead.first().copied(),
             ("peers", ahead) => {
-                self.peers_ahead_ns = ahead.chunks(2).map(|pair| (pair[0], pair[1])).collect()
+                self.peers_ahead_ns = ahead.chunks(2).map(|pair| (pair[0], pair[1])).collect();
             }
             _ => panic!("{event}"),
         }

@@ -227,7 +227,7 @@ async fn a_request_above_the_rate_limit_is_rejected_as_a_whole_and_may_be_repeat
     let mut context = context(&store);
     context = context.with(|parts| {
         parts.core.limits =
-            Limits { ingestion_rate: 1.0, ingestion_burst_size: 3, ..Limits::default() }.fixed()
+            Limits { ingestion_rate: 1.0, ingestion_burst_size: 3, ..Limits::default() }.fixed();
     });
     let body = snappy(&write_request(&[up()], &[]));
     assert_eq!(post(&context, "/api/v1/push", V1, body.clone()).await.status, 204);

@@ -126,7 +126,7 @@ async fn invalid_and_too_large_exports_are_rejected() {
             ingestion_burst_size_bytes: ByteSize(100),
             ..Limits::default()
         }
-        .fixed()
+        .fixed();
     });
     assert_eq!(post_to(&context, "/v1/traces", &[PROTO], export_of(&[1])).await.0, 200);
     assert_eq!(post_to(&context, "/v1/traces", &[PROTO], export_of(&[2, 3, 4])).await.0, 429);

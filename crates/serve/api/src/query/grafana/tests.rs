@@ -21,7 +21,7 @@ impl Client {
                 Documents::in_memory(StateKind::Dashboards),
                 "",
                 parts.core.quotas.clone(),
-            ))
+            ));
         });
         Self(context)
     }

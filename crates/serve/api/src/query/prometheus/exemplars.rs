@@ -22,7 +22,7 @@ pub async fn exemplars(request: QueryRequest) -> HttpResult {
                 begin_exemplars(out, labels.as_ref());
                 put_key(out, "exemplars");
                 put_array(out, exemplars, |out, exemplar| {
-                    put_exemplar(out, exemplar.labels.as_ref(), exemplar.ts_ns, exemplar.value)
+                    put_exemplar(out, exemplar.labels.as_ref(), exemplar.ts_ns, exemplar.value);
                 });
                 out.push(b'}');
             });

@@ -67,7 +67,7 @@ pub async fn range(request: QueryRequest) -> HttpResult {
 pub async fn format(params: Params) -> HttpResult {
     let text = query::promql::pretty(&parse(params.get("query"))?);
     Ok(json_response(success(&Annotations::default(), |out| {
-        wire::json_text::put_string(out, text.as_bytes())
+        wire::json_text::put_string(out, text.as_bytes());
     })))
 }
 

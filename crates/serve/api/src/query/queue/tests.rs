@@ -95,7 +95,7 @@ async fn waiting_requests_are_bounded_per_tenant() {
 async fn a_query_ends_at_its_timeout() {
     let mut context = context(1, 1);
     context = context.with(|parts| {
-        parts.core.limits = Limits { query_timeout: Period::seconds(3), ..Limits::default() }.fixed()
+        parts.core.limits = Limits { query_timeout: Period::seconds(3), ..Limits::default() }.fixed();
     });
     let app = App::new(&context);
     let late = app.ask("a").await.unwrap();

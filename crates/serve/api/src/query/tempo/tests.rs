@@ -145,7 +145,7 @@ async fn unknown_traces_and_invalid_ids_are_errors() {
     }
     let small = context.with(|parts| {
         parts.core.limits =
-            Limits { max_query_memory: base::unit::ByteSize(500), ..Limits::default() }.fixed()
+            Limits { max_query_memory: base::unit::ByteSize(500), ..Limits::default() }.fixed();
     });
     let first = get(&small, &format!("/tempo/api/traces/{ID}")).await;
     assert_eq!(first.status, 422, "{}", first.text());

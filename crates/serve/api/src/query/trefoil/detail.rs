@@ -124,7 +124,7 @@ pub async fn ask_for_query(request: &QueryRequest, query: &str, range: TimeRange
                 }
                 Err(error) if error.kind() == ErrorKind::Limit => warnings.push(error.to_string()),
                 Err(error) if error.kind() != ErrorKind::Missing => {
-                    tracing::warn!(%tenant, %error, "cannot request detail")
+                    tracing::warn!(%tenant, %error, "cannot request detail");
                 }
                 _ => {}
             }

@@ -104,7 +104,7 @@ pub async fn set_error_state(
     };
     match mark {
         Some(mark) => {
-            store(&context, &tenants)?.set(tenant, Subject::Error, &id, mark, &comment).await.map(drop)?
+            store(&context, &tenants)?.set(tenant, Subject::Error, &id, mark, &comment).await.map(drop)?;
         }
         None => store(&context, &tenants)?.remove(tenant, Subject::Error, &id).await?,
     }

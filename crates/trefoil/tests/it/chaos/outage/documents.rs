@@ -104,7 +104,7 @@ pub async fn check(nodes: &[&ClusterClient]) -> Outcome {
                 match server.try_get_text(path, &[]).await {
                     Ok(answer) if answer.contains(text) => (),
                     Ok(answer) | Err(answer) => {
-                        failures.push(format!("{}{path}: {:.200}", server.url(), answer.trim()))
+                        failures.push(format!("{}{path}: {:.200}", server.url(), answer.trim()));
                     }
                 }
             }

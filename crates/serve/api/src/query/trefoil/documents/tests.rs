@@ -48,7 +48,7 @@ async fn documents_are_written_changed_listed_and_deleted() {
             Documents::in_memory(StateKind::Dashboards),
             "",
             parts.core.quotas.clone(),
-        ))
+        ));
     });
     let call = async |method, path, version, body| call(&context, method, path, version, body).await;
     assert_eq!(call("GET", "board/shop", "", "").await.0, 404);
