@@ -1,8 +1,8 @@
 //! Labels by which access policies choose data. Span metrics inherit them from the resource, so that a team
 //! can read them.
 
+use crate::attributes::{attribute, cut, set};
 use crate::settings::RESERVED_LABELS;
-use crate::spans::{attribute, cut, set};
 use model::span::RESOURCE;
 use model::{Labels, LabelsBuilder, LabelsRef};
 use std::borrow::Cow;

@@ -8,10 +8,11 @@
 mod parents;
 
 use crate::access_labels;
+use crate::attributes::{attribute, set};
 use crate::overflow::Subject;
 use crate::series::{Family, SeriesTable, holder};
 use crate::settings::{Dimension, Settings};
-use crate::spans::{ResourceLabels, attribute, end_key, set, set_access};
+use crate::spans::{ResourceLabels, end_key, set_access};
 use base::shares::Shares;
 use hashbrown::HashMap;
 use model::span::{SpanHead, SpanId, TraceId};

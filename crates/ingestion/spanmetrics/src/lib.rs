@@ -15,6 +15,7 @@
 //! collection. `docs/design/ingest.md` has the reasons.
 
 mod access_labels;
+mod attributes;
 mod graph;
 mod limit_watch;
 mod meeting;

@@ -3,9 +3,10 @@
 //! A latency threshold is not added to the bounds of the histogram: `sum by (le)` over services or times with different bounds
 //! would give wrong quantiles.
 
+use crate::attributes::set;
 use crate::overflow::Subject;
 use crate::series::{Family, SeriesTable};
-use crate::spans::{ResourceLabels, set, set_access};
+use crate::spans::{ResourceLabels, set_access};
 use hashbrown::HashMap;
 use model::span::{SPAN_KINDS, STATUS_CODES, SpanHead};
 use model::varint;
