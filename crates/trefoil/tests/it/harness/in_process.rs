@@ -152,5 +152,5 @@ async fn follow(mut requests: mpsc::UnboundedReceiver<JumpRequest>, clock: &Cloc
         let _ = arrived.send(());
         let _ = released.recv();
     }
-    std::future::pending().await;
+    std::future::pending::<()>().await;
 }
