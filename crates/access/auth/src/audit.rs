@@ -1,5 +1,5 @@
-//! The audit log: who has changed or deleted what, and which clients came with a wrong token. It is a stream in the logs of one
-//! tenant, that of the operator.
+//! The audit log records who changed or deleted what, and which clients sent a wrong token. It is a log stream in the operator's
+//! tenant.
 
 use crate::Principal;
 use base::unit::MINUTE_NS;
@@ -18,13 +18,14 @@ const TEXT_CHARS_MAX: usize = 2_000;
 /// Time between two entries about wrong tokens from one address.
 const REFUSALS_INTERVAL_NS: i64 = MINUTE_NS;
 
-/// Addresses whose wrong tokens are counted. Those of others are left out until some have been quiet for a while.
+/// Maximum number of addresses whose wrong tokens are counted. Further addresses are ignored until a tracked address has had no
+/// entry for [`REFUSALS_INTERVAL_NS`].
 const ADDRESSES_MAX: usize = 1_000;
 
 /// Time for writing an entry. The answer to the request waits for it.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Extension of a response: what the request has changed, where its path does not say it. Never has secrets.
+/// A response extension that describes what the request changed, if the path does not show it. It never contains secrets.
 #[derive(Clone, Debug)]
 pub struct Change(pub String);
 
@@ -72,10 +73,10 @@ pub struct AuditEntry {
     /// HTTP status of a query or an export.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub status: Option<u16>,
-    /// Requests that the entry is about, if it can be about several.
+    /// Number of requests that the entry covers, for kinds of entries that can cover several.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub requests: Option<u64>,
-    /// Node that has noticed it, in a cluster.
+    /// Node that recorded the entry, in a cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub node: Option<Arc<str>>,
 }
@@ -106,7 +107,7 @@ pub struct AuditLog {
 struct Refusals {
     /// Time of the last entry, Unix nanoseconds.
     written_ns: Option<i64>,
-    /// Requests since then.
+    /// Number of rejected requests since the last entry.
     count: u64,
 }
 

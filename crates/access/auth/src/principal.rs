@@ -146,7 +146,8 @@ impl Principal {
         self.grants_in(tenant).filter_map(|grant| grant.role).max()
     }
 
-    /// Whether this is a person who is no admin of `tenant`. Service tokens have no roles: their permissions alone decide.
+    /// Whether the caller is a person who is not an admin of `tenant`. Service tokens have no roles: their permissions alone
+    /// decide.
     pub fn lacks_admin_role(&self, tenant: &Tenant) -> bool {
         self.person.is_some() && self.role(tenant) != Some(Role::Admin)
     }
@@ -170,8 +171,8 @@ impl Principal {
         Some(scope)
     }
 
-    /// The data of the bindings that give `permission` in the folder `path`; `None` if there are none. The result only serves to
-    /// narrow [`Principal::scope`], which also decides on the audit log.
+    /// The union of the policies of all role bindings that grant `permission` in the folder `path`; `None` if no binding does.
+    /// Use the result only to narrow [`Principal::scope`], which also restricts access to the audit log.
     pub fn policy_in_folder(&self, tenant: &Tenant, permission: Permission, path: &str) -> Option<Policy> {
         self.grants_in(tenant)
             .filter(|grant| grant.permissions.permit(permission) && grant.scope.folders.permits(path))

@@ -42,7 +42,7 @@ const NAME_BYTES_MAX: usize = 200;
 pub struct Token {
     /// Name by which the token is listed and revoked.
     pub name: String,
-    /// Tenants whose data the token opens, ascending. None for a token that only administers.
+    /// Tenants whose data the token can access, in ascending order. Empty for a token that only administers the server.
     pub tenants: Vec<Tenant>,
     /// Requests that the token permits.
     pub permissions: Permissions,
@@ -118,7 +118,7 @@ impl From<Token> for StoredToken {
 /// Purpose of a new token.
 #[derive(Clone, Debug, Default)]
 pub struct TokenRequest {
-    /// Name; empty for one that is made of the hash.
+    /// Name of the token. If it is empty, a name is derived from the hash.
     pub name: String,
     /// Tenants whose data the token opens.
     pub tenants: Vec<Tenant>,
@@ -153,7 +153,7 @@ impl Token {
         Ok((secret, Self { name, tenants, permissions, restriction, created, expires_ns, sha256 }))
     }
 
-    /// The token with only what `other`, another version of it, permits as well.
+    /// Returns the token with only the permissions that it shares with `other`, another version of the same token.
     fn narrowed_by(&self, other: &Self) -> Self {
         let mut tenants = self.tenants.clone();
         tenants.retain(|tenant| other.tenants.contains(tenant));
@@ -181,7 +181,7 @@ impl Token {
         (!permissions.is_empty()).then(|| Self { tenants, permissions, ..self.clone() })
     }
 
-    /// The first version of stored tokens that can say what this one permits.
+    /// The oldest version of the stored format that can represent this token.
     fn format_version(&self) -> u32 {
         if !self.restriction.is_empty() || self.permissions.given().any(|given| given == Permission::Metrics)
         {

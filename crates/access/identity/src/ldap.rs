@@ -124,7 +124,7 @@ impl Directory {
             let (connection, mut ldap) = LdapConnAsync::with_settings(settings, &config.url).await?;
             let requests = async move {
                 let profile = read_profile(&mut ldap, &config, &user, password.as_deref(), now_seconds).await;
-                // The answer is known, whatever becomes of the connection.
+                // The profile is already known, so a failed unbind does not matter.
                 let _ = ldap.unbind().await;
                 profile
             };

@@ -62,14 +62,14 @@ pub struct AccessToken {
 pub struct Grant {
     /// Empty if the provider has issued none.
     pub refresh_token: String,
-    /// Kept only without a refresh token.
+    /// Stored only if there is no refresh token.
     access_token: String,
     /// Groups of the last ID token that the userinfo endpoint does not report.
     token_groups: Vec<String>,
     /// Whether the last ID token had any group.
     #[serde(default)]
     token_had_groups: bool,
-    /// End of the last ID token, Unix nanoseconds.
+    /// Expiry time of the last ID token, Unix nanoseconds.
     token_expires_ns: i64,
 }
 
@@ -290,7 +290,7 @@ impl Provider {
         claims.seconds("exp").unwrap_or(0).saturating_mul(SECOND_NS).saturating_add(self.config.clock_skew.0)
     }
 
-    /// Joins a fresh ID token with the userinfo, which alone has the name and the groups at some providers.
+    /// Merges a fresh ID token with the userinfo response. Some providers report the name and the groups only in the userinfo.
     async fn profile(
         &self,
         metadata: &Metadata,
@@ -302,7 +302,8 @@ impl Provider {
         let info = match self.userinfo(metadata, &profile.subject, access_token).await {
             Ok(info) => info.unwrap_or_default(),
             Err(failure @ Failure::Unconfirmed(_)) => return Err(failure),
-            // An ID token that has lost its last group counts, even while the userinfo fails.
+            // Fail only if the groups can come from the userinfo alone. If the previous ID token had groups and this one has
+            // none, their removal takes effect even while the userinfo endpoint is down.
             Err(failure @ Failure::Unavailable(_))
                 if profile.groups.is_empty() && !grant.token_had_groups =>
             {
@@ -326,7 +327,8 @@ impl Provider {
         Ok(profile)
     }
 
-    /// Asks the userinfo endpoint alone. Facts that only the last ID token has stated hold no longer than that token.
+    /// Queries only the userinfo endpoint. If the profile depends on claims of the last ID token, it is rejected once that token
+    /// has expired.
     async fn profile_without_id_token(
         &self,
         metadata: &Metadata,

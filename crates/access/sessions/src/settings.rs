@@ -101,7 +101,7 @@ fn check_proxy(proxy: &ProxySignInConfig) -> Result<()> {
             "proxy.trusted_networks is missing; name the addresses of the proxy, such as 10.0.0.7/32",
         );
     }
-    // No proxy has one of these addresses, so only a network of all addresses contains one.
+    // No proxy has one of these addresses. They serve to detect a trusted network that covers all addresses.
     let unused = [IpAddr::V4(Ipv4Addr::BROADCAST), IpAddr::V6(Ipv6Addr::from_bits(u128::MAX))];
     if let Some(network) = unused.into_iter().find_map(|address| proxy.trusted_networks.find(address)) {
         return invalid(&format!(

@@ -50,7 +50,8 @@ pub enum Proof {
     Credential(String),
     /// The person whom a trusted proxy names.
     Proxy(Person),
-    /// The person of a verified access token, with its end in Unix nanoseconds. An older node rejects a proof with a limit.
+    /// The person of a verified access token, the token's expiry time in Unix nanoseconds, and its limit, if any. An older node
+    /// rejects a proof that has a limit.
     AccessToken(
         Person,
         i64,
@@ -72,7 +73,7 @@ impl Proof {
 
 /// The components that [`SignIn`] uses.
 pub struct SignInParts {
-    /// Place of the document with the sessions.
+    /// The store that holds the document with the sessions.
     pub documents: Documents,
     pub roles: Arc<Roles>,
     pub audit: Option<Arc<AuditLog>>,
@@ -149,7 +150,7 @@ impl SignIn {
         })
     }
 
-    /// The permissions of the sender of `proof`, by what this node knows.
+    /// Returns the permissions of the sender of `proof`, using only this node's current view of the sessions.
     ///
     /// # Errors
     /// 401 for a credential that has ended, and for a person whom the provider does not confirm.

@@ -1,4 +1,4 @@
-//! The tokens that a server knows from its file and from the bucket, and those of them that it accepts.
+//! The tokens that a server knows from its file and from the bucket, and which of them it accepts.
 
 use super::Token;
 use super::shared::{Edit, SharedEntries};
@@ -7,13 +7,13 @@ use hashbrown::HashMap;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Tokens by their place.
+/// The known tokens, grouped by where they are stored.
 #[derive(Debug, Default)]
 pub(super) struct KnownTokens {
-    /// By the hash of their secret.
+    /// The tokens in this node's file, by the hash of their secret.
     file: BTreeMap<String, Token>,
     shared: SharedEntries,
-    /// The result of both, by the hash of the secret.
+    /// The tokens that are accepted after merging `file` and `shared`, by the hash of their secret.
     accepted: HashMap<String, Arc<Token>>,
     /// The tenants of the accepted tokens.
     counts: TokenCounts,
@@ -26,7 +26,7 @@ pub(super) struct KnownTokens {
 pub struct ListedToken {
     /// The token.
     pub token: Token,
-    /// Whether it stands in the file of a node.
+    /// Whether the token is in the token file of a node.
     pub is_in_file: bool,
 }
 
@@ -79,7 +79,7 @@ impl KnownTokens {
     /// Decides what the token with this hash permits, if anything.
     fn decide(&mut self, sha256: &str) {
         let versions = self.shared.with_hash(sha256).map(|entry| entry.token.clone());
-        // On its own node, a file says what holds.
+        // This node's own file takes precedence over the shared versions of the token.
         let token = self.file.get(sha256).cloned().or_else(|| versions.reduce(|a, b| a.narrowed_by(&b)));
         if let Some(former) = self.accepted.remove(sha256) {
             self.counts.remove(&former);

@@ -21,7 +21,7 @@ use tenant_state::collection::{Record, UpdateContent};
 use tenant_state::{Collection, Turn};
 use tokio::time::Instant;
 
-/// Time between two looks at the file. A token that was revoked there may be used this long.
+/// Interval between reads of the token file. A token that was revoked in the file can remain usable for this long.
 const FILE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Time after which tokens of the file that could not be shared are tried again.
@@ -30,10 +30,10 @@ const SHARE_RETRY_PAUSE: Duration = Duration::from_secs(8);
 /// Time between two checks of the token of a request that is still running.
 const WATCH_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Shortest time between two looks at the tokens in the bucket for requests with an unknown token.
+/// Minimum interval between the reads of the shared tokens that requests with an unknown token trigger.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Time that the bucket has for an answer.
+/// Timeout for requests to the bucket.
 const BUCKET_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Derives edits from the known tokens. It runs again after a change of another node, and may then find its own edits stored.
@@ -47,9 +47,10 @@ pub struct TokenRegistry {
     shared: Option<SharedTokens>,
     known: RwLock<KnownTokens>,
     quotas: Quotas,
-    /// Memory of the shared tokens. They count for the tenant of servers without tenants.
+    /// Memory charged for the shared tokens. It counts against the default tenant.
     charge: Mutex<Option<Charge>>,
-    /// Start of the last look at the tokens in the bucket. Held while one looks, so that others wait for the result.
+    /// Start time of the last read of the shared tokens. The lock is held during a read, so that other callers wait for its
+    /// result.
     last_look: tokio::sync::Mutex<Option<Instant>>,
     /// A token of this process for requests to itself, with its secret.
     own: Option<(Secret, Arc<Token>)>,
@@ -120,8 +121,8 @@ impl TokenRegistry {
         Self { quotas, charge, ..self }
     }
 
-    /// Notes the rejection of a request that has a wrong token. One without any is no attempt: browsers begin
-    /// like this.
+    /// Records the rejection of a wrong token in the audit log. Requests without credentials are not recorded, because the first
+    /// request of a browser has none.
     pub async fn record_rejection(&self, client: String, rejection: &Rejection) {
         if let Some(audit) = &self.audit
             && *rejection != Rejection::Missing
@@ -130,7 +131,7 @@ impl TokenRegistry {
         }
     }
 
-    /// Reads the shared tokens for the first time, and says so if nobody has a token yet.
+    /// Reads the shared tokens for the first time, and logs a warning if there are no tokens or users yet.
     pub fn start(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let Some(file) = &self.file else { return };
@@ -149,7 +150,7 @@ impl TokenRegistry {
         self.own.as_ref().map(|(secret, _)| secret.reveal())
     }
 
-    /// The token of a request, or what its user may do.
+    /// Returns the token of a request. For a user with a password, returns a token with that user's permissions.
     ///
     /// # Errors
     /// The errors of [`TokenRegistry::token`]. 503 when a token could not be looked up.
@@ -177,7 +178,7 @@ impl TokenRegistry {
             {
                 return Err(refused);
             }
-            // It may have been created a moment ago, also at another node.
+            // The token may have been created a moment ago, possibly on another node.
             self.look_again().await.and_then(|()| self.check_current()).map_err(|error| {
                 let text = format!("the token is not known yet, and the bucket does not answer: {error}");
                 Rejection::Unavailable(text)
@@ -249,7 +250,8 @@ impl TokenRegistry {
         })
     }
 
-    /// Reads the file and the shared tokens whenever they have changed. What cannot be read stays in force. Never returns.
+    /// Reloads the token file and the shared tokens whenever they change. If a read fails, the previous tokens stay in force.
+    /// Never returns.
     pub fn reload_on_change(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let Some(file) = &self.file else { return std::future::pending().await };
@@ -272,7 +274,8 @@ impl TokenRegistry {
             });
             let has_changed = change.is_some();
             self.note_file(change).await;
-            // Tokens wait for the end of an outage, and restricted ones for the format version.
+            // Sharing is retried periodically, because it fails during an outage of the bucket, and restricted tokens can only be
+            // shared once the format version allows them.
             if has_changed || shared_at.elapsed() >= SHARE_RETRY_PAUSE {
                 shared_at = Instant::now();
                 let error = in_time(self.share_file()).await.err();
@@ -294,7 +297,7 @@ impl TokenRegistry {
         })
     }
 
-    /// Makes the document agree with this node's file. It sends no request if they do.
+    /// Updates the shared document to match this node's token file. Sends no request if they already match.
     async fn share_file(&self) -> Result<()> {
         let Some(shared) = &self.shared else { return Ok(()) };
         let Some(disk) = shared.disk() else { return Ok(()) };
@@ -311,7 +314,7 @@ impl TokenRegistry {
         Ok(())
     }
 
-    /// Takes over what others have written.
+    /// Reads and applies the changes that other nodes have made to the shared tokens.
     async fn read_shared(&self, collection: &mut Collection) -> Result<()> {
         let update = collection.read().await?;
         match &update.content {
@@ -343,7 +346,7 @@ impl TokenRegistry {
         let decided = decide(&self.known.read());
         let edits = match decided {
             Ok(edits) if !edits.is_empty() => edits,
-            // Only a write shows by itself that the known tokens are outdated.
+            // A write detects outdated tokens by its conflict. Without a write, decide again after reading the newest tokens.
             _ if !turn.is_repeated() => return Ok(None),
             other => return self.check_current().and(other).map(|_| Some(())),
         };
@@ -368,7 +371,8 @@ impl TokenRegistry {
         }
     }
 
-    /// Looks at the shared tokens after this call has begun. Many calls at a time look once, and at most once each second.
+    /// Makes sure that the shared tokens are read after this call has begun. Concurrent calls share one read, and reads happen at
+    /// most once per second.
     async fn look_again(&self) -> Result<()> {
         let called = Instant::now();
         let mut last_look = self.last_look.lock().await;
@@ -380,7 +384,7 @@ impl TokenRegistry {
         }
         *last_look = Some(Instant::now());
         if let Some(file) = &self.file {
-            // An invalid file is reported where it is read regularly.
+            // An invalid file is reported by `follow_file`, so the error is ignored here.
             let change = file.read().and_then(|tokens| self.set_file(tokens));
             self.note_file(change.unwrap_or_default()).await;
         }
@@ -431,7 +435,8 @@ impl TokenRegistry {
     /// A bucket that does not answer.
     pub fn revoke<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<bool>> {
         Box::pin(async move {
-            // Also a revocation that was stored although its attempt seemed to fail has found the token.
+            // The flag is kept across attempts: an attempt that seemed to fail may have been stored, and the retry then finds no
+            // token.
             let was_known = AtomicBool::new(false);
             let revoke = |known: &KnownTokens| {
                 was_known.fetch_or(known.has_name(name), Ordering::Relaxed);
@@ -442,8 +447,9 @@ impl TokenRegistry {
         })
     }
 
-    /// Ends the access of all tokens to `tenant`. A token keeps its other tenants and its permissions for the server, and is revoked if
-    /// it has neither. Returns the names of the tokens that keep `tenant`, because they have more and stand in a file.
+    /// Removes `tenant` from all tokens. A token keeps its other tenants and its server permissions, and is revoked if it has
+    /// neither. Returns the names of the tokens that still have `tenant`: a token in a file cannot be narrowed, so it stays
+    /// unchanged if it also grants other access.
     ///
     /// # Errors
     /// A bucket that does not answer.
@@ -472,7 +478,7 @@ impl TokenRegistry {
         })
     }
 
-    /// Notes a change of the file.
+    /// Records a change of the token file in the audit log.
     async fn note_file(&self, change: Option<String>) {
         if let (Some(details), Some(audit)) = (change, &self.audit) {
             audit.write(AuditEntry { kind: "tokens", details, ..AuditEntry::default() }).await;
@@ -497,7 +503,7 @@ impl TokenRegistry {
     }
 }
 
-/// Waits for `work` as long as the bucket has for an answer.
+/// Waits for `work` for at most [`BUCKET_TIMEOUT`].
 async fn in_time(work: impl Future<Output = Result<()>>) -> Result<()> {
     let timed_out = |_| Error::unavailable(format!("no answer within {} s", BUCKET_TIMEOUT.as_secs()));
     tokio::time::timeout(BUCKET_TIMEOUT, work).await.map_err(timed_out)?

@@ -34,7 +34,7 @@ impl Restriction {
         self.text_bytes() + (self.selectors.len() + self.hide.len()) * size_of::<String>()
     }
 
-    /// Checks the size, and that the restriction holds for all of `permissions`.
+    /// Checks the size limit, and that each of `permissions` can be restricted.
     pub(super) fn check(&self, permissions: Permissions) -> Result<()> {
         if self.text_bytes() > TEXT_BYTES_MAX {
             return Err(Error::invalid(format!(

@@ -1,4 +1,4 @@
-//! Tokens that all nodes of a cluster know. They stand in one document in the bucket (`docs/format/document.md`).
+//! Tokens that all nodes of a cluster know. They are stored in one document in the bucket (`docs/format/document.md`).
 //!
 //! Administrators create and revoke them over the API. Each node of a cluster also shares the tokens of the file in its data
 //! directory, where earlier releases and `trefoil token` without a server keep them.
@@ -26,10 +26,10 @@ const FRAME: Frame = Frame::new(r#"{"version":1,"tokens":["#, ",", "]}", r#"{"ve
 #[serde(deny_unknown_fields)]
 pub(super) struct SharedToken {
     pub token: Token,
-    /// Nodes that have the token in their file, by the ids of their disks. Without any, only the API removes it.
+    /// Disk ids of the nodes that have the token in their file. If the list is empty, only the API can remove the token.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub files: Vec<Arc<str>>,
-    /// Rejected, although a file still has it.
+    /// Whether the token is revoked. The entry is kept because a file still contains the token.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub revoked: bool,
 }
@@ -109,7 +109,7 @@ impl Edit {
 #[derive(Debug, Default)]
 pub(super) struct SharedEntries {
     by_key: BTreeMap<String, SharedToken>,
-    /// Names with keys.
+    /// Index by name: pairs of a token's name and the key of its entry.
     names: BTreeSet<(String, String)>,
     bytes: u64,
 }
@@ -158,7 +158,7 @@ impl SharedEntries {
 
     /// The versions of the token with this hash. Files of nodes can give it different permissions.
     pub(super) fn with_hash(&self, sha256: &str) -> impl Iterator<Item = &SharedToken> {
-        // The digit 0 follows the slash.
+        // `0` is the character after `/` in ASCII, so the range covers all keys with the prefix `{sha256}/`.
         self.by_key.range(format!("{sha256}/")..format!("{sha256}0")).map(|(_, entry)| entry)
     }
 
@@ -167,10 +167,11 @@ impl SharedEntries {
         names.filter_map(|(_, key)| self.by_key.get(key))
     }
 
-    /// The edits that let the document have the tokens in the `file` of the node with `disk`.
+    /// Returns the edits that bring the document in line with `file`, the token file of the node with `disk`.
     ///
-    /// A token that has left the file of one node is removed. Where another node still has it, that node adds it again. So a token whose
-    /// permissions were changed in some files is there in both versions, and permits what both do, until all files are changed.
+    /// A token that was removed from one node's file is removed from the document. If another node still has it, that node adds
+    /// it again. A token whose permissions were changed in only some files is therefore stored in both versions, and has only the
+    /// permissions that they share, until all files are changed.
     pub(super) fn share_file(&self, file: &BTreeMap<String, Token>, disk: &Arc<str>) -> Vec<Edit> {
         let mut edits = Vec::new();
         for (key, entry) in &self.by_key {
@@ -182,7 +183,7 @@ impl SharedEntries {
             }
             if !is_in_file && was_in_file {
                 let files: Vec<_> = entry.files.iter().filter(|other| *other != disk).cloned().collect();
-                // The others still have it, and must not accept it.
+                // A revoked entry stays while other nodes have the token in their files, so that they keep rejecting it.
                 edits.push(if entry.revoked && !files.is_empty() {
                     Edit::Set(SharedToken { files, ..entry.clone() })
                 } else {
@@ -208,8 +209,8 @@ impl SharedEntries {
         self.named(name).filter_map(|entry| entry.revocation(file)).chain(of_files).collect()
     }
 
-    /// The edits that take `tenant` from all tokens, with the names of those that keep it: a file says what its tokens permit, so
-    /// they can only be revoked as a whole.
+    /// Returns the edits that remove `tenant` from all tokens, and the names of the tokens that keep it. The permissions of a
+    /// token in a file are defined by that file, so such a token can only be revoked as a whole.
     pub(super) fn revoke_tenant(
         &self,
         tenant: &Tenant,
@@ -262,7 +263,7 @@ impl std::fmt::Debug for SharedTokens {
 }
 
 impl SharedToken {
-    /// Identity in the document: the hash of the secret, and one of this version of the token.
+    /// Key of the entry in the document: the hash of the secret, followed by a hash of this version of the token.
     fn key(&self) -> String {
         let version = hash(&serde_json::to_string(&self.token).unwrap_or_default());
         format!("{}/{}", self.token.sha256, &version[..16])
@@ -272,18 +273,18 @@ impl SharedToken {
         Record::new(&self.key(), serde_json::to_vec(self).unwrap_or_default())
     }
 
-    /// Memory with its copies: the entry, the accepted token and the stored record.
+    /// Estimated memory of all copies of the token: the entry, the accepted token and the stored record.
     pub(super) fn memory_bytes(&self) -> u64 {
         let tenants: usize = self.token.tenants.iter().map(|tenant| tenant.as_str().len() + 32).sum();
         (1500 + 4 * self.token.name.len() + 3 * (tenants + self.token.restriction.memory_bytes())) as u64
     }
 
-    /// Whether the file of another node has the token, or this node's `file`.
+    /// Whether the token is in this node's `file` or in the file of another node.
     fn is_in_any_file(&self, file: &BTreeMap<String, Token>) -> bool {
         !self.files.is_empty() || file.contains_key(&self.token.sha256)
     }
 
-    /// The edit that revokes it, unless that has happened.
+    /// The edit that revokes the token; `None` if it is already revoked.
     fn revocation(&self, file: &BTreeMap<String, Token>) -> Option<Edit> {
         // A file brings its token back unless the document says that it is revoked.
         if self.is_in_any_file(file) {
@@ -293,7 +294,8 @@ impl SharedToken {
         }
     }
 
-    /// Whether `token` in a file is this one. Files change neither what the API has created nor what it has revoked.
+    /// Whether this entry represents `token`, which comes from a file. For a token that the API has created or revoked, only the
+    /// hash is compared, so that a file cannot change it.
     fn stands_for(&self, token: &Token) -> bool {
         let is_fixed = self.revoked || self.files.is_empty();
         self.token == *token || is_fixed && self.token.sha256 == token.sha256

@@ -1,4 +1,4 @@
-//! The one answer to the question whether a server has several tenants. Every guard and default that depends on it asks here.
+//! Decides whether a server has several tenants. Every guard and default that depends on this uses this module.
 //!
 //! A server has several tenants if `auth_enabled` is set, or if its writing tokens, passwords and role bindings together name more than one.
 //! The tenant `*` of a binding names none: it is how the operator of any server becomes its admin.
@@ -57,7 +57,7 @@ struct State {
     named: BTreeSet<Tenant>,
     /// The first tenant that this process has served as the only one.
     first: Option<Tenant>,
-    /// Whether the server has read all tokens once, so that a change is news.
+    /// Whether the server has read all tokens once. Only later changes are logged.
     has_started: bool,
 }
 
@@ -97,8 +97,9 @@ impl Tenancy {
         self.0.read().has_several()
     }
 
-    /// Whether the data of `tenant` may go to a place that cannot tell tenants apart. Only one tenant that clients write to qualifies
-    /// until the process ends, and none if it starts with several. `fake` also does while only the server itself writes there.
+    /// Whether the data of `tenant` may be sent to a destination that cannot tell tenants apart. Of the tenants that clients
+    /// write to, only the one that the process first served alone qualifies, and none does if the process starts with several.
+    /// `fake` also qualifies as long as only the server itself writes to it.
     pub fn is_main_tenant(&self, tenant: &Tenant) -> bool {
         let (state, fake) = (self.0.read(), Tenant::single());
         state.first.as_ref() == Some(tenant) || (*tenant == fake && !state.named.contains(&fake))
@@ -156,7 +157,7 @@ impl Tenancy {
         let had_several = state.has_several();
         let fake = Some(Tenant::single()).filter(|fake| tokens.contains_key(fake));
         state.named = state.configured.iter().chain(tokens.keys().take(2)).cloned().chain(fake).collect();
-        // Until the start, the stored tokens may still add tenants, or revoke the tokens of the file.
+        // Until the first read is complete, the shared tokens may still add tenants or revoke tokens of the file.
         if state.first.is_none() || !state.has_started {
             state.first = state.named.first().filter(|_| !state.has_several()).cloned();
         }

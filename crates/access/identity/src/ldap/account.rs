@@ -19,7 +19,7 @@ const LOCKS: [(&str, IsDisabled); 5] = [
     ("loginDisabled", is_true),
 ];
 
-/// Attributes with the end of an account. The end of a password is not among them, because its owner can set a new one.
+/// Attributes with the expiry time of an account. Password expiry is not included, because the user can set a new password.
 const ENDS: [(&str, TimeFormat); 7] = [
     ("accountExpires", TimeFormat::WindowsTicks),
     ("pwdEndTime", TimeFormat::Generalized),
@@ -41,7 +41,7 @@ enum TimeFormat {
 }
 
 impl TimeFormat {
-    /// The time in Unix seconds. The numbers 0 and -1 stand for an account without an end.
+    /// Parses the time into Unix seconds. The numbers 0 and -1 mean that the account never expires.
     fn parse(self, text: &str) -> Option<i64> {
         let to_seconds: fn(i64) -> i64 = match self {
             Self::WindowsTicks => |ticks| ticks / 10_000_000 - WINDOWS_EPOCH_SECONDS,

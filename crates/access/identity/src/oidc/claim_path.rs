@@ -10,7 +10,7 @@ const KEY_CHARS_MAX: usize = 60;
 #[derive(Default)]
 pub struct ClaimValues<'a> {
     pub texts: Vec<&'a str>,
-    /// Values at the end of the path that are no texts.
+    /// Values at the end of the path that are not strings.
     pub others: Vec<&'a Value>,
     /// The first value into which the path cannot lead.
     dead_end: Option<&'a Value>,

@@ -44,7 +44,7 @@ impl Discovery {
         }
     }
 
-    /// The metadata. If they are old, one caller reads them again while the others go on.
+    /// Returns the metadata. If the cached copy is old, one caller reloads it while other callers keep using the old copy.
     pub async fn metadata(&self) -> Result<Arc<Metadata>> {
         let now_ns = self.clock.now_ns();
         let old = match &mut *self.cached.lock() {
@@ -73,7 +73,8 @@ impl Discovery {
             None => {}
         }
         let has_failed = matches!(*last_read, Some((_, Err(_))));
-        // A caller that hangs up during the read must not let the next one skip the pause.
+        // Record the attempt first, so that the next caller still waits for `RELOAD_INTERVAL` if this one is cancelled during the
+        // read.
         *last_read = Some((
             Instant::now(),
             Err(Error::unavailable("the request to the identity provider was cancelled")),

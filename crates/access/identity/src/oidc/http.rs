@@ -159,7 +159,7 @@ fn token_failure(status: StatusCode, body: &Value) -> Failure {
         .to_owned();
     match status.as_u16() {
         400 | 401 | 403 if !IMPERSONAL_ERRORS.contains(&code) => Failure::Rejected(text),
-        // Dex answers so for a removed user, and also while its upstream directory is down.
+        // Dex returns this error for a removed user, but also while its upstream directory is down.
         500 if matches!(code, "invalid_request" | "invalid_grant") => Failure::Unconfirmed(text),
         _ => Failure::Unavailable(text),
     }

@@ -221,7 +221,8 @@ impl SignIn {
     /// The bucket does not answer.
     pub async fn sign_out(&self, proof: &Proof, client: &str) -> Result<()> {
         let Proof::Credential(id) = proof else { return Ok(()) };
-        // Anybody can send an unknown secret, and only reads are paced.
+        // Anybody can send an unknown secret. Reads are rate-limited and changes are not, so check by a read that the credential
+        // exists.
         if !self.store.entries().has(id) {
             self.store.read_again().await?;
         }

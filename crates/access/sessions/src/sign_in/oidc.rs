@@ -59,7 +59,7 @@ struct Flow {
     expires_ns: i64,
 }
 
-/// The way of a browser to the provider.
+/// The redirect that sends a browser to the provider.
 pub struct OidcRedirect {
     pub url: String,
     /// The parameter `state` of the callback.
@@ -194,7 +194,8 @@ impl SignIn {
         ))
     }
 
-    /// Revokes the refresh tokens of `accounts`, which are no longer stored. A failure is only logged, because nobody has them any more.
+    /// Revokes the refresh tokens of `accounts`, which are no longer stored. A failure is only logged, because nobody holds these
+    /// tokens any more.
     pub(super) async fn revoke_grants(&self, accounts: &[Arc<Account>]) {
         let Some(Oidc { provider, cipher, .. }) = &self.oidc else { return };
         let revoke = |account: Arc<Account>| async move {
@@ -210,7 +211,7 @@ impl SignIn {
                 "a refresh token cannot be revoked, and stays at the identity provider until it expires"
             );
         };
-        // A refresh token must not reach the provider that has replaced its issuer.
+        // If the configured issuer has changed, the refresh tokens of the old provider must not be sent to the new one.
         let is_of_provider = |account: &&Arc<Account>| account.person.issuer == self.settings.oidc.issuer;
         let revocations: Vec<_> = accounts.iter().filter(is_of_provider).cloned().map(revoke).collect();
         join_all(revocations).await;

@@ -16,7 +16,7 @@ use tokio::sync::Semaphore;
 /// Passwords that wait for their check. Local ones are checked one after the other.
 const WAITING_MAX: usize = 32;
 
-/// The places that know passwords.
+/// The backends that check passwords: local users and an LDAP directory.
 pub(super) struct Passwords {
     local: Option<PasswordUsers>,
     pub directory: Option<Directory>,

@@ -21,28 +21,33 @@ use std::time::Duration;
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, sleep, timeout};
 
-/// Ages of the provider's last answer: an account in use joins a round, starts one, and lets its requests wait for one.
+/// Thresholds for the age of the provider's last answer about an active account. From `JOIN_AGE_NS` the account is included in
+/// the next round, from `START_AGE_NS` its requests start a round, and from `WAIT_AGE_NS` they also wait for the result.
 const JOIN_AGE_NS: i64 = 20 * SECOND_NS;
 const START_AGE_NS: i64 = 40 * SECOND_NS;
 const WAIT_AGE_NS: i64 = 50 * SECOND_NS;
 
-/// An answer from further in the future counts as old. Otherwise a node whose clock is ahead would delay removals.
+/// An answer whose timestamp is further than this in the future counts as old. Otherwise a node whose clock is ahead would delay
+/// removals.
 const SKEW_NS_MAX: i64 = 5 * SECOND_NS;
 
-/// Time that the provider has for one person. Together with the check that it answers, this must stay below [`LEASE_NS`].
+/// Timeout for renewing one person at the provider. Together with the check that the provider responds, it must stay below
+/// [`LEASE_NS`].
 const PROVIDER_TIMEOUT: Duration = Duration::from_secs(12);
 
-/// Time for which a node watches a lease before it takes its holder for dead. It needs no agreement of clocks.
+/// Time after which a node treats a lease as abandoned. It counts from when that node first saw the lease, so the clocks of nodes
+/// need not agree.
 const LEASE_NS: i64 = 25 * SECOND_NS;
 
-/// Age by the holder's clock at which a lease is dead without watching, and an outage of the provider is no longer assumed to last.
+/// A lease that is this old by its own timestamp is treated as abandoned at once. An `Unavailable` status that is this old no
+/// longer counts as a known outage of the provider.
 const LONG_AGO_NS: i64 = 10 * MINUTE_NS;
 
-/// Longest wait of a request for a round, and the same during a known outage of the provider.
+/// Maximum time that a request waits for a round. `OUTAGE_WAIT_MAX` applies instead during a known outage of the provider.
 const WAIT_MAX: Duration = Duration::from_secs(40);
 const OUTAGE_WAIT_MAX: Duration = Duration::from_secs(2);
 
-/// Time between two looks of a waiting request at this node's view.
+/// Interval at which a waiting request checks this node's view of the sessions.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Time without rounds after the bucket has failed.
@@ -73,7 +78,8 @@ pub(super) struct Renewals {
 }
 
 impl SignIn {
-    /// Returns when the provider was recently queried about the account `id`, or cannot be queried.
+    /// Waits until the provider's last answer about the account `id` is recent enough. Also returns if the provider cannot be
+    /// queried.
     pub(super) async fn keep_confirmed(self: &Arc<Self>, id: &str) -> Result<()> {
         let began = Instant::now();
         let mut first_checked_ns = None;
@@ -141,7 +147,8 @@ impl SignIn {
         let check = ProviderCheck::new();
         let after = join_all(before.iter().map(|account| self.renew(account, &check))).await;
         let store = |entries: &Entries, edits: &mut Edits| {
-            // A sign-in or sign-out in the meantime has ended the lease, and counts instead.
+            // Skip accounts that have lost the lease: a sign-in or sign-out has changed them in the meantime, and takes
+            // precedence.
             for account in after.iter().filter(|account| leased(entries, &account.id).is_some()) {
                 edits.set(Entry::Account(account.clone()));
                 if matches!(account.status, Status::Rejected(_)) {
@@ -153,7 +160,7 @@ impl SignIn {
             }
             Ok(())
         };
-        // Only this task has the new refresh tokens, so it outlasts an outage of the bucket.
+        // Only this task has the new refresh tokens, so it retries until the bucket is available again.
         while let Err(error) = self.store.change(&store).await {
             self.note_bucket_failure(&error);
             sleep(Duration::from_secs(2)).await;
