@@ -21,7 +21,7 @@ pub struct ByteBudget(Arc<Inner>);
 struct Inner {
     name: &'static str,
     limit_bytes: i64,
-    /// Below 0 for a moment when another thread returns a step before the one that took it is counted.
+    /// Can be negative for a moment, if one thread returns a step before another thread has recorded taking it.
     used_bytes: AtomicI64,
     peak_bytes: AtomicI64,
     refusal: Refusal,
@@ -98,7 +98,7 @@ impl ByteBudget {
             if steps > 0
                 && let Err(refused) = whole.take(steps)
             {
-                // Other threads may have used the budget meanwhile, so that the way back has other steps.
+                // Other threads may have changed the usage meanwhile, so the rollback can cross a different number of steps.
                 let now = inner.used_bytes.fetch_sub(bytes, Ordering::Relaxed);
                 whole.add(steps + steps_between(now, now - bytes));
                 return Err(refused);

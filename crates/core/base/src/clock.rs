@@ -97,9 +97,10 @@ impl Clock {
         }
     }
 
-    /// The time by which data is deleted or rewritten for its age, Unix nanoseconds. It is never later than the wall clock, and
-    /// ignores a step forward. A server decides when it follows one, with [`Clock::set_confirmed`]. Any other process takes the wall
-    /// clock to be right at the first call, and follows a step that has lasted for a day.
+    /// The time against which data is deleted or rewritten because of its age, Unix nanoseconds. It is never later than the wall
+    /// clock, and ignores forward steps of the wall clock until they are confirmed. A server confirms a step with
+    /// [`Clock::set_confirmed`]. Any other process trusts the wall clock at the first call, and accepts a step once it has lasted
+    /// for a day.
     pub fn confirmed_ns(&self) -> i64 {
         self.confirmation().confirmed_ns
     }
@@ -155,7 +156,8 @@ impl Clock {
                 now.fetch_add(by_ns, Ordering::Relaxed);
             }
             Self::Shifted(shift) => {
-                // A reading between the wall clock and the monotonic one would look like a step.
+                // If the clock were advanced between the reads of the monotonic clock and the wall clock, the guard would see a
+                // step.
                 shift.guard.between_readings(|| shift.advanced_ns.fetch_add(by_ns, Ordering::Relaxed));
             }
         }

@@ -29,7 +29,7 @@ fn replace(path: &Path, content: &[u8], permissions: Option<Permissions>) -> Res
     let replaced = match replaced {
         Ok(()) => sync_directory_of(path),
         Err(error) => {
-            // On a full disk it would take up the space that is left.
+            // Remove the incomplete draft, which could take up the last free space of the disk.
             let _ = fs::remove_file(&draft);
             Err(error)
         }
@@ -48,7 +48,7 @@ fn draft_path(path: &Path) -> PathBuf {
 fn write(draft: &Path, content: &[u8], permissions: Option<Permissions>) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).create(true).truncate(true).open(draft)?;
     if let Some(permissions) = permissions {
-        // Before the content, which may be secret.
+        // Set the permissions before writing the content, which may be secret.
         file.set_permissions(permissions)?;
     }
     file.write_all(content)?;

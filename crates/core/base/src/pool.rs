@@ -118,8 +118,8 @@ impl Pool {
         }
     }
 
-    /// Runs `job` at once on this thread if it `is_short`, else as [`Pool::run`] does. Short is less than the time in which
-    /// another thread wakes up, some ten microseconds.
+    /// Runs `job` directly on this thread if `is_short`, and otherwise as [`Pool::run`] does. A job is short if it takes less
+    /// time than waking another thread, which is on the order of ten microseconds.
     ///
     /// # Errors
     /// [`crate::ErrorKind::Bug`] when the job panicked.
@@ -173,8 +173,8 @@ impl JobQueue {
         job
     }
 
-    /// Reverts the start of a worker for which there is no thread. Without any worker the jobs are dropped, which their
-    /// futures report.
+    /// Unregisters a worker whose thread could not be started. If no worker remains, the queued jobs are dropped and their
+    /// futures return an error.
     fn remove_worker(&self) {
         let mut state = self.state.lock();
         state.workers -= 1;

@@ -18,23 +18,24 @@ pub struct Reload<T> {
     /// The content in messages.
     name: &'static str,
     in_force: Option<T>,
-    /// The error that was logged last, as long as it lasts.
+    /// The last logged error, kept while it persists so that it is logged only once.
     error: Option<String>,
 }
 
 impl<T: PartialEq> Reload<T> {
-    /// Nothing is in force yet. `name` stands for the content in the log, such as "the tokens".
+    /// Starts without any content in force. `name` describes the content in log messages, such as "the tokens".
     pub fn new(name: &'static str) -> Self {
         Self { name, in_force: None, error: None }
     }
 
-    /// `content` is in force.
+    /// Starts with `content` already in force.
     pub fn in_force(name: &'static str, content: T) -> Self {
         Self { in_force: Some(content), ..Self::new(name) }
     }
 
-    /// Calls `apply` if other content was read than is in force. What is in force stays when reading or applying fails. Then the next
-    /// call tries again, because the reason may lie outside of the content. Returns whether the newest content is in force.
+    /// Calls `apply` if `read` differs from the content in force. If reading or applying fails, the previous content stays in
+    /// force, and the next call tries again, because the cause may lie outside the content. Returns whether the newest content is
+    /// in force.
     pub fn update<E: Display>(
         &mut self,
         read: Result<T, E>,
@@ -48,7 +49,7 @@ impl<T: PartialEq> Reload<T> {
             }
             Ok(())
         });
-        // The alternate form of errors has their causes.
+        // The alternate format `{:#}` includes the causes of the error.
         let error = updated.err().map(|error| format!("{error:#}"));
         if let Some(error) = &error
             && self.error.as_ref() != Some(error)

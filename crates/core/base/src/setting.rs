@@ -98,7 +98,8 @@ macro_rules! settings {
                 }, )*
             ];
 
-            /// Keys whose values differ from those of `other`. Secrets count, too, which all look the same when they are written.
+            /// Returns the keys whose values differ from those of `other`. Secrets are compared by value, although they all
+            /// serialize to the same mask.
             // Few sections need it, and an inline function is compiled only where it is used.
             #[inline]
             pub fn changed_keys(&self, other: &Self) -> Vec<&'static str> {

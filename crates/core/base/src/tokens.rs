@@ -2,10 +2,10 @@
 
 use crate::unit::SECOND_NS;
 
-/// Tokens that are filled up with time. Rate and burst may differ from call to call.
+/// A token bucket that refills over time. Rate and burst may differ from call to call.
 #[derive(Clone, Copy, Debug)]
 pub struct TokenBucket {
-    /// Tokens that are left. Negative if a caller has taken some of the future.
+    /// Tokens that are left. Negative if a caller has borrowed tokens in advance.
     pub tokens: f64,
     /// Time up to which it was filled, Unix nanoseconds.
     pub filled_ns: i64,

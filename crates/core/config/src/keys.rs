@@ -23,10 +23,10 @@ pub struct Keys(Rc<Node>);
 struct Node {
     path: String,
     value: Value,
-    /// Set when somebody looks inside. From then on each child has to be taken by itself.
+    /// Set when the section or list is opened. From then on, each child has to be taken individually.
     children: OnceCell<Vec<(String, Keys)>>,
     is_taken: Cell<bool>,
-    /// Shared by all nodes of a tree, also by those that stand for an absent section.
+    /// The findings so far. All nodes of a tree share them, including the nodes that represent an absent section.
     noted: Rc<RefCell<Vec<Finding>>>,
 }
 
@@ -98,7 +98,7 @@ impl Keys {
         self.open_section().to_vec()
     }
 
-    /// Takes this value with everything below it. Whoever gets it must reject the keys in it that they do not know.
+    /// Takes this value with everything below it. The caller must reject any unknown keys in it.
     pub fn take_all(&self) -> Value {
         self.0.is_taken.set(true);
         self.0.value.clone()
@@ -246,7 +246,7 @@ impl Keys {
     }
 
     fn path_of(&self, key: &str) -> String {
-        // After a typing error such as `{password:secret}`, the value has become a part of the key.
+        // After a typo such as `{password:secret}`, the value is part of the key. Cut it off, so that findings do not show it.
         let key = key.split([' ', '\t', ':', '=']).next().unwrap_or_default();
         if self.0.path.is_empty() { key.to_owned() } else { format!("{}.{key}", self.0.path) }
     }

@@ -39,7 +39,8 @@ pub fn text(text: &str) -> String {
     }
 }
 
-/// Replaces the credentials in the URL of a proxy. It has no path, so all before the last `@` belongs to them, whatever signs it has.
+/// Masks the credentials in a proxy URL. Such a URL has no path, so everything between the scheme and the last `@` is
+/// credentials, whatever characters it contains.
 pub fn proxy_url(url: &str) -> String {
     let Some((before, host)) = url.rsplit_once('@') else { return base::masked::url(url) };
     let start = before.find("://").map_or(0, |at| at + 3);

@@ -71,7 +71,7 @@ impl MemoryPlan {
     }
 }
 
-/// Memory of the parts that a process lacks with its roles, by the part that gets it instead.
+/// Memory that a process does not need for the roles that it lacks, grouped by the part that receives it instead.
 #[derive(Default)]
 struct SpareBytes {
     for_queries: u64,
@@ -84,7 +84,8 @@ impl SpareBytes {
             return Self::default();
         }
         let of_heads = available_bytes / 4;
-        // Every process still passes pushes on, and takes those of OTLP over gRPC, so half of their share stays.
+        // A process that is not a distributor still forwards pushes and accepts OTLP over gRPC, so it keeps half of the share for
+        // pushes.
         let of_pushes = if roles.contains(&Role::Distributor) { 0 } else { available_bytes / 8 };
         if roles.contains(&Role::Querier) || roles.contains(&Role::Ruler) {
             Self { for_queries: of_heads + of_pushes, ..Self::default() }

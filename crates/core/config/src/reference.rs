@@ -63,7 +63,8 @@ impl Page {
     }
 }
 
-/// The keys below an option of requests to other servers. Their declarations have defaults, and so are no sections.
+/// Returns the keys below the HTTP client option `name`. These options are declared with a default, so `settings!` does not
+/// describe them as sections.
 fn client_section(name: &str) -> Option<base::setting::Section> {
     use crate::client::{AuthorizationConfig, BasicAuthConfig, TlsClientConfig};
     let (type_name, settings) = match name {

@@ -226,7 +226,7 @@ impl Secret {
         self.0.is_empty()
     }
 
-    /// Text in its place.
+    /// The text that is shown instead of the secret; empty if no secret is set.
     pub(crate) fn masked(&self) -> &'static str {
         if self.0.is_empty() { "" } else { crate::masked::MASK }
     }

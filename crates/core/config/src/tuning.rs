@@ -14,7 +14,7 @@ pub struct Tuning {
     pub append_timeout: Period,
     /// Maximum size of text and metadata in a block, before compression.
     pub block_bytes: ByteSize,
-    /// Text in blocks, before compression, that is worth a request to another querier when rows are counted.
+    /// Uncompressed size of the text in blocks from which it is worth letting another querier count the rows.
     pub count_piece: ByteSize,
     /// Interval between checks of a store for background work.
     pub tick: Period,

@@ -88,7 +88,7 @@ pub enum AzureCredential {
         /// Id of one of several identities; empty for the only one.
         client_id: String,
     },
-    /// The first of these that the environment names.
+    /// The first of the credentials above that the environment variables configure, or else the identity of the host.
     Environment {
         /// Id of the tenant; empty for that of the environment.
         tenant_id: String,
@@ -104,7 +104,7 @@ impl AzureCredential {
         }
     }
 
-    /// The credential in the environment if this one leaves it open.
+    /// Resolves `Environment` to the credential that the environment variables configure. Other variants are returned unchanged.
     fn resolved(&self) -> Self {
         let Self::Environment { tenant_id } = self else { return self.clone() };
         let client_id = variable("AZURE_CLIENT_ID");

@@ -20,7 +20,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Most clients. After that many all are made again.
+/// Maximum number of cached clients. When it is reached, all clients are dropped and created again on demand.
 const CLIENTS_MAX: usize = 10_000;
 
 /// Most headers of an answer in HTTP/1. The library allows 100, which pages with many cookies exceed.
@@ -45,7 +45,7 @@ struct Clients {
 /// Purpose of a client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Purpose {
-    /// Host to connect to where the URL has the name in the certificate; `None` for all others.
+    /// Host to connect to if the host in the URL was replaced by `server_name`; otherwise `None`.
     host: Option<Arc<str>>,
     /// Whether redirections may not drop the body of a request.
     keeps_body: bool,
@@ -114,7 +114,7 @@ impl Connector {
                 self.firewall.check_literal(request.url())?;
                 if let Some(proxy) = Proxies::new(&self.options)?.of(request.url()).cloned() {
                     self.firewall.check_literal(&proxy)?;
-                    // The resolver blocks this, too, but the SOCKS client drops the cause of the error.
+                    // The resolver also blocks a forbidden proxy, but the SOCKS client drops the cause of that error.
                     if proxy.scheme() == "socks5h" {
                         self.firewall.check_behind_proxy(&proxy).await?;
                     }
@@ -140,13 +140,13 @@ impl Connector {
     fn request_for(&self, purpose: Purpose, method: Method, url: &str) -> Result<RequestBuilder> {
         let mut url = Url::parse(url).map_err(|error| Error::invalid(format!("invalid URL: {error}")))?;
         let name = &self.options.tls_config.server_name;
-        // A certificate can be for an address, but nobody asks for one by an address.
+        // A certificate can be issued for an IP address, but SNI cannot request one by address.
         let has_no_name = name.is_empty() || name.parse::<IpAddr>().is_ok() || url.scheme() != "https";
         // A proxy connects to the host in the URL, so that must remain the target.
         if has_no_name || Proxies::new(&self.options)?.of(&url).is_some() {
             return Ok(self.client(purpose)?.request(method, url));
         }
-        // A server with several certificates chooses one by the name in the URL.
+        // Put `server_name` into the URL, because a server with several certificates chooses one by that name (SNI).
         let host = url.host_str().unwrap_or_default().to_owned();
         let port = url.port().map(|port| format!(":{port}")).unwrap_or_default();
         url.set_host(Some(name)).map_err(|_| Error::invalid(format!("invalid server_name {name:?}")))?;
@@ -160,7 +160,7 @@ impl Connector {
         if let Some(client) = by_purpose.get(&purpose) {
             return Ok(client.clone());
         }
-        // With HTTP/2 only the URL has a host.
+        // HTTP/2 takes the host from the URL, so a `Host` header that differs from it needs HTTP/1.
         let has_http2 = self.options.enable_http2 && purpose.host.is_none();
         let options = ClientOptions { enable_http2: has_http2, ..self.options.clone() };
         let direct_host = purpose.host.is_some().then_some(options.tls_config.server_name.as_str());
@@ -260,7 +260,7 @@ fn proxies(options: &ClientOptions, direct_host: Option<&str>) -> Result<Vec<Pro
             proxies.of(url).filter(|_| applies).cloned()
         })
     };
-    // Only encrypted connections are opened by a request to the proxy, which has the headers.
+    // Only HTTPS connections use a `CONNECT` request, so only they send the headers.
     Ok(vec![for_scheme("https").headers(headers), for_scheme("http")])
 }
 
@@ -283,7 +283,8 @@ fn invalid(text: &'static str) -> impl FnOnce(reqwest::Error) -> Error {
     move |error| Error::invalid(text).with_source(error)
 }
 
-/// Finds the addresses that the firewall allows. Those of `host` are found under the `name` that its certificate has.
+/// Resolves names to the addresses that the firewall allows. If `host` is set, a lookup of `name`, the name in the certificate,
+/// returns the addresses of `host`.
 struct Resolver {
     name: String,
     host: Option<Arc<str>>,

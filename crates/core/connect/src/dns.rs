@@ -157,7 +157,7 @@ impl ResolverConfig {
                 Err(error) => failure = failure.or(Some(error)),
             }
         }
-        // That one name does not exist says nothing about another that could not be looked up.
+        // If the lookup of any candidate name has failed, report that error: the name may have records.
         failure.map_or(Ok(Vec::new()), Err)
     }
 
@@ -223,7 +223,7 @@ fn query(id: u16, name: &str, kind: RecordKind) -> Result<Vec<u8>> {
 async fn ask_udp(server: SocketAddr, query: &[u8]) -> std::io::Result<Vec<u8>> {
     let local: SocketAddr = if server.is_ipv4() { ([0, 0, 0, 0], 0).into() } else { ([0u16; 8], 0).into() };
     let socket = UdpSocket::bind(local).await?;
-    // Only answers of this server are received then.
+    // A connected socket receives packets only from this server.
     socket.connect(server).await?;
     socket.send(query).await?;
     let mut answer = vec![0; 4096];

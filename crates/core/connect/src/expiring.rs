@@ -9,13 +9,14 @@ use std::fmt;
 use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 
-/// Time before its end at which a value is replaced.
+/// A value is replaced this long before it expires.
 const MARGIN: Duration = Duration::from_secs(300);
-/// Time for which a token is used whose server names none.
+/// Lifetime of a token whose server does not state one.
 const VALIDITY: Duration = Duration::from_secs(300);
 /// Longest time for which a value is used.
 const VALIDITY_MAX: Duration = Duration::from_secs(3600);
-/// Age from which a value that a server rejects is replaced. A new one would be rejected like the last.
+/// Minimum age at which a rejected value is replaced. Replacing a fresh value is pointless, because the next one would be
+/// rejected too.
 const REFUSED_AGE: Duration = Duration::from_secs(30);
 /// Time for a request.
 pub const TIMEOUT: Duration = Duration::from_secs(30);
@@ -24,7 +25,7 @@ pub const ANSWER_BYTES_MAX: usize = 1 << 20;
 /// Part of an answer that an error contains.
 const ERROR_CHARS_MAX: usize = 300;
 
-/// A value that is fetched again shortly before its end.
+/// A value that is fetched again shortly before it expires.
 pub struct Expiring<T>(Mutex<Option<Entry<T>>>);
 
 struct Entry<T> {
@@ -40,8 +41,8 @@ impl<T> Default for Expiring<T> {
 }
 
 impl<T: Clone> Expiring<T> {
-    /// The current value, or that of `fetch` with the time for which it is valid. Requests that need a value at the same time wait
-    /// for one fetch.
+    /// Returns the current value, or else runs `fetch`, which returns a new value and its lifetime. Concurrent callers share one
+    /// fetch.
     ///
     /// # Errors
     /// The errors of `fetch`.
@@ -65,7 +66,8 @@ impl<T: Clone> Expiring<T> {
         *self.0.lock().await = None;
     }
 
-    /// Forgets the value if it is not new, because a server rejects a request with it. The reason may be another one.
+    /// Discards the value after a server has rejected a request with it. A fresh value is kept, because the rejection may have
+    /// another cause.
     pub async fn clear_if_old(&self) {
         let mut current = self.0.lock().await;
         if current.as_ref().is_some_and(|fetched| fetched.asked.elapsed() >= REFUSED_AGE) {

@@ -90,7 +90,8 @@ impl Firewall {
         refusal.filter(|_| addresses.is_empty()).map_or(Ok(addresses), Err)
     }
 
-    /// Checks the host of `url` if it is an address. HTTP clients connect to those without their resolver.
+    /// Checks the host of `url` if it is an IP address, because HTTP clients connect to IP addresses without calling their
+    /// resolver.
     pub(crate) fn check_literal(&self, url: &Url) -> Result<()> {
         let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
         host.parse().map_or(Ok(()), |address| self.check(address))

@@ -60,7 +60,7 @@ fn bind_all_addresses(port: u16, kind: Type) -> io::Result<Socket> {
     let bind = |address: SocketAddr| {
         let socket = Socket::new(Domain::for_address(address), kind, None)?;
         if address.is_ipv6() {
-            // The default is a setting of the system.
+            // Accept IPv4 explicitly, because the default depends on a system setting.
             socket.set_only_v6(false)?;
         }
         // A restart need not wait for closed connections. With UDP, the option would let two programs share the port.

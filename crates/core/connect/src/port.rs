@@ -123,7 +123,7 @@ fn client_verifier(
     Ok(Arc::new(ClientVerifier { verifier, named, algorithms: provider.signature_verification_algorithms }))
 }
 
-/// Verifies certificates of clients. Those that the settings name are accepted, even if they may also sign others.
+/// Verifies client certificates. A certificate that the settings list is accepted even if it is a CA certificate.
 #[derive(Debug)]
 struct ClientVerifier {
     verifier: Arc<dyn ClientCertVerifier>,

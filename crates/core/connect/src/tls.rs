@@ -135,7 +135,7 @@ pub fn versions(
             .ok_or_else(|| Error::invalid(format!("{section}.{key} is {name:?}; use TLS12 or TLS13")))
     };
     let first = match lowest {
-        // The two oldest versions are never spoken, so a lower bound there allows all others.
+        // TLS 1.0 and 1.1 are not supported, so either of them as the minimum allows all supported versions.
         "" | "TLS10" | "TLS11" => 0,
         lowest => position("min_version", lowest)?,
     };
@@ -148,10 +148,10 @@ pub fn versions(
     Ok(KNOWN[first..=last].iter().map(|(_, version)| *version).collect())
 }
 
-/// Whether `error` says only that `certificate` may sign others, although it is one of those that the settings name.
+/// Whether `error` only says that `certificate` is a CA certificate, and the settings list this exact certificate.
 ///
-/// `openssl req -x509` makes such certificates, and many servers use them. OpenSSL and Go accept them where they are named. The
-/// check of the validity in time comes before this error.
+/// `openssl req -x509` creates such certificates, and many servers use them. OpenSSL and Go accept them if they are trusted
+/// explicitly. The validity period is checked before this error is raised.
 pub fn is_named_itself(
     error: &rustls::Error,
     certificate: &CertificateDer<'_>,

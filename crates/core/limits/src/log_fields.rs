@@ -56,7 +56,7 @@ pub const MESSAGE: Field = Field(&[
     ("body", DOCUMENTS.and(LINES)),
     ("Body", DOCUMENTS),
     ("body.text", DOCUMENTS),
-    // Docker's Splunk driver. In a log line it is the line of the source code.
+    // Docker's Splunk driver has the message in `line`. In an ordinary log line, that field is a source code line number.
     ("line", DOCUMENTS),
     ("message.msg", DOCUMENTS),
     ("text", LINES),
@@ -84,7 +84,7 @@ pub const TIME: Field = Field(&[
     (LOG4J_SECONDS, ALL),
     ("record.time.timestamp", ALL),
     ("ISODATE", ALL),
-    // Python writes it without a time zone, so any other field is better.
+    // Python writes `asctime` without a time zone, so any other field takes precedence.
     ("asctime", ALL),
 ]);
 
@@ -127,7 +127,7 @@ pub const LEVEL_LABELS: [&str; 4] = ["detected_level", "level", "severity", "sev
 /// The field in which Docker's Splunk driver names the container. Other shippers have files or process ids in it.
 pub const DOCKER_TAG: &str = "tag";
 
-/// Its values become a label, so it must not have names that often hold ids.
+/// The fields that name the service. Their values become a label, so the list must not include fields that often hold ids.
 pub const SERVICE: Field = Field(&[
     ("service.name", ALL),
     ("service_name", ALL),

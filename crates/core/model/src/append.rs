@@ -46,7 +46,7 @@ pub enum RejectReason {
     StreamLimit {
         /// The tenant's `max_global_streams_per_user` or `max_streams_per_user`.
         limit: u64,
-        /// The one whose streams these are.
+        /// The party whose streams have used up the limit.
         used_by: UsedBy,
     },
     /// The stream is new and its owner, such as its metric, already has the maximum number of active streams.
@@ -64,8 +64,8 @@ pub enum RejectReason {
 }
 
 impl RejectReason {
-    /// Selector of the streams that have used up the limit, and their number if it is known. `labels` are those of the rejected
-    /// stream. `None` if the limit was used up by nobody in particular.
+    /// Returns a selector for the streams that have used up the limit, and their number if it is known. `labels` are those of the
+    /// rejected stream. Returns `None` if no single owner has used up the limit.
     pub fn used_by(&self, signal: Signal, labels: LabelsRef<'_>) -> Option<(String, u64)> {
         let used_by = match self {
             Self::StreamLimit { used_by, .. } => *used_by,
@@ -96,8 +96,8 @@ impl RejectReason {
 }
 
 impl Ack {
-    /// The streams of `batch` that were rejected, with the reason. They ascend, so one pass over the batch finds them all. Searching
-    /// each from the start would take minutes for 500,000 of them.
+    /// Returns the rejected streams of `batch` with their reasons. The rejected positions ascend, so one pass over the batch
+    /// finds them all. A separate search for each would take minutes for 500,000 streams.
     pub fn rejected_streams<'b>(
         &'b self,
         batch: &'b Batch,
@@ -109,8 +109,8 @@ impl Ack {
         })
     }
 
-    /// Why series of `batch` were rejected, as part of a sentence; `None` if none was. Names those who have used up the limit, also if
-    /// others were rejected, too.
+    /// Describes why series of `batch` were rejected, as part of a sentence; `None` if none was. If there are several reasons,
+    /// prefers one that names the owner that has used up the limit.
     pub fn series_text(&self, batch: &Batch) -> Option<String> {
         let is_user = |(stream, reason): &(BatchStream<'_>, &RejectReason)| {
             reason.used_by(Signal::Sample, stream.labels).is_some()

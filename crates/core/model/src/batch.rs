@@ -38,11 +38,11 @@ pub struct Batch {
     tenant: Tenant,
     signal: Signal,
     received_ns: i64,
-    /// Not encoded: it only matters for admission.
+    /// See [`Batch::is_backfill`]. It is not encoded, because it only matters for admission.
     is_backfill: bool,
-    /// Not encoded, either.
+    /// See [`Batch::is_import`]. It is not encoded.
     is_import: bool,
-    /// Not encoded, either.
+    /// See [`Batch::leaders`]. It is not encoded.
     leaders: u64,
     row_count: u64,
     /// The whole batch, header included.
@@ -238,7 +238,7 @@ impl Batch {
         self.with_streams(out, summaries, row_count)
     }
 
-    /// A batch with the properties of this one. `bytes` are its header and other streams.
+    /// Returns a batch with the properties of this one but other streams. `bytes` holds the header and these streams.
     fn with_streams(&self, bytes: Vec<u8>, summaries: Vec<StreamSummary>, row_count: u64) -> Self {
         Self { row_count, bytes: bytes.into(), compressed: None, summaries: summaries.into(), ..self.clone() }
     }

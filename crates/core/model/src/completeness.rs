@@ -11,7 +11,7 @@ use std::sync::Arc;
 /// Maximum number of reasons. A damaged disk could cause thousands.
 const REASONS_MAX: usize = 10;
 
-/// Demand of a read on its result. A store reports here when data in the range of the read may be missing.
+/// Says whether a read accepts an incomplete result. A store reports here when data in the range of the read may be missing.
 #[derive(Clone, Debug)]
 pub struct Completeness(Option<PartialResponse>);
 
@@ -33,14 +33,14 @@ impl Completeness {
     }
 }
 
-/// Permission for reads to return incomplete data, with the reasons why they did. Whoever makes one has to pass
+/// Allows reads to return incomplete data, and collects the reasons why they did. Its creator must pass
 /// [`PartialResponse::reasons`] on with the data. Clones share the reasons.
 #[derive(Clone, Debug, Default)]
 #[must_use]
 pub struct PartialResponse(Arc<Mutex<BTreeSet<String>>>);
 
 impl PartialResponse {
-    /// Demand for a read that reports to this response.
+    /// Returns a [`Completeness`] that allows incomplete results and reports the reasons to this response.
     pub fn completeness(&self) -> Completeness {
         Completeness(Some(self.clone()))
     }

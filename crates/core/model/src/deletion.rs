@@ -34,7 +34,7 @@ pub struct DeletionPrefilter {
     pub predicates: Vec<Predicate>,
 }
 
-/// Rows to remove. Query languages implement it, which a store does not know.
+/// Selects the rows to remove. The query languages implement this trait, so that a store does not depend on them.
 pub trait Deletion: Send + Sync {
     /// Owner of the rows.
     fn tenant(&self) -> &Tenant;
@@ -45,18 +45,19 @@ pub trait Deletion: Send + Sync {
     /// Conditions on the labels of streams; all must match.
     fn matchers(&self) -> &[Matcher];
 
-    /// Time until which the rows must have been received, in Unix nanoseconds. Later ones stay: they were loaded again.
+    /// Only rows that were received up to this time are removed, Unix nanoseconds. Rows that were ingested again later stay.
     fn received_until_ns(&self) -> i64 {
         i64::MAX
     }
 
-    /// Identity under which a store may remember the rows that are removed. Only a deletion that decides on each row alone, always in
-    /// the same way, and rewrites none may have one.
+    /// Id under which a store may cache which rows are removed. A deletion may have an id only if it decides on each row
+    /// independently and deterministically, and does not rewrite rows.
     fn id(&self) -> Option<DeletionId> {
         None
     }
 
-    /// Alternatives of which each removed row passes at least one. Other rows may pass as well. The call may compile expressions.
+    /// Returns prefilters such that each removed row passes at least one of them. Other rows may pass as well. The call may
+    /// compile regular expressions.
     fn prefilters(&self) -> Vec<DeletionPrefilter> {
         vec![DeletionPrefilter::default()]
     }
@@ -75,14 +76,14 @@ pub trait Deletion: Send + Sync {
         self.matchers().iter().all(|matcher| matcher.matches_labels(labels))
     }
 
-    /// Rows that remain of any stream, or `None` if all do.
+    /// Applies the deletion to a stream that need not match. Returns the remaining rows, or `None` if all remain.
     fn apply(&self, labels: LabelsRef<'_>, rows: &RowColumns) -> Option<RowColumns> {
         let (first_ns, last_ns) = (rows.ts_ns.first()?, rows.ts_ns.last()?);
         let concerns_rows = self.range().overlaps(*first_ns, *last_ns) && self.matches(labels);
         if concerns_rows { self.remaining(labels, rows) } else { None }
     }
 
-    /// Whether rows may be removed that are stored together, and were received from `first_ns` to `last_ns`.
+    /// Whether the deletion can affect a group of rows that are stored together and were received from `first_ns` to `last_ns`.
     fn concerns(&self, first_ns: i64, _last_ns: i64) -> bool {
         first_ns <= self.received_until_ns()
     }

@@ -24,7 +24,7 @@ pub struct Estimate {
     pub uses_filters: bool,
     /// Rows in the remaining pages.
     pub rows: RowsEstimate,
-    /// Bytes to fetch, one entry for each kind of section. Includes what opens blocks and filters.
+    /// Bytes to fetch, one entry for each kind of section. Includes the bytes that are read to open blocks and filters.
     pub sections: Vec<SectionsEstimate>,
 }
 

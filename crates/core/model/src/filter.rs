@@ -25,21 +25,22 @@ pub enum Predicate {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeySet(Arc<MarkedKeys>);
 
-/// Keys, and marks for the last bits of each. Few keys are looked for among very many, and most have no mark.
+/// A set of keys with a bitmap in front of it. Each key sets one bit, its mark, which its last bytes select. Most keys that are
+/// tested are not in the set, and the bitmap rules them out without a hash lookup.
 #[derive(Debug, PartialEq, Eq)]
 struct MarkedKeys {
     keys: HashSet<BodyKey, foldhash::fast::RandomState>,
-    /// A bit for each mark. Their number is a power of two.
+    /// The bitmap, with one bit for each mark. Its length is a power of two.
     marks: Vec<u64>,
 }
 
-/// Marks for each key, so that few other keys have the same one.
+/// Bits in the bitmap for each key, so that false positives are rare.
 const MARKS_PER_KEY: usize = 64;
 
-/// Most marks: they must fit into the cache of a processor core.
+/// Maximum number of bits in the bitmap, which must fit into the cache of a processor core.
 const MARKS_MAX: usize = 1 << 20;
 
-/// Keys whose marks are read before the first of them is looked up.
+/// Number of keys that are tested against the bitmap before any of them is looked up in the set.
 const MARKED_TOGETHER: usize = 256;
 
 impl MarkedKeys {
@@ -141,7 +142,7 @@ impl TimeSet {
 pub type BodyKey = crate::span::TraceId;
 
 impl Predicate {
-    /// Whether it is a [`Matcher::hint`], which holds values of one query.
+    /// Whether the predicate is a [`Matcher::hint`], which holds values of one query.
     pub fn is_hint(&self) -> bool {
         matches!(self, Self::Metadata(matcher) if matcher.is_hint())
     }

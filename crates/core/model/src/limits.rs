@@ -25,8 +25,8 @@ impl Signal {
         limits.retention_stream.iter().filter(|rule| rule.signal == self.name()).cloned().collect()
     }
 
-    /// Maximum number of active streams on each of `leaders` nodes over which the streams of a tenant are spread; 0 disables the
-    /// limit. A global limit is divided by them, a local one is not.
+    /// Maximum number of active streams on each of the `leaders` nodes over which a tenant's streams are spread; 0 disables the
+    /// limit. A global limit is divided by `leaders`, a local one is not.
     pub fn max_streams(self, limits: &Limits, leaders: u64) -> u64 {
         let (global, local) = match self {
             Self::Line => (limits.max_global_streams_per_user, limits.max_streams_per_user),
@@ -36,7 +36,7 @@ impl Signal {
         [global.div_ceil(leaders.max(1)), local].into_iter().filter(|limit| *limit > 0).min().unwrap_or(0)
     }
 
-    /// The same for one owner of streams, the first that [`crate::StreamOwner`] names.
+    /// Like [`Signal::max_streams`], but for the streams of one owner: the first owner in [`crate::StreamOwner`].
     pub fn max_streams_of_owner(self, limits: &Limits, leaders: u64) -> u64 {
         let global = if self == Self::Sample { limits.max_global_series_per_metric } else { 0 };
         global.div_ceil(leaders.max(1))

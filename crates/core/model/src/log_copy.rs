@@ -17,7 +17,8 @@ const HEADER_BYTES: usize = 36;
 
 /// Copies the records of this node's write-ahead log to other nodes.
 pub trait Replicate: Send + Sync {
-    /// Whether rows have to be in the logs of other nodes before they are acknowledged, or should be copied at least.
+    /// Whether records are to be copied to the WALs of other nodes, either as a condition for the acknowledgement or on a
+    /// best-effort basis.
     fn is_needed(&self) -> bool;
 
     /// Returns when enough other nodes have the record on disk.
@@ -26,7 +27,7 @@ pub trait Replicate: Send + Sync {
     /// [`base::ErrorKind::Unavailable`] when too few nodes answer.
     fn copy(&self, record: LogCopy) -> BoxFuture<'_, Result<()>>;
 
-    /// Whether rows of which too few nodes have copies may be acknowledged as soon as they are in blocks.
+    /// Whether rows that have too few copies may be acknowledged once they are flushed to blocks.
     fn accepts_blocks(&self) -> bool {
         false
     }
@@ -40,10 +41,10 @@ pub trait Copies: Send + Sync {
     /// [`base::ErrorKind::Unavailable`] when the disk is full or fails.
     fn add_copy(&self, copy: Bytes) -> BoxFuture<'_, Result<()>>;
 
-    /// Writes the rows that only copies of `log` have to blocks.
+    /// Flushes to blocks the rows that exist only in the copies of the WAL `log`.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Unavailable`]. The next call goes on.
+    /// [`base::ErrorKind::Unavailable`]. The next call resumes the work.
     fn write_copies(&self, log: Arc<str>) -> BoxFuture<'_, Result<()>>;
 }
 

@@ -44,7 +44,7 @@ pub struct Matcher {
     test: Option<ValueTest>,
 }
 
-/// Test of values that has no text. It is equal only to itself.
+/// A test of values that is a function and has no text form. It is equal only to itself.
 #[derive(Clone)]
 struct ValueTest(Arc<TestEach>);
 
@@ -76,9 +76,9 @@ impl Matcher {
         Ok(Self { name: name.to_owned(), op, value: value.to_owned(), regex, test: None })
     }
 
-    /// Makes a matcher of the values that pass `test`, as a hint for [`crate::Predicate::Metadata`]. Operator and value
-    /// say that everything matches. Other nodes do not get the test, so the store tests their rows when they have come.
-    /// `test` has the parameters of [`Matcher::matches_each`].
+    /// Makes a matcher for the values that pass `test`, as a hint for [`crate::Predicate::Metadata`]. Its operator and value
+    /// match everything. The test is not sent to other nodes, so the store applies it to their rows when they arrive. `test` has
+    /// the parameters of [`Matcher::matches_each`].
     pub fn hint(name: &str, test: impl Fn(&[&str], &mut [bool]) + Send + Sync + 'static) -> Self {
         let test = Some(ValueTest(Arc::new(test)));
         Self { name: name.to_owned(), op: MatchOp::Regex, value: "(?s).*".to_owned(), regex: None, test }

@@ -61,7 +61,7 @@ impl OwnStream {
         Self::ALL.into_iter().find(|stream| stream.job() == job)
     }
 
-    /// The own stream that a stream of `signal` with `labels` is, or would pass for.
+    /// Returns the server's own stream that a stream of `signal` with `labels` is or would be mistaken for.
     pub fn of(signal: Signal, labels: LabelsRef<'_>) -> Option<Self> {
         Self::with_job(labels.get(Self::LABEL).filter(|_| signal == Signal::Line)?)
     }
@@ -146,7 +146,8 @@ impl OwnStream {
             batch.add_rows(self.labels().as_ref(), rows);
             // A backfill batch has no rate limit, so a flood of changes or alerts cannot keep a line out.
             let batch = batch.build().into_backfill();
-            // Nodes of earlier releases apply the limit on streams to all but imports. Tails skip imports, so they come second.
+            // Nodes of earlier releases exempt only imports from the limit on streams. Tails skip imports, so an import is only
+            // the fallback.
             if !logs.append(batch.clone()).await?.rejected.is_empty()
                 && !logs.append(batch.into_import()).await?.rejected.is_empty()
             {

@@ -13,8 +13,8 @@ use base::{Error, Result};
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// [`RecentLogs::catalogue_entry`] of a node that has started without the bucket, and may have forgotten entries that it had applied.
-/// Nodes of an older release read the newest entry of the bucket for it.
+/// The [`RecentLogs::catalogue_entry`] of a node that started without the bucket, and may therefore have forgotten entries that
+/// it had applied. Nodes of an older release react to this value by reading the newest entry from the bucket.
 pub const UNCONFIRMED_ENTRY: u64 = u64::MAX;
 
 /// Rows of one node that are in no block yet.
@@ -41,15 +41,15 @@ pub trait Recent: Send + Sync {
         source: RecentSource,
     ) -> BoxFuture<'_, Result<RecentStreams>>;
 
-    /// Learns the catalogue up to `entry`, from the bucket or from other nodes. `confirms` says that all
-    /// other ingesters have reported no newer entry, so that this node reports no [`UNCONFIRMED_ENTRY`]
-    /// afterwards.
+    /// Updates this node's catalogue up to `entry`, from the bucket or from other nodes. `confirms` means that no other ingester
+    /// has reported a newer entry; this node then stops reporting [`UNCONFIRMED_ENTRY`].
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when nobody has the entry, or the node is not ready.
     fn catch_up(&self, entry: u64, confirms: bool) -> BoxFuture<'_, Result<()>>;
 
-    /// Returns the newest blocks of the catalogue after `entry` or a later one, for a node that cannot reach the bucket.
+    /// Returns an outline of the catalogue, which lists its newest blocks as of `entry` or a later entry, for a node that cannot
+    /// reach the bucket.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when this node does not know the entry.
@@ -57,7 +57,7 @@ pub trait Recent: Send + Sync {
         Box::pin(std::future::ready(Err(Error::unavailable(format!("no catalogue with entry {entry}")))))
     }
 
-    /// Latest time that a row of a tenant can have which was received until `received_ns`.
+    /// Latest timestamp that a row of the tenant can have if it was received no later than `received_ns`.
     fn latest_row_ns(&self, _tenant: &Tenant, _received_ns: i64) -> i64 {
         i64::MAX
     }
@@ -95,8 +95,8 @@ pub trait Peers: Send + Sync {
     /// [`base::ErrorKind::Invalid`] when a node does not understand the query.
     fn streams(&self, local: Arc<dyn Recent>, query: StreamQuery) -> BoxFuture<'_, Result<PeerStreams>>;
 
-    /// Lets as many other ingesters learn the catalogue up to `entry` as would have copies of a row. Call it before rows depend on the
-    /// entry alone. Returns false if too few of those that are there have done so.
+    /// Sends the catalogue up to `entry` to as many other ingesters as would hold copies of a row. Call it before the entry
+    /// becomes the only way to find rows. Returns false if too few of the available ingesters have received it.
     fn share_entry(&self, signal: Signal, entry: u64) -> BoxFuture<'_, bool>;
 
     /// Returns the [`Recent::catalogue_outline`] of any other node that has one.
@@ -128,7 +128,7 @@ pub struct RecentQuery {
     pub predicates: Vec<Predicate>,
     /// Order in which rows are wanted.
     pub direction: Direction,
-    /// Number of rows that are enough.
+    /// Number of rows after which the node may stop.
     pub row_limit: Option<usize>,
     /// Return a hash instead of each body: the caller only counts rows, and has to tell equal ones apart.
     pub hashes_bodies: bool,
@@ -136,7 +136,7 @@ pub struct RecentQuery {
     pub bytes_enough: u64,
     /// First position to return; `None` at the start.
     pub from: Option<RecentPosition>,
-    /// Rows that are meant.
+    /// Selects the node's own rows or its copies of other nodes' rows.
     pub source: RecentSource,
 }
 
@@ -168,21 +168,22 @@ pub struct RecentLogs {
     pub copied: Vec<Arc<str>>,
     /// Name of the log that holds these copies; `None` if the node never had any. A new name means that earlier copies are lost.
     pub copies_log: Option<Arc<str>>,
-    /// Number of the newest catalogue entry that the node has applied. It was applied before rows were dropped for it. So
-    /// rows that are missing in an answer are in the blocks of this entry or an earlier one. May be [`UNCONFIRMED_ENTRY`].
+    /// Number of the newest catalogue entry that the node has applied. A node applies an entry before it drops that entry's rows
+    /// from memory, so rows that a response lacks are in the blocks of this entry or an earlier one. May be
+    /// [`UNCONFIRMED_ENTRY`].
     pub catalogue_entry: u64,
 }
 
-/// Whether rows may be in catalogue entries behind the newest one that the ingesters have reported.
+/// Whether a query must read catalogue entries that are newer than those that the ingesters have reported.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum NewerEntries {
     /// All ingesters have reported their entries.
     #[default]
     Unneeded,
-    /// Some have not, but the others have all that they need. The newest entry is read if the bucket answers, because an ingester
-    /// that is cut off from all others acknowledges rows in blocks.
+    /// Some ingesters have not reported, but enough have to know the required entries. The newest entry is still read if the
+    /// bucket responds, because an ingester that is cut off from all others acknowledges rows by flushing them to blocks.
     Optional,
-    /// Too many have not. Without the newest entry of the bucket, rows may be missing.
+    /// Too many ingesters have not reported. Rows may be missing unless the newest entry is read from the bucket.
     Required,
 }
 
@@ -191,11 +192,11 @@ pub enum NewerEntries {
 pub struct LogState {
     /// Name of the log; `None` while the node is not ready.
     pub name: Option<Arc<str>>,
-    /// Name that it had before the last start, while rows that were replayed then are in no block.
+    /// Name that the WAL had before the last start. It is set until all rows that were replayed at that start are in blocks.
     pub replayed: Option<Arc<str>>,
     /// Position of the newest record.
     pub last: RecordPosition,
-    /// Position of a record: the rows of all records up to it are in blocks.
+    /// The rows of all records up to this position are in blocks.
     pub stored_to: RecordPosition,
 }
 
@@ -263,10 +264,10 @@ pub struct PeerRows {
     pub batches: Vec<Batch>,
     /// Number of a catalogue entry. Rows that are in no batch are in the blocks of this entry or an earlier one, up to `end_ns`.
     pub catalogue_entry: u64,
-    /// Exceptions to `catalogue_entry`.
+    /// Whether rows may also be in entries after `catalogue_entry`.
     pub newer_entries: NewerEntries,
-    /// Time that was not read to its end. All rows that come before it in the read direction were returned; `None` if all
-    /// rows were.
+    /// Timestamp at which this part stops; its own rows may be incomplete. All rows before it in the read direction were
+    /// returned. `None` if all rows were returned.
     pub end_ns: Option<i64>,
     /// Cost of this part on all nodes.
     pub scanned: ScannedRows,
@@ -279,6 +280,6 @@ pub struct PeerStreams {
     pub streams: Vec<(Arc<Stream>, Vec<RunStats>)>,
     /// Number of a catalogue entry. Rows that are in no run are in the blocks of this entry or an earlier one.
     pub catalogue_entry: u64,
-    /// Exceptions to `catalogue_entry`.
+    /// Whether rows may also be in entries after `catalogue_entry`.
     pub newer_entries: NewerEntries,
 }

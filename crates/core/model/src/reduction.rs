@@ -17,9 +17,9 @@ pub struct Reduction {
     /// With a grid, lengths of bodies are not needed, and rows of streams that are equal in the needed labels may be
     /// returned as rows of one of these streams.
     pub grid: Option<TimeGrid>,
-    /// Whether runs without histograms may be returned as [`crate::ReducedBodies::Floats`] or [`crate::RunRows::Encoded`], without
-    /// their exemplars. That applies only if the projection has no metadata, or only segments are needed of it and the run has
-    /// none. Only the reduction of a selection without conditions on rows may ask for it, and without fields or a grid.
+    /// Whether runs without histograms may be returned as [`crate::ReducedBodies::Floats`] or [`crate::RunRows::Encoded`],
+    /// without their exemplars. This applies only if the projection has no metadata, or if the only metadata needed is segments
+    /// and the run has none. Set it only for a selection without row predicates, and never together with `fields` or `grid`.
     pub can_use_floats: bool,
     /// Rows are spans, and may be returned as [`crate::SpanRows`] with these fields. They then may overlap others of their
     /// stream, and contain several versions of a span.
@@ -27,7 +27,7 @@ pub struct Reduction {
 }
 
 impl Reduction {
-    /// Samples as floats, where all of a run are.
+    /// Allows the store to return a run as floats if all its samples are floats.
     pub fn floats() -> Self {
         Self { can_use_floats: true, ..Self::default() }
     }

@@ -107,10 +107,11 @@ impl Segment {
     }
 }
 
-/// Returns for each of the ascending `times_ns` of a series the segment from the sample before it, if there is one.
+/// For each of the ascending `times_ns` of a series, returns the segment that leads to it from the previous sample, if there is
+/// one.
 ///
-/// A segment counts only if both of its ends are stored, so it never bridges deleted or expired samples. Stored samples within it,
-/// as from a copy of the original data, replace its own.
+/// A segment counts only if both of its ends are stored, so it never bridges deleted or expired samples. Samples that are stored
+/// within a segment, for example from a copy of the original data, replace the interpolated ones.
 pub fn locate(segments: &[Segment], times_ns: &[i64]) -> Vec<Option<Segment>> {
     let mut located = vec![None; times_ns.len()];
     let mut divided = Vec::new();

@@ -132,7 +132,7 @@ pub enum FollowEvent {
     Missed(u64),
 }
 
-/// Step of erasing earlier rows from the logs of all nodes. Every node finishes a step before any begins the next one.
+/// A step in erasing earlier rows from the WALs of all nodes. Every node finishes a step before any node begins the next one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EraseStep {
     /// Later copies of rows of other nodes go to new files.
@@ -197,7 +197,7 @@ pub trait Operate: Send + Sync {
         ))))
     }
 
-    /// Does one step of leaving no byte of earlier rows in logs. Only blocks have these rows when all steps are done.
+    /// Runs one step of erasing earlier rows from the WALs. After the last step, these rows exist only in blocks.
     fn erase_logs(&self, step: EraseStep) -> BoxFuture<'_, Result<()>> {
         let _ = step;
         Box::pin(std::future::ready(Ok(())))
@@ -245,7 +245,7 @@ pub struct Selection {
     pub matchers: Vec<Matcher>,
     /// Conditions on rows; all must match. The store tests every row that it returns.
     pub predicates: Vec<Predicate>,
-    /// Values of which the client needs only rows with all. A hint: the store may return others.
+    /// The client needs only rows that have all of these values. A hint: the store may return other rows.
     pub fields: Vec<FieldValue>,
     /// Parts of rows that are returned.
     pub projection: Projection,
@@ -255,8 +255,8 @@ pub struct Selection {
     pub direction: Direction,
     /// Number of rows after which the client is likely to stop. A hint: the store begins with few reads at a time.
     pub limit_hint: Option<usize>,
-    /// At most this many rows are needed, nearest to the start of the read direction. A hint: the store may return more. Of
-    /// rows with the time of the last one needed, it returns all, because it does not know which streams come first.
+    /// Only this many rows are needed, counted from the start in the read direction. A hint: the store may return more. It
+    /// returns all rows with the same timestamp as the last needed row, because it does not know how the caller orders streams.
     pub row_limit: Option<usize>,
     /// Restricts the selection to the rows of one shard. Requires complete rows, without a reduction or a row limit.
     pub shard: Option<RowShard>,
@@ -341,7 +341,7 @@ pub struct StreamQuery {
     pub matchers: Vec<Matcher>,
     /// Says what happens when streams may be missing.
     pub completeness: Completeness,
-    /// Memory that the streams may take while they are collected. Whoever keeps them counts them on its own.
+    /// Memory that the streams may take while they are collected. A caller that keeps the result must account for it separately.
     pub budget: ByteBudget,
 }
 

@@ -146,8 +146,9 @@ fn gather<T: Copy + Default>(column: &Arc<Vec<T>>, rows: &[u32]) -> Arc<Vec<T>> 
     Arc::new(rows.iter().map(|row| column.get(*row as usize).copied().unwrap_or_default()).collect())
 }
 
-/// Spans of one stream, oldest first. Unlike other rows they may overlap spans of other runs of the stream in time, and contain
-/// several versions of a span: who needs only the last one compares ids, which is cheaper than comparing complete rows.
+/// Spans of one stream, oldest first. Unlike other rows, they may overlap other runs of the stream in time, and may contain
+/// several versions of a span. A reader that needs only the last version compares ids, which is cheaper than comparing complete
+/// rows.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SpanRows {
     /// Columns with the spans, and perhaps others.

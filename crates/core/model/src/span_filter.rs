@@ -26,7 +26,8 @@ enum Field {
     Name,
     Kind,
     Status,
-    /// An attribute of the span, by the labels that can hold it. Those behind the first count as an empty text.
+    /// An attribute of the span, given by the labels that can store it. A value in any label but the first counts as an empty
+    /// string.
     Span(Vec<String>),
     /// The same for an attribute of the resource.
     Resource(Vec<String>),

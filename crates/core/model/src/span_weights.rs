@@ -8,8 +8,8 @@ use crate::span::{Origin, RESOURCE, SpanHead};
 use crate::span_columns::SpanRef;
 use std::ops::RangeInclusive;
 
-/// Probabilities that are believed. SDKs copy the trace state of their callers, and after one huge weight a counter would lose all
-/// further requests to rounding.
+/// Range of sampling probabilities that are trusted. SDKs copy the trace state of their callers, and after one huge weight a
+/// counter would lose all further requests to rounding.
 const PROBABILITIES: RangeInclusive<f64> = 1e-5..=1.0;
 
 /// Where the sampling probability of spans is found. The default gives every span the weight 1.
@@ -17,7 +17,7 @@ const PROBABILITIES: RangeInclusive<f64> = 1e-5..=1.0;
 /// A weight is at least 1, or 0 for a span that other spans already stand for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SpanWeights {
-    /// Whether the trace state is read. Its threshold precedes the attribute.
+    /// Whether the trace state is read. Its threshold takes precedence over the attribute.
     pub reads_trace_state: bool,
     /// Attribute of the span, or else of its resource, that has the probability.
     pub attribute: Option<String>,

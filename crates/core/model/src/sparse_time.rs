@@ -2,7 +2,7 @@
 
 use parking_lot::Mutex;
 
-/// Time in which few samples of each interval are stored, because the others were removed when they had become old.
+/// A period in which only a few samples of each interval are stored, because downsampling has removed the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SparseTime {
     /// Length of the intervals. The stored samples around a removed one are at most two of them apart.
@@ -11,7 +11,7 @@ pub struct SparseTime {
     pub until_ns: i64,
 }
 
-/// Sparse times that a selection has met.
+/// The sparse periods that a selection has encountered.
 #[derive(Debug, Default)]
 pub struct SparseTimes(Mutex<Option<SparseTime>>);
 

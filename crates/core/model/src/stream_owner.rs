@@ -52,7 +52,8 @@ impl<'a> StreamOwner<'a> {
         Holder { name: name as u32, owners: owners.map(|owner| owner.map(|owner| owner as u32)) }
     }
 
-    /// Selector of the streams of whoever has used up a limit, and their number; `None` if it is nobody in particular.
+    /// Returns a selector for the streams of the party that has used up a limit, and their number; `None` if no single owner or
+    /// holder has used it up.
     pub fn selector(&self, used_by: UsedBy) -> Option<(String, u64)> {
         let (owners, count) = match (used_by, self.owners) {
             (UsedBy::All, _) => return None,

@@ -23,7 +23,7 @@ pub enum Verdict {
     Blocked,
     /// The address is the cause: the server does not accept such data there.
     Unknown,
-    /// The sender is the cause, for example its token. Settings can be put right while the data wait.
+    /// The sender is the cause, for example its token. The data stays queued, so that the settings can be corrected.
     Denied,
     /// The sender exceeds a rate limit.
     Limited,
@@ -60,7 +60,7 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// Reads an answer. What is missing of its body does not change its meaning.
+    /// Reads a response. A failure to read the body is ignored, because it does not change the verdict.
     pub fn read(mut response: Response) -> BoxFuture<'static, Self> {
         Box::pin(async move {
             let (status, headers) = (response.status().as_u16(), std::mem::take(response.headers_mut()));
@@ -74,8 +74,8 @@ impl Answer {
         })
     }
 
-    /// The meaning of the answer: that of its status, unless a page for people takes the place of the server. A proxy may answer with a
-    /// login to all who have no token, and call it a success.
+    /// The verdict of the status, except that a successful response with a web page counts as denied. A proxy may answer requests
+    /// without a token with its login page and a success status.
     pub fn verdict(&self) -> Verdict {
         match Verdict::of_status(self.status) {
             Verdict::Accepted if self.is_page() => Verdict::Denied,

@@ -46,7 +46,7 @@ struct Source<T> {
 }
 
 impl<T> Source<T> {
-    /// The next record if there is one. `end` is an earlier end of the queue.
+    /// Returns the next record, if there is one. `end` is an earlier result of [`Queue::end`].
     fn next_record(&mut self, end: Position) -> Result<Option<T>> {
         let payload = self.queue.read(&self.server, &mut self.reader, end)?;
         let record = payload.map(self.decode).transpose();
@@ -98,9 +98,9 @@ impl<T: Send + 'static> Feed<T> {
                 return records;
             }
             if records.is_empty() {
-                // Damaged records and the ends of segments were passed.
+                // The read may have skipped damaged records and the ends of segments, so confirm the new position.
                 self.confirm();
-                // The sender lives as long as the queue.
+                // This cannot fail, because the channel's sender lives as long as the queue.
                 let _ = self.end.changed().await;
                 continue;
             }
@@ -130,7 +130,7 @@ impl<T: Send + 'static> Feed<T> {
         self.queue.confirm(&self.server, self.position);
     }
 
-    /// Records up to the weight `max`, as far as there are any.
+    /// Reads the available records until their weight reaches `max`.
     async fn read(&mut self, max: u64, end: Position) -> (Vec<T>, Result<()>) {
         let (source, weigh) = (self.source.clone(), self.weigh);
         let read = task::spawn_blocking_job("outbox_read", move || {
@@ -159,7 +159,7 @@ impl<T: Send + 'static> Feed<T> {
                 (records, result)
             }
             Err(error) => {
-                // Records of this call are read again.
+                // Rewind, so that the next call reads the records of this call again.
                 self.source.lock().reader.skip_to(self.position);
                 (Vec::new(), Err(Error::bug("reading the queue panicked").with_source(error)))
             }
@@ -167,7 +167,7 @@ impl<T: Send + 'static> Feed<T> {
     }
 }
 
-/// At least 1, so that also records without content are read a portion at a time.
+/// The weight of a record. It is at least 1, so that a portion of empty records is bounded as well.
 fn weight_of<T>(record: &T, weigh: fn(&T) -> u64) -> u64 {
     weigh(record).max(1)
 }

@@ -16,8 +16,8 @@ struct SavedPosition {
     sequence: u64,
 }
 
-/// Reads the file at `path`. A missing one counts as empty, and a damaged one as well: then servers get everything in the queue again,
-/// and drop what they have.
+/// Reads the file at `path`. A missing or damaged file counts as empty: the servers then receive the whole queue again, and drop
+/// the duplicates.
 pub fn load(path: &Path) -> Positions {
     let text = match std::fs::read(path) {
         Ok(text) => text,

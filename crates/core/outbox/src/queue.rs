@@ -14,11 +14,11 @@ use std::time::Duration;
 use tokio::sync::watch;
 use wal::{Position, Reader, Sync, Wal};
 
-/// Records survive `kill -9` at once and a power failure after this time.
+/// Interval between syncs. A record survives `kill -9` immediately, and a power failure after this interval.
 const SYNC_INTERVAL: Duration = Duration::from_secs(1);
-/// Time between two updates of the positions of servers on the disk. After a crash, they get the records of this time again.
+/// Interval at which the positions of the servers are saved. After a crash, the records of the last interval are sent again.
 const SAVE_INTERVAL: Duration = Duration::from_secs(1);
-/// Position of a server that has nothing.
+/// Position of a server that has not received any record.
 const START: Position = Position { segment: 0, sequence: 0 };
 
 /// Settings of a queue.
@@ -61,7 +61,7 @@ struct Inner {
 #[derive(Debug)]
 struct Disk {
     reserve: Reserve,
-    /// Another process may use the directory.
+    /// Whether the queue is closed. Another process may then be using the directory.
     is_closed: bool,
 }
 
@@ -70,14 +70,14 @@ struct Servers {
     /// First record that each server has not confirmed.
     positions: Positions,
     is_saved: bool,
-    /// Before the servers are known, nothing is removed.
+    /// Whether the servers have been set. No segment is removed before then.
     are_known: bool,
     kept_from: u64,
     /// Segments before this one are removed.
     removed_before: u64,
 }
 
-/// Segments that are read. Who reads a record, or changes or removes segments that a server needs, holds the lock.
+/// The segments that are being read. The lock is held to read a record, and to change or remove segments that a server needs.
 #[derive(Debug)]
 struct Reading {
     /// Records before it are removed.
@@ -172,8 +172,9 @@ impl Queue {
         *self.0.end.borrow()
     }
 
-    /// Sets the servers that get the records. A new one takes the place of one that is gone, so that the correction of a name or an
-    /// address loses nothing. Otherwise it begins with the next record, and the first server of all with the first record.
+    /// Sets the servers that receive the records. A new server takes over the oldest position of the removed servers, so that
+    /// correcting a name or an address loses no data. If none was removed, it starts at the end of the queue, or at the beginning
+    /// if no server was known before.
     pub fn set_servers(&self, names: &[String]) {
         {
             let mut servers = self.0.servers.lock();
@@ -185,7 +186,8 @@ impl Queue {
             (servers.is_saved, servers.are_known) = (false, true);
         }
         self.0.reading.lock().segments.retain(|name, _| names.contains(name));
-        // At once: a server without a position would miss what is added before it has got anything.
+        // Save at once: after a crash, a server without a saved position would miss the records that were appended in the
+        // meantime.
         if let Err(error) = self.0.save_positions() {
             tracing::error!(%error, "cannot record which servers receive the queue");
         }
@@ -279,7 +281,7 @@ impl Queue {
         self.segment_sizes().range(position.segment..).map(|(_, bytes)| bytes).sum()
     }
 
-    /// Reads the records from `position` on, whoever has them.
+    /// Reads the records from `position` on, whether or not servers have confirmed them.
     pub fn reader(&self, position: Position) -> Reader {
         self.0.wal.reader(position)
     }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 /// Smallest size of the reserve.
 const BYTES_MIN: u64 = 64 << 10;
 
-/// A file without meaning, which is removed when positions need its room.
+/// A placeholder file that reserves disk space. It is removed when the positions need that space.
 #[derive(Debug)]
 pub struct Reserve {
     path: PathBuf,
@@ -36,11 +36,11 @@ impl Reserve {
         })
     }
 
-    /// Takes up room again, if there is any.
+    /// Creates the placeholder again, if the disk has room for it.
     pub fn fill(&self) {
         let is_full = fs::metadata(&self.path).is_ok_and(|file| file.len() >= self.bytes);
         if !is_full && fs::write(&self.path, vec![0; self.bytes as usize]).is_err() {
-            // A part of it is of no use here, but may be for others.
+            // A partial placeholder is useless, so leave the space to other files.
             let _ = fs::remove_file(&self.path);
         }
     }

@@ -205,7 +205,7 @@ impl ObjectKind {
             Self::Pin => (Some(limit!(limits.max_pins_count)), Limit::fixed(16 << 10), changes),
             Self::Deployment => (None, large, changes),
             Self::Token => (Some(Limit::fixed(10_000)), small, changes),
-            // A preview has a whole configuration, so the limit is the larger of both.
+            // A preview can contain a whole configuration, so it gets the larger of the two limits.
             Self::Preview => (None, if config.allows(large.value) { config } else { large }, previews),
         };
         if request_bytes.value == 0 {

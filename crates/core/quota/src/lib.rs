@@ -32,13 +32,14 @@ static REFUSALS: Metric = Metric::counter(
     &["tenant", "kind", "limit"],
 );
 
-/// A burst can have the requests of this time.
+/// A burst may contain as many requests as the rate allows in this many seconds.
 const BURST_SECONDS: f64 = 60.0;
 
 /// Token buckets that are kept before the full ones are removed.
 const BUCKETS_MAX: usize = 4096;
 
-/// Purpose of a request. Each has a rate of its own, so that a client that creates too much does not keep others from removing it.
+/// Kind of a request. Each kind has its own rate limit, so that a client that creates too many objects does not keep others from
+/// removing them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Action {
     /// Creates or changes objects.

@@ -23,7 +23,7 @@ static LIMIT: Metric = Metric::gauge(
 
 const SETTING: &str = "trefoil.object_memory";
 
-/// Kinds with a reserve. Each has an eighth of the memory for all tenants, and half of that for one.
+/// Kinds with a reserve. Each reserve is an eighth of the memory for all tenants, and one tenant may use half of it.
 const RESERVED_KINDS: [ObjectKind; 3] = [ObjectKind::RuleAlert, ObjectKind::Alert, ObjectKind::Silence];
 
 /// Bytes by kind.
@@ -108,7 +108,8 @@ impl Ledger {
     }
 }
 
-/// Memory that some objects of a tenant hold. It stands beside them, and dropping it returns the bytes.
+/// Memory that is charged for some objects of a tenant. Their owner keeps the charge with them, and dropping it releases the
+/// bytes.
 #[derive(Debug)]
 pub struct Charge {
     quotas: Quotas,

@@ -18,7 +18,7 @@ pub fn secrets() -> Vec<Form> {
         let expected = if line.contains('‹') { expected.replace('*', "\"*\"") } else { expected };
         Form { text: parts().collect(), expected }
     };
-    // No name or option betrays these, so only their own rule can find them.
+    // These secrets follow no field name or option, so only the rule for their prefix can find them.
     let issued = SecretKind::ALL
         .iter()
         .map(|kind| format!("+ ./report.sh «{}» weekly", kind.secret(&[0x5a; RANDOM_BYTES])));

@@ -90,7 +90,8 @@ pub fn secrecy(name: &[u8]) -> Option<Secrecy> {
     }
 }
 
-/// Whether the last part of `name` is only a flag's word and `ending`. With more words, as in `IS_DB_PASSWORD`, it may be a secret.
+/// Whether the last dotted part of `name` is just one of [`FLAG_WORDS`] followed by `ending`. A name with more words, such as
+/// `IS_DB_PASSWORD`, may hold a secret.
 fn is_flag(name: &[u8], ending: &str) -> bool {
     let part = name.rsplit(|byte| *byte == b'.').next().unwrap_or(name);
     let letters = || part.iter().filter(|byte| !b"_-".contains(byte)).map(u8::to_ascii_lowercase);

@@ -90,7 +90,7 @@ impl Redactor {
         self.replace(text, self.secrets(text))
     }
 
-    /// `value` without secrets. Rules know many of them only by the `name` in front.
+    /// Returns `value` without secrets. The field's `name` is needed, because the rules recognise many secrets only by it.
     pub fn field<'a>(&self, name: &str, value: &'a str) -> Cow<'a, str> {
         if is_secret(name, value.as_bytes()) {
             return Cow::Owned(self.replacement(value));
@@ -111,12 +111,12 @@ impl Redactor {
         }
     }
 
-    /// Parts that are no UTF-8 stay as they are.
+    /// Appends `bytes` to `out` without secrets. Invalid UTF-8 is copied unchanged.
     fn bytes(&self, bytes: &[u8], out: &mut Vec<u8>) {
         if let Ok(text) = std::str::from_utf8(bytes) {
             return out.extend(self.text(text).as_bytes());
         }
-        // A text of the same length, so that a value goes on behind such a part.
+        // Replace each invalid byte by `?`, so that offsets stay the same and a secret can continue after invalid bytes.
         let masked = |chunk: Utf8Chunk<'_>| chunk.valid().to_owned() + &"?".repeat(chunk.invalid().len());
         let (text, mut copied) = (bytes.utf8_chunks().map(masked).collect::<String>(), 0);
         for Edit { place, quote, .. } in replacement::edits(&text, self.secrets(&text)) {
@@ -227,7 +227,7 @@ impl Redactor {
     /// Removes secrets from all texts of a document, which is the field `name` of another one.
     pub fn json(&self, name: &str, value: &mut serde_json::Value) {
         match value {
-            // Other documents and panels refer to these, and random names look like keys.
+            // Keep these ids: other documents and panels refer to them, and random ids look like keys.
             serde_json::Value::String(_) if matches!(name, "uid" | "folder") => {}
             serde_json::Value::String(text) => self.set_field(name, text),
             serde_json::Value::Number(number) if is_secret_name(name) => {
@@ -277,7 +277,8 @@ fn subject<'a>(mut texts: impl Iterator<Item = (&'a str, &'a str)>) -> String {
     named.map(|(_, text)| text.to_owned()).unwrap_or_default()
 }
 
-/// The name that decides on the field `key` of the object `parent`, which describes `subject`.
+/// Returns the name that decides whether the field `key` of the object `parent` is secret. `subject` is the secret name that the
+/// object has in its field `name` or `key`, if any.
 fn deciding_name<'a>(parent: &'a str, subject: &'a str, key: &'a str) -> &'a str {
     let parent = name_of_items(parent);
     match key {

@@ -51,8 +51,8 @@ fn add<'a>(edits: &mut Vec<Edit<'a>>, edit: Edit<'a>) {
     }
 }
 
-/// If `place` is a number behind a quoted name, the quote of that name with its backslashes: the JSON may be part of a line or of a
-/// string.
+/// If `place` is a number after a quoted name, returns the quotation mark of that name, and otherwise an empty string. The mark
+/// includes its backslashes, because the JSON may be embedded in a line or in another string.
 fn quote_of_number<'a>(line: &'a str, place: &Range<usize>) -> &'a str {
     let name =
         line[..place.start].trim_end_matches(' ').strip_suffix(':').and_then(|name| name.strip_suffix('"'));

@@ -102,7 +102,7 @@ impl Rules {
             for default in default_rules()?.rules {
                 match file.rules.iter_mut().find(|own| own.id == default.id) {
                     _ if file.extend.disabled_rules.contains(&default.id) => {}
-                    // It only adds exceptions.
+                    // A rule without an expression only adds allowlists to the built-in rule with the same id.
                     Some(own) if own.regex.is_empty() => {
                         own.allowlists.extend(default.allowlists);
                         (own.regex, own.keywords, own.entropy) =
@@ -114,7 +114,7 @@ impl Rules {
             }
         }
         let (mut rules, mut keywords, mut owners) = (Vec::new(), Vec::new(), Vec::new());
-        // Lines have no path.
+        // Log lines have no file path, so rules with a `path` are skipped.
         let is_usable =
             |rule: &RuleText| rule.path.is_empty() && (!rule.regex.is_empty() || rule.id == FIELD_RULE);
         for mut text in file.rules.into_iter().filter(is_usable) {
@@ -131,7 +131,7 @@ impl Rules {
         Ok(Self { rules, allowlists: allowlists(file.allowlist, file.allowlists)?, keywords, owners })
     }
 
-    /// Places of the secrets in a line with the names of their rules, in the order of these.
+    /// Returns the ranges of the secrets in `line` with the names of the rules that found them, in the order of the rules.
     pub fn find(&self, line: &str) -> Vec<(&str, Range<usize>)> {
         let mut is_named: Vec<bool> = self.rules.iter().map(|rule| rule.text.keywords.is_empty()).collect();
         for keyword in self.keywords.find_overlapping_iter(line) {

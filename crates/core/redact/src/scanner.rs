@@ -49,7 +49,7 @@ struct Scanner<'t> {
     secret_name: Range<usize>,
     /// End of the last quoted string.
     string_end: usize,
-    /// Position of the quote that showed an earlier one to stand alone. Quotes before it are escaped.
+    /// Position of the quote that showed an earlier quote to be unpaired. All quotes between the two are escaped.
     stray_end: usize,
     /// End of the last part that was decoded for `\`, `%` and `&`.
     decoded_ends: [usize; 3],
@@ -87,7 +87,7 @@ impl Scanner<'_> {
     /// Reads the string whose double quote is at `at`.
     fn string(&mut self, at: usize) -> usize {
         let content = at + 1..extent::closing_quote(self.text, at);
-        // A word right behind the second quote shows that this one opens a string, so the first one stood alone.
+        // If a word directly follows the second quote, that quote opens a string, so the first quote was unpaired.
         if self.text.get(content.end + 1).is_some_and(|byte| names::is_part(*byte) && *byte != b'.') {
             self.stray_end = content.end;
             return at + 1;
@@ -108,7 +108,7 @@ impl Scanner<'_> {
 
     /// Scans the `content` of a string, in which each double quote is escaped.
     fn scan_string(&mut self, content: Range<usize>) {
-        // Quotes remain only beyond the last layer, where they could nest without end.
+        // Undecoded quotes remain only after `LAYERS_MAX` layers. Such content is not scanned, because it could nest without end.
         if !self.scan_decoded(content.clone(), decode::backslash)
             && !self.text[content.clone()].contains(&b'"')
         {

@@ -295,7 +295,7 @@ pub fn regex_replace<'a>(
             out.extend_from_slice(replacement.as_bytes());
         }
         from = matched.end();
-        // A long replacement may expand to nothing, and takes its time for each match.
+        // Count the replacement itself: it may expand to nothing, but expanding it still takes time for each match.
         expanded_bytes += replacement.len();
         if out.len() > TEXT_BYTES_MAX || expanded_bytes > EXPANDED_BYTES_MAX {
             return Err(too_long());

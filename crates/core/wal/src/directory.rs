@@ -18,7 +18,7 @@ const DIGITS: usize = 20;
 
 /// Name of the file that is locked, and that holds the [`Inventory`].
 const LOCK_FILE: &str = "LOCK";
-/// Most bytes that are read of it.
+/// Maximum number of bytes that are read from the lock file.
 const LOCK_FILE_BYTES_MAX: u64 = 1024;
 
 /// File extension of a removed segment that an earlier release has kept for reuse.
@@ -95,7 +95,7 @@ impl Directory {
         Ok((directory, lock))
     }
 
-    /// Number for a new segment. That of a lost one is not used again.
+    /// Returns the number for a new segment. The number of a lost segment is not reused.
     pub fn next_segment(&self) -> u64 {
         let last = self.inventory.lock().last;
         self.newest().unwrap_or(0).max(last).saturating_add(1)
@@ -154,7 +154,7 @@ impl Directory {
                 None => drop(self.sizes.lock().remove(segment)),
             }
         }
-        // An emptied segment is no loss, but readers would look for its file.
+        // A missing segment that was already emptied is not a loss, but it must be forgotten, or readers would look for its file.
         let first = self.inventory.lock().first;
         for (segment, _) in self.sizes().range(..first) {
             if file_bytes(&self.segment_path(*segment, "wal")).is_none() {
@@ -182,7 +182,8 @@ impl Directory {
         self.new_lock.lock().take();
     }
 
-    /// Notes the segments from `first` on in the inventory. Returns its file, which is not synced, unless that is gone.
+    /// Writes the inventory with the segments from `first` on. Returns the lock file, which is not synced yet, or `None` if that
+    /// file was removed.
     fn write_inventory(&self, first: u64) -> io::Result<Option<File>> {
         let mut inventory = self.inventory.lock();
         let last = inventory.last.max(self.newest().unwrap_or(0));
@@ -192,7 +193,7 @@ impl Directory {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             file => file?,
         };
-        // On a full disk, no inventory is better than an outdated one.
+        // If the write fails, as on a full disk, empty the file: a missing inventory is safer than an outdated one.
         file.write_all_at(&inventory.encode(), 0).or_else(|_| file.set_len(0))?;
         Ok(Some(file))
     }
@@ -310,7 +311,7 @@ impl Directory {
         let is_kept =
             |(number, bytes): (&u64, &u64)| Some(*number) == newest && *bytes <= HEADER_BYTES as u64;
         if !sizes.range(..segment).all(is_kept) {
-            // Otherwise the segments would count as lost after a crash.
+            // Update the inventory first. Otherwise the removed segments would count as lost after a crash.
             self.write_inventory(segment)?.iter().try_for_each(File::sync_data)?;
         }
         for (number, bytes) in sizes.range(..segment) {

@@ -35,7 +35,7 @@ impl Inventory {
         bytes
     }
 
-    /// Returns `None` for bytes that are no inventory. The segments that are there count as complete then.
+    /// Returns `None` if `bytes` are not a valid inventory. The caller then assumes that no segment is missing.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let bytes: &[u8; BYTES] = bytes.first_chunk()?;
         let [magic, first, last, count, checksum] = bytes.as_chunks::<8>().0 else { return None };

@@ -157,7 +157,7 @@ impl Wal {
 
     /// Puts all records that are appended from now on into segments of at least `version`, see [`Options::version`].
     pub fn raise_version(&self, version: u32) {
-        // The lock of the queue orders this before the writer's look at it.
+        // Relaxed ordering is enough, because the queue's lock orders this store before the writer thread reads the version.
         self.0.version.fetch_max(version, Ordering::Relaxed);
     }
 
@@ -232,8 +232,8 @@ impl Wal {
         })
     }
 
-    /// Position behind the newest acknowledged record. It only grows, also over truncations and restarts, unless the files lose
-    /// records. Its segment is 0 in a new directory, until the first record or [`Wal::accept_losses`].
+    /// Position after the newest acknowledged record. It never decreases, even across truncations and restarts, unless the files
+    /// lose records. Its segment is 0 in a new directory, until the first record or [`Wal::accept_losses`].
     pub fn reach(&self) -> Position {
         self.0.directory.reach()
     }
@@ -248,14 +248,14 @@ impl Wal {
         self.0.directory.has_lost_files()
     }
 
-    /// Goes on with the files that are there, in a new segment, so that lost ones are not reported again. Returns whether segments were
-    /// lost since the WAL was opened.
+    /// Continues in a new segment with the files that still exist, so that lost files are not reported again. Returns whether
+    /// segments were lost since the WAL was opened.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the disk fails or the WAL is closed.
     pub fn accept_losses(&self) -> BoxFuture<'_, Result<bool>> {
         Box::pin(async move {
-            // The newest segment may be written through a file that has no name any more.
+            // Rotate first, because the writer may still be appending to a file that was deleted.
             self.rotate().await?;
             let directory = Arc::clone(&self.0.directory);
             let accepted = task::spawn_blocking_job("wal_cleanup", move || {

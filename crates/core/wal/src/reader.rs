@@ -17,7 +17,7 @@ use std::sync::Arc;
 pub struct Reader {
     directory: Arc<Directory>,
     metrics: Metrics,
-    /// Records before this position are passed.
+    /// Records before this position are skipped.
     next: Position,
     current: Option<(u64, Scanner<GrowingSegment>)>,
 }
@@ -49,7 +49,7 @@ impl Reader {
             }
             let Some((segment, scanner)) = &mut self.current else { return Ok(None) };
             let segment = *segment;
-            // Asked before the length, because a segment grows until a newer one exists.
+            // Check for a newer segment before reading the length, because a segment can grow until a newer one exists.
             let has_newer = self.directory.newest().is_some_and(|newest| newest > segment);
             let event = scanner.refresh_length().and_then(|()| scanner.next());
             let event = event.map_err(|error| {

@@ -16,7 +16,7 @@ pub struct AgentReport {
     pub interval_ms: i64,
     /// Number of its sources.
     pub sources: u64,
-    /// Lines and bytes that it has read since its start.
+    /// Number of log lines that the agent has read since its start.
     pub lines: u64,
     /// Bytes of these lines.
     pub bytes: u64,
@@ -28,7 +28,7 @@ pub struct AgentReport {
     pub refused_lines: u64,
     /// Failures that last: of sources, servers and the configuration.
     pub errors: Vec<String>,
-    /// Set if it keeps debug lines or unsampled spans, for which the answer may ask.
+    /// Set if the agent keeps debug logs or unsampled spans, which the server may request in its response.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub detail: Option<DetailReport>,
     /// Whether the report is only about detail: the agent belongs to another tenant, or sends no lines to this server.
@@ -54,7 +54,7 @@ pub struct DetailProgress {
     pub lines: u64,
     /// Number of spans.
     pub spans: u64,
-    /// Whether the range is over, so that nothing will follow.
+    /// Whether the requested time range has ended, so that the agent will send no more data for it.
     pub is_done: bool,
 }
 

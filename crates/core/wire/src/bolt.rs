@@ -41,7 +41,7 @@ pub fn pairs(file: &[u8]) -> Option<Vec<Pair<'_>>> {
                 (page.get(key..value)?, page.get(value..value.checked_add(value_bytes? as usize)?)?);
             match (kind? & BUCKET != 0, u64_at(value, 0)) {
                 (false, _) => found.push((key, value)),
-                // A small bucket stands in its value.
+                // A small bucket is stored inline in its value.
                 (true, Some(0)) => open.push(value.get(BUCKET_HEADER_BYTES..)?),
                 (true, root) => open.push(self::page(file, page_bytes, root?)?),
             }
@@ -69,7 +69,7 @@ fn newest_root(file: &[u8]) -> Option<(usize, u64)> {
     Some((page_bytes, root))
 }
 
-/// A page with those in which its content goes on.
+/// Returns a page together with its overflow pages.
 fn page(file: &[u8], page_bytes: usize, number: u64) -> Option<&[u8]> {
     let start = usize::try_from(number).ok()?.checked_mul(page_bytes)?;
     let more = u32_at(file.get(start..)?, 12)? as usize;

@@ -125,7 +125,7 @@ fn status_of_http(tags: &Attributes, kind: u8) -> u8 {
     let tag = tags.iter().find(|(name, _)| name == "http.status_code");
     let code = match tag {
         Some((_, Value::Int(code))) => *code,
-        // Clients for Node.js have no other numbers.
+        // Node.js clients send all numbers as doubles.
         Some((_, Value::Double(code))) => *code as i64,
         Some((_, Value::String(code))) => code.parse().unwrap_or(0),
         _ => 0,

@@ -40,8 +40,9 @@ impl<'a> StreamsBuilder<'a> {
         }
     }
 
-    /// Decodes a document in JSON, whose field `streams` is a list. `types` are those of both in errors of Loki, and `stream`
-    /// decodes an element. `end_error` is the error that ended the decompression of the body early, if any.
+    /// Decodes a JSON document whose field `streams` is a list. `types` are the Go type names of the document and of the list,
+    /// which appear in Loki's error texts. `stream` decodes one element. `end_error` is the error that ended the decompression of
+    /// the body early, if any.
     fn read_json(
         body: &'a [u8],
         end_error: Option<WireError>,

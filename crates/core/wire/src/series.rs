@@ -8,8 +8,8 @@ use model::sample::Histogram;
 /// Label that holds the name of the metric.
 pub const METRIC_NAME: &[u8] = b"__name__";
 
-/// Age of a counter up to which its start is kept. Senders repeat the start with every sample, but only the first samples
-/// need it.
+/// Maximum age of a counter for which its start time is kept. Senders repeat the start time with every sample, but only the first
+/// samples need it.
 const START_AGE_MAX_MS: i64 = 5 * 60_000;
 
 /// Name and value of a label. They may not be UTF-8; admission checks that.
@@ -24,7 +24,7 @@ pub struct Series<'a> {
     pub floats: Vec<(i64, f64)>,
     /// Whether each float counts only what happened since the one before. Admission adds them up.
     pub is_delta: bool,
-    /// Unix milliseconds at which the counter was 0 because it began there, ascending.
+    /// Start times of the counter, at which its value was 0, in ascending Unix milliseconds.
     pub starts_ms: Vec<i64>,
     /// Native histograms: Unix milliseconds and histogram.
     pub histograms: Vec<(i64, Histogram)>,

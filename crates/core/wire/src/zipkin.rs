@@ -159,7 +159,7 @@ fn id<const LEN: usize>(builder: &mut SpanBuilder, name: &str, digits: &[u8]) ->
     })
 }
 
-/// Reads the array of spans that all formats in JSON are.
+/// Reads a JSON array of spans, which is the top-level value in all of Zipkin's JSON formats.
 fn json_spans(
     body: &[u8],
     mut read: impl FnMut(&mut Reader<'_>) -> Result<ZipkinSpan, WireError>,

@@ -1,4 +1,4 @@
-//! Keeps a step of the wall clock away from deletion by age, which cannot be undone.
+//! Protects deletion by age, which cannot be undone, from steps of the wall clock.
 
 use super::{Reading, TOLERANCE_NS};
 use crate::unit::{DAY_NS, MINUTE_NS, SECOND_NS};
@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 /// Time for which the wall clock must keep a step before a process without other evidence believes it.
 const CONFIRMATION_NS: i64 = DAY_NS;
 
-/// Largest gain of the confirmed time on the monotonic clock that is no jump.
+/// If the confirmed time advances by more than this relative to the monotonic clock, that counts as a jump.
 const GAIN_MAX_NS: i64 = MINUTE_NS;
 
 /// The confirmed time at one moment.
@@ -17,7 +17,8 @@ pub(super) struct Confirmation {
     pub since_jump_ns: i64,
 }
 
-/// Compares the wall clock with the monotonic one. An offset is a Unix time minus the monotonic one, which only a step changes much.
+/// Compares the wall clock with the monotonic clock. An offset is a Unix time minus the monotonic time; it changes noticeably
+/// only when the wall clock is stepped.
 #[derive(Debug, Default)]
 pub(super) struct StepGuard(Mutex<State>);
 
@@ -33,15 +34,15 @@ struct State {
 /// Where the confirmed time comes from.
 #[derive(Debug, Default)]
 enum Source {
-    /// The next reading will be believed.
+    /// The clock has not been read yet. The first reading is trusted.
     #[default]
     Unread,
     Own(OwnJudgement),
-    /// The owner of the clock has confirmed this offset, or nothing.
+    /// The offset that the owner of the clock has confirmed; `None` if no time is confirmed.
     Set(Option<i64>),
 }
 
-/// Follows corrections at once, and steps after [`CONFIRMATION_NS`].
+/// Accepts small corrections of the wall clock at once, and steps after [`CONFIRMATION_NS`].
 #[derive(Debug)]
 struct OwnJudgement {
     confirmed_offset_ns: i64,
@@ -94,7 +95,7 @@ impl StepGuard {
 }
 
 impl Source {
-    /// `offset_ns` is that of the wall clock.
+    /// Returns the confirmed offset, given the current offset `offset_ns` of the wall clock.
     fn confirmed_offset_ns(&mut self, offset_ns: i64, monotonic_ns: i64) -> Option<i64> {
         match self {
             Self::Unread => {

@@ -1,4 +1,4 @@
-//! Names that other products have for our numbers, so that their rules and dashboards find them.
+//! Exposes our metrics under the names that other products use, so that their rules and dashboards work.
 
 use super::{MetricKind, Registry, Series, label_text};
 use std::collections::BTreeMap;
@@ -9,9 +9,10 @@ use std::fmt::Write as _;
 pub struct Twin {
     /// Name in the other product.
     pub name: &'static str,
-    /// The counter or gauge with the numbers.
+    /// Name of our counter or gauge that supplies the values.
     pub of: &'static str,
-    /// Labels there, each with the label of ours that has its value. Series that differ only in other labels become one.
+    /// Pairs of a label in the other product and our label that supplies its value. Series that differ only in other labels are
+    /// combined.
     pub labels: &'static [(&'static str, &'static str)],
     /// Label and value that series must have to count.
     pub only: Option<(&'static str, &'static str)>,
@@ -20,8 +21,8 @@ pub struct Twin {
 }
 
 impl Registry {
-    /// The metrics `twins` in Prometheus' text format. Those of which there are no numbers, and those that exist under their own name,
-    /// are left out.
+    /// Renders `twins` in Prometheus' text format. A twin is left out if its source metric has no values, or if a metric with its
+    /// name is already registered.
     pub fn render_twins(&self, twins: &[Twin]) -> String {
         let (mut out, families) = (String::new(), self.0.read());
         for twin in twins.iter().filter(|twin| !families.contains_key(twin.name)) {

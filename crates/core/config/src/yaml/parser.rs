@@ -10,11 +10,12 @@ use std::borrow::Cow;
 use std::fmt;
 use std::ops::Range;
 
-/// Most bytes that [`with_deeper_quotes`] parses in all its attempts, and their number. Each parses the whole text.
+/// Limits on the total bytes that [`with_deeper_quotes`] parses and on its number of attempts. Each attempt parses the whole
+/// text.
 pub(super) const PARSED_BYTES_MAX: usize = 64 << 20;
 const MOVES_MAX: usize = 100;
 
-/// Spaces before lines that [`with_deeper_quotes`] moves.
+/// Indentation that [`with_deeper_quotes`] adds to a line.
 const INDENTATION: &str = "                                                                ";
 
 /// Parses a text with one document. An empty text is null.
@@ -25,7 +26,7 @@ pub(super) fn document(text: &str, repeated: DuplicateKeyPolicy) -> Result<Tree,
     }
     let parse = |text: &str| with_deeper_quotes(text, |text| Ok(tree(root(text, repeated)?, text)));
     let (mut text, mut result) = (Cow::Borrowed(text), parse(text));
-    // These attempts do not move quotes, which would multiply their number.
+    // These attempts bypass `with_deeper_quotes`, because its own attempts would multiply with them.
     for _ in 0..MOVES_MAX.min(PARSED_BYTES_MAX / text.len()) {
         let Some(next) = result.as_ref().err().and_then(|error| with_base64_map(&text, error)) else { break };
         result = root(&next, repeated).map(|root| tree(root, &next));
@@ -42,7 +43,7 @@ fn with_base64_map(text: &str, error: &serde_saphyr::Error) -> Option<String> {
     let written = text.get(range.clone())?;
     let content = if written.starts_with(['|', '>']) { written.split_once('\n')?.1 } else { written };
     let digits: String = content.trim_matches(['"', '\'']).split_whitespace().collect();
-    // Later errors keep their line numbers.
+    // Keep the line breaks, so that later errors have the right line numbers.
     let breaks = "\n".repeat(text.get(before.len()..range.end)?.matches('\n').count());
     Some(format!("{before}{{base64: '{digits}'}}{breaks}{}", text.get(range.end..)?))
 }
@@ -93,8 +94,8 @@ pub struct Scalar {
     pub range: Range<usize>,
 }
 
-/// Finds the scalars of a document that are not null, with the text in which they stand: quoted texts can have more spaces
-/// there than in `text`.
+/// Finds the scalars of a document that are not null. Also returns the text that their ranges refer to, in which multi-line
+/// quoted strings can be indented further than in `text`.
 ///
 /// # Errors
 /// The place of an error in the text.
@@ -140,13 +141,14 @@ fn add_scalars(
     Ok(())
 }
 
-/// The range of a scalar as people see it. That of the parser begins after the header of a block, and can have the line breaks after it.
+/// The range of a scalar as it is written. The parser's range starts after the header of a block scalar, and can include trailing
+/// line breaks.
 fn written_range(text: &str, range: Range<usize>) -> Option<Range<usize>> {
     let end = range.start + text.get(range.clone())?.trim_end().len();
     Some(start_with_header(text, range.start)..end)
 }
 
-/// Start of the scalar that the parser finds at `start`. Its place of a block begins after the header, such as `|` or `>-`.
+/// Start of the scalar that the parser reports at `start`, including the header of a block scalar, such as `|` or `>-`.
 fn start_with_header(text: &str, start: usize) -> usize {
     let before = text[..start].trim_end();
     let line = before.rfind('\n').map_or(0, |end| end + 1);
@@ -164,8 +166,8 @@ fn byte_range(place: &serde_saphyr::Location) -> Option<Range<usize>> {
     Some(start..start + usize::try_from(span.byte_len()?).ok()?)
 }
 
-/// Calls `parse`. Quoted texts may go on in the column of their key, or before it, as all other parsers of YAML
-/// allow it.
+/// Calls `parse`, and retries with deeper indentation if a quoted string continues in or before the column of its key. This
+/// parser rejects such lines, but all other YAML parsers accept them.
 pub(super) fn with_deeper_quotes<T>(
     text: &str,
     parse: impl Fn(&str) -> Result<T, serde_saphyr::Error>,
@@ -178,7 +180,7 @@ pub(super) fn with_deeper_quotes<T>(
         if lines.is_empty() {
             lines = text.lines().map(str::to_owned).collect();
         }
-        // Without a quotation mark in a line, the next one belongs to the text, too. Spaces before them have no meaning.
+        // If a line has no quotation mark, the string continues on the next line. Leading spaces in these lines have no meaning.
         for line in lines.iter_mut().skip(number - 1) {
             length += INDENTATION.len();
             if parsed + length > PARSED_BYTES_MAX {
@@ -231,7 +233,7 @@ fn tree(node: Spanned<Node>, text: &str) -> Tree {
     at(&node.referenced, part)
 }
 
-/// Whether something of the text `written` is lost in the `value` that YAML has made of it.
+/// Whether `value`, which YAML has inferred from the text `written`, loses information, as `1.1` does for `1.10`.
 fn is_changed(value: &Value, written: &str) -> bool {
     let is_guessed = match value {
         Value::Bool(_) | Value::Number(_) => {

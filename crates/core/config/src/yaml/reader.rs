@@ -153,7 +153,7 @@ impl<'a> Reader<'a> {
     fn fields(self, expected: &dyn Expected) -> Result<Entries<'a>> {
         let is_settings = !self.0.is_from_text();
         match &self.0.kind {
-            // Templates write an empty section in this way, too.
+            // Templates also write an empty section as `[]`.
             Kind::List(items) if items.is_empty() && is_settings => Ok(Entries::new(&[])),
             _ => Ok(Entries { skips_null: is_settings, ..self.entries(expected)? }),
         }
@@ -420,7 +420,7 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for WithLocation<T> {
     }
 }
 
-/// Takes a map with one entry: the key has line and column in its two halves.
+/// Reads a map with one entry, whose key has the line in its upper 32 bits and the column in its lower 32 bits.
 struct WithLocationVisitor<T>(PhantomData<T>);
 
 impl<'de, T: Deserialize<'de>> Visitor<'de> for WithLocationVisitor<T> {

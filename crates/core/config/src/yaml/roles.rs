@@ -50,8 +50,8 @@ impl Tree {
         self.children().for_each(|(_, child)| child.add_roles(is_secret, roles));
     }
 
-    /// The values with the types that YAML infers. `masks` has an item for each of [`Tree::scalar_roles`]: the text in its place, if
-    /// there is one. A scalar without an item becomes null.
+    /// Converts the tree to values with the types that YAML infers. `masks` has one item for each of [`Tree::scalar_roles`]: the
+    /// text that replaces the scalar, or `None` to keep it. If `masks` ends early, the remaining scalars become null.
     pub fn to_masked_value(&self, masks: &mut dyn Iterator<Item = Option<String>>) -> Value {
         match &self.kind {
             Kind::Null => Value::Null,

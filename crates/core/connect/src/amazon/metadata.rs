@@ -7,7 +7,7 @@ use std::time::Duration;
 
 /// Address of the service on every instance.
 const ADDRESS: &str = "http://169.254.169.254";
-/// Time for an answer. Elsewhere nobody answers.
+/// Timeout of a request. It is short, because the address does not respond outside EC2.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The region of this host.

@@ -16,12 +16,13 @@ pub struct Profile {
     keys: BTreeMap<String, String>,
     /// Region; may be empty.
     pub region: String,
-    /// Keys of the profile whose credentials assume this one's role.
+    /// Keys of the source profile, whose credentials are used to assume this profile's role.
     source: BTreeMap<String, String>,
 }
 
 impl Profile {
-    /// Reads the profile `name`, or the one that the environment names, or the default one. `None` if the last does not exist.
+    /// Reads the profile `name`, or else the one in `AWS_PROFILE`, or else the default profile. Returns `None` if no profile is
+    /// named and there is no default profile.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] if a named profile does not exist.

@@ -35,7 +35,7 @@ impl AmazonProfile {
         let has_credentials = match profile.credential() {
             Ok(credential) => credential.is_some() || profile.role().is_some(),
             Err(error) if !variable("AWS_PROFILE").is_empty() => return Err(error),
-            // Nobody asked for the default profile, and the host may have an identity.
+            // The default profile was not requested explicitly, so ignore its error: the host may have an identity of its own.
             Err(_) => false,
         };
         Ok(Some(Self { region: profile.region, has_credentials }))

@@ -152,7 +152,8 @@ impl BatchBuilder {
         // Longer parts cannot occur, see `end_stream_with_fingerprint`.
         let lengths = [labels.bytes().len(), 1, body.len(), varint::len(time) + LENGTH_AND_SET.len()];
         let header: StreamHeader = lengths.map(|len| u32::try_from(len).unwrap_or(u32::MAX));
-        // Nothing is copied from a buffer that was just written, because that waits until all earlier writes have reached the cache.
+        // Write directly to the batch. Copying from a freshly written buffer would stall until all earlier writes have reached
+        // the cache.
         self.bytes.extend_from_slice(header.map(u32::to_le_bytes).as_flattened());
         self.bytes.extend_from_slice(&body);
         varint::put_long(&mut self.bytes, time);
@@ -185,7 +186,7 @@ impl BatchBuilder {
 
     /// Finishes the batch.
     pub fn build(mut self) -> Batch {
-        // The number of streams that was reserved is a guess, and no budget counts what is left of it.
+        // The reserved capacity was an estimate, and no memory budget accounts for its unused part.
         self.summaries.shrink_to(2 * self.summaries.len());
         Batch {
             tenant: self.tenant,

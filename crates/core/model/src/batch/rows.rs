@@ -142,8 +142,8 @@ impl<'a> BatchStream<'a> {
         self.summary.label_check
     }
 
-    /// Unix nanoseconds and value of the only row, if the stream has one row, which is a float without metadata. `None` may also
-    /// mean that nobody has looked.
+    /// Time in Unix nanoseconds and value of the stream's only row, if that row is a float without metadata. This is a fast path:
+    /// `None` does not prove that the stream has another shape.
     #[inline]
     pub fn only_float(&self) -> Option<(i64, f64)> {
         self.summary.only_float

@@ -56,8 +56,8 @@ impl Batch {
         parts.into_iter().map(finish).collect()
     }
 
-    /// Divides the batch into batches of at most `bytes_max` bytes, the keys of which count from 0. A larger stream comes in
-    /// several of them, and only a single row may be larger. Nothing is copied if the whole batch is small enough.
+    /// Splits the batch into parts of at most `bytes_max` bytes, whose keys count from 0. A larger stream is spread over several
+    /// parts, and only a part with a single row can exceed the limit. Nothing is copied if the whole batch is small enough.
     pub fn chunks(&self, bytes_max: usize) -> Vec<BatchPart<usize>> {
         if self.bytes.len() <= bytes_max {
             let positions = (0..self.stream_count()).collect();

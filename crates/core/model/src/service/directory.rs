@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Most places of one name whose missing parts are filled in, which takes the square of their number.
 pub const PLACES_MAX: usize = 200;
 
-/// The services that have one name. Rows that fit several of them form a group of their own, which is no service.
+/// The services that share one name. Rows that fit several of these services form a separate group, which is not a service.
 #[derive(Clone, Debug, Default)]
 pub struct ServiceDirectory {
     name: String,
-    /// The place of the service or group of each place that was seen. It has only parts that its own rows state, so that a guess
-    /// never routes an alert.
+    /// Maps each observed place to the place of its service or group. That place has only the parts that the service's own rows
+    /// state, so that a guess never routes an alert.
     owners: BTreeMap<Place, Place>,
     services: BTreeSet<Place>,
     /// Unique names of the services and groups.
@@ -40,7 +40,7 @@ impl ServiceDirectory {
         self.display_names.len() > 1
     }
 
-    /// Whether there are more than [`PLACES_MAX`] places, so that none was completed.
+    /// Whether there are more than [`PLACES_MAX`] places, in which case missing parts are not filled in.
     pub fn is_crowded(&self) -> bool {
         self.owners.len() > PLACES_MAX
     }
@@ -69,7 +69,7 @@ impl ServiceDirectory {
         self.services.get(self.owner(place)?)
     }
 
-    /// Whether rows from `place` belong to the service in `service`, or fit it among others.
+    /// Whether rows from `place` belong to the service at `service`, or fit several services that include it.
     pub fn may_belong(&self, place: &Place, service: &Place) -> bool {
         !self.owners.get(place).unwrap_or(place).contradicts(service)
     }
@@ -79,7 +79,7 @@ impl ServiceDirectory {
         self.owner(place).and_then(|owner| self.display_names.get(owner)).unwrap_or(&self.name)
     }
 
-    /// The parts that `place` lacks to tell the services apart that it fits.
+    /// The parts that `place` would need to distinguish between the services that it fits.
     pub fn missing_parts(&self, place: &Place) -> Vec<PlacePart> {
         let fitting = || self.display_names.keys().filter(|other| !other.contradicts(place));
         let differs =
@@ -110,13 +110,14 @@ fn places_by_service(places: &BTreeSet<Place>) -> Vec<Vec<&Place>> {
     services.into_values().collect()
 }
 
-/// Takes each of the `places` with the most parts for a service.
+/// Treats each of the `places` with the largest number of parts as a service.
 fn fullest_places(places: &BTreeSet<Place>) -> Vec<Vec<&Place>> {
     let parts_max = places.iter().map(|place| place.parts().count()).max();
     places.iter().filter(|place| Some(place.parts().count()) == parts_max).map(|place| vec![place]).collect()
 }
 
-/// Takes the namespace of OpenTelemetry for the one in Kubernetes, if one of the places that were `seen` has that.
+/// Fills in a missing Kubernetes namespace from the OpenTelemetry namespace, if one of the `seen` places has a Kubernetes
+/// namespace with that name.
 fn with_namespace<'a>(place: &Place, mut seen: impl Iterator<Item = &'a Place>) -> Place {
     match (place.get(PlacePart::Namespace), place.get(PlacePart::ServiceNamespace)) {
         (None, Some(value)) if seen.any(|other| other.get(PlacePart::Namespace) == Some(value)) => {
@@ -126,7 +127,8 @@ fn with_namespace<'a>(place: &Place, mut seen: impl Iterator<Item = &'a Place>) 
     }
 }
 
-/// Each name has the values in which `places` differ. One that is taken also gets the names of these parts.
+/// Builds a unique name for each of `places` from the values in which they differ. If that name is already taken, the names of
+/// the differing parts are added.
 fn display_names(name: &str, places: &BTreeSet<&Place>) -> BTreeMap<Place, String> {
     let differs = PlacePart::ALL
         .map(|part| places.iter().map(|place| place.get(part)).collect::<BTreeSet<_>>().len() > 1);

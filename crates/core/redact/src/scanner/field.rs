@@ -105,7 +105,7 @@ impl Scanner<'_> {
         let has_items = text.get(inner).is_some_and(|byte| is_quote(*byte) || b"{]}".contains(byte));
         match *text.get(start)? {
             byte if is_quote(byte) => Some(self.quoted(start, secrecy)),
-            // The next layer has this value.
+            // The value starts with an escaped quote, so it is found when the next layer of escapes is decoded.
             b'\\'
                 if text.get(skip(text, start, |byte| byte == b'\\')).is_some_and(|byte| is_quote(*byte)) =>
             {

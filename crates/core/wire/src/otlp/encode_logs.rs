@@ -59,7 +59,7 @@ fn put_record(out: &mut Vec<u8>, labels: LabelsRef<'_>, line: &RowRef<'_>) {
 }
 
 fn put_attribute(out: &mut Vec<u8>, number: u32, (name, value): (&str, &str)) {
-    // The only name for which Loki and OTLP have different conventions and which all servers need.
+    // This is the only name that all servers need and that Loki and OTLP spell differently.
     let name = if name == "service_name" { "service.name" } else { name };
     put_message(out, number, |out| {
         put_bytes(out, 1, name.as_bytes());

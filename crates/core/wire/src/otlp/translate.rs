@@ -50,7 +50,8 @@ pub fn to_push<'a>(
     Ok(translator.finish())
 }
 
-/// Translates the attributes of a resource into labels and structured metadata. Those of an agent `are_labels`.
+/// Translates the attributes of a resource into labels and structured metadata. With `are_labels`, which is set for resources
+/// from an agent, attributes without a rule become labels.
 fn translate_resource<'a>(
     attributes: Vec<KeyValue<'a>>,
     are_labels: bool,
@@ -198,7 +199,7 @@ impl<'a> Translator<'a, '_> {
         let mut labels = LabelMap::new();
         let mut pairs = Vec::new();
         for attribute in record.attributes {
-            // The field of this name takes precedence.
+            // The record's own `event_name` field takes precedence over an attribute with that name.
             if attribute.key.as_ref() == b"event_name" && !record.event_name.is_empty() {
                 continue;
             }

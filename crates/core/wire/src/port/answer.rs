@@ -134,15 +134,16 @@ impl AnswerFormat {
         answer
     }
 
-    /// Number of rejected rows that a success reports, and the reason.
+    /// Returns the number of rejected rows and the reason, to be reported in a successful response.
     ///
     /// # Errors
-    /// The answer is an error instead.
+    /// The error of `outcome`, if the protocol must report it as a failure of the request.
     fn reported_rejections(self, outcome: PushOutcome) -> Result<(u64, Vec<u8>), PushError> {
         let PushOutcome { stored, rejected, error, .. } = outcome;
         let Some(error) = error else { return Ok((0, Vec::new())) };
         let is_partial = match self.protocol {
-            // Clients would repeat the whole export after an error. One without any rows succeeds.
+            // Report a partial success where possible, because clients would repeat the whole export after an error. An export
+            // without rejected rows succeeds.
             Protocol::Otlp(signal) | Protocol::OtlpGrpc(signal) => {
                 let is_final = error.status == StatusCode::BAD_REQUEST;
                 rejected == 0 || (is_final && (stored > 0 || signal == Signal::Span))

@@ -68,7 +68,7 @@ pub fn is_from_other_site(headers: &HeaderMap, host: &str) -> bool {
     let Some(origin) = text(headers, "origin").or_else(|| text(headers, "referer")) else { return false };
     let origin_host = origin.split_once("://").map_or(origin, |(_, host)| host);
     let origin_host = origin_host.split('/').next().unwrap_or_default();
-    // A page cannot set this header for another site without asking that site first, which nobody here allows.
+    // This header can be trusted: a page cannot set it on a cross-origin request without a preflight, which is not granted here.
     let proxied_host = text(headers, "x-forwarded-host").unwrap_or(host);
     !origin_host.eq_ignore_ascii_case(host) && !origin_host.eq_ignore_ascii_case(proxied_host)
 }

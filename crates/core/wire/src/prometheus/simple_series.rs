@@ -36,7 +36,8 @@ pub struct SimpleGroup<'a> {
 }
 
 impl<'a> SimpleGroup<'a> {
-    /// Replaces the group by the simple series at the front of `fields`, which are those of a `WriteRequest`, and takes them off.
+    /// Replaces the content of the group with the simple series at the front of `fields`, the fields of a `WriteRequest`, and
+    /// advances `fields` past them.
     pub fn read(&mut self, fields: &mut &'a [u8]) {
         self.series.clear();
         let mut start = 0;

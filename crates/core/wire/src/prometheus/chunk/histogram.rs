@@ -83,7 +83,7 @@ pub fn decode(
         if at > 0 {
             time.read(&mut reader)?;
             counts.read_totals(&mut reader)?;
-            // The end of a series has no buckets.
+            // A staleness marker has no buckets.
             if !is_stale(sum.read(&mut reader)?) {
                 counts.read_buckets(&mut reader)?;
             }
@@ -91,7 +91,8 @@ pub fn decode(
         start_time::skip(&mut reader, start_header, at)?;
         let hint = match reset {
             0b11 => ResetHint::Gauge,
-            // The header is about the first histogram and the chunk before. The others follow without a reset.
+            // The reset hint in the header compares the first histogram with the previous chunk. Later histograms of a chunk
+            // never reset.
             _ if at > 0 => ResetHint::NotReset,
             0b10 => ResetHint::Reset,
             _ => ResetHint::Unknown,

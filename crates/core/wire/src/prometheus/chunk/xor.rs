@@ -88,7 +88,7 @@ pub fn encode(samples: &[(i64, f64)]) -> Vec<u8> {
     varint::put(&mut bytes, zigzag(*first_ms));
     let mut writer = BitWriter::after(bytes);
     writer.put(first.to_bits(), 64);
-    // 64 leading zeros never fit, so the first change always has its own place.
+    // No change has 64 leading zeros, so the first change always writes its own position and length.
     let (mut bits, mut place) = (first.to_bits(), (64, 0));
     let (mut last_ms, mut last_delta) = (*first_ms, 0i64);
     for (at, (ts_ms, value)) in rest.iter().take(usize::from(count) - 1).enumerate() {
@@ -117,7 +117,7 @@ fn put_time_change(writer: &mut BitWriter, change: i64) {
     };
     match ones {
         4 => writer.put(0b1111, 4),
-        // Some ones, then a zero.
+        // The prefix is `ones` one bits followed by a zero bit.
         ones => writer.put((1 << (ones + 1)) - 2, ones as u32 + 1),
     }
     writer.put(change as u64, TIME_BITS[ones]);

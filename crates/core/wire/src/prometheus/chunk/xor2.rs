@@ -51,7 +51,8 @@ fn read_sample(reader: &mut BitReader<'_>, state: &mut XorState) -> Result<(i64,
         4 => 64,
         _ => return Ok((0, f64::from_bits(STALE_BITS))),
     };
-    // This is two's complement, whereas `BitReader::signed` takes the lowest number for the highest.
+    // This is two's complement. `BitReader::signed` differs: it reads the most negative bit pattern as the largest positive
+    // number.
     let change = ((reader.bits(width)? << (64 - width)) as i64) >> (64 - width);
     Ok((change, read_value(reader, state)?))
 }
