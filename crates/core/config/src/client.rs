@@ -181,7 +181,7 @@ macro_rules! client_settings {
         }
 
         impl $name {
-            /// Options of requests, with the newer form of older keys.
+            /// Returns the HTTP client options, with legacy keys converted to their current form.
             pub fn client_options(&self) -> $crate::client::ClientOptions {
                 let mut authorization = self.authorization.clone();
                 if !self.bearer_token.reveal().is_empty() {

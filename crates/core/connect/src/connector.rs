@@ -243,7 +243,7 @@ fn with_options(
     Ok(builder.tls_backend_preconfigured(tls))
 }
 
-/// The proxies of `options`, in the form of the library. `direct_host` stands in URLs for a target that has no proxy.
+/// Converts the proxies of `options` for the HTTP library. URLs with the host `direct_host` bypass the proxy.
 fn proxies(options: &ClientOptions, direct_host: Option<&str>) -> Result<Vec<Proxy>> {
     let headers = connect_headers(&options.proxy_connect_header)?;
     if !headers.is_empty() && options.proxy_url.is_empty() && !options.proxy_from_environment {

@@ -15,7 +15,7 @@ const CONCURRENT_MAX: usize = 64;
 /// Handles each packet that arrives at `socket` in a task of its own. Ends with an error of the socket.
 ///
 /// # Errors
-/// That of the socket.
+/// The error of the socket.
 pub async fn receive_packets<F>(socket: &UdpSocket, handle: impl Fn(Bytes) -> F) -> io::Result<()>
 where
     F: Future<Output = ()> + Send + 'static,

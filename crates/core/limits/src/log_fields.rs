@@ -42,7 +42,7 @@ pub const MESSAGE: Field = Field(&[
     ("@m", ALL),
     ("@message", ALL),
     ("RenderedMessage", ALL),
-    // Serilog's templates lack their values, so such documents stay whole.
+    // Serilog's message templates do not contain the values, so these names are not used to map documents, which stay whole.
     ("@mt", LINES),
     ("MessageTemplate", LINES),
     ("short_message", ALL),

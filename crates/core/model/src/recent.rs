@@ -140,7 +140,7 @@ pub struct RecentQuery {
     pub source: RecentSource,
 }
 
-/// Rows of a node that a query means.
+/// Selects which of a node's rows a query reads.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum RecentSource {
     /// Rows that the node itself has taken and not written to blocks.

@@ -1,4 +1,5 @@
-//! Whom a stream belongs to, as its labels tell. Limits on the streams of a tenant hold for those who have used them up.
+//! The owners of a stream, as named by its labels. A tenant's limits on streams are enforced against the owners that have used
+//! them up.
 
 use crate::labels::{GoQuoted, LabelsRef};
 use crate::service::{NAME_LABELS, PlacePart};
@@ -36,7 +37,7 @@ pub struct StreamOwner<'a> {
 }
 
 impl<'a> StreamOwner<'a> {
-    /// Finds out whom the stream with these labels belongs to.
+    /// Finds the owners of the stream with these labels.
     pub fn of(signal: Signal, labels: LabelsRef<'a>) -> Self {
         let find = |names: Names| names.iter().find_map(|name| Some((*name, labels.get(name)?)));
         let namespace = if signal == Signal::Sample { find(PlacePart::Namespace.labels()) } else { None };

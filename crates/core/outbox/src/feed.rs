@@ -13,7 +13,7 @@ use wal::{Position, Reader};
 /// Pause after a failure of the disk.
 const DISK_PAUSE: Duration = Duration::from_secs(1);
 
-/// Amount of records that are taken at once, in the unit of [`Feed`].
+/// Amount of records that are read at once, measured by the weight function of the [`Feed`].
 #[derive(Clone, Copy, Debug)]
 pub struct Portion {
     /// Records are returned when they have this weight.

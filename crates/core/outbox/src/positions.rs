@@ -49,7 +49,7 @@ fn decode(text: &[u8]) -> Result<Positions> {
 /// The text of the file.
 ///
 /// # Errors
-/// Only for a faulty program.
+/// [`base::ErrorKind::Bug`] if serialization fails.
 pub fn encode(positions: &Positions) -> Result<Vec<u8>> {
     let saved: BTreeMap<&String, (u64, u64)> =
         positions.iter().map(|(name, at)| (name, (at.segment, at.sequence))).collect();

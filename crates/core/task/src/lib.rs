@@ -61,7 +61,7 @@ pub fn spawn_restarting<F: Future<Output = ()> + Send + 'static>(
 /// Starts a thread that the process needs, like [`spawn`].
 ///
 /// # Errors
-/// The system has no further thread.
+/// The operating system cannot start another thread.
 pub fn spawn_thread<T: Send + 'static>(
     name: &'static str,
     run: impl FnOnce() -> T + Send + 'static,
@@ -72,7 +72,7 @@ pub fn spawn_thread<T: Send + 'static>(
 /// Starts a thread for one piece of work, like [`spawn_job`].
 ///
 /// # Errors
-/// The system has no further thread.
+/// The operating system cannot start another thread.
 pub fn spawn_job_thread<T: Send + 'static>(
     name: &'static str,
     run: impl FnOnce() -> T + Send + 'static,

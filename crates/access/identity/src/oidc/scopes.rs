@@ -35,7 +35,8 @@ pub fn attempts(config: &OidcConfig, endpoints: &Endpoints) -> Vec<Vec<String>> 
         .collect()
 }
 
-/// The scopes for other clients, which make only one attempt. Keycloak's scope `groups` may belong to any application of the realm.
+/// The scopes for other clients, which cannot retry with fewer scopes. For Keycloak the smallest list is returned, because its
+/// scope `groups` may belong to any application of the realm.
 pub fn for_other_clients(config: &OidcConfig, endpoints: &Endpoints) -> Vec<String> {
     let mut attempts = attempts(config, endpoints).into_iter();
     if endpoints.is_keycloak() { attempts.next_back() } else { attempts.next() }.unwrap_or_default()

@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Time for the provider's pages.
+/// Time that a person has to complete the sign-in on the provider's pages.
 const FLOW_LIFETIME_NS: i64 = 15 * MINUTE_NS;
 
 /// Purpose for which a [`Flow`] is encrypted. A grant is encrypted for the id of its account.

@@ -39,7 +39,8 @@ const MASKS: [&str; 2] = ["[filtered]", "[redacted]"];
 /// Starts of the messages that validators list under the name of a field.
 const COMPLAINTS: [&str; 4] = ["is too short", "is too long", "can't be blank", "doesn't match"];
 
-/// Words that follow a value more often than the first word of a message, as in `password: hunter for ann`.
+/// Words that are more likely to follow a secret value than to be the second word of a message, as `for` in
+/// `password: hunter for ann`.
 const CONNECTIVES: [&str; 12] =
     ["for", "from", "and", "with", "on", "at", "in", "to", "as", "is", "was", "via"];
 
