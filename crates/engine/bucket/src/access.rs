@@ -42,7 +42,7 @@ impl Bucket {
                 Err(Error::unavailable(cause.unwrap_or_else(|| "its requests fail".to_owned())))
             }
             Ok(_) => Ok(()),
-            // Large answers fill a slow connection.
+            // Other responses have arrived meanwhile, so the bucket works. Large responses can saturate a slow connection.
             Err(_) if access == Access::Read && availability.answers() != answers => Ok(()),
             Err(_) => Err(Error::unavailable("the bucket does not answer")),
         }

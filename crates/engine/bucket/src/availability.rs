@@ -74,7 +74,7 @@ impl Availability {
         self.outage.lock().as_ref().map(|outage| outage.cause.clone())
     }
 
-    /// Whether an outage goes on, and was not probed for `interval`. The caller has to probe then.
+    /// Whether there is an outage that has not been probed for `interval`. If so, the caller must probe the bucket.
     pub fn begins_probe(&self, interval: Duration) -> bool {
         let mut outage = self.outage.lock();
         let due = outage.as_mut().filter(|outage| outage.probed_at.elapsed() >= interval);

@@ -35,8 +35,9 @@ const NAME: &str = "change-mark";
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// Time after which a mark that is not deleted yet is overwritten.
 const OVERWRITE_DELAY: Duration = Duration::from_millis(500);
-/// Time after its last write of the mark in which a process creates no new one, if the store limits requests. Google allows one write
-/// per second to a name, so a series of changes would wait for the mark. Readers list while there is none.
+/// Time after its last write of the mark during which a process creates no new mark, if the store has a rate limit. Google
+/// allows one write per second to a name, so a series of changes would wait for the mark. While there is no mark, readers list
+/// the bucket.
 const CREATION_PAUSE: Duration = Duration::from_secs(10);
 /// Time without the mark after it could not be read or created, as with credentials that only read. It doubles with each failure,
 /// so that a short outage does not hide the announcement of a repair for minutes.
@@ -44,9 +45,10 @@ const PAUSE_MIN: Duration = Duration::from_secs(2);
 const PAUSE_MAX: Duration = Duration::from_secs(600);
 /// Time for which a server relies on a mark that it has read, if only commands change it. Catalogues read it a little earlier.
 const QUIET_MARK_AGE: Duration = Duration::from_secs(65);
-/// The same for a follower beside servers that announce through the mark.
+/// Time for which a follower relies on a mark that it has read, if other servers announce their changes through the mark.
 const SHARED_MARK_AGE: Duration = Duration::from_millis(1500);
-/// Longest times for which a listing is used: by the only server, by a node whose counters show all changes, and by another node.
+/// Maximum ages of a cached listing: for the only server of a bucket, for a node whose counters show all changes, and for any
+/// other node of a cluster.
 const ALONE_LISTING_AGE: Duration = Duration::from_secs(3600);
 const COUNTED_LISTING_AGE: Duration = Duration::from_secs(2 * 3600);
 const CLUSTER_LISTING_AGE: Duration = Duration::from_secs(300);
@@ -67,8 +69,8 @@ struct WatchedState {
     period: Period,
 }
 
-/// A span of time at whose end listings expire. Followers and repeated listings share it, so that a follower whose time is up never
-/// gets the old listing again.
+/// A span of time at whose end listings expire. Followers and cached listings use the same periods, so that a follower whose
+/// period has ended never gets the old listing from the cache.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Period {
     length: Duration,
@@ -82,14 +84,14 @@ pub enum OtherServers {
     None,
     /// All of them announce their changes of documents.
     Announcing,
-    /// Some may change anything without a sign.
+    /// Some of them may change objects without announcing it.
     Unknown,
 }
 
-/// The announced changes of a folder up to some moment. It differs after each further one.
+/// Identifies the announced changes of a folder up to some moment. Each further announced change gives a different value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChangeMark {
-    /// Content of the object. No two marks have the same.
+    /// Content of the mark's object. It is random, so no two marks have the same content.
     content: Bytes,
     counts: Option<ChangeCounts>,
 }
@@ -113,13 +115,13 @@ pub(crate) struct Changes {
 struct MarkState {
     /// Content of the mark, with the time before its request.
     mark: Option<(Bytes, Instant)>,
-    /// Listings by their prefix, each with the state before it.
+    /// Cached listings by their prefix, each with the state that was read before the listing.
     listings: HashMap<String, (WatchedState, Vec<Object>)>,
-    /// Folders with a change that the next look has to count.
+    /// Folders with a change that is not in the change counters yet. The next check for changes counts it.
     uncounted: BTreeSet<String>,
-    /// Grows when marks and listings become outdated, so that a request that is under way leaves none behind.
+    /// Grows when the cached mark and listings become outdated, so that a request in flight does not cache a stale result.
     generation: u64,
-    /// Changes of this process, and how many of them are announced.
+    /// Number of changes that this process has made, and how many of them it has announced.
     made: u64,
     announced: u64,
     /// Whether [`Bucket::ask_others`] has something to do.
@@ -166,7 +168,8 @@ impl Bucket {
         self.inner.changes.others.get().is_some_and(|others| others() == OtherServers::None)
     }
 
-    /// Tells all processes that this one has changed something that they watch. After a failure, its own next look tries again.
+    /// Tells all processes that this one has changed an object that they watch. After a failure, this process tries again at
+    /// its next check for changes.
     pub fn announce_change(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             if self.local_directory().is_some() {
@@ -180,7 +183,8 @@ impl Bucket {
             if let Some(counters) = self.counters() {
                 join(self.announce_owed(), counters.publish()).await;
                 if self.has_failed(Access::Write) {
-                    // The write may still arrive, at the latest when the bucket is back.
+                    // The failed write may still take effect, at the latest when the bucket is back, so the change is counted
+                    // again then.
                     self.inner.changes.known.lock().uncounted.insert(self.top_folder(""));
                 }
             } else {
@@ -189,7 +193,8 @@ impl Bucket {
         })
     }
 
-    /// Leaves the announcement of a change to the next look. It concerns only the local copies of other servers.
+    /// Defers the announcement of a change to the next check for changes. It is for changes that matter only to the local
+    /// copies of other servers.
     pub fn announce_later(&self) {
         if self.local_directory().is_none() && self.local_copy().is_some() && !self.is_alone() {
             let mut known = self.inner.changes.known.lock();
@@ -205,7 +210,8 @@ impl Bucket {
         }
     }
 
-    /// Does what [`Bucket::ask_others_later`] has noted. It is tried once, because credentials that only read never allow it.
+    /// Deletes the mark if [`Bucket::ask_others_later`] was called. It makes only one attempt, because the deletion always
+    /// fails with read-only credentials.
     async fn ask_others(&self) {
         let is_due = std::mem::take(&mut self.inner.changes.known.lock().asks_others);
         if is_due {
@@ -236,7 +242,7 @@ impl Bucket {
         }
     }
 
-    /// Makes the announcements that were left for later. During an outage, it looks whether that has ended.
+    /// Makes the deferred announcements. During an outage, it instead checks whether the outage has ended.
     pub async fn announce_pending(&self) {
         match self.unless_away(Box::pin(async { Ok(()) })).await {
             Ok(()) => {
@@ -284,8 +290,8 @@ impl Bucket {
         WatchedState { mark, counts: self.counts(prefix), period }
     }
 
-    /// Repeats an announcement that has failed, with the time and the retries of any request. A command calls this before it ends,
-    /// because it has no next look.
+    /// Repeats an announcement that has failed, with the timeouts and retries of a normal request. A command calls this before
+    /// it exits, because it has no later check for changes that would repeat the announcement.
     ///
     /// # Errors
     /// Errors of [`Bucket::delete`].
@@ -316,12 +322,13 @@ impl Bucket {
         self.inner.requests.execute(Request::new(Operation::Upload, path.as_ref(), 0), put).await
     }
 
-    /// Makes the next look read the mark, because a command may have written.
+    /// Drops the cached mark, because a command may have written to the bucket. The next check for changes reads it again.
     pub fn expire_mark(&self) {
         self.inner.changes.known.lock().mark = None;
     }
 
-    /// Makes the next [`Bucket::list_watched`] of each prefix ask the bucket, for the mark too.
+    /// Drops the cached listings and the cached mark, so that the next [`Bucket::list_watched`] of each prefix reads the
+    /// bucket.
     pub fn forget_listings(&self) {
         let known = &mut *self.inner.changes.known.lock();
         known.generation += 1;
@@ -329,8 +336,8 @@ impl Bucket {
         known.listings.clear();
     }
 
-    /// Like [`Bucket::list`], for objects whose writers call [`Bucket::announce_change`]. Repeats an earlier listing if nobody has.
-    /// Changes by commands show up to a minute late.
+    /// Like [`Bucket::list`], for objects whose writers call [`Bucket::announce_change`]. Returns a cached listing if no change
+    /// was announced since. Changes by commands show up to a minute late.
     ///
     /// # Errors
     /// Errors of [`Bucket::list`].
@@ -390,8 +397,8 @@ impl Bucket {
                 }
                 (known.generation, Instant::now())
             };
-            // Giving up means that all folders are listed, which a slow store does not need. In a cluster, the changes of other nodes
-            // would wait meanwhile.
+            // A timeout makes the callers list all folders, which adds load to a store that is already slow, so a single server
+            // waits longer. A node of a cluster does not, because it would not see the changes of other nodes while it waits.
             let is_patient = changes.known.lock().mark.is_some() && self.is_alone();
             let limit = if is_patient { ATTEMPT_TIMEOUT } else { TIMEOUT };
             let read = timeout(limit, self.root().read_or_create_mark()).await;

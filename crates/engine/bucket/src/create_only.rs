@@ -17,7 +17,7 @@ const CONCURRENT_CHECK: &str = "create-only-check-concurrent";
 /// Writers that create one object at the same time, and how often they do. The first time, each may have to connect.
 const WRITERS: u8 = 8;
 const RACES: usize = 2;
-/// Time that they have.
+/// Timeout for the request of each of these writers.
 const RACE_TIMEOUT: Duration = Duration::from_secs(2);
 
 const ADVICE: &str = "so blocks could be lost; use a store that supports conditional writes, such as Amazon S3 or a current MinIO";
@@ -35,7 +35,8 @@ impl Bucket {
                 Err(error) if error.kind() == ErrorKind::Conflict => {}
                 result => return result.map(|()| true),
             }
-            // An object that is deleted again has been replaced, so the caller must read in any case.
+            // If the object has been deleted since the conflict, a newer one has replaced it, so the caller must read again
+            // anyway.
             Ok(attempts.load(Ordering::Relaxed) > 1 && self.has_content(name, &bytes).await? == Some(true))
         })
     }
@@ -108,7 +109,7 @@ impl Bucket {
                     created.unwrap_or_else(|_| Err(Error::unavailable(format!("{} is slow", self.address()))))
                 });
                 let created = join_all(writers).await;
-                // An object that stays is small, and nobody reads it.
+                // A failed deletion does no harm: the object is small, and nobody reads it.
                 let _ = self.delete(name).await;
                 let winners = created.iter().filter(|created| created.is_ok()).count();
                 if winners > 1 {

@@ -55,7 +55,7 @@ impl MountGuard {
 
     /// Whether the content is missing. Blocks on the disk.
     fn look(&self) -> bool {
-        // This is read first, because the first object may be written during the look.
+        // The flag is read before the directory, because the first object may be written during this check.
         let was_used = self.is_used.load(Ordering::Acquire);
         match has_folder(&self.directory) {
             Ok(true) => {

@@ -6,9 +6,9 @@ use futures_util::future::BoxFuture;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Time after which a request without an answer makes the bucket show that it works.
+/// Time that a request may go unanswered before the bucket is probed.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
-/// Time that it has for this.
+/// Timeout of a probe.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Object whose size a probe asks for. The answer that it does not exist is as good as any other.
 pub(crate) const PROBE_NAME: &str = "probe";
@@ -24,8 +24,8 @@ impl Bucket {
         error.kind() == ErrorKind::Unavailable && self.outage().is_some()
     }
 
-    /// Waits for `read`, which consists of requests to this bucket, only as long as the bucket shows that it works: three seconds
-    /// at the beginning of an outage, and not at all during it. `read` may be dropped at any point.
+    /// Waits for `read`, which consists of requests to this bucket, only as long as the bucket answers probes. It waits three
+    /// seconds at the beginning of an outage, and not at all once the outage is known. `read` may be dropped at any point.
     ///
     /// # Errors
     /// Errors of `read`; [`ErrorKind::Unavailable`] during an outage.
@@ -52,7 +52,8 @@ impl Bucket {
         let Some(cause) = self.outage() else { return Ok(()) };
         if self.inner.requests.availability.begins_probe(PROBE_INTERVAL) {
             let bucket = self.clone();
-            // A bucket that is slower than `PROBE_TIMEOUT` must get its chance, so this one has the time of any request.
+            // This probe has the timeouts of a normal request, so that an outage also ends if the bucket is slower than
+            // `PROBE_TIMEOUT`.
             task::spawn_job("bucket_probe", async move { drop(bucket.size(PROBE_NAME).await) });
         }
         Err(Error::unavailable(cause))
@@ -65,7 +66,7 @@ impl Bucket {
             let error = match timeout(PROBE_TIMEOUT, self.size(PROBE_NAME)).await {
                 Ok(Err(error)) if error.kind() == ErrorKind::Unavailable => error,
                 Ok(_) => return Ok(()),
-                // Large answers fill a slow connection.
+                // Other responses have arrived meanwhile, so the bucket works. Large responses can saturate a slow connection.
                 Err(_) if availability.answers() != answers => return Ok(()),
                 Err(_) => {
                     Error::unavailable(format!("{}: no response within {PROBE_TIMEOUT:?}", self.address()))

@@ -20,7 +20,7 @@ impl Bucket {
             let name = format!("clock-check-{:016x}", rand::random::<u64>());
             self.unless_away(self.put(&name, Bytes::from_static(b"time"))).await?;
             let time_ns = self.modified_ns(&name).await;
-            // An object that stays is small, and nobody reads it.
+            // A failed deletion does no harm: the object is small, and nobody reads it.
             let _ = self.delete(&name).await;
             // Some gateways give all objects one fixed time, or none.
             let (time_ns, earlier_ns) = (time_ns?, self.modified_ns(CHECK_NAME).await?);

@@ -251,7 +251,7 @@ impl RequestExecutor {
                     pause = (pause * 2).min(RETRY_PAUSE_MAX);
                     pause / 2
                 }
-                // The deadline ends these.
+                // These retries do not count towards `retries_max`. Only the deadline limits them.
                 Retry::Later => {
                     busy_pause *= 2;
                     busy_pause / 2
@@ -276,7 +276,7 @@ impl RequestExecutor {
     fn error(&self, Request { operation, name, .. }: Request<'_>, e: &StoreError) -> Error {
         let kind = match e {
             StoreError::NotFound { .. } => ErrorKind::Missing,
-            // Nobody knows yet whether the object will exist.
+            // Another put of the same name is in progress, so it is not known yet whether the object will exist.
             StoreError::AlreadyExists { .. } if self.asks_to_repeat(e) => ErrorKind::Unavailable,
             StoreError::AlreadyExists { .. } | StoreError::Precondition { .. } => ErrorKind::Conflict,
             StoreError::InvalidPath { .. } => ErrorKind::Invalid,

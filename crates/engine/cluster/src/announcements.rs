@@ -1,4 +1,4 @@
-//! Tells the others where copies of this node's rows are, always before it acknowledges the rows.
+//! Tells the other nodes which disks hold copies of this node's rows, always before this node acknowledges the rows.
 
 use crate::disk_list::DiskList;
 use crate::disks::{CopySet, Disk};
@@ -11,11 +11,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
-/// Time that the bucket has for an announcement. Then the gossip record alone has it, and the list gets it later: a bucket that
-/// does not answer is no reason to reject rows.
+/// Timeout for writing an announcement to the list of disks in the bucket. After it, only the gossip record has the
+/// announcement, and the list gets it later: a bucket that does not answer is no reason to reject rows.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Last record in each log whose copies are as a set says.
+/// For each log, the position of the last record whose copies a set of disks describes.
 type LastRecords = BTreeMap<LogName, RecordPosition>;
 
 /// Sets of disks that this node has announced.
@@ -23,13 +23,13 @@ pub struct Announcements {
     members: Members,
     list: Arc<DiskList>,
     sets: Mutex<Vec<(CopySet, LastRecords)>>,
-    /// Sets that the list has.
+    /// The announced sets that the list of disks in the bucket has.
     listed: Mutex<Vec<CopySet>>,
     /// Held while the list is written.
     writing: tokio::sync::Mutex<ListState>,
 }
 
-/// State of the own object in the list.
+/// State of this disk's object in the list of disks.
 #[derive(Default)]
 struct ListState {
     /// The list lacks an announcement.
@@ -38,7 +38,7 @@ struct ListState {
     was_lost: bool,
     /// Id of the disk at the last announcement.
     disk: Arc<str>,
-    /// Reaches that the object has.
+    /// The reaches that were last written to the object.
     reaches: Vec<Reach>,
 }
 
@@ -54,18 +54,18 @@ impl Announcements {
         }
     }
 
-    /// Whether the others know that rows may be on the own disk alone.
+    /// Whether this node has announced that some rows may be on its own disk only.
     pub fn is_alone(&self) -> bool {
         self.sets.lock().iter().any(|(set, _)| set.least == 0)
     }
 
-    /// Sets that the others know when this node is gone.
+    /// The sets that are stored in the list of disks, which other nodes can read even after this node is gone.
     pub fn listed(&self) -> Vec<CopySet> {
         self.listed.lock().clone()
     }
 
-    /// Makes sure that the others know where the copies of a record are: on all of `disks`. If `planned` is
-    /// true of it, that is reported, because it holds for later records as well.
+    /// Makes sure that the other nodes know that a record has copies on all of `disks`. If the set `planned` describes these
+    /// copies, `planned` is announced instead of the exact disks, because it also covers later records.
     pub fn announce<'a>(
         &'a self,
         log: LogName,
@@ -89,7 +89,7 @@ impl Announcements {
         })
     }
 
-    /// Notes a record under `set`. Returns false if that is not announced.
+    /// Notes that `set` describes the copies of a record. Returns false if `set` is not announced yet.
     pub fn note(&self, log: LogName, position: RecordPosition, set: &CopySet) -> bool {
         let mut sets = self.sets.lock();
         let Some((_, records)) = sets.iter_mut().find(|(known, _)| known == set) else { return false };
@@ -98,9 +98,9 @@ impl Announcements {
         true
     }
 
-    /// Takes back sets that no row in memory needs: `stored_to` has the last record of each log up to which all are in blocks.
-    /// `planned` stays. Of rows that were copied by an earlier plan, `copied` tells exactly which disks have them. Also writes what the
-    /// list lacks.
+    /// Withdraws the sets that describe no unflushed row. `stored_to` has, for each log, the position up to which all records
+    /// are in blocks. The set `planned` stays. A set of an earlier plan that is still needed is replaced by the exact disks
+    /// that have the copies, which `copied` returns. Also repeats an announcement that the list of disks lacks.
     pub async fn prune(
         &self,
         stored_to: &LastRecords,
@@ -114,7 +114,8 @@ impl Announcements {
         let (copies, is_new) = {
             let mut sets = self.sets.lock();
             let before: Vec<CopySet> = sets.iter().map(|(set, _)| set.clone()).collect();
-            // Read inside the lock: who notes a record here has reported its copies before.
+            // This is read under the lock. A record's copies are reported before the record is noted in `sets`, so none is
+            // missed.
             let copied = copied();
             for (set, records) in std::mem::take(&mut *sets) {
                 if set == *planned {
@@ -144,8 +145,8 @@ impl Announcements {
         }
     }
 
-    /// Reports `planned` if this process has reported nothing yet. That replaces what an earlier process with
-    /// this disk has left in the list.
+    /// Announces `planned` if this process has announced nothing yet. This replaces the announcement that an earlier process
+    /// with the same disk has left in the list.
     pub fn begin_with(&self, planned: CopySet) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let mut list = self.writing.lock().await;

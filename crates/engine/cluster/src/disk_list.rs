@@ -1,8 +1,9 @@
 //! The list of disks in the bucket. `docs/format/cluster.md` describes its objects.
 //!
-//! An object never changes: a disk writes the next one, and deletes the one before it. Who has made sure that all rows of a disk are in
-//! blocks leaves a mark of this release, and deletes its objects. Only the mark counts: an object that vanishes without one is put
-//! back, and one that cannot be deleted does no harm.
+//! An object never changes: a node writes the next object of its disk, and deletes the previous one. A node that has made sure
+//! that all rows of a disk are in blocks *releases* the disk: it writes a release mark, and deletes the disk's objects. Only
+//! the mark counts as a release. An object that vanishes without a mark is put back, and a released object that cannot be
+//! deleted does no harm.
 
 mod local_list;
 mod loss_reports;
@@ -32,7 +33,8 @@ pub(crate) const FOLDER: &str = "cluster";
 
 /// Lost disks of a server without a cluster that stay in the list until somebody confirms the loss.
 const LOST_MAX: usize = 10;
-/// Time for which a node tells others of a release that the bucket has: longer than the record of a silent member is passed on.
+/// Time for which a node keeps a release in its gossip record although the bucket has the mark. It is longer than the time for
+/// which gossip passes on the record of a silent member.
 const RELEASE_TOLD_NS: i64 = 2 * crate::membership::FORGET_NS;
 /// Time for reading the list from a bucket that answers.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
@@ -40,7 +42,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(10);
 const MARK_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time for deleting outdated objects.
 const DELETE_TIMEOUT: Duration = Duration::from_secs(1);
-/// Least time between two attempts to delete those that others have left.
+/// Minimum time between two attempts to delete outdated objects that their writers have left behind.
 const CLEAN_INTERVAL: Duration = Duration::from_secs(50);
 /// Number of outdated objects from which only necessary announcements are written.
 const OUTDATED_MAX: usize = 100;
@@ -59,11 +61,13 @@ pub struct DiskList {
 struct State {
     /// Disks by the name of their object, as read last. `None` before the first reading.
     known: Option<BTreeMap<String, Entry>>,
-    /// Greatest number in the list. A clock that was set back must not give a new announcement the number of a released one.
+    /// Greatest announcement number in the list. New numbers are above it, so that a clock that was set back cannot give a new
+    /// announcement the number of a released one.
     last_number: u64,
     /// Disks that this process has released, with the number and the time.
     releases: BTreeMap<Arc<str>, (u64, i64)>,
-    /// Disks from a local copy that is older than the marks in the bucket. They count only until the bucket answers.
+    /// Disks from a local copy that is so old that their release marks may have expired in the bucket. They count only until
+    /// the bucket answers.
     assumed: Vec<Disk>,
     /// Ids of the disks that the list has as lost.
     lost: BTreeSet<Arc<str>>,
@@ -71,7 +75,7 @@ struct State {
     outdated: usize,
     /// Whether this process has written an object of its disk.
     has_written: bool,
-    /// Last search for such objects that their writers have left.
+    /// Time of the last attempt to delete outdated objects that their writers have left behind.
     cleaned_at: Option<Instant>,
 }
 
@@ -118,8 +122,8 @@ impl DiskList {
         u64::try_from(self.clock.now_ns()).unwrap_or(0).max(last.saturating_add(1))
     }
 
-    /// Writes what is true of `disk` from now on, with `reaches` for whoever starts later. Only the process that has the disk calls this,
-    /// one call after the other, and then [`DiskList::delete_outdated`].
+    /// Writes the announcement `disk`, with `reaches` for nodes that start later. Only the process that has the disk calls
+    /// this, one call after the other, and then [`DiskList::delete_outdated`].
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
@@ -128,7 +132,7 @@ impl DiskList {
             let (name, bytes) = (object_name(&disk.id, disk.number), encode(disk, reaches)?);
             // Another node may have put the same announcement back, with other reaches.
             let created = self.bucket.unless_away(self.bucket.create(&name, bytes.into())).await;
-            // Only a server without a cluster repeats an earlier listing.
+            // Only a server without a cluster reads this list from a cached listing, which is outdated now.
             if self.bucket.other_servers() == OtherServers::None {
                 self.bucket.forget_listings();
             }
@@ -140,7 +144,8 @@ impl DiskList {
         })
     }
 
-    /// A mark that stays the same while the list has nothing that the records of the members lack. `None` if there is no such mark.
+    /// Returns a change mark that stays the same as long as the list has no information that the members' gossip records lack.
+    /// `None` if no such mark is available.
     pub async fn change_mark(&self) -> Option<ChangeMark> {
         let is_usable = self.bucket.counts_all_changes() && self.bucket.outage().is_none();
         let folder = self.bucket.with_prefix(FOLDER).ok().filter(|_| is_usable)?;
@@ -194,7 +199,8 @@ impl DiskList {
     }
 
     async fn list(&self) -> Result<Objects> {
-        // Rows of a cluster depend on this list, and a node that dies may not have announced its last change.
+        // A cluster uses no cached listing: the safety of its rows depends on this list, and a node may die before it has
+        // announced its last change.
         let listed = match self.bucket.other_servers() {
             OtherServers::None => self.bucket.list_watched(PREFIX).await?,
             OtherServers::Announcing | OtherServers::Unknown => self.bucket.list(PREFIX).await?,
@@ -208,7 +214,8 @@ impl DiskList {
         Ok(objects)
     }
 
-    /// Reads the listed disks: all at the first time, later those for which `is_wanted` holds.
+    /// Reads the objects of the listed disks. The first call reads all of them, and later calls only the disks that `is_wanted`
+    /// accepts.
     async fn read_entries(
         &self,
         objects: &Objects,
@@ -256,7 +263,8 @@ impl DiskList {
         })
     }
 
-    /// Reads the list, tells `members` which disks are missing because no healthy member has them, and puts back those that it has lost.
+    /// Reads the list, tells `members` which disks are missing because no healthy member has them, and puts back the objects
+    /// that the bucket has lost.
     ///
     /// # Errors
     /// Errors of [`DiskList::read`].
@@ -272,7 +280,8 @@ impl DiskList {
     }
 
     async fn compare(&self, members: &Members) -> Result<Listing> {
-        // Announcements that come later may be missing in the listing without being lost.
+        // The known announcements are taken before the listing, because a later one may be absent from the listing without
+        // being lost.
         let (view, own, before) = (members.view(), members.own(), members.announced_disks());
         let mut objects = self.list().await?;
         if !self.has_cluster {
@@ -284,7 +293,8 @@ impl DiskList {
         told.chain(&members.own().released).for_each(|(id, number)| objects.add_release(id, *number));
         let healthy =
             || view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);
-        // Records tell the same of these disks, and their objects change whenever they reach farther.
+        // The objects of healthy members are skipped: their gossip records have the same information, and the objects change
+        // whenever the reaches advance.
         let is_wanted = |id: &str| !healthy().any(|member| *member.disk == *id && member.copies_number > 0);
         let (disks, reaches): (Vec<_>, Vec<_>) =
             self.read_entries(&objects, &is_wanted).await?.into_iter().unzip();
@@ -310,8 +320,9 @@ impl DiskList {
         Ok(Listing { has_own: objects.has(&own.disk), has_lost_own, removed: removed(members, &objects) })
     }
 
-    /// Takes the vanished object of a server of an older release for a release, because such a server leaves no mark. Without a cluster,
-    /// only the lack of reaches in its object tells its version. The disk stays missing until the caller has read the catalogue.
+    /// Treats the vanished object of a server with an older Trefoil version as a release of its disk, because such a server
+    /// writes no release mark. Without a cluster, the only sign of that version is that the object has no reaches. The disk
+    /// stays missing until the caller has read the catalogue.
     fn note_unmarked_releases(&self, objects: &Objects, own_disk: &str, members: &Members) {
         let known = self.state.lock().known.clone().unwrap_or_default();
         for (disk, reaches) in known.values() {
@@ -336,13 +347,14 @@ impl DiskList {
         }
     }
 
-    /// Writes the marks that the bucket has not taken before, deletes those that are old, and stops telling of old releases.
+    /// Retries the release marks that could not be written, deletes outdated objects, and removes old releases from this node's
+    /// gossip record.
     async fn complete_releases(&self, objects: &Objects, members: &Members) {
         let (now_ns, releases) = (self.clock.now_ns(), self.state.lock().releases.clone());
         for (id, (number, at_ns)) in releases {
             let is_marked = objects.released.get(&id).is_some_and(|marked| *marked >= number);
             if !is_marked && objects.newest.get(&id).is_none_or(|newest| *newest <= number) {
-                // The first failure was reported.
+                // The failure of the first attempt was reported already.
                 let _ = self.remove(&id, number).await;
             } else if now_ns.saturating_sub(at_ns) > RELEASE_TOLD_NS {
                 self.state.lock().releases.remove(&id);
@@ -377,7 +389,8 @@ impl DiskList {
         })
     }
 
-    /// Does without `disk`, and tells the other members. If the list has not taken that, its next reading tries again.
+    /// Stops counting on `disk`, and tells the other members that it is released. If the release mark is not in the bucket, the
+    /// next reading of the list writes it.
     pub fn release(&self, disk: &Disk, members: &Members) {
         self.tell_release(disk, members);
         members.release(&disk.node, &disk.id);
@@ -409,7 +422,7 @@ fn removed(members: &Members, objects: &Objects) -> Vec<(Arc<str>, Arc<str>)> {
     let silent = view.ingesters().filter(|status| !status.is_healthy && status.member.reports());
     let silent = silent.map(|status| (status.member.name.clone(), status.member.disk_id()));
     let missing = view.missing_disks().iter().map(|disk| (disk.node.clone(), disk.id.clone()));
-    // An ingester tells of its disk before it acknowledges anything.
+    // An ingester announces its disk before it acknowledges any row, so a disk without an announcement has no rows to wait for.
     let is_needed = |id: &Arc<str>| announced.iter().any(|disk| disk.id == *id && !objects.is_released(disk));
     silent.chain(missing).filter(|(_, id)| !objects.has(id) && !is_needed(id)).collect()
 }

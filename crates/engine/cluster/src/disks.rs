@@ -6,7 +6,7 @@
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Names in a message. Of more, it has the number.
+/// Maximum number of names that a message lists. Further names are only counted.
 const NAMES_MAX: usize = 5;
 
 /// `names` for a message.
@@ -41,7 +41,7 @@ impl CopySet {
         self.disks.iter().filter(|disk| !is_there(disk)).count() >= self.least
     }
 
-    /// Whether rows that are on each of `disks` are as this set says.
+    /// Whether this set correctly describes rows that have a copy on each of `disks`.
     pub fn describes(&self, disks: &[Arc<str>]) -> bool {
         self.disks.iter().filter(|disk| disks.contains(disk)).count() >= self.least
     }

@@ -64,9 +64,9 @@ pub const LOGS: &str = "logs";
 /// Time that an ingester has for an answer. Then its copies are requested, if there are any.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Time after which a node that has not answered has to show again that it works.
+/// Time that a request may go unanswered before its node is probed.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
-/// Time that it has for this.
+/// Timeout of a probe.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Reads the recent rows of the other ingesters. Clones share their state.
@@ -85,8 +85,9 @@ pub struct Network {
 }
 
 impl Network {
-    /// Sends a request whose answer may take long. Meanwhile the node is asked for something small: if it hangs, its answer is soon
-    /// needed from others, but if it has much to read, waiting costs less than reading all that again elsewhere.
+    /// Sends a request whose answer may take long, and probes the node with a small request meanwhile. If the node hangs, the
+    /// rows must soon be read from other nodes. If it only has much to read, waiting costs less than reading the same rows
+    /// again elsewhere.
     ///
     /// # Errors
     /// The errors of [`Transport::send`].

@@ -199,7 +199,8 @@ impl Gossip {
         let mut peers = self.members.change(begin);
         self.members.judge_fitness();
         if self.members.own().is_unfit_by(fitness::CLOCK) {
-            // Their clocks may have made the same step since they were asked.
+            // The clocks of the peers that disagree may have made the same step since they were sampled, so these peers are
+            // asked again.
             let view = self.members.view();
             let names = fitness::dissenters(self.members.peer_clocks()).take(DISSENTER_CALLS_MAX);
             let dissenters = names.filter_map(|name| Some(view.member(&name)?.member.clone()));
@@ -371,7 +372,8 @@ impl Gossip {
     async fn receive(&self, body: &[u8]) -> Result<Bytes> {
         let Call { from, message } = decode(body)?;
         self.check(&from)?;
-        // Only a starting node asks with an empty digest. One that runs already may hold rows, which queries must find.
+        // Only a starting node sends an empty digest. A running node is never rejected here, because it may hold rows that
+        // queries must find.
         if matches!(&message, Message::Digest(digest) if *digest == Digest::default()) {
             let reads = from.reads_format.unwrap_or_else(|| from.cluster.implied_format_version());
             crate::format_version::admit(&self.members.view(), &from.name, reads)?;

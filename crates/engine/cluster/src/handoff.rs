@@ -7,8 +7,8 @@
 //!    └─ an ingester is gone, and all its rows are in blocks ─▶ read the catalogue, and do without it
 //! ```
 //!
-//! The bucket is the only repair: copies are never copied again. Each node looks for itself, and nobody has to agree: what two of them
-//! write twice is read once.
+//! The only repair is to flush rows to the bucket: copies are never copied again. Each node checks the cluster by itself, and
+//! no agreement is needed: rows that two nodes both flush are read once.
 
 mod absence;
 mod list_upkeep;
@@ -36,12 +36,12 @@ use tokio::task::JoinHandle;
 use tokio::time::sleep;
 pub use write_copies::{WRITE_COPIES, WriteCopiesService};
 
-/// Time between two looks while the cluster is not healthy, and else.
+/// Time between two checks while the cluster is not healthy. The next constant applies while it is healthy.
 const INTERVAL: Duration = Duration::from_secs(1);
 const QUIET_INTERVAL: Duration = Duration::from_secs(5);
-/// Time that a node with copies of a log has for writing them before the next one does it as well.
+/// Time that a node with copies of a log has to flush them before the next such node flushes its copies too.
 const TURN: Duration = Duration::from_secs(60);
-/// Time between two looks of a node that leaves.
+/// Time between two checks of a node that is leaving.
 const LEAVE_INTERVAL: Duration = Duration::from_millis(300);
 
 /// Store of one signal, with the interfaces that a handoff needs.
@@ -73,7 +73,7 @@ pub struct Handoff {
     progress: Mutex<Progress>,
 }
 
-/// State that a node keeps between two looks.
+/// State that a node keeps between two checks.
 #[derive(Default)]
 struct Progress {
     absences: Absences,
@@ -127,7 +127,7 @@ impl Handoff {
     pub fn health(&self) -> BoxFuture<'_, Health> {
         Box::pin(async move {
             let mut progress = self.progress.lock().await;
-            // A node that has a new disk since the last look tells nothing of the old one.
+            // The list is read again, because a node that has got a new disk since the last check does not report its old disk.
             progress.list.read_at = None;
             self.read_list(&mut progress.list).await;
             let survey = self.report.survey().await;
@@ -135,9 +135,9 @@ impl Handoff {
         })
     }
 
-    /// Whether a starting node should wait before it serves clients, so that whoever replaces nodes one after
-    /// the other waits for each. Repairs wait while the bucket is unavailable for all or for an ingester, so then only a node
-    /// waits whose earlier disk is missing.
+    /// Whether a starting node should wait before it serves clients, so that a rolling restart waits until the cluster has
+    /// recovered. Repairs cannot finish while the bucket is unavailable, for all nodes or for one ingester. In that case, a
+    /// node waits only if its own earlier disk is missing.
     pub fn delays_readiness(&self) -> bool {
         let view = self.members.view();
         let is_replaced = view.missing_disks().iter().any(|disk| view.is_own(&disk.node));
@@ -161,7 +161,8 @@ impl Handoff {
         })
     }
 
-    /// Looks once, and does what is necessary. Returns whether the next look has time.
+    /// Checks the cluster once, and starts the necessary repairs. Returns whether the next check can wait for the longer
+    /// interval.
     async fn look(&self) -> bool {
         let progress = &mut *self.progress.lock().await;
         self.read_list(&mut progress.list).await;
@@ -175,7 +176,8 @@ impl Handoff {
             self.write_reaches(&survey, &mut progress.list).await;
             return false;
         }
-        // The own object also tells how far the copies of a node reach that is gone.
+        // A node with copies of a removed node's log needs an announcement too, because its object records how far these copies
+        // reach.
         let has_orphans = survey.orphans().values().flatten().any(|holder| survey.view.is_own(holder));
         if (progress.list.is_listed || has_orphans) && self.members.own().copies_number == 0 {
             self.replicator.replace_earlier_announcement(&self.log_states()).await;
@@ -200,7 +202,8 @@ impl Handoff {
         let mut health =
             Health::of(survey, copies, |disk, holder| progress.absences.has_written(disk, holder));
         if !self.network.transport.has_others() {
-            // `LostRows` tells them. Nothing makes the rows that are there safer.
+            // A server without a cluster reports its permanent losses through `LostRows`. No repair could make its remaining
+            // rows safer.
             health.problems.retain(Problem::is_temporary);
         }
         self.health.send_if_modified(|last| {
@@ -219,7 +222,8 @@ impl Handoff {
         let absences = &progress.absences;
         let will_be_there = |id: &str| survey.keeps_disk(id) || absences.may_return(id);
         let (own_name, copies) = (self.members.own().name.clone(), self.network.copies);
-        // Nothing else ends the distrust when a disk with copies does not return.
+        // The announced sets count too: if an announced disk does not return, other nodes would consider these rows at risk
+        // until they are flushed.
         if survey.reports.get(&own_name).is_some_and(|report| report.lacks_rows)
             || survey.has_few_copies(&own_name, copies, will_be_there)
             || survey.is_distrusted(&own_name, copies, will_be_there)
@@ -253,13 +257,13 @@ impl Handoff {
             };
             progress.copies.insert(key, task::spawn_job("handoff_copies", writing));
         }
-        // Finds what the nodes before this one have written.
+        // The nodes whose turn comes first may have flushed the copies already, which only the catalogue shows.
         if is_waiting {
             self.refresh().await;
         }
     }
 
-    /// Does without ingesters that are gone, when all their rows are in blocks.
+    /// Releases the disks of ingesters that are gone, once all their rows are in blocks.
     async fn release(&self, survey: &Survey, progress: &mut Progress) {
         let released = progress.absences.released(survey, self.network.copies);
         // Queries do not request these rows any more, so this node has to know the blocks that have them.
@@ -340,7 +344,8 @@ impl Handoff {
                     && self.log_states().iter().all(LogState::is_stored)
                     && !self.is_needed(&survey)
                     && self.share_entries().await;
-                // A row that was accepted just before the others knew may still be on its way to the WAL.
+                // The condition must hold twice in a row: a row that was accepted just before the other nodes learned that this
+                // one is leaving may still be on its way to the WAL.
                 if is_done && std::mem::replace(&mut was_done, is_done) {
                     break;
                 }
@@ -357,7 +362,7 @@ impl Handoff {
         })
     }
 
-    /// A look of a node that leaves.
+    /// Checks the cluster once for a node that is leaving.
     async fn survey_before_end(&self) -> Survey {
         let progress = &mut *self.progress.lock().await;
         self.read_list(&mut progress.list).await;
@@ -367,8 +372,9 @@ impl Handoff {
         survey
     }
 
-    /// Whether rows of others depend on this node: those of an ingester that is gone, until it is certain that all are in blocks, and
-    /// those of nodes that stay, if they are in too few other logs. These nodes write them to blocks.
+    /// Whether rows of other nodes depend on the copies on this node. The rows of an ingester that is gone do, until it is
+    /// certain that all of them are in blocks. So do the rows of a node that stays, if too few other logs have them; that node
+    /// then flushes them.
     fn is_needed(&self, survey: &Survey) -> bool {
         let is_there = |id: &str| survey.has_disk(id);
         let mut absent = survey.absent_disks(self.network.copies).into_iter();

@@ -71,8 +71,8 @@ impl std::fmt::Display for Problem {
 }
 
 impl Health {
-    /// Judges `survey`. Each row should be in `copies` logs. `has_copies` tells of a disk that is gone whether the rows that another one
-    /// had copies of are in blocks meanwhile.
+    /// Derives the health from `survey`. Each row should be in `copies` logs. `has_written` gets a disk that is gone and the id
+    /// of a disk with copies of its rows, and returns whether these copies are in blocks by now.
     pub fn of(survey: &Survey, copies: usize, has_written: impl Fn(&Disk, &str) -> bool) -> Self {
         let mut problems = Vec::new();
         for disk in survey.absent_disks(copies) {
@@ -120,7 +120,7 @@ impl Health {
         self.problems.is_empty()
     }
 
-    /// Whether it gets better by itself.
+    /// Whether a recovery is in progress that needs no action by an operator.
     pub fn is_changing(&self) -> bool {
         self.problems.iter().any(Problem::is_temporary)
     }

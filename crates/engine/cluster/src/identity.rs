@@ -147,7 +147,8 @@ impl Identity {
             if let Some(object) = object {
                 return self.with(object);
             }
-            // The same name may lead to a volume that is not mounted, and notes of earlier programs lack the prefix.
+            // An empty bucket under the noted name need not be this cluster's bucket: its volume may not be mounted, or its
+            // prefix may differ, which the notes of earlier releases do not record.
             if let Some(home) = self.home.as_ref().filter(|home| home.id_at(&self.place).is_some())
                 && !self.is_complete
                 && (bucket.local_directory().is_some() || !home.knows_prefix())

@@ -144,8 +144,9 @@ impl Member {
         }
     }
 
-    /// Whether this record replaces `other` of the same name. Nodes of an older release pass records on without disks. Such a cut record
-    /// replaces no complete one of the same process, which would seem to have lost its disk then: the newest complete one is on its way.
+    /// Whether this record replaces `other`, which has the same name. Nodes of an older release drop the disk from the records
+    /// that they pass on. Such a record never replaces a complete record of the same process, because the process would seem to
+    /// have lost its disk. The newest complete record arrives through other nodes.
     pub fn is_newer_than(&self, other: &Self) -> bool {
         let is_cut = self.disk.is_empty() && !other.disk.is_empty() && self.incarnation == other.incarnation;
         if is_cut {
@@ -160,7 +161,8 @@ impl Member {
         if self.disk.is_empty() { unknown_disk_of(&self.name) } else { self.disk.clone() }
     }
 
-    /// Whether `disk` is that of this node. Where the record does not tell its id, it is taken to have the one that it had.
+    /// Whether `disk` is this node's disk. If the record has no disk id, the node is assumed to still have the disk that was
+    /// announced under its name.
     pub fn has_disk(&self, disk: &Disk) -> bool {
         if self.disk.is_empty() { self.name == disk.node } else { self.disk == disk.id }
     }

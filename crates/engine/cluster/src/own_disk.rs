@@ -102,8 +102,8 @@ pub struct OwnDisk {
 #[derive(Default)]
 struct State {
     file: HistoryFile,
-    /// The file as it is stored. Before this run is, its reach is not reported: the next start would take it
-    /// for a loss.
+    /// The history file as it is on the disk. The reach of the current run is not reported until the file has this run, because
+    /// the next start would take an unknown run for a loss.
     stored: Option<HistoryFile>,
     /// Result of [`Volume::rotate_logs`], until these rows are in blocks.
     lost_to: Vec<RecordPosition>,
@@ -120,8 +120,9 @@ impl OwnDisk {
         Self { members, transport, volume, state, checking, repairing }
     }
 
-    /// Compares `volume` with all that is known of it, and gives it a new id if it holds less. Call it after [`ask_witnesses`], and before
-    /// the node takes rows or copies. `owner` is a running node that has the id, too. `run` differs from that of any other start.
+    /// Compares `volume` with everything that is known about it, and gives it a new id if it holds fewer records than it has
+    /// confirmed. Call it after [`ask_witnesses`], and before the node accepts rows or copies. `owner` is another running node
+    /// whose disk has the same id. `run` must differ from that of any other start.
     pub fn open(&self, volume: Arc<dyn Volume>, run: u64, owner: Option<Arc<str>>) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let _checking = self.checking.lock().await;
@@ -132,7 +133,8 @@ impl OwnDisk {
             let mut history = History { run, earlier: Vec::new() };
             if let Some(stored) = stored {
                 history = stored.history;
-                // The clock may have been set back, also on two clones.
+                // The number must grow even if the clock was set back. The step depends on `run`, so that two clones still get
+                // different numbers.
                 history.begin(run.max(history.run.saturating_add(1 + run % 1_000_000)), found);
             }
             self.state.lock().file = HistoryFile { disk: id, history, ..HistoryFile::default() };
@@ -167,7 +169,7 @@ impl OwnDisk {
             if let Err(error) = self.repair(&**volume, volume.find_losses().await).await {
                 tracing::error!(%error, "cannot continue after the loss of files; will try again");
             }
-            // The start has reported a disk that does not take the history.
+            // `open` has already logged a warning if the history cannot be written to the disk.
             let _ = self.store(&**volume).await;
             self.members.reaches().note(self.reach(self.id()).as_slice());
         })
@@ -196,7 +198,8 @@ impl OwnDisk {
                 state.file.lacks_rows = true;
                 state.lost_to.clear();
             }
-            // The logs forget their loss now, so the next start has to learn it from the history.
+            // `accept_losses` removes the evidence of the loss from the logs, so the history file must have it for the next
+            // start.
             let _ = self.store(volume).await;
             volume.accept_losses(Losses { own: true, ..Losses::default() }).await?;
             let lost_to = volume.rotate_logs().await?;
@@ -228,7 +231,7 @@ impl OwnDisk {
     async fn store(&self, volume: &dyn Volume) -> Result<()> {
         let file = {
             let state = &mut *self.state.lock();
-            // Only the first end of a log is noted, which saves a write for each record.
+            // The file notes only that a log has begun, and not its exact end, which would need a write for each record.
             let ends = state.file.ends.iter_mut().zip(volume.ends());
             ends.filter(|(_, now)| now.0 > 0).for_each(|(end, _)| *end = (1, 0));
             if state.stored.as_ref() == Some(&state.file) {
@@ -276,12 +279,14 @@ impl OwnDisk {
         state.file.lacks_rows
     }
 
-    /// Id that the disk had before the current one. A clone may still have it, without what was confirmed here.
+    /// Id that the disk had before the current one. A clone may still have that id, without the records that this disk has
+    /// confirmed.
     pub fn previous_id(&self) -> Option<Arc<str>> {
         self.state.lock().previous_id.clone()
     }
 
-    /// Returns once the id that the disk had until it lost copies. It has all own rows that it had under that id.
+    /// Returns the id that the disk had until it lost copies, to the first caller only. The disk still has all of this node's
+    /// own rows from that time.
     pub fn take_former_id(&self) -> Option<Arc<str>> {
         self.state.lock().former_id.take()
     }

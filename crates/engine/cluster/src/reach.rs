@@ -54,7 +54,8 @@ impl History {
         self.earlier.drain(..self.earlier.len().saturating_sub(RUNS_MAX));
     }
 
-    /// Whether the disk has had the records of `reach` ever since. The process of the current run checks its files itself.
+    /// Whether the disk has held the records of `reach` ever since it confirmed them. A reach of the current run always passes,
+    /// because the running process checks its files itself.
     pub fn holds(&self, reach: &Reach) -> bool {
         let is_forgotten =
             self.earlier.len() >= RUNS_MAX && self.earlier.iter().all(|(run, _)| reach.run < *run);
@@ -99,8 +100,8 @@ impl Reaches {
         runs.map(|(run, ends)| Reach { disk: id.clone(), run: *run, ends: *ends }).collect()
     }
 
-    /// Whether the disk called `id` holds all that is known of it. If so, its earlier runs are forgotten: a disk that loses any of them
-    /// loses the current one, too.
+    /// Whether the disk called `id` holds all reaches that are known of it. If so, the reaches of its earlier runs are
+    /// forgotten, because a disk that loses an earlier run also loses the current one.
     pub fn verify(&self, id: &Arc<str>, history: &History) -> bool {
         let mut disks = self.0.lock();
         let Some(runs) = disks.get_mut(id) else { return true };

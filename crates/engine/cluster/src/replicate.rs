@@ -70,7 +70,7 @@ struct Inner {
     announcements: Announcements,
     /// Whether the WAL got rows without copies since the last report.
     took_rows_alone: AtomicBool,
-    /// Until then, such rows may still be on their way to the WAL.
+    /// Time until which rows that were accepted without copies may still be on their way to the WAL.
     alone_until: Mutex<Instant>,
     /// Whether a quorum of ingesters was there once. Before, nobody knows what the others have acknowledged.
     had_quorum: AtomicBool,
@@ -174,13 +174,15 @@ impl Replicator {
         })
     }
 
-    /// Whether rows were taken alone that are noted with the next report. What was announced about them must stay until then.
+    /// Whether rows were accepted without copies, and will only be noted with the next report. Their announcement must stay
+    /// until then.
     fn may_have_unnoted_rows(&self) -> bool {
         self.0.took_rows_alone.load(Ordering::Relaxed) || *self.0.alone_until.lock() > Instant::now()
     }
 
-    /// Replaces what an earlier process with this disk has announced, once its rows are in blocks. Otherwise a node that gets no push
-    /// would name followers that are long gone, and its own end would look like a loss of rows.
+    /// Replaces the announcement of an earlier process with this disk, once the rows of that process are in blocks. Otherwise a
+    /// node that gets no push would keep naming followers that are long gone, and its own failure would look like a loss of
+    /// rows.
     pub fn replace_earlier_announcement<'a>(&'a self, logs: &'a [LogState]) -> BoxFuture<'a, ()> {
         Box::pin(async move {
             let planned = self.0.plan(&self.0.view.borrow().clone()).1;
@@ -207,7 +209,7 @@ impl Replicator {
 
 impl Replicate for Replicator {
     fn is_needed(&self) -> bool {
-        // The first rows without copies are announced as such.
+        // Until this node has announced that it accepts rows without copies, records go through `copy`, which announces it.
         let is_needed = self.0.needs_copies() || !self.0.announcements.is_alone();
         if !is_needed && !self.0.took_rows_alone.load(Ordering::Relaxed) {
             self.0.took_rows_alone.store(true, Ordering::Relaxed);
@@ -235,10 +237,11 @@ impl Inner {
         self.copies > 1 && self.view.borrow().ingester_count() > 1
     }
 
-    /// Number of followers that should have each record, and what can be said of the copies before they are made.
+    /// Returns the number of followers that should get each record, and the set of disks that can be announced before the
+    /// copies are made.
     ///
-    /// It names only disks that have confirmed a copy. The view may still have a disk that is gone, and if that stood in the last
-    /// announcement of this node, its end would look like a loss of rows.
+    /// The set names only disks that have confirmed a copy. The view may still have a disk that is gone. If this node's last
+    /// announcement named that disk, a failure of this node would look like a loss of rows.
     fn plan(&self, view: &View) -> (usize, CopySet) {
         let (logs, least) = (self.copies.min(view.ingester_count()), view.quorum(self.copies) - 1);
         let wanted = logs.saturating_sub(1);
@@ -282,7 +285,7 @@ impl Inner {
                 // With a fixed order, simulations can be repeated.
                 biased;
                 Some(sent) = running.next() => match sent {
-                    // Clones count once until they have noticed each other.
+                    // Cloned disks have the same id, and count as one copy until their nodes have noticed the clone.
                     Ok(disk) if stored.contains(&disk) || disk == self.members.own().disk => {
                         running.extend(followers.next().map(send));
                     }

@@ -70,7 +70,7 @@ pub fn is_rejected(error: &Error) -> bool {
             return error.kind() == std::io::ErrorKind::InvalidData;
         }
         if let Some(error) = error.downcast_ref::<hyper::Error>() {
-            // These are errors of a process that ends.
+            // These errors mean that the other process is ending, and not that it rejects this node.
             is_rejected = !(error.is_canceled() || error.is_closed() || error.is_incomplete_message());
         }
         cause = error.source();

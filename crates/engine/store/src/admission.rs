@@ -26,18 +26,19 @@ const REPLAYED_AGE_MAX_NS: i64 = base::unit::HOUR_NS;
 /// Active streams of a tenant.
 #[derive(Debug, Default)]
 pub struct Admission {
-    /// By the name of the ingestion policy that counts them; the empty name has all others.
+    /// The streams by the name of the ingestion policy that counts them. The empty name has the streams that no policy counts.
     groups: Mutex<BTreeMap<String, ActiveStreams>>,
 }
 
 #[derive(Debug, Default)]
 struct ActiveStreams {
-    /// By fingerprint. Two streams with the same one (one pair in 2^64) count as one.
+    /// The streams by their fingerprint. Two streams with the same fingerprint (one pair in 2^64) count as one.
     streams: HashMap<u64, ActiveStream, foldhash::fast::RandomState>,
-    /// Whom they belong to.
+    /// The senders that the streams belong to.
     shares: Shares,
     spread: Spread,
-    /// No stream had its last row before this time, so none needs a look until that time counts as idle.
+    /// Lower bound for the time of the last row of every stream. No search for idle streams is needed until this time counts as
+    /// idle.
     oldest_ns: i64,
 }
 
@@ -52,8 +53,9 @@ struct Spread {
 }
 
 impl Spread {
-    /// Notes a batch of a tenant that is spread over `leaders` nodes while `active` streams are active here. Returns how many of these
-    /// belong to others. They end one after the other, and until then leave the tenant no less room than before.
+    /// Notes a batch of a tenant that is spread over `leaders` nodes, while `active` of its streams are active here. Returns
+    /// how many of these streams have moved to other nodes. Moved streams stay counted here until they are idle, so the caller
+    /// raises this node's limit by their number, and the tenant has no less room than before.
     fn observe(&mut self, leaders: u64, active: u64, now_ns: i64) -> u64 {
         if leaders > self.leaders.max(1) {
             self.moved = active - active * self.leaders.max(1) / leaders;

@@ -27,7 +27,7 @@ pub struct ChangeCounts {
     pub coverage: Coverage,
 }
 
-/// The members whose changes show in the counters, from best to worst.
+/// Says which members' changes show in the counters. The variants are ordered from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Coverage {
     /// All members.

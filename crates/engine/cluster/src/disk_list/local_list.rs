@@ -26,7 +26,7 @@ impl LocalList {
         Self { bucket: bucket.local_copy(), written: Mutex::default() }
     }
 
-    /// The disks, and whether the bucket still has the marks of all that were released since they were written.
+    /// Returns the disks, and whether the copy is so recent that the bucket still has the mark of every release since.
     pub async fn read(&self, now_ns: i64) -> Option<(Vec<Disk>, bool)> {
         let bucket = self.bucket.as_ref()?;
         let name = bucket.list(PREFIX).await.ok()?.pop()?.name;

@@ -12,7 +12,8 @@ const STREAM_LIMIT: u64 = 1;
 const STREAM_RATE: u64 = 2;
 /// Second number of a stream limit that is not that of the tenant.
 const OWNER_LIMIT: u64 = 4;
-/// Numbers below this one tell who has used up a limit. Multiples of it are added for their number of streams.
+/// The second number of a tenant's stream limit holds two values. Its remainder after division by this constant says who has
+/// used up the limit, and the quotient is their number of streams.
 const USERS: u64 = 8;
 
 fn encode_used_by(used_by: UsedBy) -> u64 {

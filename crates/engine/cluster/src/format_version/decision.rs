@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 /// Time without an older release after which the version rises.
 pub const RISE_AFTER_NS: i64 = 24 * HOUR_NS;
-/// Most time that one look adds. A host that was suspended for a day has not tried the release.
+/// Maximum time that one check adds to the wait. A host that was suspended for a day has not run the release for that day.
 const STEP_MAX_NS: i64 = HOUR_NS;
 /// A folder that these releases write by default, and earlier ones never.
 pub const USAGE_FOLDER: &str = "usage";
@@ -20,7 +20,7 @@ impl Wait {
     /// The wait of a node that reads the version `reads`, `elapsed_ns` later. `now_ns` only numbers attempts.
     #[must_use]
     pub fn advanced(self, elapsed_ns: i64, reads: u32, members: &[MemberStatus], now_ns: i64) -> Self {
-        // The time is added first: the waits of others have it already.
+        // The elapsed time is added before the maximum is taken, because the waits of the other members already include it.
         let own = Self { waited_ns: self.waited_ns.saturating_add(elapsed_ns.clamp(0, STEP_MAX_NS)), ..self };
         let records = members.iter().filter_map(|status| status.member.format.as_ref());
         let wait =

@@ -16,9 +16,9 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 /// Name of the operation that counts rows.
 pub const COUNT: &str = "count";
 
-/// Time that a querier has for its part. Then this node counts itself.
+/// Timeout for the count on another querier. After it, this node counts the rows itself.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(120);
-/// Most bytes of an answer. Counts are small; what is not is better counted where it is needed.
+/// Maximum size of an answer. Counts are usually small, and a larger result is cheaper to compute on the node that needs it.
 const ANSWER_BYTES_MAX: usize = MESSAGE_BYTES_MAX / 2;
 
 impl Network {
@@ -36,7 +36,7 @@ impl Network {
         self.queriers().len()
     }
 
-    /// Lets the querier count that has the blocks of the selection's time in its cache. `None` if that is this node.
+    /// Sends the count to the querier that caches the blocks of the selection's time range. `None` if that is this node.
     pub fn count(self: Arc<Self>, selection: &Selection) -> Option<BoxFuture<'static, Result<Vec<Run>>>> {
         let hour = selection.range.start_ns.div_euclid(HOUR_NS) as u64;
         let tenant = xxh3_64(selection.tenant.as_str().as_bytes());

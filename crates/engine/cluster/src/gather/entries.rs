@@ -1,9 +1,10 @@
 //! Catalogue entries between nodes, so that queries can do without the bucket.
 //!
-//! **An acknowledged row, or the entry that has it, is known to a quorum of ingesters.** A follower keeps a copy until it has applied
-//! the entry. Where no copy stands for a row, its leader has others learn the entry first: before it acknowledges the row in a block,
-//! takes back what it has announced about copies, or leaves. So the entries that the ingesters tell are enough while fewer than a
-//! quorum of them tell none.
+//! **An acknowledged row, or the entry that has it, is known to a quorum of ingesters.** A follower keeps its copy of a row
+//! until it has applied the catalogue entry. If no copy covers a row, the leader first makes other ingesters learn the entry:
+//! before it acknowledges a row that is only in a block, before it withdraws an announcement of copies, and before it leaves.
+//! The entries that the ingesters report are therefore sufficient, as long as fewer than a quorum of ingesters fail to report
+//! one.
 
 use super::others::{first_answer, sharing_members};
 use super::{ANSWER_TIMEOUT, LOGS, Network, PROBE_TIMEOUT, message};
@@ -65,7 +66,7 @@ impl Network {
             };
         }
         untold.extend(&away);
-        // One of two ingesters goes on alone whenever it loses the other.
+        // A majority must answer, because in a cluster of two ingesters each one continues alone when it loses the other.
         let has_majority = 2 * away.len() < all.len();
         let all_share = view.ingesters().all(|status| status.member.shares_reads());
         view.knows_disks() && all_share && has_majority && untold.len() < view.quorum(self.copies)
@@ -94,8 +95,9 @@ impl Network {
         learners == needed
     }
 
-    /// Passes on the entries of `stores`, which are in the order of [`Signal::ALL`], and has the others confirm those of a store that
-    /// has started without the bucket. Returns whether enough ingesters know all entries that the stores have now.
+    /// Passes on the catalogue entries of `stores`, which are in the order of [`Signal::ALL`]. If a store has started without
+    /// the bucket, the other ingesters first confirm its catalogue. Returns whether enough ingesters know all entries that the
+    /// stores have now.
     pub fn share_entries<'a>(&'a self, stores: [&'a dyn Recent; 3]) -> BoxFuture<'a, bool> {
         Box::pin(async move {
             let entries = || stores.map(|store| store.logs().catalogue_entry);

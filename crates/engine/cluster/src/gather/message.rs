@@ -358,7 +358,7 @@ pub(super) fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T> {
     serde_json::from_slice(bytes).map_err(|e| Error::invalid(invalid).with_source(e))
 }
 
-/// PeerQuery for counts.
+/// A query for counts, as it is sent to another querier.
 #[derive(Serialize, Deserialize)]
 pub struct CountMessage {
     rows: QueryMessage,

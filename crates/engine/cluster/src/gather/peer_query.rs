@@ -52,7 +52,7 @@ pub struct PeerQuery {
     catalogue_entry: u64,
     /// Nodes that have answered with [`UNCONFIRMED_ENTRY`].
     unconfirmed: BTreeSet<Arc<str>>,
-    /// Whether a node has reported nothing, which may have written an entry of the catalogue.
+    /// Whether a node that may have written a catalogue entry has not reported its newest entry.
     lacks_entries: bool,
 }
 
@@ -97,7 +97,8 @@ impl PeerQuery {
         let mut targets = Vec::new();
         for status in healthy {
             let (name, target) = (status.member.name.clone(), to_ask(status, ANSWER_TIMEOUT));
-            // Only as many are left out as others have copies for.
+            // Suspected nodes are skipped only while fewer than a quorum are silent, so that the remaining nodes have a copy of
+            // every row.
             if suspects.contains(&name) && self.silent.len() + 1 < quorum {
                 self.silent.insert(name);
                 self.left_out.push(target);
@@ -119,7 +120,8 @@ impl PeerQuery {
         }
         let mut left_out = std::mem::take(&mut self.left_out);
         if self.disks_with_missing_rows().is_empty() {
-            // One of two may have taken rows alone a moment ago, which its record here does not tell yet.
+            // In a cluster of two, the other ingester may have just accepted rows without copies, which its gossip record here
+            // does not show yet.
             let is_small = self.view.ingester_count() < SMALL_CLUSTER;
             left_out.retain(|target| is_small && self.view.is_healthy(&target.name));
         }
@@ -228,7 +230,8 @@ impl PeerQuery {
         disks
     }
 
-    /// Latest time of a row of `tenant` on `disk`. Only a disk whose node has started with another one takes no more rows for sure.
+    /// Returns the latest possible time of a row of `tenant` on `disk`. There is a bound only if the disk's node has restarted
+    /// with another disk, because only then is it certain that `disk` gets no more rows.
     fn latest_row_ns(&self, disk: &Disk, tenant: &Tenant) -> i64 {
         let successor = self.view.member(&disk.node).map(|status| &status.member);
         let successor = successor.filter(|member| !member.has_disk(disk) && member.registered_ns > 0);

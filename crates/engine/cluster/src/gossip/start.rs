@@ -153,7 +153,7 @@ impl Gossip {
             }
         }
         self.check_name().await?;
-        // Members that call this node do not count: they know an earlier start of it.
+        // Members that have called this node do not count as found, because they only know it from an earlier start.
         match refusal {
             Some(refusal) if others.is_empty() => return Err(refusal),
             Some(refusal) => {
@@ -169,7 +169,8 @@ impl Gossip {
         Box::pin(async move {
             let (started, mut told) = (Instant::now(), BTreeSet::new());
             loop {
-                // The cluster is new, or the join addresses would have led to others. Who starts now finds this node.
+                // There is no need to wait if the cluster is new, or if the join addresses are current and would have led to
+                // any other node. A node that starts from now on finds this one.
                 let is_first = !self.search_once().await.may_be_outdated || self.identity.lock().is_new();
                 // Each answer may name further members.
                 loop {
@@ -213,7 +214,7 @@ impl Gossip {
         } else if let Some(same_name) = reply.news.member(&own.name).filter(|_| from.name != own.name) {
             self.conflict.send_replace(Some(same_name.clone()));
         }
-        // Records about a process of the own name are checked afterwards.
+        // A conflict of names is ignored here, because `check_name` checks it afterwards.
         let _ = self.members.merge(reply.news);
         from
     }

@@ -105,9 +105,9 @@ impl Gossip {
             false
         });
         if was_removed {
-            // The list of disks may have vanished with it.
+            // The list of disks may have vanished together with the presence record.
             self.bucket.count_change(crate::disk_list::FOLDER);
-            // A starting node may have removed it, and waits to be found.
+            // A starting node may have removed the record, and is waiting to be found.
             self.search_once().await;
         }
         if is_id_due || was_removed {

@@ -11,8 +11,8 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// Time for which an ingester may be down before others write its rows to blocks.
 const AWAY: Duration = Duration::from_secs(20);
-/// The same for an ingester that will not rejoin: its node has another disk now, or has left the cluster.
-/// Copies on their way arrive until then.
+/// Like `AWAY`, for an ingester that will not rejoin, because its node has another disk now or has left the cluster. Copies
+/// that are in flight arrive within this time.
 const GONE: Duration = Duration::from_secs(5);
 
 /// Ingesters that are gone, as one node has seen them.
@@ -20,9 +20,9 @@ const GONE: Duration = Duration::from_secs(5);
 pub struct Absences {
     /// By the id of the disk.
     disks: BTreeMap<Arc<str>, Absence>,
-    /// Disk with each log whose writer was seen.
+    /// For each log whose writer was seen, the id of the writer's disk.
     writers: BTreeMap<Arc<str>, Arc<str>>,
-    /// Disks whose node reads its write-ahead log. It writes these rows itself.
+    /// Disks whose node is replaying its write-ahead log. That node flushes the replayed rows itself.
     replaying: BTreeSet<Arc<str>>,
     /// Since when each log has no writer, although nodes have copies that are in no block.
     orphans: BTreeMap<Arc<str>, Instant>,
@@ -33,7 +33,7 @@ struct Absence {
     since: Instant,
     /// Time after which it counts as gone.
     patience: Duration,
-    /// Disks that had nothing in copies any more after this one was gone.
+    /// Ids of the disks that, after this disk went missing, have reported no unflushed copies of any log without a writer.
     written: BTreeSet<Arc<str>>,
 }
 
@@ -141,7 +141,7 @@ fn is_replayed(survey: &Survey, log: &Arc<str>) -> bool {
         .any(|store| store.replayed.as_ref() == Some(log))
 }
 
-/// Whether the node of `disk` has another one now, or has said goodbye.
+/// Whether the node of `disk` has another disk now, or has announced that it leaves and has then stopped.
 fn does_not_return(survey: &Survey, disk: &Disk) -> bool {
     survey.view.member(&disk.node).is_some_and(|status| {
         let is_replaced = !status.member.has_disk(disk);

@@ -10,17 +10,17 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// Time between two readings of the list while nothing is about to get better. Each is a request to the bucket.
+/// Time between two readings of the list while no recovery is in progress. Each reading is a request to the bucket.
 const QUIET_LIST_INTERVAL: Duration = Duration::from_secs(60);
 /// The same while the change mark of the list stays the same.
 const UNCHANGED_LIST_INTERVAL: Duration = Duration::from_secs(1800);
 /// Least time between two writes of reaches while all disks are there. They follow readings of the list.
 const REACH_INTERVAL: Duration = Duration::from_secs(50);
 
-/// State of the upkeep between two looks.
+/// State of the upkeep between two checks of the cluster.
 #[derive(Default)]
 pub struct ListUpkeep {
-    /// `None` if the next look has to read the list.
+    /// Time of the last reading of the list. `None` if the next check has to read it.
     pub read_at: Option<Instant>,
     /// The change mark before the last listing, and the time of that listing.
     listed: Option<(ChangeMark, Instant)>,
@@ -28,9 +28,9 @@ pub struct ListUpkeep {
     pub is_listed: bool,
     /// Releases that members had reported then.
     releases: BTreeSet<(Arc<str>, u64)>,
-    /// `None` if reaches have to be written now.
+    /// Time at which the reaches were last written. `None` if they have to be written now.
     reaches_written_at: Option<Instant>,
-    /// Ids of the disks that were absent at the last look.
+    /// Ids of the disks that were absent at the last check.
     absent: BTreeSet<Arc<str>>,
 }
 
@@ -62,7 +62,8 @@ impl Handoff {
             Ok(Listing { has_own, has_lost_own, removed }) => {
                 upkeep.is_listed = has_own;
                 if !has_own {
-                    // Others took this node for gone, the bucket did not answer, or it has lost the object.
+                    // Either other nodes have released this disk, or the write of the announcement has failed, or the bucket
+                    // has lost the object.
                     self.replicator.announcements().repeat(has_lost_own).await;
                 }
                 if removed.is_empty() || self.refresh().await {
@@ -75,7 +76,8 @@ impl Handoff {
         }
     }
 
-    /// Writes to the list how far disks reach: once a minute, and as soon as a disk is gone, because fewer nodes know it then.
+    /// Writes the reaches of disks to the list: once a minute, and as soon as a disk goes missing, because fewer nodes know the
+    /// reaches then.
     pub(super) async fn write_reaches(&self, survey: &Survey, upkeep: &mut ListUpkeep) {
         let absent: BTreeSet<_> =
             survey.absent_disks(self.network.copies).into_iter().map(|disk| disk.id).collect();

@@ -281,7 +281,7 @@ impl Presence {
         Box::pin(async move {
             sleep(SINGLE_FIRST_PAUSE).await;
             loop {
-                // A listing costs more than ten of the first request.
+                // The size of the cluster's id object is requested first, because a listing costs more than ten such requests.
                 if self.bucket.size(OBJECT).await.is_ok()
                     && self.read().await.is_ok_and(|listing| !listing.records.is_empty())
                 {

@@ -83,7 +83,8 @@ impl Entry {
         known.max_by_key(|disk| disk.number).filter(|_| !self.is_released && !self.member.has_written_all)
     }
 
-    /// Keeps the announcement before `next` replaces the record. Returns it if `next` has another disk.
+    /// Saves the announcement of the member's disk before `next` replaces its record. If `next` has another disk, it returns
+    /// the announcement instead.
     pub(super) fn keep_announcement(&mut self, next: &Member) -> Option<Disk> {
         self.earlier = self.announcement();
         self.earlier.take_if(|disk| !next.has_disk(disk))

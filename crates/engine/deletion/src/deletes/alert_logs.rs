@@ -82,7 +82,8 @@ impl AlertLogRewrite {
         let values = if may_be_derived { Values::Named(self.request.values()) } else { Values::None };
         let text = LineRewrite { removes_quotes: self.removes_quotes, values }.apply(row.body);
         let body = text.as_ref().map_or(row.body, String::as_bytes);
-        // Whoever asks for these very lines must not find them again, also if the query names no value in them.
+        // If the request selects the alert logs themselves and its query still matches the rewritten line, all values are
+        // erased. The query must not find the line again, even if it names no value in it.
         if self.names_own_streams && self.request.chooses_line(labels, RowRef { body, ..row }) {
             return LineRewrite { removes_quotes: true, values: Values::All }.apply(row.body);
         }

@@ -118,8 +118,8 @@ impl RowDeletion {
         Self { received_until_ns: time_ns, ..self }
     }
 
-    /// The same for rows that blocks of a backup have brought back. Blocks that also have later rows were
-    /// compacted after the deletion, so rows that match in them were loaded again.
+    /// Returns the deletion for rows that the blocks of a backup have brought back. It spares blocks that also have later rows:
+    /// they were compacted after the deletion, so any matching rows in them were ingested again.
     #[must_use]
     pub fn in_backup(self) -> Self {
         Self { is_in_backup: true, ..self }
@@ -136,8 +136,8 @@ impl RowDeletion {
         Some(Self { id: DeletionId::unique(), tenant, matchers, condition: Condition::None, values, ..*self })
     }
 
-    /// Rows for which `is_chosen` is false, which gets their position, or that lie outside of the time range; `None` if these are
-    /// all.
+    /// Returns the rows that remain: rows outside the time range, and rows for which `is_chosen` is false. `is_chosen` also
+    /// gets the position of the row. `None` if all rows remain.
     fn without(
         &self,
         rows: &RowColumns,
@@ -233,7 +233,7 @@ impl Deletion for RowDeletion {
             Condition::None => self.without(rows, |_, _| true),
             Condition::Lines(pipeline, _) => {
                 let (pipeline, mut scratch) = (pipeline.for_stream(&labels.to_owned()), Scratch::default());
-                // These are the lines that the query shows, also those with `__error__`.
+                // The deletion takes exactly the lines that the query would show, including lines with `__error__`.
                 self.without(rows, |_, row| pipeline.line(&mut scratch, *row).is_some())
             }
             Condition::Spans(filter) => {

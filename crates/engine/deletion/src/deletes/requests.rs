@@ -188,7 +188,8 @@ impl DeleteRequests {
         Self { stores: Some(stores), ..self }
     }
 
-    /// Has the rows of new requests stored apart from those that are loaded later, which the requests do not concern.
+    /// Makes the stores keep the rows that new requests delete apart from rows that are ingested later, to which the requests
+    /// do not apply.
     ///
     /// # Errors
     /// Errors of the store. Until this succeeds, later rows may be hidden, too.
@@ -361,7 +362,7 @@ impl DeleteRequests {
             });
             let parsed = self.parse_all(tenant, new.collect(), Origin::New).await?;
             self.change(tenant, |requests| {
-                // A write that counts as lost may also have stored them.
+                // An earlier attempt that seemed to fail may have stored these requests already.
                 requests.retain(|known| known.request.id != id);
                 if queries != ALL_ROWS {
                     self.check_room(tenant, requests, queries)?;
@@ -603,7 +604,8 @@ impl DeleteRequests {
             let now_ns = self.clock.confirmed_ns();
             let expired = requests.extract_if(.., |parsed| parsed.request.is_expired(now_ns)).count();
             let content: Vec<_> = requests.iter().map(|parsed| &parsed.request).collect();
-            // First, because without it a request would hide rows that were loaded again.
+            // The times are stored before the requests, because a request without its time would hide rows that were ingested
+            // again later.
             if content.iter().any(|request| request.received_until_ns.is_some()) {
                 self.change_times(tenant, |times| content.iter().for_each(|one| times.add(one))).await?;
             }

@@ -72,7 +72,8 @@ async fn delete_due(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operat
         }
         let (id, signal) = (&request.id, request.signal.name());
         let finished = async {
-            // Neither waits for the other to succeed: a lost block must not keep the values in all others.
+            // The rows are deleted even if rewriting the alert logs fails: one lost block must not keep the values in all other
+            // blocks.
             let rewritten = rewrite_alert_logs(requests, stores, &tenant, &request).await;
             if rewritten.as_ref().is_err_and(|error| error.kind() == ErrorKind::Missing) {
                 return rewritten;

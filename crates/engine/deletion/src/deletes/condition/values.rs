@@ -1,6 +1,7 @@
 //! Recognizes the values of a deletion outside of its rows: in the labels and texts of alerts, and in other derived state.
 //!
-//! Derived state does not say from which rows it comes, so only what a query spells out counts. Wildcards and negations name nothing.
+//! Derived state does not record which rows it comes from, so only values that a query spells out count. Wildcards and
+//! negations name no value.
 
 use super::RowDeletion;
 use super::escapes::any_form;
@@ -14,7 +15,7 @@ use tenant_state::DeletedValues;
 pub use tenant_state::alert_texts::{DELETED, word_starts};
 use traceql::parse::ast as spans;
 
-/// A value that nobody means. A condition that accepts it is a wildcard.
+/// An arbitrary value that no real query names. A condition that accepts it is a wildcard.
 pub(super) const UNRELATED: &str = "qzxjqvzwkq";
 
 /// The values that a query names.
@@ -23,7 +24,8 @@ pub struct NamedValues {
     labels: LabelTest,
     /// Passes the texts that the query names.
     texts: Option<Pipeline>,
-    /// The selector before the filters. They name plain words only beside labels that confirm it, because "error" is everywhere.
+    /// The selector before the filters. Filters that name plain words apply only where the labels confirm this selector,
+    /// because a word such as "error" occurs everywhere.
     text_scope: LabelTest,
     /// The selector of a request for samples. A whole series must match it, because no label was aggregated away.
     series: Vec<Matcher>,

@@ -72,7 +72,8 @@ impl DeleteRequests {
         }
         let started_ns = self.derived.holders.get().map_or(0, |(_, started_ns)| *started_ns);
         for (key, parsed) in self.new_requests() {
-            // After an earlier removal, the holders have only what a new tenant with that name has brought.
+            // A tenant is forgotten only for a removal since the holders started. After an earlier removal, all that the
+            // holders have belongs to a new tenant with the same name.
             if parsed.request.removes_tenant() && parsed.request.created_ns >= started_ns {
                 holders.forget_tenant(&key.0).await;
                 self.derived.applied.lock().insert(key);

@@ -46,7 +46,8 @@ fn key(request: &DeleteRequest) -> RequestKey<'_> {
 }
 
 impl DeleteRequest {
-    /// The same request with the rows that it concerns fixed, so that its arrival can change.
+    /// Returns the request with an explicit `received_until_ns`, so that `created_ns` can change without changing which rows it
+    /// deletes.
     fn with_fixed_rows(&self) -> Self {
         let has_kept_separation =
             self.finished_ns.is_none() && (self.received_until_ns.is_none() || self.has_kept_separation);
@@ -73,8 +74,8 @@ struct MergedRequests {
 }
 
 impl SavedRequests {
-    /// The requests whose rows had left the blocks when these were listed. The version in the state counts, because a later restore
-    /// may have opened a request again.
+    /// Returns the requests whose rows had already been removed when the backup listed its blocks. If both the restored state
+    /// and the newest run have a request, the state's version counts, because a later restore may have reopened the request.
     fn applied(&self) -> HashSet<RequestKey<'_>> {
         let finishes: HashMap<_, _> =
             self.newest.iter().chain(&self.of_state).map(|one| (key(one), one.finished_ns)).collect();
@@ -92,7 +93,8 @@ impl SavedRequests {
     ) -> MergedRequests {
         let (applied, mut merged) = (self.applied(), MergedRequests::default());
         let has_blocks = scope == RestoreScope::DocumentsAndBlocks;
-        // The objects of a tenant that was removed after the state return, so the removal must no longer concern them.
+        // If the tenant was removed after the backup's state was taken, the restore brings its objects back, so the removal
+        // must no longer apply to them.
         let is_later = |one: &&DeleteRequest| !self.of_state.iter().any(|saved| saved.id == one.id);
         let undone: HashSet<&str> =
             present.iter().filter(|one| one.removes_tenant()).filter(is_later).map(|one| &*one.id).collect();
@@ -116,7 +118,7 @@ impl SavedRequests {
             match (applied.contains(&key(request)), has_blocks) {
                 (false, true) => merged.reopen(request.adopted(), now_ns),
                 (false, false) => merged.unapplied.push((request.adopted(), ErasureStage::Due)),
-                // Imports leave out the rows of finished requests.
+                // The finished request is kept, because imports use it to leave out the deleted rows.
                 (true, true) if !request.is_expired(now_ns) => merged.stored.push(request.adopted()),
                 (true, _) => {}
             }
