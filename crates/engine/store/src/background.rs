@@ -73,7 +73,7 @@ pub async fn run(engine: Arc<Engine>) {
         () = &mut ended => return,
     }
     spawn_loop(&mut loops, "catalogue", &engine, |engine| Box::pin(run_catalogue_loop(engine)));
-    // The following loops take a block that the state lacks for one that is gone.
+    // The following loops need the complete catalogue, because they treat a block that its state lacks as deleted.
     tokio::select! {
         () = read_blocks_for_maintenance(&engine) => {}
         () = &mut ended => return,
@@ -351,13 +351,15 @@ fn start_due_flushes(engine: &Arc<Engine>) {
 /// Starts flushes that allow the WAL to be truncated: of the tenant that needs the oldest part of the WAL if
 /// the WAL is too large, or of all tenants if its disk has little space or has rejected a record.
 fn flush_for_log(engine: &Arc<Engine>, tenants: &[Arc<TenantState>], log_bytes: u64) {
-    // Compressed lines and spans can be much smaller than the filters and keys of their blocks, so they count with their memory.
+    // The size of the WAL bounds the size of the next blocks. Compressed lines and spans can be much smaller than the filters
+    // and keys of their blocks, so their size in memory counts if it is larger.
     let uncompressed_bytes = if engine.signal.has_floats() { 0 } else { engine.head_budget.share_bytes() };
     engine.block_disk.wal_bytes[engine.signal].store(log_bytes.max(uncompressed_bytes), Ordering::Relaxed);
     let has_rows = |tenant: &&Arc<TenantState>| !tenant.active().is_empty();
-    // Appends go on while the rows are flushed, so the WAL may grow by its size until then.
+    // Appends continue during the flush, so the WAL may double in size before it is truncated.
     let has_little_space = |free_bytes| log_bytes >= free_bytes;
-    // The new blocks take space beyond the reserve, too, before their heads are dropped.
+    // Until their heads are dropped, the new blocks also take space outside the reserve, so only half of that space is left for
+    // the WAL.
     let nears_reserve = || has_little_space(engine.spare_bytes() / 2);
     let is_space_short = || {
         log_bytes >= LOG_BYTES_MIN
@@ -381,7 +383,7 @@ async fn empty_log(engine: Arc<Engine>) {
     let _done = OnDrop(|| engine.is_emptying_log.store(false, Ordering::Relaxed));
     let mut phase = engine.phase();
     let emptied = async {
-        // Without a new segment, rows that arrive during the flush would keep the full one.
+        // Without a new segment, rows that arrive during the flush would keep the full segment from being removed.
         engine.rotate_log().await?;
         engine.flush_tenants(engine.all_tenants(), FlushReason::Log).await
     };

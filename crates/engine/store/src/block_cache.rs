@@ -32,7 +32,8 @@ const EXPECTED_PAGES: usize = 1000;
 /// Filters are read in part if a query needs less than this fraction (1/8) of them, otherwise in full.
 const PARTIAL_READ_FACTOR: u64 = 8;
 
-/// Key indexes get this fraction (1/8) of the memory for filters, of which they save more.
+/// Key indexes get this fraction (1/8) of the memory for filters, because they save more than that in filters that need not be
+/// read.
 const KEY_SHARE: u64 = 8;
 
 /// The positions of hidden rows get this fraction (1/16) of the memory for filters.
@@ -122,9 +123,9 @@ impl quick_cache::Weighter<KeyRange, Bytes> for ByteWeighter {
     }
 }
 
-/// Cache of tables or filters. The default, several parts with locks of their own, would keep out what is larger than a
-/// part: each query would decode the tables of a block with very many streams again. A query takes the lock once for each
-/// block.
+/// Creates a cache of tables or filters with a single shard. A sharded cache, which is the default, rejects entries that are
+/// larger than one shard, so each query would decode the tables of a block with very many streams again. One lock is enough,
+/// because a query takes it once for each block.
 fn undivided_cache<K: Eq + Hash, V: Clone>(bytes: u64) -> Cache<K, V, ByteWeighter>
 where
     ByteWeighter: quick_cache::Weighter<K, V>,
@@ -271,7 +272,8 @@ impl BlockCache {
         if len(&range) * PARTIAL_READ_FACTOR < len(&all) {
             return read(range).await;
         }
-        // An object store would send what lies between them as well.
+        // Only local files are read this way, because a request to an object store would also fetch the bytes between the word
+        // filters.
         if request.needs_only_word_filters() && self.bucket.local_directory().is_some() {
             let read = async {
                 let filters =

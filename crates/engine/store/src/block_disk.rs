@@ -10,7 +10,8 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
-/// Time for which pushes reuse a measurement, and the free bytes that it must have shown. No writer fills them in that time.
+/// Time for which pushes reuse a measurement, and the free bytes that it must have shown to be reused. No writer can fill that
+/// much space in that time.
 const REUSED_FOR_NS: i64 = 100 * MS_NS;
 const REUSED_FREE_BYTES_MIN: u64 = 2 << 30;
 
@@ -77,8 +78,9 @@ impl BlockDisk {
         *self.space.lock() = space;
     }
 
-    /// The space as far as it is known. Pushes must not wait for any other disk than that of the logs, such as a network file system
-    /// that hangs, so only that disk is measured here. `now_ns` is the monotonic time.
+    /// Returns the space on the disk of the blocks. It is measured here only if the write-ahead logs are on the same disk.
+    /// Otherwise the last measurement is returned, because pushes must not wait for another disk, such as a network file system
+    /// that hangs. `now_ns` is the monotonic time.
     pub fn space(&self, now_ns: i64) -> Option<DiskSpace> {
         let known = *self.space.lock();
         let is_ample = known.is_some_and(|space| space.free_bytes >= REUSED_FREE_BYTES_MIN);

@@ -98,8 +98,7 @@ pub struct Catalogue {
     log: Mutex<LogStatus>,
     /// Held while the blocks are read that the state lacks, and while it gives up older blocks.
     completing: Mutex<()>,
-    /// Set permanently by [`Catalogue::complete_state`]. Its callers take a block that the state lacks for
-    /// one that is gone.
+    /// Set permanently by [`Catalogue::complete_state`], whose callers treat a block that the state lacks as deleted.
     needs_all_blocks: AtomicBool,
     policy: PartPolicy,
     /// Blocks for queries that the state does not cover.
@@ -129,8 +128,8 @@ impl Tip {
     }
 }
 
-/// Removes the blocks that `change` brings back from the names of `deleted` ones, so that a later loss does not pass for a deletion.
-/// A repair proves nothing, because its writer may not have known of the deletion.
+/// Removes the blocks that `change` adds again from the `deleted` names, so that a later loss of such a block is not mistaken
+/// for a deletion. A repair (a change with `reset`) removes no names, because its writer may not have known of the deletion.
 fn forget_restored(deleted: &mut Vec<String>, change: &Change) {
     if !change.reset && !change.added.is_empty() && !deleted.is_empty() {
         let added: HashSet<&str> = change.added.iter().map(|meta| meta.name.as_str()).collect();
@@ -286,7 +285,8 @@ impl Catalogue {
         Ok(unless_missing(self.bucket.modified_ns(&meta.name).await)?.is_some())
     }
 
-    /// The state that the next entry follows. The number behind a lost anchor may have been used already.
+    /// Returns the state that the next entry follows. If the anchor is lost, the log is read again first, because the next
+    /// number may have been used already.
     async fn state_for_commit(&self, log: &mut LogStatus, is_behind: bool) -> Result<Arc<State>> {
         if is_behind || self.is_stale(log) || !self.is_anchored(self.anchor()).await? {
             self.catch_up(log).await?;
@@ -372,10 +372,12 @@ impl Catalogue {
         }
         let is_worth_it = lines * SNAPSHOT_RATIO >= state.line_count();
         if !self.writes_parts(state, &log.days) {
-            // The cluster cannot vouch for its servers while one is down. That must not make every node read all blocks.
+            // While a node is down, the cluster cannot confirm that all servers read parts. A catalogue that has parts then
+            // delays its snapshot, because a snapshot without parts would make every node read all blocks.
             return is_worth_it && (!log.days.has_parts() || entries >= UNMAINTAINED_ENTRIES);
         }
-        // Processes number the positions of blocks differently, so that they could not use each other's parts.
+        // Normally only the process that maintains the signal writes a snapshot with parts. Each process numbers the positions
+        // of blocks differently, so two writers could not reuse each other's parts.
         if (self.policy.maintains)() {
             is_worth_it || !log.days.has_parts() || entries >= self.policy.snapshot_entries
         } else {

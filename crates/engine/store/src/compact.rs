@@ -90,7 +90,8 @@ impl Engine {
             for tenant in tenants {
                 while let Some(inputs) = self.next_merge(&tenant, &unmergeable, mode).await? {
                     self.merge(&inputs, mode, &mut unmergeable, &mut done).await?;
-                    // Restored blocks can add up to one that has a tombstone. They wait until that is deleted.
+                    // Compacting restored blocks can give a block whose name has a tombstone, so that the commit is refused.
+                    // The inputs then wait until that object is deleted.
                     let state = self.catalogue.state();
                     if inputs
                         .iter()
@@ -110,8 +111,7 @@ impl Engine {
         unmergeable: &HashSet<String>,
         mode: CompactionMode,
     ) -> Result<Option<Vec<Arc<BlockMeta>>>> {
-        // Without them, a compaction could mix rows that are to be deleted with others that were loaded
-        // later.
+        // Without the separation times, a compaction could mix rows that are to be deleted with rows that were ingested later.
         let Ok(separation_times) = self.separation_times(tenant) else { return Ok(None) };
         let policy = CompactionPolicy {
             separation_times: &[],
@@ -127,7 +127,7 @@ impl Engine {
             let policy = CompactionPolicy { separation_times: &separation_times, ..policy };
             plan::plan_merge(&blocks, &unmergeable, policy)
         };
-        // The inputs stay beside the outputs for a while, and must not push these into the reserve.
+        // The inputs stay on the disk beside the outputs for a while, so the outputs must fit without using the reserve.
         let fits = |inputs: &Vec<Arc<BlockMeta>>| {
             inputs.iter().map(|meta| meta.size_bytes).sum::<u64>() <= self.spare_bytes()
         };

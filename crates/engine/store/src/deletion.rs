@@ -19,7 +19,8 @@ use hashbrown::HashSet;
 use model::{BoxFuture, Deletion, EraseStep, RowColumns, RowRef, ScanStats, Tenant};
 use std::sync::Arc;
 
-/// Rows of this time before a request may be outside of its time range: people and clocks are not exact.
+/// A request still counts as covering a stream's recent rows if its time range ends up to this long before its arrival, because
+/// people and clocks are not exact.
 const RECENT_NS: i64 = MINUTE_NS;
 
 /// The `rows` that are not among the `remaining` ones, which keep their order.
@@ -35,7 +36,7 @@ impl Engine {
     /// Errors of the flush and of the WAL.
     pub fn flush_and_empty_log(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
-            // Later appends go to a new segment. The rows of all tenants keep the segments before it.
+            // Later appends go to a new segment. The earlier segments have rows of all tenants, so all tenants are flushed.
             self.rotate_log().await?;
             self.flush_tenants(self.all_tenants(), FlushReason::Forced).await?;
             self.truncate_log().await
@@ -77,8 +78,8 @@ impl Engine {
         })
     }
 
-    /// Ends the streams that `deletion` leaves without a recent row: they leave room for others at once, not when they have been idle
-    /// for long.
+    /// Marks the streams that `deletion` leaves without a recent row as inactive, so that they stop counting towards the stream
+    /// limit at once, and not only after the idle period.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when a block cannot be read.

@@ -33,7 +33,8 @@ fn load_or_create(wal_directory: &Path, is_new: bool) -> Arc<str> {
         Err(error) => Err(error.to_string()),
     };
     id.unwrap_or_else(|error| {
-        // With another id at each start, copies on this disk do not count for others. That costs bytes and no rows.
+        // With another id at each start, other nodes cannot count on the copies on this disk. That wastes bytes, but loses no
+        // rows.
         tracing::warn!(error, "cannot keep the id of the disk in {}", dir.display());
         format!("{:032x}", rand::random::<u128>())
     })

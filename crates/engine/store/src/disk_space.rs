@@ -73,13 +73,15 @@ pub fn free<'a>(engines: &'a [&'a Arc<Engine>], missing_bytes: u64) -> BoxFuture
             let now_ns = engine.clock.confirmed_ns();
             engine.catalogue.complete_state().await?;
             engine.catalogue.refresh().await?;
-            // Before the deletion: the missing bytes were counted when these objects were there.
+            // The objects of removed blocks are counted before they are deleted, because `missing_bytes` was computed while
+            // they still took space.
             for tombstone in engine.catalogue.state().tombstones() {
                 freed_bytes += engine.bucket.size(&tombstone.name).await.unwrap_or(0);
             }
             result = result.and(engine.delete_removed_after(now_ns, DELETE_DELAY).await.map(drop));
             let state = engine.catalogue.state();
-            // By the confirmed time, all blocks since an unconfirmed step would be too new, and the disk would fill up.
+            // This uses the wall clock. By the confirmed time, all blocks since an unconfirmed step of the clock would be too
+            // new to remove, and the disk would fill up.
             let kept_since_ns = engine.clock.now_ns().saturating_sub(KEPT_NS);
             let is_old = |meta: &&Arc<BlockMeta>| meta.max_ns < kept_since_ns;
             blocks.extend(state.all_blocks().filter(is_old).map(|meta| (meta.clone(), engine)));

@@ -164,7 +164,8 @@ impl Engine {
         Ok(rewritten)
     }
 
-    /// Returns [`DroppedRows::declared`] and [`DroppedRows::names`] for a block. `declared` keeps the former for the next one.
+    /// Returns [`DroppedRows::declared`] and [`DroppedRows::names`] for a block. `declared` caches the declared types for the
+    /// next block.
     async fn type_evidence(
         &self,
         meta: &Arc<BlockMeta>,

@@ -59,7 +59,8 @@ impl Engine {
         if !tenant.pace_limit.is_reached(active_bytes()) {
             return;
         }
-        // Waiting pushes keep their memory. Too many of them would have new ones rejected.
+        // A waiting push keeps its memory, and too many of them would cause new pushes to be rejected. So a push that exceeds
+        // this budget does not wait.
         let Ok(_waiting) = self.paced_memory.lease(batch_bytes) else { return };
         self.metrics.paced_appends.inc();
         let timeout = self.config.tuning.append_timeout.duration() / TIMEOUT_SHARE;

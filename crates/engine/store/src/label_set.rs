@@ -4,8 +4,8 @@ use base::unit::DAY_NS;
 use hashbrown::HashSet;
 use model::{LabelsRef, TimeRange};
 
-/// Times in which all rows of a head or block must lie, so that a list for `range` may have all its labels. One that has old rows
-/// beside new ones reaches further, and its streams are looked at one by one.
+/// Returns `range` widened by a day on each side. If all rows of a head or block lie in it, a list of labels for `range` may
+/// include all labels of that head or block. One that reaches further has its streams checked one by one.
 pub fn near(range: TimeRange) -> TimeRange {
     TimeRange::new(range.start_ns.saturating_sub(DAY_NS), range.end_ns.saturating_add(DAY_NS))
 }

@@ -220,7 +220,8 @@ impl OpenCopyLog {
     }
 
     async fn load(&self, catalogue: &Catalogue, logs: &[LogName]) -> Result<()> {
-        // Entered before the log is read: a copy that comes too late for reading finds the entry.
+        // The logs are registered in `loaded` before the copies are read, so that a copy which arrives too late for this read
+        // is inserted on arrival.
         let new: HashMap<LogName, Arc<LoadedLog>> = logs.iter().map(|log| (*log, Arc::default())).collect();
         self.loaded.lock().extend(new.iter().map(|(log, loaded)| (*log, loaded.clone())));
         let (replay, state, budget) = (self.read().await?, catalogue.state(), self.budget.clone());
@@ -232,7 +233,7 @@ impl OpenCopyLog {
                 {
                     match Batch::decode(copy.batch) {
                         Ok(batch) => loaded.insert(&budget, &batch),
-                        // Other nodes have copies, too.
+                        // A damaged copy is skipped, because other nodes have copies of the same record.
                         Err(error) => tracing::error!(log = %copy.log, %error, "left out a damaged copy"),
                     }
                 }

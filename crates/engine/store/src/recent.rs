@@ -32,7 +32,7 @@ impl Recent for Engine {
 
     fn log_state(&self) -> LogState {
         let position = |Position { segment, sequence }| RecordPosition { segment, sequence };
-        // Read first: what is stored then is so for the newest record, too.
+        // `stored_to` is read before `last`, so that a record which is written in between cannot count as stored.
         let stored_to = position(self.stored_to());
         LogState {
             name: self.logs().own,

@@ -72,13 +72,14 @@ impl Engine {
         let (catalogue, writer) = (self.catalogue.state(), self.catalogue.writer());
         let (mut replayed, mut reported_bytes) = (ReplayResult::default(), 0);
         let mut samples = SeriesLogReader::new(self.signal);
-        // The WAL is an older snapshot if blocks cover records behind its end. Its new records must not count
-        // as covered.
+        // If a checkpoint lies at or beyond the end of the WAL, the WAL comes from an older snapshot of the disk. It gets a new
+        // name, so that this checkpoint does not cover its new records.
         let reach = self.wal.contents_at_open().reach;
         if catalogue.checkpoints_of(&writer).is_some_and(|covered| covered.values().any(|at| *at >= reach)) {
             self.rename_log(&writer);
         }
-        // Retention waits for this phase, and already the first record may wait for the space that it frees.
+        // The phase is entered before the first record, because retention waits for this phase, and even the first record may
+        // have to wait for the space that retention frees.
         if let total_bytes @ 1.. = replay.progress().total_bytes {
             self.enter_phase(Phase::Replaying { done_bytes: 0, total_bytes });
         }
@@ -174,7 +175,8 @@ impl Engine {
         tenant.active().insert(batch, position);
         let is_flush_due = self.head_budget.must_flush() || tenant.held_bytes() > self.flush_bytes;
         if is_flush_due && !self.defers_flush() {
-            // The disk may be a clone, whose original still covers the old name.
+            // The WAL gets a new name before the flush writes a checkpoint, because the disk may be a clone whose original
+            // still uses the old name.
             if self.is_copied {
                 self.rename_log(old_name);
             }
@@ -250,7 +252,8 @@ impl Engine {
         let records = task::run_blocking(move || engine.replay(replay)).await?;
         let has_records = !records.is_empty();
         if self.is_copied {
-            // The end of the WAL may be missing without a trace, and others may have copies of it.
+            // The WAL gets a new name, because its last records may have been lost without a trace, and other nodes may have
+            // copies of them under the old name.
             self.rename_log(&name);
             *self.replayed.lock() = has_records.then(|| ReplayedLog { name: name.clone(), records });
         }
@@ -282,7 +285,8 @@ impl Engine {
         let mut phase = self.phase();
         let reading = async {
             while !self.catalogue.is_read() {
-                // An outline will not do here, because running queries rely on a state that has all blocks to keep them.
+                // The whole catalogue is read, and not an outline, because running queries rely on a complete state staying
+                // complete.
                 match self.bucket.unless_away(self.catalogue.open()).await {
                     Err(error) if error.kind() == base::ErrorKind::Invalid => return Err(error),
                     Err(error) if self.bucket.outage().is_none() => {

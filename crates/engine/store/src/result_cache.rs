@@ -43,7 +43,7 @@ impl ResultKey {
     /// Key for `selection`, which counts rows in a time grid, over `blocks`.
     pub fn new(selection: &Selection, blocks: &[Arc<BlockMeta>]) -> Self {
         let mut reduction = selection.reduction.as_deref().cloned().unwrap_or_default();
-        // Any boundary stands for the whole grid.
+        // The edge is normalized, because any boundary of a grid describes the same grid.
         reduction.grid = reduction.grid.map(|TimeGrid { edge_ns, width_ns }| TimeGrid {
             edge_ns: edge_ns.checked_rem_euclid(width_ns).unwrap_or(edge_ns),
             width_ns,
@@ -76,7 +76,7 @@ impl ResultKey {
                 format!("{} {needles:?}", filter.negated)
             }
             Predicate::Metadata(condition) => matcher(condition),
-            // Compiled expressions are only in the other two.
+            // Only the two variants above hold compiled regular expressions, so the others can use their `Debug` form.
             other => format!("{other:?}"),
         };
         let matchers: Vec<String> = self.matchers.iter().map(matcher).collect();

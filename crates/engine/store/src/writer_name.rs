@@ -36,11 +36,12 @@ pub fn load_or_create(dir: &Path, is_new: bool) -> Result<String> {
             Err(e) => return Err(failed(e)),
         }
     }
-    // An old name must not meet the positions of a new log. Without it, the next start gives another name and replays the whole log.
+    // The old name is removed first, so that it is never used with the positions of a new log. If the new name cannot be
+    // written, the next start creates another one and replays the whole log.
     remove(dir).map_err(failed)?;
     let name = format!("{:032x}", rand::random::<u128>());
     match write(dir, &name) {
-        // Once the node runs, it makes space by writing its rows to blocks.
+        // A full disk does not stop the start: once the node runs, it frees space by flushing its rows to blocks.
         Err(error) if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) => {
             tracing::warn!(%error, "cannot keep the name of the write-ahead log in {}", dir.display());
         }

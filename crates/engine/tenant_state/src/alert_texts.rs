@@ -71,8 +71,8 @@ impl AlertEraser {
         Labels::from_pairs(self.labels.iter().map(shown))
     }
 
-    /// The `annotations` without deleted values. Quotes go after any request, because they lack the labels of their rows, and may be
-    /// a part of a line. The annotations with the `plain` names come from the rule, and stay.
+    /// Returns `annotations` without deleted values. Any delete request removes all quotes, because a quote lacks the labels of
+    /// its row, and may be only a part of a line. The annotations with the `plain` names come from the rule, and stay.
     pub fn annotations(&self, annotations: &Labels, plain: &[String]) -> Labels {
         map_values(without_quotes(&self.labels, annotations, DELETED).iter(), |name, text| {
             if plain.iter().any(|one| one == name) { text.to_owned() } else { self.text(text) }
@@ -102,7 +102,7 @@ impl AlertEraser {
 
     fn replace_values(&self, text: &str) -> String {
         let mut values: Vec<&str> = self.deleted.iter().map(|(_, value)| value).collect();
-        // A short value may be a word of a longer one.
+        // Longer values are replaced first, because a short value may be a word of a longer one.
         values.sort_by_key(|value| std::cmp::Reverse(value.len()));
         let mut parts = vec![text];
         for value in values {

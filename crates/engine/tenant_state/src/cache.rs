@@ -25,7 +25,7 @@ impl<F: Fn(&Tenant) + Send + Sync> Holder for Cache<F> {
         Box::pin(ready(match self.kind.declaration().on_deletion {
             OnDeletion::HasNoData | OnDeletion::Kept(_) => Ok(()),
             OnDeletion::Cleared => {
-                // Later entries come from the remaining rows.
+                // Clearing the cache once is enough, because later entries are computed without the hidden rows.
                 if erasure.stage == ErasureStage::Hidden {
                     (self.clear)(erasure.tenant());
                 }

@@ -208,7 +208,8 @@ impl Collection {
                 self.read_newest(&sources).await
             };
             match read {
-                // Without a newer version, nobody has had a reason to delete it.
+                // An object is only deleted after a newer version was written. The newest version has not changed since the
+                // last attempt, so the object is lost.
                 Err(error)
                     if error.kind() == ErrorKind::Missing && failed_version == Some(sources.newest()) =>
                 {
@@ -348,7 +349,8 @@ impl Collection {
     async fn append(&mut self, journal: JournalPosition, changes: &[Record]) -> Result<bool> {
         let entry =
             documents::encode(Format::Journal, &journal::encode_change(journal.snapshot_version, changes));
-        // A writer that is far behind can create a version again that was deleted. The snapshot is deleted first, so it tells.
+        // A writer that is far behind can create a version again that was already deleted. The journal's snapshot is deleted
+        // before its changes, so a missing snapshot reveals this case.
         if !self.documents.create(&self.name, self.version + 1, entry.clone()).await?
             || !self.documents.has_version(&self.name, journal.snapshot_version).await?
         {

@@ -164,7 +164,7 @@ impl Documents {
             let stored = stored.entry(name).or_default();
             if stored.lacks(&kept) {
                 self.part.has_losses.store(true, Ordering::Relaxed);
-                // The listing may also be an earlier one that was repeated.
+                // The objects may only seem lost because the listing came from the cache, so the next one reads the bucket.
                 self.bucket.forget_listings();
                 *stored = kept;
             }
@@ -214,8 +214,9 @@ impl Documents {
         if !self.create(name, version + 1, object.clone()).await? {
             return Ok(false);
         }
-        // A writer that is far behind can create a version again that was deleted. Nobody would ever read it. A version is deleted
-        // only when the second one after it exists, so without that one the write counts.
+        // A writer that is far behind can create a version again that was already deleted, and nobody would ever read it. A
+        // version is deleted only when the version two above it exists. So the write counts unless the bucket has such a
+        // version.
         let stored = self.while_writable(name, Box::pin(self.stored_versions(name))).await?;
         if stored.last().is_some_and(|newest| *newest > version + 2) {
             return Ok(false);
@@ -231,7 +232,7 @@ impl Documents {
 
     /// Creates the object of `version`, unless it exists.
     pub(crate) async fn create(&self, name: &str, version: u64, object: Bytes) -> Result<bool> {
-        // A caller that stops waiting must not leave a version behind of which no other node learns.
+        // The write runs in its own task, so that a cancelled caller cannot leave behind a version that was never announced.
         let (documents, name) = (self.clone(), name.to_owned());
         let write = async move { documents.create_and_announce(&name, version, object).await };
         let written = task::spawn_job("document_write", write).await;
@@ -241,7 +242,8 @@ impl Documents {
     async fn create_and_announce(&self, name: &str, version: u64, object: Bytes) -> Result<bool> {
         let key = object_name(name, version);
         let created = self.while_writable(name, self.bucket.create_unless_taken(&key, object)).await;
-        // After an error it may exist, and after a lost race this process has an outdated listing.
+        // The change is announced whatever the result: after an error the version may exist, and after a lost race this process
+        // has an outdated listing.
         match self.usage {
             DocumentUsage::Followed | DocumentUsage::Urgent => self.bucket.announce_change().await,
             DocumentUsage::Bulky => self.bucket.announce_later(),
@@ -286,8 +288,8 @@ impl Documents {
         self.bucket.clock().now_ns()
     }
 
-    /// Deletes ascending `versions`. The writers of a journal rely on its snapshot going before its changes. The snapshot is the
-    /// second version, after the one that stayed for readers.
+    /// Deletes `versions`, which ascend. The writers of a journal rely on its snapshot being deleted before its changes, so the
+    /// first two versions are deleted one after the other: the version that was kept for readers, and then the snapshot.
     async fn delete_versions(&self, name: &str, versions: &[u64]) -> Result<()> {
         let delete = |version: u64| async move { self.bucket.delete(&object_name(name, version)).await };
         let (first, rest) = versions.split_at(versions.len().min(2));

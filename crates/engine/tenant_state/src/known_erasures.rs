@@ -148,7 +148,7 @@ impl Erasures {
         self.named_values().any(|values| values.filters_apply_to(labels.as_ref()) && values.covers_text(text))
     }
 
-    /// The values of the requests for recent rows. The labels of a present alert come from no older ones.
+    /// Returns the values of the requests that delete recent rows. A current alert cannot have got its labels from older rows.
     fn named_values(&self) -> impl Iterator<Item = &dyn DeletedValues> {
         let is_recent =
             |one: &&Erasure| one.rows.range().end_ns.saturating_add(RULE_WINDOW_MAX_NS) > one.created_ns;
@@ -169,7 +169,8 @@ impl Erasures {
         names
     }
 
-    /// `reading` in a form that makes all nodes apply these requests, also one that learned of them before it began.
+    /// Returns `reading` in a form that makes all nodes apply these requests, even a node that learned of them before the
+    /// reading began.
     pub fn outdate(&self, reading: &Reading) -> Reading {
         let before_ns = self.0.iter().map(|erasure| erasure.created_ns.saturating_sub(1));
         Reading { time_ns: 0, known_ns: before_ns.fold(reading.known_ns, i64::min), ..reading.clone() }

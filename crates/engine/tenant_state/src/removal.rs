@@ -52,7 +52,7 @@ impl Documents {
             }
         };
         let had_content = match self.update(name, replace).await {
-            // A damaged document has data too.
+            // A damaged document may still hold data of the tenant, so it is replaced without being read.
             Err(error) if error.kind() == ErrorKind::Corrupt => {
                 self.change(
                     name,

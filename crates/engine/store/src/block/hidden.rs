@@ -10,12 +10,12 @@ use page::{CountTable, HiddenRows, Page, ScanRequest};
 use parking_lot::Mutex;
 use std::sync::{Arc, OnceLock};
 
-/// The hidden rows of a page, and the counts of the others.
+/// The hidden rows of a page, and the counts of its visible rows.
 #[derive(Debug)]
 pub struct HiddenPage {
     /// At least one row.
     pub rows: Arc<HiddenRows>,
-    /// Counts without these rows, computed at first use; `None` if those of the page are wrong.
+    /// Counts without the hidden rows, computed at first use; `None` if the stored counts of the page are wrong.
     pub(super) counts: OnceLock<Option<CountTable>>,
     pub(super) grouped_counts: Mutex<Vec<Arc<GroupedCounts>>>,
     held_bytes: u64,
@@ -34,14 +34,15 @@ impl HiddenPage {
 pub struct PageVerdict {
     /// Deletions that the page was searched for, ascending.
     pub searched: Arc<[DeletionId]>,
-    /// The searched deletions that have rows in it.
+    /// The searched deletions that have rows in the page.
     pub matched: Vec<DeletionId>,
-    /// The rows of all these.
+    /// The rows that the `matched` deletions hide.
     pub hidden: Option<Arc<HiddenPage>>,
 }
 
 impl PageVerdict {
-    /// Whether all hidden rows belong to the deletions `ids`, which ascend. That ends when a request is cancelled.
+    /// Whether all hidden rows belong to the deletions `ids`, which ascend. This becomes false when a request that hides rows
+    /// of the page is cancelled.
     pub fn hides_only_for(&self, ids: &[DeletionId]) -> bool {
         *self.searched == *ids || self.matched.iter().all(|id| ids.binary_search(id).is_ok())
     }
@@ -70,7 +71,7 @@ pub struct HiddenPages {
 }
 
 impl HiddenPages {
-    /// Whether the hidden rows of `page` are known. Nothing of a page may be returned or counted before.
+    /// Whether the hidden rows of `page` are known. Until they are, no row of the page may be returned or counted.
     pub fn knows(&self, page: u32) -> bool {
         let is_complete = |verdict: &PageVerdict| {
             verdict.searched == self.ids
@@ -84,7 +85,8 @@ impl HiddenPages {
         self.verdicts.get(page as usize)?.hidden.as_deref()
     }
 
-    /// Removes the runs from `plan` of which all rows are hidden. Returns whether the page may be read, and has any left.
+    /// Removes the runs from `plan` whose rows are all hidden. Returns whether the hidden rows of the page are known and the
+    /// plan still has runs.
     pub fn keep_visible_runs(&self, plan: &mut PagePlan) -> bool {
         let Some(hidden) = self.of(plan.page) else { return self.knows(plan.page) };
         plan.runs.retain(|run| !hidden.rows.hides_run(run.position));

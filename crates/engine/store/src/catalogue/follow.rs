@@ -79,7 +79,8 @@ impl Catalogue {
             }
             log.mark = mark;
             if is_alone && self.state().sequence != known {
-                // An older program that has restored blocks may have restored requests to delete their rows, too.
+                // A restore by an older release may have added these blocks. It may also have restored delete requests for
+                // their rows, without announcing them.
                 self.bucket.forget_listings();
             }
             Ok(())
@@ -110,7 +111,7 @@ impl Catalogue {
     /// Creates the entry called `name` unless it exists, and makes the other nodes look for it.
     pub(super) async fn put_entry(&self, name: &str, bytes: Bytes) -> Result<bool> {
         let created = self.bucket.create(name, bytes).await;
-        // After an error it may exist.
+        // The change is counted even after an error, because the entry may have been created.
         self.bucket.count_change(name);
         created
     }
@@ -232,7 +233,8 @@ impl Catalogue {
     }
 
     async fn accept_from_other(&self, entry: &LogObject) {
-        // A restore has written the requests to delete its rows before its blocks, and they must not count a minute later.
+        // The entry may come from a restore, which writes the delete requests for its rows before its blocks. Dropping the
+        // cached change mark makes these requests apply now, and not up to a minute later.
         self.bucket.expire_mark();
         self.accept(entry).await;
     }

@@ -92,7 +92,7 @@ impl BesideLostParts {
             max_ns: parts().map(|part| part.max_ns).max()?,
             received_min_ns: min_ns.min(now_ns),
             received_max_ns: now_ns,
-            // A read of no bytes would succeed without the object.
+            // The sizes are not 0, because a read of no bytes would succeed although the object is missing.
             rows: 1,
             streams: 1,
             raw_bytes: 1,
@@ -105,7 +105,8 @@ impl BesideLostParts {
 }
 
 impl Catalogue {
-    /// Reads what is left of a damaged log. Nothing is if it has other damage than in parts, or ends before `known`.
+    /// Reads the remains of a log with damaged parts. The result is empty if the log has any other damage, or ends before the
+    /// entry `known`.
     pub(super) async fn read_beside_lost_parts(
         &self,
         loaded: &LoadedLog,

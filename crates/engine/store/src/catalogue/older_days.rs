@@ -333,7 +333,8 @@ impl Catalogue {
         anchor: Option<Anchor>,
         known: Option<Arc<Snapshot>>,
     ) -> Result<Option<Arc<Snapshot>>> {
-        // A snapshot without parts is large, and would be read twice.
+        // If the bucket has no parts, the snapshot has all blocks itself. It is large, and would be read here and again with
+        // the whole log.
         if known.is_none() && self.list_parts().await?.is_empty() {
             return Ok(None);
         }
@@ -428,7 +429,8 @@ impl Catalogue {
             return Ok(());
         }
         if self.build_view(None, is_large).await?.is_none() {
-            // The view would grow with each entry. The next query of older blocks reads the whole log.
+            // The view is dropped, because it would otherwise grow with each entry. The next query of older blocks reads the
+            // whole log.
             self.older.cache.lock().view = None;
             return Ok(());
         }

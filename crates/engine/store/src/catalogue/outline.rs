@@ -155,7 +155,7 @@ impl Catalogue {
             let mut loaded = self.load_log().await?;
             let mut log = self.log.lock().await;
             let now_ns = self.clock.now_ns();
-            // Rows have left the heads for blocks of the entries that were committed meanwhile.
+            // Entries that were committed during the load must be applied too, because their rows have already left the heads.
             loop {
                 let next = loaded.state.sequence + 1;
                 let Some(read) = unless_missing(self.read_whole_entry(next).await).transpose() else { break };

@@ -83,7 +83,8 @@ pub(super) struct StoredDays(BTreeMap<String, Arc<StoredDay>>);
 
 #[derive(Debug, Default)]
 struct StoredDay {
-    /// The blocks that the parts have. A day that is changed gets another address, and none is used again while it is listed here.
+    /// The in-memory days whose blocks the parts have, compared by address. A changed day gets another address, and the weak
+    /// references keep an old address from being reused.
     sources: Vec<Weak<Day>>,
     parts: Vec<PartMeta>,
 }
@@ -315,7 +316,8 @@ impl Catalogue {
         while let Some((part, blocks)) = parts.next().await {
             let blocks = match blocks {
                 Err(error) if matches!(error.kind(), ErrorKind::Missing | ErrorKind::Corrupt) => {
-                    // Nothing is lost if a newer snapshot has replaced the object meanwhile.
+                    // This fails as missing if a newer snapshot has replaced the object meanwhile, in which case no part is
+                    // lost.
                     self.bucket.size(&object_name(self.signal, sequence, kind)).await?;
                     let name = self.part_name(&part);
                     unreadable.insert(name.clone());
@@ -346,7 +348,7 @@ impl Catalogue {
         let (mut parts, mut unreadable) = (self.read_parts(parts), Vec::new());
         while let Some((part, blocks)) = parts.next().await {
             match blocks {
-                // The positions in the parts of different writers do not fit together.
+                // The blocks get new positions, because the positions in the parts of different writers are not comparable.
                 Ok(blocks) => {
                     let added = blocks.iter().map(|block| (*block.meta).clone()).collect();
                     remains.apply(0, &Change { added, ..Change::default() });

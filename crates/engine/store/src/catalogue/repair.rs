@@ -50,7 +50,7 @@ impl Catalogue {
         Box::pin(async move {
             let mut log = self.log.lock().await;
             self.catch_up(&mut log).await?;
-            // A stale state does not vouch for blocks whose objects are missing.
+            // The state is marked as stale, so that the repair does not keep blocks whose objects are missing.
             (log.read_ns, log.watched_ns) = (None, None);
             let loaded = LoadedLog { is_damaged: true, ..self.load_log().await? };
             self.repair(&mut log, &loaded, true).await?;
@@ -78,7 +78,8 @@ impl Catalogue {
             if log.is_opening && loaded.state.sequence == 0 {
                 loaded.is_damaged = !self.listed_blocks().await?.is_empty();
             }
-            // Blocks of entries that nobody remembers must be searched for, also when a snapshot has repaired the log.
+            // After damage, the bucket must be searched for the blocks of lost entries that no process remembers, even if
+            // putting back a snapshot repairs the log.
             let mut lacks_entries = loaded.is_damaged;
             if loaded.is_damaged && self.put_back_snapshot(log, &loaded).await? {
                 loaded = self.load_log().await?;

@@ -77,8 +77,8 @@ impl State {
         let mut added: BTreeMap<&Tenant, Vec<&BlockMeta>> = BTreeMap::new();
         change.added.iter().for_each(|meta| added.entry(&meta.tenant).or_default().push(meta));
         for (tenant, metas) in added {
-            // An entry after a rebuild may add a block that the rebuild has already found, and one after its samples were
-            // downsampled says so.
+            // An added block may be listed already: a rebuild may have found it before its entry, and downsampling adds a block
+            // again to record that it is done.
             let replaced = change.removed.iter().map(|tombstone| tombstone.name.as_str());
             Arc::make_mut(self.blocks.entry(tenant.clone()).or_default()).add(&metas, replaced);
         }

@@ -128,7 +128,8 @@ impl Catalogue {
             if change == Change::default() && !loaded.is_damaged {
                 return Ok(None);
             }
-            // One change would put all new blocks in the place of a removed one.
+            // Additions and removals are applied separately, because a single change would put all new blocks at the position
+            // of a removed block.
             let removed = std::mem::take(&mut change.removed);
             log.apply(0, &change);
             log.apply(0, &Change { removed, ..Change::default() });

@@ -112,7 +112,8 @@ impl Engine {
     async fn encode_block(&self, meta: &Arc<BlockMeta>, mode: CompactionMode) -> Result<bool, MergeError> {
         // Held during compaction as well, so that only one store at a time needs the memory for it.
         let _turn = self.unmergeable_blocks.lock().await;
-        // A change of the other fields must not be undone, so a block that has one waits for the next round.
+        // If the block's entry in the catalogue has changed meanwhile, the block waits for the next round, because committing
+        // the old `meta` would undo that change.
         let is_unchanged = |state: &State| {
             let listed = state.blocks_of(&meta.tenant).and_then(|blocks| blocks.get(&meta.name));
             listed.is_some_and(|listed| listed.meta == *meta)

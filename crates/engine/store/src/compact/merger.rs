@@ -105,7 +105,8 @@ impl Merger {
     /// # Errors
     /// [`base::ErrorKind::Limit`] when the budget is spent.
     pub fn new(mut target: MergeTarget, inputs: Vec<BlockCursor>, budget: &ByteBudget) -> Result<Self> {
-        // Sorting such rows by stream would read all pages for each stream, and older releases cannot read them now either.
+        // The output keeps time slices. Sorting such an input by stream would read all its pages for each stream, and older
+        // releases cannot read the input either.
         if inputs.iter().any(|input| input.block.layout() == Layout::TimeSlices) {
             target.options.layout = Layout::TimeSlices;
         }

@@ -147,9 +147,9 @@ fn whole_days(min_ns: i64, max_ns: i64) -> TimeRange {
     TimeRange::new(start_ns, end_ns)
 }
 
-/// Gives a block a name without a tombstone. A server may delete an object with a tombstone at any moment, whatever the catalogue says
-/// by then. The name is a hash of the content, and of the receive times the first has the least meaning. Later rewrites inherit it, so
-/// they do not return to the old name either.
+/// Gives a block a name that has no tombstone, because a server may delete an object with a tombstone at any moment, whatever
+/// the catalogue says by then. The name is a hash of the content, so this changes `received_min_ns`, the receive time that
+/// matters least. Later rewrites inherit the new value, so they do not return to the old name either.
 fn avoid_tombstones(state: &State, mut meta: BlockMeta, mut bytes: Bytes) -> Result<(BlockMeta, Bytes)> {
     while state.has_tombstone(&meta.name) {
         meta.received_min_ns = meta.received_min_ns.wrapping_sub(1);
@@ -311,7 +311,8 @@ impl<'a> Run<'a> {
         let conflicts = self.find_conflicts(meta, &bytes, plan).await?;
         if !has_its_hash(meta, &bytes) {
             put.outcome.lost.push(meta.clone());
-            // A new name would hide the damage.
+            // A damaged block is skipped if it would have to be rewritten or renamed, because a name with the new hash would
+            // hide the damage.
             if conflicts.is_some() || state.has_tombstone(&meta.name) {
                 return Ok(put);
             }

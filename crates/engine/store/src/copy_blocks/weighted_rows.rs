@@ -166,7 +166,8 @@ impl StoredWeights {
             let Some(stored) = self.probabilities.get(&(*window, part.service)) else { return false };
             let least = stored.first().copied().map_or(0.0, f64::from_bits);
             let may_be_sampled = part.has_twin || part.traces.len() as f64 * least < EXPECTED_TWINS_MIN;
-            // The spans that the storage lacks of the same sample were deleted.
+            // If the backup and the storage have the same sample, any spans that the storage lacks were deleted, and not
+            // removed by the sampler.
             let is_same_sample =
                 spans.sampled_windows.contains(window) && part.probabilities.is_subset(stored);
             may_be_sampled && !is_listed && !is_same_sample
@@ -230,7 +231,8 @@ impl Overlap for WeightOverlap {
         let is_represented = |span: &RowFacts| self.represented.contains(&(span.window, stream));
         let mut represented: Vec<bool> =
             spans.iter().map(|span| span.as_ref().is_some_and(is_represented)).collect();
-        // A request has removed the weighted spans that stood for the spans that it matches, so these return.
+        // Once a delete request has been applied, it has also removed the weighted spans that stood for the spans it matches.
+        // These spans have no conflict any more, and are restored.
         let has_candidates = represented.contains(&true);
         for (number, deletion) in stored.deletions.iter().enumerate().filter(|_| has_candidates) {
             for at in removed_by(&**deletion, labels, rows) {

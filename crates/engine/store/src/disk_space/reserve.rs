@@ -31,7 +31,8 @@ pub fn margin_bytes(space: DiskSpace) -> u64 {
 impl Engine {
     /// The present size of the reserve on a disk with `space`.
     pub(super) fn reserve_bytes(&self, space: DiskSpace) -> u64 {
-        // Both bound the size of the blocks. Series take many times as much memory as their records.
+        // The memory of the heads and the size of the WAL both bound the size of the next blocks. The smaller bound is used,
+        // because series take many times as much memory as their WAL records.
         let wal_bytes: u64 =
             Signal::ALL.iter().map(|signal| self.block_disk.wal_bytes[*signal].load(Relaxed)).sum();
         margin_bytes(space) + self.head_budget.used_bytes().min(BLOCK_BYTES_PER_WAL_BYTE * wal_bytes)

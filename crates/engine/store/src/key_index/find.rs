@@ -22,7 +22,8 @@ const KEYS_MAX: usize = 4096;
 const KEYS_PER_BLOCK: usize = 16;
 /// The same for blocks whose tails have the keys of their rows.
 const KEYS_PER_SUMMARIZED_BLOCK: usize = 4;
-/// Keys of an alternative that are looked up first. The others follow if more blocks than this are left.
+/// Number of keys of each alternative that are looked up first. The remaining keys are looked up only if more than this number
+/// of blocks are left.
 const FIRST_KEYS: usize = 3;
 /// Keys that are looked up in an index at the same time.
 const PARALLEL_KEYS: usize = 64;

@@ -145,7 +145,7 @@ impl Engine {
             let is_busy = mode == CompactionMode::Background && small_indexes >= BUSY_INDEXES;
             let is_busy = slot.is_busy.fetch_or(is_busy, Relaxed) || is_busy;
             let mut new = self.blocks_to_index(&work).await?.into_iter();
-            // Otherwise they are merged together with the index of the new blocks.
+            // If blocks are about to be indexed, the small indexes are instead merged together with the new index below.
             if is_busy || new.len() == 0 {
                 self.merge_by_size(&mut work, SMALL, &mut unused).await?;
             }

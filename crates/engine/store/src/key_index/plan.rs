@@ -68,13 +68,15 @@ fn group_len(sorted: &[IndexSize], is_smallest: bool, policy: MergePolicy) -> Op
         total = total.saturating_add(largest.bytes);
         let is_last = count == sorted.len();
         let is_tier = total / TIER_RATIO >= largest.bytes;
-        // The group cannot grow, and the others have half the size of the largest in the mean.
+        // The group has reached its maximum length, and the mean size of its other indexes is at least half the size of the
+        // largest.
         let is_full =
             count == count_max && !is_last && others / (count as u64 - 1).max(1) >= largest.bytes / 2;
         let has_rested =
             largest.age_ns.unsigned_abs() / SECOND_NS as u64 >= largest.bytes / REST_BYTES_PER_SECOND;
         let is_early = (has_rested || policy.is_forced) && largest.bytes <= others.saturating_mul(SIZE_RATIO);
-        // Beside the largest index there is only one other, as long as that is a single part. A lookup then takes two requests.
+        // All indexes but the largest are merged into one, as long as the result fits into a single part. A lookup then takes
+        // two requests.
         let is_cheap =
             if policy.is_forced { total <= FORCED_BYTES_MAX } else { !is_last && total <= PART_BYTES_MAX };
         if count >= 2 && (is_tier || is_full || is_smallest && (is_early || is_cheap)) {

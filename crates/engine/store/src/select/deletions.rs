@@ -41,7 +41,8 @@ impl ScanDeletions {
         }
     }
 
-    /// A request has the heads flushed, and spares later rows. So it concerns a head only for a moment, and nothing is remembered.
+    /// Returns the deletions for a head, which are all applied by content. A delete request flushes the heads and spares later
+    /// rows, so it concerns a head only for a moment, and the positions of its rows are not worth caching.
     pub fn of_head(&self, head: &Head) -> SourceDeletions {
         SourceDeletions {
             by_position: None,

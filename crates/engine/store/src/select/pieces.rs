@@ -161,7 +161,7 @@ async fn count(
         let state = engine.known_state_of(&selection.tenant, selection.range)?;
         Some(ResultKey::new(&selection, &state.blocks(&selection.tenant, selection.range)))
     };
-    // No other query has the same hint, and its values must not outlive their query.
+    // A result with a hint is not cached: no other query has the same hint, and the hint's values must not outlive their query.
     let is_cacheable = engine.config.query_range.cache_results && is_stored && !has_hint;
     let known_key = if is_cacheable { key() } else { None };
     if let Some(counted) = known_key.as_ref().and_then(|key| engine.result_cache.get(key)) {

@@ -148,7 +148,7 @@ pub async fn plan_block(
         engine.block_cache.search_regions(&block, range, &plan.request, stats, &round_trips).await.map(Some)
     };
     let (counts, filters) = match futures_util::future::try_join(read_counts, read_filters).await {
-        // Both only save work, and the pages may be cached.
+        // The query continues without counts and filters: they only save work, and the pages may be cached.
         Err(error) if engine.bucket.is_outage(&error) => (Vec::new(), None),
         read => read?,
     };
@@ -315,7 +315,7 @@ impl BlockPlan {
         let bytes_max = match (self.is_selective(), plan.is_limited) {
             (true, _) => SELECTIVE_TASK_BYTES,
             (false, true) if self.block.layout() == Layout::TimeSlices => LIMITED_TASK_BYTES,
-            // Each page may be the last one that is needed.
+            // Each page gets its own task, because any page may be the last one that the query needs.
             (false, true) => 0,
             (false, false) if plan.request.returns_floats() => FLOAT_TASK_BYTES,
             (false, false) => TASK_BYTES,

@@ -265,9 +265,10 @@ impl Scan {
             }
             let is_blocked = self.unopened.last().is_some_and(|block| is_required(block.near))
                 || self.opening.values().any(|near| is_required(*near));
-            // A task beyond those of all threads would only hold its rows longer.
+            // A further task would have to wait for a thread, and would only hold its rows in memory longer.
             let computes_enough = self.computing.len() > self.engine.pool.threads();
-            // Rows behind a slow task wait for it, so the client cannot say that it has enough.
+            // A limited selection must not run far ahead of a slow task. Later rows wait for that task, so the client cannot
+            // stop the scan when it has enough.
             let is_slow = |number: &u64| self.next_number - number >= 2 * self.parallel_tasks_max as u64;
             let is_far_ahead = self.plan.is_limited && self.running.keys().next().is_some_and(is_slow);
             let is_busy = self.running.len() >= self.parallel_tasks || computes_enough || is_far_ahead;

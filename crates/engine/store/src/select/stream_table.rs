@@ -72,7 +72,7 @@ impl StreamTable {
         self.run_count > self.run_count_max
     }
 
-    /// Adds up runs by the shortest period that leaves room for as many again.
+    /// Adds up runs by the shortest period that brings their number down to half of the maximum, or else by the longest period.
     pub fn add_up_runs(&mut self) {
         self.periods = self.periods.max(1);
         self.add_up_by_period();

@@ -100,7 +100,7 @@ fn is_worth_sending(predicate: &Predicate) -> bool {
 /// instead.
 pub fn counts_only(selection: &Selection) -> bool {
     let has_grid = selection.reduction.as_ref().is_some_and(|reduction| reduction.grid.is_some());
-    // This node tests the keys of their rows, and a hash has none.
+    // This node tests key predicates on the rows of other nodes, which needs their bodies and not hashes.
     let tests_keys = selection.predicates.iter().any(|predicate| matches!(predicate, Predicate::Keys(_)));
     has_grid && !selection.projection.body && !tests_keys
 }
@@ -120,7 +120,8 @@ async fn run_with_peers(
     let mut has_all_rows = content == HeadContent::MatchingRows && selection.row_limit.is_none();
     loop {
         let part = reader.read().await?;
-        // Other nodes know no deletions. Their rows are rarely old enough for one, but then hashes or the first few are not enough.
+        // Other nodes do not apply deletions. A deletion rarely concerns their rows, but if it does, hashes or a limited number
+        // of rows are not enough, so the complete rows are read again.
         if !has_all_rows && part.batches.iter().any(|batch| is_concerned(batch, &deletions)) {
             let all = read_peers(&engine, &Selection { range: rest, ..selection.clone() }.complete())?;
             reader = all

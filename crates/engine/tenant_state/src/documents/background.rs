@@ -138,7 +138,8 @@ async fn keep_announcing(bucket: &Bucket) {
 impl Documents {
     async fn keep_part(self) {
         let Some(copy) = self.copy() else { return };
-        // A node whose copy is new or old cannot notice every loss. This makes the others look.
+        // A node whose local copy is empty or outdated cannot notice every loss, so the other nodes are asked to compare their
+        // copies.
         self.bucket.ask_others_later();
         let mut last: Option<Round> = None;
         loop {
@@ -232,21 +233,22 @@ impl Documents {
             .collect();
         let synchronize = |(name, version): (String, u64)| async move {
             match self.synchronize(&name).await {
-                // Its readers report it, and it must not keep the other documents from being used.
+                // A damaged document must not keep the other documents from being used. Its readers report the damage.
                 Err(error) if error.kind() == ErrorKind::Corrupt => {
                     copy.keep_unreadable(&name, version).await
                 }
                 result => result,
             }
         };
-        // A full disk ends the round only after all losses are put back, and all replaced contents are gone.
+        // All changed documents are tried before an error ends the round, so that even on a full disk all lost objects are put
+        // back and all replaced contents are removed from the copy.
         let results: Vec<_> =
             stream::iter(changed).map(synchronize).buffer_unordered(DOCUMENTS_AT_ONCE).collect().await;
         results.into_iter().collect::<Result<()>>()?;
         let _ = self.part.synchronized_ns.set(self.now_ns());
         stream::iter(new).map(synchronize).buffer_unordered(DOCUMENTS_AT_ONCE).try_collect::<()>().await?;
         copy.set_complete(discards).await?;
-        // A mark that stays does no harm.
+        // A repair mark that cannot be deleted does no harm.
         let _ = self.bucket.unless_away(Box::pin(self.delete_repair_marks(&stored))).await;
         Ok(())
     }

@@ -10,7 +10,7 @@ use futures_util::future::BoxFuture;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// Time between two questions whether the bucket has changed. Most need no request.
+/// Time between two checks whether the bucket has changed. Most checks need no request.
 const TICK: Duration = Duration::from_millis(500);
 
 /// Time after which a refresh that has failed is repeated.
@@ -28,7 +28,8 @@ impl Documents {
                 let began_ns = self.now_ns();
                 let is_retry = failed_at.is_some_and(|at| at.elapsed() >= RETRY_PAUSE);
                 if self.bucket.may_have_changed(&mut cursor).await || is_retry {
-                    // Owners also act on the end of an outage, after which the same versions are current.
+                    // The state includes whether reads come from the bucket, because owners also refresh at the end of an
+                    // outage, even if no version has changed.
                     let listed =
                         self.watched_versions("").await.ok().map(|all| (all, self.check_current().is_ok()));
                     if listed.is_none() || listed != known || failed_at.is_some() {

@@ -146,7 +146,7 @@ impl Documents {
             is_complete |= matches!(kept, Ok(true));
             outcome = outcome.and(kept.map(drop));
         }
-        // This comes last, because it lets readers take the copy for all there is.
+        // This comes last, because from then on readers assume that a document which the copy lacks does not exist.
         if is_complete {
             copy.set_complete(discards).await?;
         }

@@ -72,7 +72,8 @@ impl<'a> Sources<'a> {
             Some(copy) if stored.is_none() && (kept.is_some() || self.stored.sizes.is_empty()) => {
                 return self.get_from(copy, version).await;
             }
-            // The bucket decides on the content of the newest version, which also exposes a copy with another history.
+            // Only older versions are read from the local copy. The newest one comes from the bucket, which also exposes a copy
+            // with a different history.
             Some(copy) if kept.is_some() && stored == kept && version < self.newest() => {
                 if let Ok(found) = self.get_from(copy, version).await {
                     return Ok(found);
