@@ -38,7 +38,7 @@ pub struct Backend {
     pub directory: Option<PathBuf>,
     /// Meaning of status 409.
     pub conflicts: Conflicts,
-    /// `None` for storage that never demands checksums.
+    /// Uploads with checksums. `None` for storage that never demands them.
     pub checksums: Option<Arc<ChecksumUploads>>,
 }
 

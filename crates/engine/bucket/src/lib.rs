@@ -91,7 +91,7 @@ struct Inner {
     format_gate: formats::FormatGate,
     local_copy: OnceLock<Bucket>,
     repairs: RepairLog,
-    /// By the name of their signal.
+    /// Lost blocks by the name of their signal.
     lost_blocks: parking_lot::Mutex<BTreeMap<String, LostBlocks>>,
     write_failures: write_failures::WriteFailures,
     peer_caches: OnceLock<Arc<dyn PeerCaches>>,

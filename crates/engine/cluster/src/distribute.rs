@@ -151,7 +151,7 @@ impl Inner {
                 let ack = self.send_part(push, &leader, part.batch, passed_over).await?;
                 Ok::<_, Error>((ack, part.positions))
             });
-            // All parts are waited for, also when one fails: the others need not be sent again in vain.
+            // All parts are awaited even if one fails, so that the other parts are not cancelled and sent again in vain.
             let mut rejected = Vec::new();
             for sent in join_all(sent).await {
                 let (ack, positions) = sent?;

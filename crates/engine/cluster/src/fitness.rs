@@ -51,7 +51,7 @@ impl Judge {
             (None, None) => return None,
         };
         let mut withdrawn_roles = view.member(view.own_name())?.member.configured_roles();
-        // Rows and copies on its disk are as safe as before.
+        // An unfit node stays an ingester, because the rows and copies on its disk are as safe as before.
         withdrawn_roles
             .retain(|role| *role != Role::Ingester && fit_peers(view).any(|peer| peer.roles.contains(role)));
         Some(Unfitness { cause: cause.to_owned(), reason, withdrawn_roles })

@@ -262,7 +262,8 @@ impl FormatVersion {
 
     /// Reads the stored version. Stores the first one, a lost one, or the next one after the wait.
     async fn sync(&self) -> Result<()> {
-        // This is read first: a version that a member stores during the listing is not lost.
+        // The known version is read before the listing, so that a version which a member stores during the listing is not
+        // mistaken for a lost one.
         let known = self.state.lock().stored;
         let found = stored::read(&self.bucket).await?;
         self.learn(found);
@@ -276,7 +277,8 @@ impl FormatVersion {
             Some(_) => {}
             None => {
                 let folders = stored::document_folders(&self.bucket).await?;
-                // A node that has started at the same time stores its version before it creates any of these folders.
+                // The version is read again, because the folders may come from a node that has started at the same time. Such a
+                // node stores its version before it creates any of them.
                 self.learn(stored::read(&self.bucket).await?);
                 let stored = self.state.lock().stored;
                 if stored.is_none() {
@@ -292,7 +294,7 @@ impl FormatVersion {
         let mut state = self.state.lock();
         match &result {
             Ok(()) => state.list_at = Instant::now() + LIST_INTERVAL,
-            // Attempts cost no request during an outage, which is in the log already.
+            // During an outage, attempts cost no request and need no pause. The outage has been logged already.
             Err(_) if self.bucket.outage().is_some() => {}
             Err(error) => {
                 let pause = if state.stored.is_some() { RETRY_PAUSE } else { FIRST_RETRY_PAUSE };

@@ -67,7 +67,7 @@ pub struct Handoff {
     disk: Arc<OwnDisk>,
     replicator: Replicator,
     report: Arc<ReportService>,
-    /// In the order of [`model::Signal::ALL`].
+    /// The stores of this node, in the order of [`model::Signal::ALL`].
     stores: [LocalStore; 3],
     health: watch::Sender<Health>,
     progress: Mutex<Progress>,

@@ -21,9 +21,9 @@ const CONFIRM: &str = "`trefoil cluster confirm-loss --all`";
 pub struct Losses {
     /// Directory of the bucket that has lost its content, by node.
     directories: BTreeMap<Arc<str>, String>,
-    /// By the name of their signal.
+    /// Lost blocks by the name of their signal.
     blocks: BTreeMap<String, LostBlocks>,
-    /// Only a server without a cluster has them, so they are never sent.
+    /// Rows that were lost with a disk. Only a server without a cluster has them, so they are never sent to other nodes.
     #[serde(skip)]
     rows: Option<LostRows>,
 }

@@ -299,8 +299,8 @@ impl Membership {
                     known.heartbeat = new.heartbeat;
                     known.heard_ns = known.heard_ns.max(new.heard_ns);
                     known.is_suspect = false;
-                    // A node that has said goodbye still counts its heartbeats until it ends. The heartbeat of a new process says nothing
-                    // about the disk of the one before.
+                    // A new heartbeat ends a release, with two exceptions. A node that is leaving still counts heartbeats until
+                    // it exits, and the heartbeat of a new process says nothing about the disk of the previous process.
                     let is_restart = new.member.incarnation > known.member.incarnation;
                     known.is_released &= known.member.state == State::Leaving || is_restart;
                 }

@@ -72,8 +72,8 @@ impl<S: Append + Select + Recent + Follow + Operate + Copies + 'static> Node<S> 
             Distributor::new(local, transport.clone(), view.clone(), suspects.clone(), pool.clone())
         };
         let distributor = stores.as_ref().map(distributor);
-        // Queries have suspects of their own: it is cheap to avoid a node that is slow to take rows, but to answer for it, others
-        // have to read all its copies.
+        // Queries have their own list of suspects. Avoiding a node that is slow to accept rows is cheap for a push, but for a
+        // query, other nodes would have to read all their copies of its rows.
         let gatherer =
             Gatherer::new(transport.clone(), view.clone(), Suspects::default(), copies, pool.clone());
         let announcements = Announcements::new(members.clone(), disks.clone());

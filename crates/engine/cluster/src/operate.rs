@@ -25,7 +25,7 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(120);
 #[derive(Serialize, Deserialize)]
 struct FlushMessage {
     signal: Signal,
-    /// `None` for all tenants.
+    /// The tenant to flush. `None` for all tenants.
     tenant: Option<Tenant>,
     /// Time until which rows of the tenant are to be stored apart from later ones.
     #[serde(default)]
@@ -138,7 +138,8 @@ impl Operate for OperateAll {
 
     fn delete(&self, deletion: Arc<dyn Deletion>) -> BoxFuture<'_, Result<u64>> {
         Box::pin(async move {
-            // Otherwise an ingester would bring the rows back with its next flush or start.
+            // The logs of all ingesters are erased first. Otherwise an ingester would bring the rows back with its next flush
+            // or start.
             for step in EraseStep::ALL {
                 self.erase_logs(step).await?;
             }

@@ -31,7 +31,7 @@ pub fn is_lack_of_space(error: &Error) -> bool {
 /// The disk of a bucket that is a directory. The stores of a process share it.
 #[derive(Debug)]
 pub struct BlockDisk {
-    /// `None` for an object store.
+    /// Directory of the bucket. `None` for an object store.
     directory: Option<PathBuf>,
     /// Whether the write-ahead logs are on this disk, too.
     pub has_wal: bool,

@@ -25,7 +25,7 @@ pub struct Followers {
 #[derive(Debug)]
 struct Follower {
     tenant: Tenant,
-    /// `None` only wakes the follower, so that it learns of missed batches.
+    /// Queue of batches. An item `None` only wakes the follower, so that it learns of missed batches.
     queue: mpsc::Sender<Option<(Batch, Lease)>>,
     budget: ByteBudget,
     /// Batches that were dropped and not yet reported.

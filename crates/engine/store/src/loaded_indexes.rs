@@ -114,7 +114,7 @@ pub struct KeyIndex {
     pub manifest: Manifest,
     /// Numbers of the blocks, by their names.
     numbers: HashTable<u32>,
-    /// For each class of keys, the numbers of the blocks of which the index lacks them.
+    /// The numbers of the blocks whose keys the index lacks, for each class of keys.
     pub incomplete: [Vec<u32>; 7],
     /// Time of the oldest and of the newest row.
     pub times_ns: (i64, i64),

@@ -29,7 +29,7 @@ pub struct LostBlockList {
 pub struct Findings {
     /// Blocks that may be lost, by name.
     pub suspects: BTreeMap<String, Arc<BlockMeta>>,
-    /// By name.
+    /// Blocks that are known to be lost, by name.
     pub lost: BTreeMap<String, (Arc<BlockMeta>, Fault)>,
     /// Name of the lost block that was checked last.
     cursor: String,
@@ -101,7 +101,7 @@ impl Findings {
         false
     }
 
-    /// `None` if no block is lost.
+    /// Summarizes the lost blocks. Returns `None` if no block is lost.
     pub fn summary(&self) -> Option<LostBlocks> {
         let metas = || self.lost.values().map(|(meta, _)| meta);
         let missing = self.lost.values().filter(|(_, fault)| *fault == Fault::Missing).count();

@@ -42,9 +42,9 @@ pub struct Collection {
     name: String,
     frame: Frame,
     version: u64,
-    /// `None` after an ordinary document was read, which has no keys.
+    /// The known records. `None` after an ordinary document was read, because that has no keys.
     records: Option<Records>,
-    /// `None` unless `version` is part of a journal.
+    /// The position in the journal. `None` unless `version` is part of a journal.
     journal: Option<JournalPosition>,
 }
 

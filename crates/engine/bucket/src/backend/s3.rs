@@ -144,7 +144,7 @@ fn from_environment(config: &S3Config) -> AmazonS3Builder {
 /// URL of an S3 service and the way to address a bucket there.
 #[derive(Debug, PartialEq)]
 struct Endpoint {
-    /// `None` for Amazon S3.
+    /// URL of the service. `None` for Amazon S3.
     url: Option<String>,
     /// Whether the bucket is part of the host name instead of the path.
     is_virtual_hosted: bool,

@@ -73,7 +73,7 @@ impl Bucket {
         }
     }
 
-    /// `None` without a cluster, and for a local directory, which is listed instead.
+    /// Returns the counters of the cluster. `None` without a cluster, and for a local directory, which is listed instead.
     pub(super) fn counters(&self) -> Option<&dyn ChangeCounters> {
         self.inner.changes.counters.get().filter(|_| self.local_directory().is_none()).map(Box::as_ref)
     }

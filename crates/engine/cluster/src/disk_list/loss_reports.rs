@@ -15,7 +15,7 @@ impl DiskList {
 
     /// Reports that rows of `disk` are missing. After a failure, the next call tries again.
     pub(crate) async fn report_loss(&self, disk: &Disk) {
-        // The bucket may have an earlier announcement than the one that gossip has brought.
+        // The report uses the number of the listed announcement, which may be earlier than the one that gossip has brought.
         let listed = self
             .state
             .lock()

@@ -23,7 +23,8 @@ impl ClockVote {
         Self { agreed_offset_ns: offset_ns, is_wrong: false }
     }
 
-    /// Returns how far this node's clock is ahead if it is wrong. That of each peer is `peers_ahead_ns` ahead of it.
+    /// Returns how far this node's clock is ahead, if it is the wrong one. `peers_ahead_ns` has, for each peer, how far the
+    /// peer's clock is ahead of this node's.
     pub fn judge(&mut self, peers_ahead_ns: &[i64], offset_ns: i64) -> Option<i64> {
         let tolerance_ns = if self.is_wrong { RECOVERY_TOLERANCE_NS } else { TOLERANCE_NS };
         let (agreeing, mut dissenting): (Vec<i64>, Vec<i64>) =

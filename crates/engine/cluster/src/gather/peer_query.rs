@@ -26,7 +26,7 @@ const SMALL_CLUSTER: usize = 3;
 #[derive(Clone, Debug)]
 pub struct Target {
     name: Arc<str>,
-    /// `None` for this node.
+    /// Address of the node. `None` for this node.
     address: Option<String>,
     /// Rows that are requested from the node.
     pub source: RecentSource,

@@ -89,7 +89,7 @@ impl Reader {
         let mut due = self.behind();
         while !due.is_empty() {
             self.ask(&due, &mut part).await?;
-            // The answers, and nodes that gave none, may show that copies are needed.
+            // The answers, or the silence of a node, may show that copies have to be read from further nodes.
             let known = self.progress.len();
             let targets = self.peer_query.next_targets();
             self.add(targets);

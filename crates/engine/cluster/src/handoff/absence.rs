@@ -18,7 +18,7 @@ const GONE: Duration = Duration::from_secs(5);
 /// Ingesters that are gone, as one node has seen them.
 #[derive(Debug, Default)]
 pub struct Absences {
-    /// By the id of the disk.
+    /// The absences by the id of the missing disk.
     disks: BTreeMap<Arc<str>, Absence>,
     /// For each log whose writer was seen, the id of the writer's disk.
     writers: BTreeMap<Arc<str>, Arc<str>>,

@@ -13,7 +13,7 @@ pub struct Ledger(Mutex<Records>);
 
 #[derive(Debug, Default)]
 struct Records {
-    /// By log. Records with the same disks are one entry with the position of the last of them.
+    /// The disks with copies, by log. Records with the same disks share one entry, which has the position of the last of them.
     copied: BTreeMap<LogName, BTreeMap<Disks, RecordPosition>>,
     /// Acknowledged records of which further copies are being made.
     unfinished: BTreeMap<(LogName, RecordPosition), Disks>,

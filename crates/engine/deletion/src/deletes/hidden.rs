@@ -52,7 +52,7 @@ impl VisibleRows {
     }
 
     fn try_select_visible(&self, selection: Selection) -> Result<RunStream> {
-        // The store remembers the hidden rows of a page for all requests together, so it gets all of them or none.
+        // The store caches the hidden rows of a page for all requests together, so it is given either all deletions or none.
         let mut deletions = self.requests.hidden(selection.signal, &selection.tenant, TimeRange::ALL)?;
         if !deletions.iter().any(|deletion| may_concern(&**deletion, &selection)) {
             deletions.clear();

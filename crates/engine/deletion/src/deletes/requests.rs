@@ -143,7 +143,7 @@ pub struct DeleteRequests {
     restored_times: Documents,
     clock: Clock,
     quotas: Quotas,
-    /// `None` until they were read.
+    /// The requests by tenant. `None` until they were read.
     loaded: RwLock<Option<BTreeMap<Tenant, TenantRequests>>>,
     /// Stores with the rows. `None` if only the requests are read or changed.
     stores: Option<PerSignal<Arc<dyn Operate>>>,

@@ -72,7 +72,8 @@ impl StaleMarkerFilter {
         }
         let search = tokio::time::timeout(SEARCH_TIMEOUT, self.series_with_samples(batch, &ended)).await;
         let search = search.unwrap_or_else(|_| Err(Error::unavailable("the search takes too long")));
-        // Without its marker, a series ends a few minutes late. With it, deleted labels may stay for ever.
+        // If the search fails, the markers are dropped. Without its marker, a series only ends a few minutes late, whereas a
+        // stored marker may keep deleted labels for ever.
         let alive = search.unwrap_or_else(|error| {
             tracing::warn!(
                 tenant = %batch.tenant(), series = ended.len(), %error,
@@ -98,7 +99,7 @@ impl StaleMarkerFilter {
 impl Append for StaleMarkerFilter {
     fn append(&self, batch: Batch) -> BoxFuture<'_, Result<Ack>> {
         let deletions = self.requests.recent(Signal::Sample, batch.tenant(), SCRAPE_INTERVAL_MAX_NS);
-        // The samples of a backfill can arrive after their markers.
+        // Backfills and imports are not filtered, because their samples can arrive after their markers.
         if deletions.is_empty() || batch.is_backfill() || batch.is_import() {
             return self.store.append(batch);
         }

@@ -126,7 +126,8 @@ impl Sampler {
         let known_ns = if passed_ns.is_some() { passed_ns } else { self.stored_until_ns(tenant).await? };
         let mut start_ns = match known_ns {
             Some(known_ns) => known_ns,
-            // A first position that is too early would sample traces from before the setting.
+            // The first position waits for a confirmed clock. If it were too early, traces from before sampling was enabled
+            // would be sampled.
             None if self.parts.clock.unconfirmed_ns() > base::clock::TOLERANCE_NS => return Ok(()),
             None => self.advance(tenant, due_ns).await?,
         };
@@ -308,7 +309,8 @@ impl TraceDeletion {
         let draw = self.kept.draw(&head.trace_id, self.share).filter(|_| !is_settled)?;
         let (mut span, mut body) = (Span::decode_body(row.ts_ns, row.body)?, Vec::new());
         let mut state = SamplingState::read(head.trace_state);
-        // A threshold precedes a probability in an attribute, so it has to include that.
+        // A threshold in the trace state takes precedence over a probability in an attribute, so a new threshold has to include
+        // that probability.
         let of_attribute =
             || Draw::new(1.0 / self.weights.of_row(labels, &head, row.metadata), 0.0).threshold;
         state.threshold.get_or_insert_with(of_attribute);

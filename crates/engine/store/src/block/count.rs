@@ -36,7 +36,7 @@ const CELLS_FRACTION: usize = 8;
 pub(super) struct GroupedCounts {
     /// Names of the labels.
     names: Vec<String>,
-    /// `None` if grouping saves too little.
+    /// The grouped counts. `None` if grouping saves too little.
     groups: Option<CountGroups>,
 }
 
@@ -97,7 +97,7 @@ impl CountGroups {
 /// The counts of the rows of a page that are not hidden.
 struct VisibleCounts<'a> {
     page: &'a Page,
-    /// `None` unless a query has read the counts.
+    /// The decoded counts. `None` unless a query has read them.
     table: Option<&'a CountTable>,
     grouped_counts: &'a Mutex<Vec<Arc<GroupedCounts>>>,
     hidden: Option<&'a HiddenRows>,

@@ -23,7 +23,7 @@ const COMPARED_BYTES_MAX: usize = 64 << 10;
 pub(super) struct Anchor {
     id: ObjectId,
     bytes: usize,
-    /// Only of a small object.
+    /// Hash of the object's bytes. Only a small object has one.
     hash: Option<u64>,
 }
 
@@ -44,7 +44,7 @@ pub(super) struct WholeObject {
 }
 
 impl WholeObject {
-    /// `None` if `object` has parts.
+    /// Wraps an object that has no parts. Returns `None` if `object` has parts.
     pub fn without_parts(object: LogObject) -> Option<Self> {
         object.list.parts.is_empty().then_some(Self { object, from_parts: None })
     }

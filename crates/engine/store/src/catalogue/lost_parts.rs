@@ -71,7 +71,7 @@ impl BesideLostParts {
         placeholders
     }
 
-    /// `None` if no lost part of `day` can have had blocks of `tenant`.
+    /// Returns the placeholder for `tenant` and `day`. `None` if no lost part of `day` can have had blocks of `tenant`.
     fn placeholder(
         &self,
         tenant: &Tenant,

@@ -124,7 +124,7 @@ struct NewSums {
 }
 
 impl NewSums {
-    /// `None` if the storage has all `sums` already, or larger sums that contain them.
+    /// Returns `None` if the storage has all `sums` already, or larger sums that contain them.
     fn new(mut sums: DaySums, stored: Option<&DaySums>, overlap: &DayOverlap) -> Option<Self> {
         let stored_record = |fingerprint: &u64| Some(&stored?.recorded.get(fingerprint)?.1);
         let is_summed = |fingerprint: &u64| overlap.summed.overlaps(*fingerprint, WHOLE_DAY);

@@ -84,7 +84,7 @@ impl BlockIndex {
 }
 
 struct PendingBlock {
-    /// `None` when it is stored.
+    /// The index of the block. `None` once it is stored.
     index: Option<Arc<BlockIndex>>,
     /// Time at which the block was written, and later that at which its index was stored.
     since_ns: i64,

@@ -11,7 +11,7 @@ use wal::{Position, Replay};
 /// Copies that must be kept.
 #[derive(Debug, Default)]
 pub struct Index {
-    /// By segment of the log of copies: the last record that it has of each tenant of each log.
+    /// The position of the last copied record of each log and tenant, for each segment of the log of copies.
     segments: BTreeMap<u64, HashMap<(LogName, Tenant), Position>>,
     names: BTreeMap<LogName, Arc<str>>,
     /// Number of the catalogue entry by which copies were forgotten last; 0 if others came since then.

@@ -35,7 +35,7 @@ impl SeriesLogReader {
         self.take(payload).ok_or_else(|| Error::corrupt("samples: cut record"))?
     }
 
-    /// `None` if the record is cut.
+    /// Decodes the record `payload`. Returns `None` if it is truncated.
     fn take(&mut self, payload: &[u8]) -> Option<Result<Batch>> {
         let mut rest = payload.strip_prefix(MAGIC)?;
         let input = &mut rest;

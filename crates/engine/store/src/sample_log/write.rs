@@ -12,7 +12,7 @@ use model::{Batch, RowRef, decode_float};
 #[derive(Debug, Default)]
 pub struct LoggedSeries {
     segment: u64,
-    /// In the order in which their labels were written.
+    /// The series, in the order in which their labels were written.
     series: Vec<NumberedSeries>,
     /// Positions in `series`, by fingerprint.
     positions: HashTable<u32>,

@@ -24,7 +24,7 @@ pub struct PreparedDeletion {
 }
 
 impl PreparedDeletion {
-    /// `None` if `deletion` has no identity.
+    /// Prepares `deletion`. Returns `None` if it has no identity.
     pub fn new(deletion: &Arc<dyn Deletion>) -> Option<Self> {
         Some(Self { id: deletion.id()?, deletion: deletion.clone(), prefilters: OnceLock::new() })
     }

@@ -83,7 +83,7 @@ impl Record {
 /// Records by heading, and under each in the order in which they were added. A changed record keeps its place.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Records {
-    /// By heading and serial number.
+    /// The records by heading and serial number.
     ordered: BTreeMap<(Bytes, u64), Record>,
     /// Serial numbers by heading and key.
     serials: HashMap<(Bytes, Bytes), u64>,

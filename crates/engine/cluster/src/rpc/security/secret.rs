@@ -44,7 +44,7 @@ const TLS_HANDSHAKE: u8 = 0x16;
 /// Both sides of TLS, with one or two secrets.
 pub struct SecretTls {
     server: Arc<ServerConfig>,
-    /// For each key, the one of the current secret first.
+    /// One client for each key, beginning with the key of the current secret.
     clients: Vec<Client>,
     /// Whether nodes without a secret are admitted.
     admits_plain: bool,
@@ -174,7 +174,8 @@ struct KeyByName(Vec<SharedKey>);
 impl ResolvesServerCert for KeyByName {
     fn resolve(&self, client: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         let wanted = self.0.iter().find(|key| client.server_name() == Some(&key.name));
-        // Programs that ask for no key know one secret. While it is changed, that is the previous one.
+        // A client that names no key is of an older release, and knows only one secret. While the secret is being changed, that
+        // is the previous secret, whose key is last.
         wanted.or(self.0.last()).map(|key| key.key.clone())
     }
 

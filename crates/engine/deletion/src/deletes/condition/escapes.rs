@@ -19,7 +19,8 @@ pub(super) fn any_form(text: &str, test: impl Fn(&str) -> bool) -> bool {
     false
 }
 
-/// `None` if `text` has no escape with a `%`. Only with one does a `+` count as a space.
+/// Resolves the escapes of a URL. Returns `None` if `text` has no escape with a `%`. A `+` counts as a space only beside such
+/// an escape.
 fn url_unescaped(text: &str) -> Option<String> {
     if !text.contains('%') {
         return None;
@@ -29,7 +30,7 @@ fn url_unescaped(text: &str) -> Option<String> {
     (decoded != spaced).then(|| decoded.into_owned())
 }
 
-/// `None` if `text` has no escape of a JSON string. The text around the escapes need not be JSON.
+/// Resolves the escapes of JSON strings. Returns `None` if `text` has none. The text around the escapes need not be JSON.
 fn json_unescaped(text: &str) -> Option<String> {
     /// Lengths of an escaped surrogate pair, of another escaped code point, and of a short escape.
     const ESCAPE_BYTES: [usize; 3] = [12, 6, 2];
