@@ -1,5 +1,5 @@
-//! Lets Chromium draw a page. It is controlled over pipes with the DevTools protocol, so that no port is opened and the token stands in
-//! no command line.
+//! Renders a page with Chromium. Chromium is controlled over pipes with the DevTools protocol, so that no port is opened and the
+//! token does not appear on a command line.
 
 use base::{Error, Result};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
@@ -13,9 +13,9 @@ use std::time::{Duration, Instant};
 
 /// Time for all steps together.
 const TIMEOUT: Duration = Duration::from_secs(180);
-/// Pause between two looks whether the page is complete.
+/// Pause between two checks of whether the page is complete.
 const POLL: Duration = Duration::from_millis(200);
-/// Largest message of Chromium. Mail servers take no larger files.
+/// Maximum size of a message from Chromium. Mail servers do not accept larger files.
 const MESSAGE_BYTES_MAX: u64 = 32 << 20;
 /// Width of the page and its largest height, in pixels; and pixels in an inch of paper.
 const WIDTH: u64 = 1064;
@@ -37,7 +37,7 @@ const FLAGS: [&str; 12] = [
     "--disable-component-update",
     "--disable-sync",
     "--disable-quic",
-    // The page is that of this process, under an address for which its certificate is not made.
+    // This process serves the page itself, under an address that its certificate does not cover.
     "--ignore-certificate-errors",
 ];
 
@@ -147,7 +147,7 @@ impl Browser {
         if let Some(session) = &self.session {
             message["sessionId"] = session.clone();
         }
-        // If Chromium has ended, the missing answer says so.
+        // If Chromium has exited, the write fails. That is reported when its answer does not arrive.
         let _ = self.child.stdin.as_mut().map(|pipe| pipe.write_all(format!("{message}\0").as_bytes()));
         loop {
             let left = self.deadline.saturating_duration_since(Instant::now());
@@ -207,7 +207,8 @@ impl Drop for Browser {
     }
 }
 
-/// Reads messages, which end with a zero byte, on a thread of their own, so that waiting for one can have an end.
+/// Reads the messages, each of which ends with a zero byte. This runs on a separate thread, so that waiting for a message can
+/// time out.
 fn read_messages(pipe: Option<ChildStdout>) -> std::io::Result<Receiver<Value>> {
     let (sender, messages) = sync_channel(16);
     task::spawn_job_thread("chromium", move || {

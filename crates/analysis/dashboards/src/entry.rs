@@ -38,7 +38,8 @@ impl Entry {
         if self.summary.uid.is_empty() { &self.name } else { &self.summary.uid }
     }
 
-    /// The uid, if it does not lead to the name. The UI chooses the names of its dashboards apart from their uids.
+    /// Returns the uid if the document's name cannot be derived from it. The UI chooses the names of its dashboards independently
+    /// of their uids.
     pub(crate) fn alias(&self) -> Option<&str> {
         (name_of(self.uid()) != self.name).then(|| self.uid())
     }

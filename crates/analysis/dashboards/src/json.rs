@@ -1,4 +1,5 @@
-//! Reads and edits JSON as text. A tree of `serde_json::Value` takes up to a hundred times the size of a dashboard; this takes none.
+//! Reads and edits JSON as text. A tree of `serde_json::Value` takes up to a hundred times the size of a dashboard; working on
+//! the text needs no such tree.
 
 use base::{Error, Result};
 use serde::Deserializer as _;

@@ -14,7 +14,7 @@ impl AsRef<[u8]> for LeasedBytes {
     }
 }
 
-/// `content`, which returns `lease` when its last clone or slice is dropped.
+/// Wraps `content` so that `lease` is released when the last clone or slice of the result is dropped.
 pub fn leased(content: Bytes, lease: Lease) -> Bytes {
     Bytes::from_owner(LeasedBytes { content, _lease: lease })
 }

@@ -37,7 +37,7 @@ const NAME_CHARS_MAX: usize = 100;
 /// Time after which an index is dropped, unless a request uses it. The next request reads the documents again.
 const INDEX_AGE_NS_MAX: i64 = HOUR_NS;
 
-/// Time after which the lookup of a uid knows a new file of the operator. Lists know it at once.
+/// Maximum delay until a lookup by uid finds a new file of the operator. Lists show a new file at once.
 const FILES_AGE_MAX: Duration = Duration::from_secs(1);
 
 /// Kind of a document.
@@ -138,7 +138,7 @@ struct Tenants {
 struct TenantState {
     created_ns: i64,
     index: Mutex<Index>,
-    /// Turns for work in the bucket that two requests should not both do.
+    /// Locks that keep concurrent requests from doing the same work in the bucket twice.
     refreshing: [tokio::sync::Mutex<()>; Kind::ALL.len()],
     announcing: tokio::sync::Mutex<()>,
     removing: tokio::sync::Mutex<()>,
@@ -227,7 +227,7 @@ impl TenantDashboards {
             let shared = self.shared.clone();
             let sorted = task::run_blocking(move || {
                 let mut entries: Vec<_> = shared.index.lock().of(kind).entries().collect();
-                // `read` prefers them in the same order.
+                // If several sources have the same name, the later source wins, as it does in `read`.
                 for read_only in [&provided.entries, &*files] {
                     entries.retain(|entry| !read_only.by_name.contains_key(&entry.name));
                     entries.extend(read_only.by_name.values().cloned());
@@ -293,7 +293,7 @@ impl TenantDashboards {
                 if let Some(found) = self.read_with_uid(kind, name, uid).await? {
                     return Ok(Some(found));
                 }
-                // Another node has changed or deleted it, and a further document may have the uid.
+                // Another node has changed or deleted the document, and a different document may have the uid now.
                 self.index().of(kind).refresh = None;
             }
             let automatic = self.read_automatic(kind, uid).await?;
@@ -305,7 +305,7 @@ impl TenantDashboards {
     async fn read_with_uid(&self, kind: Kind, name: String, uid: &str) -> Result<Option<(Entry, Bytes)>> {
         let Document { version, content } = match self.read_own(kind, &name, None).await {
             Ok(Some(document)) => document,
-            // Uids may be longer than names, and then no document has them.
+            // A uid may be too long to be a valid name, in which case no document has that name.
             Err(error) if error.kind() != ErrorKind::Invalid => return Err(error),
             _ => return Ok(None),
         };

@@ -18,10 +18,10 @@ use crate::timeline::{largest, ratio};
 const MOST: f64 = 0.5;
 /// Share of an effect that makes a neighbour a candidate.
 const MUCH: f64 = 0.3;
-/// Ratio of calls for each request from which the caller multiplies them.
+/// Factor by which the calls per request must have grown for the caller to count as multiplying them.
 const MULTIPLE_MIN: f64 = 1.6;
 
-/// Rise of the failed share from which more calls may be retries of failed ones.
+/// Minimum rise of the failed share at which additional calls may be retries of failed calls.
 const RETRIED_SHARE_MIN: f64 = 0.1;
 
 /// The end of a walk: the cause, its kind of problem, and the figure that shows it.
@@ -155,7 +155,8 @@ impl<'a> Walk<'a> {
         verdict(edge.server, Kind::Errors, subject, Kind::Errors)
     }
 
-    /// The failed calls that did not arrive, beyond the usual ones. A server that only has metrics never shows that one arrived.
+    /// The failed calls that did not arrive, beyond the usual ones. If a server only sends metrics, nothing shows that a call has
+    /// arrived.
     fn lost_calls(&self, edge: &Edge) -> f64 {
         let is_traced = self
             .system
@@ -214,7 +215,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Follows the time that each call takes longer.
+    /// Follows the increase in the duration of each call to its cause.
     fn delayed_calls(&mut self, id: usize) -> Verdict {
         let (edge, episode) = (&self.system.edges[id], self.episode);
         let (usual, mean) = episode.levels(&edge.calls.seconds, &edge.calls.count);
@@ -242,14 +243,16 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Seconds that each call spends longer outside its server. For a node without spans, that is the whole call.
+    /// Increase of the time that each call spends outside its server, in seconds. For a server without spans, the whole call
+    /// counts as outside.
     fn added_gap(&self, edge: &Edge) -> f64 {
         let load = if self.system.nodes[edge.server].is_instrumented() { &edge.gaps } else { &edge.calls };
         let (usual, gap) = self.episode.levels(&load.seconds, &load.count);
         gap - usual
     }
 
-    /// The edges of a node that are delayed by about `added` seconds, less half of those that are not.
+    /// Number of the node's edges that are delayed by about `added` seconds, minus half the number of its edges that are not
+    /// delayed.
     fn delayed_edges(&self, node: usize, added: f64) -> f64 {
         let edges = self.system.incoming(node).chain(self.system.outgoing(node)).map(|(_, edge)| edge);
         let used =
@@ -257,7 +260,7 @@ impl<'a> Walk<'a> {
         used.map(|edge| if self.added_gap(edge) >= added / 5.0 { 1.0 } else { -0.5 }).sum()
     }
 
-    /// A delayed pod shows on all its edges, so the end with more of them is blamed; on a tie the server.
+    /// A delayed pod shows on all its edges, so the end with more delayed edges is blamed. On a tie, the server is blamed.
     fn network(&mut self, id: usize) -> Verdict {
         let edge = &self.system.edges[id];
         let added = self.added_gap(edge);
@@ -274,8 +277,8 @@ impl<'a> Walk<'a> {
         )
     }
 
-    /// Whether a client has begun to call something that has never answered it. The calls of a service that is gone look the same,
-    /// because they count under its address.
+    /// Whether a client has begun to call something that has never answered it. Calls to a service that has disappeared look the
+    /// same, because they are counted under its address, so that case is excluded.
     fn is_wrong_address(&self, edge: &Edge) -> bool {
         let (system, episode) = (self.system, self.episode);
         let is_gone = |(_, other): (usize, &Edge)| {

@@ -58,7 +58,8 @@ pub struct Test<'a> {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Episode {
     pub steps: Range<usize>,
-    /// The healthy steps before it. It is empty for a problem that is as old as the data, unless the day before stands in.
+    /// The healthy steps before it. It is empty for a problem that is as old as the data, unless the day before is used as the
+    /// baseline.
     pub baseline: Vec<Range<usize>>,
     /// Log-likelihood ratio against "no change", divided by the overdispersion of the baseline.
     pub significance: f64,
@@ -211,7 +212,8 @@ impl<'a> Test<'a> {
         for start in (earliest..masses.len()).filter(|step| masses[*step].weight > 0.0) {
             let before = prefixes[start];
             let usual = before.level();
-            // A window gains nothing from a first step that is not bad enough itself, so a steady series takes linear time.
+            // Windows whose first step is not bad enough by itself are skipped. That loses nothing, and a steady series takes
+            // linear time.
             if before.weight <= 0.0 || !self.is_large(usual, masses[start].level()) {
                 continue;
             }
@@ -311,8 +313,8 @@ impl<'a> Test<'a> {
         (significance >= SIGNIFICANCE_MIN).then_some(episode)
     }
 
-    /// Takes the steps next to episodes out of a baseline, if no other step has events. These few events are too weak to be
-    /// [transitions](Self::transitions), but they belong to the episodes, and must not be reported as the usual level.
+    /// Removes the steps next to episodes from a baseline, if they are the only steps with events. These few events are too weak
+    /// to be [transitions](Self::transitions), but they belong to the episodes, and must not be reported as the usual level.
     fn without_fringes(&self, masses: &[Mass], baseline: Vec<Range<usize>>) -> Vec<Range<usize>> {
         if self.noise == Noise::Gaussian || self.factor < 1.0 {
             return baseline;

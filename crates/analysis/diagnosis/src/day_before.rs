@@ -14,15 +14,16 @@ use crate::timeline::{ratio, total};
 use std::ops::Range;
 
 const DAY_MS: i64 = 86_400_000;
-/// Least ratio and least rise of the mean duration, and of the failed share. Days differ more than minutes do, so both are high.
+/// Minimum ratio and minimum rise of the mean duration, in seconds. [`MORE_FAILURES`] has the ratio and the rise for the failed
+/// share. Days differ more than minutes do, so the thresholds are high.
 const SLOWER: (f64, f64) = (4.0, 0.25);
 const MORE_FAILURES: (f64, f64) = (5.0, 0.05);
 /// Time for which there must be data today.
 const LASTING_SECONDS_MIN: f64 = 600.0;
-/// Parts of today's data, and the number of the last ones that must each show the problem. The first third may be healthy, because
-/// that third decides which spans are slow, and so hides an onset in it from the other detectors.
+/// Number of parts into which today's data is divided, and how many of the last parts must each show the problem. The first third
+/// may be healthy: it defines which spans count as slow, so the other detectors cannot see an onset within it.
 const PARTS: (usize, usize) = (6, 4);
-/// Healthy requests at the start of the data that show an onset.
+/// Number of healthy requests at the start of the data that prove that the problem began later.
 const HEALTHY_REQUESTS_MIN: f64 = 20.0;
 /// Requests that a part needs for a level.
 const PART_REQUESTS_MIN: f64 = 3.0;
@@ -56,7 +57,8 @@ pub fn detect(system: &mut System<'_>, earlier: &System<'_>, symptoms: &mut Vec<
                 Some((subject, sign, episode(system, earlier, subject, sign, &steps)?))
             };
             let mut own: Vec<_> = (0..node.operations.len()).filter_map(|index| judge(Some(index))).collect();
-            // The mix of operations differs between days, so a whole service counts only beside one of them.
+            // The mix of operations differs between days, so a symptom of the whole service counts only if one of its operations
+            // has a symptom too, or if it has no operations.
             if !own.is_empty() || node.operations.is_empty() && old.operations.is_empty() {
                 own.extend(judge(None));
             }
@@ -78,7 +80,7 @@ pub fn detect(system: &mut System<'_>, earlier: &System<'_>, symptoms: &mut Vec<
     }
 }
 
-/// Whether slowness that goes on began at the same time a day before, and was about as strong.
+/// Whether ongoing slowness also began at the same time a day before, and was about as strong then.
 pub fn is_daily(system: &System<'_>, earlier: &System<'_>, symptom: &Symptom) -> bool {
     let (subject, episode, timeline) = (symptom.subject, &symptom.episode, &earlier.timeline);
     let Some((load, old)) = load_of(system, subject).zip(same_load(system, subject, earlier)) else {
@@ -169,7 +171,7 @@ fn episode(
 ) -> Option<Episode> {
     let (load, old) = (load_of(system, subject)?, same_load(system, subject, earlier)?);
     let all = 0..earlier.timeline.steps;
-    // The last third is nearest to the present time of day, at which a daily peak may have begun.
+    // The last third of the day before is closest to the current time of day, at which a daily peak may have begun.
     let usual = level(old, sign, &all)?.max(level(old, sign, &(all.end * 2 / 3..all.end)).unwrap_or(0.0));
     let (factor, rise) = if sign == Kind::Errors { MORE_FAILURES } else { SLOWER };
     let is_worse = |steps: &Range<usize>, share: f64| {
@@ -206,7 +208,8 @@ fn episode(
     })
 }
 
-/// Appends the total of `old`. Without it, the total of the series itself times `scale` stands in, so that it seems unchanged.
+/// Appends the total of `old` to `series`. Without `old`, it appends the series' own total times `scale`, so that the series
+/// appears unchanged.
 fn append(series: &mut Series, old: Option<&Series>, scale: f64) {
     if !series.is_empty() {
         series.push(old.map_or_else(|| scale * series.iter().sum::<f64>(), |old| old.iter().sum()));

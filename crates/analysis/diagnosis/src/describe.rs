@@ -38,7 +38,8 @@ pub fn split(
     })
 }
 
-/// A duration between the usual requests and the slow ones. The slow ones lie above the mean, which the others pull down.
+/// Returns a duration that separates the slow requests from the usual ones. It lies below the episode's mean, and the slow
+/// requests lie above that mean, because the others pull it down.
 fn slow_limit(load: &Load, episode: &Episode) -> f64 {
     let (usual, mean) = episode.levels(&load.seconds, &load.count);
     (usual + 3.0 * mean) / 4.0

@@ -57,7 +57,8 @@ fn is_more_load(symptom: &Symptom) -> bool {
     matches!(symptom.kind, Kind::Retries | Kind::TrafficSurge) && symptom.sign == symptom.kind
 }
 
-/// Whether a symptom is more load that starts at its cause. Callers that repeat failed calls also bring a surge, but as an effect.
+/// Whether a symptom is additional load that originates at its cause. Callers that retry failed calls also produce a surge, but
+/// that surge is an effect.
 pub fn can_overload(system: &System<'_>, symptom: &Symptom) -> bool {
     let added = |counts: &[f64]| symptom.episode.rates(counts).1 - symptom.episode.rates(counts).0;
     let (usual, rate) = symptom.episode.rates(&system.nodes[symptom.cause].requests.count);
@@ -127,7 +128,7 @@ impl Rules<'_> {
             Kind::TrafficDrop => {
                 let lacks_callee =
                     effect.sign == Kind::MissingOperation && effect.candidates.contains(&cause.cause);
-                // Fewer requests do not change what each of them does.
+                // A drop in traffic does not explain a change in what each single request does.
                 let is_of_each = effect.subject == Subject::Statement || effect.is_wrong_answer();
                 passes && is_absence && !is_of_each || lacks_callee && cause.kind != Kind::MissingOperation
             }

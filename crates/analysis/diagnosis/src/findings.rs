@@ -19,9 +19,10 @@ const EVIDENCE_MAX: usize = 8;
 const CANDIDATES_MAX: usize = 3;
 /// Symptoms whose spans are searched for the onset.
 const ONSET_SYMPTOMS_MAX: usize = 3;
-/// A deployment is named if a problem began at most this long after it.
+/// A finding mentions a deployment if the problem began at most this long after it.
 const DEPLOYMENT_SECONDS_MAX: f64 = 900.0;
-/// The same for a delay of the network. New pods have it at once or not at all, whereas a leak or a rare path takes its time.
+/// The corresponding limit for network delays. It is shorter, because new pods show such a delay at once or not at all, whereas a
+/// leak or a rare code path takes time to appear.
 const NETWORK_DEPLOYMENT_SECONDS_MAX: f64 = 180.0;
 /// Longest problem that a single restart explains.
 const RESTART_SECONDS_MAX: f64 = 180.0;
@@ -29,7 +30,7 @@ const RESTART_SECONDS_MAX: f64 = 180.0;
 const PAUSE_SECONDS_MIN: f64 = 60.0;
 /// Significance that a finding needs while it goes on, and after it has ended.
 const NOTABLE_SIGNIFICANCES: (f64, f64) = (9.0, 14.0);
-/// Kinds that explain more come first. The first that a cause shows names its finding.
+/// Kinds that explain more come first. A finding gets the first of these kinds that its cause shows.
 const KINDS: [Kind; 14] = [
     Kind::OomKills,
     Kind::Restarts,
@@ -55,7 +56,7 @@ struct Group<'a> {
     is_incident: bool,
     /// The times of the symptoms that matter, in order.
     occurrences: Vec<Range<usize>>,
-    /// Whether each occurrence showed the sign of the lead, so that the lead's sentence describes all of them.
+    /// Whether every occurrence showed the same sign as `lead`, so that the sentence of `lead` describes all of them.
     is_always_alike: bool,
 }
 
@@ -158,9 +159,9 @@ impl<'a> Group<'a> {
         Some(Self { symptoms, lead, is_incident, occurrences, is_always_alike })
     }
 
-    /// The strongest symptom counts in full, and each further kind of sign adds a part. An earlier start wins a close race, and a
-    /// problem that shows at the very end wins over one that has paused. The sum counts less for a cause that is old
-    /// or rarely used.
+    /// Computes the score by which findings are ranked. The strongest symptom counts in full, and each further kind of sign adds
+    /// a fraction. Among similar scores, an earlier start ranks higher, and so does a problem that is still visible at the very
+    /// end. The score is lower for a cause that is old or rarely used.
     fn score(&self, system: &System<'_>, is_deployed: bool) -> f64 {
         let mut signs = BTreeSet::new();
         let distinct = self
@@ -218,7 +219,7 @@ impl<'a> Group<'a> {
         own.filter(|one| has_onset && times.contains(&(one.at_ns / 1_000_000))).max_by_key(|one| one.at_ns)
     }
 
-    /// Whether its only harm is slowness, which came at the same time a day before.
+    /// Whether the group's only harm is slowness that also occurred at the same time a day before.
     fn is_daily(&self, system: &System<'_>, earlier: &System<'_>) -> bool {
         let is_slowness = |one: &Symptom| matches!(one.sign, Kind::Latency | Kind::Network);
         let harm = || self.symptoms.iter().filter(|one| one.is_incident());

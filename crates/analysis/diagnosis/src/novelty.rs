@@ -1,4 +1,4 @@
-//! Tells new problems from old and routine ones, and those that many requests feel from those of a rarely used corner.
+//! Distinguishes new problems from old and routine ones, and problems that affect many requests from those in rarely used code.
 
 use crate::day_before::{JITTER_SECONDS, failed_share, same_steps};
 use crate::describe::load_of;
@@ -11,7 +11,7 @@ use std::ops::Range;
 
 /// A problem is marginal below this number of requests a second, if it is also below this share of the busiest service's requests.
 const MARGINAL: (f64, f64) = (0.1, 0.02);
-/// Share of the busiest service's requests from which an old failure is an incident, however rare they are.
+/// Share of the busiest service's requests from which an old failure is an incident, however low the request rate is.
 const MAJOR_SHARE: f64 = 0.25;
 /// Failed share from which requests are taken for broken, so that a further rise is nothing new.
 const BROKEN_SHARE: f64 = 0.1;
@@ -22,10 +22,10 @@ const OLD_WEIGHT: f64 = 0.4;
 /// Share of today's errors, and of today's rise of a gauge, that the day before must have had at the same time.
 const ROUTINE_SHARES: (f64, f64) = (0.33, 0.7);
 
-/// The day before, with the observations of which its system was built.
+/// The system of the day before, and the observations from which it was built.
 pub type Earlier<'a> = (&'a System<'a>, &'a Observations);
 
-/// Takes the harm from symptoms that are marginal, or that the day before had too.
+/// Marks symptoms as harmless if they are marginal, or if they also occurred the day before.
 pub fn judge(
     system: &System<'_>,
     observations: &Observations,
@@ -96,7 +96,8 @@ fn set_routine(symptom: &mut Symptom) {
         + "; the same happened at this time a day before";
 }
 
-/// The measures of the day before that are those of a symptom. Pods change their names, so any instance counts.
+/// Returns the measures of the day before that correspond to the measure of a symptom. Pods change their names, so any instance
+/// counts.
 fn same_measures<'a>(
     system: &'a System<'_>,
     earlier: &'a Observations,
@@ -109,7 +110,8 @@ fn same_measures<'a>(
         .filter(move |one| Some(&one.title) == symptom.measure.as_ref() && **owner_of(one) == *name)
 }
 
-/// A failure that the day before had too is an incident only if it is major. A target that was available then is one.
+/// A failure that the day before had too is an incident only if it is major. An outage of a target that was available the day
+/// before is an incident.
 fn compare_old(system: &System<'_>, (earlier, observed): Earlier<'_>, symptom: &mut Symptom) {
     if let Some(load) = load_of(system, symptom.subject) {
         let share = symptom.episode.levels(&load.failed, &load.count).1;

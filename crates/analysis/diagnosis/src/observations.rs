@@ -27,13 +27,13 @@ pub struct Observations {
     pub range_start_ns: i64,
     /// Time before the end of the grid for which data may still be on its way. It is 0 for a range in the past.
     pub unsettled_ns: i64,
-    /// Spans in any order. They are all of them if `aggregates` is `None` or counts only services without spans, and otherwise a sample
-    /// that may be empty.
+    /// Spans in any order. The list is complete if `aggregates` is `None` or counts only services without spans, and is otherwise
+    /// a sample that may be empty.
     pub spans: Vec<Span>,
     /// Counts of all requests, if there are too many spans to read or only metrics tell of requests.
     pub aggregates: Option<Aggregates>,
-    /// Grid, spans, aggregates, logs, messages and measures of some time around a day before the end. The spans may be those of one in so
-    /// many traces.
+    /// Grid, spans, aggregates, logs, messages and measures of some time around a day before the end. The spans may be a sample
+    /// of whole traces.
     pub day_before: Option<Box<Observations>>,
     pub logs: Vec<LogVolume>,
     pub messages: Vec<Message>,
@@ -46,7 +46,7 @@ pub struct Observations {
     pub expected: Vec<String>,
     /// Sentences about data that was sampled or could not be read.
     pub notes: Vec<String>,
-    /// The rows of those services that their names alone do not select, such as `api (staging)`.
+    /// Selectors for the services whose names alone do not select their rows, such as `api (staging)`.
     pub selectors: BTreeMap<Name, Selectors>,
 }
 
@@ -146,9 +146,10 @@ pub struct Requests {
     pub seconds: Series,
     /// NaN where it was not read.
     pub p95_seconds: Series,
-    /// Shows their failures if they were not counted from spans or span metrics, such as the lines of an access log with a status of 5xx.
+    /// Query for the failures, if they were not counted from spans or span metrics. For example, it selects the lines of an
+    /// access log with a status of 5xx.
     pub failures_query: Option<Query>,
-    /// The same for their durations.
+    /// Query for the durations, under the same condition.
     pub durations_query: Option<Query>,
 }
 
@@ -257,7 +258,7 @@ pub enum MeasureKind {
     Faults,
     /// Events in each step that are rare in a healthy system, such as "deadlocks" or "rejected connections".
     Errors,
-    /// Another gauge that grows under load.
+    /// Any other gauge that grows under load.
     #[default]
     Other,
 }

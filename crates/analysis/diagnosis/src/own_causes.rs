@@ -5,9 +5,10 @@ use crate::own_changes::{OwnChange, OwnChangeKind};
 use crate::report::{Evidence, Finding, Kind, Language, Section};
 use crate::timeline::{first_step, ratio, total};
 
-/// Time by which the data may seem to end before the change, besides a step. Agents send in batches, and report now and then.
+/// Time by which the data may seem to end before the change, in addition to one step. Agents send in batches, and report only at
+/// intervals.
 const EARLY_MS_MAX: i64 = 90_000;
-/// Time by which it may end after the change, besides a step.
+/// Time by which the data may end after the change, in addition to one step.
 const LATE_MS_MAX: i64 = 150_000;
 /// Factor by which the failures per second may grow by chance while a rule drops the successful requests.
 const FAILURE_GROWTH_MAX: f64 = 1.5;
@@ -73,11 +74,12 @@ fn has_stopped_logging(finding: &Finding, observations: &Observations) -> bool {
     own.any(|volume| total(&volume.lines, &since) <= 0.0)
 }
 
-/// Names the change with which data began to be missing. What a rule drops is no incident, but what a limit or a stop loses is one.
+/// Adds to each finding the change that coincides with the start of its missing data. Data that an ingest rule drops is not an
+/// incident, but data that is lost to a limit or a stopped source is.
 pub fn explain(observations: &Observations, findings: &mut [Finding]) {
     for finding in findings.iter_mut() {
         let fitting = observations.own_changes.iter().filter(|change| change.explains(finding, observations));
-        // A loss that nobody wanted must not hide behind a rule.
+        // Other changes take precedence over ingest rules, so that an intended loss does not hide an unintended one.
         let order = |change: &&OwnChange| {
             (change.kind == OwnChangeKind::IngestRule, (change.at_ns / 1_000_000).abs_diff(finding.start_ms))
         };

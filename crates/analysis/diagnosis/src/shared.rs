@@ -39,21 +39,22 @@ struct Period {
 /// The symptoms of one cause and time.
 struct Suspect {
     cause: usize,
-    /// Indexes of symptoms. Of those that began with it, the one with the highest standing comes first.
+    /// Indexes of the symptoms. Among the symptoms that began together with the suspect, the one with the highest standing comes
+    /// first.
     symptoms: Vec<usize>,
     period: Period,
     is_incident: bool,
     standing: Standing,
-    /// Orders suspects of equal standing. A problem is usually starkest at its origin.
+    /// Breaks ties between suspects of equal standing. A problem is usually most severe at its origin.
     size: f64,
     /// The kinds of change that began with it.
     signs: BTreeSet<Kind>,
     /// Whether it logs errors that report the failure of something else.
     has_relayed_errors: bool,
     parent: Option<usize>,
-    /// A symptom that says why it is blamed, if its own do not.
+    /// An additional symptom that explains why the suspect is blamed, if its own symptoms do not.
     account: Option<Symptom>,
-    /// Nodes that it explains, though they fit the evidence about as well.
+    /// Nodes that this suspect explains, although they fit the evidence about as well as it does.
     rivals: Vec<usize>,
 }
 
@@ -181,7 +182,7 @@ impl Inquiry<'_> {
         }
     }
 
-    /// Sets how much the symptoms that began with a suspect speak for it as an origin.
+    /// Sets the standing of a suspect: how strongly the symptoms that began with it suggest that it is the origin.
     fn assess(&self, suspect: &mut Suspect) {
         let mut best = None;
         for (position, symptom) in suspect.symptoms.iter().map(|index| &self.symptoms[*index]).enumerate() {
@@ -203,7 +204,8 @@ impl Inquiry<'_> {
         let Some(((standing, size), position)) = best else { return };
         suspect.symptoms.swap(0, position);
         let is_proxy = self.system.nodes[suspect.cause].role == Role::Proxy;
-        // Failures and time come to a proxy from behind, and changes of traffic pass it first.
+        // Failures and latency reach a proxy from its upstreams, so it ranks lower for these. Changes of traffic reach the proxy
+        // first, so it ranks higher for those.
         let direction =
             if suspect.shows(&[Kind::Errors, Kind::Latency, Kind::NewErrors]) { -0.5 } else { 0.5 };
         suspect.size = size + direction * f64::from(is_proxy) - 0.5 * f64::from(suspect.has_relayed_errors);
@@ -264,8 +266,8 @@ impl Inquiry<'_> {
         self.suspects[a].period.coincides(&self.suspects[b].period, self.slack)
     }
 
-    /// Whether the harm of `effect` began too long before `origin` to be its result. They can coincide nevertheless, because a
-    /// problem has a further onset wherever it goes on after a pause or a gap in the data.
+    /// Whether the harm of `effect` began too long before `origin` to be its result. Their onsets can still coincide, because a
+    /// problem gets another onset whenever it continues after a pause or a gap in the data.
     fn began_before(&self, effect: &Suspect, origin: &Suspect) -> bool {
         // Scrapes and probes date an outage exactly, whereas rare events blur an onset.
         let is_dated = |symptom: &Symptom| symptom.sign == Kind::Unreachable && symptom.measure.is_some();
@@ -310,7 +312,7 @@ impl Inquiry<'_> {
         suspect.account.as_ref().or(first).map(|symptom| symptom.kind)
     }
 
-    /// A copy of a symptom that speaks about `cause`. It adds no strength to a finding.
+    /// Copies a symptom so that it describes `cause`. It adds no strength to a finding.
     fn account(&self, symptom: usize, cause: usize, kind: Kind, text: String) -> Symptom {
         let mut account =
             Symptom { cause, kind, text, is_explained: false, ..self.symptoms[symptom].clone() };

@@ -17,7 +17,8 @@ pub enum Subject {
     Other,
 }
 
-/// How much a symptom speaks for its node as the origin of the problems that began with it, from least to most.
+/// How strongly a symptom suggests that its node is the origin of the problems that began at the same time, from weakest to
+/// strongest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Standing {
     /// An error that reports the failure of something else.
@@ -55,11 +56,11 @@ pub struct Symptom {
     pub cause: usize,
     /// The kind of problem that the cause has.
     pub kind: Kind,
-    /// The nodes between `node` and `cause`, with the first and without the last.
+    /// The nodes on the way from `node` to `cause`, including `node` and excluding `cause`.
     pub path: Vec<usize>,
     pub candidates: Vec<usize>,
     pub episode: Episode,
-    /// Whether users or operators feel it. Other symptoms make an incident only beside such a one.
+    /// Whether users or operators feel it. Other symptoms are part of an incident only together with a harmful one.
     pub is_harmful: bool,
     /// Whether it is too small or too short for a finding of its own. It can still be evidence.
     pub is_minor: bool,

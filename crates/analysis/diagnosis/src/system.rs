@@ -25,13 +25,15 @@ const NODES_MAX: usize = 3_000;
 /// Edges beyond this number are left out.
 const EDGES_MAX: usize = 10_000;
 
-/// Requests or calls. A series that is unknown is empty. After detection, `day_before` may append one step to the others.
+/// Requests or calls. A series that is unknown is empty. After detection, `day_before` may append one step to the series that are
+/// not empty.
 #[derive(Clone, Debug, Default)]
 pub struct Load {
     pub count: Series,
     pub failed: Series,
     pub seconds: Series,
-    /// Number of those that took much longer than their operation did at first. Only spans tell it.
+    /// Number of requests or calls that took much longer than their operation did at the start of the data. Only spans provide
+    /// it.
     pub slow: Series,
     /// All of its spans, or a sample.
     pub spans: Vec<usize>,
@@ -64,9 +66,9 @@ pub struct Node {
     pub requests: Load,
     /// The busiest operations. It is empty if there is only one.
     pub operations: Vec<(Name, Load)>,
-    /// Time of the requests in which no call was open. Only spans tell it.
+    /// Time of the requests in which no call was open. Only spans provide it.
     pub own_seconds: Series,
-    /// Failed requests without a failed call. Only spans tell it.
+    /// Failed requests without a failed call. Only spans provide them.
     pub own_failed: Series,
     /// Only aggregates tell it.
     pub p95_seconds: Series,
@@ -109,7 +111,7 @@ impl Node {
         !self.processes.is_empty() && self.processes.values().all(|process| process.is_in(place))
     }
 
-    /// Whether it can be a product, either of which may be unknown.
+    /// Whether the node may be an instance of `product`. This is true if either product is unknown.
     pub fn may_be(&self, product: &str) -> bool {
         self.product.is_empty() || product.is_empty() || *self.product == *product
     }
@@ -127,7 +129,7 @@ pub struct Edge {
     pub gaps: Load,
     /// Failed calls of which the server has no span.
     pub lost: Series,
-    /// Requests of the client that made such calls. Only spans tell it.
+    /// Requests of the client that made such calls. Only spans provide them.
     pub callers: Series,
 }
 
@@ -249,7 +251,7 @@ impl<'a> System<'a> {
         self.nodes[node].outgoing.iter().map(|id| (*id, &self.edges[*id]))
     }
 
-    /// Whether the calls of an edge began long after the data did, with an episode.
+    /// Whether the calls of an edge began long after the client's data did, and not much earlier than `episode`.
     pub fn is_new(&self, edge: &Edge, episode: &Episode) -> bool {
         let (first, slack) = (first_step(&edge.calls.count), self.timeline.steps_in(BASELINE_SECONDS_MIN));
         first > first_step(&self.nodes[edge.client].requests.count) + slack

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use query_shared::engine::check_scanned_bytes;
 use std::collections::BTreeSet;
 
-/// Time in which SDKs and agents deliver what has happened.
+/// Time that SDKs and agents may take to deliver their data.
 const DELIVERY_NS: i64 = 20 * SECOND_NS;
 /// Rows that one job of the pool takes, about. A job for each run would cost more than its rows.
 const JOB_ROWS: usize = 16_384;
@@ -66,7 +66,7 @@ impl<'a> Context<'a> {
             .then_some(context)
     }
 
-    /// Takes the memory of the day before, and those of its notes that say something new.
+    /// Takes over the memory leases of the context `day_before`, and those of its notes that this context does not have yet.
     pub fn take_over(&self, day_before: Self) {
         self.leases.lock().extend(day_before.leases.into_inner());
         let mut notes = self.notes.lock();
@@ -91,8 +91,8 @@ impl<'a> Context<'a> {
         self.notes.lock().iter().cloned().collect()
     }
 
-    /// Turns an exceeded limit into a note about `part`, a plural. Nothing of the part may be used then: a half of it would look like
-    /// silence.
+    /// Turns an exceeded limit into a note about `part`, which must be a plural noun. The caller must then use none of that
+    /// part's data, because incomplete data would look as if a service had gone silent.
     pub fn optional<T>(&self, part: &str, result: Result<T>) -> Result<Option<T>> {
         match result {
             Err(error) if error.kind() == ErrorKind::Limit => {
@@ -116,7 +116,7 @@ impl<'a> Context<'a> {
         TimeRange::new(range.start_ns.max(self.oldest_ns).min(range.end_ns), range.end_ns)
     }
 
-    /// All complete rows of the first tenant. [`Context::scan`] reads the same of the others.
+    /// Selects all complete rows of the first tenant. [`Context::scan`] applies the same selection to the other tenants.
     pub fn selection(&self, signal: Signal, range: TimeRange) -> Result<Selection> {
         let tenant = self.reader.tenants.first().ok_or_else(|| Error::bug("a diagnosis without a tenant"))?;
         Ok(Selection::new(tenant.clone(), signal, self.permitted(range), self.reader.memory.clone()))
@@ -144,7 +144,7 @@ impl<'a> Context<'a> {
         self.matching_label_values(name, Vec::new()).await
     }
 
-    /// The same of the series that meet `matchers`.
+    /// The values of a label among the series that match `matchers`, from the indexes.
     pub async fn matching_label_values(
         &self,
         name: &str,

@@ -1,5 +1,4 @@
-//! The newest traces of a message. Those of an ongoing failure are among them, so they show which messages
-//! occur together.
+//! The newest traces of a message. They include the traces of an ongoing failure, so they show which messages occur together.
 
 use std::cmp::Reverse;
 

@@ -59,7 +59,7 @@ pub fn zeros(grid: Grid) -> Series {
     vec![0.0; grid.steps]
 }
 
-/// Adds `values` to `sums`. NaN adds nothing, and stays only where both have it.
+/// Adds `values` to `sums`. NaN counts as missing, so a sum is NaN only if both operands are.
 pub fn add(sums: &mut [f64], values: &[f64]) {
     for (sum, value) in sums.iter_mut().zip(values).filter(|(_, value)| !value.is_nan()) {
         *sum = if sum.is_nan() { *value } else { *sum + value };

@@ -32,7 +32,7 @@ pub fn process(labels: LabelsRef<'_>) -> Option<&str> {
     process_pair(labels).map(|(_, name)| name)
 }
 
-/// The machine on which the process runs. The host name and the address of a pod are its own.
+/// The host on which the process runs. The host name and the address of a pod identify the pod, and not its host.
 pub fn node(labels: LabelsRef<'_>) -> Option<&str> {
     first_value(labels, &NODE).or_else(|| match first_value(labels, &POD) {
         Some(pod) => first_value(labels, &HOST).filter(|host| *host != pod),

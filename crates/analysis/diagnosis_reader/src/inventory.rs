@@ -59,15 +59,15 @@ pub struct Scope {
     conditions: Vec<Condition>,
     /// Plain names.
     services_by_pod: HashMap<String, String>,
-    /// They include those outside the filter, so that a filter changes no name.
+    /// All services, including those that the filter excludes, so that display names do not depend on the filter.
     pub services: Arc<Services>,
     pub selectors: BTreeMap<Name, Selectors>,
     /// For each shared name, the places of those services that the filter admits, each with its instances.
     admitted_namesakes: HashMap<String, BTreeMap<Place, HashSet<String>>>,
 }
 
-/// A required environment or namespace. Streams without such a label, as most metrics are, belong where their instance or else their
-/// service was seen.
+/// A required environment or namespace. Streams without such a label, as most metrics are, take the value with which their
+/// instance, or else their service, was seen.
 struct Condition {
     parts: &'static [PlacePart],
     value: String,
@@ -146,7 +146,8 @@ impl Scope {
         self.display_name_at(labels.get(side).unwrap_or_default(), || edge_end(labels, side).place, None)
     }
 
-    /// Few metrics have labels for the place. So their instance decides too, or else the filter, if it admits only one service.
+    /// Returns the display name of the service `name` in `place`. Few metrics have labels for the place, so `instance` is tried
+    /// next. Failing that, the filter decides if it admits only one service of this name.
     fn display_name_at<'a>(
         &'a self,
         name: &'a str,
@@ -207,7 +208,7 @@ impl Scope {
         self.services_by_pod.get(pod).map(String::as_str)
     }
 
-    /// That service, or else the workload of `pod`.
+    /// The service whose spans or lines come from `pod`, or else the workload of `pod`.
     pub fn service_of_pod<'a>(&'a self, pod: &'a str) -> &'a str {
         self.known_service_of_pod(pod).unwrap_or_else(|| instances::workload(pod))
     }
@@ -328,7 +329,7 @@ impl Inventory {
             own.iter().for_each(|stats| scope.learn_namesake(stats.stream.labels.as_ref()));
             add_versions(signal, own, &mut history);
         }
-        // Versions that run side by side all seem to begin with the grid.
+        // Versions that run side by side all seem to begin at the start of the grid, so changes near that start are ignored.
         let version_changes = history.changes(&scope.services, start_ns + PAUSE_NS);
         let [environments, namespaces] = choices.map(Vec::from_iter);
         Self {

@@ -31,7 +31,7 @@ const DAY_BEFORE_SERIES_MAX: usize = 10_000;
 const GUESSED_MAX: usize = 8;
 /// Meanings that are read at the same time.
 const CONCURRENT_READS: usize = 3;
-/// Time for which a sample stands for its series, where series with different times of samples are combined.
+/// Time for which a sample remains the value of its series when series with different sample times are combined.
 const HELD_NS: i64 = 2 * MINUTE_NS;
 
 const CONTAINER: [&str; 2] = ["container", "k8s_container_name"];
@@ -158,7 +158,8 @@ async fn read_plan(context: &Context<'_>, setting: Arc<Setting>, plan: Plan) -> 
 }
 
 impl Plan {
-    /// Whether a longer range has about the same series. Pods and their processes are replaced.
+    /// Whether a longer range has about the same series. That is not true of pods and their processes, which are replaced over
+    /// time.
     fn has_lasting_subjects(&self) -> bool {
         self.meaning.subject == Subject::Host
             || matches!(self.kind, MeasureKind::QueueLag | MeasureKind::Availability)
@@ -272,7 +273,7 @@ impl Plan {
         (!service.is_empty() || !instance.is_empty()).then_some([service, instance, container, detail])
     }
 
-    /// `None` if the subject has nothing to tell.
+    /// Returns `None` if the subject has no values worth reporting.
     fn values(
         &self,
         setting: &Setting,

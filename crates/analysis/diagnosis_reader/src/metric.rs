@@ -248,11 +248,12 @@ impl Partial {
             }
             (Reading::Increase, Some((first, last))) => {
                 let interval_ns = self.newest[0].map_or(INTERVAL_NS, |before| last.0 - before.0);
-                // A counter that appears beside older ones began at 0, as that of the first errors does.
+                // A counter that appears later than the other series of its target began at 0, as an error counter does with the
+                // first error.
                 if first.0.saturating_sub(target_start_ns) > interval_ns / 2 {
                     spread(grid, &mut self.values, (first.0 - interval_ns, first.0), first.1.max(0.0));
                 }
-                // The next sample is not due yet. Without its share, traffic would seem to fall.
+                // The next sample is not due yet, so the last increase is extrapolated. Otherwise traffic would seem to fall.
                 let waited_ns = now_ns.saturating_sub(last.0);
                 let is_alive = waited_ns > 0 && waited_ns < interval_ns.min(MARGIN_NS) * 3 / 2;
                 if let Some(before) = self.newest[0].filter(|_| is_alive) {

@@ -100,7 +100,8 @@ impl Namesakes {
         &self.sightings
     }
 
-    /// The places of the services that `display_name` may mean. It may stem from another range, in which other services were seen.
+    /// The places of the services that `display_name` may mean. The name may come from another time range, in which other
+    /// services were seen.
     pub fn find(&self, display_name: &str) -> Vec<&Place> {
         if let Some((place, _)) = self.display_names().find(|(_, name)| *name == display_name) {
             return vec![place];

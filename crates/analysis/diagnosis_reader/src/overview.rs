@@ -33,7 +33,8 @@ pub struct Budget {
     pub overview_samples: f64,
 }
 
-/// It stays below the bounds of the single reads, because other hours may have more data than those that were measured.
+/// The default budget. It stays below the limits of the individual reads, because other hours may have more data than the
+/// measured ones.
 pub const BUDGET: Budget =
     Budget { lines: 80e6, spans: 200e6, samples: 400e6, series: 25_000.0, overview_samples: 2.5e9 };
 
@@ -81,7 +82,8 @@ async fn size_of_metrics(context: &Context<'_>, selectors: Vec<Selector>) -> Res
     Ok((samples, series as f64))
 }
 
-/// The hours that `budget` suffices for at the rates of the hour before `end_ns`, and that hour's samples for an overview.
+/// Returns how many hours `budget` covers at the data rates of the hour before `end_ns`, and the number of samples that an
+/// overview reads in that hour.
 async fn measure_hour(reader: &Reader, request: &Request, budget: Budget, end_ns: i64) -> Result<(f64, f64)> {
     // With its baseline, this is an hour.
     let hour = reader.context(TimeRange::new(end_ns - 30 * MINUTE_NS, end_ns))?;

@@ -77,7 +77,7 @@ impl Reader {
             let mut matchers = recorded.matchers.clone();
             match signal {
                 Signal::Line => matchers.extend(application_lines()?),
-                // A list of all series would be too long, and these stand for their targets.
+                // Listing all series would cost too much, so these series represent their targets.
                 Signal::Sample if matchers.is_empty() => {
                     matchers.push(Matcher::new(
                         "__name__",

@@ -17,7 +17,8 @@ use tally::Tally;
 const COUNTERS_WITH_BUCKETS_MAX: usize = 200;
 const BUCKETS_MAX: usize = 5_000;
 
-/// The requests and calls that metrics have counted so far. The first metric that has a service tells all about it.
+/// The requests and calls that metrics have counted so far. All figures of a service come from the first metric that has this
+/// service.
 #[derive(Default)]
 pub struct MetricTraffic {
     pub requests: Vec<Requests>,
@@ -130,7 +131,7 @@ pub fn selectors(inventory: &Inventory) -> Vec<Selector> {
     selectors.iter().flatten().filter_map(|selector| inventory.stored(selector)).collect()
 }
 
-/// Each meaning, followed by its form for a native histogram. A service that sends both counts by the first.
+/// Returns each meaning, followed by its form for a native histogram. If a service sends both, only the first is used.
 fn with_native_forms<'a>(all: impl IntoIterator<Item = &'a meanings::Requests>) -> Vec<meanings::Requests> {
     all.into_iter().flat_map(|one| [Some(one.clone()), one.native_form()]).flatten().collect()
 }
@@ -210,7 +211,7 @@ async fn read_requests(
         buckets = match duration_increases(context, inventory, meaning, HistogramPart::Buckets, BUCKETS_MAX)
             .await
         {
-            // Means tell of latency without them.
+            // Without the buckets, mean durations still show latency.
             Err(error) if error.kind() == ErrorKind::Limit => None,
             other => other?,
         };

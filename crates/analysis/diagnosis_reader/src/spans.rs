@@ -114,7 +114,7 @@ async fn read_grid(
 async fn streams(context: &Context<'_>, inventory: &Inventory) -> Result<Option<Streams>> {
     let Some(streams) = inventory.spans.clone() else { return Ok(None) };
     let (grid, scope) = (context.grid, inventory.scope.clone());
-    // The diagnosis needs as much again, and the other signals their share.
+    // The spans may take a third of the memory. The diagnosis needs as much again, and the rest is for the other signals.
     let affordable =
         usize::try_from(context.reader.memory.limit_bytes() / 3 / SPAN_BYTES).unwrap_or(usize::MAX);
     let job = move || {

@@ -23,7 +23,7 @@ pub struct VersionChange {
     /// Display name of the service.
     pub service: String,
     pub version: String,
-    /// Version that had begun last before.
+    /// The version that had most recently begun before this one.
     pub previous: String,
     pub at_ns: i64,
 }
@@ -40,8 +40,8 @@ impl VersionHistory {
         self.services.keys()
     }
 
-    /// Changes of the `known` services since `start_ns`. The first version of a service is none, and neither is one that goes on after a pause in which no
-    /// other began.
+    /// Returns the version changes of the `known` services since `start_ns`. The first version of a service is not a change.
+    /// Neither is a version that resumes after a pause in which no other version began.
     pub fn changes(self, known: &Services, start_ns: i64) -> Vec<VersionChange> {
         let mut services: BTreeMap<String, Versions> = BTreeMap::new();
         for (service, versions) in self.services {
@@ -57,7 +57,7 @@ impl VersionHistory {
                 begins.extend(merged(runs).into_iter().map(|(min_ns, _)| (min_ns, version.clone())));
             }
             begins.sort_unstable();
-            // Version that runs, as far as its begin tells.
+            // The version that began most recently, which is taken to be the running one.
             let mut present: Option<String> = None;
             for (at_ns, version) in begins {
                 let previous = present.replace(version.clone());

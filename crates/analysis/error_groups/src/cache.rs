@@ -122,7 +122,7 @@ impl SummaryCache {
             let (partial, TimeRange { start_ns, end_ns }) = (PartialResponse::default(), query.range);
             let completeness = partial.completeness();
             all.extend(self.dependencies.list(StreamQuery { completeness, ..query }).await?);
-            // The scans meet the same reasons, and report them.
+            // The scans run into the same missing data and report it, so it is enough here to prevent caching.
             if !partial.reasons().is_empty() {
                 all.push(Dependency { id: None, min_ns: start_ns, max_ns: end_ns, bytes: 0 });
             }

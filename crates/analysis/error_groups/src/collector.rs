@@ -33,7 +33,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// An amount that each service may use, a greater one while the total lasts, and this total.
+/// Limits on a resource that services share. Each service may always use `guaranteed`, and up to `service_max` while all services
+/// together stay below `total`.
 struct Share {
     guaranteed: usize,
     service_max: usize,
@@ -78,7 +79,7 @@ struct Origin<'a> {
     context: Context<'a>,
 }
 
-/// The sign that a report needs to be an error.
+/// The evidence that a report needs to count as an error.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Evidence {
     /// Its level or its attributes say so.
@@ -449,10 +450,10 @@ impl Collector {
             return (number, true);
         };
         if !line.has_trace {
-            // The line may be a namesake's, whose group must not get this trace and user.
+            // The line may belong to another service with the same name, whose group must not get this trace and user.
             return (number, false);
         }
-        // Traces may be sampled and logs are not, so the line decides the group, unless only the event has a stack trace.
+        // Traces may be sampled and logs are not, so the log line decides the group, unless only the event has a stack trace.
         let (has_stack, error) = (event.language.is_some(), event.error);
         match self.groups.get_mut(&line.group) {
             Some(logged) if logged.error != error && has_stack && logged.language.is_none() => {

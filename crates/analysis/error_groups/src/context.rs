@@ -81,7 +81,8 @@ impl<'a> Context<'a> {
 }
 
 impl Request {
-    /// The filters on the place, each with the parts that may have its value. The first part decides against it.
+    /// Returns the filters on the place, each with the parts that may hold its value. Only a different value in the first part
+    /// excludes a stream.
     fn place_filters(&self) -> impl Iterator<Item = (&'static [PlacePart], &str)> {
         let filters: [(&'static [PlacePart], &str); 3] = [
             (&[PlacePart::Environment], &self.environment),
@@ -95,7 +96,8 @@ impl Request {
         self.place_filters().all(|(parts, wanted)| parts.iter().any(|part| place.get(*part) == Some(wanted)))
     }
 
-    /// Whether the filters select a stream with `labels`. `None` if it lacks a label, so that the place of its service decides.
+    /// Whether the filters select a stream with `labels`. `None` if it lacks a label, in which case the place of its service
+    /// decides.
     pub(crate) fn selects_stream(&self, labels: &Labels) -> Option<bool> {
         let mut is_selected = Some(true);
         for (parts, wanted) in self.place_filters() {

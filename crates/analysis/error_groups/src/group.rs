@@ -133,7 +133,7 @@ pub struct GroupStats {
     pub mark: Option<(MarkState, i64)>,
     /// The first occurrence after the group was resolved.
     pub returned_ns: Option<i64>,
-    /// The first occurrence after each resolution that may become its mark, by the time of the resolution in milliseconds.
+    /// Maps the time of each resolution that may become the group's mark, in milliseconds, to the first occurrence after it.
     pub returns_ns: BTreeMap<i64, Option<i64>>,
     pub users: Users,
     /// Occurrences by version.
@@ -253,8 +253,8 @@ impl GroupStats {
         string_bytes + histogram_bytes + former_bytes + text_bytes(&self.service) + self.users.held_bytes()
     }
 
-    /// Sets the mark, after the occurrences in the range were added. Summaries know no resolutions, so a return in them is an
-    /// occurrence after the mark, but perhaps not the first.
+    /// Sets the mark, after the occurrences in the range were added. Cached summaries do not record resolutions, so a return that
+    /// comes from a summary is an occurrence after the mark, but not necessarily the first one.
     pub fn set_mark(&mut self, mark: Option<&Mark>) {
         let mark = mark.map(|mark| (mark.state, mark.time_ms));
         if self.mark != mark {
@@ -335,7 +335,8 @@ impl GroupStats {
         }
         let have_stack_traces = self.language.is_some() && event.language.is_some();
         if have_stack_traces {
-            // Loggers append the messages of causes. A cause is another exception, and must leave the line to the event of its own.
+            // Loggers append the messages of causes. The event of a cause must not claim the line, which belongs to the event of
+            // the outer exception.
             self.pattern.starts_with(&event.pattern)
         } else {
             self.pattern.contains(&event.pattern)

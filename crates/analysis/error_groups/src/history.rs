@@ -1,4 +1,4 @@
-//! Looks at the time before a range, to learn when its errors began.
+//! Reads the time before a range, to find out when the errors in the range began.
 
 use crate::Reader;
 use crate::collector::{Collector, LookBack};

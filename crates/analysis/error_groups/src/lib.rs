@@ -118,7 +118,7 @@ impl Reader {
                     "The list has the first {LISTED_MAX} of {} errors. Choose a service or search.",
                     errors.len()
                 ));
-                // Clients show new and open errors by default, so closed ones must not take their places.
+                // Clients show new and open errors by default, so resolved and ignored errors must not push them out of the list.
                 errors.sort_by_key(|group| {
                     !group.is_new && matches!(group.state, State::Resolved | State::Ignored)
                 });

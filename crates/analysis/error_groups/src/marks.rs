@@ -83,7 +83,8 @@ pub(crate) fn resolutions_ms(marks: &Marks, number: u64) -> impl Iterator<Item =
     related.filter(|mark| mark.state == MarkState::Resolved).map(|mark| mark.time_ms)
 }
 
-/// Reopens the error `id`. Any other mark may be that of a former or merged id of its group, and must then have a newer one.
+/// Reopens the error `id`. Any other resolved or ignored mark may belong to a former or merged id of the same group. If there is
+/// such a mark, `id` gets a newer, neutral mark that overrides it.
 fn reopen(marks: &mut Marks, id: &str, time_ms: i64) {
     marks.remove(id);
     if marks.values().any(|mark| mark.state != MarkState::Expected) {
@@ -141,8 +142,8 @@ impl MarkStore {
         }
     }
 
-    /// The marks of the readers whose selectors have the id `team`; with `None`, of those who read all streams. Teams have marks of
-    /// their own, because an id does not tell whose error it is.
+    /// Returns the store for readers whose selectors have the id `team`, or with `None` for readers of all streams. Each team has
+    /// its own marks, because the id of an error does not show which team it belongs to.
     #[must_use]
     pub fn of_team(&self, team: Option<String>) -> Self {
         Self { suffix: team.map(|id| format!("-{id}")).unwrap_or_default(), ..self.clone() }
@@ -161,7 +162,8 @@ impl MarkStore {
         })
     }
 
-    /// The same for those who ask on a schedule. It needs no request, and has the changes of other nodes after some seconds.
+    /// Returns the marks of `tenant` for callers that poll them. It needs no request to the bucket, and shows the changes of
+    /// other nodes after some seconds.
     ///
     /// # Errors
     /// Errors of [`MarkStore::list`].
@@ -252,7 +254,8 @@ impl MarkStore {
         is_missing
     }
 
-    /// Stores the time of the upgrade, and the states that a reader has `settled` for groups with former marks. Newer marks stay.
+    /// Stores the time of the upgrade, and the states that a reader has `settled` for groups with former marks. Newer marks are
+    /// not overwritten.
     ///
     /// # Errors
     /// [`base::ErrorKind::Limit`], and the errors of [`MarkStore::list`].

@@ -19,7 +19,8 @@ pub struct Merges {
 }
 
 impl Merges {
-    /// Entries may form chains and cycles, because a restore combines those of two times.
+    /// Reads the merges from `marks`. Their entries may form chains and cycles, because a restore combines entries from two
+    /// points in time.
     pub fn of(marks: &Marks) -> Self {
         let mut parents: BTreeMap<u64, u64> = BTreeMap::new();
         let root = |parents: &BTreeMap<u64, u64>, mut number: u64| {

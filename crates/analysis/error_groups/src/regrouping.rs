@@ -1,7 +1,7 @@
 //! Carries states over from the groups of earlier releases, which had other fingerprints (`docs/design/errors.md`).
 //!
-//! Every occurrence also has its former fingerprint, and a group inherits the marks of its former groups. A failure that has begun
-//! after the upgrade does not, if another failure explains the mark.
+//! Every occurrence also has its former fingerprint, and a group inherits the marks of its former groups. A failure that has
+//! begun after the upgrade inherits nothing if another failure explains the mark.
 
 use crate::group::GroupStats;
 use crate::id;
@@ -54,8 +54,9 @@ impl FormerGroups {
         group.formers.len() != 1 || self.of(group).any(|former| former.is_split)
     }
 
-    /// Whether other failures of its former groups were there before `group` began: since before `cutoff_ns`, or at least for as
-    /// long as it has lasted. Otherwise it may only seem to begin later, because the data that was read begins there.
+    /// Whether `group` began after `cutoff_ns` and clearly later than other failures of its former groups. These must have begun
+    /// before `cutoff_ns`, or have preceded `group` by more than its own duration. Otherwise `group` may only seem to begin
+    /// later, because of where the data that was read begins.
     pub fn has_begun_later(&self, group: &GroupStats, cutoff_ns: i64) -> bool {
         let (first_ns, last_ns) = (group.first.ts_ns, group.last.ts_ns);
         let quiet_since_ns = first_ns.saturating_sub(last_ns.saturating_sub(first_ns));

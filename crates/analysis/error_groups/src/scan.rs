@@ -95,7 +95,7 @@ impl Reader {
                 Ok(Selection {
                     matchers: scope.matchers(signal)?,
                     direction: Direction::Backward,
-                    // Several selections scan the same lines, so each has the limit on bytes for itself.
+                    // Several selections scan the same lines, so the limit on scanned bytes applies to each one separately.
                     stats: if is_looking_back { scope.stats.clone() } else { Arc::default() },
                     ..Selection::new(tenant.clone(), signal, range, self.memory.clone())
                 })

@@ -155,7 +155,8 @@ impl Services {
             .filter(|_| !own.is_empty())
             .map(|label| (label, own.iter().map(|source| source.value(label)).collect()))
             .collect();
-        // A label with one value is always named. The others are named only if they exclude a further namesake.
+        // A label with a single value is always part of the conditions. Other labels are added only if they exclude another
+        // service with the same name.
         let is_fixed = |values: &BTreeSet<&str>| values.len() == 1 && !values.contains("");
         conditions.sort_by_key(|(_, values)| !is_fixed(values));
         conditions.retain(|(label, values)| {

@@ -37,7 +37,8 @@ pub struct Slices<'a> {
     /// Start of the oldest slice whose spans are read.
     pub spans_since_ns: i64,
     began: Instant,
-    /// Whether a slice was read that a later request finds in the cache. Until then, a request is patient.
+    /// Whether a slice was read that a later request finds in the cache. Until then, the request keeps reading even after
+    /// [`PATIENCE`] has passed.
     pub has_advanced: bool,
     /// Start of the time that was read without a gap.
     pub covered_since_ns: i64,
@@ -93,7 +94,7 @@ impl<'a> Slices<'a> {
         if dependencies.bytes(range) <= reader.slice_bytes_max() {
             return Ok(None);
         }
-        // A border that moved with each request would spoil the slice that it lies in.
+        // The border is aligned. If it moved with each request, the slice that contains it could never be reused from the cache.
         let spans_ns = range.end_ns.saturating_sub(scope.spans_since_ns);
         let unit_ns = [DAY_NS, HOUR_NS].into_iter().find(|unit_ns| spans_ns >= 4 * unit_ns).unwrap_or(1);
         let spans_since_ns = match scope.spans_since_ns {
@@ -232,7 +233,8 @@ impl<'a> Slices<'a> {
         }
     }
 
-    /// The summary of `slice` from the cache, which then counts as covered. That of all services also answers for one.
+    /// The summary of `slice` from the cache, which then counts as covered. A summary of all services can also answer a request
+    /// for a single service.
     fn cached(&mut self, slice: TimeRange) -> Option<Arc<Summary>> {
         let (revision, service, cache) = (self.revision(slice)?, &self.request.service, &self.access.cache);
         let summary = cache.get(&self.key(slice, service), revision).or_else(|| {
@@ -245,7 +247,7 @@ impl<'a> Slices<'a> {
 
     /// Returns the summary of `slice`, and caches it if it is made of all the rows of one revision.
     async fn keep(&mut self, slice: TimeRange, collector: Collector) -> Result<Arc<Summary>> {
-        // A limit that has ended the scan may be raised.
+        // If a limit has ended the scan, the summary is not cached, because the limit may be raised later.
         let is_complete = !collector.gaps.has_exceeded_limit && (self.access.is_complete)();
         let summary = Arc::new(collector.into_summary());
         if let Some(revision) = self.revision(slice).filter(|_| is_complete) {

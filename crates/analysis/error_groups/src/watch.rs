@@ -59,8 +59,8 @@ pub struct News {
     pub since_ms: i64,
     /// Length of the time before in which a new error was not seen.
     pub look_back_ms: i64,
-    /// Whether it is from before the upgrade, when its errors were grouped in another way. It may continue an alert, but
-    /// must begin none.
+    /// Whether the news dates from before the upgrade, when errors were grouped differently. It may keep an alert firing, but
+    /// must not start one.
     pub is_from_upgrade: bool,
     pub version: String,
     pub trace_id: String,
@@ -180,7 +180,7 @@ impl Reader {
         Box::pin(async move {
             let merges = Merges::of(marks);
             if merges != watch.merges {
-                // Other groups are new now, as after a restart.
+                // The merges have changed which groups are new, so the watch starts again, as after a restart.
                 *watch = Watch { merges, ..Watch::default() };
             }
             let (oldest_ns, end_ns) = (now_ns.saturating_sub(NEWS_NS), now_ns.saturating_sub(DELAY_NS));
@@ -198,7 +198,7 @@ impl Reader {
                 group.count > 0 && (has_returned || (known.is_none() && may_be_open))
             });
             let (mut collector, history) = self.look_back(collector, LOOK_BACK_PATIENCE_NS).await?;
-            // Going on would make the groups known, and lose their alerts.
+            // Continuing without a look-back would record the groups as known, and their alerts would be lost.
             if let Some(error) = collector.look_back_failure.take_if(|_| history.covered_ns == 0) {
                 return Err(error);
             }
@@ -221,7 +221,7 @@ impl Reader {
                         history.covered_ns.max(watched_ns),
                     );
                 } else if watched_ns >= HOUR_NS && history.has_begun(group, range) {
-                    // The service has too many errors to look back, but this watch has seen them as they came.
+                    // The service has too many errors to look back, but this watch has seen each of them when it occurred.
                     watch.add(&collector, group, Reason::New, group.first.ts_ns, watched_ns);
                 }
             }

@@ -73,7 +73,8 @@ impl<'a> Root<'a> {
         self.has_type(VALUE_TYPES) && !self.has_type(DATABASE_TYPES)
     }
 
-    /// Errors of Go and Rust have few types, and their stack is often that of the place that logs them.
+    /// Whether the whole message is part of the fingerprint. It is if there is no type or no application frame, and for Go and
+    /// Rust, whose errors have few types and often carry the stack of the place that logs them.
     fn needs_whole_message(&self) -> bool {
         self.own_frames.is_empty()
             || self.kind.is_empty()

@@ -264,8 +264,8 @@ impl Exception {
         title_of(&self.kind, &self.message)
     }
 
-    /// The same for the innermost cause that has a message, which says best what went wrong. An exception that was only being
-    /// handled counts if the next one repeats its message, as Python's `requests` does.
+    /// The title of the innermost cause that has a message, which best describes what went wrong. An exception that was only
+    /// being handled counts if the next one repeats its message, as Python's `requests` does.
     pub fn innermost_title(&self) -> String {
         let mut innermost = (&self.kind, &self.message);
         for cause in &self.causes {
@@ -290,7 +290,8 @@ impl Exception {
         self.true_causes().iter().rev().map(|cause| &cause.frames[..]).chain([&self.frames[..]])
     }
 
-    /// The causes before the first that is only a context. One handler can fail in many ways.
+    /// Returns the causes up to the first one that is only a context. Contexts are excluded because one handler can fail in many
+    /// ways.
     fn true_causes(&self) -> &[Cause] {
         &self.causes[..self.causes.iter().take_while(|cause| !cause.is_context).count()]
     }
@@ -362,8 +363,9 @@ fn short_kind(kind: &str) -> &str {
     if kind.starts_with('*') { kind } else { kind.rsplit('.').next().unwrap_or(kind) }
 }
 
-/// Length to which `exception.stacktrace` of a span is cut at this `ingestion_max_attribute_bytes`. The default of 2 KB would remove
-/// Java's root cause and Python's innermost frames. Limits do not tell whether a value was set, so 2 KB always counts as the default.
+/// Returns the length to which `exception.stacktrace` of a span is cut, given the value of `ingestion_max_attribute_bytes`. The
+/// default of 2 KB would remove Java's root cause and Python's innermost frames. Limits do not tell whether a value was set, so 2
+/// KB always counts as the default.
 pub fn stack_trace_bytes_max(attribute_bytes_max: u64) -> u64 {
     if attribute_bytes_max == 2048 { 32 << 10 } else { attribute_bytes_max }
 }

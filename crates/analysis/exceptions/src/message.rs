@@ -27,7 +27,7 @@ pub fn has_error_level(line: &str) -> bool {
         || line.split_whitespace().take(3).skip(1).any(|word| word == "SEVERE")
 }
 
-/// `first: second`, or the one of them that says all.
+/// Joins two texts as `first: second`, or returns just one of them if it already says everything.
 pub(crate) fn join(first: &str, second: &str) -> String {
     let (first, second) = (cut(first, MESSAGE_BYTES_MAX), cut(second, MESSAGE_BYTES_MAX));
     if first.contains(second) {

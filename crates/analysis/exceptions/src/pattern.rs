@@ -28,7 +28,7 @@ pub fn pattern_of(message: &str) -> String {
     for piece in line.split_inclusive(is_end) {
         let word = piece.trim_end_matches(is_end).trim_end_matches(['.', ':']);
         match variable_start(word).filter(|start| *start < word.len()) {
-            // A number stands for any value.
+            // The variable part is replaced by a number, which later becomes a placeholder like any other value.
             Some(start) => numbered.extend([&word[..start], "0", &piece[word.len()..]]),
             None => numbered.push_str(piece),
         }

@@ -13,7 +13,7 @@ const EXPANSIONS_MAX: usize = 32;
 /// The metric that all scrapes have. A rule on it does not notice that the program behind a healthy exporter is down.
 const UP: &str = "up";
 
-/// Labels by which a rule is limited to one thing. Such a rule leaves all others unwatched.
+/// Labels that limit a rule to a single object. Such a rule leaves all other objects unwatched.
 const SCOPE_LABELS: [&str; 9] =
     ["instance", "host_name", "node", "namespace", "pod", "container", "name", "mountpoint", "datname"];
 
@@ -54,7 +54,7 @@ enum Aspect {
     Values,
     /// They have ended.
     Absence,
-    /// Their counters have begun anew, as after a restart.
+    /// The counters of the series were reset, as after a restart.
     Resets,
 }
 
@@ -89,8 +89,8 @@ impl WatchedMetrics {
 }
 
 impl Read {
-    /// Whether `other` is not limited to one thing, and no label surely tells the series of both apart, as `reason="OOMKilled"` and
-    /// `reason="Error"` do.
+    /// Whether both may read the same series. That requires that `other` is not limited to a single object, and that no label is
+    /// certain to separate their series, as `reason="OOMKilled"` and `reason="Error"` would.
     fn has_series_of(&self, other: &Self) -> bool {
         let admits = |conditions: &[Matcher], facts: &[Matcher]| {
             facts.iter().filter(|fact| fact.op == MatchOp::Equal).all(|fact| {

@@ -48,7 +48,8 @@ impl Month {
         Self::parse(model::time::rfc3339(time_ns).get(..7).unwrap_or_default())
     }
 
-    /// Whether the time range of `erasure` has all of the month before the request. Otherwise the names stay with the other rows.
+    /// Whether the time range of `erasure` covers the whole part of the month before the request. Otherwise the names are kept,
+    /// because rows with these names remain.
     fn is_deleted_by(&self, erasure: &Erasure) -> bool {
         // The default end of a request is a moment before its arrival.
         let last_ns = self.range.end_ns.min(erasure.created_ns.saturating_sub(MINUTE_NS)) - 1;
@@ -74,8 +75,9 @@ impl Ledger {
         Self { documents, erasures, saved_until_ns: Mutex::default() }
     }
 
-    /// Counts the days that ended a day ago, which leaves time for late rows. Rows that live less than three days are counted in
-    /// thirds of their lifetime instead. Totals and their end are one document, so no node can count a period twice.
+    /// Counts the days that ended a day ago, which leaves time for late rows. If the retention is shorter than three days,
+    /// periods are a third of the retention instead of a day. The totals and the end of the counted time are stored in one
+    /// document, so no node can count a period twice.
     pub(crate) async fn update(&self, source: &Source) -> Result<()> {
         let period_ns = (source.lifetime_ns() / 3).clamp(SECOND_NS, DAY_NS);
         let due_ns = (source.now_ns / period_ns - 1) * period_ns;
@@ -124,7 +126,7 @@ impl Ledger {
         let (_, mut totals) = self.documents.read::<MonthTotals>(&month.document(source)).await?;
         let (policy, signal) = (source.policy.clone(), source.signal);
         let mut erasures = self.erasures.of(&source.tenant, signal)?;
-        // A processed request has left only the names of newer rows.
+        // After a request was processed, the remaining names belong to newer rows, so only unprocessed requests apply.
         erasures.retain(|erasure| {
             erasure.stage == ErasureStage::Hidden && names_values(erasure) && month.is_deleted_by(erasure)
         });
@@ -145,8 +147,8 @@ pub(crate) fn concerns(erasure: &Erasure, name: &str) -> bool {
     month.is_some_and(|month| month.is_deleted_by(erasure))
 }
 
-/// Whether `uncounted` has no rows, and can be counted later. It cannot at the end of `month`, or when it grows so old that the totals
-/// could not tell it from a time whose rows have expired.
+/// Whether `uncounted` has no rows, and can be counted later. Counting cannot wait if the range reaches the end of `month`, or if
+/// it is so old that it could soon be mistaken for a range whose rows have expired.
 async fn can_wait(source: &Source, month: &Month, uncounted: TimeRange) -> bool {
     let is_inside = month.range.start_ns <= uncounted.start_ns && uncounted.end_ns < month.range.end_ns;
     let query = StreamQuery::new(source.tenant.clone(), source.signal, uncounted, source.memory.clone());

@@ -164,8 +164,8 @@ impl ReadLog {
         }
     }
 
-    /// Removes the selectors that `erasure` covers, and returns whether there were any. As in [`ReadLog::trim`], each is widened, or
-    /// else forgotten together with the time before it.
+    /// Removes the selectors that `erasure` covers, and returns whether there were any. As in [`ReadLog::trim`], each selector is
+    /// widened. If that is not enough, it is dropped, and `since_ms` moves past its last read.
     pub(crate) fn erase(&mut self, erasure: &Erasure) -> bool {
         let covered: Vec<_> =
             self.selectors.keys().filter(|one| one.is_covered_by(erasure)).cloned().collect();

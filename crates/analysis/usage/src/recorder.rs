@@ -34,7 +34,7 @@ pub struct Recorder {
 pub struct UnsavedReads {
     /// Its kind is [`tenant_state::StateKind::UsageRecords`].
     pub logs: BTreeMap<Tenant, ReadLog>,
-    /// Time after the last read for which there was no memory.
+    /// Time just after the last read that was not recorded for lack of memory.
     pub lost_until_ms: i64,
     held_bytes: usize,
 }

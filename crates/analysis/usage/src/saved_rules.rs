@@ -20,7 +20,7 @@ pub struct SavedRuleReads {
 }
 
 impl SavedRuleReads {
-    /// Whether `unsaved` would only move times and counts that the document has from the last day.
+    /// Whether saving `unsaved` would only update the times and counts of rule reads that were already saved within the last day.
     pub fn has_all(&self, unsaved: &ReadLog, now_ms: i64) -> bool {
         self.is_recent(now_ms)
             && unsaved.since_ms == 0

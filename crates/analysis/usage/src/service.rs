@@ -136,7 +136,8 @@ impl UsageService {
         })
     }
 
-    /// Saves the reads, and the repeated ones of rules only if `is_last`, if they are a day old, or if the memory is needed.
+    /// Saves the reads. Repeated reads of rules are saved only if `is_last` is set, if they are a day old, or if their memory is
+    /// needed.
     pub(crate) async fn save_reads(&self, is_last: bool) {
         let mut saving = self.saving.lock().await;
         let lost_until_ms = self.recorder.unsaved.lock().lost_until_ms;

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use tenant_state::Document;
 use tokio::sync::OnceCell;
 
-/// Folders that are followed upwards. It ends cycles, whose members then count as the top level.
+/// Maximum number of parent folders that are followed. The limit also ends cycles, whose members then count as the top level.
 const DEPTH_MAX: usize = 16;
 
 /// The access of a caller to one folder. Each level includes those before it.

@@ -54,7 +54,8 @@ impl TenantDashboards {
         Ok(source.read(name).await?.map(|content| Document { version: 0, content }))
     }
 
-    /// Rejects the creation and the deletion of a dashboard with a reserved name. One that a tenant already has stays its own.
+    /// Rejects the creation and the deletion of a dashboard with a reserved name. If the tenant already has a dashboard with that
+    /// name, it can still change or delete it.
     pub(super) fn check_unreserved(&self, kind: Kind, name: &str) -> Result<()> {
         if !self.automatic(kind).is_some_and(|source| source.reserves(name)) {
             return Ok(());

@@ -90,7 +90,7 @@ fn scan(directory: &Path, before: Option<&Scan>) -> Scan {
     Scan { began, states, entries }
 }
 
-/// Returns the content of a file, and names it in the log if it has changed and is not JSON.
+/// Returns the content of a file. Logs the file's name if it has changed and is not valid JSON.
 fn read_and_report(path: &Path, has_changed: bool) -> Vec<u8> {
     let content = base::text_file::read_bytes(path);
     let error = match &content {

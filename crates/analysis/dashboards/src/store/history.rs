@@ -112,7 +112,7 @@ fn merge(stored: &[u8], added: &[Version], bytes_max: u64) -> Result<Vec<u8>> {
     let mut versions = parse(stored)?;
     for one in added {
         match versions.iter_mut().find(|known| known.version == one.version) {
-            // The writer of the next version was faster, and knew neither the time nor the author.
+            // The writer of the next version has already added this one, but without its time and author.
             Some(known) if one.saved_ms.is_some() => *known = StoredVersion::of(one),
             Some(_) => {}
             None => versions.push(StoredVersion::of(one)),

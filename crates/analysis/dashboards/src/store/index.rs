@@ -53,7 +53,7 @@ struct Slot {
 pub struct Refresh {
     pub step: u64,
     pub began_ns: i64,
-    /// The marks before the listing.
+    /// The marks that the bucket had before the listing.
     pub marks: Vec<String>,
 }
 
@@ -61,9 +61,9 @@ pub struct Refresh {
 #[derive(Default)]
 pub struct KindIndex {
     slots: HashMap<String, Slot>,
-    /// Uids with names, of the documents whose uids do not lead to their names.
+    /// Pairs of uid and name, for the documents whose names cannot be derived from their uids.
     aliases: BTreeSet<(String, String)>,
-    /// Times with names of the deleted documents.
+    /// Pairs of deletion time and name, for the deleted documents.
     deleted: BTreeSet<(i64, String)>,
     /// The last refresh that was completed; `None` if the next use needs one.
     pub refresh: Option<Refresh>,
@@ -138,7 +138,7 @@ impl Index {
         self.step
     }
 
-    /// Notes a write of this node, unless the write that replaced it was noted first.
+    /// Records a write of this node, unless the write of the next version was recorded first.
     pub fn note_written(&mut self, kind: Kind, name: &str, state: State) {
         let written_step = self.next_step();
         if self.of(kind).state(name).is_none_or(|known| known.version() != state.version() + 1) {
@@ -146,7 +146,7 @@ impl Index {
         }
     }
 
-    /// Notes what was read in the refresh that began at `step`; `None` for a document that is gone.
+    /// Records a document that was read by the refresh that began at `step`. `read` is `None` if the document no longer exists.
     pub fn note_read(&mut self, kind: Kind, name: &str, read: Option<(State, u64)>, step: u64) {
         if self.of(kind).slots.get(name).is_none_or(|slot| slot.written_step < step) {
             let slot = |(state, bytes)| Slot { state, object_bytes: Some(bytes), written_step: 0 };
@@ -154,7 +154,8 @@ impl Index {
         }
     }
 
-    /// Forgets the documents that `listing` lacks, and leaves those in it that have to be read.
+    /// Removes the documents that are not in `listing` from the index, and reduces `listing` to the documents that have to be
+    /// read.
     pub fn compare(&mut self, kind: Kind, listing: &mut BTreeMap<String, ListedVersion>, step: u64) {
         let slots = &mut self.of(kind).slots;
         let gone: Vec<String> = slots.keys().filter(|name| !listing.contains_key(*name)).cloned().collect();

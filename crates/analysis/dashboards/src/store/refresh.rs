@@ -17,7 +17,8 @@ use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use std::sync::Arc;
 use tenant_state::documents::ListedVersion;
 
-/// Time for which a listing counts. It also bounds the delay for changes that no mark announces, such as those of `trefoil restore`.
+/// Time for which a listing stays valid. It also bounds the delay for changes that no mark announces, such as those of
+/// `trefoil restore`.
 pub const AGE_NS_MAX: i64 = MINUTE_NS;
 
 /// Bounds of the documents that are read at a time.
@@ -64,7 +65,7 @@ impl TenantDashboards {
 
     /// Tells other nodes that a document has a new alias.
     pub(super) async fn announce_alias(&self) -> Result<()> {
-        // Two replacements of this node at the same time would each take the other for that of another node.
+        // If this node replaced the marks twice concurrently, each call would mistake the other's mark for that of another node.
         let _turn = self.shared.announcing.lock().await;
         let (before, mark) = self.objects.replace_marks().await?;
         let mut index = self.index();

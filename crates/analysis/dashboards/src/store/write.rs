@@ -54,8 +54,8 @@ impl Drop for Reservation<'_> {
 }
 
 impl TenantDashboards {
-    /// Replaces a document; empty content deletes it. With `expected` only if this is the version that is there, and 0 stands for
-    /// none. Returns the new version.
+    /// Replaces a document; empty content deletes it. If `expected` is set, the write succeeds only if that is the current
+    /// version; 0 means that the document must not exist. Returns the new version.
     ///
     /// # Errors
     /// [`ErrorKind::Conflict`] for a provisioned dashboard, [`ErrorKind::Limit`] for growth beyond a limit of the tenant,
@@ -220,8 +220,8 @@ impl TenantDashboards {
         Ok(Reservation { documents: self, kind, count, bytes, _memory: memory, is_settled: false })
     }
 
-    /// Adds a version to the history, and the one `before` it if the history lacks that. The dashboard is stored already, so a failure is
-    /// only logged.
+    /// Adds a version to the history, together with the previous version `before` if that is missing. The dashboard is stored
+    /// already, so a failure is only logged.
     async fn add_version(
         &self,
         name: &str,
@@ -271,7 +271,7 @@ impl TenantDashboards {
                 // Another node has created it again.
                 Some(document) if !document.content.is_empty() => return self.refresh_now(kind).await,
                 Some(document) => {
-                    // The history goes first: without the empty document, nothing would lead to it.
+                    // The history is removed first, because it can only be found through the empty document.
                     if kind == Kind::Dashboard {
                         self.objects.remove(&history::path(&name), u64::MAX).await?;
                         self.index().note_history(&name, 0);

@@ -18,18 +18,18 @@ const LOOP_SECONDS_MAX: f64 = 1_800.0;
 const LASTING_SECONDS_MIN: f64 = 120.0;
 /// Time for which a resource must have filled or been full before that is an incident. Batch jobs fill it for a while.
 const FULL_SECONDS_MIN: f64 = 600.0;
-/// Rise of a share that is more than noise, and the least rise of one that fills.
+/// Minimum rise of a share that is more than noise, and minimum rise for a resource to count as filling up.
 const RISE_SHARES: (f64, f64) = (0.005, 0.05);
 /// Largest fall of a share that rises steadily.
 const SETBACK_SHARE_MAX: f64 = 0.03;
 /// A steady rise is an incident if it reaches the limit within this time.
 const UNTIL_FULL_SECONDS_MAX: f64 = 86_400.0;
-/// A sample of CPU usage tells of about this time before it.
+/// A sample of CPU usage describes about this much time before its timestamp.
 const SAMPLE_DELAY_SECONDS: f64 = 60.0;
 /// Share of the CPU usage that must be new for it to count as contention.
 const CONTENTION_SEVERITY_MIN: f64 = 0.7;
 
-/// Lags far below these numbers of messages do not matter: if they keep growing, and if they do not.
+/// Numbers of messages far below which a lag does not matter: the first for a lag that keeps growing, the second for other lags.
 const LAG_FLOORS: (f64, f64) = (3.0, 20.0);
 
 /// The series of one metric for all instances of a workload.
@@ -71,7 +71,8 @@ pub fn detect(system: &System<'_>, measures: &[Measure], symptoms: &mut Vec<Symp
     }
 }
 
-/// Makes a rise of CPU usage harmful if requests or calls of its node were slower then. Neither would be enough alone.
+/// Marks a rise of CPU usage as harmful if requests or calls of its node were slower at the same time. Neither sign is enough
+/// alone.
 pub fn confirm(system: &System<'_>, symptoms: &mut [Symptom]) {
     let mut slow: BTreeMap<usize, Vec<Range<usize>>> = BTreeMap::new();
     for one in
@@ -131,7 +132,7 @@ fn steady_rise(timeline: &Timeline, values: &[f64]) -> Option<Episode> {
     let level = median(values, &[timeline.present()]);
     let (mut lowest, mut start) = (f64::INFINITY, timeline.steps);
     for (step, value) in values.iter().enumerate().skip(first + 1).rev() {
-        // A share that has fallen before is freed now and then, as memory is by garbage collection.
+        // If the share has fallen before, the resource is freed from time to time, as memory is by garbage collection.
         if *value > lowest + SETBACK_SHARE_MAX {
             return None;
         }
@@ -192,7 +193,7 @@ impl Workload<'_> {
         }
     }
 
-    /// The words that name the instance of a measure, if that says more than the node.
+    /// Returns the words that name the instance of a measure, if the instance says more than the name of the node.
     pub fn place(&self, measure: &Measure) -> String {
         let is_same = measure.instance.is_empty() || *measure.instance == *self.system.name(self.node);
         if is_same { String::new() } else { format!(" on {}", measure.instance) }
@@ -214,8 +215,8 @@ impl Workload<'_> {
         }
     }
 
-    /// How much a gauge that has risen to `share` of its limit speaks for its node. A pool also fills while its database is slow, and
-    /// the CPU of a host with any of its processes.
+    /// Returns how strongly a gauge at `share` of its limit suggests that its node is the origin. A full pool and a busy host
+    /// rank lower, because a pool also fills while its database is slow, and any process can use up the CPU of a host.
     fn standing(&self, measure: &Measure, share: f64, severity: f64) -> Standing {
         match measure.kind {
             MeasureKind::CpuCores if severity >= CONTENTION_SEVERITY_MIN => Standing::Suspect,
@@ -230,7 +231,8 @@ impl Workload<'_> {
         self.system.nodes[self.node].role == Role::Host && measure.title.to_ascii_lowercase().contains("cpu")
     }
 
-    /// Each instance is compared with its own past. A new instance has none, and takes that of the highest of its workload.
+    /// Each instance is compared with its own past. A new instance has no past, so the highest values of its workload are used
+    /// for the time before it began.
     fn gauges(&self, symptoms: &mut Vec<Symptom>) {
         let timeline = &self.system.timeline;
         let mut highest = vec![f64::NAN; timeline.steps];
@@ -306,7 +308,7 @@ impl Workload<'_> {
         let has_filled = usual.is_some()
             && level >= FULL_SHARE * limit
             && timeline.seconds_of(&episode.steps) >= FULL_SECONDS_MIN;
-        // A busy host does no harm by itself, and requests show whether it does any.
+        // A busy host is not harmful by itself. If requests are measured, they show whether it does harm.
         let is_only_busy = self.is_cpu_of_host(measure)
             && self.system.nodes[WHOLE].requests.count.iter().any(|count| *count > 0.0);
         let is_backlog = is_lag && is_backlog(values, &episode.steps, usual.unwrap_or(0.0));

@@ -21,7 +21,7 @@ const SPREAD_SECONDS_MIN: f64 = 60.0;
 const QUIET_ERROR_SHARE_MIN: f64 = 0.25;
 /// Errors that a service without requests needs for an incident: in total, and a second.
 const UNMEASURED_ERRORS_MIN: (f64, f64) = (10.0, 0.02);
-/// Share of the usual requests that must get a client error for it to be the fault of the server.
+/// Share of the usual requests that must get a client error for the server to be blamed.
 const REJECTED_SHARE_MIN: f64 = 0.3;
 /// Crashes that are at most this far apart belong to one loop.
 const LOOP_SECONDS_MAX: f64 = 1_800.0;
@@ -159,7 +159,8 @@ fn rejects_usual_requests(system: &System<'_>, symptom: &Symptom) -> bool {
         && 2.0 * episode.during(&node.strays) < symptom.events
 }
 
-/// Each crash counts, though one event is no significant change. Those that go back to the start of the data are old.
+/// Reports every crash, although a single event is not a significant change. A crash loop that reaches back to the start of the
+/// data counts as old.
 fn crashes(system: &System<'_>, node: usize, message: &Message, counts: &[f64]) -> Vec<Symptom> {
     let timeline = &system.timeline;
     let steps: Vec<usize> = (0..timeline.steps).filter(|step| counts[*step] > 0.0).collect();
@@ -191,8 +192,8 @@ fn crashes(system: &System<'_>, node: usize, message: &Message, counts: &[f64]) 
     steps.chunk_by(|a, b| b - a <= timeline.steps_in(LOOP_SECONDS_MAX)).map(describe).collect()
 }
 
-/// The baseline begins with the service's first data, because everything that a new service says is new. For one that logs only when
-/// something is wrong, the silence before counts as no errors.
+/// The baseline begins with the service's first data, because everything that a new service logs is new. For a service that logs
+/// only when something is wrong, the silence before counts as no errors.
 fn episodes(system: &System<'_>, node: usize, counts: &[f64]) -> Vec<Episode> {
     let (node, timeline) = (&system.nodes[node], &system.timeline);
     let (all, signals) = (0..timeline.steps, [&node.lines, &node.requests.count]);

@@ -111,7 +111,7 @@ fn with_examples(
     symptom
 }
 
-/// If several services give up after the answer of the same callee, its answers are wrong.
+/// If the requests of several services end early after an answer of the same callee, blames that callee for wrong answers.
 fn blame_common_callees(symptoms: &mut [Symptom]) {
     let mut by_callee: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
     for (index, symptom) in symptoms.iter().enumerate().filter(|(_, symptom)| !symptom.is_minor) {
@@ -154,7 +154,7 @@ fn describe(
     let (usual, share) = episode.levels(missing, counts);
     let (service, timeline) = (&parent.source.service, &system.timeline);
     let node = system.node_id(service).filter(|_| usual <= USUAL_SHARE_MAX)?;
-    // An operation that vanishes together with as many error logs was the handling of those errors.
+    // If an operation vanishes together with a similar number of error logs, it was only handling those errors.
     let (errors_before, errors) = episode.rates(&system.nodes[node].error_lines);
     let events = episode.excess(missing, counts);
     let is_improvement =

@@ -21,15 +21,17 @@ const ADDED_SECONDS: (f64, f64) = (0.01, 0.04);
 const SLOWER_FACTOR: f64 = 1.4;
 /// Slowness of a shorter time may be a pause for garbage collection or a cold cache.
 const LASTING_SECONDS_MIN: f64 = 150.0;
-/// Slowness is no such pause either if it lasts this time, hits most requests, and multiplies their duration by this factor.
+/// Shorter slowness also counts as lasting if it takes this many seconds, hits most requests, and multiplies their duration by
+/// this factor.
 const STARK: (f64, f64) = (60.0, 5.0);
-/// Lasting slowness of a fast service is felt from this rise, if the duration grows by this factor for this number of requests.
+/// Lasting slowness of a fast service is felt from this rise in seconds, if the duration grows by this factor and at least this
+/// many requests are affected.
 const MULTIPLIED: (f64, f64, f64) = (0.015, 3.0, 1_000.0);
 /// Lasting slowness is felt if the duration doubles, or if it grows by this time and this factor.
 const CLEARLY_SLOWER: (f64, f64) = (0.15, 1.75);
 /// Slowness of less than this time and this number of requests is never an incident.
 const HICCUP: (f64, f64) = (45.0, 30.0);
-/// Rise of the mean duration that is listed if it lasts, and if it does not.
+/// Minimum rise of the mean duration that is listed, in seconds: the first value if it lasts, the second if it does not.
 const NOTABLE_SECONDS: (f64, f64) = (0.025, 0.25);
 /// Slowness that is short or comes back again and again is taken for routine below this rise.
 const ROUTINE_SECONDS_MAX: f64 = 0.5;

@@ -10,7 +10,8 @@ use crate::timeline::{Timeline, quantile, total};
 use crate::wording::{duration, number, window};
 use std::ops::Range;
 
-/// Time for which a scrape target must be down before that is an incident, and the same for the thing itself.
+/// Time for which a scrape target must be down before that is an incident, and the time for which the monitored service itself
+/// must be unavailable.
 const DOWN_SECONDS_MIN: (f64, f64) = (120.0, 60.0);
 /// Time for which something must be wrong to be listed, and to be an incident. A rollout has unavailable replicas for a while.
 const FAULT_SECONDS_MIN: (f64, f64) = (120.0, 300.0);
@@ -93,7 +94,8 @@ impl Workload<'_> {
         (is_silent && had_samples && !self.system.nodes.iter().any(is_working_there)).then_some(host)
     }
 
-    /// The number of faults of the whole workload is compared with its start. A series often exists only while there is a fault.
+    /// Compares the number of faults of the whole workload with that number at the start of the data. Single series cannot be
+    /// compared, because a series often exists only while there is a fault.
     pub fn faults(&self, symptoms: &mut Vec<Symptom>) {
         let (timeline, name) = (&self.system.timeline, self.system.name(self.node));
         let mut counts = timeline.zeros();
@@ -179,7 +181,7 @@ impl Workload<'_> {
     }
 }
 
-/// The values of a gauge, each of which lasts until the next sample. Samples may be rarer than steps.
+/// Returns the values of a gauge, with each value held until the next sample. Samples may be rarer than steps.
 fn held(timeline: &Timeline, measure: &Measure) -> Vec<f64> {
     let (values, length) = (timeline.values(&measure.values), timeline.steps_in(FAULT_SECONDS_MIN.0 / 2.0));
     let latest = |step: usize| {

@@ -16,7 +16,8 @@ use std::ops::Range;
 const PATTERNS_MAX: usize = 200;
 /// Lines that a statement needs in the first half of its service's time.
 const LINES_MIN: f64 = 30.0;
-/// Shares by which lines and requests may differ then: in total, and step by step. A request near the end of a step logs in the next.
+/// Shares by which the numbers of lines and requests may differ in that first half: in total, and step by step. A request near
+/// the end of a step logs in the next step.
 const MISMATCHES_MAX: (f64, f64) = (0.03, 0.25);
 /// Least share and least number of lines that must be missing.
 const MISSING_MIN: (f64, f64) = (0.3, 10.0);
@@ -35,7 +36,8 @@ struct Logger<'a> {
     shared: Vec<usize>,
     /// `sums[i]` has the lines of the first `i` patterns.
     sums: Vec<Series>,
-    /// Its requests, those of each operation, and its calls of each callee; each with its total in `early`.
+    /// The counts of the service's requests, of the requests of each operation, and of its calls to each callee. Each series
+    /// comes with its total in `early`.
     references: Vec<(&'a [f64], f64)>,
     /// The steps in which statements and references are matched.
     early: Range<usize>,
@@ -68,7 +70,8 @@ fn words_of(text: &str) -> Vec<&str> {
     words.filter(|word| !word.is_empty() && !word.contains(|c: char| c.is_ascii_digit())).collect()
 }
 
-/// Sets each surplus of lines off against the lack in the steps beside it, because a request and its line may lie in different steps.
+/// Offsets each surplus of lines against missing lines in the neighbouring steps, because a request and its log line may fall
+/// into different steps.
 fn settle(missing: &mut [f64]) {
     for step in 0..missing.len() {
         let mut surplus = (-missing[step]).max(0.0);
@@ -135,7 +138,8 @@ impl<'a> Logger<'a> {
         }
     }
 
-    /// Lines are missing only if they are fewer than each of the references that they followed.
+    /// Compares the lines of a family with the references that they used to follow. Lines count as missing only if there are
+    /// fewer of them than each of these references predicts.
     fn compare(
         &self,
         family: &Range<usize>,
@@ -162,7 +166,7 @@ impl<'a> Logger<'a> {
             let share = ratio(lost, episode.during(&due)).min(1.0);
             let without =
                 |all: &[f64]| -> Series { all.iter().zip(lines).map(|(all, own)| all - own).collect() };
-            // Similar lines in their place have only another argument.
+            // If similar lines have appeared instead, only an argument of the statement has changed.
             let is_replaced = episode.excess(&without(kin), &due) >= lost / 2.0;
             // If the other lines are missing as well, the collector has lost them.
             let (usual, level) = episode.levels(&without(&node.lines), &node.requests.count);

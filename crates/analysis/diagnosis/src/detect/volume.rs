@@ -16,12 +16,13 @@ const FALL_FACTOR: f64 = 0.55;
 /// Share of the usual rate below which a source is silent.
 const SILENT_FACTOR: f64 = 0.02;
 const SURGE_FACTOR: f64 = 2.0;
-/// A change of traffic must show between the times of this length before and after its start. A daily curve is too gentle for that.
+/// A change of traffic must be visible between the windows of this length before and after its start. A daily curve changes too
+/// slowly for that.
 const ONSET_SECONDS: f64 = 600.0;
 /// Users come in bursts, so a change of traffic that is below all of these is minor: seconds, requests, and ratio of the rates.
 const NOTABLE: (f64, f64, f64) = (240.0, 300.0, 5.0);
-/// A fall that lasts this many times as long as a baseline below [`ONSET_SECONDS`] may be the end of a burst, unless it is as steep as
-/// [`NOTABLE`] says.
+/// If the baseline is shorter than [`ONSET_SECONDS`] and a fall lasts more than this many times as long, the fall may be just the
+/// end of a burst. This does not apply to a fall that reaches the ratio in [`NOTABLE`].
 const BASELINE_FACTOR_MAX: usize = 6;
 /// Shorter pauses are the normal delay of batches.
 const PAUSE_SECONDS_MIN: f64 = 60.0;
@@ -142,7 +143,8 @@ fn traffic(system: &System<'_>, node: usize, symptoms: &mut Vec<Symptom>) {
     }
 }
 
-/// Where requests are not counted, fewer lines are the only sign of less work. A setting can cause them too, so they are no incident.
+/// Where requests are not counted, fewer lines are the only sign of less work. A changed setting can also reduce the lines, so
+/// this is not an incident.
 fn fewer_lines(system: &System<'_>, node: usize, symptoms: &mut Vec<Symptom>) {
     let (timeline, lines) = (&system.timeline, &system.nodes[node].lines);
     if lines.is_empty() {

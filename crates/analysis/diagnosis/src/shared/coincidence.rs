@@ -69,7 +69,7 @@ fn error_of(inquiry: &Inquiry<'_>, suspect: &Suspect) -> Option<u64> {
     Some(inquiry.observations.messages[message].fingerprint).filter(|fingerprint| *fingerprint != 0)
 }
 
-/// Corrects the standing of a suspect by what is known of the others.
+/// Adjusts the standing of a suspect in view of the other suspects.
 fn reassess(inquiry: &mut Inquiry<'_>, index: usize, has_shared_error: bool) {
     // A new version that floods a callee logs the failures of that callee.
     let is_flooded = |other: usize| {
@@ -84,7 +84,7 @@ fn reassess(inquiry: &mut Inquiry<'_>, index: usize, has_shared_error: bool) {
     if is_anonymous(&node.name) && node.role == Role::Service && !node.has_data() {
         (suspect.standing, suspect.has_relayed_errors) = (Standing::Relayed, true);
     } else if node.role == Role::Database && !node.incoming.is_empty() && suspect.is_incident {
-        // The name by which its clients call it stands for its log and its exporter too.
+        // This node is the name under which clients call the database, so it also represents the database's log and its exporter.
         (suspect.standing, suspect.size) = (Standing::Down, 2.0);
     } else if !node.has_data() && !node.incoming.is_empty() && suspect.is_incident {
         suspect.standing = suspect.standing.max(Standing::Named);
@@ -136,7 +136,7 @@ fn explains(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) -> bool {
     let (cause, node) = (&inquiry.system.nodes[origin.cause], &inquiry.system.nodes[effect.cause]);
     let is_database = |role| role == Role::Database;
     if is_database(cause.role) && is_database(node.role) && cause.may_be(&node.product) {
-        // Two that both have clients or both have a log are two databases.
+        // If both nodes have clients, or both have a log, they are two different databases.
         return (cause.incoming.is_empty() || node.incoming.is_empty())
             && (cause.lines.is_empty() || node.lines.is_empty());
     }
@@ -144,7 +144,7 @@ fn explains(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) -> bool {
         return is_explained_by_place(inquiry, origin, effect);
     }
     if cause.role == Role::Service && !cause.has_data() && cause.incoming.is_empty() {
-        // Only a probe, a scrape or a count of faults tells of it, and nothing says that anybody needs it.
+        // Only a probe, a scrape or a count of faults reports the origin, and no service is known to depend on it.
         return effect.has_relayed_errors && !node.has_known_calls();
     }
     if node.has_known_calls() {

@@ -86,7 +86,8 @@ fn complaint_of<'a>(inquiry: &Inquiry<'a>, index: usize) -> Option<Complaint<'a>
     })
 }
 
-/// The node that a complaint is about. One name that is not resolved may not exist, but several mean that DNS fails.
+/// Returns the node that a complaint is about. A single unresolved name may simply not exist, but several unresolved names mean
+/// that DNS is failing.
 fn target_of(inquiry: &Inquiry<'_>, complaint: &Complaint<'_>, all: &[Complaint<'_>]) -> usize {
     let Accusation { named, alike, resolver } = complaint.blamed;
     let is_troubled = |node: &usize| {
@@ -101,7 +102,8 @@ fn target_of(inquiry: &Inquiry<'_>, complaint: &Complaint<'_>, all: &[Complaint<
     resolver.filter(|_| unresolved.len() > 1).unwrap_or(*named)
 }
 
-/// Whether the only client that complains has a better explanation itself, while the dependency shows no problem.
+/// Whether the only client that reports errors about the dependency is itself the better explanation, while the dependency shows
+/// no problem.
 fn is_own_fault(
     inquiry: &Inquiry<'_>,
     complaint: &Complaint<'_>,
@@ -126,7 +128,8 @@ fn is_own_fault(
     is_new_address || is_troubled && standing < Standing::OwnError && !is_failing
 }
 
-/// Raises the standing of a dependency that clients name, and quotes them if it says little itself.
+/// Raises the standing of a dependency that clients name, and quotes their errors if the dependency provides little evidence
+/// itself.
 fn accuse(inquiry: &mut Inquiry<'_>, index: usize, complaints: &[&Complaint<'_>]) {
     let (system, symptoms, suspect) = (inquiry.system, inquiry.symptoms, &inquiry.suspects[index]);
     let by_events = complaints.iter().map(|one| (one.symptom, symptoms[one.symptom].events));

@@ -20,7 +20,7 @@ const SYMPTOMS_MAX: usize = 12;
 const POINTS_MIN: usize = 4;
 /// Ratio by which a zone must have more points than a host. What is confined to a host is confined to its zone too.
 const ZONE_FACTOR: f64 = 1.3;
-/// Stands for the unknown number of requests of a process of which only errors are counted.
+/// Placeholder for the unknown number of requests of a process for which only errors are counted.
 const EXPOSURE: f64 = 1e9;
 
 /// A symptom that shows in only one place.
@@ -144,7 +144,7 @@ fn places_of(inquiry: &Inquiry<'_>, symptom: &Symptom) -> Vec<usize> {
     places.into_iter().filter(is_confined).collect()
 }
 
-/// The evidence against a place; `None` if it is too little. One bad process does not make its host bad.
+/// Scores the evidence against a place; `None` if the evidence is too weak. One bad process does not make its host bad.
 fn points(inquiry: &Inquiry<'_>, place: usize, confined: &[Confinement]) -> Option<f64> {
     let (system, first) = (inquiry.system, confined.first()?.suspect);
     let causes: BTreeSet<usize> = confined.iter().map(|one| inquiry.suspects[one.suspect].cause).collect();
@@ -156,7 +156,7 @@ fn points(inquiry: &Inquiry<'_>, place: usize, confined: &[Confinement]) -> Opti
         points += usize::from(is_local && inquiry.coincide(index, first) && services.insert(suspect.cause));
     }
     let own = inquiry.suspect_at(place, first).map(|index| inquiry.suspects[index].standing);
-    // A process that takes all CPU time fills that of its host.
+    // A process that uses all CPU time also saturates its host, so the host's own symptom proves nothing then.
     let has_hog = confined.iter().any(|one| inquiry.suspects[one.suspect].standing == Standing::Exhausted);
     let is_troubled =
         own.is_some_and(|standing| standing == Standing::Down || standing >= Standing::Suspect && !has_hog);

@@ -90,7 +90,8 @@ pub fn add(system: &mut System<'_>, directory: &Directory<'_>, messages: &[Messa
     let (databases, resolvers): (Vec<usize>, Vec<usize>) =
         (of_role(Role::Database).collect(), of_role(Role::Resolver).collect());
     let mut blame = |message: &Message| {
-        // The addresses in the log of a database are its clients, and those of a DNS server are the questions.
+        // The addresses in the log of a database are its clients, and those in the log of a DNS server are the queried names.
+        // Neither are dependencies.
         let client = system.node_id(&message.service)?;
         let is_server = matches!(system.nodes[client].role, Role::Database | Role::Resolver);
         if is_server || message.is_client_error || message.level == Level::Info && !message.is_exception {

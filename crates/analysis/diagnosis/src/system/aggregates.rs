@@ -17,7 +17,7 @@ pub fn add_requests(system: &mut System<'_>, all: &[Requests]) {
 
 pub fn add_calls(system: &mut System<'_>, directory: &Directory<'_>, all: &[Calls]) {
     for calls in all.iter().filter(|calls| calls.is_unanswered && calls.kind == PeerKind::Service) {
-        // Calls that are not counted from spans, and that no server answers for, are the upstreams of a proxy.
+        // Calls that are not counted from spans, and that no server reports, go from a proxy to its upstreams.
         let client = system.node_id(&calls.client).map(|id| &mut system.nodes[id]);
         if let Some(client) = client.filter(|client| client.requests.failures_query.is_some()) {
             client.role = Role::Proxy;

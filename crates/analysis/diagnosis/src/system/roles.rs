@@ -100,7 +100,7 @@ pub fn assign(system: &mut System<'_>, observations: &Observations) {
     }
 }
 
-/// Corrects the roles by the calls. A node that reports requests is no database, whatever its name.
+/// Corrects the roles according to the calls. A node that reports requests is not a database, whatever its name.
 pub fn correct(system: &mut System<'_>) {
     for edge in system.edges.iter().filter(|edge| edge.kind == PeerKind::Database) {
         let node = &mut system.nodes[edge.server];

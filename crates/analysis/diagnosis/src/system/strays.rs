@@ -5,7 +5,8 @@ use crate::observations::{Message, Series};
 use crate::timeline::{Timeline, first_step, quantile};
 use std::collections::BTreeMap;
 
-/// Lowers `counts` by at most `most`, and not below their median. Returns what was taken.
+/// Lowers each of `counts` by at most its entry in `most`, and not below the median of `counts`. Returns the amounts that were
+/// subtracted.
 fn take(counts: &mut [f64], most: &[f64]) -> Series {
     let usual = quantile(&mut counts[first_step(counts)..].to_vec(), 0.5);
     let taken = |(count, most): (&mut f64, &f64)| {

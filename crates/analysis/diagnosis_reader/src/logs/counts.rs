@@ -116,8 +116,8 @@ fn instance_names(
     (names, labels)
 }
 
-/// Empty volumes for the instances of `services`, and the labels that tell them apart. Other names of instances are not asked for,
-/// because pages answer from their stored counts only if no metadata but the level is needed.
+/// Empty volumes for the instances of `services`, and the labels that tell them apart. Other names of instances are not
+/// requested, because pages answer from their stored counts only if no metadata but the level is needed.
 async fn instance_volumes(
     context: &Context<'_>,
     streams: &LineStreams,

@@ -14,11 +14,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Lines that are read, in the order of [`LEVELS`].
 const LINES_MAX: [f64; 3] = [60_000.0, 30_000.0, 60_000.0];
-/// Lines of all levels among which these are looked for. Pages without errors or warnings are skipped.
+/// For each level, the maximum number of lines of all levels that are searched to find its lines. Pages without errors or
+/// warnings are skipped.
 const SEARCHED_LINES_MAX: [f64; 3] = [20e6, 10e6, 2e6];
-/// Lines among which crashes are looked for, and those that are read.
+/// Maximum number of lines that are searched for crashes, and maximum number of matching lines that are read.
 const CRASH_LINES_MAX: (f64, f64) = (5e6, 30_000.0);
-/// The same for the requests of services that have too many lines for their other messages to be read.
+/// The corresponding limits for access logs, which apply to services that have too many lines for their other messages to be
+/// read.
 const REQUEST_LINES_MAX: (f64, f64) = (20e6, 60_000.0);
 /// Lines that are read to learn whether those services log requests.
 const PROBED_LINES_MAX: f64 = 10_000.0;
@@ -40,14 +42,15 @@ impl Reads<'_> {
         self.share * lines
     }
 
-    /// Adds a note about today's lines. The day before only adds to them, and has lower bounds, so its samples need none.
+    /// Adds a note about today's lines. The day before is only supplementary and has lower limits, so its sampling gets no note.
     fn note(&self, what: &str, services: &BTreeSet<Name>, reason: &str) {
         if !self.context.is_day_before {
             note_services(self.context, what, services, reason);
         }
     }
 
-    /// Divides the candidates with lines of a level into those among whose lines of all levels may be searched, and the others.
+    /// Divides the candidates that have lines of a level into two groups: those whose lines of all levels fit into the search
+    /// budget, and the rest.
     fn divide(
         &self,
         position: usize,
@@ -147,7 +150,7 @@ impl Reads<'_> {
         let (candidates, _) = self.divide(INFO, is_candidate, f64::INFINITY);
         let stored = self.stored(INFO, &candidates);
         let writers = |step: &usize| stored.values().filter(|own| own[*step] > 0.0).count();
-        // The first such step lies in the baseline, in which the services still worked.
+        // The earliest step with the most logging services is chosen. It lies in the baseline, when the services still worked.
         let step = (0..context.grid.steps).rev().max_by_key(writers).unwrap_or_default();
         let range =
             TimeRange::new(grid::start_of(context.grid, step), grid::start_of(context.grid, step + 1));

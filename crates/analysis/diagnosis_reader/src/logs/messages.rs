@@ -116,8 +116,8 @@ fn message(lines: &ServiceLines, members: &Members<'_>, lines_min: usize) -> Opt
     Some(MessageGroup { is_access_log: first.is_request && first.meaning.filters.is_none(), message, writer })
 }
 
-/// The messages, and the services that have more. The rare ones of a sample are kept for the day before, where they show that a
-/// message is old.
+/// Returns the messages, and the services of which some messages were left out. The rare messages of a sample are kept for the
+/// day before, where they show that a message is old.
 pub fn group(lines: &Lines, is_day_before: bool) -> Result<(Vec<MessageGroup>, BTreeSet<Name>)> {
     let condition = level_matcher(lines.level)?;
     let condition = format!("{DETECTED_LEVEL}{}{}", condition.op.text(), GoQuoted(&condition.value));

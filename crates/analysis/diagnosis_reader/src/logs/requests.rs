@@ -10,10 +10,10 @@ use hashbrown::HashMap;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// Fewest lines that make a service one with requests. They must be successes, or neither errors nor warnings: a service that logs
-/// only its failures would seem to fail always.
+/// Minimum number of lines from which requests are derived for a service. The lines must be successes, or neither errors nor
+/// warnings: a service that logs only its failures would seem to fail always.
 const LINES_MIN: usize = 5;
-/// Least share of the lines with requests that the surest kind of them must have.
+/// Minimum share of all request lines that the lines of one certainty must have for that certainty to be used.
 const CERTAIN_SHARE_MIN: f64 = 0.05;
 const OPERATIONS_MAX: usize = 20;
 const INSTANCES_MAX: usize = 50;
@@ -77,7 +77,7 @@ pub fn of_service(
     })
 }
 
-/// The requests of the surest kind that is common.
+/// Returns the requests with the highest certainty among the certainties that are common enough.
 fn surest<'a>(all: &[SampledRequest<'a>]) -> Option<Vec<SampledRequest<'a>>> {
     let kinds = [Certainty::Request, Certainty::Status, Certainty::Duration, Certainty::Outbound];
     let is_evidence =
@@ -165,7 +165,8 @@ impl Service<'_> {
         }
     }
 
-    /// The busiest routes, cut to the most `segments` at which they have most requests. The paths that scanners try do not count.
+    /// Returns the busiest routes, shortened to the largest number of segments at which they together cover most requests. Client
+    /// errors are ignored, so the paths that scanners try do not count.
     fn routes(&self, requests: &[SampledRequest<'_>]) -> Option<(usize, Vec<String>)> {
         let mut served = requests.to_vec();
         served.retain(|one| one.record.outcome != Outcome::ClientError);
@@ -197,7 +198,8 @@ impl Service<'_> {
         operations
     }
 
-    /// Returns none unless all instances can be measured, because they are compared with each other.
+    /// Returns the requests of each instance. The list is empty unless all instances can be measured, because they are compared
+    /// with each other.
     fn instances(&self, requests: &[SampledRequest<'_>]) -> Vec<(Name, Requests)> {
         let groups =
             grouped(requests, |one| Some(one.record.instance.as_str()).filter(|name| !name.is_empty()));

@@ -1,7 +1,7 @@
 //! Reads the lines of one level, or a sample of them.
 //!
-//! Each service gets an equal share of the lines, and what it leaves goes to the others. A service with more lines gives the same number
-//! from each step, so a quiet baseline is read completely however loud the failure is.
+//! Each service gets an equal share of the lines, and the unused part of its share goes to the other services. A service with
+//! more lines gives the same number from each step, so a quiet baseline is read completely however loud the failure is.
 
 use super::access::AccessLine;
 use super::records::Records;
@@ -38,7 +38,7 @@ pub struct ServiceLines {
     pub seen: Series,
     /// Most lines that are read of a step; `None` for all.
     step_lines: Option<f64>,
-    /// Number of lines in each step of which the present scan chooses, and how many of them it has met.
+    /// For each step, the number of lines from which the current scan chooses. `met` counts how many of them it has seen so far.
     offered: Series,
     met: Series,
     pub variants: Variants,
@@ -61,7 +61,7 @@ impl ServiceLines {
         if self.is_sampled() { (self.stored[step] / self.seen[step].max(1.0)).max(1.0) } else { 1.0 }
     }
 
-    /// Meets a line, and tells whether it is one of `wanted` that are spread evenly over those offered.
+    /// Counts a line, and returns whether it is chosen. The `wanted` lines are spread evenly over the offered ones.
     fn choose(&mut self, step: usize, wanted: f64) -> bool {
         let (met, offered) = (self.met[step], self.offered[step].max(1.0));
         self.met[step] += 1.0;
@@ -236,7 +236,7 @@ impl Sink for Lines {
                     service.seen[step] < wanted
                 }
                 Scan::Sample if service.offered[step] > wanted => service.choose(step, wanted),
-                // Lines may share their time, or have come since they were counted.
+                // More lines than wanted may arrive, because lines can share a timestamp or were ingested after the count.
                 Scan::Sample | Scan::Complete => service.seen[step] < 2.0 * wanted + 10.0,
             };
             if is_read {

@@ -16,7 +16,8 @@ pub type RequestsByService = BTreeMap<Name, ServiceRequests>;
 /// The services whose requests may come from their logs. A mere count, without failures and durations, says less than an access log.
 pub fn candidates(observations: &Observations) -> BTreeSet<Name> {
     let counted = observations.aggregates.as_ref().map(|all| all.requests.as_slice());
-    // Spans beside empty aggregates are a sample, and would pass for all spans beside any requests.
+    // Spans that come with empty aggregates are only a sample. If requests were added to the aggregates, the diagnosis would take
+    // these spans for complete.
     if counted.is_some_and(<[_]>::is_empty) && !observations.spans.is_empty() {
         return BTreeSet::new();
     }

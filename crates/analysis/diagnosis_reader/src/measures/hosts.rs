@@ -1,4 +1,4 @@
-//! The names of hosts. A host has the name by which its pods know their node, where the data tells it.
+//! The names of hosts. If the data allows it, a host gets the node name that its pods use.
 
 use crate::context::Context;
 use crate::inventory::Inventory;
@@ -57,7 +57,8 @@ impl HostNames {
         Ok(names)
     }
 
-    /// The names for the values of `instance` among `series`. Instances that would get the same name get none, and so stay apart.
+    /// Maps the values of the label `instance` in `series` to host names. Instances that would get the same name are left out, so
+    /// that they stay distinct.
     pub fn of_instances<'a>(
         &'a self,
         series: impl Iterator<Item = LabelsRef<'a>>,

@@ -26,8 +26,8 @@ fn comparison<'a>(values: impl IntoIterator<Item = &'a String>) -> (MatchOp, Str
 }
 
 impl PlaceFilter {
-    /// Selects streams with the labels `wanted`, and none with `others`. One selector cannot express every choice, so it may leave out
-    /// some of the later ones of `wanted`.
+    /// Selects streams with the labels `wanted`, and none with `others`. One selector cannot express every choice, so the filter
+    /// may miss some of the later entries of `wanted`.
     pub fn of_most(wanted: &[&Labels], others: &[&Labels]) -> Self {
         let (of_all, is_exact) = Self::separate(wanted, others);
         if is_exact {
@@ -52,7 +52,7 @@ impl PlaceFilter {
         }
     }
 
-    /// Few conditions that all of `wanted` meet, and whether none of `others` meets them.
+    /// Returns a small set of conditions that all of `wanted` meet, and whether these conditions exclude all of `others`.
     fn separate(wanted: &[&Labels], others: &[&Labels]) -> (Self, bool) {
         let names: BTreeSet<&str> =
             wanted.iter().chain(others).flat_map(|labels| labels.iter().map(|(name, _)| name)).collect();

@@ -1,4 +1,4 @@
-//! Makes one report of that of the recent time and the overview.
+//! Merges the report on the recent time and the overview into one report.
 
 use base::unit::MS_NS;
 use diagnosis::Report;
@@ -27,7 +27,7 @@ pub fn reports(
     }
 }
 
-/// The recent findings have more evidence, so they stand for what the overview says about their service and time.
+/// The recent findings have more evidence, so they replace the overview's findings for the same service and time.
 fn findings(mut all: Vec<Finding>, overview: Vec<Finding>, recent_start_ms: i64) -> Vec<Finding> {
     let recent_count = all.len();
     for finding in overview {

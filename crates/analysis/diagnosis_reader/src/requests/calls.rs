@@ -39,7 +39,7 @@ pub async fn read_meshes(
     read(context, inventory, false, traced).await
 }
 
-/// The first metric that has a client tells all its calls.
+/// All calls of a client come from the first metric that has this client.
 async fn read(
     context: &Context<'_>,
     inventory: &Inventory,

@@ -51,7 +51,7 @@ struct Service {
     operation_label: Option<String>,
     /// Positions of the conditions for failures that a series of it has met.
     failures: BTreeSet<usize>,
-    /// Whether its durations have other labels than its counts, so that it can only be seen as a whole.
+    /// Whether the service's durations have other labels than its counts, so that it cannot be broken down further.
     is_undivided: bool,
 }
 

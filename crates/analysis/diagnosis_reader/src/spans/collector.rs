@@ -68,7 +68,7 @@ pub struct Collector {
     scope: Arc<Scope>,
     spans: Vec<Span>,
     spans_max: usize,
-    /// One in so many traces is kept.
+    /// One in this many traces is kept.
     thinning: u64,
     weights: SpanWeights,
     /// `None` for streams outside the scope.

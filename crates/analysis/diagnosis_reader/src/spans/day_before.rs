@@ -76,7 +76,8 @@ async fn observe(
     Ok(observations)
 }
 
-/// One in so many traces of the grid. If it has too many spans to scan, the time shrinks towards the same time of day.
+/// Reads a sample of the traces in the grid. If the grid has too many spans to scan, the range is narrowed around the same time
+/// of day.
 async fn spans(context: &Context<'_>, inventory: &Inventory, streams: &Streams) -> Result<Vec<Span>> {
     let (grid, mut rows) = (context.grid, grid::zeros(context.grid));
     for stats in context.streams(Signal::Span, streams.matchers.clone()).await? {

@@ -110,8 +110,8 @@ impl Collector {
         self.merged_keys.get(&(target, origin.key)).copied()
     }
 
-    /// Gives the group `number` an entry for each resolution of `error` in the range. After an earlier one, the first occurrence
-    /// is the return.
+    /// Gives the group `number` an entry for each resolution of `error` in the range. A resolution before the range needs no
+    /// entry, because the group's first occurrence is then its return.
     fn expect_returns(&mut self, number: u64, error: u64) {
         let start_ms = self.range().start_ns.div_euclid(MS_NS);
         let Some(group) = self.groups.get_mut(&number) else { return };

@@ -94,7 +94,7 @@ impl Collector {
             }
         }
         self.groups = groups;
-        // They have the keys from before the merges.
+        // The cached shapes refer to the keys from before the merges.
         self.shapes.clear();
     }
 }

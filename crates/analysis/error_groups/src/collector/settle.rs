@@ -40,7 +40,8 @@ impl Collector {
                     settled.insert(group.id.clone(), Mark::neutral(mark.time_ms));
                 }
             } else if group.first.ts_ns <= cutoff_ns && group.merged_ids.is_empty() {
-                // A copy for a merged group would leave the state of one part with another when they are separated.
+                // Merged groups get no copy of the mark. After they are separated, the copy would give one part the state of
+                // another.
                 settled.insert(group.id.clone(), Mark { state: mark.state, ..Mark::neutral(mark.time_ms) });
             }
             group.set_mark(marks::of_error(&self.marks, &group.aliases));

@@ -23,10 +23,10 @@ impl Slices<'_> {
         Ok(all)
     }
 
-    /// Does that for the lines, and the spans that began at most `span_ns` before the step of their event.
+    /// Reads the examples from the log lines, and from the spans that began at most `span_ns` before the step of their event.
     async fn read_examples(&self, mut all: Collector, number: u64, span_ns: i64) -> Result<Collector> {
         let Some(group) = all.groups.get_mut(&number) else { return Ok(all) };
-        // No label has the name that stands for a missing one.
+        // The unknown service is a placeholder that no label has, so it cannot be selected by its name.
         let name = &group.service.name;
         let service = if name == UNKNOWN_SERVICE { &self.request.service } else { name };
         let step_ns = group.histogram.step_ms * MS_NS;

@@ -21,8 +21,8 @@ pub enum MeasureKind {
     Other,
 }
 
-/// The thing that a series is about. The series of one subject are added up. Of equal titles and priorities, the first subject in this
-/// order counts.
+/// The object that a series describes. The series of one subject are added up. If titles and priorities are equal, the earlier
+/// variant takes precedence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Subject {
@@ -88,7 +88,8 @@ pub struct Measure {
     pub metric: Selector,
     pub reading: Reading,
     pub formula: Formula,
-    /// Labels of which the first that a series has tells the measures of a subject apart. Its value ends the title.
+    /// Labels that distinguish the measures of one subject. The first label that a series has is used, and its value is appended
+    /// to the title.
     pub details: Vec<String>,
     /// Labels for the service of an object, and for its instance.
     pub service: Vec<String>,

@@ -9,7 +9,7 @@ use serde::Deserialize;
 const UNITS: [(&str, f64); 5] =
     [("_seconds", 1.0), ("_milliseconds", 1e-3), ("_ms", 1e-3), ("_microseconds", 1e-6), ("_us", 1e-6)];
 
-/// The program that counts. A service's requests come from the first source in this order that has any.
+/// The kind of program that counts the requests. A service's requests come from the first variant that has any.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Source {
@@ -40,7 +40,7 @@ pub struct Requests {
     /// A separate counter of the failures.
     pub failures: Option<Selector>,
     pub duration: Option<Histogram>,
-    /// Labels of which the first that a series has names the service. Without any, the usual labels do.
+    /// Labels that name the service; the first one that a series has is used. If the list is empty, the usual labels apply.
     #[serde(default)]
     pub service: Vec<String>,
     pub service_pattern: Option<Pattern>,

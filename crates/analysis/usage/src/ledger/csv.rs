@@ -49,7 +49,7 @@ fn lines(totals: &MonthTotals, start_ns: i64, prefix: &str, columns: usize) -> S
     for (group, volume) in &totals.groups {
         sums.entry(&group.names[..columns]).or_default().add(*volume);
     }
-    // Without a line, nothing would say that rows may be missing.
+    // An empty table gets one line, because only lines can show that rows may be missing.
     if sums.is_empty() && totals.complete_from_ns > start_ns {
         sums.insert(&unnamed, Volume::default());
     }

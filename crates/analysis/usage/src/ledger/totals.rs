@@ -152,8 +152,8 @@ impl MonthTotals {
         is_changed
     }
 
-    /// Returns the groups that `policy` permits. If their labels cannot decide that, or if exact sizes could tell of hidden values,
-    /// nothing counts as saved, and the reader's view of the store has to answer.
+    /// Returns the groups that `policy` permits. If their labels are not enough to decide that, or if exact sizes could reveal
+    /// hidden values, the result is empty, and the volumes have to be read from the reader's view of the store.
     pub fn restrict(mut self, policy: &Policy, signal: Signal) -> Result<Self> {
         let conditions = policy.conditions(signal, &[])?;
         let is_decidable =

@@ -78,7 +78,7 @@ impl ReadLog {
                 reads.query_ms.or(reads.dashboard_ms).is_some() || Selector::names_streams(&matchers);
             let policy = match policies.entry(&selector.policy) {
                 Entry::Occupied(entry) => entry.into_mut(),
-                // A policy that a query could not apply has shown nothing.
+                // If the policy is invalid, the query could not apply it and has read nothing.
                 Entry::Vacant(entry) => {
                     entry.insert(Policy::new(&selector.policy, HiddenFields::default()).ok())
                 }

@@ -1,4 +1,5 @@
-//! Reads the days of a report, newest first. If there is no time for all, some days stand for those before them.
+//! Reads the days of a report, newest first. If there is no time for all, each day that is read also represents some days before
+//! it.
 
 use super::tally::Tally;
 use base::Result;
@@ -40,7 +41,7 @@ pub async fn read(mut tally: Tally, range: TimeRange, warnings: &mut Vec<String>
     Ok(tally)
 }
 
-/// Number of days that the next one must stand for, if each takes `day_time` and `days` are left for `time`.
+/// Number of days that the next day must represent, if reading a day takes `day_time` and `days` remain to be read within `time`.
 fn weight(days: i64, day_time: Duration, time: Duration) -> i64 {
     let affordable = time.as_nanos() / day_time.as_nanos().max(1);
     let affordable = i64::try_from(affordable).unwrap_or(days).clamp(1, days);

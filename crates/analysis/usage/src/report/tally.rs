@@ -186,9 +186,10 @@ impl Tally {
 
     fn reads_of(&self, group: usize) -> Reads {
         let [mut reads, awaited] = self.reads.each_ref().map(|found| found.of(group));
-        // Both logs can have the same read.
+        // Both logs can contain the same read, which must not be counted twice.
         reads.merge(Reads { count: awaited.count.saturating_sub(reads.count), ..awaited });
-        // How often a query selects lines or spans depends on what it has found, also in other teams' data.
+        // The number of selections of lines or spans depends on what a query has found, also in other teams' data. So a
+        // restricted reader sees a count of at most 1.
         if self.source.signal != Signal::Sample && !self.source.policy.selectors().is_empty() {
             reads.count = reads.count.min(1);
         }
@@ -239,7 +240,7 @@ impl Tally {
                 self.attribution.add_conditions(by, labels, &mut conditions);
             }
             let matches = |part: &&Vec<Matcher>| part.iter().all(|one| one.matches_labels(labels.as_ref()));
-            // A mask can hide which part permits the stream.
+            // A masked label can hide which selector of the policy permits the stream. The first selector is used then.
             let part = self.permitted.iter().find(matches).or(self.permitted.first());
             conditions
                 .extend(part.into_iter().flatten().map(|one| [one.name.as_str(), one.op.text(), &one.value]));
