@@ -23,7 +23,8 @@ use points::{Kind, Point, Points};
 pub struct Resolution {
     /// Length of the intervals. Like a window of PromQL, each includes its end.
     pub interval_ns: i64,
-    /// Whether samples were removed from the rows without segments. Queries then connect all neighbours, so none are written.
+    /// Whether samples were removed from the rows without segments. Queries then connect all neighbouring samples, so no segments
+    /// are written.
     pub is_legacy: bool,
 }
 
@@ -63,7 +64,7 @@ pub fn downsample(
     keeps.contains(&false).then(|| remaining(rows, &keeps, &segments))
 }
 
-/// Whether two times lie in the same one of the periods since 1970, which include their ends.
+/// Whether two times lie in the same period. Periods are counted from 1970, and each includes its end.
 fn is_same_period(one_ns: i64, other_ns: i64, period_ns: i64) -> bool {
     let number = |ts_ns: i64| ts_ns.saturating_sub(1).div_euclid(period_ns.max(1));
     number(one_ns) == number(other_ns)
@@ -73,7 +74,7 @@ fn is_same_period(one_ns: i64, other_ns: i64, period_ns: i64) -> bool {
 fn lines(stretch: &[Point], interval_ns: i64) -> impl Iterator<Item = &[Point]> {
     let intervals = stretch.chunk_by(move |one, next| is_same_period(one.ts_ns, next.ts_ns, interval_ns));
     let mut end = 0;
-    // The time for the choice can grow with the square of a line's length.
+    // Intervals are divided further, because the time to choose samples can grow with the square of a line's length.
     intervals.flat_map(|interval| interval.chunks(COUNT_MAX as usize)).map(move |interval| {
         let start = end;
         end += interval.len();
@@ -88,7 +89,7 @@ fn segment(start: &Point, end: &Point, interval_ns: i64) -> Option<Segment> {
     Segment::new(start.ts_ns, end.ts_ns, count, interval_ns)
 }
 
-/// The rows that stay. Those without a new segment keep their metadata, which may describe an earlier one.
+/// The rows that stay. A row without a new segment keeps its metadata, which may describe an earlier segment.
 fn remaining(rows: &RowColumns, keeps: &[bool], segments: &[Option<Segment>]) -> RowColumns {
     let mut remaining = RowColumnsBuilder::default();
     for ((row, segment), _) in rows.rows().zip(segments).zip(keeps).filter(|(_, keeps)| **keeps) {

@@ -104,7 +104,7 @@ impl Changes {
     pub fn metric_type(self, name: &str, evident: Option<MetricType>) -> Option<MetricType> {
         let assumed = evident.unwrap_or_else(|| MetricType::of_metric(name));
         let is_confirmed = match assumed {
-            // Zeros mean the same in both types.
+            // A series of zeros has the same meaning as a counter and as a gauge.
             _ if evident.is_some() || !self.has_nonzero => true,
             // Many growing gauges end in `_count` or `_sum`.
             MetricType::Counter => self.has_counter && name.ends_with("_total"),

@@ -60,8 +60,8 @@ impl Sum {
         Self { target, day, kind: None, changes: None, steps, coverage, exemplars }
     }
 
-    /// Adds a series. Those with fewer labels must come first, because earlier sums tell which rows were counted already. The
-    /// series with the labels of the sum is a member, too.
+    /// Adds a series. Series with fewer labels must be added first, because the records of earlier sums show which rows were
+    /// already counted. The series with the labels of the sum is a member, too.
     ///
     /// # Errors
     /// The reason to leave the whole group as it is.

@@ -104,7 +104,7 @@ impl HiddenFields {
     }
 
     /// Masks the labels of a series that is written for the reader, as by a recording rule. The reader could otherwise write a
-    /// guess and compare its pseudonym. Values that are masked already stay, so that their series stay apart.
+    /// guess and compare its pseudonym. Values that are already masked are left unchanged, so that their series remain distinct.
     pub fn mask_output_labels(&self, labels: LabelsRef<'_>) -> Labels {
         self.mask_labels_if(labels, |value| !value.contains(MASK))
     }

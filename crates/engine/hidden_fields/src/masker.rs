@@ -58,7 +58,7 @@ impl Masker {
 
     pub fn stream(&self, stream: Arc<Stream>) -> Arc<Stream> {
         let labels = stream.labels.as_ref();
-        // A thread that would have to wait for another one masks each label itself.
+        // If another thread holds the cache, this thread masks the labels itself instead of waiting.
         let masked = match (self.signal == Signal::Sample).then(|| self.known.try_lock()) {
             Some(Ok(mut known)) => known.mask(labels, |label| self.stream_labels(label)),
             _ => self.stream_labels(labels),
@@ -71,7 +71,8 @@ impl Masker {
     }
 
     pub fn metadata(&self, labels: LabelsRef<'_>) -> Option<Labels> {
-        // A segment has only numbers of the store, and queries would give wrong answers without it.
+        // A segment contains only numbers that the store has written, so it needs no mask. Without it, queries would give wrong
+        // answers.
         let is_segment = |(name, text)| name == SEGMENT_NAME && Segment::decode(text, 0).is_some();
         if self.signal == Signal::Sample && labels.iter().all(is_segment) {
             return None;

@@ -1,7 +1,7 @@
 //! Fields that are stored under another name than they were sent with. A rule that names such a field also covers its value there.
 //!
-//! A log line made of a document has a record of its renamings. Indexes and filters cannot consult that record, so for the labels
-//! that a reader sees, the renamings that are possible count instead.
+//! A log line made of a document has a record of its renamings. Indexes and filters cannot consult that record, so the labels
+//! that a reader sees are masked according to all possible renamings instead.
 
 use crate::field_name::{FieldName, is_word_byte};
 use model::log_fields::{DOCKER_TAG, DOCUMENTS, SPAN_ID, TRACE_ID};
@@ -14,7 +14,8 @@ pub const RECORD: &str = model::RENAMED_FIELDS;
 /// Stands for the text of the log line in a [`Renaming`].
 pub const LINE: &str = "__line__";
 
-/// No search for fields takes the record for pairs, because it has no `=` and no `:`.
+/// Separator between the two names of a renaming. It has no `=` and no `:`, so the search for hidden fields does not mistake the
+/// record for key-value pairs.
 const BETWEEN_NAMES: &str = " as ";
 
 /// Detected levels that are no copy of a value.
@@ -81,7 +82,8 @@ impl PossibleCopy {
 
 static DEFAULTS: LazyLock<Limits> = LazyLock::new(Limits::default);
 
-/// Fields that name a service only if nothing else does. Hiding one of them must not hide the services of all data.
+/// Fields that provide the service name only if no other field does. Hiding one of them must not hide the service names of all
+/// data.
 const LAST_RESORTS: [&str; 3] = ["_sourcetype", "_index", DOCKER_TAG];
 
 /// The stream labels that `limits` make of the fields of documents.

@@ -76,7 +76,7 @@ impl Rule {
         let [fields, values, patterns] =
             [fields, values, patterns].map(|list| list.iter().cloned().collect());
         let rule = Self::compile(RuleSource { name: String::new(), fields, values, patterns })?;
-        // A rewritten value is lost, so it is not enough that a label can be a copy.
+        // Rewriting destroys a value, so labels that only might be copies of a hidden field are left alone.
         let copies = renaming::unrecorded_copies(&rule.fields);
         Ok(Self { hash_key: hash_key.map(|key| Box::new(Key::new(HMAC_SHA256, key))), copies, ..rule })
     }

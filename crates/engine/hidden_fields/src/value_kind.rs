@@ -126,7 +126,7 @@ fn cards(text: &[u8], found: &mut Vec<Range<usize>>) {
             at = skip(text, at, |byte| byte.is_ascii_digit());
             let is_in_word =
                 matches!(text[..start], [.., b'a'..=b'z' | b'A'..=b'Z'] | [.., b'0'..=b'9', b'.']);
-            // Times begin with 1 or 20, as no common card does.
+            // Only the prefixes of common cards count. That excludes timestamps, which begin with 1 or 20.
             let has_issuer =
                 matches!(text[start..at], [b'3'..=b'6', _, _, _, ..] | [b'2', b'2'..=b'7', _, _, ..]);
             if has_issuer && !is_in_word {

@@ -4,8 +4,8 @@
 //! manifest: blocks, parts ─▶ part: directory ─▶ segment: keys in order, each with the number of a block
 //! ```
 //!
-//! A lookup reads one directory and one segment, however many blocks the index has. Keys are hashes of which 40 bits are
-//! kept, so an index may name a block in vain, but never misses one.
+//! A lookup reads one directory and one segment, however many blocks the index has. Keys are hashes of which 40 bits are kept, so
+//! an index may return a block that lacks the key, but never misses a block that has it.
 
 mod labels;
 mod manifest;

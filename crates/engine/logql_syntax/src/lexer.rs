@@ -16,7 +16,7 @@ pub struct Lexer<'t> {
     scanner: Scanner<'t>,
     /// Start of the last token.
     position: Position,
-    /// Whether the last token was `)`, with which all that a subquery can aggregate ends.
+    /// Whether the last token was `)`. Every expression that a subquery can aggregate ends with one.
     follows_parenthesis: bool,
 }
 

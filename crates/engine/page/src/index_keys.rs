@@ -19,7 +19,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 const ID_PROBES_MAX: usize = 3;
 const WORD_PROBES_MAX: usize = 16;
 
-/// Class of a key. An index has all keys of a class for a block, or says that it has not.
+/// Class of a key. For each block, an index either has all keys of a class or marks the class as missing.
 #[derive(Clone, Copy, Debug)]
 enum Class {
     /// Names and values of labels, and names of metadata.
@@ -33,7 +33,7 @@ enum Class {
     Numbers = 5,
     /// Numbers after a dot.
     Fractions = 6,
-    /// No program has keys of this class yet.
+    /// No release writes keys of this class yet.
     Unused = 7,
 }
 
@@ -51,7 +51,7 @@ pub struct Key {
     pub classes: u8,
 }
 
-/// Alternatives, of one of which a block must have all keys.
+/// Alternative sets of keys. A matching block has all keys of at least one set.
 pub type KeyCondition = Vec<Vec<Key>>;
 
 /// Tells apart equal hashes of different things.
@@ -179,7 +179,7 @@ fn pattern_keys(pattern: &TextPattern) -> KeyCondition {
             vec![text_keys(&texts, &texts)]
         }
         TextPattern::Regex(prepared) => {
-            // A dot, because a word that begins there may be a fraction.
+            // A dot marks word boundaries, because a word that begins at a boundary may be the fraction of a number.
             let bounded = pieces_of_alternatives(&prepared.regex, Some(b'.'));
             let alternatives = lowercase_pieces(&prepared.regex).into_iter().zip(bounded);
             alternatives.map(|(texts, bounded)| text_keys(&texts, &bounded)).collect()

@@ -88,7 +88,8 @@ impl ScanRequest {
         self.hidden.as_deref()
     }
 
-    /// The same request for the attributes of the returned spans, if it asks for the names of those of all spans in a page.
+    /// If the request asks for the attribute names of all spans in a page, changes it to ask for the attributes of the returned
+    /// spans instead.
     #[must_use]
     pub fn with_own_attribute_names(self) -> Self {
         let Some(reduction) = self.reduction() else { return self };
@@ -104,8 +105,8 @@ impl ScanRequest {
         Self { range: TimeRange::ALL, ..self.clone() }
     }
 
-    /// The same request for rows that another node has tested. That node gets no hints, and searches for a set of keys as for
-    /// texts, if at all.
+    /// Returns the request for rows that another node has already filtered. Only hints and sets of keys remain to be tested,
+    /// because that node receives no hints, and searches for a set of keys as it would for texts, if at all.
     #[must_use]
     pub fn for_rows_of_others(&self) -> Self {
         let is_open = |condition: &&Condition| match condition {
@@ -203,7 +204,7 @@ impl ScanRequest {
         !self.prepared.filter_probes.is_empty()
     }
 
-    /// The same for filters that have the keys of bodies, or lack them.
+    /// Whether filters can rule out pages, given whether they contain the keys of bodies.
     pub(crate) fn can_use_filters_of(&self, has_body_keys: bool) -> bool {
         self.prepared.filter_probes.iter().any(|probe| has_body_keys || !probe.has_body_keys)
     }

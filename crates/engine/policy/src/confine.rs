@@ -18,8 +18,8 @@ impl Policy {
         fixed.map(|matcher| (label_name(&matcher.name), matcher.value.as_str()))
     }
 
-    /// Adds the [`Policy::fixed_labels`] that a result lacks, as that of `sum(…)` does. It never chooses among several values,
-    /// because a sum over two teams would then be shown to one of them. Hidden values are masked.
+    /// Adds the [`Policy::fixed_labels`] that a result lacks, as the result of `sum(…)` does. It never chooses among several
+    /// values, because a sum over two teams would then be shown to one of them. Hidden values are masked.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] if the policy does not permit the result.

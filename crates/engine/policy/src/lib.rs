@@ -112,7 +112,8 @@ impl Policy {
         Ok(Self { selectors, hidden: self.hidden.union(&narrower.hidden), hides_audit_log })
     }
 
-    /// Selectors see the real labels, so they must give the same result as they would on masked ones.
+    /// Whether `matcher` may compare a hidden value. Selectors are tested on the real labels, so they must give the same result
+    /// as they would on masked labels.
     fn may_test_hidden_value(&self, matcher: &Matcher) -> bool {
         let Some(values) = conjunction::literal_values(matcher) else { return true };
         let is_hidden = |stored: &Matcher| {

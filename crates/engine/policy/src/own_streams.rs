@@ -34,8 +34,8 @@ fn read_list<'a, T: Send + 'a>(
     }
 }
 
-/// Without a selector, the labels are those of all streams: that is how people find the server's own, and the store answers from its
-/// summaries.
+/// Reads label names or values. Without a selector, all streams count, including the server's own. That lets users discover these
+/// streams, and lets the store answer from its summaries.
 fn read_labels<'a>(
     query: StreamQuery,
     read: impl FnOnce(StreamQuery) -> BoxFuture<'a, Result<Vec<String>>>,

@@ -31,8 +31,9 @@ impl RestrictedSelect {
             Ok(parts) => parts,
             Err(error) => return Box::pin(stream::iter([Err(error)])),
         };
-        // A selection reads ahead while the merge waits for the others, which is wasted if the query stops early. So those of a
-        // limited query start one after the other, and the usual spelling, which is the first part, starts last.
+        // A selection reads ahead while the merge waits for the others, which is wasted if the query stops early. So the
+        // selections of a query with a limit start one after the other. The first part, which has the usual spelling, starts
+        // last.
         let starts_late =
             parts.len() > 1 && (selection.limit_hint.is_some() || selection.row_limit.is_some());
         let source = |matchers| -> RunStream {

@@ -51,7 +51,7 @@ impl Selectors {
     fn parse(texts: &[String]) -> Result<Self> {
         let parse = |text: &String| {
             let reason = match promql_syntax::parse_selector(text) {
-                // A bare word would be the name of a metric, but is more likely meant as that of a team.
+                // A bare word is rejected. It would parse as a metric name, but is more likely meant as the name of a team.
                 Ok(matchers) if !matchers.is_empty() && text.contains('{') => return Ok(matchers),
                 Ok(_) => "it has no matcher".to_owned(),
                 Err(error) => error.message().to_owned(),

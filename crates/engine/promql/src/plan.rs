@@ -19,7 +19,8 @@ use query_shared::join::JoinedQuery;
 use std::sync::Arc;
 pub use windows::{Need, Windows};
 
-/// An instant selector needs as many samples as a window of this many lookbacks: one of them at each time.
+/// An instant selector needs only one sample at each step. It is therefore planned like a window that is this many times as long
+/// as the lookback.
 const INSTANT_WINDOWS: i64 = 4;
 
 /// Most steps of a subquery. It is far above the 11,000 points of a range query, as subqueries may cover long ranges.

@@ -109,7 +109,7 @@ impl Stores {
         let mut keys = KeysBuilder::new(*is_by_trace, &scope.budget)?;
         check_range(&join.query, range, scope.limits)?;
         let TimeRange { start_ns, end_ns } = join.query.range(range);
-        // The margin does not count against the limits.
+        // The limits are lengthened, so that the added margin does not count against them.
         let limits = lengthened(scope.limits, end_ns.saturating_sub(start_ns) - range.length_ns());
         let start_ns = limits::clip_to_lookback(scope.limits, start_ns, end_ns, self.clock.now_ns());
         let Some(range) = start_ns.filter(|start_ns| *start_ns < end_ns).map(|ns| TimeRange::new(ns, end_ns))
@@ -161,7 +161,8 @@ impl Stores {
         Ok((cells.into_iter().map(|cell| StepSeries::new(cell.labels, Vec::new())).collect(), outcome.memory))
     }
 
-    /// Values of the spans of a search. Those of other fields than the trace id come from counts by the field.
+    /// Returns the values of the spans that a search selects. For fields other than the trace id, the values come from a count
+    /// that is grouped by the field.
     async fn span_keys(
         &self,
         (join, mut spans): (&Join, Pipeline),

@@ -41,7 +41,7 @@ pub struct JoinedQuery {
 }
 
 impl JoinedQuery {
-    /// Time range that the query reads for one around it that reads `range`.
+    /// Time range that this query reads if the outer query reads `range`.
     pub fn range(&self, range: TimeRange) -> TimeRange {
         let margin_ns = if self.is_by_trace { TRACE_MARGIN_NS } else { 0 };
         TimeRange::new(range.start_ns.saturating_sub(margin_ns), range.end_ns.saturating_add(margin_ns))

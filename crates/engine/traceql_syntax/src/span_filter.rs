@@ -10,7 +10,7 @@ use model::Matcher;
 pub struct ParsedSpanFilter {
     /// The filter as its only stage.
     pub pipeline: Pipeline,
-    /// Alternatives of which spans that pass fulfil one.
+    /// Alternative conditions. Every span that passes the filter meets at least one of them.
     pub prefilters: Vec<Prefilter>,
 }
 
@@ -35,7 +35,7 @@ impl ParsedSpanFilter {
         self.pipeline.stages == [all]
     }
 
-    /// Conditions on the labels of streams that all spans fulfil which pass.
+    /// Conditions on stream labels that every passing span meets.
     pub fn matchers(&self) -> &[Matcher] {
         match self.prefilters.as_slice() {
             [prefilter] => &prefilter.matchers,
@@ -43,7 +43,8 @@ impl ParsedSpanFilter {
         }
     }
 
-    /// Conditions on the labels of streams of which all spans pass, if the filter only compares attributes of resources with texts.
+    /// Conditions on stream labels that select exactly the streams whose spans all pass, if the filter only compares resource
+    /// attributes with strings.
     pub fn whole_streams(&self) -> Option<&[Matcher]> {
         let [Stage::Spansets(SpansetExpr::Filter(filter))] = self.pipeline.stages.as_slice() else {
             return None;

@@ -95,7 +95,8 @@ fn add_shape(line: &[Point], metric_type: Option<MetricType>, interval_ns: i64, 
     let falls: Vec<usize> = (1..line.len()).filter(|at| line[*at].value < line[at - 1].value).collect();
     let keeps_falls = metric_type != Some(MetricType::Gauge) || falls.len() <= GAUGE_FALLS_MAX;
     let resets = if keeps_falls { falls } else { Vec::new() };
-    // Resets stay in any case. If they are falls of a gauge, each needs the rise that follows it.
+    // Resets are always kept. They may really be falls of a gauge, so the limit leaves room for each of them and for the rise
+    // after it.
     let step_limit = STEP_LIMIT_MIN.max((interval_ns / STEP_PERIOD_NS) as usize) + 2 * resets.len();
     let mut steps = steps(line, step_limit);
     if steps.len() > step_limit {
@@ -116,7 +117,8 @@ fn weight(line: &[Point], at: usize) -> f64 {
     (line[at.max(1)].position - line[at.max(1) - 1].position) as f64
 }
 
-/// Returns the position in `line` of the second sample of each step. Up to `limit` changes are all steps.
+/// Returns the position in `line` of the second sample of each step. If there are at most `limit` changes, all of them count as
+/// steps.
 fn steps(line: &[Point], limit: usize) -> Vec<usize> {
     let change = |at: usize| (line[at].value - line[at - 1].value).abs() / weight(line, at);
     let mut changes: Vec<(f64, f64)> = (1..line.len()).map(|at| (change(at), weight(line, at))).collect();
@@ -136,8 +138,9 @@ fn weighted_median(values: &mut [(f64, f64)]) -> f64 {
     median.map_or(0.0, |(value, _)| *value)
 }
 
-/// Returns at most `count` of the ascending `steps`, which are more: those around the weightiest levels, so that a long outage stays
-/// among many single failures. A level is the samples between two steps. Its weight is the sum of their distances from the mean.
+/// Chooses at most `count` of the ascending `steps`, of which there are more than that. It keeps the steps around the levels with
+/// the most weight, so that a long outage stays among many single failures. A level is the samples between two steps. Its weight
+/// is the sum of their distances from the mean.
 fn weightiest_steps(line: &[Point], steps: &[usize], count: usize) -> Vec<usize> {
     let mean = line.windows(2).map(|pair| area(&pair[0], &pair[1])).sum::<f64>() / length(line);
     let weigh = |at: usize| (line[at].value - mean).abs() * weight(line, at);
@@ -169,8 +172,9 @@ fn add_balances(line: &[Point], kept: &mut Vec<usize>) {
     }
 }
 
-/// The next sample with which the area below the line through `kept` gets greater by `missing`, give or take `allowed`, and the area
-/// that it adds. If none comes closer, alone or with a second one, it is the one that changes most, and so changes what others add.
+/// Chooses the next sample to keep, so that the area below the line through `kept` grows by `missing`, give or take `allowed`.
+/// Returns the sample and the area that it adds. If no sample comes closer to that goal, alone or with a second one, the sample
+/// that changes the area most is chosen, because it also changes what the other samples would add.
 fn balance(line: &[Point], kept: &[usize], missing: f64, allowed: f64) -> Option<(usize, f64)> {
     // The areas of samples between different kept ones add up.
     let mut candidates: Vec<(usize, f64, usize)> = Vec::new();

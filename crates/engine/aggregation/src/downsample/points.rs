@@ -127,7 +127,8 @@ impl Points {
         points
     }
 
-    /// Numbers the samples. A segment of an interval that is not shorter stays as it is, so that a rule changes each sample once.
+    /// Numbers the samples. A segment whose interval is at least `interval_ns` stays as it is, so that a rule changes each sample
+    /// once.
     fn count_samples(&mut self, rows: &RowColumns, interval_ns: i64) {
         let segments: Vec<Segment> = rows.rows().filter_map(|row| Segment::of_row(&row)).collect();
         let times_ns: Vec<i64> = self.samples.iter().map(|point| point.ts_ns).collect();

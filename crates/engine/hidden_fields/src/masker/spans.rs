@@ -11,7 +11,7 @@ use model::{Reduction, SpanColumns, SpanFields};
 use std::ops::Range;
 use std::sync::Arc;
 
-/// With this many rows for each distinct value, all values are masked without looking which of them the rows have.
+/// If there are at least this many rows per distinct value, all values are masked without checking which of them the rows use.
 const ROWS_PER_VALUE: usize = 8;
 
 /// Parts of spans in columns that a query reads. A store may return more, which is dropped instead of masked.

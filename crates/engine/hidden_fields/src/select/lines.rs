@@ -19,7 +19,7 @@ const CARD_NUMBER_MIN: u64 = 1_000_000_000_000;
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub struct CleanParts {
     pub bodies: bool,
-    /// Clean metadata also names no hidden field as the source of its line.
+    /// Whether the metadata is clean. That includes that it names no hidden field as the source of its line.
     pub metadata: bool,
 }
 

@@ -19,7 +19,8 @@ pub fn is_exact(masker: &Masker, scope: LabelScope, matcher: &Matcher) -> bool {
     if matcher.is_hint() || masker.removes(scope, &name) {
         return false;
     }
-    // A changed value contains the mask. So only the value itself reads as a value that has no mask and needs none.
+    // Every changed value contains the mask. So if a value has no mask and needs none, no other stored value can appear as this
+    // value.
     let is_stable = |value: &str| match (value, text_type) {
         ("", TextType::Encoded) => !hides_field(&masker.rules, name.as_bytes()),
         (_, TextType::Encoded) => false,
@@ -58,7 +59,8 @@ impl StreamMatchers {
             let candidates = StreamQuery { matchers: stored.clone(), ..query.clone() };
             match translate(view, candidates, matcher.clone()).await {
                 Ok(translated) => stored.extend(translated),
-                // Rows are read in pieces, which may fit where the list of all values does not.
+                // The list of all values exceeds a limit. The query may still succeed without it, because rows are read in
+                // pieces.
                 Err(error) if error.kind() == ErrorKind::Limit => {}
                 Err(error) => return Err(error),
             }

@@ -54,7 +54,8 @@ impl ReadPlan {
             signal: wanted.signal,
             range: wanted.range,
             matchers: matchers.stored.clone(),
-            // The rows that a store returns in spite of this hint tell which words their page has.
+            // This hint is not passed on, because the rows that a store returns in spite of it would reveal which words their
+            // page contains.
             fields: Vec::new(),
             projection,
             reduction: reduction.map(|wanted| {
@@ -62,7 +63,7 @@ impl ReadPlan {
             }),
             direction: wanted.direction,
             limit_hint: wanted.limit_hint,
-            // Other nodes get no hints, and would count rows that fail them.
+            // Other nodes receive no hints, so they would count rows that fail a hint towards the limit.
             row_limit: wanted.row_limit.filter(|_| keeps_all_rows && !pushed.iter().any(Predicate::is_hint)),
             shard: wanted.shard,
             predicates: pushed,
@@ -98,8 +99,8 @@ fn stored_predicate(masker: &Masker, predicate: &Predicate) -> Option<Predicate>
     }
 }
 
-/// A filter that every stored line passes whose masked form passes `predicate`. It has only literal texts, and none that
-/// looks like a hidden value: the time of a query tells a little about whether the store has found them.
+/// Returns a filter on stored lines that keeps every line whose masked form passes `predicate`. It has only literal texts, and
+/// none that looks like a hidden value: the time of a query reveals a little about whether the store has found them.
 fn prefilter(masker: &Masker, predicate: &Predicate) -> Option<LineFilter> {
     let (Predicate::Line(LineFilter { negated: false, any }), Signal::Line) = (predicate, masker.signal)
     else {

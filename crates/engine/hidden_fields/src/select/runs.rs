@@ -85,7 +85,7 @@ async fn mask_group(runs: Vec<Result<Run>>, plan: Arc<ReadPlan>, pool: Pool) -> 
             .filter_map(|run| run.and_then(|run| plan.run(run, is_clean, &mut lease)).transpose());
         let masked: Vec<Result<Run>> = masked.collect();
         lease.resize(masked.iter().flatten().map(|run| run.rows.held_bytes()).sum())?;
-        // The reader counts each run that it takes.
+        // The consumer accounts for the memory of each run that it takes, so the run is released from this lease.
         let release = move |run: &Run| lease.shrink(run.rows.held_bytes());
         Ok(stream::iter(masked).inspect_ok(release).boxed())
     };

@@ -106,7 +106,7 @@ impl SpanMasking {
             plan.share_statistics();
             let mut masked = self.mask(group, &plan, &mut lease)?;
             masked.extend(error.map(Err));
-            // The reader counts each run that it takes.
+            // The consumer accounts for the memory of each run that it takes, so the run's share is released from this lease.
             let share_bytes = lease.bytes().div_ceil(masked.len().max(1) as u64);
             Ok(stream::iter(masked).inspect(move |_| lease.shrink(share_bytes)).boxed())
         };
@@ -152,7 +152,7 @@ impl SpanMasking {
             };
             spans.columns = columns[at].clone();
             if let Some(stream) = self.visible_stream(&run.stream, plan).filter(|_| !spans.range.is_empty()) {
-                // The number of distinct values would tell how many hidden ones there are.
+                // The number of distinct values is not counted, because it would reveal how many hidden values there are.
                 span_count += if self.needs.fields.distinct_values { 1 } else { spans.range.len() };
                 masked.push(Ok(Run { stream, ..run }));
             }

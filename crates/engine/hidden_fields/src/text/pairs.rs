@@ -47,7 +47,7 @@ impl FieldPath {
     }
 
     pub fn is_hidden(&self, rules: &Rules) -> bool {
-        // A name that begins earlier has ended in a parent, and was found there.
+        // A field name that begins earlier in the path ends within a parent key, and was already found there.
         hides_field(rules, &self.keys[self.parent_len().saturating_sub(2 * NAME_BYTES_MAX)..])
     }
 }

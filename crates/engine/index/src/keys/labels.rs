@@ -212,7 +212,7 @@ impl SummaryWriter {
 
     /// Adds the blocks of another summary. `numbers` has the new number of each, or `None` if it is left out.
     pub fn add_summary(&mut self, summary: LabelSummary<'_>, numbers: &[Option<u32>]) {
-        // Old numbers whose new ones are neighbours as well, with the first new one.
+        // Ranges of old numbers that map to consecutive new numbers, each with its first new number.
         let mut pieces: Vec<(Range<u32>, u32)> = Vec::new();
         for (old, new) in (0..).zip(numbers).filter_map(|(old, new)| Some((old, (*new)?))) {
             match pieces.last_mut() {
@@ -248,7 +248,7 @@ impl SummaryWriter {
         if blocks.peek().is_none() {
             return;
         }
-        // Only names are left, and they are too many.
+        // All values were dropped already, and the names alone exceed the limit.
         if self.bytes > BYTES_MAX {
             return blocks.for_each(|numbers| _ = self.unknown.push(numbers));
         }

@@ -9,7 +9,8 @@ use xxhash_rust::xxh3::xxh3_64;
 /// Magic and version at the start of a manifest.
 const MAGIC: &[u8; 4] = b"TFM\x01";
 
-/// Bits of classes that are stored inverted, because the first programs left them 0 and had none of these keys.
+/// Bits of the classes that are stored inverted. The first releases wrote these bits as 0 and had no keys of these classes, so a
+/// stored 0 must mean that the class is missing.
 const INVERTED_CLASSES: u8 = 0xf0;
 
 /// Description of a key index.
@@ -26,7 +27,7 @@ pub struct Manifest {
 /// Block of a key index.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IndexedBlock {
-    /// Name of its object. It comes from the content, so the keys of a name never change.
+    /// Name of the part's object. It is derived from the content, so an object with a given name always has the same keys.
     pub name: Box<str>,
     /// Time of the oldest row.
     pub min_ns: i64,

@@ -150,7 +150,7 @@ impl KeyMerger {
                 part.decode(&self.numbers[part.input])?;
             }
             self.open.retain(|part| !part.entries.is_empty());
-            // No open part has a lower key than this among the entries that are still to be decoded.
+            // All entries that are still to be decoded from the open parts have keys of at least this bound.
             let bound = self.open.iter().map(|part| part.last_key).min();
             if let Some((input, next)) = self.waiting.front()
                 && bound.is_none_or(|bound| next.first_key < bound)

@@ -30,7 +30,8 @@ impl<'b> BitWriter<'b> {
         self.pending_bits &= 7;
     }
 
-    /// Appends as many zeros as `difference` is without its `low_bits`, a one, the low bits, and the `block_bits` of `block`.
+    /// Appends one entry: `difference >> low_bits` zeros, a one, the `low_bits` lowest bits of `difference`, and `block` in
+    /// `block_bits` bits.
     #[inline]
     pub fn put_entry(&mut self, difference: u64, low_bits: u32, block: u64, block_bits: u32) {
         let (mut zeros, low) = (difference >> low_bits, (difference & ((1 << low_bits) - 1)) << 1 | 1);

@@ -11,7 +11,8 @@ use logql_syntax::capture::{Piece, pieces};
 pub fn matching_all(template: &str, lines: Vec<&str>) -> String {
     let pieces = pieces(template);
     let mut pattern = String::new();
-    // The text of each line after the literals so far. None is empty before the end, so a last placeholder always matches.
+    // The text of each line after the literals so far. No such text is empty before the end of the pattern, so a last placeholder
+    // always matches.
     let mut rests = lines;
     for (at, piece) in pieces.iter().enumerate() {
         if let Piece::Literal(literal) = *piece

@@ -140,8 +140,8 @@ impl Reader<'_> {
             futures_util::stream::iter(reads).buffered(PARALLEL_PROBES).try_collect().await?;
         let scale = move |at: usize, hash: u64, line: &mut SampledLine| {
             let (probe, Amount { rows, bytes }) = (&probes.list[at], amounts[at]);
-            // The index also counts deleted lines and duplicates. Dividing by its number, and not by that of the lines that were read,
-            // leaves them out of the estimate.
+            // The index also counts deleted lines and duplicates. Dividing by the count of the index, and not by the number of
+            // lines that were read, leaves them out of the estimate.
             let covered_rows = if bytes > PROBE_BYTES_MAX { rows as f64 } else { probe.indexed_rows };
             line.weight *= probe.represented_rows() / covered_rows.max(1.0);
             line.ts_ns = probes.represented_time_ns(probe, line.ts_ns, hash);

@@ -281,7 +281,7 @@ impl<'g, 'q, S: RunSink> RunFetcher<'g, 'q, S> {
         let context = self.context;
         context.check_deadline()?;
         self.bounds.set(selection, run.bound_ns);
-        // The store does not count by split, but if the mean exceeds the limit, so does a split.
+        // The store does not count bytes per split. But if the mean exceeds the limit, at least one split does too.
         let scanned_bytes = scanned_bytes(&context.scan).saturating_sub(self.earlier_bytes);
         check_split_bytes(scanned_bytes / self.splits, context.limits)?;
         let bytes = run.rows.held_bytes();

@@ -46,8 +46,8 @@ pub(super) fn assumed(log: &LogExpr) -> Result<LogExpr> {
 
 /// The lines of `leaf` in parts that do not overlap, each with its stream matchers. `stages` are those of all lines.
 ///
-/// If a count has nothing but a join left for the engine, the store decides on the lines that have the value as metadata, and
-/// counts them. Only the other lines go through the pipeline.
+/// If a join is the only stage of a count that is left for the engine, the store filters and counts the lines that have the value
+/// as metadata. Only the other lines go through the pipeline.
 ///
 /// # Errors
 /// Errors of [`range_aggregation::compile`].
@@ -127,7 +127,7 @@ impl QueryContext<'_> {
             selection.projection = Projection { body: true, metadata: false };
             selection.limit_hint = Some(1);
         }
-        // Where lines have ids, the first few show it, and no page has to be restored.
+        // If the lines contain ids, the first few lines usually show that, and no whole page has to be restored.
         let first = selections.iter().map(|all| Selection { row_limit: Some(FIRST_LINES), ..all.clone() });
         let search = Arc::new(IdSearch { lines_max: FIRST_LINES, ..IdSearch::default() });
         self.fetch(first.collect(), search.clone()).await?;

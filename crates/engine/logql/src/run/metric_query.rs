@@ -140,7 +140,7 @@ impl BatchResults {
         if self.limit.excess == ExcessSeries::Reject && self.limit.is_exceeded_by(self.points.len()) {
             return Err(limits::too_many_series(self.limit.max_series));
         }
-        // One series more than the answer has stays, by which `SeriesLimit::apply` sees the excess.
+        // One series beyond the limit is kept, so that `SeriesLimit::apply` can detect the excess.
         while self.limit.is_exceeded_by(self.points.len().saturating_sub(1)) {
             self.points.pop_last();
         }

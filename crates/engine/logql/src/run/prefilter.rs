@@ -25,14 +25,15 @@ use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
 /// Most stream groups that a thread keeps for its next job.
 const GROUPS_MAX: usize = 16_384;
 
-/// Rows with a shared content that are looked at in the time in which one goes through the pipeline.
+/// Number of rows with shared contents that take as long to process as one evaluation of the pipeline.
 const SHARED_ROWS_PER_EVALUATION: usize = 256;
 
-/// Rows beyond the limit after which the first search starts again. They cost about as much as planning it and reading its first pages.
+/// Number of rows beyond the limit after which the first search restarts. Reading them costs about as much as planning a search
+/// and reading its first pages.
 const FIRST_SURPLUS_ROWS_MAX: usize = 1 << 15;
 /// Factor by which each further search tolerates more such rows, so that there are few searches.
 const SURPLUS_GROWTH: usize = 8;
-/// A search starts again only if it gets so many rows beyond the limit for each other one.
+/// A search restarts only if it has received more than this many rows beyond the limit for each row that it needed.
 const SURPLUS_PER_NEEDED_ROW: usize = 2;
 
 /// Result of the prefilter.

@@ -85,7 +85,8 @@ pub(super) async fn evaluate(
         merged = aggregate(part, true, merged).await?;
     }
     if is_reduced && merged.error.is_some() {
-        // The error text lists all labels of the line, and reduced rows lack some.
+        // The aggregation is repeated with whole rows, because the error text lists all labels of the line, and reduced rows lack
+        // some.
         merged = MergedSeries::new(context.budget.lease(0)?, limit);
         for part in &parts {
             merged = aggregate(part, false, merged).await?;
@@ -262,8 +263,8 @@ impl RunSink for RangeAggregator {
 }
 
 impl RangeAggregator {
-    /// Error of a query whose `series_count` series do not fit into its memory. The limit on series says better than the
-    /// limit on memory how to change the query.
+    /// Error of a query whose `series_count` series do not fit into its memory. If the limit on series is exceeded too, that
+    /// error is returned, because it explains better how to change the query.
     fn explain(&self, error: Error, series_count: usize) -> Error {
         match self.limit.excess {
             ExcessSeries::Reject if self.limit.is_exceeded_by(series_count) => {

@@ -68,7 +68,7 @@ impl SeriesLimit {
 /// Drops the series of a running aggregation that a truncated answer cannot have.
 #[derive(Clone)]
 pub(super) struct SeriesTruncation {
-    /// Number of series that are kept: one more than the answer has, by which [`SeriesLimit::apply`] sees the excess.
+    /// Number of series that are kept: one more than the limit, so that [`SeriesLimit::apply`] can detect the excess.
     kept_series: usize,
     /// The least labels that were dropped.
     first_dropped: Option<Labels>,

@@ -106,7 +106,7 @@ struct TableSink {
     pipeline: Pipeline,
     layout: Arc<Layout>,
     cost: Arc<QueryCost>,
-    /// `None` once the rows are made; jobs that outlive a partial answer find that.
+    /// The groups, or `None` once the rows of the answer were made. A job that outlives a partial answer finds `None` here.
     groups: Mutex<Option<Groups>>,
 }
 

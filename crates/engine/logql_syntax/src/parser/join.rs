@@ -33,7 +33,7 @@ impl Parser<'_> {
         self.next()?;
         self.lexer.skip(len);
         let mut ahead = self.lexer.clone();
-        // Between metric queries these are operators, but there a range comes first.
+        // `and` and `or` are operators between metric queries, but only after a range, so they cannot be operators here.
         if matches!(ahead.next_token(), Ok(Token::Word(Word::And | Word::Or))) {
             let message =
                 "a join is a stage of its own: write | for and; for or, use || in trace in traceql({ … })";

@@ -8,8 +8,8 @@ use base::Result;
 use query_shared::syntax::{Position, parse_error, tree_depth};
 
 impl Parser<'_> {
-    /// Whether the arguments of the function that comes next have a `[1h:1m]` of their own. Without one they
-    /// are read as lines, with the errors that Loki has for them.
+    /// Whether the arguments of the function that comes next have a subquery range such as `[1h:1m]` at their own level.
+    /// Otherwise they are parsed as a log range, with Loki's error messages.
     pub fn next_is_subquery(&self) -> bool {
         let mut ahead = self.lexer.clone();
         let mut depth = 0;

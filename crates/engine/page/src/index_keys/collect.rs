@@ -12,9 +12,10 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// Most keys of a block. One with more, such as of encoded files, is searched without an index.
 const KEYS_MAX: usize = 4 << 20;
-/// Keys for short parts of long ids take five times the space of the others. A block gets one for this many of its bytes.
+/// Keys for short parts of long ids take five times the space of the others. A block may have one such key for this many of its
+/// bytes.
 const BYTES_PER_PART_KEY: u64 = 64;
-/// The same for keys of numbers, and of those after a dot.
+/// Bytes of a block per key of a number. Numbers after a dot have a separate budget of the same size.
 const BYTES_PER_NUMBER_KEY: u64 = 16;
 const BYTES_PER_FRACTION_KEY: u64 = 64;
 /// Size of [`RecentTexts`].

@@ -25,7 +25,7 @@ pub struct KeyBuckets {
 impl KeyBuckets {
     /// Set for at most `count_max` distinct keys. It holds up to half as many again.
     pub fn new(count_max: usize) -> Self {
-        // No slot begins with a key that belongs there.
+        // Each slot starts with a value that belongs to another slot, so that no key is mistaken for a recent one.
         let recent = (1..=RECENT_KEYS as u64).collect();
         Self { buckets: vec![Vec::new(); BUCKETS], recent, len: 0, count_max }
     }

@@ -70,7 +70,7 @@ struct TableCache {
 
 /// Estimated memory of a decoded TEMPLATES section with its assemblers, for each byte of the section.
 const MEMORY_PER_BYTE: usize = 20;
-/// The same for the bytes of its literals, which an assembler copies at most once.
+/// Estimated memory for each byte of the section's literals, which an assembler copies at most once.
 const MEMORY_PER_LITERAL_BYTE: usize = 2;
 
 impl HeapSize for PageTemplates {

@@ -255,7 +255,7 @@ impl ContentDictionary {
             return ReducedRows { counts, ..rows };
         }
         if matches!(self.bodies, ContentBodies::Numbers(_)) && self.metadata.ends.is_empty() {
-            // A number takes little more than a reference to it.
+            // A number takes hardly more memory than a reference to it, so numbers are copied instead of shared.
             return self.select(run_ts_ns, self.ids.ids.get(range).unwrap_or(&[]));
         }
         if self.ids.firsts.len() <= run_ts_ns.len() {

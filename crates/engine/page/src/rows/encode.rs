@@ -131,7 +131,7 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
     let words = filter_keys.words.clone();
     let mut search = filter_keys.write(metadata, &mut writer);
     if signal == Signal::Line {
-        // References may halve the body, and the counts must not become coarser for that.
+        // References may halve the size of the body. The limit is doubled then, so that the counts do not become coarser.
         let limit = (1 + usize::from(has_references)) * writer.bytes.len() / BODY_BYTES_PER_COUNTS_BYTE;
         let run_times = rows.runs().map(|run| run.ts_ns);
         let counts = counts::encode(run_times, metadata.sets(), metadata.row_numbers(), limit)?;

@@ -57,7 +57,7 @@ pub fn encode(bodies: &[u8], lengths: &[u32]) -> EncodedSpans {
     }
 }
 
-/// Sections that every search reads, and sections that fewer and fewer queries need.
+/// Sections that every search reads. [`DETAIL_TAGS`] lists the other sections, from the most to the least often needed.
 const SEARCHED_TAGS: [Tag; 4] = [TRACES_TAG, TRACE_NUMBERS_TAG, FORMS_TAG, FORM_NUMBERS_TAG];
 const DETAIL_TAGS: [Tag; 5] = [EXTRAS_TAG, EXTRA_NUMBERS_TAG, SPAN_IDS_TAG, PARENTS_TAG, PARENT_IDS_TAG];
 

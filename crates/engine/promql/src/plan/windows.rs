@@ -33,7 +33,7 @@ impl Windows {
     }
 }
 
-/// Samples of a window on which the value of an expression depends. Each need but the first includes [`Need::Ends`].
+/// Samples of a window on which the value of an expression depends. Every variant except the first includes [`Need::Ends`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Need {
     /// The newest one, even if it is a staleness marker.

@@ -1,7 +1,7 @@
 //! Chooses how many steps are evaluated together, and into how many shards series are divided.
 //!
-//! A batch reads the windows of its steps, and selects its series anew. Small batches therefore repeat work, and
-//! large ones take memory. The size follows what the batch before has held.
+//! A batch reads the windows of its steps, and selects its series anew. Small batches therefore repeat work, and large ones take
+//! memory. The size of a batch is derived from the memory that the previous batch has used.
 
 use base::unit::DAY_NS;
 use query_shared::eval::window::Steps;
@@ -12,9 +12,9 @@ const FIRST_BATCH_NS: i64 = 2 * DAY_NS;
 const FIRST_BATCH_WINDOWS: i64 = 4;
 /// Part of a query's memory that the samples and points of a batch should take.
 const MEMORY_PARTS: u64 = 8;
-/// Most bytes that they should take.
+/// Maximum number of bytes that the samples and points of a batch should take.
 const TARGET_BYTES_MAX: u64 = 256 << 20;
-/// Most that a batch grows. One without series says little about the next one.
+/// Maximum factor by which a batch grows. A batch without series says little about the next one.
 const GROWTH_MAX: u64 = 16;
 /// Factor by which a batch is divided when it does not fit.
 const DIVISOR: u32 = 4;
@@ -45,7 +45,7 @@ pub(super) struct BatchSize {
     pub shards: u32,
     /// Steps within the longest window. A batch with fewer holds nearly as many samples.
     window_steps: u32,
-    /// Most steps from now on, after a larger batch did not fit.
+    /// Upper limit for the steps of all further batches. It is lowered when a batch does not fit.
     steps_max: u32,
     target_bytes: u64,
 }
@@ -72,7 +72,8 @@ impl BatchSize {
         self.steps = u32::try_from(fitting).unwrap_or(u32::MAX).max(self.window_steps).min(self.steps_max);
     }
 
-    /// Chooses fewer steps than the `steps` that did not fit, but a window's worth. Returns false if they were no more than that.
+    /// Reduces the size after a batch of `steps` did not fit, but not below the steps of one window. Returns false if the batch
+    /// was no longer than a window.
     pub fn shorten_to_window(&mut self, steps: u32) -> bool {
         steps > self.window_steps && self.limit_steps((steps / DIVISOR).max(self.window_steps))
     }

@@ -163,7 +163,7 @@ impl QueryRun<'_> {
             let range_calls = if shards > 1 { RangeCalls::Sharded } else { RangeCalls::Scanned };
             let plan = plan_expr(evaluation, &self.query, range_calls).map_err(Failure::Final)?;
             let mut data = FetchedData::new(self.joined.clone());
-            // These come first, because they need memory while they run and leave little.
+            // Sharded calls are evaluated first, because they need much memory while they run, but their results are small.
             for (node, call) in &plan.sharded_calls {
                 data.add_sharded_call(*node, self.sharded_call(call, shards).await?);
             }
@@ -171,7 +171,7 @@ impl QueryRun<'_> {
                 data.add_subquery(subquery.node, self.subquery(subquery).await?);
             }
             for scan in plan.scans {
-                // With shards, the remaining scans are those that more shards would not make smaller.
+                // If the calls are already sharded, more shards would not make the remaining scans smaller.
                 let failure = if shards > 1 { Failure::OfResults } else { Failure::OfSamples };
                 let collected = self.fetcher.fetch(&scan, shard).await.map_err(failure)?;
                 data.add_scan(scan, collected);

@@ -21,7 +21,7 @@ use xxhash_rust::xxh3::xxh3_64;
 /// Samples that are decoded together, about. A job for each run would cost more than its samples, because many series have
 /// only a few.
 const JOB_SAMPLES: usize = 4096;
-/// Encoded floats that count as one of these samples, because they take little time and memory.
+/// Number of encoded floats that count as one sample in [`JOB_SAMPLES`], because they take little time and memory.
 const ENCODED_FLOATS_PER_SAMPLE: usize = 64;
 
 /// Samples that are sorted without another thread.
@@ -89,8 +89,8 @@ impl SparseBlocks {
 struct ScanPass<'a> {
     scan: &'a SeriesScan,
     shard: SeriesShard,
-    /// Whether segments are read. That takes longer, so it begins only when the store has reported downsampled blocks. Those
-    /// that are not marked as having segments may have some, because nodes of earlier releases drop that mark.
+    /// Whether segments are read. That takes longer, so it begins only when the store has reported downsampled blocks. Blocks
+    /// that are not marked as having segments may still have some, because nodes of earlier releases drop that mark.
     reads_segments: bool,
 }
 

@@ -217,8 +217,8 @@ impl ReadSamples {
         self.pruned_from_ns.is_some()
     }
 
-    /// Whether pruning has dropped samples without knowing others that lie among them. That happens where several stored series
-    /// have the same labels for a reader, because the labels in which they differ are hidden. It may also have dropped the
+    /// Whether pruning has dropped samples without seeing other samples that lie between them. That happens where several stored
+    /// series have the same labels for a reader, because the labels in which they differ are hidden. It may also have dropped the
     /// start of a segment, or late samples within one.
     pub fn is_pruned_wrongly(&mut self) -> bool {
         let Some(pruned_from_ns) = self.pruned_from_ns else { return false };

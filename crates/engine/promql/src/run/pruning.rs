@@ -169,8 +169,8 @@ impl Pruning {
         kept.extend(breaks.iter().flat_map(|at| at.saturating_sub(before_count)..=*at));
     }
 
-    /// Sorts `kept`, and describes what lies between them. If `keeps_panes`, or if too much stays for that to save memory, all
-    /// samples of `panes` stay. `sum` adds up the samples at some positions.
+    /// Sorts `kept`, and describes the samples that are omitted between the kept ones. If `keeps_panes`, or if too much stays for
+    /// that to save memory, all samples of `panes` stay. `sum` adds up the samples at some positions.
     fn finish(
         &self,
         mut kept: Vec<usize>,

@@ -9,7 +9,7 @@ use query_shared::eval::window::Steps;
 pub struct SampleCounts {
     /// Samples in all windows and lookbacks of each step.
     pub queryable: Vec<u64>,
-    /// The same without those that a range function has used at the step before.
+    /// Samples of each step, without those that a range function has already used at the previous step.
     pub read: Vec<u64>,
     /// Most samples held at a time.
     pub peak: u64,

@@ -132,7 +132,7 @@ pub fn aggregate_groups<V, S, W>(
 ) -> Vec<StepSeries<W>> {
     // Reused for all groups. It covers only the steps between the first and the last point of a group.
     let mut states: Vec<Option<S>> = Vec::new();
-    // Nobody sees the result of a cancelled query.
+    // A cancelled query may stop early, because its result is discarded.
     let groups = groups(grouping, series).into_iter().take_while(|_| !is_cancelled());
     let aggregated = groups.map(|(labels, members)| {
         let members: Vec<&StepSeries<V>> = members.iter().filter_map(|at| series.get(*at)).collect();
@@ -196,7 +196,7 @@ fn select_few<V>(
             let Some(first) = selected.get_mut(step as usize) else { continue };
             let k = k(step);
             if first.len() < k || first.last().is_some_and(|last| order(&value, &last.0).is_lt()) {
-                // Behind equal values, because those are of earlier series.
+                // A new value goes behind equal values, because these belong to earlier series.
                 let place = first.partition_point(|other| order(&other.0, &value).is_le());
                 first.insert(place, (value, *at));
                 first.truncate(k);

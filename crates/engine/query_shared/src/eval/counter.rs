@@ -30,7 +30,7 @@ impl SampledInterval {
     /// The part of [`SampledInterval::extrapolation_factor`] that depends only on times.
     #[inline]
     pub fn extrapolation(&self, before_ns: i64, end_ns: i64) -> Extrapolation {
-        // Beyond a cut of label aggregation, another series has the increase.
+        // The window ends at a cut of label aggregation, because the increase beyond the cut belongs to another series.
         let before_ns = if day_border::is_start(self.first_ns) { self.first_ns } else { before_ns };
         let end_ns = if day_border::is_end(self.last_ns) { self.last_ns } else { end_ns };
         let interval = seconds(self.first_ns, self.last_ns);
@@ -111,7 +111,8 @@ pub fn rate(samples: &[(i64, f64)], before_ns: i64, end_ns: i64) -> f64 {
     increase * sampled.extrapolation_factor(before_ns, end_ns, zero) / seconds(before_ns, end_ns)
 }
 
-/// When a counter was zero, by its increase from the value `first`: see [`SampledInterval::extrapolation_factor`].
+/// Distance of the time at which a counter was zero, estimated from its increase and its `first` value. See
+/// [`SampledInterval::extrapolation_factor`].
 #[inline]
 pub fn distance_of_zero(first: f64, increase: f64) -> Option<f64> {
     (increase > 0.0 && first >= 0.0).then(|| first / increase)

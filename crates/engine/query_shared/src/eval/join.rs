@@ -212,7 +212,7 @@ impl Join<'_> {
             matched_steps: HashMap::new(),
             results: Vec::new(),
         };
-        // Nobody sees the result of a cancelled query.
+        // A cancelled query may stop early, because its result is discarded.
         for series in many.iter().take_while(|_| !is_cancelled()) {
             let signature = self.matching.signature(&series.labels);
             let others = one_by_signature.get(&signature).into_iter().flatten().filter_map(|at| one.get(*at));

@@ -17,8 +17,8 @@ impl OperandMemory {
         Self(RefCell::new(lease))
     }
 
-    /// Runs `operator`, in which other calls of this method evaluate its operands. Afterwards only its result counts, with
-    /// `bytes` of it. These include what the operator needs that takes the result: see [`operand_bytes`].
+    /// Runs `operator`, in which other calls of this method evaluate its operands. Afterwards only the result stays leased. Its
+    /// size comes from `bytes`, and includes the memory of the operator that consumes it; see [`operand_bytes`].
     ///
     /// # Errors
     /// The error of `operator`; [`base::ErrorKind::Limit`] if the result does not fit into the memory of the query.

@@ -63,7 +63,7 @@ pub struct Keys {
     _lease: Lease,
 }
 
-/// Only a set and itself are equal, so that comparing syntax trees stays cheap.
+/// A set is equal only to itself, so that comparing syntax trees stays cheap.
 impl PartialEq for Keys {
     fn eq(&self, other: &Self) -> bool {
         std::ptr::eq(self, other)

@@ -6,7 +6,8 @@ use base::{Error, Result};
 use regex::Regex;
 use std::sync::LazyLock;
 
-/// Most joined queries in a query, and most in a joined query together with itself.
+/// Maximum number of joined queries in one query. The limit also applies to a joined query together with the queries that it
+/// joins.
 pub const JOINED_QUERIES_MAX: usize = 8;
 
 static JOIN_START: LazyLock<Option<Regex>> = LazyLock::new(|| {

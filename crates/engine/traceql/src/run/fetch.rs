@@ -21,7 +21,7 @@ use traceql_syntax::prefilter::Prefilter;
 /// Most traces of a batch whose spans are searched farther from the time range of the query.
 const LONG_TRACES_MAX: usize = 256;
 
-/// Blocks that may be searched in vain for the missing spans of long traces before the search ends.
+/// Blocks that may be searched without a result for the missing spans of long traces before the search ends.
 const FEW_BLOCKS: u64 = 32;
 
 /// Distance from the time range of the query beyond which the search ends when it finds nothing.

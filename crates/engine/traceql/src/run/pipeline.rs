@@ -95,7 +95,7 @@ impl<'t> Trace<'t> {
         stage::run(self, pipeline, input)
     }
 
-    /// Marks the marked spans, and their relatives up to so many levels above and below them.
+    /// Extends the marks to the ancestors and descendants of the marked spans, up to the given numbers of levels.
     pub fn with_relatives(
         &self,
         marks: &[bool],

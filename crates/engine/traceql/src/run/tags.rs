@@ -205,7 +205,7 @@ fn keywords(field: &Field) -> Option<Vec<&'static str>> {
     match field {
         Field::Intrinsic(Intrinsic::Status) => Some(Status::ALL.iter().map(|status| status.text()).collect()),
         Field::Intrinsic(Intrinsic::Kind) => Some(SpanKind::ALL.iter().map(|kind| kind.text()).collect()),
-        // Nobody chooses among durations, and the other numbers need whole traces.
+        // A list of durations is of no use to users, and the other numeric fields would need whole traces.
         Field::Intrinsic(
             Intrinsic::Duration
             | Intrinsic::TraceDuration

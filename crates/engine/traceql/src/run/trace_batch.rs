@@ -292,7 +292,7 @@ fn remove_earlier_versions(runs: &[SpanRun], keys: &mut Vec<SpanKey>) {
     }
     keys.retain(|key| {
         let last = last_end_ns.get_mut(&key.identity());
-        // Taking the time removes further versions that end at the same time.
+        // Taking the end time out of the map removes any further versions that end at the same time.
         last.is_some_and(|last| last.take_if(|last| *last == end_ns(key)).is_some())
     });
 }

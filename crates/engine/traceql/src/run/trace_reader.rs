@@ -95,7 +95,7 @@ impl<'a> TraceReader<'a> {
             {
                 match self.find_overlapping(&prefilters).await {
                     Ok(found) => self.postponed.extend(found),
-                    // The traces so far are an answer.
+                    // The traces that were returned so far form a partial answer.
                     Err(error) if error.kind() == ErrorKind::Limit => {}
                     Err(error) => return Err(error),
                 }

@@ -188,7 +188,8 @@ fn part_around(range: TimeRange, ts_ns: i64, fraction: f64) -> TimeRange {
     TimeRange::new(start_ns, start_ns.saturating_add(length_ns).min(range.end_ns))
 }
 
-/// Matchers for the labels of `own`, and against the further labels of the `streams` that have these too.
+/// Returns matchers that select only `own`. They require its labels, and exclude the additional labels of those `streams` that
+/// have all of its labels too.
 fn matchers_of(own: &StreamStats, streams: &[StreamStats]) -> Result<Vec<Matcher>> {
     let own = &own.stream.labels;
     let all = streams.iter().map(|stats| &stats.stream.labels);

@@ -362,7 +362,7 @@ impl PartialSeries {
         });
         self.allocated_bytes += labels.bytes().len() as u64;
         self.positions.insert(labels.bytes().into(), at);
-        // Enough label sets for a step of the lease.
+        // Adjusting after every 256 label sets keeps the unleased memory near one step of the lease.
         if self.positions.len().is_multiple_of(256) {
             self.adjust_lease();
         }

@@ -19,7 +19,7 @@ struct Row<'a> {
 impl Ord for Row<'_> {
     fn cmp(&self, other: &Self) -> Ordering {
         let mut orders = self.sort_values.iter().zip(&other.sort_values).map(|(a, b)| a.cmp(b));
-        // `1` and `1.0` are equal as values.
+        // Values such as `1` and `1.0` compare as equal, so the bytes of the labels break the tie.
         orders.find(|order| order.is_ne()).unwrap_or_else(|| self.labels.bytes().cmp(other.labels.bytes()))
     }
 }

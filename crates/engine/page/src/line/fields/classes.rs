@@ -35,7 +35,7 @@ impl ValueClasses {
         if count > CLASSES_MAX {
             return false;
         }
-        // With 256 other classes the factor is 0, and so are all own classes.
+        // If `other` has 256 classes, the factor wraps to 0. That is harmless, because all classes of `self` are 0 in that case.
         let factor = other.count as u8;
         for (class, other) in self.classes.iter_mut().zip(&other.classes) {
             *class = class.wrapping_mul(factor).wrapping_add(*other);
@@ -133,7 +133,8 @@ fn classify_integers(
         }
         None => {
             let numbers = layout.decode_selected(planes, count, positions);
-            // The tables have lengths that are powers of two, so all bits together choose the same one as the largest number.
+            // The lengths of the tables are powers of two, so the bitwise OR of all numbers selects the same table as their
+            // maximum.
             tester.classify_numbers(
                 numbers.iter().copied(),
                 numbers.iter().fold(0, |bits, number| bits | number),

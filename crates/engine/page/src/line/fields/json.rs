@@ -30,7 +30,7 @@ pub fn is_other_format(mut cursor: Cursor<'_>) -> bool {
         match cursor.peek() {
             Next::Byte(byte) if !is_blank(byte) => return !matches!(byte, b'{' | b'[' | b'"'),
             Next::Value(alphabet) if alphabet.starts_with_digit() => return true,
-            // A word may be empty, so what follows must do, too.
+            // A word may be empty, so the element after it is checked too.
             Next::Value(alphabet) if alphabet.is_word() => cursor.advance(),
             Next::Byte(_) => cursor.advance(),
             Next::Value(_) | Next::End => return false,

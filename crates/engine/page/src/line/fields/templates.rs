@@ -108,7 +108,7 @@ pub fn project<'f>(
         template.number = template.find_number(&reader.lines().table, fields);
         templates.push(template);
     }
-    // Templates without rows must not make the others look different, which are numbered faster if all are equivalent.
+    // Lines are numbered faster if all templates are equivalent, so templates without rows are made equivalent to the first one.
     let common = first_with_parts.values().min().copied();
     for (template, _) in templates.iter_mut().zip(flat).filter(|(_, flat)| flat.is_none()) {
         template.equivalent = common;

@@ -80,7 +80,7 @@ pub struct Assembler {
     literal_bytes: Vec<u32>,
     /// Literals of all steps, with [`PADDING_BYTES`] behind them.
     literals: Bytes,
-    /// The same while templates are added.
+    /// Literals of all steps while templates are still being added.
     pushed_literals: Vec<u8>,
 }
 

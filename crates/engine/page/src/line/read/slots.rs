@@ -22,7 +22,7 @@ type ValuePositions<'p> = Option<Cow<'p, [u32]>>;
 
 /// Number of passes for groups of columns that take as long as counting the rows of each template.
 const PASSES_PER_RANKING: usize = 4;
-/// The same for counting one slot of each row.
+/// Number of such passes that take as long as counting one slot of each row.
 const PASSES_PER_SLOT: usize = 2;
 
 /// Least cost of a template when the positions of one row are counted, in rows that are passed.

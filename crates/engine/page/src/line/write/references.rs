@@ -210,7 +210,8 @@ impl Encoder<'_> {
         let (text, mut found) = (self.text, Vec::new());
         let has_parts = |span: &Span| {
             rows.find(text, *span, &mut found);
-            // A text that is a reference as a whole would come here again as the value of the only slot.
+            // A text that consists of a single reference does not count. It would become the value of the only slot, and be
+            // passed to this function again.
             found.first().is_some_and(|(part, _)| part != span)
         };
         if probe(texts).filter(has_parts).count() * 2 <= probe(texts).count() {

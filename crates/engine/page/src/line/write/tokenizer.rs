@@ -49,7 +49,7 @@ pub enum ValueKind {
     LeadingDigits,
     /// Any run of letters and digits.
     NamePart,
-    /// The end does not follow from the start. So it is for the last of [`VALUES_MAX`] values.
+    /// The end does not follow from the start. This is the case for the last of [`VALUES_MAX`] values.
     Unpredictable,
     /// No value: the text ends.
     EndOfText,

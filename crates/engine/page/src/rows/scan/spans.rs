@@ -57,7 +57,8 @@ pub fn scan(
         }
     }
     stats.rows_passed.fetch_add(page.result_count(matching.as_ref()) as u64, Ordering::Relaxed);
-    // The ids of all rows would be a copy of which the query's budget counts only the selected ones.
+    // Few selected rows are gathered. Otherwise the ids of all rows would be copied, while the query's budget counts only the
+    // selected ones.
     if matching.is_none()
         && !fields.ignores_span_ids
         && page.candidate_count() * GATHERED_ONE_IN < page.row_count

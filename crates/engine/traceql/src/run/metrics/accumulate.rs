@@ -392,7 +392,7 @@ impl SpanAccumulation<'_> {
         self.totals.merge(part)
     }
 
-    /// Reads the runs of the next job, which are none at the end. Sets their spans aside of which other runs may have versions.
+    /// Reads the runs of the next job, and returns no runs at the end. Spans that may have versions in other runs are set aside.
     async fn runs_of_job(&self, reading: &mut SliceReading<'_>) -> Result<Vec<OwnSpans>> {
         let bytes_max = JOB_BYTES_MAX.min(self.fetcher.budget.limit_bytes() / JOB_BYTES_PARTS);
         let (mut own, mut spans, mut bytes) = (Vec::new(), 0, 0);
@@ -407,7 +407,8 @@ impl SpanAccumulation<'_> {
             // The spans of older slices are still to come.
             reading.versions.advance(bound_ns.max(reading.range.start_ns));
             if let Some(part) = shared_part(&run, &versions.replaced) {
-                // Parts of one page share its distinct values and keep them alive, so the first pays for them.
+                // Parts of one page share its distinct values and keep them alive, so their memory is counted with the first
+                // part.
                 let page = Arc::as_ptr(&part.spans.columns.trace_ids.values).addr();
                 let bytes = if reading.held_pages.insert(page) {
                     part.spans.held_bytes()
@@ -433,7 +434,8 @@ impl SpanAccumulation<'_> {
         Ok((traces, candidates))
     }
 
-    /// Does the same for the spans that start in `slice`. A trace with spans in two slices is evaluated for each.
+    /// Accumulates complete traces, counting only the spans that start in `slice`. A trace with spans in two slices is evaluated
+    /// for each.
     async fn read_traces_in(&mut self, slice: TimeRange) -> Result<(u64, u64)> {
         let pipeline = self.aggregate.pipeline();
         // The span that passes a prefilter may lie outside of the slice if another span of its trace counts.
@@ -513,7 +515,8 @@ pub(in crate::run) async fn version_prefilters(
     Ok((streams.into_iter().map(of_streams).collect(), lease))
 }
 
-/// The prefilters differ in their matchers only, so a stream counts for the first one that it matches.
+/// Whether `run` comes from the first prefilter that its stream matches. The prefilters differ only in their matchers, so this
+/// counts each stream once.
 fn counts_for_its_prefilter(run: &PrefilteredRun, prefilters: &[Prefilter]) -> bool {
     let labels = run.run.stream.labels.as_ref();
     let matches = |earlier: &Prefilter| earlier.matchers.iter().all(|matcher| matcher.matches_labels(labels));
@@ -568,7 +571,8 @@ fn add_own_spans(
     }
 }
 
-/// Rows of `run` of which a later one is a version. Versions have the same start and are in the order of their arrival.
+/// Rows of `run` that a later row replaces as a newer version. Versions have the same start and are in the order of their
+/// arrival.
 fn earlier_versions(run: &SpanRun) -> HashSet<usize> {
     let (columns, mut earlier) = (&run.spans.columns, HashSet::new());
     if run.spans.starts_ns().array_windows().all(|[start_ns, next_ns]| start_ns != next_ns) {

@@ -205,7 +205,8 @@ impl CompareAggregate {
             }
             results.extend(values.into_iter().take(top).map(|(_, one)| one));
         }
-        // Only now, because an attribute with a value for each span would get a point for each span and step.
+        // Zeros are filled in only after the most frequent values were chosen. Otherwise an attribute with a different value for
+        // each span would get a point for each span and step.
         for one in &mut results {
             one.points = fill_with_zeros(&one.points, self.windows.count());
         }

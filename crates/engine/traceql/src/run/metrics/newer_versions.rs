@@ -1,8 +1,8 @@
 //! Finds spans that were sent again with another start.
 //!
-//! Versions with the same start are neighbours, wherever they are stored. A client that computes the start
-//! again for each version moves it a little, so the versions may lie in different runs. Runs come newest
-//! first: of the versions that are close to each other, the first one that comes is the last one.
+//! Versions with the same start are neighbours, wherever they are stored. A client that computes the start again for each version
+//! moves it a little, so the versions may lie in different runs. Runs come newest first: of the versions that are close to each
+//! other, the first one that is read counts as the latest version.
 
 use crate::run::fetch::SpanRun;
 use base::Lease;
@@ -17,7 +17,7 @@ pub(super) const DISTANCE_NS: i64 = 10 * SECOND_NS;
 /// clients that hardly exist.
 pub(super) const SEARCHED_SPANS_MAX: usize = 4096;
 
-/// Remembered spans from which on those too far away are forgotten.
+/// Number of remembered spans at which the spans that are too far away in time are forgotten.
 const FORGETTING_LEN_MIN: usize = 4096;
 
 /// Estimated memory of a remembered span.

@@ -353,7 +353,7 @@ pub fn is_local_pipeline(pipeline: &Pipeline) -> bool {
         })
 }
 
-/// Condition of the spans that a pipeline selects of which [`is_local_pipeline`] is true.
+/// Condition for the spans that a pipeline selects. [`is_local_pipeline`] must be true for the pipeline.
 pub fn local_condition(pipeline: &Pipeline) -> FieldExpr {
     let join = |op, left, right| FieldExpr::Binary(Box::new(FieldBinary { op, left, right }));
     let conditions = pipeline.stages.iter().filter_map(|stage| match stage {

@@ -32,7 +32,7 @@ fn find_pattern(elements: &Elements<'_>, pieces: &[PatternPiece]) -> Result<Piec
     let mut at = 0;
     for piece in pieces {
         let PatternPiece::Text(text) = piece else {
-            // The text behind the capture corrects its end.
+            // The capture extends to the end for now. The text that follows it corrects its end.
             ranges.push(at..elements.len());
             continue;
         };

@@ -56,8 +56,9 @@ fn distinct_attributes(
     Ok(metadata.map(|metadata| (metadata.distinct_attributes(), metadata.set_count())).unwrap_or_default())
 }
 
-/// Does the same without a row for each set, of which a page has nearly as many as spans. `None` unless all returned values are in one
-/// dictionary: a row has only one value for an attribute, even if its types have several columns.
+/// Like [`distinct_attributes`], but without a row for each metadata set, because a page has nearly as many sets as spans. `None`
+/// unless all returned values are in one dictionary: a row has only one value for an attribute, even if its types have several
+/// columns.
 fn dictionary_values(
     body: &PageBody<'_>,
     rows: usize,

@@ -34,7 +34,7 @@ pub struct FloatWindow {
     pub steps: u32,
 }
 
-/// Windows that follow another one, and whose samples have the same places in them.
+/// Windows that follow a given window, and have their samples at the same relative positions.
 #[derive(Clone, Copy, Debug, Default)]
 struct Repeats {
     count: usize,
@@ -56,7 +56,7 @@ impl Repeats {
         })
     }
 
-    /// The window after `first`, which stands for all that follow `first` when their samples are counted.
+    /// Returns the window after `first`. When samples are counted, it represents all the repeating windows.
     fn counted(self, first: FloatWindow) -> Option<FloatWindow> {
         self.after(first).next().map(|window| FloatWindow { steps: self.count as u32, ..window })
     }
