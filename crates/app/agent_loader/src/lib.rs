@@ -196,7 +196,7 @@ fn settings(options: &ConfigSource) -> Result<Value> {
         }
     }
     if !has_file {
-        // Only the user of this host has asked for it.
+        // Without a configuration file nobody has asked for a public port, so the agent listens only on the loopback interface.
         settings.insert("server".to_owned(), json!({"http_listen_address": "127.0.0.1"}));
     }
     Ok(Value::Object(settings))

@@ -14,7 +14,7 @@ use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Modules that import others are found one level at a time.
+/// Maximum depth of imports. Modules that import other modules are loaded one level at a time.
 const LEVELS_MAX: usize = 8;
 const BYTES_MAX: usize = 4 << 20;
 const GIT_TIMEOUT: Duration = Duration::from_secs(120);
@@ -121,7 +121,7 @@ fn period(settings: &Value, key: &str, default_seconds: u64) -> Duration {
     text(settings, key).parse::<Period>().map_or(Duration::from_secs(default_seconds), Period::duration)
 }
 
-/// The file whose time is that of the last attempt.
+/// Returns the path of the file whose modification time records the last attempt to load `module`.
 fn stamp(module: &RemoteModule) -> PathBuf {
     module.copy.with_extension("asked")
 }
@@ -217,7 +217,7 @@ fn remove_stale_locks(folder: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Variables for `git`, which other users of the host cannot read as they can arguments.
+/// Returns the credentials for `git` as environment variables. Other users of the host could read them in arguments.
 fn credentials(settings: &Value) -> Result<Vec<(&'static str, String)>> {
     let mut variables = vec![("GIT_TERMINAL_PROMPT", "0".to_owned())];
     let (basic, ssh) = (&settings["basic_auth"], &settings["ssh_key"]);

@@ -44,7 +44,7 @@ impl RemoteConfig {
     pub async fn start(&self) {
         loop {
             let refreshed = self.refresh().await;
-            // The copy may be from a start that allowed other programs.
+            // The cached copy is validated again, because an earlier start may have allowed other programs.
             let error = match (refreshed, self.file.exists().then(|| load(&self.options).map(drop))) {
                 (Ok(()), Some(Ok(()))) => return,
                 (Err(error), Some(Ok(()))) => {

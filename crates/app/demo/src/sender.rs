@@ -221,7 +221,8 @@ pub fn shop_samples(shop: &Shop, second: i64) -> Vec<TimedSample> {
     samples.collect()
 }
 
-/// Ends those of the `previous` series that `samples` lack, such as those of a replaced pod, and notes the present ones there.
+/// Adds a stale marker for each series in `previous` that `samples` lack, such as the series of a replaced pod. Then sets
+/// `previous` to the series of `samples`.
 fn with_stale_markers(
     mut samples: Vec<TimedSample>,
     previous: &mut BTreeSet<Vec<(String, String)>>,

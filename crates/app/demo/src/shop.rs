@@ -1,8 +1,8 @@
-//! A small shop that never was: five services in a Kubernetes cluster that handle requests, write lines and spans, and count. Its
+//! A simulated shop: five services in a Kubernetes cluster that handle requests and produce logs, spans and metrics. Its
 //! incidents are in [`story`].
 //!
-//! Everything depends on the second and on the first start alone, also the counters, so a demo that starts again sends the same rows,
-//! which the store keeps once.
+//! All data, including the counters, depends only on the simulated second and on the time of the first start. A restarted demo
+//! therefore sends the same rows, which the store deduplicates.
 
 mod cluster;
 mod exceptions;
@@ -18,7 +18,7 @@ use request::Request;
 use std::collections::BTreeMap;
 use story::Incident;
 
-/// Past that the shop has when the demo starts, so that every query has an answer at once.
+/// Length of the history that the demo generates at its start, so that every query has a result at once.
 pub const PAST_S: i64 = 3600;
 /// Seconds after which the counters begin at 0 again, so that a later start has little to simulate.
 const COUNTER_PERIOD_S: i64 = 7200;

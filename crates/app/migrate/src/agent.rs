@@ -282,13 +282,14 @@ fn expand_texts(value: &mut Value, kubernetes: &BTreeMap<String, String>) {
         }
         Value::Array(items) => items.iter_mut().for_each(|item| expand_texts(item, kubernetes)),
         Value::Object(entries) => {
-            // Where a file is only checked, their names would be no certificates.
+            // When a file is only checked, Kubernetes values are not read. Their placeholders are not valid certificates, so
+            // these keys are removed.
             entries.retain(|name, value| {
                 !CERTIFICATES.contains(&name.as_str())
                     || kubernetes_values(value).iter().all(|key| kubernetes.contains_key(key))
             });
             for (name, entry) in entries {
-                // Nor would they be addresses.
+                // A placeholder is not a valid URL either, so a dummy URL replaces it.
                 if name.ends_with("url")
                     && kubernetes_values(entry).iter().any(|key| !kubernetes.contains_key(key))
                 {
@@ -345,7 +346,8 @@ pub fn load(sources: Sources<'_>) -> Result<AgentFile> {
     (file.unset, file.has_remote_parts) = (unset, has_remote_parts);
     if !components.is_empty() {
         file.is_translated = true;
-        // The keys of the agent are not in the file.
+        // Report the effects of the file's components. The agent's keys were generated, so the user would not find them in the
+        // file.
         file.effects = components;
     }
     Ok(file)
@@ -387,7 +389,8 @@ pub fn effects(file: &Value) -> Effects {
 
 fn translate_keys(file: &Value) -> Translation {
     let mut schema = schema_of(AgentConfig::SETTINGS);
-    // Its keys are those of Prometheus, which has other ones of the same names.
+    // The section `prometheus` is left out of the walk: it has the keys of Prometheus, and some of them have the same names as
+    // unrelated keys in the tables.
     schema["prometheus"] = Value::Null;
     let walk =
         Walk { table: OWN_KEYS, schema: &schema, others: promtail::OTHER_KEYS, unknown: promtail::UNKNOWN };

@@ -30,7 +30,7 @@ pub enum FileKind {
 /// Keys of a runtime file.
 const RUNTIME: [&str; 4] = ["overrides", "configs", "multi_kv_config", "ingester_limits"];
 
-/// Keys that only other files have all together, and what these are.
+/// Kinds of files that are not configurations of Trefoil: the keys that together identify each kind, and its description.
 const OTHERS: &[(&[&str], &str)] = &[
     (&["/apiVersion", "/groups"], GRAFANA_ALERTING),
     (&["/apiVersion", "/contactPoints"], GRAFANA_ALERTING),

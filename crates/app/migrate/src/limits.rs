@@ -40,10 +40,10 @@ pub fn check(limits: &mut Limits) -> Result<()> {
     (1..).zip(&limits.downsampling).try_for_each(|(number, rule)| check_downsampling(number, rule))
 }
 
-/// Checks that limits on what is kept have an effect.
+/// Checks that the size-based retention limits take effect, which requires `compactor.retention_enabled`.
 ///
 /// # Errors
-/// A [`RefusedKey`] that names one without.
+/// A [`RefusedKey`] that names the first limit without effect.
 pub fn check_retention(config: &Config) -> Result<()> {
     let compactor = &config.compactor;
     let sizes = [

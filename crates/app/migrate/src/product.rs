@@ -31,7 +31,7 @@ use serde_json::{Map, Value};
 use std::fmt;
 use std::sync::{LazyLock, OnceLock};
 
-/// Effect of a key that nobody has.
+/// Effect of a key that neither Trefoil nor the other product has.
 pub const UNKNOWN: KeyEffect = ignored("unknown key; see `trefoil config --reference`");
 
 /// Effect of the keys of a known section that no row names. They may be misspelt, or ask for something that does not happen.

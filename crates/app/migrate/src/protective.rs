@@ -66,7 +66,8 @@ const SIGN_IN: &str = "trefoil.sign_in";
 pub const TENANTS: &str = "auth_enabled";
 pub const MIMIR_TENANTS: &str = "multitenancy_enabled";
 
-/// The one secret without which the server is open. Without any other, it only cannot log in elsewhere.
+/// The only secret whose absence leaves the server unprotected. If any other secret is missing, the server merely cannot
+/// authenticate to another service.
 const CLUSTER_SECRET: &str = "trefoil.cluster_secret";
 
 /// Names that say nothing without their section.

@@ -24,7 +24,7 @@ pub fn unset(text: &str) -> BTreeSet<String> {
     unset
 }
 
-/// A hint for an error whose `text` has variables that were not replaced.
+/// Returns a hint to append to an error if `text` has variables and their expansion is turned off. Otherwise the hint is empty.
 pub fn hint(text: &str, expand_env: bool) -> &'static str {
     if text.contains("${") && !expand_env {
         "\nTo replace variables, add --expand-env (check) or -config.expand-env=true (server)"
@@ -79,7 +79,8 @@ pub fn expand_with(text: &str, mut lookup: impl FnMut(&str, &str) -> Option<Stri
     expanded
 }
 
-/// Length of what stands behind a dollar sign and is no variable; `None` if it may be one.
+/// Returns the length of the capture group reference or password hash at the start of `text`, which follows a dollar sign.
+/// Returns `None` if `text` may begin with a variable.
 fn literal_length(text: &str) -> Option<usize> {
     let digits = |text: &str| text.bytes().take_while(u8::is_ascii_digit).count();
     if let Some(group) = text.strip_prefix('{') {

@@ -42,7 +42,8 @@ pub struct Translation {
 }
 
 impl Walk<'_> {
-    /// Translates `file`. Of several keys with one meaning the first counts, and older ones only without it.
+    /// Translates `file`. If several keys have the same meaning, the first one wins, and a legacy key is used only if the current
+    /// key is absent.
     pub fn translate(&self, file: &Value) -> Translation {
         self.translate_with(file, &|_, _, _| None)
     }
@@ -97,7 +98,8 @@ impl Walk<'_> {
             Value::Object(section) if tree::is_section(schema) => {
                 let kept = section.iter().filter_map(|(key, value)| {
                     let path = tree::joined(path, key);
-                    // A section in a list has no path by which its older names could be added later.
+                    // Legacy names are replaced here, because a section inside a list has no path at which they could be added
+                    // later.
                     let key = self
                         .newer_name(target, key)
                         .filter(|newer| section.get(*newer).is_none())
@@ -179,7 +181,7 @@ impl Output<'_> {
     }
 }
 
-/// Adds a value unless its key has one. Of sections, the keys are added.
+/// Adds `value` at `path` unless `file` already has a value there. Sections are merged key by key.
 fn add(file: &mut Value, path: &str, value: Value) {
     let mut under = tree::empty();
     match path {
@@ -212,7 +214,7 @@ fn rest_behind<'p>(entry: &str, path: &'p str) -> Option<&'p str> {
     })
 }
 
-/// The path `start` of a table, followed by `rest`. One that ends with `_` is the beginning of a name.
+/// Appends `rest` to the table path `start`. A path that ends with `_` is a prefix of a name, so no dot is inserted.
 fn continued(start: &str, rest: &str) -> String {
     if start.ends_with('_') { format!("{start}{rest}") } else { tree::joined(start, rest) }
 }

@@ -86,7 +86,7 @@ impl Moment {
         OOM_KILLS_S.step_by(KILL_INTERVAL_S as usize).map(|offset_s| self.times_passed(offset_s)).sum()
     }
 
-    /// Unix time of the newest one.
+    /// Unix time of the latest OOM kill.
     pub fn last_oom_kill(self) -> Option<i64> {
         let kills = OOM_KILLS_S.step_by(KILL_INTERVAL_S as usize);
         let age_s = kills.map(|offset_s| (self.offset_s - offset_s).rem_euclid(PERIOD_S)).min()?;

@@ -155,7 +155,8 @@ impl<'a> Checkpoints<'a> {
     fn note(&mut self, chunk: &PlannedChunk, outcome: &Outcome) {
         match outcome {
             Outcome::Complete => {
-                // The id of the job will cover this chunk, unless an earlier run has made it an exception.
+                // The id of the job will cover this chunk, so the chunk's own id is optional. It is required only if an earlier
+                // run has recorded the chunk's exception id.
                 if self.state.has_room_for_details() || self.state.contains(chunk.exception_id()) {
                     self.pending_ids.push(chunk.id);
                 }

@@ -36,7 +36,8 @@ fn unreadable(place: impl Display, error: impl Display) -> Error {
     ))
 }
 
-/// Whether `other` has a request that `current` lacks, and that was created after all of its own. An older one was cancelled.
+/// Whether `other` has a delete request that `current` lacks and that is newer than all requests in `current`. An older request
+/// that `current` lacks was cancelled.
 fn has_newer_request(other: &[DeleteRequest], current: &[DeleteRequest]) -> bool {
     let newest_ns = current.iter().map(|request| request.created_ns).max();
     let known: BTreeSet<_> = current.iter().map(|request| (&request.tenant, &request.id)).collect();
@@ -281,8 +282,8 @@ impl Deletes {
         self.filters.len()
     }
 
-    /// Returns the filters for a chunk. Processed requests spare indexed chunks: Loki has rewritten those, so a matching line
-    /// arrived later, and Loki shows it.
+    /// Returns the filters for a chunk. Processed delete requests do not apply to indexed chunks: Loki has already rewritten
+    /// these chunks, so a matching line arrived after the deletion, and Loki returns it.
     pub fn filters(
         &self,
         labels: &Labels,

@@ -44,12 +44,13 @@ impl PlannedChunk {
         self.stored.layout.name(&self.tenant.target.source, self.chunk)
     }
 
-    /// Returns the id which says that the id of the job does not cover this chunk.
+    /// Returns the id that marks this chunk as an exception: it is not completely imported even if its job is recorded as
+    /// finished.
     pub fn exception_id(&self) -> u64 {
         !self.id
     }
 
-    /// Returns the id which says that the chunk has arrived without the lines of the present delete requests.
+    /// Returns the id that marks the chunk as imported except for the lines that the current delete requests match.
     pub fn filtered_id(&self) -> u64 {
         work_id(&[&self.id.to_le_bytes(), &self.tenant.deletes.digest.to_le_bytes()])
     }

@@ -98,7 +98,7 @@ impl LineSender {
         })?;
         seen.retain(|(time_ns, _)| *time_ns >= next_ns);
         if seen.is_empty() {
-            // Each `retain` takes time by the capacity.
+            // The cost of each `retain` grows with the capacity of the set, not with its length.
             seen.shrink_to(1024);
         }
         let mut totals = output.progress().totals.lock();

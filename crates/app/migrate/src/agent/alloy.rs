@@ -121,7 +121,7 @@ pub fn translate(
     Ok(translation)
 }
 
-/// Takes the keys of a helper that were read while an expression was evaluated.
+/// Marks the keys of a helper component as taken if the evaluation of expressions reads them.
 fn take_evaluated(block: &Block, values: &Values<'_>) {
     values.keys(block).renamed(match block.name.as_str() {
         "local.file" => &["filename"],

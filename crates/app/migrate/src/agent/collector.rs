@@ -276,7 +276,7 @@ impl File {
 pub fn label_rules(labels: &Value) -> Vec<Value> {
     let rule = |(name, value): (&String, &Value)| {
         let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-        // A dollar sign stands for a group of the expression, unless it is that of a variable.
+        // In a replacement, `$` refers to a capture group, so it is escaped unless the value has a variable.
         let value = if value.contains("${") { value } else { value.replace('$', "$$") };
         json!({"source_labels": [name], "regex": "", "target_label": name, "replacement": value})
     };

@@ -179,7 +179,7 @@ pub fn receiver(settings: &Keys, extensions: &Keys) -> (Kind, KeyEffect) {
     if let Some(preferred) = settings.texts("group_rebalance_strategies").into_iter().next() {
         consumer["assignor"] = preferred.into();
     }
-    // Older versions mean no limit by it.
+    // In older versions, `max_fetch_size: 0` means no limit.
     if let Some(consumer) = consumer
         .as_object_mut()
         .filter(|keys| keys.get("max_fetch_size").is_some_and(|size| size == 0 || size == "0"))
@@ -217,7 +217,7 @@ pub fn exporter(name: &str, settings: &Keys, extensions: &Keys) -> (Kind, KeyEff
     copy(&mut producer, settings, &keys);
     for signal in Signal::ALL {
         producer[signal.name()] = section(settings, signal);
-        // Beside the sections it is meant for logs.
+        // The encoding `raw`, when it is set outside the sections of the signals, applies only to logs.
         if signal != Signal::Line && producer[signal.name()]["encoding"] == "raw" {
             producer[signal.name()]["encoding"] = "otlp_proto".into();
         }

@@ -246,7 +246,7 @@ impl Writer<'_> {
         if let Some(consumer) = consumer.as_object_mut() {
             unused.iter().for_each(|signal| _ = consumer.remove(signal.name()));
         }
-        // Also the usual way is written out, so that logs stay in OTLP.
+        // `send_to` is written even for the default route, so that logs stay in OTLP.
         let section = json!({"name": short(name), "kafka_consumer": consumer, "send_to": self.named(&next)});
         push(&mut self.translation.settings, "receivers", section);
     }
@@ -284,7 +284,7 @@ impl Writer<'_> {
                     None if matches!(self.parts[name].kind, Kind::Step(..)) => {
                         names.push(short(name).into());
                     }
-                    // A server that takes no such data.
+                    // The component is a server that does not accept this signal.
                     None => {}
                 }
             }
@@ -337,7 +337,7 @@ pub fn missing(what: &str) -> KeyEffect {
     )
 }
 
-/// The effect of components that only collect data for a while.
+/// The effect of components that only batch or queue data.
 pub const BUFFER: KeyEffect = not_needed("the disk buffer queues the data");
 /// The effect of components that write to the log of the collector.
 pub const LOCAL: KeyEffect = not_needed("it sends nothing to a server");

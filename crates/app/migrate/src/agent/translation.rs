@@ -135,7 +135,8 @@ impl Translation {
         push(&mut self.settings, "scrape_configs", job);
     }
 
-    /// Adds a job of `prometheus.scrape_configs`, and returns its name. It is another one if there is such a job; the label `job` stays.
+    /// Adds a job to `prometheus.scrape_configs`, and returns its name. If the name is taken, the job gets a numbered name, and a
+    /// relabel rule restores the original label `job`.
     pub fn add_metrics_job(&mut self, mut job: Value) -> String {
         let prometheus = self.settings.entry("prometheus").or_insert_with(|| json!({}));
         let wanted = job.get("job_name").and_then(Value::as_str).unwrap_or_default().to_owned();
@@ -171,7 +172,8 @@ impl Translation {
         tree::merge(operator, common.clone().into());
     }
 
-    /// Adds `kubernetes_group` if any targets are divided. It is named after these, because a member must have all jobs of its group.
+    /// Adds `kubernetes_group` if any targets are divided among agents. The group's name is a hash of the divided jobs, because
+    /// all members of a group must have the same ones.
     pub fn add_group(&mut self) {
         let jobs = self.settings.get("prometheus").and_then(|prometheus| prometheus.get("divided_jobs"));
         let kinds = self.settings.get("prometheus_operator").and_then(Value::as_object).into_iter().flatten();
@@ -245,7 +247,8 @@ impl Translation {
         self.clients().enumerate().filter(|(_, client)| gets(client)).map(|(at, _)| at).collect()
     }
 
-    /// Name of the client at a place: its URL, unless this may have a password. Then it gets the name `other`.
+    /// Returns the name of the client at index `at`: its explicit name, or else its URL. If the URL may contain a password, the
+    /// client is named `other` instead.
     pub fn client_name(&mut self, at: usize, other: &str) -> String {
         let clients = self.settings.get_mut("clients").and_then(|clients| clients.get_mut(at));
         let Some(client) = clients.and_then(Value::as_object_mut) else { return other.to_owned() };

@@ -82,7 +82,7 @@ fn top_level_sections(text: &str) -> Vec<Vec<(&str, bool)>> {
         if line.starts_with(|first: char| first.is_ascii_alphabetic()) {
             sections.push(Vec::new());
         }
-        // An action at the start of a line stands between sections, and so spoils none by itself.
+        // A template action at the start of a line stands between sections, so it does not by itself make a section unreadable.
         let is_between = line.starts_with("{{") && !line.contains("indent") || line.trim().is_empty();
         if let Some(section) = sections.last_mut().filter(|_| !is_between) {
             section.push((line, depth > 0));

@@ -92,7 +92,7 @@ fn sections(chart: Chart) -> &'static [(&'static str, &'static str)] {
 /// Configuration that the chart sets unless the values say otherwise.
 fn defaults(chart: Chart, file: &Value) -> Value {
     let mut defaults = tree::empty();
-    // A whole file takes the place of the one in which Tempo's charts have their defaults.
+    // A complete `config` replaces the file in which Tempo's charts define their defaults.
     let has_own_file = tree::text(file, "config").is_some_and(|text| ConfigText::read(text).is_complete);
     match chart {
         Chart::Loki => tree::set(&mut defaults, "auth_enabled", true.into()),
@@ -160,7 +160,8 @@ fn note_default_retention(own: &Value, translated: &mut TranslatedValues) {
     translated.notes.push(format!("Traces are deleted after {period}, as in the original; config.limits_config.block_retention sets that."));
 }
 
-/// Path among the values of the key `path` of the configuration. `found` has the place, the section and the value of each part of it.
+/// Returns the path in the Helm values from which the configuration key `path` came. `found` has the path in the values, the
+/// configuration section and the value of each part of the configuration.
 fn place_of(found: &[(&str, &str, Value)], path: &str) -> Option<String> {
     found.iter().rev().find_map(|(place, section, value)| {
         let rest = match *section {
@@ -239,9 +240,10 @@ fn unescape_dollars(value: &mut Value) {
     }
 }
 
-/// Adds the configuration `own`, the parts of it first for which the chart has values of its own.
+/// Adds the translated configuration `own` to the values. Settings for which the chart has dedicated values are moved there
+/// first.
 fn lift(mut own: Value, translated: &mut TranslatedValues) {
-    // Stores move from the place that they have in older files, so that what the chart sets is added to them.
+    // Stores are moved from their legacy keys to the current ones, so that the chart's own settings are merged into them.
     for (from, to) in OLD_STORES {
         let Some(mut store) = take(&mut own, from) else { continue };
         merge(&mut store, take(&mut own, to).unwrap_or(Value::Null));

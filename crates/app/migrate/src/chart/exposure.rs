@@ -58,8 +58,8 @@ pub fn take_services(file: &mut Value, owners: &[&str], translated: &mut Transla
     }
 }
 
-/// Rejects a network policy that admits only some clients, because Trefoil's admits everybody unless it names its own. `file` has no
-/// empty values.
+/// Rejects a network policy that admits only some clients, because the policy of Trefoil's chart admits all clients unless its
+/// own values list some. `file` must have no empty values.
 pub fn take_policy_clients(file: &mut Value, translated: &mut TranslatedValues) {
     for place in POLICY_CLIENTS {
         let Some(clients) = take(file, place) else { continue };

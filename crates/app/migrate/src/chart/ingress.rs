@@ -1,5 +1,6 @@
-//! Ingresses. That of Trefoil's chart is turned on only if it has the host, the certificate and the annotations of the original, and
-//! paths that the original led to the same API. `/` would also expose the other signals, the UI and the administration.
+//! Translates Ingresses. The Ingress of Trefoil's chart is enabled only if it keeps the host, the certificate and the annotations
+//! of the original. It gets only the paths that the original routed to the same API, because `/` would also expose the other
+//! signals, the UI and the administration API.
 
 use super::exposure::has_own_proxy_rules;
 use super::remainder::UNKNOWN;
@@ -175,7 +176,7 @@ fn add_paths<'a>(routes: &[Route<'a>], translated: &mut TranslatedValues) -> Vec
         let parts = PATHS.iter().filter(|(of, access, ..)| *of == product && route.access.contains(access));
         let api = parts.flat_map(|(.., start, ends)| ends.split_whitespace().map(move |end| (start, end)));
         let narrower = |path: String| match route.is_exact {
-            // Nothing lies below the paths that take pushes, so there a prefix is as narrow as an exact path.
+            // Push paths have no subpaths, so a prefix match on them exposes no more than an exact match.
             true => (path == route.path && path.ends_with("/push")).then_some(path),
             false if is_in_folder(&path, route.path) => Some(path),
             false => is_in_folder(route.path, &path).then(|| route.path.to_owned()),

@@ -53,7 +53,8 @@ impl Pods {
         Self::equal(pods.collect(), if kinds == SIMPLE_SCALABLE { 3 } else { 1 }, file, translated)
     }
 
-    /// Pods with all roles. There are as many as of the first kind in `pods`.
+    /// Translates `pods` into pods that each run all roles. `replicas` is taken from the first kind in `pods`, or else is
+    /// `default`.
     fn equal(
         pods: Vec<(&'static str, &'static str)>,
         default: u64,
@@ -93,7 +94,8 @@ impl Pods {
         }
     }
 
-    /// Puts size and class of a volume where other charts have them. Some have a list of volumes, and `data` is the one with rows.
+    /// Translates the size and storage class in `persistence.claims`. Some charts have this list of volumes instead of a single
+    /// one, and the claim `data` holds the stored data.
     pub fn take_claims(&self, file: &mut Value, translated: &mut TranslatedValues) {
         for (pods, _) in self.0.iter().filter(|(_, role)| ["", "ingester"].contains(role)) {
             let path = joined(pods, "persistence.claims");

@@ -31,7 +31,8 @@ pub fn replaced_pods(place: &str, more: &str, reason: &'static str) -> (String, 
     (tree::joined(place, &names), not_needed(reason))
 }
 
-/// Translates `file` by `table` and by `rows`, which yield to it, and adds the result to `translated`.
+/// Translates `file` with `table` and `rows`, and adds the result to `translated`. Entries of `table` take precedence over
+/// `rows`.
 pub fn walk(
     table: &Table<'_>,
     rows: &[(String, KeyEffect)],

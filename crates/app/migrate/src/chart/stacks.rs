@@ -388,7 +388,7 @@ pub fn prometheus_stack(file: &Value) -> TranslatedValues {
     own
 }
 
-/// Adds what kube-prometheus-stack does unless the values in `file` say otherwise.
+/// Adds the defaults of kube-prometheus-stack, unless the values in `file` override them.
 fn add_defaults(file: &Value, translated: &mut TranslatedValues) {
     let values = &mut translated.values;
     tree::set(values, "agent.enabled", true.into());
@@ -573,7 +573,7 @@ pub fn k8s_monitoring(file: &Value) -> TranslatedValues {
     if section == POD_LOGS[3] || tree::text(&file, "podLogs.gatherMethod") == Some("kubernetesApi") {
         tree::set(values, "agent.hostAccess", false.into());
     }
-    // There, each feature is off until it is asked for.
+    // In k8s-monitoring, each feature is disabled by default.
     let has_metrics = is_on(&file, "clusterMetrics");
     for part in ["kubelet", "containers", "state"] {
         let path = format!("agent.{part}.enabled");

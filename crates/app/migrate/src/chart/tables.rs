@@ -57,10 +57,10 @@ pub const LOKI_SECTIONS: &[(&str, &str)] = &[
     ("loki.structuredConfig", ""),
 ];
 
-/// The same for the chart of Mimir.
+/// Places in the values of Mimir's chart that are sections of its configuration. A later one wins.
 pub const MIMIR_SECTIONS: &[(&str, &str)] = &[("mimir.config", ""), ("mimir.structuredConfig", "")];
 
-/// The same for the chart `tempo`.
+/// Places in the values of the chart `tempo` that are sections of its configuration. A later one wins.
 pub const TEMPO_SECTIONS: &[(&str, &str)] = &[
     ("config", ""),
     ("tempo.multitenancyEnabled", "multitenancy_enabled"),
@@ -77,7 +77,7 @@ pub const TEMPO_SECTIONS: &[(&str, &str)] = &[
     ("tempo.structuredConfig", ""),
 ];
 
-/// The same for the chart `tempo-distributed`.
+/// Places in the values of the chart `tempo-distributed` that are sections of its configuration. A later one wins.
 pub const TEMPO_DISTRIBUTED_SECTIONS: &[(&str, &str)] = &[
     ("config", ""),
     ("multitenancyEnabled", "multitenancy_enabled"),
@@ -142,10 +142,10 @@ pub const CHART_SETS: &[&str] = &[
     "ingester.wal.dir",
 ];
 
-/// Stands for the role of pods whose work others do.
+/// Placeholder role for pods that have no counterpart in Trefoil's chart, because other pods do their work.
 pub const NO_PODS: &str = "-";
 
-/// Values of pods, and the role that has their work. Without a role they have all.
+/// Sections of the values that describe pods, each with the Trefoil role that replaces these pods. An empty role means all roles.
 pub const PODS: &[(&str, &str)] = &[
     ("singleBinary", ""),
     ("write", ""),
@@ -268,7 +268,7 @@ const OUTSIDE: KeyEffect = refused(
      the key",
 );
 
-/// Values for all pods, and for what is beside them.
+/// Values that do not belong to a single kind of pods.
 pub const COMMON: &Table<'_> = &[
     ("useExternalConfig", OUTSIDE),
     ("loki.existingSecretForConfig", OUTSIDE),

@@ -107,7 +107,7 @@ fn has_bucket(source: &Source) -> bool {
     storage::names_bucket(&source.config.common.storage)
 }
 
-/// The bucket of `store`, and the store without that name, which tells service and account.
+/// Returns the bucket name of `store`, and the other settings that identify the store, such as its service and account.
 fn split_bucket(store: &StorageConfig) -> (String, impl PartialEq + use<>) {
     let (s3, azure) = (&store.s3, &store.azure);
     let endpoint = s3.endpoint.rsplit("://").next().unwrap_or_default().to_owned();

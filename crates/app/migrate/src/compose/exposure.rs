@@ -1,5 +1,5 @@
-//! Networks and published ports of the new service. Its HTTP port has the data of all replaced services, so only those may reach it
-//! who reached all of them.
+//! Networks and published ports of the new service. Its HTTP port serves the data of all replaced services, so it may be
+//! reachable only for clients that could reach all of them.
 
 use super::notes::Notes;
 use super::project::{self, text};

@@ -266,7 +266,7 @@ fn interpolate(text: &str, values: &BTreeMap<String, String>, depth: usize, repl
     replaced + rest
 }
 
-/// Position of the brace that closes one before `text`.
+/// Returns the position in `text` of the brace that closes the one opened just before `text`.
 fn closing_brace(text: &str) -> Option<usize> {
     let mut depth = 1_usize;
     text.find(|c| {

@@ -98,7 +98,8 @@ impl<'a> Translator<'a> {
                 let (kept, other) = if keeps_right { (right, left) } else { (left, right) };
                 Ok(Operand { text: format!("({}) and{on} ({})", kept.text, other.text), ..kept })
             }
-            // With different inputs, `or` would also keep the series that have no partner.
+            // `or` is used only if both sides have the same inputs. Otherwise it would also keep series that have no match on the
+            // other side.
             Math::Binary(left, "||", right) if references(left) == references(right) => {
                 let (left, right) = (self.condition(left)?, self.condition(right)?);
                 let shown = right.shown.filter(|shown| left.shown.as_ref() == Some(shown));

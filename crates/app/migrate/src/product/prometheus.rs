@@ -133,7 +133,7 @@ pub fn complete(original: &Value, file: &mut Value) {
     }
 }
 
-/// The name that [`optional_file`] has made the pattern `pattern` from; other names as they are.
+/// Returns the file name from which [`optional_file`] has made `pattern`. Any other pattern is returned unchanged.
 pub fn named_file(pattern: &str) -> String {
     let at = pattern.rfind('/').map_or(0, |at| at + 1);
     let name = pattern[at..].strip_prefix('[').and_then(|rest| rest.split_once(']'));

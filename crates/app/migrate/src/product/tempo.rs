@@ -431,7 +431,8 @@ pub const KEYS: &Table<'_> = &[
     ("usage_report", not_needed("Trefoil sends no usage statistics")),
 ];
 
-/// Translates `file` with `walk`, which has [`KEYS`]. What Tempo's components and `overrides` both set is decided by the latter.
+/// Translates `file` with `walk`, which has [`KEYS`]. If a limit is set both in a component of Tempo and in `overrides`,
+/// `overrides` wins.
 pub fn translate(walk: &Walk<'_>, file: &Value, reviewer: Reviewer<'_>) -> Translation {
     let mut translation = walk.translate_with(&with_endpoints(file), reviewer);
     let mut limits = walk.translate(&json!({ "overrides": file.get("overrides") })).file;

@@ -74,7 +74,8 @@ pub fn component(block: &Block, values: &Values<'_>, network: &mut Network) -> K
     let (name, next) = (id(block), routes::next(block, values));
     let keys = values.keys(block);
     if block.name.starts_with("otelcol.") {
-        // These pass on all remaining keys, to a part of the agent that rejects those it does not have.
+        // These components pass all remaining keys to a part of the agent that rejects unknown keys, so the harmless keys are
+        // accepted first.
         harmless::allow(&block.name, &keys);
     }
     let settings = || Value::Object(keys.take_rest());

@@ -22,7 +22,7 @@ pub fn call(name: &str, arguments: &[Value]) -> Option<Value> {
     Some(placeholder::literal(value))
 }
 
-/// Functions for which it does not matter what stands for a variable.
+/// Evaluates the functions whose result does not depend on the values of variables, so that placeholders can stay in their texts.
 fn of_unchanged_texts(name: &str, arguments: &[Value]) -> Option<Value> {
     Some(match (name, arguments) {
         ("sys.env" | "env", [Value::String(name)]) => format!("${{{name}}}").into(),
@@ -74,7 +74,7 @@ fn formatted(format: &str, values: &[Value]) -> Option<Value> {
             parts.push("%".to_owned());
             continue;
         }
-        // A place such as `[2]` says which value is meant.
+        // An argument index such as `[2]` selects the value to format.
         let place = options
             .find('[')
             .and_then(|start| options[start + 1..].trim_end_matches(']').parse::<usize>().ok());

@@ -64,7 +64,7 @@ pub struct Modules<'v> {
     parts: usize,
     steps: usize,
     expanded_blocks: usize,
-    /// Whether text of another host is being read, or has been used: then its values can reach any later import.
+    /// Whether a remote module is being read or has been used. From then on, its values can affect any later import.
     is_remote: bool,
 }
 

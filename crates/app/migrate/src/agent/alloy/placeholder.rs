@@ -1,7 +1,7 @@
-//! Texts with parts that are known only when the agent starts: variables of the environment as `${NAME}`, and values of Kubernetes as
-//! `${kubernetes:secret/NAMESPACE/NAME/KEY}`.
+//! Texts with placeholders, whose values are known only when the agent starts: environment variables as `${NAME}`, and values
+//! from Kubernetes as `${kubernetes:secret/NAMESPACE/NAME/KEY}`.
 //!
-//! A text with such a part has `$$` for each dollar sign that means nothing else. Other texts are as they are.
+//! In a text with a placeholder, each literal dollar sign is escaped as `$$`. Texts without placeholders are not escaped.
 
 use crate::variables;
 use serde_json::Value;
@@ -11,7 +11,7 @@ pub fn of_kubernetes(kind: &str, namespace: &str, name: &str, key: &str) -> Stri
     format!("${{{}:{kind}/{namespace}/{name}/{key}}}", variables::KUBERNETES)
 }
 
-/// A value that has no such parts, whatever is in its texts.
+/// Escapes the texts in `value`, so that nothing in them is read as a placeholder.
 pub fn literal(mut value: Value) -> Value {
     match &mut value {
         Value::String(text) if text.contains("${") => *text = escaped(text),
@@ -22,7 +22,7 @@ pub fn literal(mut value: Value) -> Value {
     value
 }
 
-/// A value with what its variables stand for now.
+/// Returns `value` with its variables replaced by their current values.
 pub fn replaced(value: &Value) -> Value {
     match value {
         Value::String(text) if text.contains("${") => variables::expand(text).into(),
@@ -32,7 +32,7 @@ pub fn replaced(value: &Value) -> Value {
     }
 }
 
-/// Texts behind each other.
+/// Concatenates `parts`. If any part has a placeholder, the other parts are escaped.
 pub fn join<'t>(parts: impl IntoIterator<Item = &'t str>) -> String {
     let parts: Vec<&str> = parts.into_iter().collect();
     if !parts.iter().any(|part| part.contains("${")) {
@@ -42,7 +42,7 @@ pub fn join<'t>(parts: impl IntoIterator<Item = &'t str>) -> String {
     parts.iter().map(part).collect()
 }
 
-/// The text with its dollar signs, if they could be taken for a variable.
+/// Escapes the dollar signs in `text` if they could be read as a variable.
 fn escaped(text: &str) -> String {
     if variables::expand_with(text, |_, _| None) == text { text.to_owned() } else { text.replace('$', "$$") }
 }

@@ -40,15 +40,15 @@ fn all(block: &Block) -> impl Iterator<Item = &Expression> {
     Signal::ALL.into_iter().flat_map(move |signal| links(block, signal))
 }
 
-/// Names of all sources, and of the components that get something from them. A server of a file without sources gets those of the command
-/// line.
+/// Returns the names of all sources and of the components that their data reaches. In a file without sources, the servers count
+/// as reached, because they get the sources of the command line.
 pub fn reached(blocks: &[Block], values: &Values<'_>) -> BTreeSet<String> {
     let mut named = BTreeSet::new();
     blocks.iter().flat_map(all).for_each(|receivers| add_names(receivers, values, &mut named));
     let is_helper = |block: &&Block| HELPERS.iter().any(|helper| block.name.starts_with(helper));
     let is_source = |block: &&Block| {
         components::is_source(&block.name)
-            // Others that nobody sends anything may be sources that the agent does not have.
+            // Any other component that sends data but receives none may be a source that the agent does not support.
             || !components::is_step(&block.name) && all(block).next().is_some() && !named.contains(&id(block))
     };
     let mut open: Vec<&Block> = blocks.iter().filter(|block| !is_helper(block) && is_source(block)).collect();

@@ -58,7 +58,7 @@ pub fn add(block: &Block, values: &Values<'_>, next: Next, network: &mut Network
         job.insert("static_configs".to_owned(), static_configs.into());
         found.into_iter().for_each(|(list, settings)| push(&mut job, &list, settings));
         job.insert("relabel_configs".to_owned(), rules.into());
-        // The agent's own address means another agent for each member of a group.
+        // A job that scrapes the agent itself is not divided within a group, because each member has to scrape its own address.
         if has_self {
             job.remove(DIVIDED);
         }

@@ -40,7 +40,7 @@ fn of_stage(name: &str, block: &Block, keys: &Keys) -> Option<Value> {
             json!({name: values(json!({}))})
         }
         "docker" | "decolorize" => {
-            // An opened block is known, and each key in it is not.
+            // Opening the block marks the block itself as known. Any key in it is still reported as unknown.
             keys.entries();
             json!({name: {}})
         }

@@ -57,7 +57,8 @@ impl Routes {
         }
     }
 
-    /// The stages that only lines of this source pass on their way, and what comes behind them.
+    /// Returns the stages that all lines of `source` pass before their route branches, and the components that follow these
+    /// stages.
     pub fn fused(&self, parts: &IndexMap<String, Part>, source: &str) -> (Vec<Value>, Vec<String>) {
         let (mut stages, mut next) = (Vec::new(), &self.next[source].logs);
         let mut seen = BTreeSet::new();
@@ -72,7 +73,7 @@ impl Routes {
     }
 }
 
-/// Where a component sends its data, past links. Names that stand for nothing are left out.
+/// Returns the components to which `part` sends its data, following links to their targets. Unknown names are left out.
 fn without_links(parts: &IndexMap<String, Part>, part: &Part) -> Next {
     PerSignal::new(|signal| {
         let (mut found, mut seen) = (Vec::new(), BTreeSet::new());
@@ -108,7 +109,8 @@ fn remove_ends(parts: &IndexMap<String, Part>, next: &mut BTreeMap<String, Next>
     }
 }
 
-/// Samples in Prometheus' form need no step that gives them this form, and one for servers that take only OTLP.
+/// Adjusts the routes of components that emit Prometheus series: skips steps that would convert them to series again, and adds a
+/// conversion for servers that accept only OTLP.
 fn convert_samples(parts: &mut IndexMap<String, Part>, next: &mut BTreeMap<String, Next>) {
     let has_series = |kind: &Kind| {
         matches!(
