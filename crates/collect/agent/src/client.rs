@@ -90,7 +90,7 @@ pub struct Client {
     facts: AgentFacts,
     /// Text of one request. It is smaller than `batchsize` as long as the server is too slow for that.
     batch_bytes: AtomicUsize,
-    /// Whether the server has taken lines as old ones that it had rejected.
+    /// Whether the server has accepted lines as backfill after it had rejected them in an ordinary push.
     takes_old_lines: AtomicBool,
     detail_work: DetailWork,
 }
@@ -348,7 +348,7 @@ impl Client {
     /// Parts of a rejected request that are sent again, the first one last.
     fn rest<'r>(&self, mut request: Request<'r>, status: u16, text: &str) -> Vec<Request<'r>> {
         if !request.is_backfill && request.has_old_lines(self.outbox.clock().now_ns()) {
-            // Their age may be the reason. A server that knows this mark takes lines of any age.
+            // The lines may have been rejected for their age. A server that supports the backfill mark accepts lines of any age.
             request.is_backfill = true;
             return vec![request];
         }

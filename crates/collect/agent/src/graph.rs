@@ -209,7 +209,7 @@ impl Graph {
 
     fn step(&self, config: &ProcessorConfig) -> Result<Step> {
         Ok(match config.r#type.as_str() {
-            // They are made when all steps are known.
+            // The stages themselves are built later, when all steps are known.
             "stages" => Step::Stages(SharedStages::default()),
             "relabel" => Step::Relabel(SeriesRules::new(&config.settings)?),
             "pod_labels" => Step::PodLabels(PodLabels::new(&config.settings, self.pods.clone())?),
@@ -296,7 +296,7 @@ impl Graph {
 
     /// Rejects routes that come back to a step.
     fn check_cycles(&self) -> Result<()> {
-        // A step is finished when all behind it are.
+        // A step is finished once all steps downstream of it are finished. Steps that never finish are in a cycle or lead to one.
         let mut is_finished = vec![false; self.nodes.len()];
         for _ in 0..self.nodes.len() {
             let ready = (0..self.nodes.len()).filter(|at| !is_finished[*at]).find(|at| {
@@ -319,7 +319,8 @@ impl Graph {
         Ok(())
     }
 
-    /// The way behind the stages of a source of lines: servers and steps, and further stages of its own. `None`: all servers.
+    /// Returns the route that the lines of a source take after the source's own stages, with the pipelines for further stages on
+    /// that route. Returns `None` if the lines go to all servers.
     ///
     /// # Errors
     /// The errors of [`Graph::route`] and [`Pipeline::parse`].
@@ -508,7 +509,7 @@ impl Graph {
         if servers.as_ref().is_some_and(|servers| servers.is_empty()) {
             return;
         }
-        // Lines had resources of their own on their way.
+        // Each line had its own resource while it passed the processors, so the records are grouped again.
         let data = if data.signal == Signal::Line { grouped(data) } else { data };
         let protocol = match data.signal {
             Signal::Span => Protocol::OtlpTraces,
@@ -588,7 +589,7 @@ impl Graph {
                     SignalRequest { protocol, tenant: tenant.cloned(), body },
                 ));
             }
-            // Nothing of another signal goes through these.
+            // These steps drop data of a signal that they do not handle.
             Step::Sampling(_)
             | Step::Lines(_)
             | Step::Stages(_)

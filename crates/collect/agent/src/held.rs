@@ -118,7 +118,7 @@ impl HeldLines {
         forget_streams(out);
     }
 
-    /// Passes the lines through the stages again that an earlier process has stored under `prefix`.
+    /// Restores the held lines that an earlier process stored under `prefix`, by passing them through the stages again.
     pub fn restore(&mut self, pipeline: &mut Pipeline, outbox: &Outbox, prefix: &str) -> Delivery {
         let old = outbox.positions(prefix);
         let mut out = self.process(pipeline, old.values().flat_map(|text| decode(text)).collect());
@@ -137,7 +137,8 @@ impl HeldLines {
         out.positions.push((key(&self.prefix, *last), text));
     }
 
-    /// Removes the positions of `stream` whose lines have all left the stages. Returns the number from which on lines are held.
+    /// Removes the positions of `stream` whose lines have all left the stages. Returns the number of the first line that is still
+    /// held.
     fn remove_released(&mut self, pipeline: &Pipeline, stream: SourceId, out: &mut Delivery) -> u64 {
         let held_from = pipeline.kept_from(stream).unwrap_or(u64::MAX);
         let Some(parts) = self.parts.get_mut(&stream) else { return held_from };

@@ -49,7 +49,8 @@ impl OldPositions {
     fn add_alloy(&mut self, found: Vec<AlloyEntry>) {
         for entry in found {
             let Ok(offset) = entry.offset.parse::<u64>() else { continue };
-            // A file can have been read several times, with other labels. No line is left out.
+            // Alloy can have read a file several times with different labels. The lowest offset is used, so that no line is
+            // skipped.
             let known = self.by_path.entry(entry.path.into()).or_insert(offset);
             *known = offset.min(*known);
         }

@@ -53,7 +53,7 @@ const RECORD_BYTES: usize = 1 << 20;
 const RECORD_WAIT: Duration = Duration::from_millis(100);
 /// Larger deliveries are written in several records.
 const RECORD_BYTES_MAX: usize = 32 << 20;
-/// The same while a source waits for its record, as a program does that has sent spans.
+/// Replaces [`RECORD_WAIT`] while a source waits for its record to be written, for example to acknowledge a push of spans.
 const SHORT_RECORD_WAIT: Duration = Duration::from_millis(5);
 /// Pause after a failure of the disk, and between looks at a full outbox.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -103,7 +103,7 @@ impl Intake {
     /// Hands over a delivery. Waits while the outbox is behind. Returns `false` when it has ended.
     pub async fn submit(&self, delivery: Delivery) -> bool {
         let bytes = delivery.text_bytes().clamp(1, INTAKE_BYTES_MAX);
-        // The sum is at most the number of permits, so this ends.
+        // `bytes` never exceeds the total number of permits, so this cannot wait forever.
         let Ok(permit) = self.room.clone().acquire_many_owned(bytes as u32).await else { return false };
         self.deliveries.send((delivery, permit)).await.is_ok()
     }
@@ -129,7 +129,8 @@ impl Delivery {
         lines + positions + self.requests.iter().map(request_bytes).sum::<usize>()
     }
 
-    /// Takes the first lines or requests if there are more than `bytes_max`. The position is that behind the rest.
+    /// Splits off the first lines or requests if the delivery has more than `bytes_max`. The positions stay with the remainder,
+    /// because they point past its end.
     fn take_part(&mut self, bytes_max: usize) -> Option<Self> {
         let entries = take_first(&mut self.entries, bytes_max, Entry::bytes);
         let requests = if entries.is_empty() {
@@ -180,7 +181,7 @@ struct State {
     segment: u64,
     /// Segment before which all records are in the saved positions.
     saved_segment: u64,
-    /// Lines that segments have after some were dropped.
+    /// The lowest rank that remains in each segment from which lines were dropped.
     ranks: SegmentRanks,
 }
 
@@ -196,7 +197,7 @@ impl Outbox {
             positions_file: directory.join(DELIVERED_FILE),
             segment_bytes: (options.bytes_max / SEGMENTS_MIN).clamp(1 << 16, SEGMENT_BYTES_MAX),
             waiting_bytes: 2 * RECORD_BYTES as u32,
-            // Everything, until the saved positions are known.
+            // All segments are kept until the saved positions are loaded.
             kept_from: 0,
             name: "outbox",
             registry: options.registry.clone(),
@@ -370,7 +371,7 @@ impl Outbox {
         if let Some(references) = references {
             references.note(&record.parts);
         }
-        // Before the positions of their sources are written, so that a crash loses none.
+        // Debug lines are stored before the positions of their sources, so that a crash cannot lose them.
         if let Some(detail) = self.detail() {
             detail.take_debug_lines(&mut record).await;
         }
@@ -394,7 +395,8 @@ impl Outbox {
                     return true;
                 }
                 Err(error) => {
-                    // The segment that fills the disk is closed by now, and goes when all servers have it.
+                    // The segment that filled the disk is closed by now. Saving the positions allows its removal once all servers
+                    // have confirmed it.
                     self.save_positions_before(self.queue.end().segment);
                     if !std::mem::replace(&mut is_reported, true) {
                         tracing::warn!(%error, "the disk buffer cannot be written; sources wait");
@@ -480,7 +482,7 @@ impl State {
     /// Positions of sources in the file at `path`, and in the records that came later.
     fn load(queue: &Queue, path: &Path) -> Result<Self> {
         let SavedPositions { before_segment, positions, .. } = SavedPositions::load(path)?;
-        // A new log begins again with the first segment.
+        // A saved segment beyond the end means that the WAL was recreated, and a new WAL starts again at the first segment.
         let saved_segment = if before_segment > queue.end().segment { 0 } else { before_segment };
         let mut state = Self { positions, saved_segment, ..Self::default() };
         let mut reader = queue.reader(Position { segment: saved_segment, sequence: 0 });

@@ -93,7 +93,8 @@ impl Programs {
                 file.path
             )));
         }
-        // The file has names of other files, which a shell would run if it were a profile, a crontab or an allowed script.
+        // The positions file contains the names of log files. A shell would execute these names if the file overwrote a profile,
+        // a crontab or an allowed script.
         let file = &config.positions.filename;
         let is_data =
             Path::new(file).extension().is_some_and(|end| end == "yaml" || end == "yml" || end == "json");

@@ -80,7 +80,7 @@ struct State {
     sources: Vec<RunningSource>,
     membership: Option<RunningTask<KubernetesGroupConfig>>,
     graph: Arc<Graph>,
-    /// Looks after what steps have kept and made.
+    /// The task that maintains the graph: it sends on the data that steps have held or generated.
     graph_task: Option<RunningTask<()>>,
 }
 
@@ -416,7 +416,8 @@ fn client_names(clients: &[(ClientConfig, OutboxPart)]) -> Result<Vec<String>> {
     Ok(names)
 }
 
-/// Directory of the outbox: the configured one, or one beside the positions file of Promtail, which is on a disk that stays.
+/// Returns the directory of the outbox. Unless one is configured, it is next to Promtail's positions file, which is on persistent
+/// storage, or else below `default`.
 fn outbox_directory(config: &AgentConfig, default: &Path) -> PathBuf {
     let positions = Path::new(&config.positions.filename);
     if !config.disk_buffer.directory.is_empty() {

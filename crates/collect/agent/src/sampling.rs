@@ -43,7 +43,8 @@ pub struct Sampling {
     queue: Mutex<TraceQueue>,
     /// Opened at the first use: the disk may be full, and a configuration that is only checked has none.
     waiting: OnceCell<WaitingSpans>,
-    /// Held for reading while a request is written and queued, so that no other is taken for the oldest one.
+    /// Held for reading while a request is written to the WAL and queued. Otherwise a later request could be mistaken for the
+    /// oldest waiting one.
     adding: RwLock<()>,
     references: OnceLock<Arc<TraceReferences>>,
     eviction_warning: Once,
@@ -129,7 +130,7 @@ impl Sampling {
         self.log(outbox, now_ns).await.map(drop)
     }
 
-    /// Has `outbox` look for references to traces from now on, if these keep traces here.
+    /// Makes `outbox` collect references to traces from now on, if this sampler keeps referenced traces.
     pub fn watch_references(&self, outbox: &Outbox) {
         if self.queue.lock().dropped.is_some() {
             self.references.get_or_init(|| outbox.watch_references());

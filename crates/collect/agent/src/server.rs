@@ -92,7 +92,7 @@ async fn request_reload(State(state): State<ServerState>) -> (StatusCode, &'stat
     if !state.allows_reload {
         return (StatusCode::FORBIDDEN, "set server.enable_runtime_reload, or send SIGHUP");
     }
-    // A request that waits already stands for this one, too.
+    // If the channel is full, a reload is already pending and covers this request, too.
     let _ = state.reload.try_send(());
     (StatusCode::OK, "reloading")
 }

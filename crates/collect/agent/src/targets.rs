@@ -8,14 +8,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use wire::targets::TargetList;
 
-/// The scrapers of an agent. One that is dropped leaves by itself. Cheap to clone.
+/// The scrapers of an agent. A scraper that is dropped disappears from the list automatically. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub struct Scrapers(Arc<Mutex<Vec<Entry>>>);
 
 #[derive(Debug)]
 struct Entry {
     scraper: WeakScraper,
-    /// Servers that get its samples. Others may belong to another tenant, and do not learn of its targets.
+    /// Servers that get the scraper's samples. Other servers may belong to another tenant, so its targets are not reported to
+    /// them.
     servers: BTreeSet<String>,
 }
 

@@ -88,7 +88,8 @@ impl FileSource {
                         tracing::error!(file = %path.display(), %error, "cannot read targets; the previous ones of the file stay");
                         file.failure = failure;
                     }
-                    // One that may be read later does not change for that.
+                    // A file that is temporarily unreadable can become readable without a change of its version, so it is retried
+                    // in any case.
                     file.version = (error.kind() != ErrorKind::Unavailable).then_some(version);
                     result = Err(error);
                 }

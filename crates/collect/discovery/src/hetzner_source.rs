@@ -81,7 +81,7 @@ impl HetznerSource {
 
 fn cloud_target(server: &Value, networks: &[Value], port: u16) -> Labels {
     let public = json_text(&server["public_net"]["ipv4"]["ip"]);
-    // The location stood below the datacenter before.
+    // Older responses have the location below `datacenter`.
     let location = match &server["location"] {
         Value::Null => &server["datacenter"]["location"],
         location => location,

@@ -75,7 +75,7 @@ pub struct KubernetesSource {
     pub has_pod_facts: bool,
     /// Whether pods without an address, and pods that were deleted a moment ago, have targets.
     pub is_for_logs: bool,
-    /// Pods and addresses on the nodes of its other members are left out.
+    /// The group of agents. Pods and addresses on the nodes of other members are left out.
     pub group: Group,
     state: Mutex<WatchState>,
     changed: Arc<Notify>,

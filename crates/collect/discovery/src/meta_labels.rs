@@ -53,8 +53,8 @@ impl MetaLabels {
         self
     }
 
-    /// Sets a label to texts between separators, which also stand before the first and behind the last: so an expression finds a text
-    /// wherever it stands. An empty list sets nothing.
+    /// Sets a label to `texts` joined by `separator`. The separator is also added at both ends, so that one regular expression
+    /// matches an item at any position. An empty list sets nothing.
     pub fn set_list(
         &mut self,
         name: &str,

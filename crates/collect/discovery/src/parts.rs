@@ -1,4 +1,4 @@
-//! Targets that a place gives in several answers: one for each name in DNS, or for each service of a catalogue.
+//! Targets that a discovery source returns in several responses: one for each DNS name, or for each service of a catalogue.
 
 use base::{Error, Result};
 use model::Labels;

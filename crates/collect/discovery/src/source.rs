@@ -1,4 +1,4 @@
-//! Places where targets are found.
+//! The interface of discovery sources.
 
 use base::Result;
 use base::unit::Period;
@@ -6,7 +6,7 @@ use model::Labels;
 use model::select::BoxFuture;
 use std::time::Duration;
 
-/// Place where targets are found.
+/// A discovery source, which finds targets.
 pub trait Source: Send + Sync + 'static {
     /// Name for the log.
     fn name(&self) -> String;
@@ -23,16 +23,16 @@ pub trait Source: Send + Sync + 'static {
     fn wait(&self) -> BoxFuture<'_, ()>;
 }
 
-/// Settings of a place where targets are found.
+/// Settings of a discovery source.
 pub trait Settings {
-    /// The place that they name. Sends no request.
+    /// Creates the source that these settings describe. Sends no request.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for options that cannot be used.
     fn open(&self) -> Result<Box<dyn Source>>;
 }
 
-/// Says that `$source::new` opens the place that settings of the type `$config` name.
+/// Implements [`Settings`] for `$config` by calling `$source::new`.
 macro_rules! opens {
     ($config:ty => $source:ty) => {
         impl crate::source::Settings for $config {
@@ -43,8 +43,8 @@ macro_rules! opens {
     };
 }
 
-/// The same for a place that is queried every `refresh_interval`, with `$source::find_all`. `$name` is its
-/// name for the log.
+/// Like `opens!`, and also implements [`Source`] for a source that calls `$source::find_all` every `refresh_interval`. `$name` is
+/// a function that returns its name for the log.
 macro_rules! polls {
     ($config:ty => $source:ty, $name:expr) => {
         crate::source::opens!($config => $source);

@@ -1,4 +1,4 @@
-//! Watches all places where the targets of a job are found.
+//! Watches all discovery sources of a job.
 
 use crate::ADDRESS;
 use crate::kubernetes_source::KubernetesSource;
@@ -12,19 +12,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::watch;
 
-/// Most targets that one place may have.
+/// Maximum number of targets of one source.
 const TARGETS_MAX: usize = 1_000_000;
 
-/// Takes the targets of one place, or the reason why they cannot be found.
+/// Receives the targets of one source, or the reason why they cannot be found.
 type Publish = dyn Fn(Result<Vec<Labels>>) + Send + Sync;
 
 /// Targets of a job with all labels that are known about them, kept up to date. Dropping it ends the search.
 pub struct Discovery {
-    /// Targets by place; `None` until the first answer.
+    /// Targets by source; `None` until the first response.
     found: Arc<Mutex<Vec<Option<Vec<Labels>>>>>,
-    /// Failure of the last search, by place.
+    /// Error of the last search, by source.
     errors: Arc<Mutex<Vec<Option<String>>>>,
-    /// Changes with the targets. Holds the number of places that were not queried yet.
+    /// Notifies of changes of the targets. Its value is the number of sources that have not been queried yet.
     changes: watch::Receiver<usize>,
     _tasks: task::Group,
 }
@@ -76,7 +76,7 @@ impl Discovery {
         Ok(Self::watching(Vec::new(), vec![Box::new(source)]))
     }
 
-    /// Whether every place has answered at least once.
+    /// Whether every source has responded at least once.
     pub fn has_answers(&self) -> bool {
         self.found.lock().iter().all(Option::is_some)
     }
@@ -128,17 +128,17 @@ impl Discovery {
         self.found.lock().iter().flatten().flatten().cloned().collect()
     }
 
-    /// The failure of the last search in one of the places.
+    /// The error of the last search of one of the sources.
     pub fn error(&self) -> Option<String> {
         self.errors.lock().iter().flatten().next().cloned()
     }
 
-    /// Whether every place was queried once.
+    /// Whether every source has been queried once.
     pub fn is_ready(&self) -> bool {
         *self.changes.borrow() == 0
     }
 
-    /// Returns when every place was queried once.
+    /// Returns when every source has been queried once.
     pub async fn ready(&mut self) {
         let _ = self.changes.wait_for(|waiting| *waiting == 0).await;
     }
@@ -165,7 +165,7 @@ fn fixed_targets(groups: &[StaticTargetsConfig]) -> Vec<Labels> {
 
 macro_rules! define_sources {
     ({} $($(#[$doc:meta])+ $key:ident: $type:ty,)*) => {
-        /// The places in `options` that must be watched.
+        /// Returns the sources in `options` that must be watched.
         fn sources(options: &DiscoveryOptions) -> Result<Vec<Box<dyn Source>>> {
             let mut sources = Vec::new();
             $(for config in &options.$key {

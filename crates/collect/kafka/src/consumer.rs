@@ -87,7 +87,7 @@ pub struct Consumer {
 struct Membership {
     member: Member,
     coordinator: String,
-    /// How far each partition was stored, as a [`Delivery::position`]. The last commit may have failed.
+    /// The stored position of each partition, as a [`Delivery::position`]. It is kept because the last commit may have failed.
     positions: BTreeMap<PartitionId, String>,
 }
 
@@ -210,8 +210,8 @@ impl Consumer {
         self.client.find_coordinator(&self.config.group_id, layout.brokers).await
     }
 
-    /// Joins the next generation of the group. Returns the partitions of this member, and as the leader of the group also the sizes of
-    /// the topics that it has shared out; `None` if it must join again.
+    /// Joins the next generation of the group. Returns the partitions of this member. If it is the group's leader, it also
+    /// returns the partition counts of the topics that it has assigned. Returns `None` if it must join again.
     async fn join(
         &self,
         handler: &dyn Handler,

@@ -16,7 +16,7 @@ pub enum GroupView {
         name: String,
         /// Whether it does the work that only one may do.
         is_elected: bool,
-        /// Sorted names of those who scrape. Empty until they are known.
+        /// Sorted names of the members that scrape. Empty until they are known.
         members: Vec<String>,
     },
 }
@@ -27,7 +27,7 @@ impl GroupView {
         matches!(self, Self::Alone | Self::Member { is_elected: true, .. })
     }
 
-    /// Whether all work on `node` is that of another member. So it is as long as the members are not known.
+    /// Whether all work on `node` belongs to another member. This is true for every node until the members are known.
     pub fn is_foreign(&self, node: &str) -> bool {
         let Self::Member { name, members, .. } = self else { return false };
         members.is_empty()

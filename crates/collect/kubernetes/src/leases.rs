@@ -1,8 +1,9 @@
-//! Membership in a group, by objects of the kind Lease.
+//! Group membership through Kubernetes Leases.
 //!
-//! Each member renews a Lease of its own. One member holds the Lease with the name of the group: it alone watches those of the others,
-//! and writes their names into its own, which all watch. So all members have the same list, and the messages grow with the number of
-//! members, not with its square. Clocks are never compared: a Lease has expired when it was not seen to change for its duration.
+//! Each member renews its own Lease. The elected member also holds the Lease that is named after the group. Only this member
+//! watches the Leases of the others, and it writes their names into the group's Lease, which all members watch. All members
+//! therefore have the same list, and the number of messages grows linearly with the number of members. Clocks are never compared:
+//! a Lease has expired when no change of it was observed for its duration.
 
 use crate::group::{Group, GroupView};
 use crate::objects::{KubernetesApi, ObjectQuery, ObjectWatcher, WriteOutcome};
@@ -68,7 +69,7 @@ struct Leadership {
     /// Time before the request that wrote it.
     renewed: Instant,
     leases: ObjectWatcher<Lease>,
-    /// Version of the Lease of each member, and since when it has it.
+    /// The version of each member's Lease, and the time at which that version was first seen.
     seen: BTreeMap<String, (String, Instant)>,
 }
 
@@ -258,7 +259,8 @@ impl Membership {
         let Some(taken) = self.write_group(&self.name, &members, version).await? else { return Ok(()) };
         tracing::info!(group = self.group, "this agent is the elected one");
         if is_other {
-            // It would count as a member for another period. If it lives, it makes a new one.
+            // The previous holder's Lease is deleted, because it would otherwise count as a member for another period. If that
+            // member is alive, it creates a new Lease.
             let _ = self.api.write(Method::DELETE, &self.path(&self.lease_name(holder)), None).await;
         }
         let query = ObjectQuery { label_selector: format!("{GROUP_LABEL}={}", self.group), ..self.query() };

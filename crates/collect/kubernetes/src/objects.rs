@@ -230,7 +230,7 @@ pub struct ObjectWatcher<T = Value> {
 }
 
 impl<T: PartialEq + Send + Sync + 'static> ObjectWatcher<T> {
-    /// Begins to watch. `keep` makes what is kept of an object, or `None` to leave it out. Needs a tokio runtime.
+    /// Starts the watch. `keep` returns the part of an object to keep, or `None` to leave the object out. Needs a tokio runtime.
     pub fn start(
         api: &KubernetesApi,
         query: &ObjectQuery,

@@ -85,7 +85,7 @@ impl<T: PartialEq + Send + Sync + 'static> SelectedObjects<T> {
         self.objects.get(namespace, name).is_some()
     }
 
-    /// Reason for which objects may be missing. A kind that the cluster does not know has none.
+    /// Returns the reason why objects may be missing. A kind that the cluster does not know is not an error.
     pub fn error(&self) -> Option<String> {
         self.objects.error().or_else(|| self.namespaces.as_ref()?.error())
     }

@@ -235,7 +235,7 @@ impl Objects {
             };
             match result {
                 Ok(WatchEnd::Version(next)) => {
-                    // A list says nothing about the watch, which may go on failing.
+                    // A successful list does not reset the failure count, because the watch may keep failing.
                     failures = if is_listed { 0 } else { failures };
                     if is_listed && begin.elapsed() < SHORT_PAUSE {
                         tokio::time::sleep(SHORT_PAUSE).await;
@@ -309,7 +309,7 @@ impl Objects {
 
     fn entry(&self, mut object: Value) -> (String, Option<KeptPart>) {
         if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
-            // The history of changes is larger than all the rest.
+            // `managedFields` is often larger than the rest of the object.
             metadata.remove("managedFields");
         }
         (key_of(&object), (self.keep)(object))

@@ -58,8 +58,8 @@ pub fn continues_trace(line: &[u8], is_in_trace: bool) -> bool {
     is_in_trace && (looks_like_continuation(line) || is_call)
 }
 
-/// Whether `line` is the first line of a crash of Go, Rust, Java, .NET or Node.js, which begins an entry although it has no time.
-/// That of Python looks like the first line of a traceback that a logger writes.
+/// Whether `line` is the first line of a crash of Go, Rust, Java, .NET or Node.js, which begins an entry although it has no
+/// timestamp. An uncaught exception of Python is not recognised, because it looks like a traceback that a logger writes.
 pub fn begins_crash(line: &[u8]) -> bool {
     let starts = [
         &b"panic: "[..],

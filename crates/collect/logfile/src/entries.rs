@@ -26,7 +26,7 @@ pub struct EntryReader<'a> {
     /// Whether entries are returned as soon as a pipe has them.
     is_live: bool,
     times: LineTimes,
-    /// Time of the last line that had one. At the start that of the first, for lines before it.
+    /// The last timestamp that a line had. Initially it is the first timestamp of the text, which the lines before it inherit.
     last_ns: i64,
     spacer: DuplicateSpacer,
     /// First line of the next entry, if it was read.
@@ -61,8 +61,9 @@ fn survey(lines: LineReader<'_>) -> Survey {
 }
 
 impl<'a> EntryReader<'a> {
-    /// Entries of `text`. `survey_all` surveys the whole text where its first lines leave times open; without a result, as for
-    /// a pipe, each line gets the newest possible time. `is_live` returns lines as soon as a pipe has them.
+    /// Creates a reader for the entries of `text`. If the first lines leave their times ambiguous, `survey_all` is called to
+    /// survey the whole text. If it returns `None`, as for a pipe, each line gets the newest possible time. With `is_live`, lines
+    /// are returned as soon as a pipe delivers them.
     ///
     /// # Errors
     /// Errors of the input.

@@ -69,7 +69,7 @@ impl Search {
         let entries: std::io::Result<Vec<_>> =
             entries.map(|entry| entry.map(|entry| entry.file_name())).collect();
         let mut names = entries.map_err(cannot_read)?;
-        // The same name is found each time where links give a file several.
+        // Sorting ensures that a file with several names through links is always found under the same one.
         names.sort_unstable();
         names.retain(|name| !name.as_encoded_bytes().starts_with(b"."));
         names.iter().try_for_each(|name| self.add(&path.join(name), depth + 1))

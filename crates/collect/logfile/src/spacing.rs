@@ -15,7 +15,7 @@ const TEXTS_MAX: usize = 1 << 20;
 /// Lines after a rotation or restart can repeat times that are this much older than the newest one before it.
 const OVERLAP_NS: i64 = 10 * SECOND_NS;
 
-/// The newest time of a log and the first offset that no line has got, in nanoseconds. Another spacer can go on from there.
+/// The newest timestamp of a log and the first unused offset, both in nanoseconds. Another spacer can resume from this mark.
 pub type SpacingMark = (i64, i64);
 
 /// Summary of the times of a log that are no longer remembered one by one.
@@ -37,7 +37,8 @@ impl PastTimes {
         }
     }
 
-    /// Offset for the next line at `ts_ns`. Finer times than whole seconds hardly recur, and stay exact.
+    /// Returns the offset for the first line at `ts_ns`. Timestamps with a fraction of a second rarely recur, so they usually
+    /// stay exact.
     fn first_offset_ns(&self, ts_ns: i64) -> i64 {
         let overlap = self.resumed_ns.map(|newest_ns| (newest_ns.saturating_sub(OVERLAP_NS), newest_ns));
         let mut ranges = overlap.into_iter().chain(self.forgotten_ns);

@@ -19,8 +19,8 @@ pub const LATE: &str = "wbl";
 /// Name of the log.
 pub const MAIN: &str = "wal";
 
-/// Passes on the samples of the log in `directory` that are not older than `from_ms`. Logs are read as a whole, so the position is
-/// the number of the segments that are done only after the last one.
+/// Passes on the samples of the WAL in `directory` that are not older than `from_ms`. A WAL is always read as a whole, so the
+/// position, which is the number of finished segments, is reported only after the last segment.
 ///
 /// # Errors
 /// Files that cannot be read, and the errors of `visit`. A damaged end is left out: the process may write it right now.

@@ -71,7 +71,7 @@ impl SeriesBuffer {
         if self.samples < BUFFERED_SAMPLES_MAX { Ok(()) } else { self.flush(position, visit) }
     }
 
-    /// Passes on all samples. Only after the last series is `position` reached.
+    /// Passes on all samples. `position` is reported only with the last series, and 0 with the others.
     ///
     /// # Errors
     /// The errors of `visit`.

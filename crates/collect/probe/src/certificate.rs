@@ -62,7 +62,7 @@ impl Certificate {
 
 /// The identifier at the beginning of `bytes`, and the value that it names.
 fn named_value(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
-    // An extension may say between them whether it is critical.
+    // An extension may have the boolean `critical` between the identifier and the value.
     let mut parts = values(bytes).filter(|(tag, _)| *tag != BOOLEAN);
     Some((parts.next()?.1, parts.next()?.1))
 }
@@ -87,7 +87,7 @@ fn dotted(identifier: &[u8]) -> String {
     let groups = identifier.split_inclusive(|byte| byte & 0x80 == 0);
     let mut numbers =
         groups.map(|group| group.iter().fold(0u64, |number, byte| number << 7 | u64::from(byte & 0x7f)));
-    // The first number holds two.
+    // The first number encodes the first two components of the identifier.
     let both = numbers.next().unwrap_or_default();
     let root = (both / 40).min(2);
     [root, both - 40 * root]

@@ -53,7 +53,8 @@ struct Hop {
     body: Bytes,
     /// Address of the host; `None` if it is not looked up yet.
     address: Option<IpAddr>,
-    /// Whether it goes to the host of the target, and as safely. Only then does it have the credentials and names of the module.
+    /// Whether the request goes to the target's host and is no less secure than the original one. Only then does it get the
+    /// credentials and host names of the module.
     is_at_target: bool,
     cookies: CookieJar,
 }

@@ -37,7 +37,8 @@ pub struct Prober {
 struct Module {
     timeout: Duration,
     kind: ModuleKind,
-    /// The stock `blackbox.yml` has such a module, which must not keep the others from loading.
+    /// Whether the module requires HTTP/3, which is not supported. The stock `blackbox.yml` has such a module, and it must not
+    /// keep the others from loading.
     needs_http3: bool,
 }
 

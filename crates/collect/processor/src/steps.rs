@@ -1,5 +1,5 @@
-//! The processors, with the keys and defaults of the OpenTelemetry Collector. A key that they do not have is an error: without it, they would
-//! let through what a file keeps back.
+//! The processors, with the keys and defaults of the OpenTelemetry Collector. An unknown key is an error, because ignoring it
+//! could let through data that the configuration is meant to remove.
 
 mod attributes;
 mod cumulative;
@@ -29,10 +29,10 @@ use settings::Settings;
 
 /// A step on the way of data.
 pub trait Processor: Send + Sync + std::fmt::Debug {
-    /// Changes `data`, and removes what goes no further.
+    /// Transforms `data`, and removes the records that are dropped.
     ///
     /// # Errors
-    /// The reason for which all of it goes no further.
+    /// The reason why the whole request is dropped.
     fn process<'a>(&'a self, data: Telemetry<'a>, now_ns: i64) -> Result<Telemetry<'a>>;
 
     /// Processes the data of `tenant`. A processor that remembers data overrides this to keep tenants apart.

@@ -248,7 +248,7 @@ fn add_target_labels(labels: &mut LabelsBuilder, target: &Labels, honors_labels:
         renamed.extend(own.map(|own| (name.to_owned(), own)));
         labels.set(name, value);
     }
-    // `exported_job` may exist already, which then moves on. Short names come first, as in Prometheus.
+    // If `exported_job` exists already, the prefix is added again. Short names are renamed first, as in Prometheus.
     renamed.sort_by_key(|(name, _)| name.len());
     for (mut name, value) in renamed {
         while labels.get(&name).is_some() {

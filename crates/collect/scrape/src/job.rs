@@ -122,7 +122,7 @@ impl Job {
                 && config.metric_relabel_configs.iter().all(|rule| only_filters(&rule.action))
         });
         let labels: Vec<_> = self.state.targets.lock().keys().map(|(labels, _)| labels.clone()).collect();
-        // A job that loses its targets later ends their series itself, so rules may believe that they are gone.
+        // A job that loses its targets later writes stale markers for their series, so rules can trust that the series are gone.
         let has_failed =
             !self.state.has_had_targets.load(Ordering::Relaxed) && !self.state.error.lock().is_empty();
         JobOutput { name: name.to_owned(), target_labels: keeps_labels.then_some(labels), has_failed }
@@ -165,7 +165,7 @@ async fn run(
                 Err(error) => {
                     tracing::error!(job = settings.config.job_name, %error, "cannot look for targets");
                     *state.error.lock() = format!("service discovery fails: {error}");
-                    // Other settings are tried at once.
+                    // New settings end the pause early.
                     match tokio::time::timeout(RETRY_PAUSE, receiver.changed()).await {
                         Ok(Err(_)) => return,
                         Ok(Ok(())) | Err(_) => continue,

@@ -84,7 +84,7 @@ impl ScrapeMetrics {
         }
     }
 
-    /// Counts an adaptive scrape of `job` that stands for `fixed_scrapes` at `scrape_interval`.
+    /// Counts an adaptive scrape of `job`, which replaces `fixed_scrapes` scrapes at `scrape_interval`.
     pub fn count_adaptive(&self, job: &str, fixed_scrapes: f64, scraped_samples: u64, written_samples: u64) {
         self.registry.counter(&ADAPTIVE_SCRAPES, &[job, "actual"]).inc();
         self.registry.counter(&ADAPTIVE_SCRAPES, &[job, "fixed"]).add(fixed_scrapes);

@@ -144,7 +144,8 @@ impl Monitors {
         global.sample_limit = own.sample_limit.unwrap_or(global.sample_limit);
         global.scrape_native_histograms =
             own.scrape_native_histograms.unwrap_or(global.scrape_native_histograms);
-        // No page lists them, and each job would keep the labels of all ports that it does not scrape.
+        // No page lists the dropped targets of these jobs, and each job would otherwise keep the labels of all ports that it does
+        // not scrape.
         global.keep_dropped_targets = 1;
         Ok(Self { kind, config: config.clone(), global, api })
     }
@@ -188,7 +189,7 @@ impl Monitors {
                 let pause = self.config.secret_refresh_interval.duration().clamp(CHANGE_PAUSE, TOKEN_AGE_MAX);
                 let pause = if rejections.is_empty() { pause } else { pause.min(retry) };
                 retry = pause * 2;
-                // One member of a group is enough for this further watch.
+                // Only the elected member of a group runs this additional watch.
                 if !scraper.is_elected() {
                     unselected = None;
                 } else if unselected.is_none() {
@@ -219,7 +220,7 @@ impl Monitors {
         rejections.iter().map(object).collect()
     }
 
-    /// The probers of `objects` for which the local one stands in.
+    /// Returns the prober addresses of `objects` that do not resolve. The local prober replaces them.
     async fn absent_probers<'o>(&self, objects: &'o [Arc<SelectedObject<Value>>]) -> BTreeSet<&'o str> {
         if self.kind != MonitorKind::Probe || self.config.local_prober.is_empty() {
             return BTreeSet::new();
@@ -278,7 +279,7 @@ fn prober(object: &SelectedObject<Value>) -> &str {
     object.content["prober"]["url"].as_str().unwrap_or_default()
 }
 
-/// Whether the host in `HOST[:PORT]` exists. One about which DNS is silent may.
+/// Whether the host in `HOST[:PORT]` resolves. A lookup that times out counts as a success, because the host may exist.
 async fn has_address(address: &str) -> bool {
     let url = reqwest::Url::parse(&format!("http://{address}")).ok();
     let Some(host) = url.as_ref().and_then(|url| url.host_str()) else { return false };

@@ -143,7 +143,7 @@ impl Scraper {
     pub fn list(&self, agent: &str) -> TargetList {
         let mut list = crate::list::of_jobs(self.status(), agent);
         list.rejected.clone_from(&self.0.rejected.lock());
-        // Most jobs have nothing on most nodes. One member is enough to say that they exist.
+        // Most jobs have no targets on most nodes. Only the elected member of a group lists such empty jobs.
         if !self.is_elected() {
             list.pools
                 .retain(|pool| crate::list::target_count(pool) + pool.dropped > 0 || !pool.error.is_empty());

@@ -23,7 +23,7 @@ const PROTOCOLS: [(&str, &str); 5] = [
     ("PrometheusText0.0.4", "text/plain;version=0.0.4"),
 ];
 
-/// Formats that can escape names, or need not.
+/// Formats that support the negotiation of name escaping.
 const WITH_ESCAPING: [&str; 2] = ["OpenMetricsText1.0.0", "PrometheusText1.0.0"];
 
 /// Checked settings of a job.

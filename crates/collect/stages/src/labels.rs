@@ -141,7 +141,7 @@ impl Stage for Metadata {
             let value = entry.extracted.text(source).map(|value| value.into_owned());
             if let Some(value) = value.or_else(|| entry.labels.get(source).map(str::to_owned)) {
                 entry.set_metadata(name, value);
-                // The value is not in both, so that labels with many values make no streams.
+                // The label is removed, so that a value with high cardinality does not create streams.
                 entry.labels.remove(source);
             }
         }

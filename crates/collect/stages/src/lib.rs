@@ -45,7 +45,7 @@ use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Lines that a stage has kept and must give back.
+/// Selects the held lines that a stage must release.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Flush {
     /// Complete lines, because nothing was added for a while. The time is now, Unix nanoseconds.
@@ -57,7 +57,7 @@ pub enum Flush {
 }
 
 impl Flush {
-    /// Only the lines that were made by splitting another one. No source has this number.
+    /// Selects only the lines that were made by splitting another line. No real source has this number.
     const SPLIT: Self = Self::Source(SourceId::MAX);
 }
 
@@ -69,12 +69,12 @@ trait Stage: Send {
     /// Learns from lines that follow, or with `is_past` from lines that were processed before a restart.
     fn learn(&mut self, _source: SourceId, _lines: &[&str], _is_past: bool) {}
 
-    /// Whether it can keep lines. Then it has the next two functions, too.
+    /// Whether the stage can hold lines back. Such a stage must also implement `flush` and `kept_from`.
     fn can_keep(&self) -> bool {
         false
     }
 
-    /// Whether it can make several lines of one, which the next flush gives back.
+    /// Whether the stage can split a line into several, which the next flush releases.
     fn can_split(&self) -> bool {
         false
     }
@@ -87,7 +87,7 @@ trait Stage: Send {
         None
     }
 
-    /// Time for which the source must pause, since the last call.
+    /// Takes the time for which the source must pause, as accumulated since the last call.
     fn take_pause(&mut self) -> Duration {
         Duration::ZERO
     }
@@ -379,8 +379,8 @@ fn parse_stage(name: &str, value: &Value, context: &StageContext) -> Result<Box<
     })
 }
 
-/// Stages that choose lines or change them permanently. With a misspelt key they would let through what the
-/// file keeps back.
+/// Stages that select lines or change them irreversibly. With a misspelt key they would let through data that the configuration
+/// is meant to remove.
 const CHOOSING: &[&str] =
     &["drop", "limit", "luhn", "match", "replace", "sampling", "secretfilter", "tenant", "transform"];
 

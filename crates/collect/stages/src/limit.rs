@@ -16,7 +16,7 @@ pub struct Limit {
     config: LimitStageConfig,
     clock: Clock,
     metrics: LineMetrics,
-    /// By the value of a label; only the empty one without such a label.
+    /// Token buckets by the value of the configured label. Without such a label, the only key is the empty string.
     tokens: HashMap<String, TokenBucket>,
     pause: Duration,
 }
@@ -34,7 +34,7 @@ impl Limit {
         Ok(Self { config, clock, metrics, tokens: HashMap::new(), pause: Duration::ZERO })
     }
 
-    /// Takes a token. With a negative count, the caller has taken one of the future.
+    /// Takes a token from the bucket of `value`. A negative count means that the token was borrowed from the future.
     fn take(&mut self, value: &str) -> f64 {
         let now_ns = self.clock.now_ns();
         let full = TokenBucket::full(self.config.burst, now_ns);
@@ -42,7 +42,7 @@ impl Limit {
             if self.tokens.len() >= self.config.max_distinct_labels.max(1) {
                 let burst = self.config.burst;
                 let rate = self.config.rate;
-                // Full ones would start full again.
+                // A full bucket can be forgotten, because a new one starts full, too.
                 self.tokens.retain(|_, tokens| tokens.fill(rate, burst, now_ns) < burst);
             }
             if self.tokens.len() >= self.config.max_distinct_labels.max(1) {

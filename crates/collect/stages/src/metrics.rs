@@ -138,7 +138,7 @@ pub struct Metrics {
     custom: CustomMetrics,
 }
 
-/// GraphInput in which lines change a metric.
+/// Describes how lines update a metric.
 struct Rule {
     metric: String,
     source: String,

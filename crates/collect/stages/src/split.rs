@@ -7,7 +7,7 @@ use serde_json::value::RawValue;
 
 /// Most lines that are made of one. Each has a copy of its labels and extracted values, so a longer array stays one line.
 const ITEMS_MAX: usize = 10_000;
-/// The same for the bytes of all these copies.
+/// Maximum size of all copies that are made of one line. Beyond it, the array stays one line.
 const COPIED_BYTES_MAX: usize = 64 << 20;
 
 /// The stage `split_json`.

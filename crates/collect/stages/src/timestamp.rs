@@ -30,7 +30,7 @@ pub struct Timestamp {
     source: String,
     formats: Vec<Format>,
     zone: TimeZone,
-    /// Time of the last line by source, if failures take it.
+    /// Time of the last line of each source; `None` unless lines whose time cannot be parsed get this time.
     last: Option<HashMap<SourceId, i64>>,
     clock: Clock,
 }

@@ -300,7 +300,7 @@ impl Aggregator {
     }
 }
 
-/// Frees the label `name`, as a scrape does.
+/// Renames the label `name` by adding the prefix `exported_` until the name is unused, as a scrape does.
 fn rename_to_exported(labels: &mut LabelsBuilder, name: &str) {
     let Some(value) = labels.get(name).map(str::to_owned) else { return };
     let mut free = name.to_owned();

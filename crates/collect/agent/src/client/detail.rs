@@ -14,7 +14,8 @@ use tokio::sync::Notify;
 use wal::Position;
 use wire::agents::{DetailProgress, DetailReport, DetailRequest};
 
-/// Time after its own within which a row is expected on the disk. Spans wait for their sampling before.
+/// Maximum expected delay between a row's timestamp and its arrival on the disk. It includes the time that spans wait for
+/// sampling.
 const LATE_ROWS_NS: i64 = 120 * SECOND_NS;
 /// Longest wait for a server that does not take a portion. The next answer to a report starts a new attempt.
 const PORTION_TIMEOUT: Duration = Duration::from_secs(300);
@@ -38,7 +39,7 @@ struct OpenRequest {
     /// Position behind the records that were sent.
     next: Position,
     progress: DetailProgress,
-    /// Whether all was sent that the agent had at some time.
+    /// Whether the agent has at least once sent all the rows that it had for this request.
     has_caught_up: bool,
 }
 
@@ -51,7 +52,7 @@ impl Client {
         tenants.into_iter().filter(is_other).take(TENANTS_MAX).collect()
     }
 
-    /// Counts of what the agent has sent to `tenant`; `None` if it keeps no detail.
+    /// Returns the counts of the detail that the agent has sent to `tenant`; `None` if the agent keeps no detail.
     pub(super) fn detail_report(&self, tenant: &str) -> Option<DetailReport> {
         self.outbox.detail()?;
         let all = self.detail_work.requests.lock();
@@ -85,7 +86,7 @@ impl Client {
         loop {
             self.detail_work.asked.notified().await;
             let Some(detail) = self.outbox.detail() else { continue };
-            // A portion for each in turn, so that a large request does not hold up the others.
+            // Requests take turns with one portion each, so that a large request does not delay the others.
             let mut has_more = true;
             while std::mem::take(&mut has_more) {
                 let all = self.detail_work.requests.lock().clone();

@@ -34,7 +34,7 @@ impl Client {
     /// Reports regularly. Never returns.
     pub(super) async fn report(&self) {
         let interval = self.config.report_interval.duration();
-        // One part of a client speaks for all of it.
+        // A server has one client for each part of the outbox. Only the first of them polls for detail requests.
         let asks_for_detail =
             self.outbox.detail().is_some() && OutboxPart::wanted_by(&self.config).next() == Some(self.part);
         let is_listed = self.part == OutboxPart::Lines;

@@ -122,7 +122,7 @@ impl GraphInput {
         }
     }
 
-    /// The same for series that pass steps.
+    /// Adds the external labels that `rows` do not have yet. This is the variant for series that pass through steps.
     pub fn with_external_labels(&self, mut rows: Vec<SeriesRow>) -> Vec<SeriesRow> {
         for (name, value) in &self.graph.settings.external_labels {
             for row in rows.iter_mut().filter(|row| row.labels.get(name).is_none()) {

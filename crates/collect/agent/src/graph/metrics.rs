@@ -111,8 +111,8 @@ fn set_text(record: &mut Record<'static>, number: u32, text: &str) {
         .set_field(number, (!text.is_empty()).then(|| FieldContent::Bytes(text.as_bytes().to_vec().into())));
 }
 
-/// Histograms and summaries among series that were not scraped, and so have no type. A bucket or quantile tells that the other series of
-/// its name belong to it.
+/// Infers the histograms and summaries among series that were not scraped and therefore have no type. A series with `le` or
+/// `quantile` shows that the other series with its base name belong to the same metric.
 fn guessed_kinds<'r>(rows: &[&'r SeriesRow]) -> BTreeMap<&'r str, Kind> {
     let mut kinds = BTreeMap::new();
     for row in rows.iter().filter(|row| row.target.is_none()) {
@@ -292,7 +292,7 @@ impl Parts {
         let is_histogram = kind == Kind::Histogram;
         let mut point = point(if is_histogram { 1 } else { 3 }, labels.into_iter(), ts_ms);
         if self.is_stale {
-            // The bounds stay, so that the series of all buckets end.
+            // A stale point keeps its bounds, so that the series of every bucket is marked as stale.
             point.set_field(if is_histogram { 10 } else { 8 }, Some(FieldContent::Varint(NO_VALUE)));
             (self.count, self.sum) = (0.0, 0.0);
             self.values.iter_mut().for_each(|(_, value)| *value = 0.0);
@@ -303,7 +303,7 @@ impl Parts {
         point.set_field(4, Some(FieldContent::Fixed64(count as u64)));
         point.set_field(5, fixed(self.sum));
         if is_histogram {
-            // Buckets of Prometheus count everything below them, too.
+            // Prometheus buckets are cumulative, whereas OTLP buckets are not.
             let mut before = 0.0;
             let mut counts: Vec<u64> = Vec::new();
             for (bound, total) in &self.values {

@@ -151,7 +151,7 @@ impl SeriesRow {
 #[derive(Default)]
 struct Rows {
     rows: Vec<SeriesRow>,
-    /// Samples that count since the one before, which have no meaning for Prometheus.
+    /// Number of samples with delta temporality, which Prometheus cannot represent.
     deltas: usize,
 }
 
@@ -199,7 +199,7 @@ pub struct SeriesOptions {
     /// All attributes of resources become labels.
     promotes_all: bool,
     leaves_out_targets: bool,
-    /// Takes the place of the rules of Prometheus.
+    /// If set, the rules of this exporter apply instead of the conversion rules of Prometheus.
     exporter: Option<Box<SeriesExporter>>,
 }
 

@@ -1,4 +1,5 @@
-//! The words by which lines name their level. Each user has its own rule for unclear lines, because their mistakes cost differently.
+//! Words that name the level of a log line. Each caller has its own rule for ambiguous lines, because the cost of a wrong guess
+//! differs between callers.
 
 use model::log_fields::{self, Readers};
 use model::log_level::{self, Ambiguity, LogLevel};

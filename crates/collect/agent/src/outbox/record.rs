@@ -20,7 +20,7 @@ const ZSTD_LEVEL: i32 = 1;
 
 const LINES: u8 = 0;
 const REQUEST: u8 = 1;
-/// The same with the names of the servers.
+/// Kinds of content that are followed by the names of their servers.
 const LINES_FOR_SERVERS: u8 = 2;
 const REQUEST_FOR_SERVERS: u8 = 3;
 

@@ -17,14 +17,14 @@ pub struct Removal {
     pub requests: u64,
 }
 
-/// Ranks that segments have no lines of, by segment.
+/// The lowest rank that each segment may still contain. Lines of lower ranks have been removed from it.
 #[derive(Debug, Default)]
 pub struct SegmentRanks(BTreeMap<u64, u8>);
 
 impl SegmentRanks {
-    /// Removes lines from closed segments until the queue has at most `target_bytes`, or nothing can be removed. Segments that a
-    /// server reads stay as they are. Positions before the segment `saved_segment` are in a file, so they go, too: otherwise those of
-    /// a long failure would take up all room.
+    /// Removes lines from closed segments until the queue has at most `target_bytes`, or nothing more can be removed. Segments
+    /// that a server is reading are not changed. Positions in segments before `saved_segment` are already saved in a file, so
+    /// they are removed, too. Otherwise positions would fill the outbox during a long outage.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the disk fails.

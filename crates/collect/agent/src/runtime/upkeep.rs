@@ -1,4 +1,5 @@
-//! Looks after the steps of the graph: lines that stages have kept, spans that wait, metrics that steps make, and the pods of the cluster.
+//! Periodic maintenance of the graph: flushes the lines that stages hold, decides on waiting spans, sends generated metrics, and
+//! tracks the pods of the cluster.
 
 use crate::graph::Graph;
 use crate::outbox::{Delivery, Intake, Outbox};
@@ -12,9 +13,9 @@ use processor::steps::pods::PodNeeds;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Time between two looks at lines that are kept.
+/// Interval at which the lines that stages hold are checked.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
-/// Looks between two samples of metrics that steps make.
+/// Number of these checks between two samples of the metrics that steps generate.
 const SAMPLE_LOOKS: u32 = 60;
 
 /// Runs until `stop` is set.

@@ -29,7 +29,7 @@ impl SpanBudget {
         let seconds = self.seconds_until(now_ns);
         let newest = spans as f64 / seconds;
         self.all += (newest - self.all) * NEWEST_WEIGHT;
-        // A burst counts at once, and is forgotten slowly.
+        // The average follows a burst at once, and decays slowly afterwards.
         self.all = self.all.max(newest);
         let ordinary = (self.all - self.notable).max(1.0);
         ((self.spans_per_second - self.notable) / ordinary).clamp(0.0, self.share_max)

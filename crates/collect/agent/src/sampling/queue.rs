@@ -27,7 +27,7 @@ pub trait TraceChoice: Send {
     /// Decides whether a span of this trace goes on.
     fn verdict(&mut self, tenant: Option<&Tenant>, trace_id: &[u8], now_ns: i64) -> Verdict;
 
-    /// Says that these decisions are made.
+    /// Signals that all decisions of this round have been made.
     fn end_round(&mut self, _now_ns: i64) {}
 
     /// Number of traces for which memory is held.

@@ -179,7 +179,7 @@ async fn read(
     loop {
         let next = tokio::select! {
             next = lines.next_lines() => next,
-            // Without a rest, this is the end.
+            // On a stop, the incomplete last line is sent. If there is none, the empty result ends the loop.
             () = stop.wait() => Ok(lines.take_rest()),
         };
         let texts = next.inspect_err(|error| job.note_error(name, &error.to_string())).unwrap_or_default();

@@ -79,7 +79,7 @@ impl ContainerSampler {
         })
     }
 
-    /// Measures everything. `known` are the pods that the API server knows; `None` outside of a cluster.
+    /// Samples the host and all its cgroups. `known` are the pods that the API server reports; `None` outside of a cluster.
     fn sample(&mut self, known: Option<&[Arc<Pod>]>, now_seconds: f64) -> Round {
         let folder = self.paths.sys.join("fs/cgroup");
         let hierarchy = Hierarchy::find(&folder);
@@ -108,8 +108,9 @@ impl ContainerSampler {
             self.networks.add(&mut samples, &self.paths, cgroup);
             round.groups.push(SampleGroup { labels, samples });
         }
-        // A runtime puts a process into its cgroup before its network. One that is used only from the next round on has left the
-        // network of the host, whose bytes would be a spike in the traffic of the pod.
+        // A runtime moves a process into its cgroup before it moves it into its network namespace. A process found now is used
+        // only from the next round on, when it has left the host's network. Otherwise the host's bytes would appear as a spike in
+        // the pod's traffic.
         self.networks.find_processes(&self.paths, &cgroups);
         let has_pods = cgroups.iter().any(|cgroup| matches!(cgroup.kind, CgroupKind::Pod { .. }));
         if has_pods && known.is_some_and(<[_]>::is_empty) {

@@ -69,14 +69,14 @@ const START_NS_MAX: i64 = 30 * base::unit::SECOND_NS;
 /// Distance between the source numbers of the copies of one file. Stages must not join lines of different copies.
 const COPY_STEP: SourceId = 1 << 40;
 
-/// Times between two looks.
+/// Polling intervals.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FileTimes {
-    /// At files that grow.
+    /// Interval for files that are growing.
     pub poll_min: Duration,
-    /// At files that rest.
+    /// Interval for idle files.
     pub poll_max: Duration,
-    /// At all folders, for new files. Folders that have changed are searched earlier.
+    /// Interval between searches of all folders for new files. A folder that has changed is searched earlier.
     pub search: Duration,
 }
 
@@ -88,7 +88,7 @@ pub struct FileFollower {
     job: Arc<Job>,
     targets: Targets,
     folders: FolderWatch,
-    /// Time since which these files are looked for, also by earlier processes, Unix nanoseconds.
+    /// Time at which the job first searched for these files, possibly in an earlier process, in Unix nanoseconds.
     since_ns: i64,
     times: FileTimes,
     encoding: Option<Encoding>,
@@ -101,7 +101,7 @@ pub struct FileFollower {
     known: HashMap<FileKey, FilePosition>,
     /// Positions in the `legacy_positions_file` of the job.
     legacy: OldPositions,
-    /// Number of the newest of them.
+    /// The highest `order` among the known positions.
     last_order: u64,
     /// Time of the last line, Unix nanoseconds. All lines differ in time, which keeps their order.
     last_ns: i64,
@@ -141,9 +141,9 @@ struct OpenFile {
     /// Bytes to be read, as the status shows them.
     lag_bytes: Option<u64>,
     changed: Instant,
-    /// No line of its present text was taken yet.
+    /// Whether no line of the file's current content has been read yet.
     is_new: bool,
-    /// Most further targets that have got its lines.
+    /// The highest number of additional targets that have received copies of its lines.
     copies: u64,
     records: Option<FileRecords>,
 }
@@ -233,8 +233,8 @@ impl FileFollower {
         self.job.sources.remove_job(&self.job.name);
     }
 
-    /// Finds out since when the files are looked for. It is stored before the first of them is read: if this process is killed until
-    /// then, the next one knows which rotated files are new.
+    /// Determines when the job first searched for its files. The time is stored before any file is read, so that after a crash
+    /// the next process knows which rotated files are new.
     async fn note_first_search(&mut self) {
         let id = format!("{:016x}", self.targets.fingerprint());
         let mut known = self.job.positions(SEARCH_KIND);
@@ -332,7 +332,8 @@ impl FileFollower {
             log.current = None;
             return Ok(false);
         }
-        // The text of the new file was read before, so everything older is in the rotated ones by now.
+        // The text of the current file has been read above, so all older lines are in the rotated files by now. They are sent
+        // first.
         if self.read_rotated(log).await? {
             return Ok(true);
         }
@@ -345,7 +346,7 @@ impl FileFollower {
             log.damaged.clear();
             return Ok(true);
         }
-        // The start of a line, or nothing.
+        // `text` is empty or an incomplete line.
         let lag_bytes = (!current.reader.is_compressed()).then_some(text.len() as u64);
         if lag_bytes != current.lag_bytes {
             current.lag_bytes = lag_bytes;
@@ -372,7 +373,7 @@ impl FileFollower {
             chunks += 1;
             let (text, has_failed) = match file.reader.read(&mut self.buffer) {
                 Ok(Chunk::Text(text)) => (text, false),
-                // Cut after the rotation: there is nothing left to read.
+                // The file was truncated after its rotation, so there is nothing left to read.
                 Ok(Chunk::Truncated) => (Vec::new(), true),
                 Err(error) => {
                     tracing::warn!(file = %file.path.display(), %error, "cannot read the rest of a rotated log file");
@@ -481,7 +482,8 @@ impl FileFollower {
             self.known.iter().filter(|((_, log), _)| log == path || names::is_rotated_path(path, log));
         let mut known: Vec<_> = known.map(|((id, _), position)| (*id, position)).collect();
         known.sort_by_key(|(_, position)| (position.order, position.read_ns));
-        // A log is new since its job looks for it, and so are the files into which it was rotated.
+        // Without a position, all content since the job's first search is unread, including the files into which the log was
+        // rotated.
         let since_ns = self.last_position(path).map(|(_, position)| position.read_ns);
         let origin = names::origin(path);
         let state = LogState {
@@ -495,7 +497,7 @@ impl FileFollower {
         let found = state.rotated_files();
         let current = current.id;
         let mut positions = Vec::new();
-        // First, because a new file can have the number of one that is gone.
+        // Old positions are removed first, because a new file can reuse the inode of a removed one.
         for from in found.moved.iter().map(|moved| moved.from).filter(|from| *from != current) {
             if self.known.remove(&(from, path.to_owned())).is_some() {
                 positions.push((position_key(&self.job, from, path), String::new()));
@@ -509,13 +511,13 @@ impl FileFollower {
             ));
         }
         if !positions.is_empty() {
-            // Stored before the position in the new text of the file at the path takes the place of the former one.
+            // These positions must be stored before a position in the new content of the current file replaces the previous one.
             self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
         }
         let has_unread = !found.unread.is_empty();
         for unread in found.unread {
             tracing::info!(file = %unread.path.display(), offset = unread.reader.offset(), "reading the rest of a rotated log file");
-            // Its position is that of the log, so that a restart goes on from here.
+            // The position is stored under the path of the log, so that a restart resumes in this file.
             log.rotated.push(self.open_file(path, unread.id, unread.reader));
         }
         RotationSummary { has_unread, has_known_text: found.has_known_text }
@@ -698,7 +700,7 @@ impl FileFollower {
         file.sources().for_each(|source| self.job.pipeline.lock().flush(Flush::Source(source), &mut entries));
         self.space(&file.path, &mut entries);
         if file.reader.has_ended() {
-            // It was not known before that nothing comes behind the last line.
+            // The stored position does not say yet that the file is complete, so this forces a new one.
             file.stored_offset = u64::MAX;
         }
         let positions: Vec<_> = self.new_position(file).into_iter().collect();

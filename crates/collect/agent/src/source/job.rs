@@ -220,8 +220,8 @@ impl Job {
         format!("{kind}{SEPARATOR}{job}{SEPARATOR}{id}")
     }
 
-    /// Positions of the sources of this job, by their ids. A job that is new takes over those of jobs that are gone, because it may
-    /// have been renamed.
+    /// Returns the positions of this job's sources by their ids. A job without positions takes over those of jobs that no longer
+    /// exist, because it may have been renamed.
     pub fn positions(&self, kind: &str) -> BTreeMap<String, String> {
         let own = self.name.replace(SEPARATOR, "_");
         let all = self.context.outbox.positions(&format!("{kind}{SEPARATOR}"));
@@ -287,7 +287,7 @@ impl Job {
         (delivery, pause)
     }
 
-    /// Forgets what was remembered about a source.
+    /// Discards the state that keeps the equal lines of `source` apart.
     pub fn end_source(&self, source: SourceId) {
         let mut spacers = self.spacers.lock();
         if spacers.0.remove(&(source, 0)).is_none() {

@@ -40,7 +40,8 @@ use tokio::time::Instant;
 const NAME: &str = "kubernetes_state";
 /// The label `instance` of series that are made here. It is the same on all agents, so that series outlast an election.
 const INSTANCE: &str = "trefoil-agent";
-/// Time between two looks at whether the exporter answers. For so long, both can have series.
+/// Interval at which the source checks whether the exporter responds. For up to this long, both the exporter's series and the
+/// generated ones can exist.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// Pause before the credentials are read again.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
@@ -165,7 +166,7 @@ impl Source for ClusterState {
 pub struct StateSource {
     pub settings: StateSettings,
     pub group: Group,
-    /// Has no other job.
+    /// A scraper that is used only for the exporter.
     pub scraper: Scraper,
     pub intake: Intake,
     pub graph_input: GraphInput,

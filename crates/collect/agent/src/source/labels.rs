@@ -15,7 +15,8 @@ const RESULTS_MAX: usize = 10_000;
 #[derive(Debug)]
 pub struct MessageLabels {
     rules: Vec<Relabeling>,
-    /// Facts that the rules read; `None` if they may read any. Others differ from message to message.
+    /// Names of the labels that the rules read; `None` if they may read any. The other labels are left out of the cache key,
+    /// because they differ from message to message.
     used: Option<HashSet<String>>,
     results: Mutex<HashMap<Labels, Option<Labels>>>,
 }

@@ -38,7 +38,8 @@ use wire::port::{MessageFormat, PushError, PushOutcome};
 const NOT_STORED: &str =
     "the agent is shutting down, its disk is full, or more spans wait for sampling than it can hold";
 
-/// Reason for which the agent rejects a request: taken and dropped, its rows would be missed much later.
+/// Error text for a signal that no server gets. The request is rejected, because data that is accepted and then dropped would be
+/// missed only much later.
 const NOT_SENT: &str =
     "no server of this agent gets such data; see `signals`, `metrics_url` and `otlp_url` of its clients";
 /// Time between two decisions on traces.
@@ -189,7 +190,7 @@ impl Receiver for OtlpReceiver {
         if self.config.discarded_signals.iter().any(|name| name == signal.name()) {
             return Ok(PushOutcome::default());
         }
-        // Steps need logs as they came. All others are lines from here on.
+        // OTLP logs with a route stay in OTLP, which the steps need. All other logs are converted to lines here.
         let is_otlp = matches!(push.format, MessageFormat::OtlpProto | MessageFormat::OtlpJson);
         if signal == Signal::Line && !(is_otlp && self.graph_input.has_route()) {
             return self.lines.receive(push).await;
@@ -244,7 +245,7 @@ impl OtlpReceiver {
         peer: Option<IpAddr>,
         is_from_group: bool,
     ) -> std::result::Result<(), PushError> {
-        // Otherwise the steps check it at once.
+        // Sampling and forwarding defer the steps, so the request is checked now. Otherwise the steps check it immediately.
         if self.sampler.is_some() || self.group.is_some() {
             self.graph_input.check(&request)?;
         }

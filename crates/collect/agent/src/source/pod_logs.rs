@@ -99,7 +99,7 @@ struct Log {
     /// `NAMESPACE/POD/CONTAINER`, its name in the status.
     name: String,
     labels: Labels,
-    /// Tells the reader of changes; the time at which the container was gone, once it is.
+    /// The channel that notifies the reader of changes, or the time at which the container disappeared.
     container: Result<watch::Sender<LoggingContainer>, Instant>,
     reader: AbortHandle,
     /// Place behind the last line.

@@ -85,7 +85,7 @@ pub fn endpoints<R: Receiver>(tables: &[Paths]) -> Router<Arc<R>> {
     endpoints_at(tables.iter().copied().flatten().map(|(path, protocol)| ((*path).to_owned(), *protocol)))
 }
 
-/// The same for any paths, which must differ and have no wildcards.
+/// Creates push endpoints at the given paths, which must be distinct and have no wildcards.
 pub fn endpoints_at<R: Receiver>(rows: impl IntoIterator<Item = (String, Protocol)>) -> Router<Arc<R>> {
     rows.into_iter().fold(Router::new(), |router, (path, protocol)| {
         let handler = move |State(receiver): State<Arc<R>>, peer: Peer, headers: HeaderMap, body: Body| async move {

@@ -84,7 +84,7 @@ async fn reconcile(job: &Job, objects: &[Arc<DiscoveredObject>], running: &mut R
     });
     if !obsolete.is_empty() {
         RunningSource::stop_all(obsolete).await;
-        // A successor must find the last positions.
+        // Waits for the outbox, so that a receiver that replaces a stopped one finds its last positions.
         job.store(Delivery::default()).await;
     }
     for (name, instance) in wanted {

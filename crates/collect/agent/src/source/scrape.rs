@@ -21,7 +21,7 @@ use std::sync::Arc;
 use tokio::sync::watch;
 use wire::series::{Exemplar, Label, Series};
 
-/// The jobs of `prometheus.scrape_configs` that have the same route, and are all divided in the group or all not.
+/// The jobs of `prometheus.scrape_configs` that share a route and the same value of `is_divided`.
 struct ScrapeJobs {
     is_divided: bool,
     /// A reload changes the jobs without a restart, so that unchanged targets have no gap.
@@ -122,7 +122,7 @@ pub struct ScrapedSamples {
 }
 
 impl ScrapedSamples {
-    /// Passes samples to `intake` by this way.
+    /// Creates a receiver that passes samples through `graph_input` to `intake`.
     pub fn new(intake: Intake, graph_input: GraphInput, clock: Clock) -> Self {
         Self { intake, graph_input, clock }
     }

@@ -1,4 +1,4 @@
-//! Samples that the agent measures again and again: passes them to the outbox, and marks the end of series that are gone.
+//! Passes the samples that the agent measures periodically to the outbox, and writes stale markers for series that disappear.
 
 use super::samples::{self, Sample};
 use crate::graph::GraphInput;
@@ -86,7 +86,8 @@ impl SeriesWriter {
         Self { output, place: place.to_owned(), last: Vec::new() }
     }
 
-    /// Passes on a round, and the ends of the series that only the round before had. `problem` is shown in the status.
+    /// Writes the samples of one round, with stale markers for the series that only the previous round had. `problem` is shown in
+    /// the status.
     pub async fn write(&mut self, groups: Vec<SampleGroup>, problem: Option<String>) {
         let now_ns = self.output.clock.now_ns();
         let ended = ended(std::mem::take(&mut self.last), &groups);
@@ -112,8 +113,8 @@ impl SeriesWriter {
     }
 }
 
-/// The series of `last` that `groups` lack, with the value that marks their end. Without it a container that was started again
-/// would count twice for five minutes.
+/// Returns stale markers for the series of `last` that `groups` lack. Without them, a restarted container would be counted twice
+/// for five minutes.
 fn ended(mut last: Vec<SampleGroup>, groups: &[SampleGroup]) -> Vec<SampleGroup> {
     let mut by_labels: HashMap<&Pairs, Vec<&Samples>> = HashMap::new();
     for group in groups {

@@ -1,4 +1,4 @@
-//! Signal with which sources end. They look for it only where they wait for input, so that no line on its way is lost.
+//! The signal that stops sources. They check it only while they wait for input, so that no line in flight is lost.
 
 use std::time::Duration;
 use tokio::sync::watch;

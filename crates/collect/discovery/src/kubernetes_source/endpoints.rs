@@ -74,7 +74,8 @@ pub fn of_slice(cluster: &Cluster, slice: &Value, attached: &KubernetesMetadataC
     addresses.finish()
 }
 
-/// Whether an address is on the node of another member of the group. Its pod knows best where it is.
+/// Whether an address is on the node of another member of the group. The node of its pod takes precedence over its own
+/// `nodeName`.
 fn is_foreign(cluster: &Cluster, address: &Value) -> bool {
     let reference = &address["targetRef"];
     let [kind, namespace, name] =

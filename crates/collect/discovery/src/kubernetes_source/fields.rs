@@ -3,7 +3,7 @@
 use kubernetes::Resource;
 use serde_json::Value;
 
-/// Fields that are kept, each with those below it; without any, the field is kept as a whole.
+/// Names of the fields to keep, each with the subfields to keep. A field without listed subfields is kept whole.
 struct Fields(&'static [(&'static str, Fields)]);
 
 const WHOLE: Fields = Fields(&[]);
@@ -54,7 +54,7 @@ const NODE: Fields = Fields(&[
     ("status", Fields(&[CONDITIONS, ("addresses", WHOLE), ("daemonEndpoints", WHOLE)])),
 ]);
 
-/// The parts of an object that labels of targets are made from. Changes of the rest, such as heartbeats, wake nobody.
+/// Returns the parts of an object from which target labels are made. Changes to other parts, such as heartbeats, cause no update.
 pub fn trimmed(resource: Resource, object: &Value) -> Value {
     let fields = match resource {
         Resource::Pods => &POD,

@@ -41,7 +41,7 @@ pub fn resources(role: Role, attached: &KubernetesMetadataConfig) -> Vec<Resourc
 #[derive(Clone, Default)]
 pub struct Cluster {
     kinds: BTreeMap<Resource, Arc<Objects>>,
-    /// Pods and addresses on the nodes of its other members have no targets.
+    /// The group of agents. Pods and addresses on the nodes of other members have no targets.
     pub group: GroupView,
     /// Whether pods without an address have targets. They cannot be scraped, but they can have logs.
     pub is_for_logs: bool,

@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 /// Number of partitions by topic.
 pub type Sizes = BTreeMap<String, usize>;
 
-/// A group needs one name that all members offer. With these, members can replace those of Promtail, Alloy and the Collector one by one.
-/// `sticky` is served as `roundrobin`: its members give up all partitions before they join.
+/// Names of the assignors. A group needs one assignor that all members offer, and these let agents replace Promtail, Alloy and
+/// the Collector one member at a time. `sticky` is implemented as `roundrobin`, because its members give up all partitions before
+/// they join.
 const NAMES: [&str; 4] = ["roundrobin", "range", "sticky", COOPERATIVE];
 const COOPERATIVE: &str = "cooperative-sticky";
 

@@ -98,7 +98,8 @@ impl Session<'_> {
         let earliest = self.offset_at(address, partition, End::Earliest).await??;
         let latest = self.offset_at(address, partition, End::Latest).await??;
         if partition.offset() > Some(latest) {
-            // The log of a former leader also ends early. Without epochs, only another broker can tell.
+            // The offset is also beyond the end if this broker is a former leader with an outdated log. Without leader epochs,
+            // only another broker can reveal that.
             for _ in 0..2 {
                 let layout =
                     self.consumer.client.layout(Some(std::slice::from_ref(&id.topic)), false).await?;
@@ -110,8 +111,8 @@ impl Session<'_> {
         partition.move_inside(self, earliest, latest)
     }
 
-    /// Finds and commits the first offset of partitions that the group has never read. Without the commit a crash would let `latest`
-    /// skip records, and records that Kafka removes would not be missed.
+    /// Finds and commits the initial offset of partitions that the group has never read. Without the commit, `latest` would skip
+    /// records after a crash, and nobody would notice records that Kafka removes before they are read.
     async fn find_starts(&self, address: &str, partitions: &[&Partition]) -> Result<()> {
         let mut new = partitions.to_vec();
         new.retain(|partition| partition.state.lock().committed.is_none());

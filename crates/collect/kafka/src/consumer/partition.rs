@@ -18,7 +18,7 @@ use wire::port::{PushError, PushOutcome};
 
 /// Bytes of records that are stored at once.
 const DELIVERY_BYTES: usize = 1 << 20;
-/// Records after which the earlier ones weigh half as much in the rows per record.
+/// Number of records beyond which the earlier ones get half their weight in the average of rows per record.
 const MEAN_RECORDS: f64 = 10_000.0;
 
 pub struct Partition {
@@ -62,8 +62,9 @@ impl State {
 }
 
 impl Partition {
-    /// A partition that goes on at the committed offset, whose text has the session that made it and the rows per record. A `known`
-    /// position of the same session is more recent. One of another session is not: somebody has read on, or has reset the group.
+    /// Creates a partition that resumes at the committed offset. The `text` of the commit names the session that made it and the
+    /// rows per record. A `known` position of the same session is newer than the commit, and is preferred. A position of another
+    /// session is ignored, because another member has read further or the group was reset.
     pub fn new(
         id: PartitionId,
         (signal, encoding): (Signal, Encoding),
@@ -140,7 +141,8 @@ impl Partition {
         None
     }
 
-    /// Goes back to `end`, where the leader of `epoch` ends the epoch of the position, if the position is behind it.
+    /// Completes the validation against the leader of `epoch`. `end` is where the position's own epoch ends in that leader's log.
+    /// If the position is beyond `end`, the log was truncated, and reading resumes at `end`.
     pub fn end_validation(&self, session: &Session<'_>, epoch: i32, end: Option<Position>) {
         let offset = self.offset().unwrap_or(0);
         if let Some(end) = end.filter(|end| (0..offset).contains(&end.offset)) {

@@ -23,8 +23,9 @@ pub fn latest(committed: Position, session: &str, known: &[Option<String>]) -> P
     })
 }
 
-/// Epoch of the position behind a `batch`, which no checksum covers and the epoch of the `leader` bounds. It does not fall below the
-/// `previous` one: a new group starts with the leader's epoch, and [`latest`] would prefer that start to its progress in older records.
+/// Returns the leader epoch for the position after a batch. No checksum covers the epoch of the `batch`, so it is capped at that
+/// of the `leader`. It never falls below `previous`: a new group starts with the leader's epoch, and [`latest`] would otherwise
+/// prefer that start to the progress made in older records.
 pub fn epoch_after(previous: i32, batch: i32, leader: i32) -> i32 {
     batch.max(previous).min(leader)
 }

@@ -42,7 +42,7 @@ pub struct Session<'c> {
     /// Notified when an offset can be committed.
     pub progress: Notify,
     coordinator: String,
-    /// The topics of this member, and for the leader of the group those of all. It joins again when they change.
+    /// Partition counts of this member's topics and, for the group's leader, of all members' topics. A change causes a rejoin.
     sizes: Sizes,
     pub partitions: BTreeMap<PartitionId, Partition>,
     pub ending: watch::Sender<bool>,
@@ -52,8 +52,8 @@ pub struct Session<'c> {
     last_search: Mutex<Instant>,
 }
 
-/// Looks up the topics of `consumer` and the `others`; new matches of patterns only if it `searches`.
-/// Returns also the number of partitions of each.
+/// Looks up the topics of `consumer` and those in `others`, and returns their layout and partition counts. New topics that match
+/// a pattern are found only if `searches` is set.
 async fn look_up(consumer: &Consumer, others: &Sizes, searches: bool) -> Result<(Layout, Sizes)> {
     let mut sizes: Sizes =
         consumer.topics.names().into_iter().chain(others.keys().cloned()).map(|name| (name, 0)).collect();
@@ -124,7 +124,7 @@ impl<'c> Session<'c> {
             turns: Semaphore::new(PARTITIONS_AT_ONCE),
             last_search: Mutex::new(Instant::now()),
         };
-        // Positions of this session count only beside a commit of it.
+        // Stored positions of this session are used only if the committed offset is from the same session, so it commits at once.
         if !session.commit(session.partitions.values().collect()).await? {
             return Ok(None);
         }

@@ -74,7 +74,8 @@ impl Divider {
                 .for_each(|(number, bytes)| put_bytes(&mut common, *number, bytes));
             children.retain(|(number, _)| *number == 2);
         }
-        // The fields that all parts repeat must not be most of each, or a large resource would be copied for every row.
+        // Every part repeats the common fields. They may take at most half of a part, or a large resource would be copied for
+        // every row.
         let bytes_max = bytes_max.max(2 * common.len());
         let child_bytes_max = bytes_max.saturating_sub(common.len() + FIELD_START_BYTES);
         let (mut full, mut open) = (Parts::new(), BTreeMap::<usize, Vec<u8>>::new());

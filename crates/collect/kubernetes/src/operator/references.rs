@@ -1,5 +1,7 @@
-//! Values in Secrets and ConfigMaps that objects name. These are read one by one, so that no other secret gets into this process, and
-//! only from the namespace of the object. And the token that monitors get in place of the one of this process.
+//! Reads the values in Secrets and ConfigMaps that the operator's objects refer to. They are read one by one, so that no other
+//! secret reaches this process, and only from the namespace of the referring object.
+//!
+//! This module also provides the token that monitors get instead of the token of this process.
 
 use crate::leases::is_object_name;
 use crate::objects::KubernetesApi;

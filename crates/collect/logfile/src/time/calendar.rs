@@ -218,7 +218,7 @@ impl Survey {
             let is_future = last_day > latest_day;
             // The newest lines of most files are as old as the file.
             let is_current = !is_future && last_day >= latest_day - 2;
-            // `10/10/25` is rather a day of 2025 than one of 2010.
+            // Recent years are preferred: `10/10/25` is more likely a day in 2025 than in 2010.
             let year = evidence.last_date[0];
             let decades = if year == 0 { 0 } else { (latest_year - year) / 10 };
             (evidence.invalid, is_future, evidence.backward, !is_current, decades, *order != usual)

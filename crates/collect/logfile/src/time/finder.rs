@@ -17,9 +17,11 @@ const SEARCHED_BYTES: usize = 512;
 const HEAD_BYTES: usize = 40;
 /// Most words before such a time.
 const HEAD_WORDS_MAX: usize = 2;
-/// Lines without a time for each that has one, up to which they belong to the line before them, where lines begin with a date.
+/// Maximum number of lines without a timestamp per line that has one, in a log whose entries begin with a date. Up to this ratio,
+/// the lines without a timestamp continue the entry before them.
 const UNTIMED_MAX: usize = 30;
-/// Numbers behind times are their zone if more lines than this have the same.
+/// A number after the time that is the same in at least this many lines is certainly a zone. With fewer lines, reading it as a
+/// zone is reported as an assumption.
 const SURE_LINES: usize = 10;
 /// Starts of the names of levels. Any other word before a time belongs to a sentence.
 const LEVELS: &[&[u8]] = &[
@@ -119,7 +121,7 @@ impl TimeFinder {
             column: most_frequent(&sample.columns).unwrap_or(0),
             has_json: sample.votes.iter().any(|vote| vote.0 == Place::Json),
             is_regular: sample.untimed <= untimed_max,
-            // Summer and winter have different ones.
+            // A zone has at most two offsets, for summer and winter. More distinct numbers must belong to the text.
             has_numbers_behind: sample.zone_hours.0.len() > 2,
             mentions,
             assumptions,
@@ -234,7 +236,7 @@ impl Sample {
             let is_shifted = names::is_shifted_in_croatian(word);
             *(if is_shifted { &mut self.shifted_months } else { &mut self.other_months }) += 1;
         }
-        // Days have two characters there.
+        // In this format the day is padded to two characters.
         let behind = behind.strip_prefix(b".").unwrap_or(behind);
         if let [b' ', tens @ (b' ' | b'0'..=b'3'), ones @ b'0'..=b'9', b' ', rest @ ..] = behind
             && layout == DateLayout::NoDate
@@ -283,11 +285,11 @@ impl Sample {
 
 /// The value with the highest number; the first of several.
 fn most_frequent<T: Copy>(counts: &[(T, usize)]) -> Option<T> {
-    // The last of equal numbers would win.
+    // `max_by_key` returns the last of equal maxima, so the order is reversed.
     counts.iter().rev().max_by_key(|(_, count)| *count).map(|(value, _)| *value)
 }
 
-/// Whether a line that begins with such a time hardly begins with anything else.
+/// Whether `layout` has both a date and a time of day in a form that other text at the start of a line is unlikely to have.
 fn has_date_and_time(layout: DateLayout) -> bool {
     !matches!(layout, DateLayout::Unix | DateLayout::TwoNumbers | DateLayout::NoDate)
 }

@@ -39,7 +39,8 @@ const FIELDS: &[&str] = &[
     "time_local",
     "msec",
 ];
-/// Number of the first fields, which are searched in objects inside of a line, too. The others can belong to something else there.
+/// Number of names at the start of the list above that are also searched in nested objects. In a nested object, the other names
+/// may not refer to the time of the line.
 const NESTED_FIELDS: usize = 6;
 /// Fields that hold the time as an attribute, as in events of Windows.
 const ATTRIBUTE_FIELDS: &[&str] = &["systemtime", "timecreated"];

@@ -42,8 +42,8 @@ impl Moments {
         self.first_ns != self.second_ns
     }
 
-    /// The moment of a line that follows one of `expected_ns`, and was written before `latest_ns`. Lines of a file follow each
-    /// other, so the first moment counts unless it lies before the former line.
+    /// Chooses the moment for a line that follows a line at `expected_ns` and was written before `latest_ns`. Lines of a file are
+    /// in order, so the earlier moment is chosen unless it lies before the previous line.
     pub fn choose(self, expected_ns: Option<i64>, disorder_ns: i64, latest_ns: i64) -> i64 {
         let is_before = expected_ns.is_some_and(|expected_ns| {
             self.first_ns < expected_ns.saturating_sub(disorder_ns.max(DISORDER_NS))
@@ -98,7 +98,7 @@ impl LocalClock {
         if let Some((_, offset_ns)) = self.abbreviations.iter().find(|(known, _)| *known == name) {
             return *offset_ns;
         }
-        // A year has summer and winter.
+        // A whole year is searched, because the abbreviation may be that of summer or winter time.
         let found = (0..12).find_map(|month| {
             let at_ns = near_ns.saturating_sub(month * 30 * DAY_NS);
             let info = self.zone.to_offset_info(Timestamp::from_nanosecond(i128::from(at_ns)).ok()?);

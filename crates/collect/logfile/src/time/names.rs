@@ -55,7 +55,7 @@ const ABBREVIATIONS: &[(&str, u8)] = &[
     ("νοέ", 11),
 ];
 
-/// Names that Croatian gives to the month before the one that Polish and Czech mean.
+/// Abbreviations that mean one month earlier in Croatian than in Polish and Czech.
 const SHIFTED: &[&str] = &["lip", "srp", "lis"];
 
 /// Shortest abbreviation, in letters.

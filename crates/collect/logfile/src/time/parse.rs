@@ -124,8 +124,8 @@ impl Cursor<'_> {
         &rest[..rest.iter().take(WORD_BYTES_MAX).take_while(|byte| is_letter(**byte)).count()]
     }
 
-    /// Reads the name of a month and the point behind an abbreviation. Returns the number of the month. A month that is no part of a
-    /// date is none.
+    /// Reads the name of a month and the dot after an abbreviation, and returns the number of the month. Returns `None` if the
+    /// rest of a date does not follow the name.
     fn month(&mut self) -> Option<i32> {
         let word = self.word();
         let behind = &self.rest()[word.len()..];

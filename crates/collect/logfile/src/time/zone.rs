@@ -21,7 +21,7 @@ pub struct Abbreviation {
     /// In capital letters.
     pub name: &'static str,
     hours: f32,
-    /// A region that means something else by it.
+    /// A region in which the abbreviation means a different offset.
     pub other_region: Option<&'static str>,
 }
 

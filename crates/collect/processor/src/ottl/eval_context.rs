@@ -144,7 +144,7 @@ fn field<'a>(record: &mut Record<'a>, access: Access) -> Value<'a> {
         Access::Int(numbers, wire) => match (numbers[form], wire) {
             (0, _) => NIL,
             (number, IntegerEncoding::ZigZag) => Value::int(unzigzag(record.number(number))),
-            // Either of the values of a point is missing.
+            // A number point has either an integer or a floating-point value, and the absent one is nil.
             (6, _) if record.kind().attributes == 7 && record.field(6).is_none() => NIL,
             (number, _) => Value::int(record.number(number) as i64),
         },

@@ -65,7 +65,7 @@ pub struct TailSampler {
     trace_bytes_max: u64,
     /// Traces with spans that wait.
     open: HashMap<TraceKey, TraceFacts>,
-    /// Decisions for spans that come when no other of their trace waits.
+    /// Decisions on traces that have no waiting spans left. They apply to spans that arrive late.
     decisions: HashMap<TraceKey, Verdict>,
     /// Keys of `decisions`, the oldest first.
     decided: VecDeque<TraceKey>,
@@ -78,7 +78,7 @@ struct TraceFacts {
     /// Whether a span has passed each of the tests.
     passed: Vec<bool>,
     verdict: Option<Verdict>,
-    /// Spans for which nobody has asked yet.
+    /// Number of spans whose verdict has not been requested yet.
     waiting: u64,
     spans: u64,
     bytes: u64,
@@ -171,7 +171,8 @@ impl TailSampler {
         }
     }
 
-    /// The decision on the trace of a span, to be asked once for each that was noted. The first span of a trace decides, and the others follow.
+    /// Returns the decision on the trace of a span. It must be called exactly once for each span that was noted. The decision is
+    /// made at the first call for a trace, and later calls return the same one.
     pub fn verdict(&mut self, tenant: Option<&Tenant>, id: &[u8], now_ns: i64) -> Verdict {
         let key = trace_key(tenant, id);
         let Some(mut facts) = self.open.remove(&key) else { return Verdict::Dropped };

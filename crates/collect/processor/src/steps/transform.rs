@@ -18,18 +18,18 @@ pub struct Transform {
 #[derive(Debug)]
 struct Group {
     context: Context,
-    /// One of them must hold, if there are any.
+    /// If there are conditions, the statements run only on records for which at least one holds.
     conditions: Vec<Condition>,
     statements: Vec<Statement>,
     errors: ErrorMode,
 }
 
-/// Way to go on after an error in a statement or condition.
+/// How an error in a statement or condition is handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ErrorMode {
-    /// The next one follows.
+    /// Processing continues with the next statement or condition.
     Ignore,
-    /// The request goes no further.
+    /// The whole request fails.
     Propagate,
 }
 
@@ -47,7 +47,7 @@ impl ErrorMode {
         settings.check("error_mode", mode).unwrap_or(default)
     }
 
-    /// A result in which only errors that end the request are left. Others are logged.
+    /// Applies the mode to `result`. An ignored error is logged and replaced by `default`.
     pub fn filter<T>(self, result: Result<T>, default: T) -> Result<T> {
         match (result, self) {
             (Err(error), Self::Ignore) => {

@@ -8,8 +8,8 @@ use std::collections::VecDeque;
 /// Metrics that functions may make of those in one request.
 const ADDED_MAX: usize = 100_000;
 
-/// Calls `visit` for each record of `context`, and removes those for which it returns false. What has no records left goes with them.
-/// Metrics that a function makes are visited, too.
+/// Calls `visit` for each record of `context`, and removes the records for which it returns false. A parent that has no records
+/// left is removed, too. Metrics that a function creates are also visited.
 ///
 /// # Errors
 /// The first error of `visit`.
@@ -99,7 +99,8 @@ impl<'a> Walk<'_, 'a> {
         })
     }
 
-    /// The metrics that were made, unless they would never end.
+    /// Returns the metrics that functions have created. Beyond [`ADDED_MAX`] it records a failure instead, because rules that
+    /// match their own results would never end.
     fn added(&mut self, added: Vec<Record<'a>>) -> Vec<Record<'a>> {
         self.added += added.len();
         if self.added <= ADDED_MAX {

@@ -94,17 +94,19 @@ impl Converter<'_> {
         Ok(converted)
     }
 
-    /// The field that takes the place of one which names the token of this process.
+    /// If `key` names the token file of this process, returns a replacement field with the token for monitors.
     fn other_token(&self, key: &str, value: &Value) -> Option<Result<(String, Value)>> {
         let key = key.strip_suffix("_file").filter(|key| ["bearer_token", "credentials"].contains(key))?;
         let token = self.references.token().filter(|_| *value == OWN_TOKEN_FILE)?;
         Some(token.map(|token| (key.to_owned(), token.into())))
     }
 
-    /// Whoever can write a monitor could have any file of this process sent to an address of theirs.
+    /// Rejects files that are not allowed. Otherwise anyone who can write a monitor could have any file of this process sent to
+    /// an address of their choice.
     fn check_files(&self, key: &str, value: &Value) -> Result<()> {
         let path = match value {
-            // No object of the operator has them, and a header with the name of one of `FREE_MAPS` would hide its files.
+            // No object of the operator has `httpHeaders`. It is rejected, because a header named like one of `FREE_MAPS` would
+            // hide its files from this check.
             _ if key == "http_headers" => {
                 return Err(Error::invalid("there is no field httpHeaders; remove it"));
             }

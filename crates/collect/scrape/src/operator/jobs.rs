@@ -115,7 +115,7 @@ pub fn use_local_prober(spec: &mut Value, address: &str) {
     spec.insert("prober".to_owned(), json!({"url": address}));
 }
 
-/// Rejects a job that would choose where requests with the identities of this process go.
+/// Rejects a job that could redirect the requests which carry the Kubernetes or AWS credentials of this process.
 fn check_identities(job: &ScrapeConfig) -> Result<()> {
     let mut namespaces = job.kubernetes_sd_configs.iter().flat_map(|own| &own.namespaces.names);
     if let Some(name) = namespaces.find(|name| !is_object_name(name)) {
@@ -322,7 +322,7 @@ impl Source<'_> {
     /// The job with the keys in `fields`. Its own rules come after `rules` and those of the configuration.
     fn job(&self, job_name: String, fields: Fields, mut rules: Rules) -> Result<ScrapeConfig> {
         let job = ScrapeConfig::from_value(fields.0.into()).map_err(|error| {
-            // The list of all keys would hide the reason.
+            // The list of all expected keys is cut off, because it would bury the reason.
             let error = error.to_string();
             Error::invalid(error.split(", expected one of").next().unwrap_or_default())
         });

@@ -162,7 +162,7 @@ fn memory_v1(samples: &mut Samples, folder: &Path) {
     samples.add("container_spec_memory_reservation_limit_bytes", &[], reserved);
 }
 
-/// `machine` is there for the root, which has no file with its use.
+/// Adds the memory metrics of a version 2 cgroup. `machine` is set for the root cgroup, which has no `memory.current`.
 fn memory_v2(samples: &mut Samples, folder: &Path, machine: Option<&KernelPaths>) {
     let stat = text(folder.join("memory.stat"));
     let of_machine = || {
@@ -187,7 +187,7 @@ fn disks_v1(samples: &mut Samples, folder: &Path, disks: &DiskNames) {
     let mut tables = BTreeMap::new();
     for (name, _, file, operation) in DISK_STATISTICS {
         let table = tables.entry(file).or_insert_with(|| {
-            // Only the first has the children, but old kernels lack it.
+            // Only the `_recursive` file includes child cgroups, but old kernels do not have it.
             let sums = text(folder.join(format!("blkio.throttle.{file}_recursive")));
             if sums.is_empty() { text(folder.join(format!("blkio.throttle.{file}"))) } else { sums }
         });

@@ -186,7 +186,8 @@ impl Containers {
     }
 }
 
-/// `labels` of a file as rules see them: those of a container once for each stream.
+/// Returns the label sets that relabel rules see for a file: one for each stream of a container, or `labels` alone for any other
+/// file.
 pub fn streams_of(labels: LabelsBuilder) -> Vec<(Option<&'static str>, LabelsBuilder)> {
     if labels.get(ID).is_none() {
         return vec![(None, labels)];
@@ -235,7 +236,8 @@ impl FileLabels {
         self.by_stream.iter().skip(1).filter(|(stream, _)| stream.is_none()).map(|(_, labels)| labels)
     }
 
-    /// The labels of `line`, which is in Docker's format if they differ. `None` if a rule drops its stream.
+    /// Returns the labels of `line`, or `None` if a rule drops its stream. If the labels differ by stream, the line is parsed as
+    /// Docker's JSON to find its stream.
     pub fn of(&self, line: &str) -> Option<&Labels> {
         #[derive(Deserialize)]
         struct Line<'a> {

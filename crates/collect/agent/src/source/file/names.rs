@@ -97,8 +97,9 @@ fn unpacked(name: &str) -> &str {
     PACKED.iter().find_map(|extension| name.strip_suffix(extension)).unwrap_or(name)
 }
 
-/// The path `other` without its digits, if it may as well belong to another log as to the one at `path`: `worker-1.log`,
-/// `access_8080.log`, or any file in another folder. Files that were rotated in the same way have the same scheme.
+/// Returns the naming scheme of `other`, which is its path without digits, if it is unclear whether `other` is a rotation of the
+/// log at `path` or a different log. Examples are `worker-1.log`, `access_8080.log` and any file in another folder. Files that
+/// were rotated in the same way have the same scheme.
 pub fn doubtful_scheme(path: &Path, other: &Path) -> Option<PathBuf> {
     let (name, other_name) = (path.file_name()?.to_string_lossy(), other.file_name()?.to_string_lossy());
     let mark = mark_of(&name, &other_name)?;

@@ -39,8 +39,8 @@ pub struct FilePosition {
     pub tail_hash: u64,
     /// Time at which the file had changed when it was read, Unix nanoseconds.
     pub read_ns: i64,
-    /// Number among the positions of the job: the newest has the highest. Times of files do not tell, since a copy is younger than
-    /// its text.
+    /// Sequence number among the positions of the job; the newest position has the highest. File times cannot give this order,
+    /// because a copy is newer than its content.
     #[serde(default)]
     pub order: u64,
     /// Whether the file ends here forever, as a compressed one does.
@@ -120,8 +120,8 @@ impl FilePosition {
             && is_same(self.offset - self.tail_bytes as u64, self.tail_bytes, self.tail_hash)
     }
 
-    /// Whether `file` was created later. Then it is another one, even if it has the number of the one that was read: those of removed
-    /// files are used again.
+    /// Whether `file` was created after this position was read. It is then a different file even if it has the same inode,
+    /// because inodes of removed files are reused.
     pub fn is_older_than(&self, file: &File) -> bool {
         created_ns(file) > self.read_ns
     }
@@ -131,7 +131,7 @@ impl FilePosition {
         self.head_bytes > 0 && head.get(..self.head_bytes).is_some_and(|head| hash(head) == self.head_hash)
     }
 
-    /// Whether the position is that of a text long enough to be the only one of its kind.
+    /// Whether the hashed start of the file is long enough to identify its content.
     pub fn is_unique(&self) -> bool {
         self.head_bytes == HEAD_BYTES
     }

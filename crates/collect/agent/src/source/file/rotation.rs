@@ -12,7 +12,7 @@ use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-/// Looks at a folder until two have the same result: logrotate renames files one after the other.
+/// Maximum number of listings of a folder. It is listed until two results agree, because logrotate renames files one at a time.
 const LOOKS_MAX: usize = 50;
 const LOOK_PAUSE: Duration = Duration::from_millis(10);
 
@@ -25,9 +25,9 @@ pub struct LogState<'a> {
     pub open: Vec<(FileId, Option<&'a File>)>,
     /// Positions in files of the log, oldest first.
     pub known: Vec<(FileId, &'a FilePosition)>,
-    /// Files that have changed since then are new if none has a known text, Unix nanoseconds.
+    /// If no rotated file has known content, the files that were modified since this time count as unread. In Unix nanoseconds.
     pub since_ns: i64,
-    /// Replaces detection.
+    /// The configured encoding; `None` to detect it.
     pub encoding: Option<Encoding>,
 }
 
@@ -84,11 +84,11 @@ enum ReadPart {
 }
 
 impl LogState<'_> {
-    /// Finds the rotated files, and compares them with what was read.
+    /// Finds the rotated files, and determines which parts of them have been read.
     ///
-    /// A log is a sequence of texts, which are read one after the other. A text can move: its file is renamed, or it is copied or
-    /// compressed into another file. So each position is first assigned to the file that has its text now. Behind the newest file with
-    /// a position, everything is new.
+    /// A log is a sequence of file contents, which are read in order. Content can move: its file is renamed, or it is copied or
+    /// compressed into another file. Each position is therefore first assigned to the file that holds its content now. All files
+    /// after the newest one with a position are unread.
     pub fn rotated_files(&self) -> RotatedFiles {
         let mut siblings = self.own_siblings();
         // The file at the path may have been rotated and compressed since it was opened. Its archive is no older text.
@@ -101,7 +101,7 @@ impl LogState<'_> {
         }
         let elsewhere = self.assign_positions(&mut siblings);
         let mut found = RotatedFiles::default();
-        // The newest first: an older one can be in the same text.
+        // The newest position is assigned first, because an older position can point into the same content.
         for (id, position) in elsewhere.into_iter().rev() {
             let moved = move_position(&mut siblings, position, self.is_current(id, position));
             found.moved.extend(moved.map(|(to, position)| MovedPosition { from: id, to, position }));
@@ -126,8 +126,9 @@ impl LogState<'_> {
         found
     }
 
-    /// The rotated files of this log, the oldest first. Files whose names other logs can have count only if one with the same scheme
-    /// has text of this log, or if no file has and they ended just before the current file began.
+    /// Returns the rotated files of this log, oldest first. A file whose name could also belong to another log is included only
+    /// in two cases: a file with the same naming scheme has content of this log, or no file has such content and this one was
+    /// last written just before the current file was created.
     fn own_siblings(&self) -> Vec<Sibling> {
         let is_own = |(id, position): &&(FileId, &FilePosition)| {
             !is_rotated_path(self.path, &position.path) && !self.is_unmoved(*id, position)
@@ -201,8 +202,8 @@ impl LogState<'_> {
         id == self.current.0 && !position.is_older_than(self.current.1)
     }
 
-    /// Whether `sibling` is a copy of the file at the path, which is cut when the copy is complete. Its text is read from the original
-    /// until then. An older file can have the same short text.
+    /// Whether `sibling` is a copy of the current file that `copytruncate` is making. Until the original is truncated, the
+    /// content is read from the original. Short content is not enough evidence, because an older file can have the same.
     fn is_copy_of_current(&self, sibling: &Sibling) -> bool {
         if is_packed(&sibling.path) {
             return false;
@@ -250,7 +251,8 @@ impl Sibling {
         Some(Self { path, file, id, length, modified, read: None, head: OnceCell::new() })
     }
 
-    /// Whether `position`, which is that of a file with the same number, is in this one. Compressed files never change.
+    /// Whether `position`, which was stored for the same inode, belongs to this file. The content of a compressed file is not
+    /// compared, because such files never change.
     fn has_read(&self, position: &FilePosition) -> bool {
         position.offset > 0
             && !position.is_older_than(&self.file)

@@ -15,7 +15,8 @@ impl FileFollower {
         if let Some(position) = own.max_by_key(|position| position.offset) {
             return Some(position.offset);
         }
-        // A restored file system has other numbers. A new log can begin with the same short text.
+        // On a restored file system the inodes differ, so the content is compared. Short content alone is not enough, because a
+        // new log can begin with the same text.
         let last = self.last_position(path);
         if let Some((last_id, position)) = last
             && position.matches(file)
@@ -24,7 +25,8 @@ impl FileFollower {
         {
             return Some(position.offset);
         }
-        // A copy of a log that is about to be cut is no new log. Under a name that was followed before, only the newest text counts.
+        // A copy of a log that is about to be truncated is not a new log. For a path that was followed before, only its newest
+        // position is compared.
         let is_newest = |position: &FilePosition| {
             self.last_position(&position.path).is_some_and(|(_, newest)| newest == position)
         };

@@ -68,8 +68,9 @@ impl Exporter {
         Self { slices, monitors, scraped: Vec::new() }
     }
 
-    /// Scrapes its present pods. Returns by which way its series arrive, or `None` if they do not. Unless the series
-    /// are made already, the first scrape is awaited: those that the last elected agent has scraped are still valid.
+    /// Updates the scrape targets to the exporter's current pods. Returns how its series arrive, or `None` if they do not. Unless
+    /// the agent already generates the series itself (`are_made`), a pod that has not been scraped yet counts as working, because
+    /// the samples of the previously elected agent are still valid.
     pub fn follow(
         &mut self,
         scraper: &Scraper,

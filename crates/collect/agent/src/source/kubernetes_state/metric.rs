@@ -49,11 +49,11 @@ pub struct Metric {
 /// The way from an item to the values of a metric.
 #[derive(Debug)]
 pub enum Measure {
-    /// Always 1: the labels are the news.
+    /// Always 1. The information is in the labels.
     One,
     /// A number, a quantity such as `500Mi`, or a flag. No series without it.
     Number(&'static str),
-    /// The same for fields that the API leaves out when they are 0.
+    /// A number for a field that the API omits when it is 0. A missing field counts as 0.
     Count(&'static str),
     /// The latest of the times at a path, in seconds since 1970. No series without one.
     Time(&'static str),

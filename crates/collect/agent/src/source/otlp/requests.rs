@@ -49,7 +49,8 @@ pub fn of_push(push: &mut Push) -> Result<(Option<SignalRequest>, PushOutcome), 
             (Protocol::OtlpLogs, json_to_proto::logs(&message)?.into())
         }
         (model::Signal::Line, _) => {
-            // They may become lines later, when the sender can no longer be informed of damaged records.
+            // The records are validated now. They may be converted to lines later, when the sender can no longer be told about
+            // damage.
             otlp::proto::logs(&message)?;
             (Protocol::OtlpLogs, message)
         }
@@ -109,7 +110,7 @@ impl SeriesVisitor for WriteRequest<'_> {
             series.labels.iter().chain(exemplar_labels).map(|(name, value)| name.len() + value.len());
         let part = self.reserve(text_bytes.sum()).then(|| write_request(std::slice::from_ref(series), &[]));
         let part = part.filter(|part| self.reserve(part.len())).ok_or_else(no_room)?;
-        // Messages with parts of a request, one after the other, are the request.
+        // Concatenated protobuf messages are equivalent to one merged message.
         self.message.extend(part);
         Ok(())
     }

@@ -1,7 +1,7 @@
-//! Places in the log of a container. The API knows no offsets: it gives all lines from a whole second on.
+//! Positions in the log of a container. The API has no offsets: it returns all lines from a whole second on.
 //!
-//! Several lines may have one time, and those of stdout and stderr pass each other. So a place is the newest time that was seen, with
-//! the number of lines from the first one with this time on.
+//! Several lines can share a timestamp, and lines of stdout and stderr can be out of order. A position is therefore the newest
+//! timestamp seen, with the number of lines read since the first line that had this timestamp.
 
 use base::unit::SECOND_NS;
 use std::fmt;
@@ -78,7 +78,7 @@ pub struct Resumption {
 }
 
 impl Resumption {
-    /// For an answer that repeats lines before `position`.
+    /// Creates the filter for a response that may repeat lines before `position`.
     pub fn new(position: Position) -> Self {
         Self { position: Some(position), counted: 0, undecided: Vec::new(), undecided_bytes: 0 }
     }

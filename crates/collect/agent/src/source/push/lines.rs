@@ -150,7 +150,7 @@ impl Receiver for LineReceiver {
             })?;
             check_count(lines.entry_count())?;
             let entry_bytes = entry_bytes_of(&lines);
-            // Half of them is made only when the message is gone.
+            // Half of the memory for the entries is allocated only after the message is dropped.
             memory.hold(entry_bytes.max(decoded_bytes).max(2 * message.len() as u64 + entry_bytes / 2))?;
             (self.entries(&lines, tenant.as_ref(), now_ns), entry_bytes)
         };

@@ -134,7 +134,8 @@ impl Reservation {
         self.hold_within(bytes, 4)
     }
 
-    /// Beside other pushes, the budget is only filled up to so many `quarters`.
+    /// Resizes the reservation to `bytes`. While other pushes hold memory, the total may fill only `quarters` quarters of the
+    /// budget.
     fn hold_within(&mut self, bytes: u64, quarters: u64) -> PushResult<()> {
         let mut usage = self.memory.0.lock();
         let limits @ PushLimits { shared_bytes, single_bytes } = usage.limits;
@@ -225,7 +226,8 @@ impl Reservation {
         let fitting_bytes = self.memory.0.lock().limits.single_bytes.saturating_sub(body_bytes) / 2;
         let (mut guess_bytes, mut room_bytes) = (body_bytes.max(16 << 10) * GROWTH, 0);
         loop {
-            // The size is known only afterwards, so the room grows. A guess alone is no reason for 503: first what is free is tried.
+            // The decompressed size is unknown in advance, so the limit grows with each attempt. The free memory is tried first,
+            // so that a guess that is too high does not cause a 503.
             guess_bytes = guess_bytes.saturating_mul(GROWTH);
             let free_bytes = self.free_bytes().saturating_sub(body_bytes) / 2;
             let tried_bytes = if free_bytes > room_bytes + room_bytes / 4 {
@@ -240,7 +242,7 @@ impl Reservation {
                     if error.status == StatusCode::PAYLOAD_TOO_LARGE && room_bytes < MESSAGE_BYTES_MAX =>
                 {
                     if room_bytes == fitting_bytes {
-                        // This is more than a push may take, and gives the error that says so.
+                        // This exceeds the limit of a single push on purpose, so that `hold` returns the error for that limit.
                         self.hold(body_bytes + 2 * (room_bytes + 1))?;
                     }
                 }

@@ -64,7 +64,7 @@ impl Framing {
     fn message<'b>(&mut self, rest: &'b [u8]) -> Option<(&'b [u8], usize)> {
         let digits = rest.iter().take(DIGITS_MAX).take_while(|byte| byte.is_ascii_digit()).count();
         match &rest[digits..] {
-            // The bytes that tell both forms apart are not there yet.
+            // The bytes that distinguish a length prefix from a line that begins with digits have not arrived yet.
             [] | [b' '] if digits > 0 => None,
             [b' ', first, ..] if digits > 0 && (*first == b'<' || self.raw_delimiter.is_some()) => {
                 let length =

@@ -128,7 +128,7 @@ fn new_format<'m>(rest: &'m str, message: &mut Message<'m>) {
     };
     let text = behind.strip_prefix(' ').unwrap_or(behind);
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    // Firewalls write all that they have to say into the structured data.
+    // Some firewalls put the whole message into the structured data, which is then used as the text.
     message.text = if text.is_empty() && rest.starts_with('[') { rest } else { text };
 }
 

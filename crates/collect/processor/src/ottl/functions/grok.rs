@@ -200,7 +200,7 @@ fn extract<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a
     Ok(Value::Any(AnyValue::Map(pairs.build())))
 }
 
-/// A value of a type. One that is none of them stays a text.
+/// Converts `text` to the type `kind`. It stays a string if the type is unknown or the text cannot be parsed.
 fn typed(text: String, kind: &str) -> AnyValue<'static> {
     let value = match kind {
         "int" | "long" => text.parse().ok().map(AnyValue::Int),

@@ -156,7 +156,7 @@ fn scaled(bits: u64, factor: f64) -> u64 {
     (f64::from_bits(bits) * factor).to_bits()
 }
 
-/// The metric on which a function runs. Others than `kinds` have no points for it.
+/// Returns the metric on which a function runs, or `None` if its type is not one of `kinds`.
 fn metric_of<'s, 'a>(ctx: &'s mut EvalContext<'_, 'a>, kinds: &[u32]) -> Result<Option<&'s mut Record<'a>>> {
     let metric = ctx.record(RecordLevel::Item)?;
     let is_one_of = kinds.contains(&metric.inner_number());

@@ -8,7 +8,7 @@ use base::{Error, Result, TokenBucket};
 
 /// Deepest nesting of policies.
 const DEPTH_MAX: usize = 16;
-/// The Collector's, so that both keep the same traces.
+/// The Collector's default salt, so that both keep the same traces.
 const DEFAULT_SALT: &str = "default-hash-seed";
 
 /// Result of one policy.
@@ -17,14 +17,14 @@ pub enum Decision {
     Sampled,
     /// Another policy may keep the trace.
     NotSampled,
-    /// No other policy can.
+    /// The trace is dropped, and no other policy can keep it.
     Dropped,
 }
 
 #[derive(Debug)]
 pub enum Policy {
     Always,
-    /// Whether any span has passed the test at this place must be as the flag says.
+    /// The index of a span test, and whether some span must have passed it (`true`) or none may have (`false`).
     Spans(usize, bool),
     /// Shortest and longest duration in milliseconds.
     Latency(u64, u64),

@@ -27,7 +27,8 @@ pub fn of_trace(policies: &[Policy], id: &TraceId, facts: &TraceFacts, now_ns: i
     let probability = cases.probability(policies);
     match cases.salts[..] {
         [salt] => (probability, fraction(hash(salt, id))),
-        // No single hash of the kept traces lies evenly below the probability.
+        // Unless exactly one salt decides, no single hash of the kept traces is uniformly distributed below the probability. An
+        // independent hash is scaled to that range instead.
         _ => (probability, probability * fraction(xxh3_64(id))),
     }
 }

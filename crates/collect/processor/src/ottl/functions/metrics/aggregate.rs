@@ -177,7 +177,7 @@ pub fn add_histogram(merged: &mut Record<'_>, other: &mut Record<'_>, kind: u32)
     };
     let (min, max) = if kind == HISTOGRAM { (11, 12) } else { (12, 13) };
     for (field, choose) in [(min, f64::min as fn(f64, f64) -> f64), (max, f64::max)] {
-        // Without one of them, that of all is not known.
+        // If either point lacks the minimum or maximum, that of the merged point is unknown.
         match (float(merged, field), float(other, field)) {
             (Some(one), Some(two)) => set_float(merged, field, choose(one, two)),
             _ => merged.set_field(field, None),

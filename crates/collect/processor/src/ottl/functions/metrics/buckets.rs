@@ -229,7 +229,7 @@ pub fn with_bounds<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<
 fn with_own_bounds<'a>(old: &mut Record<'a>, distribution: &str, bounds: &[f64]) -> Record<'a> {
     let mut point = Record::new(&POINTS[1]);
     point.attributes_mut().clone_from(old.attributes());
-    // The minimum and maximum have other numbers.
+    // The minimum and maximum have different field numbers in the two kinds of points.
     for (from, to) in [(START, START), (TIME, TIME), (4, 4), (5, 5), (10, 10), (12, 11), (13, 12)] {
         point.set_field(to, old.field(from).cloned());
     }
@@ -261,7 +261,7 @@ fn spread(counts: &mut [u64], count: u64, (lower, upper): (f64, f64), distributi
     let last = place(upper).min(bounds.len() - 1).max(first);
     let places = (last - first + 1) as u64;
     let mut rest = count % places;
-    // Whole shares are the same for both; the rest goes to the first ones, or to any.
+    // Each bucket gets an equal share. The remainder goes to the first buckets with `uniform`, and to random ones otherwise.
     for at in first..=last {
         let more = u64::from(distribution == "uniform" && rest > 0);
         rest -= more;
