@@ -38,7 +38,7 @@ pub struct Alert {
     pub failure: Option<ServiceFailure>,
     /// Facts about its rule; `None` for an alert of another program.
     pub provenance: Option<Arc<Provenance>>,
-    /// Source of its texts, which tells the delete requests that apply to them.
+    /// The read of rows from which its texts come. It determines which delete requests apply to the texts.
     pub reading: Option<Arc<Reading>>,
     /// Fingerprint of the alert of which this is a copy without deleted values.
     pub original_fingerprint: Option<u64>,
@@ -127,7 +127,7 @@ impl Alert {
         }))
     }
 
-    /// The alert after this message, if `older` is what was known of it.
+    /// Applies this message to `older`, the stored version of the same alert, and returns the new version.
     pub(crate) fn following(self, older: &Self) -> Self {
         // The indexes have the labels of the first message, so another copy would stay in memory beside them.
         let reading = self.reading.or_else(|| older.reading.clone());
@@ -162,7 +162,8 @@ impl Alert {
             // The latest end counts if both have ended.
             true if older.is_resolved(self.updated_ns) => self.ends_ns.max(older.ends_ns),
             true => self.ends_ns,
-            // An end that a sender has named counts more than one of a timeout.
+            // If the sender of the older message gave an explicit end, the later end wins. An end that came from the timeout is
+            // replaced.
             false if !older.has_timeout => self.ends_ns.max(older.ends_ns),
             false => self.ends_ns,
         };

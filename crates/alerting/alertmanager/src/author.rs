@@ -17,8 +17,8 @@ pub enum Author {
 /// Whether a client may see the secrets in the configuration of its tenant. Those of the operator's file are never shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SecretAccess {
-    /// It may change the configuration, and could send the secrets anywhere.
+    /// The client may change the configuration, so it could send the secrets anywhere in any case.
     Granted,
-    /// It may only read.
+    /// The client may only read the configuration.
     Denied,
 }

@@ -41,7 +41,8 @@ impl GroupId {
 
     /// The group of `receiver` that is displayed as `key` and has an alert with `labels`.
     pub fn from_key(receiver: &str, key: &str, labels: &Labels) -> Option<Self> {
-        // Labels are displayed in order, so each one that the group has makes a longer end of the key match.
+        // The key lists the group's labels in sorted order. So strip the alert's labels from the end of the key, last label
+        // first; each one that matches belongs to the group.
         let (mut rest, mut pairs) = (key.strip_suffix('}')?, Vec::new());
         for pair in labels.iter().collect::<Vec<_>>().into_iter().rev() {
             let text = Labels::from_pairs([pair]).to_string();
@@ -178,7 +179,7 @@ impl Dispatcher {
     pub fn insert(&mut self, root: &Route, alert: &Arc<Alert>, now_ns: i64) -> Result<()> {
         self.insert_until(root, alert, &|route| {
             let wait_ns = route.group_wait.ns();
-            // An alert that is older than the wait needs none, as after a restart.
+            // An alert that is already older than `group_wait`, as after a restart, is due at once.
             if alert.starts_ns.saturating_add(wait_ns) < now_ns {
                 now_ns
             } else {
@@ -187,7 +188,8 @@ impl Dispatcher {
         })
     }
 
-    /// Adds an alert that receivers know already. Without a message about it, they are notified when it ends.
+    /// Adds an alert of which receivers were already notified. Unless a sender reports it again, they are next notified when it
+    /// ends.
     ///
     /// # Errors
     /// The errors of [`Dispatcher::insert`].
@@ -304,7 +306,7 @@ impl Dispatcher {
         self.queues.next_times_ns().min()
     }
 
-    /// The same among the receivers that have no group which was due at `time_ns`.
+    /// Like [`Dispatcher::next_ns`], but ignores the receivers that have a group which was already due at `time_ns`.
     pub fn next_ns_after(&self, time_ns: i64) -> Option<i64> {
         self.queues.next_times_ns().filter(|next_ns| *next_ns > time_ns).min()
     }
@@ -331,8 +333,8 @@ impl Dispatcher {
         self.take_some_due(now_ns, usize::MAX, &mut |_, _| true).0
     }
 
-    /// The same for at most `count_max` groups, and only as long as `admit` accepts the receiver and the memory of the alerts. Also
-    /// returns whether the count was reached.
+    /// Takes at most `count_max` groups that are due at `now_ns`. A receiver's groups are taken only as long as `admit` accepts
+    /// its name and the memory of the group's alerts. Also returns whether `count_max` was reached.
     pub fn take_some_due(
         &mut self,
         now_ns: i64,

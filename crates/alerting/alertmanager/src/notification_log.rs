@@ -49,7 +49,8 @@ const READ_SILENCE_MAX: Duration = Duration::from_secs(6);
 /// Size of the lines that are parsed at a time.
 const PARSE_BYTES: usize = 1 << 20;
 
-/// Most bytes of the alerts in an entry. Receivers do not learn of the end of others if they end while nobody listens.
+/// Maximum size of the alerts stored in one entry. If an alert that did not fit ends while no Alertmanager runs, receivers are
+/// not notified of its end.
 const ALERTS_BYTES_MAX: usize = 256 << 10;
 
 /// Age up to which entries are read at the start.
@@ -111,8 +112,8 @@ pub struct Notification {
     pub timers: Option<Timers>,
 }
 
-/// Escalation timers of a group. Sent notifications do not tell them, because a timer also starts with a message that fails, and stops
-/// without any message.
+/// Escalation timers of a group. They cannot be derived from the sent notifications, because a timer also starts when a
+/// notification fails, and stops without any notification.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Timers {
     /// See [`GroupId::ordinal`].
@@ -178,7 +179,8 @@ impl KnownAlert {
 
     /// The alert as if the last message about it had come at `now_ns`.
     fn renewed(&self, now_ns: i64) -> Alert {
-        // The summary of a new error ends with its title, which the rule's next evaluation brings back.
+        // The title of a new error is not stored, so remove its placeholder from the end of the summary. The rule's next
+        // evaluation restores the title.
         let without_title = self.annotations.iter().map(|(name, text)| {
             (name, text.strip_suffix(NOT_STORED).map_or(text, |start| start.trim_end_matches([':', ' '])))
         });
@@ -297,7 +299,7 @@ impl LogLine {
         self.line.1.len()
     }
 
-    /// Writes it to the logs of `tenant`. It counts once however often that is tried.
+    /// Writes the line to the logs of `tenant`. Retrying the write does not duplicate the entry.
     pub async fn write(&self, logs: &dyn Append, tenant: &Tenant) -> Result<()> {
         self.stream.write(logs, tenant, std::slice::from_ref(&self.line), self.line.0).await
     }
@@ -363,7 +365,7 @@ pub async fn newest<T: Send>(
         if let Some(error) = failure.take() {
             return Err(error);
         }
-        // Later runs are older.
+        // The remaining runs contain only older notifications.
         if newest.len() == limit
             && newest.keys().next_back().is_none_or(|(sent_ns, _)| sent_ns.0 >= run.bound_ns)
         {

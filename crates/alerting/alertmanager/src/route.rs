@@ -78,7 +78,7 @@ pub struct Route {
     pub routes: Vec<Self>,
     /// Conditions on the labels of alerts.
     pub matchers: Matchers,
-    /// Whether alerts that match go on to the next node beside this one.
+    /// Whether alerts that match this node are also tested against its following siblings (`continue`).
     pub continues: bool,
 }
 
@@ -189,7 +189,7 @@ impl Route {
         found
     }
 
-    /// The node itself, for groups: they need no others.
+    /// Returns a copy of this node without its child routes, which groups do not need.
     pub fn without_children(&self) -> Self {
         Self { routes: Vec::new(), ..self.clone() }
     }

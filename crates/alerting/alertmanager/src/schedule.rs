@@ -134,7 +134,7 @@ impl Schedule {
         end_ns: i64,
     ) -> Vec<Shift> {
         let (mut shifts, mut taken) = (Vec::new(), Periods::default());
-        // The last override wins, so each gets what the later ones have left.
+        // The last override wins, so each override gets only the time that later overrides do not cover.
         let overrides: Vec<_> = overrides
             .into_iter()
             .filter(|entry| entry.starts_ns < end_ns && entry.ends_ns > start_ns)
@@ -214,7 +214,8 @@ impl Periods {
         before.into_iter().chain(within).map(|(start_ns, end_ns)| (*start_ns, *end_ns))
     }
 
-    /// Adds a period, which absorbs those that it overlaps. So no period is passed more than a few times.
+    /// Adds a period and merges it with the periods that it overlaps. Merging ensures that no period is visited more than a few
+    /// times.
     fn insert(&mut self, mut starts_ns: i64, mut ends_ns: i64) {
         for (start_ns, end_ns) in self.overlapping(starts_ns, ends_ns).collect::<Vec<_>>() {
             self.0.remove(&start_ns);

@@ -12,10 +12,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tenant_state::{Erasure, KnownErasures};
 
-/// Alertmanagers from which on those without alerts are stopped at once, and not only by [`AlertmanagerService::stop_idle`].
+/// Number of running Alertmanagers at which the ones without alerts are stopped at once, without waiting for
+/// [`AlertmanagerService::stop_idle`].
 const TENANTS_BEFORE_SWEEP: usize = 256;
 
-/// Tenants that wait at most for their Alertmanager to read its state once more, and those that are started at a time.
+/// Maximum number of tenants that wait for their Alertmanager to be restarted after a sweep. The next constant is the number of
+/// them that are restarted at a time.
 const UNREAD_MAX: usize = 16_384;
 const RESUMED_MAX: usize = 64;
 
@@ -55,8 +57,9 @@ impl State {
         self.tenants.values().map(|running| running.alertmanager.clone()).collect()
     }
 
-    /// Stops the Alertmanagers without alerts if there are many, so that requests under ever new tenant names leave nothing behind.
-    /// One that still reads its state may find alerts there, so it only gives up its memory for a while.
+    /// Stops the Alertmanagers without alerts if many are running, so that requests with ever new tenant names do not accumulate
+    /// memory. An Alertmanager that is still reading its state may find alerts there, so its tenant is added to `unread` and it
+    /// is restarted later.
     fn sweep(&mut self) {
         if self.tenants.len() >= self.sweep_at {
             self.tenants.retain(|tenant, running| {

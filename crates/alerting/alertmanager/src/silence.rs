@@ -109,7 +109,8 @@ impl Silence {
         }
     }
 
-    /// Beginning and end. If it repeats, those of the time that contains `now_ns`, or of the next one.
+    /// Returns the start and the end. For a repeating silence, these belong to the occurrence that contains `now_ns`, or else to
+    /// the next one.
     pub fn times(&self, now_ns: i64) -> (i64, i64) {
         let Some(repeats) = &self.repeats else { return (self.starts_at, self.ends_at) };
         match repeats.next(now_ns.max(self.starts_at)) {
@@ -127,8 +128,8 @@ impl Silence {
         serde_json::to_vec(&texts).map_or(0, |json| json.len() as u64)
     }
 
-    /// The silence that is stored for this request, if `known` is the one with its identity. A change of more than the end makes
-    /// another silence with `new_id`, unless it repeats; `known` must be ended then.
+    /// Returns the silence to store for this request. `known` is the existing silence with the same id. Changing more than the
+    /// end creates a new silence with `new_id`, and the caller must then expire `known`. A repeating silence is changed in place.
     ///
     /// # Errors
     /// [`base::ErrorKind::Missing`] for an unknown identity, [`base::ErrorKind::Invalid`] for invalid times.

@@ -109,7 +109,8 @@ async fn connect_and_send(firewall: &Firewall, server: &MailServer, mail: &Mail)
         }
         answer => drop(answer?),
     }
-    // Many servers have a certificate that nobody knows. Encryption that nobody asks for must not keep mails back.
+    // Many mail servers have a certificate that no known CA has signed. If the settings do not ask for TLS, such a certificate
+    // must not prevent delivery.
     let is_optional = !server.requires_tls && server.tls == TlsClientConfig::default();
     let tls = TlsClientConfig {
         insecure_skip_verify: is_optional || server.tls.insecure_skip_verify,
@@ -287,7 +288,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
                 answer => drop(answer?),
             }
         }
-        // Somebody who has left must not keep the mail from all others.
+        // One rejected address, such as that of a former colleague, must not prevent delivery to the other recipients.
         if refusals.len() == mail.to.len()
             && let Some((_, error)) = refusals.pop()
         {

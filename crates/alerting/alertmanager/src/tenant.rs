@@ -216,7 +216,8 @@ impl Alertmanager {
         Self::start_with(tenant, environment, fallback, false, Arc::default(), Box::new(Vec::new))
     }
 
-    /// The same. With `has_fragments`, notifications wait for the first call of [`Alertmanager::set_fragments`].
+    /// Starts the Alertmanager of `tenant`. With `has_fragments`, notifications wait for the first call of
+    /// [`Alertmanager::set_fragments`].
     pub(crate) fn start_with(
         tenant: Tenant,
         environment: Arc<Environment>,
@@ -272,7 +273,8 @@ impl Alertmanager {
         self.shared.state.try_lock().is_some_and(|state| state.has_whole_log && !state.has_alerts())
     }
 
-    /// The same, but also while it reads its state. One that is busy does not count as empty, so that the caller never waits.
+    /// Whether there are no alerts in memory, even if the state is still being read. Returns `false` if the state is locked, so
+    /// that the caller never waits.
     pub(crate) fn is_empty(&self) -> bool {
         self.shared.state.try_lock().is_some_and(|state| !state.has_alerts())
     }

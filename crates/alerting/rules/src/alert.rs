@@ -86,7 +86,7 @@ pub struct Alert {
     /// Source of its texts; `None` if they do not come from rows.
     #[serde(skip)]
     pub(crate) reading: Option<Arc<Reading>>,
-    /// Whether that reading has missed a delete request, and the evidence was dropped for it.
+    /// Whether a delete request arrived after `reading` began, so that the evidence was dropped.
     #[serde(skip)]
     is_outdated: bool,
     /// Service that fails, if the alert says so.
@@ -209,8 +209,9 @@ pub struct AlertTracker {
 }
 
 impl AlertTracker {
-    /// Takes over the alerts from before the start. The `pending` ones go on when the expression holds for the same labels
-    /// again; the `firing` ones go on at once, without it until `confirm_until_ns`.
+    /// Restores the alerts from before the process started. The `pending` ones resume when the expression holds for the same
+    /// labels again. The `firing` ones resume at once, and keep firing until `confirm_until_ns` even if the expression does not
+    /// hold.
     pub fn restore(
         &mut self,
         pending: BTreeMap<Labels, PendingBefore>,
@@ -225,8 +226,8 @@ impl AlertTracker {
         (self.pending_before, self.resumed) = (pending, BTreeMap::new());
     }
 
-    /// Lets an alert go on as it was `before` the start, if it has been pending since the first evaluation here, at `first_ns`.
-    /// `fired_ns` is set if it was firing then.
+    /// Restores the state that an alert had `before` the process started, if it has been pending since the first evaluation in
+    /// this process, at `first_ns`. `fired_ns` is set if the alert was firing before the start.
     pub(crate) fn restore_late(
         &mut self,
         labels: &Labels,
@@ -292,8 +293,8 @@ impl AlertTracker {
         self.update_with(ts_ns, timing, found, |alert| alert.expression_ended(ts_ns, timing))
     }
 
-    /// The same for a part of the results. The alerts that were not `found` stay frozen until the evaluation at `next_ns`,
-    /// except those whose labels show that they are `known` to have ended.
+    /// Updates the alerts from partial results. The alerts that were not `found` stay frozen until the evaluation at `next_ns`,
+    /// unless `known` says that their labels show that they have ended.
     pub(crate) fn update_partly(
         &mut self,
         ts_ns: i64,
@@ -354,9 +355,9 @@ impl AlertTracker {
         Ok(self.active().count())
     }
 
-    /// Moves the beginning of a pending alert back to `active_ns`, if the alert was first seen at `first_seen_ns` or before.
-    /// That is the missed evaluation from which on the expression held. If it held at the first missed one, the alert began
-    /// where it had begun before the start.
+    /// Moves the start of a pending alert back to `active_ns`, if the alert was first seen at or before `first_seen_ns`.
+    /// `active_ns` is the missed evaluation since which the expression has held. If that is the first missed evaluation, the
+    /// alert gets the start that it had before the process started.
     pub fn extend_back(&mut self, labels: &Labels, first_seen_ns: i64, active_ns: i64) {
         let before = self.resumed.get(labels).filter(|before| active_ns <= before.missed_ns);
         let active_ns = before.map_or(active_ns, |before| before.active_ns);
@@ -373,7 +374,8 @@ impl AlertTracker {
         self.alerts.values().map(|alert| alert.bytes() + extra_bytes).sum()
     }
 
-    /// The same for the alerts that stay although the expression has ended: resolved ones, and those of `keep_firing_for`.
+    /// Memory of the alerts that are kept although the expression no longer holds, each with `extra_bytes` more: resolved alerts,
+    /// and alerts that fire because of `keep_firing_for`.
     pub(crate) fn ended_bytes(&self, extra_bytes: usize) -> usize {
         let has_ended = |alert: &&Alert| alert.resolved_ns.or(alert.keep_firing_since_ns).is_some();
         self.alerts.values().filter(has_ended).map(|alert| alert.bytes() + extra_bytes).sum()

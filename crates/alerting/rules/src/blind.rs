@@ -251,7 +251,8 @@ async fn examine(selector: &Selector, proof: Proof, last_ns: i64, check: Check<'
     Ok(Verdict::Blind(BlindSelector { selector, since_ns: last_ns, summary }))
 }
 
-/// Whether `alert` was active shortly before `last_ns`. Then the matches were the problem, and it has ended.
+/// Whether `alert` was active shortly before `last_ns`. If so, the matches were the problem that the alert reported, and the
+/// silence means that the problem has ended.
 async fn was_alerting(reader: Reader<'_>, alert: &str, last_ns: i64) -> Result<bool> {
     if alert.is_empty() {
         return Ok(false);

@@ -104,7 +104,7 @@ pub struct Environment {
 pub struct GroupEvaluator {
     /// Its engines apply the policy of the group.
     environment: Arc<Environment>,
-    /// The same without the policy, only for the metrics that hold the state of rules.
+    /// The environment without the group's policy. It is used only for the metrics that hold the state of rules.
     unrestricted: Arc<Environment>,
     group: Arc<Group>,
     share: Arc<TenantShare>,
@@ -150,7 +150,7 @@ struct RuleState {
     gap: Option<Gap>,
     /// Time of the first evaluation that succeeded in this process.
     first_ns: Option<i64>,
-    /// Number of results of the newest one.
+    /// Number of results of the newest successful evaluation.
     result_count: Option<usize>,
     /// Time until which receivers may know firing alerts of the rule that this process does not.
     unsure_until_ns: i64,
@@ -464,7 +464,7 @@ impl GroupEvaluator {
         let data_ns = self.data_ns(ts_ns);
         let (engines, mut silence) = (self.environment.engines.recording(), None);
         let samples = match rule.expression.new_error_matchers() {
-            // So its series end, and its alerts are resolved.
+            // An empty result ends the rule's series and resolves its alerts.
             _ if rule.is_paused || !self.is_enabled(rule) => Vec::new(),
             Some(matchers) => Box::pin(self.new_errors(at, matchers, data_ns)).await?,
             None => {
@@ -581,7 +581,7 @@ impl GroupEvaluator {
     ) -> Result<(Vec<ResultSample>, Option<String>)> {
         let Some(state) = self.rules.get_mut(at) else { return Ok(Default::default()) };
         let is_partial = silence.is_some();
-        // They are held already. New alerts come on top of them.
+        // The alerts that stay are already in memory. New alerts are counted in addition to them.
         let (kept, kept_bytes) = match is_partial {
             true => (state.alerts.active().count(), state.alerts.bytes(rule.link_bytes())),
             false if samples.is_empty() => (0, state.alerts.ended_bytes(rule.link_bytes())),

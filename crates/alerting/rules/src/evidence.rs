@@ -56,7 +56,7 @@ impl Question {
 
     /// The `labels` of an alert of `rule` that come from the result of its expression.
     pub(crate) fn result_labels(rule: &ParsedRule, labels: &Labels) -> Labels {
-        // The rule or its policy has set the others, so rows need not have them.
+        // The other labels were set by the rule or its policy, so the rows need not have them.
         let is_fixed = |name: &str| rule.provenance.policy.fixed_labels().any(|(fixed, _)| fixed == name);
         let is_result = |(name, _): &(&str, &str)| {
             *name != ALERT_NAME && !rule.definition.labels.contains_key(*name) && !is_fixed(name)

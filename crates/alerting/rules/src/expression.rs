@@ -121,7 +121,8 @@ impl Expression {
         self.any_named_selector(&mut |_, matchers| matchers.iter().all(allows))
     }
 
-    /// Whether `condition` holds for a selector with a matcher of the metric's name. It gets that matcher, and all of the selector.
+    /// Whether `condition` holds for any selector that has a matcher for the metric name. It receives that matcher and all
+    /// matchers of the selector.
     pub(crate) fn any_named_selector(&self, condition: &mut dyn FnMut(&Matcher, &[Matcher]) -> bool) -> bool {
         let Syntax::PromQl(expr) = &self.syntax else { return false };
         !all_selectors(expr, &mut |selector: &Selector| {

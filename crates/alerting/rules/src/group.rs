@@ -213,7 +213,8 @@ impl Group {
         policy.may_access(&self.definition.policy())
     }
 
-    /// Labels of a series or alert about the group itself. They get the labels of the owner's policy if the group tells their values.
+    /// Returns the labels of a series or alert about the group itself. The labels that the owner's policy tests are added if the
+    /// group defines their values.
     pub(crate) fn own_labels(&self, labels: Labels) -> Labels {
         let Some(policy) = self.definition.owner.as_ref().map(|owner| &owner.policy) else { return labels };
         let mut all = LabelsBuilder::from(labels.as_ref());

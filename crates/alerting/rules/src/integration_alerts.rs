@@ -111,7 +111,7 @@ impl<'a> ExistingRules<'a> {
             rule.alert == alert.name && **key == group_key(&key.tenant, integration, self.policy)
         };
         if let Some(&(_, rule)) = self.of_integrations.iter().find(is_own) {
-            // An edited expression is the user's own, which a new threshold must not overwrite.
+            // The user has edited the expression, so a new threshold must not overwrite it.
             return if alert.has_expression(&rule.expr) {
                 AlertState::Enabled(rule)
             } else {

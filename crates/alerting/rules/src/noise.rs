@@ -27,11 +27,11 @@ pub struct RuleNoise {
     pub name: String,
     /// Alerts that began to fire.
     pub alerts: u64,
-    /// Alerts among them that ended alone within [`SHORT_NS`].
+    /// Number of these alerts that were resolved within [`SHORT_NS`].
     pub short: u64,
     /// Time for which they were firing altogether, as far as it is known.
     pub firing_ns: i64,
-    /// Time until the end of the range of the alerts whose end is not in the history.
+    /// Total firing time, up to the end of the range, of the alerts whose resolution is not in the history.
     pub open_ns: i64,
     /// Beginning of the last one.
     pub last_ns: i64,

@@ -218,7 +218,7 @@ impl TargetGroup {
         }
     }
 
-    /// Starts the delivery to new addresses. If `is_complete`, others are gone.
+    /// Starts the delivery to new addresses. If `is_complete`, also removes the targets that are not in `urls`.
     fn set_targets(&self, urls: BTreeSet<TargetUrl>, is_complete: bool) {
         let mut targets = self.targets.lock();
         let before = targets.len();

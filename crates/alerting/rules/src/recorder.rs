@@ -26,7 +26,8 @@ const SAMPLE_BYTES: usize = 48;
 const PATIENCE_MIN: Duration = Duration::from_secs(2);
 const PATIENCE_MAX: Duration = Duration::from_secs(5);
 
-/// The same time after a failure, so that a store that is down does not slow down each evaluation.
+/// Time for which an evaluation waits for a write after a failure. It is short, so that a store that is down does not slow down
+/// each evaluation.
 const RETRY_PATIENCE: Duration = Duration::from_millis(100);
 
 /// Collects samples of one tenant and writes them together: each write waits for the disk.

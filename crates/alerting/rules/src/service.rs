@@ -137,9 +137,9 @@ impl Findings {
         let is_usual =
             |message: &Message| message.before.is_some_and(|before| message.share < GROWTH_MIN * before);
         Self {
-            // A usual error would lead away from the service that is the cause.
+            // If another service is the cause, an error that this service always has would distract from it.
             message: self.message.filter(|message| because_of.is_empty() || !is_usual(message)),
-            // The diagnosis has its figure for another time, and two of them would contradict each other.
+            // The diagnosis quotes a failed share for a different time range, and two figures would contradict each other.
             failed_share: failed_share.filter(|_| !diagnosis.has_failed_share(service)),
             because_of,
             diagnosis: diagnosis.sentence(service),

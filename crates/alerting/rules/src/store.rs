@@ -166,7 +166,7 @@ impl RuleStore {
         })
     }
 
-    /// Lets a request that has stored nothing leave no trace of its tenant. The map and the caller have the only pointers then.
+    /// Removes the tenant's entry after a request that has stored nothing, if only the map and the caller still refer to it.
     fn close_if_unused(&self, rules: &Arc<TenantRules>) {
         let mut tenants = self.tenants.lock();
         if rules.version.load(Ordering::Relaxed) == 0 && Arc::strong_count(rules) == 2 {
@@ -391,7 +391,7 @@ impl RuleStore {
         }
     }
 
-    /// Gives `new` to the ruler, unless `known` is the same and goes on undisturbed. Returns the one that is evaluated.
+    /// Passes `new` to the ruler, unless `known` has the same record and can keep running. Returns the group that is evaluated.
     fn start(&self, known: Option<Arc<StoredGroup>>, new: Arc<StoredGroup>) -> Arc<StoredGroup> {
         known.filter(|known| known.record == new.record).unwrap_or_else(|| {
             self.ruler.set_group(new.group.clone());

@@ -26,7 +26,8 @@ impl Announcement {
         Self::deserialize(value).ok()
     }
 
-    /// The field for the record of this node. A large announcement names less and includes more data.
+    /// Encodes the announcement as a field of this node's member record. If it is too large, the feeds are widened: they name
+    /// fewer tenants and label values, and so cover more data.
     pub fn encode(mut self) -> Value {
         for count_max in COUNTS_MAX {
             self.all_sources().for_each(|source| source.feed.widen(count_max));

@@ -18,7 +18,8 @@ pub struct Feed {
     pub labels: LabelValues,
 }
 
-/// Labels that all of some streams have, each with all its values among them. The default includes every stream.
+/// Describes a set of streams by the labels that all of them have, each with all the values that occur. The default includes
+/// every stream.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LabelValues(BTreeMap<String, BTreeSet<String>>);
 

@@ -14,8 +14,8 @@ const BEFORE_START_NS: i64 = HOUR_NS;
 /// Time after which an orphaned source counts as removed on purpose.
 const ORPHAN_EXPIRY_NS: i64 = 24 * HOUR_NS;
 
-/// The same if its node has left in order and another node has a source of that name, as after a rollout. It is longer than a
-/// restart, and shorter than the time after which frozen rules raise an alert.
+/// Time after which an orphaned source counts as removed if its node has shut down cleanly and another node has a source of that
+/// name, as after a rollout. It is longer than a restart, and shorter than the time after which frozen rules raise an alert.
 const REPLACED_EXPIRY_NS: i64 = 2 * MINUTE_NS;
 
 /// A source that stops again within this time continues its earlier stop.
@@ -85,7 +85,8 @@ impl Tracker {
         orphans.retain(|stop| {
             let is_back =
                 (is_active && stop.node == self.own_name) || active().any(|peer| peer.name == stop.node);
-            // The roles of every release show whether it is a distributor.
+            // A peer with unknown sources may have taken this source over. Distributors are excepted, because every release
+            // announces that role.
             let may_be_taken_over = has_unknown_sources && stop.source.kind != SourceKind::Distributor;
             let is_replaced = stop.has_left && running.iter().any(|other| other.is_same(&stop.source));
             let expiry_ns = if is_replaced { REPLACED_EXPIRY_NS } else { ORPHAN_EXPIRY_NS };

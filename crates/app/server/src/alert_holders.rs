@@ -43,7 +43,8 @@ impl Holder for RuleAlerts {
             if let Some(notifier) = &self.rules.notifier {
                 notifier.forget_tenant(tenant);
             }
-            // Holders run side by side, so the last evaluation may have sent alerts after the Alertmanager forgot the others.
+            // The holders run concurrently, so the last evaluation may have sent alerts after the Alertmanager's own holder
+            // removed the tenant.
             if let Some(alertmanager) = &self.alertmanager {
                 alertmanager.forget_tenant(tenant);
             }

@@ -68,7 +68,8 @@ pub fn start(
     }
     owners.serve(&service);
     if config.has_default_tenant() {
-        // Its receivers may know of alerts that no rule reports after this start.
+        // Start the default tenant's Alertmanager now: its receivers may have been notified of alerts that no rule reports after
+        // this start.
         service.for_tenant(&Tenant::single());
     }
     let (followed, swept) = (service.clone(), service.clone());
@@ -189,8 +190,8 @@ impl AlertSink for AlertDistributor {
         );
     }
 
-    /// The built-in Alertmanager gets all alerts, so it also tells what those outside have. The copies tell it if the
-    /// process with that Alertmanager was lost.
+    /// Keeps the alerts of `rules` firing. The built-in Alertmanager gets all alerts, so it also knows which alerts the external
+    /// Alertmanagers have. If the process that ran it was lost, the copies on the rulers provide these alerts.
     fn prolong(&self, tenant: &Tenant, rules: Vec<AlertSource>) {
         if let (Some(copies), Some(notifier)) = (self.owners.copies(), self.notifier.clone()) {
             let (tenant, rules) = (tenant.clone(), rules.clone());

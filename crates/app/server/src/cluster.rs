@@ -98,7 +98,7 @@ pub struct ClusterNode {
     /// Disks that may have rows in no block.
     disks: Arc<DiskList>,
     own_disk: Arc<OwnDisk>,
-    /// Running node whose disk has the id of the own one.
+    /// Name of a running node whose disk has the same id as this node's disk, as after cloning a volume.
     original: Option<Arc<str>>,
     /// Folder of the write-ahead logs.
     wal_directory: PathBuf,
@@ -185,7 +185,7 @@ impl ClusterNode {
             members,
             clock: bucket.clock().clone(),
             metrics: MemberMetrics::new(registry),
-            // Nobody takes copies, also if the bucket lists disks of earlier or other servers.
+            // No other node takes copies, even if the bucket lists disks of earlier or other servers.
             copies: 1,
             readiness: Readiness::default(),
             network: None,
@@ -240,7 +240,7 @@ impl ClusterNode {
         let stopped = async { drop(stopped.await) };
         let server = task::spawn("cluster_server", server.run(services.clone(), stopped));
         gossip.join().await?;
-        // Joining refuses an empty directory, so that the node takes no work that others can do.
+        // A joining node rejects an empty bucket directory, so that it does not take over work that the other nodes can do.
         bucket.guard_mount(config);
         let original = ask_witnesses(&*client, &members).await;
         let node = Self::new(config, bucket, registry, members, client.clone());
@@ -268,8 +268,8 @@ impl ClusterNode {
         }
     }
 
-    /// Joins `stores` with those of all other nodes. Returns their interfaces for clients, and what keeps rows safe when nodes leave.
-    /// A process without a cluster uses its stores directly.
+    /// Connects `stores` with the stores of all other nodes. Returns their interfaces for clients, and the handoff, which keeps
+    /// rows safe when nodes leave. A process without a cluster uses its stores directly.
     pub fn connect(
         &self,
         stores: &Stores,
@@ -465,8 +465,8 @@ impl ClusterNode {
         }
     }
 
-    /// Waits until this node can serve clients. One with rows also waits until the cluster is healthy, so that whoever replaces nodes
-    /// one after the other waits for each. If no other one serves, it does not wait.
+    /// Waits until this node can serve clients. An ingester also waits until the cluster is healthy, so that a rolling update
+    /// waits for each node. That wait is skipped if no other ingester serves clients.
     async fn wait_for_others(&self, handoff: &Handoff) {
         self.wait_for_ingester().await;
         if !self.members.own().roles.contains(&Role::Ingester) {
@@ -597,7 +597,7 @@ async fn find_missing(disks: &DiskList, members: &Members) {
     }
 }
 
-/// The same for a server without a cluster, whose missing disks are all lost.
+/// Finds the disks with unflushed rows for a server without a cluster, where every missing disk counts as lost.
 async fn find_lost(disks: &DiskList, members: &Members) {
     find_missing(disks, members).await;
     if let Err(error) = disks.forget_oldest(members).await {

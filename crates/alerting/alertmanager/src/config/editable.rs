@@ -20,14 +20,15 @@ pub struct EditableText {
 }
 
 impl EditableText {
-    /// Hides the secrets in `text`, which must be a valid configuration. Comments can have secrets of any form, so only those who may see these
-    /// get them: without `keeps_comments` they are left out.
+    /// Replaces the secrets in `text`, which must be a valid configuration, with placeholders. Comments can contain secrets in
+    /// any form, so they are removed unless `keeps_comments` is set, which is only for clients that may see secrets.
     pub fn new(text: &str, keeps_comments: bool) -> Self {
-        // A value that a merge key brings and another key overrides has no type, so it is only safe to leave it out.
+        // A value that comes from a YAML merge key and is then overridden is never deserialized. Its type cannot show whether it
+        // is a secret, so it must be left out.
         let editable = (keeps_comments || !text.contains("<<")).then(|| Self::in_place(text, keeps_comments));
         let editable = editable.flatten().filter(|editable| editable.stands_for(text));
         editable.unwrap_or_else(|| {
-            // The same document in the usual form, of which every place is known.
+            // Serialize the document again in a normal form, in which the position of every value can be found.
             let document = yaml::parse_inferring_types(text).unwrap_or_default();
             let text = yaml::to_string(&document).unwrap_or_default();
             Self::in_place(&text, false).filter(|editable| editable.stands_for(&text)).unwrap_or_default()
@@ -63,7 +64,7 @@ impl EditableText {
         Some(editable)
     }
 
-    /// Whether this is the document `text`, and no secret of it can be read.
+    /// Whether restoring the secrets gives the same YAML document as `text`, and every secret has been replaced by a placeholder.
     fn stands_for(&self, text: &str) -> bool {
         let document = |text: &str| yaml::parse_inferring_types(text).ok();
         let is_same = self.restore(&self.text).is_ok_and(|restored| document(&restored) == document(text));
@@ -110,7 +111,7 @@ fn written(scalar: &str) -> Option<String> {
     if !scalar.contains('\n') {
         return Some(scalar.to_owned());
     }
-    // Its lines have the indentation of their place.
+    // The lines of a multi-line scalar are indented for its original position, so it is rewritten as a quoted string.
     let value = yaml::parse_inferring_types(&format!("{scalar}\n")).ok()?;
     value.is_string().then(|| value.to_string())
 }
@@ -142,7 +143,7 @@ fn secret_in_comment(text: &str, comment: &Range<usize>) -> Option<Range<usize>>
     let written = &text[comment.clone()];
     let (before, value) = written.split_once(": ")?;
     let key = before.rsplit(|c: char| !c.is_ascii_alphanumeric() && c != '_').next()?;
-    // A comment has no types, so its key must do.
+    // A comment has no types, so the name of the key decides whether the value is a secret.
     let is_hidden = !value.trim().is_empty() && (key.ends_with("url") || base::masked::is_secret(key));
     is_hidden.then(|| comment.end - value.len()..comment.end)
 }

@@ -152,7 +152,8 @@ pub fn list_texts(value: Option<&Value<'_>>) -> Vec<String> {
     match value.map(Value::underlying) {
         Some(Value::List(items)) => {
             let texts = items.iter().map_while(|item| {
-                // Templates can make lists that have a long value often. What uses the texts rejects so many.
+                // A template can build a list that repeats a long value many times. Stop just beyond the size limit, so that the
+                // caller still rejects the result.
                 let text = (bytes <= TEXT_BYTES_MAX).then(|| item.to_text())?;
                 bytes += text.len();
                 Some(text)

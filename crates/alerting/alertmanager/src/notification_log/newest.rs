@@ -74,7 +74,7 @@ struct Entry {
     /// Since when each of `firing` has fired without a break, in an entry with a [`ringing_key`].
     since_ns: Box<[i64]>,
     memory: Memory,
-    /// Whether it is from an incomplete log, so that there may be a newer one.
+    /// Whether the entry comes from an incomplete read of the log, so that a newer entry may exist.
     is_doubtful: bool,
     /// The firing alerts, from the reading of the log until [`NotificationLog::take_firing_alerts`].
     restored: Option<Box<(NotificationKey, Vec<KnownAlert>)>>,
@@ -130,7 +130,8 @@ pub struct NotificationLog {
     erased: BTreeMap<Key, i64>,
     bytes: u64,
     allowance_bytes: u64,
-    /// Entries with firing alerts that were forgotten, or restored without their alerts, since the last look.
+    /// Number of entries with firing alerts that were evicted, or restored without their alerts, since the last call of
+    /// `take_losses`.
     losses: u64,
     charge: Charge,
 }
@@ -166,7 +167,8 @@ impl NotificationLog {
         if !is_subset(&next.firing, &last.firing) {
             return Some(if last.firing.is_empty() { Reason::First } else { Reason::NewAlerts });
         }
-        // Also if the receiver gets no resolved alerts, so that the log has no alerts that have ended.
+        // This applies even if the receiver does not want resolved alerts, so that the log stops listing the ended alerts as
+        // firing.
         if next.firing.is_empty() {
             return (!last.firing.is_empty()).then_some(Reason::AllResolved);
         }
@@ -258,9 +260,9 @@ impl NotificationLog {
         told
     }
 
-    /// Notes that exactly `alerts` fire unsuppressed in `group` at `now_ns`, whether or not messages arrive.
-    /// Returns the time since which each alert does. That is later than its start if it was silenced,
-    /// inhibited or muted. Also returns an entry for the stored log if these alerts have changed.
+    /// Records that exactly `alerts` fire unsuppressed in `group` at `now_ns`, whether or not notifications are delivered.
+    /// Returns for each alert the time since which it has fired unsuppressed, which is later than its start if it was silenced,
+    /// inhibited or muted. Also returns an entry for the stored log if the set of alerts has changed.
     pub fn ring(
         &mut self,
         group: &GroupId,
@@ -340,7 +342,7 @@ impl NotificationLog {
         self.put(key_of(&notification.key), Entry::of(sent_ns, &mut notification));
     }
 
-    /// The same for a notification from the stored log. Its alerts are kept if there is memory for them.
+    /// Remembers a notification that was read from the stored log. Its alerts are kept if there is memory for them.
     pub(super) fn restore(&mut self, sent_ns: i64, mut notification: Notification) {
         let (key, mut entry) = (erased::original_key(&notification), Entry::of(sent_ns, &mut notification));
         let receiver =

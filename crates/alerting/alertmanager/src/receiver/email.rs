@@ -68,7 +68,7 @@ pub enum ThreadDates {
 }
 
 impl Receiver for EmailConfig {
-    /// That of the headers and the text. The HTML part asks for its own.
+    /// Returns the markup of the headers and the text part. The HTML part is formatted with its own markup.
     fn markup(&self) -> Markup {
         Markup::Plain
     }

@@ -128,7 +128,8 @@ impl JiraConfig {
         Ok(request(Method::POST, url, &json!({"jql": query, "fields": ["status"], "maxResults": 2})))
     }
 
-    /// The fields of the issue. Without `is_new` those that must not be changed are left out.
+    /// Builds the fields of the issue. For an existing issue (`is_new` is false), the fields that must not be updated are left
+    /// out.
     fn issue(&self, format: &Formatter<'_>, is_new: bool) -> Result<Value> {
         let mut fields = Map::new();
         for (name, value) in &self.fields {
@@ -176,7 +177,7 @@ impl JiraConfig {
         }))
     }
 
-    /// Moves the issue to another status where the settings name a way.
+    /// Reopens or resolves the issue, if the settings name a transition for that change.
     async fn change_status(&self, issue: &Issue, is_firing: bool, client: &HttpClient) -> Result<()> {
         let name = if is_firing { &self.reopen_transition } else { &self.resolve_transition };
         if name.is_empty() || issue.is_done != is_firing {

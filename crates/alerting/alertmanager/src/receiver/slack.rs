@@ -69,7 +69,7 @@ pub struct SlackField {
     pub short: Option<bool>,
 }
 
-/// Formats the fields of an attachment. `is_short` holds for those that do not say it.
+/// Formats the fields of an attachment. `is_short` is the default for fields that do not set `short`.
 pub fn fields(fields: &[SlackField], is_short: bool, format: &Formatter<'_>) -> Result<Vec<Value>> {
     let field = |field: &SlackField| {
         Ok(json!({

@@ -63,7 +63,7 @@ impl Receiver for TelegramConfig {
             "HTML" => (fitting_html(text), "HTML"),
             mode => {
                 let fits = text.chars().nth(TEXT_CHARS_MAX).is_none();
-                // Telegram rejects markup without its end, so a shortened text is sent as it stands there.
+                // Telegram rejects unclosed markup, so a truncated text is sent without a parse mode.
                 (truncated(text, TEXT_CHARS_MAX), if fits { mode } else { "" })
             }
         };

@@ -41,7 +41,8 @@ impl<'a> Formatter<'a> {
     pub fn text(&self, template: &str) -> Result<String> {
         let format = |message: &Message| self.templates.format(template, message, self.markup);
         let text = if self.message.alerts.len() > FEW_ALERTS && template.contains("{{") {
-            // A text about all alerts can be too long for a template. Some of them are better than no notification.
+            // With all alerts, the output can exceed the limits of a template. Listing only the first alerts is better than
+            // sending no notification.
             beside_requests(|| {
                 format(self.message).or_else(|_| format(&self.message.first_alerts(FEW_ALERTS)))
             })

@@ -124,7 +124,8 @@ impl Receiver for WechatConfig {
             let mut answer = Receipt::default();
             for mut request in self.requests(format)? {
                 request.url.push_str(&url_encode(&self.token(format, client).await?));
-                // An old token is replaced, and shows only in the answer.
+                // Only the response shows that a token has expired. That is no permanent failure: the token is discarded below,
+                // and a retry gets a new one.
                 let find_failure = |status, answer: &str| {
                     if TOKEN_CODES.contains(&code(answer)) { None } else { find_failure(status, answer) }
                 };

@@ -18,7 +18,7 @@ const PART_BYTES: u64 = 96;
 /// Key of the silences that require no particular value.
 const ANY_LABELS: u64 = 0;
 
-/// Silences under one key up to which keys are compared.
+/// Maximum number of silences that are counted under one key when the least shared key is chosen.
 const CROWD: usize = 8;
 
 fn key(name: &str, value: &[u8]) -> u64 {
@@ -58,7 +58,7 @@ impl CompiledSilence {
         Ok(Self { silence: Arc::new(silence), conditions: conditions.into(), memory_bytes: bytes })
     }
 
-    /// The same for `silence`, which differs only in its identity and its times.
+    /// Reuses the compiled matchers for `silence`, which must differ only in its id and its times.
     pub fn with(&self, silence: Silence) -> Self {
         Self { silence: Arc::new(silence), ..self.clone() }
     }
@@ -67,7 +67,7 @@ impl CompiledSilence {
         self.memory_bytes
     }
 
-    /// Checks that it does not silence all alerts without its labels.
+    /// Rejects a silence whose matchers all match the empty string, since it would silence every alert that lacks its labels.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`].

@@ -34,7 +34,7 @@ pub struct Repetition {
     config: RepetitionConfig,
     /// Days from 0 for Sunday.
     weekdays: Vec<RangeInclusive<i32>>,
-    /// Minutes after the beginning of the day. The end can be on the next one.
+    /// Start and end in minutes after midnight. The end can be on the next day.
     minutes: (i32, i32),
     zone: TimeZone,
 }
@@ -69,7 +69,7 @@ impl Repetition {
     /// ends before.
     pub fn next(&self, now_ns: i64) -> Option<(i64, i64)> {
         let now = Timestamp::from_nanosecond(now_ns.into()).ok()?.to_zoned(self.zone.clone());
-        // The one that began yesterday can go on, and each weekday comes within seven days.
+        // Yesterday's occurrence may still be in force, and every weekday occurs within the next seven days.
         let days = (-1..=7).filter_map(|days| now.date().checked_add(Span::new().days(days)).ok());
         days.filter(|day| self.begins_on(*day)).find_map(|day| {
             let (start_ns, end_ns) = (self.time_ns(day, self.minutes.0)?, self.time_ns(day, self.minutes.1)?);

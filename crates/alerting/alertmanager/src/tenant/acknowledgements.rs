@@ -142,7 +142,8 @@ impl State {
         self.acknowledgements.of(alert).next_back()
     }
 
-    /// Whether `alert` has begun again after `sent_ns`, and has thereby lost an acknowledgement. Whoever gave it must learn of that.
+    /// Whether `alert` has started again after `sent_ns`, so that its earlier acknowledgement no longer applies. The person who
+    /// acknowledged it must be notified.
     pub(super) fn has_lost_acknowledgement(&self, alert: &Alert, sent_ns: i64, now_ns: i64) -> bool {
         let is_new = sent_ns < alert.starts_ns && alert.starts_ns <= now_ns && !alert.is_resolved(now_ns);
         is_new && self.acknowledgement(alert).is_none() && {

@@ -27,7 +27,8 @@ const PROBLEMS_MAX: usize = 3;
 /// Least time between two entries about rejected alerts in the history.
 const REFUSAL_ENTRY_INTERVAL_NS: i64 = MINUTE_NS;
 
-/// The groups of a changed configuration have the alerts up to these labels.
+/// Progress of rebuilding the groups after a change of the configuration. The alerts up to the labels in `last` are already in
+/// their new groups.
 #[derive(Debug, Default)]
 pub(super) struct Regrouping {
     last: Option<Labels>,
@@ -100,7 +101,8 @@ impl Alertmanager {
         let arrival = Arc::new(shared.erasures.begin_reading(&shared.tenant, Vec::new(), now_ns));
         let complete = |alert: PostedAlert| {
             let alert = alert.complete(now_ns, timeout_ns);
-            // A sender confirms an alert by reporting it as firing. Its end repeats the old texts.
+            // Only a firing message confirms the texts of an alert after a delete request. A resolved message repeats the old
+            // texts.
             let reading =
                 alert.reading.clone().or_else(|| (!alert.is_resolved(now_ns)).then(|| arrival.clone()));
             Alert { reading, ..alert }
@@ -171,7 +173,7 @@ impl AlertmanagerState {
                 let labels = alert.labels.clone();
                 let taken = match state.alerts.get(&labels).cloned() {
                     None => state.admit(alert, &limits, now_ns, true),
-                    // It may have left its groups without a notification, while the log was not known.
+                    // The resolved alert may have left its groups without a notification, because the log had not been read yet.
                     Some(ended) if ended.is_resolved(now_ns) => {
                         let setup = state.setup().clone();
                         state.dispatcher.insert(&setup.config.route, &ended, now_ns)
@@ -215,7 +217,8 @@ impl State {
         let stored = self.store_or_make_room(&alert, limits, now_ns);
         if stored.is_err() {
             let Some(older) = &older else { return stored };
-            // Only the longer texts are rejected. Otherwise the alert would end by its timeout, or its end would be lost.
+            // Reject only the larger texts, and still store the new times. Otherwise the alert would time out, or its end would
+            // be lost.
             let Alert { starts_ns, ends_ns, updated_ns, has_timeout, .. } = *alert;
             alert = Arc::new(if displaces {
                 Alert { annotations: Labels::default(), generator_url: String::new(), ..Alert::clone(&alert) }
@@ -281,8 +284,8 @@ impl State {
         }
     }
 
-    /// Removes an alert other than `kept` that has ended, and that its receivers know as ended or have not taken for a long time.
-    /// Returns whether there was one.
+    /// Removes one ended alert other than `kept`: one whose receivers were notified of the end, or could not be notified for a
+    /// long time. Returns whether an alert was removed.
     fn evict_ended(&mut self, kept: &Labels, now_ns: i64) -> bool {
         let root = &self.setup().config.route;
         let is_notified =

@@ -25,10 +25,12 @@ const NEAR_NS: i64 = HOUR_NS;
 /// Alerts of one service among which a cause is searched.
 const ALERTS_OF_SERVICE_MAX: usize = 50;
 
-/// Services of one name among which a cause is searched, besides the one with exactly its place.
+/// Maximum number of services with the same name that are searched for a cause, in addition to the service whose place matches
+/// exactly.
 const NAMESAKES_MAX: usize = 20;
 
-/// Alerts about failures up to which causes are searched, for one receiver and for all. If there are more, all ring.
+/// Maximum number of alerts about failures that are searched for causes, for one receiver and for all receivers. If there are
+/// more, no alert is held back.
 const ALERTS_MAX: usize = 5000;
 const ALERTS_OF_TENANT_MAX: usize = 50_000;
 
@@ -133,7 +135,7 @@ impl AllWaiting {
 }
 
 impl State {
-    /// Entries of the history for those of `held` in `group` that it does not have yet.
+    /// Returns history entries for the `held` alerts of `group` that the history has not recorded as held yet.
     pub(super) fn new_held(
         &mut self,
         group: &GroupId,
@@ -239,7 +241,7 @@ impl Waiting {
         waiting
     }
 
-    /// `alert` with an annotation about those that wait for it.
+    /// Returns `alert` with an annotation that lists the alerts which wait for it.
     fn with_affected(&self, alert: &Alert) -> Alert {
         let Some(affected) = self.affected(alert) else { return alert.clone() };
         let annotations = alert.annotations.iter().chain([(AFFECTED, affected.as_str())]);
@@ -282,7 +284,8 @@ impl Candidate<'_> {
         (Reverse(severity(&self.alert.labels)), self.alert.starts_ns, &self.alert.labels)
     }
 
-    /// Whether `other` can be the cause, or tells of the same service before.
+    /// Whether this alert may wait for `other`, which is either a possible cause or an alert about the same service that ranks
+    /// first.
     fn can_wait_for(&self, other: &Self, shared: &SharedNames<'_>) -> bool {
         let (own, cause) = (self.alert, other.alert);
         let is_near = cause.starts_ns >= own.starts_ns - NEAR_NS && cause.ends_ns >= own.starts_ns;

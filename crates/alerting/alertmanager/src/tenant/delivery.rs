@@ -168,8 +168,9 @@ impl AlertmanagerState {
         let bytes = alerts_bytes
             + message.route_labels.bytes().len()
             + (targets.len() + former.len()) * DELIVERY_BYTES;
-        // With room for its retries, a group no longer holds up the others of its receiver. Without, each integration still gets one
-        // attempt, so that one that is down keeps no message from the healthy ones and from the escalation.
+        // A group that gets memory for its retries no longer blocks the other groups of its receiver. Without that memory, each
+        // integration still gets one attempt, so that an integration that is down does not block the healthy ones or the
+        // escalation.
         let (_room, _flight, retry_time) = match self.delivery.admit(&group.id.receiver, bytes) {
             Ok(room) => {
                 drop(flight);
@@ -228,7 +229,7 @@ impl AlertmanagerState {
         if reason.is_some_and(|reason| reason != Reason::Repeated) {
             return reason;
         }
-        // The receiver knows all these alerts. It hears of them again only while one needs somebody.
+        // The receiver was already notified of all these alerts. It is notified again only while one of them is unacknowledged.
         let sent_ns = state.log.sent_ns(&entry.key)?;
         if message.alerts.iter().any(|alert| state.has_lost_acknowledgement(alert, sent_ns, message.now_ns)) {
             return Some(Reason::NewAlerts);

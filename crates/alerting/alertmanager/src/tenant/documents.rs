@@ -61,7 +61,8 @@ impl AlertmanagerState {
     async fn refresh(&self, versions: &BTreeMap<String, u64>) -> Result<()> {
         self.refresh_list(&OVERRIDES, versions).await?;
         self.refresh_list(&ACKNOWLEDGEMENTS, versions).await?;
-        // New routes send the alerts that have waited at once, so the silences come first. Damaged ones must not hold the routes back.
+        // New routes send the waiting alerts at once, so the silences are read first. Damaged silences must not keep the routes
+        // from being read.
         let mut silences = Ok(());
         for list in &SILENCES {
             silences = silences.and(self.refresh_list(list, versions).await);

@@ -4,7 +4,8 @@ use super::AlertmanagerState;
 use std::sync::Arc;
 
 impl AlertmanagerState {
-    /// Begins to tell receivers that the erased alerts have ended which are overdue at `now_ns`.
+    /// Resolves in the background the erased alerts that no sender has reported by `now_ns`, so that their receivers are
+    /// notified.
     pub(super) fn resolve_erased_alerts(self: &Arc<Self>, now_ns: i64) {
         let shared = self.clone();
         task::spawn_job("erased_alerts", async move {

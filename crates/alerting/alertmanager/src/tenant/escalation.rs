@@ -26,7 +26,7 @@ impl State {
         now_ns: i64,
     ) -> Recipients {
         let (mut recipients, is_vacant) = self.duty(setup, &group.receiver, overrides, now_ns);
-        // A vacant place passes its time on to the next step.
+        // If nobody can be notified at one step, the next step takes over that step's time.
         let mut vacancy = is_vacant.then_some((now_ns, &group.receiver));
         let mut steps: Vec<_> =
             setup.config.receivers.get(&group.receiver).into_iter().flat_map(|own| &own.escalation).collect();
@@ -85,8 +85,8 @@ impl State {
         (recipients, is_vacant)
     }
 
-    /// Notes that `alerts` are those of `group`, and returns since when one of them has fired without an acknowledgement. Also returns
-    /// an entry for the log if the timers have changed.
+    /// Records `alerts` as the alerts of `group`, and returns the earliest time since which one of them has fired without an
+    /// acknowledgement. Also returns an entry for the log if the timers have changed.
     fn unanswered_since_ns(
         &mut self,
         group: &GroupId,

@@ -80,7 +80,8 @@ impl HistoryFilter {
     }
 }
 
-/// Whether there was something to tell: an end that the receiver does not want to know is only noted.
+/// Whether the entry stands for a message that was sent or attempted. If a receiver does not want resolved alerts, their end is
+/// logged without a message.
 fn is_message(notification: &Notification) -> bool {
     notification.status != STILL_OPEN
         && (!notification.answer.is_empty()

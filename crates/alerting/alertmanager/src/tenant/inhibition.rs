@@ -95,7 +95,7 @@ impl Inhibitors {
                     .min()
                     .map(|source| source.fingerprint)
             };
-            // An alert on both sides is not inhibited by others of its kind.
+            // An alert that matches both the source and the target is not inhibited by other alerts that match both.
             firing(false).or_else(|| firing(true).filter(|_| !rule.source.matches(labels)))
         })
     }

@@ -41,7 +41,7 @@ impl Document {
 pub(super) trait Items: Default + Send + 'static {
     type Item: Clone + Send + Sync + 'static;
 
-    /// Parses a record. What is stored loads whatever the limits say.
+    /// Parses a record. Stored records are loaded even if they exceed the limits.
     fn parse(json: &[u8]) -> Result<Self::Item>;
     fn key(item: &Self::Item) -> String;
     fn json(item: &Self::Item) -> serde_json::Result<Vec<u8>>;

@@ -22,7 +22,7 @@ const REVIEW_INTERVAL_NS: i64 = MINUTE_NS;
 /// Groups in one step.
 const GROUPS_MAX: usize = 64;
 
-/// Memory of a notification under way besides its alerts, and the copies that it makes of those.
+/// Memory of a notification in progress without its alerts, and the number of copies that it makes of the alerts.
 const JOB_BYTES: u64 = 16 << 10;
 const COPIES: u64 = 2;
 

@@ -29,7 +29,8 @@ impl Alertmanager {
         Box::pin(async move {
             let mut own = None;
             if let Some(files) = files {
-                // A text that a token without the permission has read would replace the secrets by their placeholders.
+                // Reject a text with placeholders, as a token without access to secrets reads it. Storing it would overwrite the
+                // secrets.
                 EditableText::default().restore(&files.alertmanager_config)?;
                 own = Some(Arc::new(
                     self.shared.prepare(files, Author::Tenant, ObjectKind::AlertmanagerConfig).await?,

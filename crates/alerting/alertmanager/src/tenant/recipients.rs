@@ -85,12 +85,14 @@ impl Setup {
         self.config.receivers.get(name).is_some_and(|receiver| receiver.schedule.is_none())
     }
 
-    /// Whether notifications for `person` end where they are meant to.
+    /// Whether `person` is a receiver that can have a shift, and either has a usable integration or discards notifications on
+    /// purpose.
     pub(super) fn can_take_shift(&self, person: &str) -> bool {
         self.is_person(person) && (self.is_reachable(person) || self.discards(person))
     }
 
-    /// The recipients for `receiver` at `now_ns`: itself, and whoever is on call for it. The flag says that its place is vacant.
+    /// Returns the recipients for `receiver` at `now_ns`: the receiver itself, and whoever is on call for it. The flag is set if
+    /// the position is vacant, which means that nobody can be notified in it.
     pub(super) fn duty(&self, receiver: &str, overrides: &[Override], now_ns: i64) -> (Recipients, bool) {
         let mut found = Recipients { names: vec![receiver.to_owned()], ..Recipients::default() };
         let Some(schedule) = self.config.schedules.get(receiver) else {

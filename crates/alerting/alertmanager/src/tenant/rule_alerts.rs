@@ -29,7 +29,8 @@ impl RuleAlerts {
     }
 }
 
-/// Whether `alert` is a rule's that fires, and `older` another sender's. Nothing of that one is kept then, not even its times.
+/// Whether `alert` is a firing alert of a rule and `older` comes from another sender. In that case nothing of `older` is kept,
+/// not even its times.
 pub(super) fn displaces(alert: &Alert, older: &Alert, now_ns: i64) -> bool {
     alert.provenance.is_some() && older.provenance.is_none() && !alert.is_resolved(now_ns)
 }

@@ -246,7 +246,7 @@ impl Setup {
         problems
     }
 
-    /// The same as comments of YAML, for answers that have no other place for them.
+    /// Returns the problems as YAML comments, for responses that have no other field for them.
     pub fn problems_as_comments(&self) -> String {
         let line = |problem: &String| ["# ", &problem.replace(char::is_control, " "), "\n"].concat();
         self.problems().iter().map(line).collect()

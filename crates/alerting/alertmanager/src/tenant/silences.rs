@@ -258,8 +258,8 @@ impl AlertmanagerState {
         Ok(id.into_inner())
     }
 
-    /// Makes room in memory, which a tenant cannot do itself: it can only expire silences. Returns whether there were any. At the
-    /// limit on their number they stay, as in Mimir.
+    /// Deletes expired silences to free memory, because a tenant can only expire silences and not delete them. Returns whether
+    /// any were deleted. If the tenant has reached the limit on the number of silences, none are deleted, as in Mimir.
     async fn delete_expired_silences(&self) -> Result<bool> {
         let count = || self.state.lock().silence_count();
         let (before, limits) = (count(), self.environment.quotas.limits(&self.tenant));

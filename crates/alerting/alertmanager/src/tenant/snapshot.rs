@@ -248,7 +248,7 @@ impl GroupList {
         batch(members, |member| &member.2)
     }
 
-    /// The group `id`, of which the reader sees `first` first.
+    /// Returns the status of the group `id`. `first` is its first alert that the reader may see.
     fn group(&self, id: &GroupId, route: &Route, first: &Alert) -> GroupStatus {
         let Viewer { shared, now_ns, filter, .. } = &self.viewer;
         let hidden = filter.policy.hidden();

@@ -98,8 +98,8 @@ impl AlertMessage {
         }
     }
 
-    /// The message as an Alertmanager outside may get it. That knows an alert only by its labels, so there is none if they have a
-    /// deleted value: the alert expires there instead.
+    /// Returns the message without deleted values, for an external Alertmanager. Such an Alertmanager identifies an alert only by
+    /// its labels, so the result is `None` if a label has a deleted value, and the alert expires there instead.
     pub(crate) fn erased(&self, known: &KnownErasures, tenant: &Tenant) -> Option<Self> {
         let eraser = |reading: &Reading| {
             AlertEraser::new(known.missed_by(tenant, reading), &self.texts.labels, reading)

@@ -42,7 +42,8 @@ impl Pauses {
                 return Ok(None);
             }
         }
-        // A pause at the start of the day is this silence's counterpart of yesterday, so it is no outage.
+        // A pause at the start of the examined day is at the same time of day as the current silence, so it counts as usual and
+        // not as an outage.
         let first_ns = later_ns - start_ns;
         let pauses =
             Self { longest_ns: longest_ns[0].max(first_ns), usual_ns: longest_ns[OUTAGES_MAX].max(first_ns) };

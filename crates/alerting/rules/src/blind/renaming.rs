@@ -109,8 +109,9 @@ pub(super) async fn find(
     Ok(Some(Change { service, renaming: Some(Renaming { text, is_similar }) }))
 }
 
-/// Whether `candidate` may just be the first of several rare errors to occur after a restart. Their counters have similar names,
-/// and begin with their first event. A counter that is sent with the value 0 does not wait for one.
+/// Whether `candidate` may be another rare error that occurred first after a restart, rather than a new name. Counters of rare
+/// errors have similar names, and appear only with their first event. A counter that is sent with the value 0 is not of that
+/// kind.
 async fn is_other_rare_event(
     reader: Reader<'_>,
     selector: &Selector,

@@ -74,7 +74,7 @@ impl Condition {
         })
     }
 
-    /// Whether it selects who sends, as opposed to what is sent.
+    /// Whether the condition selects the sender, such as a service or a host, rather than the content of the data.
     pub fn selects_sender(&self) -> bool {
         let field = self.field.as_str();
         field.starts_with("resource.")
@@ -99,15 +99,15 @@ impl Selector {
         self.signal == Signal::Span || self.matchers().iter().any(|matcher| !matcher.matches_empty())
     }
 
-    /// The selector of the metric, stream or service alone; `None` if that is the same.
+    /// Returns the selector reduced to its metric, stream or service; `None` if that changes nothing.
     pub fn broad(&self) -> Option<Self> {
         let broad = self.filtered(&|condition| condition.selects_sender() || condition.field == METRIC_NAME);
         let has_conditions = !broad.conditions.is_empty() && broad.is_valid();
         (has_conditions && broad != *self).then_some(broad)
     }
 
-    /// The selector of rows that have the tested fields, whatever their values and their text; `None` if that is the same as
-    /// itself or its broad form. A log query keeps its stream selector.
+    /// Returns a selector for the rows that have the tested fields, with any values and any text; `None` if it equals this
+    /// selector or its broad form. A log query keeps its stream selector.
     pub fn with_any_values(&self) -> Option<Self> {
         let mut conditions = Vec::new();
         for condition in self.conditions.iter().filter(|one| one.field != TEXT) {
@@ -138,7 +138,7 @@ impl Selector {
         format!("{self}{}", if has_parser { r#" | __error__="""# } else { "" })
     }
 
-    /// Query that is above zero at the times before which the selector has matched.
+    /// Returns a query that is above zero at each time at which the selector has matched within the preceding [`WINDOW_NS`].
     pub fn presence(&self) -> (Language, String) {
         let (rows, seconds) = (self.matches(), WINDOW_NS / SECOND_NS);
         match self.signal {

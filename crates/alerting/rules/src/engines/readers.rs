@@ -109,7 +109,7 @@ impl Engines {
             let lacks_upgrade_time = store.add_upgrade_time(&mut marks);
             let news = reader.news(watch, &marks, time_ns).await?;
             if lacks_upgrade_time || !watch.settled().is_empty() {
-                // The alerts are right without it, and a later reader settles the same again.
+                // The alerts are correct even if the decisions are not stored, and a later reader makes the same decisions again.
                 let _ = tokio::time::timeout(SETTLE_TIMEOUT, store.settle(tenant, watch.settled())).await;
             }
             Ok(news)

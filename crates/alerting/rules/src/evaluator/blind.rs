@@ -107,7 +107,7 @@ impl GroupEvaluator {
             let plain_labels = BTreeSet::from_iter(labels).into_iter().collect();
             self.blind.alerts.set_reading(Arc::new(Reading { plain_labels, ..reading.clone() }));
         }
-        // Only two alerts with the same labels are an error.
+        // The update fails only if two alerts have the same labels.
         let _ = self.blind.alerts.update(ts_ns, AlertTiming { hold_ns: 0, keep_firing_ns: 0 }, found);
         let environment = &self.environment;
         let resending =
@@ -130,7 +130,7 @@ impl GroupEvaluator {
     }
 
     fn start_check(&self, now_ns: i64) -> Option<JoinHandle<Vec<RuleWatch>>> {
-        // A rule that fails says so already, and the data of a frozen one may be missing.
+        // Skip rules with an error: a failing rule already reports its problem, and the data of a frozen rule may be missing.
         let statuses = self.group.internal_status();
         let rules = self.group.rules.iter().zip(&statuses.rules).zip(&self.blind.watches);
         let due = rules.map(|((rule, status), watch)| {

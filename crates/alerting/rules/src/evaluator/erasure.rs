@@ -75,7 +75,8 @@ impl Environment {
 }
 
 impl GroupEvaluator {
-    /// Begins a reading of rows, and drops what earlier ones have taken from rows that may be deleted. Returns whether there was a request.
+    /// Begins a new read of rows. If a delete request has arrived since the previous read, drops the data that earlier reads took
+    /// from rows that may now be deleted. Returns whether there was such a request.
     pub(super) fn begin_reading(&mut self) -> bool {
         let (known, tenant) = (self.environment.shares.erasures.clone(), &self.group.key.tenant);
         let others = self.group.source_tenants.iter().filter(|source| *source != tenant).cloned().collect();

@@ -32,7 +32,7 @@ struct NewAlert {
 }
 
 impl NewAlert {
-    /// Its service, unless it fits several.
+    /// Returns the service of the alert; `None` if its labels fit several services.
     fn single_service(&self) -> Option<&Service> {
         self.service.as_ref().filter(|service| service.is_single)
     }

@@ -48,8 +48,8 @@ pub(super) struct ExpandedAlerts {
     pub truncated: Option<(usize, String)>,
 }
 
-/// Memory that an evaluation needs. Up to the size of the charge it is never rejected, so that the alerts of a rule go on when
-/// other rules have used up the rest.
+/// Memory that an evaluation needs. Memory up to the current size of the charge is always granted, so that the alerts of a rule
+/// continue when other rules have used up the tenant's remaining memory.
 pub(super) struct Reservation<'a> {
     pub charge: &'a mut Charge,
     pub bytes: usize,
@@ -64,7 +64,7 @@ impl Reservation<'_> {
         Ok(())
     }
 
-    /// Adds `more` bytes if the tenant, which has `used_bytes` now, could still double its use after them.
+    /// Adds `more` bytes only if the tenant, which uses `used_bytes` now, would then use at most half of its memory limit.
     fn add_to_half(&mut self, more: usize, used_bytes: u64) -> Result<()> {
         let before = self.charge.bytes();
         let growth = (self.bytes.saturating_add(more) as u64).saturating_sub(before);

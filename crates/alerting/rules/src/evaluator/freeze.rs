@@ -101,8 +101,9 @@ impl GroupEvaluator {
         self.rules.iter_mut().for_each(|state| state.alerts.await_confirmation(until_ns));
     }
 
-    /// Fails if the `count` results of the rule at the position `at` may only show that pushes could not be stored: nothing that it
-    /// reads has arrived since. An alerting rule goes on as long as no alert would begin or end.
+    /// Fails if the `count` results of the rule at the position `at` may be caused by an outage in which pushes could not be
+    /// stored, because none of the rule's input has arrived since. An alerting rule passes as long as no alert would begin or
+    /// end.
     pub(super) async fn check_arrival(
         &self,
         at: usize,
@@ -144,7 +145,7 @@ impl GroupEvaluator {
             (AlertTexts { labels, annotations: annotations.into() }, count as f64)
         });
         let timing = AlertTiming { hold_ns: FROZEN_HOLD_NS, keep_firing_ns: 0 };
-        // Only two alerts with the same labels are an error.
+        // The update fails only if two alerts have the same labels.
         let _ = self.frozen_alert.update(ts_ns, timing, found.into_iter().collect());
     }
 

@@ -149,8 +149,8 @@ impl GroupEvaluator {
         Some((error, depth.saturating_add(1)))
     }
 
-    /// Writes the results of earlier rules if `rule` may read them, or if they are many. `stored` keeps a failure for the rest of the
-    /// evaluation, in which a store that is down is left alone.
+    /// Writes the results of earlier rules if `rule` may read them, or if many are waiting. `stored` remembers a failure for the
+    /// rest of the evaluation, so that a store that is down is not tried again.
     pub(super) async fn write_inputs_of(&mut self, rule: &ParsedRule, stored: &mut Result<()>) -> Result<()> {
         let is_down = stored.is_err() && self.recorder.is_failing();
         let is_read = self.recorder.metric_names().any(|name| rule.expression.may_read(name));

@@ -86,7 +86,7 @@ impl GroupEvaluator {
     /// Makes up for missed evaluations whose data is complete at `now_ns`.
     pub async fn make_up_missed(&mut self, now_ns: i64) {
         self.fill_gaps().await;
-        // Readers of a frozen rule would record what they make of its absence.
+        // Rules that read the results of a frozen rule would record wrong values, because those results are missing.
         if self.frozen_count() > 0 {
             return;
         }
@@ -144,8 +144,8 @@ impl GroupEvaluator {
         self.recorder.flush(environment.clock.now_ns()).await
     }
 
-    /// Whether the missed evaluations at `steps` can tell since when alerts of `rule` are pending. Without rows of that time,
-    /// expressions would only seem to hold, because their windows have older rows.
+    /// Whether the missed evaluations at `steps` can show since when the alerts of `rule` are pending. If there are no rows for
+    /// that time, an expression may seem to hold only because its window includes older rows.
     async fn can_extend_alerts(&self, rule: &ParsedRule, steps: Steps) -> Result<bool> {
         // An alert without `for` has no state that the past could change.
         if rule.timing.hold_ns == 0 {

@@ -71,7 +71,7 @@ pub(super) struct Arrival {
     first_ns: i64,
     /// Whether the states of the last minutes are restored, although older ones could not be read.
     has_recent: bool,
-    /// Whether the time of the last evaluation before it is known.
+    /// Whether the time of the last evaluation before the arrival is known.
     is_dated: bool,
 }
 
@@ -133,7 +133,8 @@ impl GroupEvaluator {
         lookback_ns: i64,
         now_ns: i64,
     ) -> Result<Option<i64>> {
-        // Only a delete request tells that an alert has ended by it, because its series have no stale marker.
+        // The series of an alert that a delete request has ended get no stale marker, so only the request shows that the alert
+        // has ended.
         if !*self.environment.shares.has_earlier_erasures.borrow() {
             return Err(base::Error::unavailable("the delete requests are not read yet"));
         }
@@ -146,7 +147,7 @@ impl GroupEvaluator {
         else {
             return Ok(None);
         };
-        // Evaluations are at whole milliseconds, of which the number has lost a part.
+        // Evaluation times are whole milliseconds. Rounding undoes the error of storing them as floating-point seconds.
         let evaluated_ns = (evaluated_s * 1e3).round() as i64 * MS_NS;
         let missed_ns = evaluated_ns.saturating_add(self.interval_ns);
         let until_ns = if until_ns < now_ns { self.data_ns(until_ns) } else { until_ns };
@@ -203,7 +204,7 @@ impl GroupEvaluator {
                 let pending = pending.map(|(labels, alert)| (labels.clone(), before(alert)));
                 state.alerts.restore(pending.collect(), firing, confirm_until_ns);
             }
-            // They end when the next evaluation does not write them.
+            // These series get a stale marker if the next evaluation does not write them.
             let series = own.filter(|(labels, _)| only_rule(labels)).flat_map(|(_, alert)| &alert.series);
             state.series.extend(series.cloned());
             state.settle(rule);
@@ -211,8 +212,8 @@ impl GroupEvaluator {
         Ok(())
     }
 
-    /// The alerts `recorded` that `rule` had when it fired, with the texts of the newest evaluation in which it held. An alert
-    /// that the expression does not give is only taken if it `may_go_on` without that.
+    /// Returns the `recorded` alerts of `rule` that were firing, each with the texts of the newest evaluation in which the
+    /// expression held. An alert that the expression does not return is included only if `may_go_on` accepts its labels.
     async fn firing_before(
         &self,
         rule: &ParsedRule,

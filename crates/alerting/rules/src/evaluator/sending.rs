@@ -32,7 +32,7 @@ pub trait AlertSink: Send + Sync {
     }
 }
 
-/// Rule as an Alertmanager can tell it from its alerts.
+/// Identifies a rule by the fields that an Alertmanager sees in its alerts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AlertSource {
     /// Value of the label `alertname`.

@@ -135,7 +135,8 @@ impl Comparison {
                 let recovery_ns =
                     |range_ns: i64| range_ns.saturating_add(catch_up_ns).min(length_ns).min(RECOVERY_NS_MAX);
                 if source.range_ns.is_some_and(|range_ns| passed_ns < recovery_ns(range_ns)) {
-                    // The ends of a stop are known only to some seconds, so its middle shows whether the gap has been filled.
+                    // The start and end of a stop are accurate only to some seconds, so check its middle to see whether the gap
+                    // has been filled.
                     let (middle_ns, half_ns) =
                         (ended_ns - length_ns / 2, (length_ns / 2).min(CATCH_UP_NS) / 2);
                     expected.push(TimeRange::new(middle_ns - half_ns, middle_ns + half_ns));

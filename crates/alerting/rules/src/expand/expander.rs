@@ -46,7 +46,8 @@ impl Host for QueryHost<'_> {
             }
             Some(Err(error)) => Err(Error::new(error.kind(), error.to_string())),
             None => {
-                // Texts can be long, and the others are found when the templates are executed again.
+                // Query texts can be long, so their total size is limited. The remaining queries are found when the templates are
+                // executed again.
                 if self.queries.missing.iter().map(String::len).sum::<usize>() < template::TEXT_BYTES_MAX {
                     self.queries.missing.insert(text.to_owned());
                 }

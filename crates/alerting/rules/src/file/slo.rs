@@ -34,7 +34,8 @@ const FAST_ALERT: &str = "ErrorBudgetBurnsFast";
 const SLOW_ALERT: &str = "ErrorBudgetBurnsSlowly";
 const NO_DATA_ALERT: &str = "SloHasNoData";
 
-/// Conditions of the alerts: this share of the budget was used in this time, and it goes on in the last twelfth of it.
+/// Conditions of the alerts, each a share of the error budget and a window. A condition holds if that share was spent within the
+/// window, and the burn rate is still as high in the last twelfth of the window.
 const FAST_BURNS: [(f64, i64); 2] = [(0.02, HOUR_NS), (0.05, 6 * HOUR_NS)];
 const SLOW_BURNS: [(f64, i64); 2] = [(0.1, DAY_NS), (0.1, 3 * DAY_NS)];
 

@@ -159,7 +159,8 @@ impl TargetState {
                     return Attempt::Last(());
                 }
                 Verdict::Limited | Verdict::Busy => (answer.reason(), Attempt::Again(wanted_pause(&answer))),
-                // Alerts are sent again regularly, so nothing waits for better settings.
+                // Do not retry after a rejection: the rules resend their alerts regularly, so the alerts arrive once the settings
+                // are fixed.
                 Verdict::Refused | Verdict::Blocked | Verdict::Unknown | Verdict::Denied => {
                     (answer.reason(), Attempt::Last(()))
                 }

@@ -99,8 +99,9 @@ impl OngoingFindings {
         }
     }
 
-    /// The first finding in which `service` is the cause or affected, and the name that it has for it. One with another cause that
-    /// also involves a namesake does not count, because it may quote that one.
+    /// Returns the first finding in which `service` is the cause or is affected, and the service's name in that finding. A
+    /// finding with another cause is skipped if it also involves a different service of the same name, because its text may quote
+    /// that service.
     fn first_about<'a>(&'a self, service: &'a Service) -> Option<(&'a Finding, &'a str)> {
         let own = service.name_among(&self.services)?;
         let is_namesake = |name: &String| name != own && self.services.plain_name(name) == service.id.name;
@@ -124,7 +125,8 @@ impl OngoingFindings {
         })
     }
 
-    /// The services that the evidence about `service` names as causes: that of [`Self::sentence`], and [`Self::causes_of`].
+    /// Returns the services that the evidence about `service` names as causes: the cause in [`Self::sentence`], and the results
+    /// of [`Self::causes_of`].
     pub fn named_causes(&self, service: &Service, graph: &ServiceGraph) -> Vec<ServiceId> {
         let of_graph =
             self.causes_of(service, graph).into_iter().map(|name| graph.services().identity(&name));

@@ -11,7 +11,8 @@ use model::{BoxFuture, MatchOp, Matcher, TimeRange};
 
 pub use diagnosis_reader::version_labels::{EVENT, EVENT_LABEL, SOURCES, VERSION_LABEL};
 
-/// Time before a failure in which a deployment may have caused it, and after it, because nobody sees the first failures.
+/// Time before and after the start of a failure in which a deployment may have caused it. A later deployment counts too, because
+/// the first failures go unnoticed.
 const BEFORE_NS: i64 = 15 * MINUTE_NS;
 const AFTER_NS: i64 = 3 * MINUTE_NS;
 

@@ -111,8 +111,9 @@ impl ServiceGraph {
         (all > 0.0).then(|| failed / all)
     }
 
-    /// Services whose failures can explain those of `service`: at least half as many of its requests to them fail as requests to
-    /// itself. It goes on with their callees. The nearest comes first.
+    /// Returns the services whose failures can explain the failures of `service`, the nearest first. A callee qualifies if the
+    /// failed calls to it are at least half as many as the failed requests that its caller answers. The search continues with the
+    /// callees of each such service.
     pub fn failing_callees(&self, service: &str) -> Vec<String> {
         let (mut causes, mut waiting) = (Vec::new(), VecDeque::from([service]));
         while let Some(client) = waiting.pop_front() {

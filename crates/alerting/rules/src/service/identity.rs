@@ -42,7 +42,8 @@ pub struct Mention {
 }
 
 impl Mention {
-    /// Reads the `labels` of an alert. A part of the place that they lack may be one to which `expression` limits all that it reads.
+    /// Reads the service from the `labels` of an alert. A part of the place that the labels lack is taken from `expression`, if
+    /// all its selectors require the same value.
     pub fn new(labels: &Labels, expression: Option<&Expression>) -> Self {
         let is_name = |name: &str| name == NAMESPACE || name_labels().any(|label| label == name);
         // Alerts on spans have `resource.k8s.namespace.name` as `resource_k8s_namespace_name`.
@@ -145,7 +146,7 @@ impl Service {
                 let mut seen = service.namesakes.sightings().clone();
                 let matchers = [Matcher::new(label, MatchOp::Equal, value)?];
                 for stats in engines.streams(scope, Signal::Line, known_range(now_ns), &matchers).await? {
-                    // A namespace stands for all its services, whichever namespaces of OpenTelemetry they have.
+                    // A Kubernetes namespace stands for all services in it, whatever their OpenTelemetry service namespace is.
                     let is_kept = |name: &[u8], _: &[u8]| {
                         label != NAMESPACE
                             || !PlacePart::ServiceNamespace.labels().iter().any(|own| is_named(name, own))
@@ -164,7 +165,7 @@ impl Service {
         })
     }
 
-    /// The one of `namesakes` in `place`. Its lines have `label` with `value`.
+    /// Returns the service among `namesakes` that is in `place`. Its log lines have `label` with `value`.
     fn among(namesakes: Namesakes, name: &str, place: &Place, (label, value): (&str, &str)) -> Self {
         let single = namesakes.service_at(place);
         let filters = PerSignal::new(|signal| match single {
@@ -189,7 +190,7 @@ impl Service {
             .any(|place| self.namesakes.may_belong(&place, &self.id.place))
     }
 
-    /// The parts of its place that would tell the services apart that it stands for.
+    /// Returns the missing parts of its place that would distinguish the services that it stands for.
     pub(super) fn missing_parts(&self) -> Vec<PlacePart> {
         self.namesakes.missing_parts(&self.id.place)
     }
@@ -200,7 +201,8 @@ impl Service {
         Ok(engines.narrowed(&PerSignal { logs, metrics: Vec::new(), traces }))
     }
 
-    /// Its display name among `others`, which were found in other rows. `None` if they do not tell it from its namesakes.
+    /// Returns its display name among `others`, which were found in other rows; `None` if it cannot be distinguished there from
+    /// other services of the same name.
     pub(super) fn name_among<'a>(&'a self, others: &'a Services) -> Option<&'a str> {
         if !self.is_single {
             return None;

@@ -26,7 +26,7 @@ pub struct Message {
     pub query: String,
     /// Share of all lines that say so.
     pub share: f64,
-    /// The same before; `None` if there were no lines.
+    /// Share of such lines in the time before the failure; `None` if there were no lines then.
     pub before: Option<f64>,
 }
 

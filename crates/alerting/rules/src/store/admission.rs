@@ -77,7 +77,8 @@ impl Admission<'_> {
     /// Reserves the memory for a group of `size`.
     pub fn charge(&self, size: GroupSize) -> Result<Charge> {
         self.check(YAML_NODES_MAX, size.yaml_nodes, "the number of YAML keys and values in the group")?;
-        // The old group makes room, unless the one before it still lives: replacements must not pile up behind a slow evaluation.
+        // The memory of the replaced group counts as free, unless its own predecessor is still alive. Otherwise replacements
+        // could pile up behind a slow evaluation.
         let is_settled = self.old.as_ref().is_some_and(|old| old.replaced.strong_count() == 0);
         let freed_bytes = if is_settled { self.old_size().bytes } else { 0 };
         let mut charge = self.quotas.charge(self.tenant, ObjectKind::RuleGroup);

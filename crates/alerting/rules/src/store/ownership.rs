@@ -16,7 +16,7 @@ pub fn owner_after_save(old: Option<&StoredGroup>, caller: &Caller<'_>) -> Resul
     match old.map(StoredGroup::group) {
         None => Ok(caller.owner()),
         Some(old) if caller.policy.includes(&old.definition.policy()) => Ok(old.definition.owner.clone()),
-        // The group could read the audit log, and the caller cannot.
+        // The group's policy may read the audit log and the caller's may not, so the edited group loses that permission.
         Some(old) if old.is_within(&caller.policy) => Ok(Some(Owner {
             name: caller.name.to_owned(),
             policy: old.definition.policy().without_audit_log(),

@@ -22,8 +22,8 @@ fn kinds() -> BTreeMap<&'static str, StateKind> {
     StateKind::ALL.iter().filter(is_included).filter_map(|kind| Some((kind.folder()?, *kind))).collect()
 }
 
-/// The objects with a number below `folder`, by the name before it, lowest number first. The blocks of a tenant that is called like the
-/// folder have none.
+/// Lists the objects below `folder` whose last path segment is a version number, grouped by the rest of the name, lowest version
+/// first. The blocks of a tenant with the same name as the folder have no such number, and are skipped.
 async fn versions(bucket: &Bucket, folder: &str) -> Result<BTreeMap<String, Vec<String>>> {
     let mut versions = BTreeMap::<String, Vec<String>>::new();
     for object in bucket.list(folder).await? {
@@ -68,7 +68,7 @@ pub async fn update(
             } else if let Some(newest) = objects.pop().filter(|_| !objects.is_empty())
                 && matches!(decode(state.get(&newest).await?), Ok((Format::Whole, _)))
             {
-                // They may have data that was erased. Only a journal needs its earlier versions.
+                // Earlier versions may contain erased data, so they are removed. Only a journal needs its earlier versions.
                 outdated.extend(objects);
             }
         }

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 pub struct UnsyncedFolders(BTreeSet<PathBuf>);
 
 impl UnsyncedFolders {
-    /// Syncs those that still exist.
+    /// Syncs the folders that still exist.
     pub fn sync(self) -> Result<()> {
         self.0.iter().filter(|folder| folder.exists()).try_for_each(|folder| sync_folder(folder))
     }

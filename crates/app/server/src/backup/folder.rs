@@ -126,7 +126,8 @@ impl Folder {
         Ok(None)
     }
 
-    /// The last copy of a storage. Without one, the last content that was found in the folder.
+    /// Returns the newest state that is a copy of a storage or, without one, the newest state that was made from content found in
+    /// the folder.
     pub async fn newest(&self) -> Result<Option<(StateId, Record)>> {
         match self.find(|record| !record.is_found).await? {
             Some(copy) => Ok(Some(copy)),

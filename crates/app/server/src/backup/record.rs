@@ -16,11 +16,12 @@ pub struct Record {
     pub created_ns: i64,
     /// The only tenant that the run has copied.
     pub tenant: Option<Tenant>,
-    /// Whether it is what a run has found in the folder, and no copy of the storage.
+    /// Whether the state was made from content that a run found in the folder, rather than copied from the storage.
     #[serde(rename = "found")]
     pub is_found: bool,
-    /// The same time for the tenants that the run has not copied. `None` for one whose blocks were found in the folder, and so may be
-    /// beside blocks that have replaced them. The times tell which [`tenant_state::StateKind::DeleteRequests`] the blocks reflect.
+    /// The equivalent of `created_ns` for each tenant that this run has not copied. It is `None` if the tenant's blocks were
+    /// found in the folder, where they may lie beside blocks that have replaced them. The times determine which
+    /// [`tenant_state::StateKind::DeleteRequests`] the blocks reflect.
     pub earlier: BTreeMap<Tenant, Option<i64>>,
     /// Blocks that the backup has. Those of one tenant and signal have the order of their catalogue.
     pub blocks: Vec<BlockMeta>,
@@ -47,7 +48,7 @@ impl Record {
         checked_json::encode(MAGIC, self)
     }
 
-    /// Errors call the bytes `what`.
+    /// Decodes and checks a record. `what` names the source of the bytes in error messages.
     pub fn decode(what: &str, bytes: &[u8]) -> Result<Self> {
         let record: Self = checked_json::decode(MAGIC, what, bytes)?;
         record.check_names(what).map(|()| record)

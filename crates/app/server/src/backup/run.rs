@@ -26,9 +26,9 @@ const ROUNDS_MAX: usize = 3;
 pub struct BackupOutcome {
     /// The state that equals the storage.
     pub state: u64,
-    /// False if the newest state did so already.
+    /// False if the newest state already equalled the storage, so that the run added no state.
     pub is_new: bool,
-    /// The state that the run has made of what an earlier release or a server had written into the folder.
+    /// The state in which the run saved the content that an earlier release or a server had written into the folder.
     pub found_state: Option<u64>,
     pub blocks: CopyStats,
     /// Number of documents that were copied.
@@ -105,7 +105,8 @@ fn refuse_own_folder(storage: &Bucket, folder: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Makes a state of the bucket in the folder if no state has all of it, because the run replaces that bucket.
+/// Saves the bucket in the folder as a state, unless the existing states have all its content, because the run replaces that
+/// bucket.
 async fn keep_found_content(folder: &Folder, storage: &Bucket) -> Result<Option<StateId>> {
     let (root, listed, ids) = (folder.bucket(&folder.path)?, folder.listed_blocks().await?, folder.ids()?);
     let mut unknown: HashSet<&str> = listed.iter().map(|meta| meta.name.as_str()).collect();
@@ -165,7 +166,8 @@ async fn copy(
         copied.documents +=
             documents::update(storage, (&draft.documents, &draft.documents_path), tenant).await?;
         copied.live = copy_blocks(&mut copies, on_progress).await?;
-        // A progress that is behind the blocks is that of an interrupted window, which a restored server samples again.
+        // Repeat the copy if sampling has advanced meanwhile. If the copied progress still lags behind the blocks, it looks like
+        // an interrupted window, which a restored server samples again.
         if sampling.versions("").await? == progress {
             break;
         }

@@ -85,7 +85,8 @@ fn of_tenant(mut record: Record, tenant: Option<&Tenant>) -> Record {
     record
 }
 
-/// Whether rows may be beside their sums or their sample. No rewrite of logs makes other rows.
+/// Whether the state may contain rows together with the sums or the sample that replaced them. Logs are not affected, because no
+/// rewrite of logs produces different rows.
 fn may_count_twice(record: &Record) -> bool {
     record.blocks.iter().any(|meta| meta.signal != Signal::Line && record.listed_ns(&meta.tenant).is_none())
 }
@@ -197,7 +198,8 @@ impl State {
         &self.documents
     }
 
-    /// The same for the newest state. It has every delete request that the backup knows, and the last news of revoked tokens.
+    /// A bucket with the documents of the newest state. It has every delete request that the backup knows, and the latest token
+    /// revocations.
     pub fn newest_documents(&self) -> &Bucket {
         &self.newest_documents
     }

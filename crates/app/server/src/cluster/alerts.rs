@@ -154,7 +154,7 @@ impl AlertmanagerOwners {
             let (message, later) = rest.split_at(message_length(rest));
             match self.try_send(&service, &tenant, message).await {
                 Ok(()) => rest = later,
-                // The owner has taken the others of the message, and would reject these again.
+                // The owner has accepted the other alerts of the message, and a retry of the rejected ones would fail again.
                 Err(error) if matches!(error.kind(), ErrorKind::Limit | ErrorKind::Invalid) => {
                     tracing::error!(%tenant, %error, "the Alertmanager rejects alerts of rules, so nobody is notified of them");
                     rest = later;

@@ -11,7 +11,7 @@ const FREE_BYTES_ENOUGH: u64 = 2 * FREE_BYTES_MIN;
 const SLOW_SYNC_S: f64 = 1.0;
 /// Checks with slow syncs only after which no new rows are taken.
 const SLOW_CHECKS: u32 = 10;
-/// Checks after which a slow disk gets another chance. Without rows it has no syncs that could be measured.
+/// Number of checks after which a slow disk is tried again. While it gets no rows, it has no syncs that could be measured.
 const REST_CHECKS: u32 = 60;
 
 /// State of one disk over time. [`DiskWatch::check`] is called once a second.

@@ -78,7 +78,8 @@ impl HttpCluster {
         }
     }
 
-    /// Lets this process use the directory of the bucket again if that has lost its content. Returns whether it had.
+    /// Gives up the lost content of the bucket's directory, so that this process can use the directory again. Returns `false` if
+    /// nothing was lost.
     async fn give_up_directory(&self) -> base::Result<bool> {
         if self.bucket.check_mount().await.is_ok() {
             return Ok(false);
@@ -104,7 +105,8 @@ impl HttpCluster {
                     }
                     match unsent.request {
                         Some(unsent) => request = unsent,
-                        // The member may have got it, and a push must not fail in silence.
+                        // The member may have received the request, so it is not sent again. Return an error, because a push must
+                        // not fail silently.
                         None => return no_member(role),
                     }
                 }
@@ -231,7 +233,7 @@ impl Cluster for HttpCluster {
         Box::pin(async move {
             let Some(handoff) = &self.handoff else { return ClusterHealth::default() };
             let checked_notices = async {
-                // The notices have the result.
+                // The result of this check appears in the notices.
                 let _ = self.bucket.check_mount().await;
                 self.stores.check_lost_blocks().await;
                 self.notices().await

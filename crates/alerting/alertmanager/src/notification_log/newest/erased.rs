@@ -22,8 +22,8 @@ impl Entry {
             && self.firing.binary_search(&fingerprint(&alert.labels)).is_err()
     }
 
-    /// Time for which the restored alerts fire without a message, if all of them are erased. Otherwise the others keep their group
-    /// alive, and its last notification says that all have ended.
+    /// Time for which the restored alerts stay firing without a message from their sender. Returns `None` unless all of them are
+    /// erased, because the other alerts then keep the group alive, and its last notification reports that all alerts have ended.
     pub(super) fn erased_valid_ns(&self) -> Option<i64> {
         let (_, alerts) = self.restored.as_deref()?;
         let longest_ns = alerts.iter().map(|alert| alert.valid_ns).max();

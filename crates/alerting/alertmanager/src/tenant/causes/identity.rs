@@ -20,8 +20,8 @@ impl NamedService {
         (own, causes)
     }
 
-    /// The parts of the place that the ruler did not know are those of `default`: most calls stay in their place. Rulers of earlier
-    /// releases send only names.
+    /// Reads the identity of the service `display_name`. Parts of the place that the ruler did not know are taken from `default`,
+    /// because most calls stay within one place. Rulers of earlier releases send only names.
     fn read(failure: &ServiceFailure, display_name: &str, default: &Place) -> Self {
         let sent = failure.identities.get(display_name).and_then(|labels| ServiceId::of(labels.as_ref()));
         let ServiceId { name, place } =
@@ -53,7 +53,8 @@ impl<'a> SharedNames<'a> {
         Self(shared)
     }
 
-    /// Whether `a` and `b` are one service. A missing part matches if no other service is known that it may stand for.
+    /// Whether `a` and `b` are the same service. A missing part of a place matches any value, unless another known service could
+    /// be meant.
     pub fn are_same(&self, a: &NamedService, b: &NamedService) -> bool {
         let is_unambiguous = || match (a.has_namesakes, b.has_namesakes) {
             (true, true) => true,

@@ -25,7 +25,8 @@ const RECEIVER_WAITING_BYTES_MIN: usize = 64 << 10;
 /// Memory of the notifications that a tenant formats and sends at once. Each counts as at least 1 MiB.
 const SENDING_KIB_MAX: u32 = 64 << 10;
 
-/// The same for the large notifications of all tenants. Small ones do not wait for the slow receivers of another tenant.
+/// Memory in KiB for formatting and sending the large notifications of all tenants. Small notifications do not use it, so they
+/// never wait for the slow receivers of another tenant.
 static LARGE_SENDING_KIB: Semaphore = Semaphore::const_new(128 << 10);
 const LARGE_KIB_MIN: u32 = 2 << 10;
 

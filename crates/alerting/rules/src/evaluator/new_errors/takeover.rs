@@ -21,10 +21,11 @@ impl Takeover {
             let similar = alerts.iter().filter(|(labels, _)| labels.get(REASON) == Some(news.reason.name()));
             let similar =
                 similar.filter_map(|&(labels, active_ns)| Some((labels.get(ERROR_ID)?, labels, active_ns)));
-            // An alert about its own place counts before one about all places.
+            // Prefer an alert about the error's own place to an alert about all places.
             let named = similar.clone().map(|(id, ..)| id).filter(|id| news.aliases.contains(id));
             named.min_by_key(|id| !news.aliases.is_of_place(id)).or_else(|| {
-                // News that is older than an alert has had an alert too. If none has its id, it was grouped in another way.
+                // An error that is older than a restored alert must have had an alert too. If no alert has its id, the error was
+                // grouped differently before the restart.
                 let orphans = similar.filter(|&(id, labels, active_ns)| {
                     labels.get(SERVICE) == Some(news.service.name.as_str())
                         && news.since_ms <= active_ns / MS_NS
