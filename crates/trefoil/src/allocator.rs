@@ -37,7 +37,7 @@ pub async fn wake_threads() {
     loop {
         tokio::time::sleep(RETURN_INTERVAL).await;
         for _ in 0..tokio::runtime::Handle::current().metrics().num_workers() {
-            // A task that takes a moment leaves the next one to another thread.
+            // Each task blocks its thread briefly, so that the next task wakes another thread.
             task::spawn_job("wake_thread", async { std::thread::sleep(Duration::from_micros(200)) });
         }
     }

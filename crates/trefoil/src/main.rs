@@ -46,7 +46,7 @@ fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             let text = error_text::with_causes(&error);
-            // The text can be that of a server.
+            // The text may come from a server, so its control characters are made visible.
             eprintln!("{} {}", terminal::Colors::stderr().error("trefoil:"), output::visible(&text));
             // Dropping the runtime would wait for blocked threads, such as one that reads standard input.
             runtime.shutdown_background();

@@ -16,9 +16,9 @@ use tenant_state::{Erasure, KnownErasures};
 /// [`AlertmanagerService::stop_idle`].
 const TENANTS_BEFORE_SWEEP: usize = 256;
 
-/// Maximum number of tenants that wait for their Alertmanager to be restarted after a sweep. The next constant is the number of
-/// them that are restarted at a time.
+/// Maximum number of tenants that wait for their Alertmanager to be restarted after a sweep.
 const UNREAD_MAX: usize = 16_384;
+/// Maximum number of these Alertmanagers that are restarted at a time.
 const RESUMED_MAX: usize = 64;
 
 /// Alertmanagers of all tenants. Each starts when it is first used, and stops when it has no alerts and is not used.

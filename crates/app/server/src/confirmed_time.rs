@@ -43,7 +43,7 @@ pub struct Timekeeper {
     file: RecordFile,
     unconfirmed_seconds: Gauge,
     state: parking_lot::Mutex<State>,
-    /// The last judgement that was to be recorded. Its lock keeps the writes of the file in order.
+    /// The judgement of the last attempt to write the record. Its lock keeps the writes of the file in order.
     recorded: tokio::sync::Mutex<Option<Judgement>>,
 }
 
@@ -168,7 +168,8 @@ impl Timekeeper {
 
     async fn ask(&self, bucket: &Bucket) -> BucketTime {
         let answer = tokio::time::timeout(BUCKET_TIMEOUT, bucket.own_time_ns()).await;
-        // An outage has its own reports. The time was read before now, so it errs towards the past.
+        // Errors are ignored, because an outage is reported elsewhere. The bucket read its clock before now, so the estimate of
+        // its time can only be too early.
         BucketTime { answer_ns: answer.ok().and_then(Result::ok).flatten(), asked: self.clock.reading() }
     }
 

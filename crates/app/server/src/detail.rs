@@ -43,7 +43,7 @@ impl<S: AlertSink> AlertSink for DetailOfAlerts<S> {
 
     fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>) {
         let now_ns = self.clock.now_ns();
-        // Messages about an alert are repeated while it fires, and find the request of the first.
+        // Messages are repeated while an alert fires. A repetition finds the request that the first message made, and adds none.
         let is_new = |alert: &&AlertMessage| {
             !alert.is_outdated() && alert.ends_ns > now_ns && now_ns - alert.starts_ns < RANGE_MS * MS_NS
         };

@@ -50,7 +50,7 @@ async fn confirm_earlier_erasures(deletes: Arc<DeleteRequests>, holders: Weak<Ho
         tokio::time::sleep(POLL_INTERVAL).await;
     }
     if let Some(holders) = holders.upgrade() {
-        // It waits for a round in progress, and passes on what is left.
+        // This waits for a round in progress, and then passes the remaining requests to the holders.
         deletes.set_holders(&holders).await;
         ruler.confirm_earlier_erasures();
     }
@@ -65,7 +65,7 @@ fn add_objects(holders: &mut Holders, context: &Context) {
     if let Some(store) = services.ingest_rule_store.clone() {
         holders.add(StateKind::IngestRules, store);
     }
-    // It stands for all documents of the Alertmanager, of which only these have the labels of alerts.
+    // This holder covers all documents of the Alertmanager. Only the acknowledgements among them contain labels of alerts.
     if let Some(service) = services.alertmanager.clone() {
         holders.add(StateKind::Acknowledgements, Arc::new(alertmanager::StoredObjects(service)));
     }

@@ -111,7 +111,7 @@ pub async fn restore(
 async fn prepare_format(state: &State, storage: &Bucket, dry_run: bool) -> Result<()> {
     let scratch = Bucket::memory();
     copy_version(storage, &scratch, false).await?;
-    // Only a storage without a version is written to, so an empty bucket can stand in for it.
+    // Only a storage without a format version is written to, so a dry run can use an empty bucket in its place.
     let target = if dry_run && scratch.list("").await?.is_empty() { &scratch } else { storage };
     Ok(prepare_restore(state.documents(), target, env!("CARGO_PKG_VERSION")).await?)
 }

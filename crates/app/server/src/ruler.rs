@@ -204,7 +204,7 @@ async fn follow_store(store: Arc<rules::store::RuleStore>, stores: Stores) {
 
 /// Gives the rules in files to the ruler whenever they change. While a file is invalid, the last valid rules stay.
 async fn watch_files(mut places: watch::Receiver<RuleFiles>, ruler: Arc<Ruler>, is_first: bool) {
-    // No rules are there before the first look. After a restart it is not known which are.
+    // On the first run the ruler has no rules from files yet. After a restart of this task, it is unknown which rules it has.
     let (mut current, mut known_hash, mut last_error) = (is_first.then(Vec::new), None, None);
     loop {
         let files = places.borrow_and_update().clone();

@@ -77,7 +77,7 @@ pub struct RunningServices {
     usage: Arc<UsageService>,
     reloaded: ReloadedParts,
     consumers: Consumers,
-    /// The delete requests only borrow them, because some of them hold the stores.
+    /// The holders of state. The delete requests have only a weak reference to them, because some holders own the stores.
     #[expect(dead_code, reason = "it keeps them alive")]
     holders: Arc<Holders>,
 }
@@ -321,7 +321,7 @@ fn open_dashboards(
 /// Reads the tokens, and opens the audit log if a tenant is to have it.
 fn open_access(foundation: &Foundation, core: &Core) -> Result<Access> {
     let Foundation { config, bucket, tenancy, node, .. } = foundation;
-    // An operator who names the file gives it to each node, and takes tokens back by changing it.
+    // An explicitly configured token file is not shared: the operator gives it to each node, and revokes tokens by editing it.
     let shares_file = config.trefoil.token_file.is_empty();
     let disk = node.disk_in_cluster().filter(|_| shares_file);
     let shared_tokens = SharedTokens::new(Documents::open(bucket, StateKind::Tokens), disk);

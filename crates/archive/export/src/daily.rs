@@ -65,8 +65,8 @@ pub struct DailyExport {
     pub exported: ExportedDays,
 }
 
-/// The days that were due when a tenant had none left to export, by signal. The destination is not listed for it again until
-/// other days are due. Its kind is `StateKind::Counters`.
+/// For each signal and tenant, the range of due days when all of them were found to be exported. The destination is not listed
+/// for that tenant again until the range changes. Its kind is `StateKind::Counters`.
 #[derive(Default)]
 pub struct ExportedDays(Mutex<HashMap<Signal, HashMap<Tenant, Range<i64>>>>);
 
@@ -166,7 +166,7 @@ impl DailyExport {
     }
 
     async fn first_day(&self) -> Result<Day> {
-        // It is written also with `from`, so that a destination that cannot be written shows before a day is due.
+        // This object is written even if `from` is set, so that an unwritable destination is noticed before a day is due.
         let name = format!("{STATE_FOLDER}/first_day");
         let stored = match day::read(&self.destination, &name).await? {
             Some(stored) => stored,

@@ -63,7 +63,8 @@ pub struct Export {
     pub more_series: Vec<Vec<Matcher>>,
     /// Dashboards of the tenant, and their folders, each with the name of the folder above it.
     pub documents: Vec<(Document, Option<String>)>,
-    /// Whether all these dashboards are taken. Otherwise those are that name a chosen service or one of its metrics.
+    /// Whether all these dashboards are included. Otherwise only the dashboards that name a chosen service or one of its metrics
+    /// are.
     pub has_chosen_dashboards: bool,
     pub rules: Vec<Rule>,
     /// `None` keeps secrets.
@@ -202,7 +203,7 @@ impl Collector {
         Ok(count)
     }
 
-    /// Copies all spans of the traces that a chosen service has a span of in `range`. Returns the numbers of traces and spans.
+    /// Copies all spans of each trace in which a chosen service has a span in `range`. Returns the numbers of traces and spans.
     async fn copy_traces(&mut self, range: TimeRange) -> Result<(u64, u64)> {
         let mut lease = self.export.memory.lease(0)?;
         let ids = self.trace_ids(range, &mut lease).await?;

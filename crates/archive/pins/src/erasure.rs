@@ -52,7 +52,8 @@ pub fn without_deleted_values(mut pins: Vec<Arc<Pin>>, erasures: &[Erasure]) -> 
 
 /// The rest of `pin`, if `erasure` covers some of its subjects.
 fn erased(pin: &Pin, erasure: &Erasure) -> Option<Pin> {
-    // A request for another time must not end the protection of an incident. A rule may have read the day before its alert.
+    // A delete request for an unrelated time must not end the protection of an incident. The day before the pin counts as
+    // related, because the rule may have read it.
     let range = erasure.rows.range();
     let may_stem_from_rows = pin.is_of_alert()
         && pin.created_ms <= erasure.created_ns / MS_NS

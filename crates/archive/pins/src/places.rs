@@ -42,7 +42,7 @@ impl PinService {
                     pin.subjects.merge(new.clone());
                     added.merge(new);
                 }
-                // The name keeps more than was asked for, and loses nothing.
+                // Fall back to the plain name, which pins more data than was requested but loses none.
                 None => {
                     pin.subjects.services.insert(name.to_owned());
                 }
@@ -101,7 +101,8 @@ fn selectors(name: &str, display_name: &str, places: &[&Place], streams: &NamedS
     }
     let is_wanted =
         |labels: &&Labels| wanted.iter().any(|own| namesakes.may_belong(&Place::of(labels.as_ref()), own));
-    // Labels of an alert that contradict all lines and spans, such as `production` for `prod`, must not leave the pin without them.
+    // If the labels of an alert match no log line and no span, such as `production` instead of `prod`, keep the plain name.
+    // Otherwise the pin would include neither.
     let rows =
         || streams.iter().filter(|((signal, _), _)| *signal != Signal::Sample).flat_map(|(_, all)| all);
     let loses_all_rows =

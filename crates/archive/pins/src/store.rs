@@ -68,7 +68,8 @@ pub(crate) enum PinEdit {
     Remove(String),
 }
 
-/// Derives edits from the pins that have not expired. It runs again after a change of another node, and may then find its own stored.
+/// Derives edits from the pins that have not expired. It runs again if another node has changed the pins, and may then find that
+/// its own earlier edits are already stored.
 type Decide<'a> = &'a (dyn Fn(&[Arc<Pin>]) -> Result<Vec<PinEdit>> + Sync);
 
 impl PinEdit {
@@ -144,7 +145,8 @@ impl PinStore {
         Ok(known.pins.clone())
     }
 
-    /// The same with their version, for a document that a listing shows with the version `listed`. Needs no request if that is known.
+    /// Returns the pins with their version. `listed` is the version that a listing shows; if that version is in memory, no
+    /// request is needed.
     pub(crate) async fn read_listed(&self, tenant: &Tenant, listed: u64) -> Result<(u64, Vec<Arc<Pin>>)> {
         let open = self.open(tenant);
         let mut known = open.known.lock().await;

@@ -116,7 +116,7 @@ impl TenantAgents {
         loop {
             let before = self.by_name.get(&name).map_or(0, |known| known.memory_bytes());
             match self.charge.grow(bytes.saturating_sub(before)) {
-                // The memory that other tenants use is no reason to forget an agent of this one.
+                // Only the tenant's own limit evicts a silent agent. A shortage of memory that other tenants cause does not.
                 Err(error) if error.kind() == ErrorKind::Limit && self.forget_silent(now_ms) => {}
                 Err(error) => return Err(error),
                 Ok(()) => {

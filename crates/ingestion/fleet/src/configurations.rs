@@ -77,7 +77,7 @@ fn read_file(directory: &Path, folder: &str, name: &str) -> Result<Option<Vec<u8
         Err(error) if matches!(error.kind(), NotFound | NotADirectory | IsADirectory | InvalidFilename) => {
             Ok(None)
         }
-        // Another file in its place would reconfigure the agents.
+        // Do not fall back to the next candidate file, because that would reconfigure the agents.
         Err(error) => {
             Err(Error::unavailable(format!("cannot read the configuration {name:?}")).with_source(error))
         }

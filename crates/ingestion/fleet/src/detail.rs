@@ -128,11 +128,11 @@ impl TenantDocument {
         self.reported_ms.is_some_and(|reported_ms| now_ms - reported_ms < AGENTS_SILENCE_MS)
     }
 
-    /// Adds `new`, or the end of its range that no open request has. Returns the request that reaches furthest. Each origin can
-    /// have `requests_max`, so that alerts leave room for people.
+    /// Adds `new`, or the final part of its range that no open request covers. Returns the request that extends furthest. Each
+    /// origin may have `requests_max` requests, so that alerts leave room for people.
     fn add(&mut self, mut new: DetailRequest, requests_max: u64) -> Result<DetailRequest> {
         let now_ms = new.created_ms;
-        // Time that lies ahead is worth no request of its own: a dashboard that is refreshed would make one each time.
+        // An uncovered part in the future does not justify a new request, or every refresh of a dashboard would create one.
         let needed_until_ms = new.end_ms.min(now_ms);
         while let Some(open) = self.requests.iter().find(|open| {
             (open.selector == new.selector || open.selector == "{}")

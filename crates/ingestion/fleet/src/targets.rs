@@ -86,7 +86,7 @@ impl TargetRegistry {
         let (mut state, key) = (self.state.lock(), (agent, instance));
         state.sweep(now_ms);
         let own = state.tenants.entry(tenant.clone()).or_default();
-        // The tenant may have come from another node, or come back from it.
+        // Without a current report, the tenant may have just moved to this node, so its agents get one interval to report.
         if own.reports.values().all(|entry| now_ms > entry.expires_ms) {
             own.complete_ms = now_ms + interval_ms.clamp(0, WARNING_MS);
         }

@@ -60,7 +60,8 @@ struct Agreement {
 }
 
 impl AgreedVersion {
-    /// Begins with the version of the settings. Every server of version 2.0 has to know that one, so only 1.0 is certain.
+    /// Starts with the configured version. Every server that supports 2.0 must also support 1.0, so only 1.0 is certain from the
+    /// start.
     pub fn new(version: Version) -> Self {
         Self(Arc::new(Mutex::new(Agreement { version, is_certain: version == Version::V1 })))
     }

@@ -26,7 +26,7 @@ pub fn add(point: &Point<'_>, options: &Options, push: &mut PushBuilder<'static>
     push.end_or_extend_stream(labels);
 }
 
-/// Records the keys of the message and of the service, by which masks and hidden fields go, too.
+/// Records the original keys of the message and of the service, so that masks and hidden fields also match by these names.
 fn add_renamings(point: &Point<'_>, message_at: Option<usize>, push: &mut PushBuilder<'static>) {
     let line = message_at.map(|at| (point.fields[at].0.as_bytes(), LINE));
     let service = service(point).map(|(key, _)| (key.as_bytes(), "service_name"));

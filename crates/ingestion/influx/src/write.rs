@@ -224,7 +224,8 @@ impl Write {
         for offset in &self.logged {
             let line = point::first_line(message.get(*offset..).unwrap_or_default()).trim_ascii_end();
             let mut point = Point::parse(line, &self.options).map_err(WireError::invalid)?;
-            // The store keeps equal lines of one time once. A retry gets the same shifts, so it still adds nothing.
+            // The store deduplicates equal lines with the same time, so shift each repeat by a nanosecond. A retry gets the same
+            // shifts, and so still adds nothing.
             let shift_ns = repeats.entry(line).and_modify(|count| *count += 1).or_insert(0);
             point.ts_ns = point.ts_ns.saturating_add(*shift_ns);
             log_line::add(&point, &self.options, &mut push);

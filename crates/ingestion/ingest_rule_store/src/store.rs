@@ -102,8 +102,8 @@ pub struct IngestRuleStore {
     clock: Clock,
     /// `None` until a listing has reported which tenants have rules.
     listed: watch::Sender<Option<Versions>>,
-    /// Versions only rise here, so neither a slow read nor a lost object takes a rule back.
-    /// Its kind is [`tenant_state::StateKind::IngestRules`].
+    /// The rules of each tenant. A list is never replaced by an older version, so neither a slow read nor a lost object reverts a
+    /// rule. Its kind is [`tenant_state::StateKind::IngestRules`].
     lists: RwLock<BTreeMap<Tenant, Arc<RuleList>>>,
     empty: Arc<RuleList>,
 }
@@ -129,7 +129,7 @@ impl IngestRuleStore {
             let mut changed = versions.clone();
             changed.retain(|tenant, version| {
                 let known = self.known(tenant);
-                // The damage may have been in the local copy alone.
+                // A damaged document is read again, because only the local copy may have been damaged.
                 known.version < *version || known.damage.is_some()
             });
             self.listed.send_modify(|listed| listed.get_or_insert_default().extend(versions));

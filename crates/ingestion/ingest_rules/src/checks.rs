@@ -43,7 +43,8 @@ impl LabelMeasures {
     }
 }
 
-/// Checks `new` labels and their `measures` as far as they exceed the `old` ones, since scrapes have limits of their own.
+/// Checks the `new` labels and their `measures` against `limits`. A value above a limit is rejected only if it is also larger
+/// than in the `old` labels, because scrapes have limits of their own.
 pub fn labels(
     signal: Signal,
     limits: &Limits,

@@ -75,7 +75,8 @@ impl RuleSet {
         Ok(evaluation.finish())
     }
 
-    /// Like [`RuleSet::apply`], with the plans and the lines of earlier batches. A signal has only one list of `renamings` besides the empty one.
+    /// Like [`RuleSet::apply`], but reuses the plans and the line times of earlier batches. The cache key records only whether
+    /// `renamings` is empty, so a signal must always use the same non-empty list.
     pub(crate) fn apply_cached(
         &self,
         batch: &Batch,

@@ -18,7 +18,8 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 /// Entries in each of the two generations of a table. All four take about 10 MB when they are full.
 const GENERATION_ENTRIES: usize = 50_000;
 
-/// Time after which a generation is replaced. As long as a line is remembered, pushing a guess of it shows whether the guess is right.
+/// Time after which a generation is replaced. It is short, because pushing a guess at a masked line reveals whether the guess is
+/// right for as long as the line is remembered.
 const GENERATION_NS: i64 = 10 * MINUTE_NS;
 
 /// A time that is less than this behind a whole millisecond counts as coarse: senders move their own repeats by a few nanoseconds.
@@ -31,7 +32,8 @@ const SHIFT_END_NS: u64 = 999_000;
 pub struct LineSpacer {
     /// Random, so that the hashes in memory tell nothing.
     seed: u64,
-    /// Tables for fine and for coarse times. Only the latter often recur in another push, so the former must not displace them.
+    /// Separate tables for fine and for coarse times. Only coarse times often recur in another push, so fine times must not
+    /// displace them.
     tables: [Mutex<Table>; 2],
     /// The key of shifts, in a cluster.
     key: Option<Key>,
@@ -99,7 +101,7 @@ impl StreamSpacer<'_> {
             return pushed;
         }
         let mut pushed = pushed.unwrap_or_else(|| self.unchanged(old));
-        // Other rules may change every line, whose order a shift would lose.
+        // Only masks shift a line. Other rules may change every line, and shifting them all would lose their order.
         if is_mask {
             pushed.shift_ns += self.shift_ns(old.ts_ns, [old.body, old.metadata.bytes()]);
         }
@@ -111,7 +113,8 @@ impl StreamSpacer<'_> {
         !contains(labels, self.labels)
     }
 
-    /// The time with which `row` is stored in the stream with `labels`. `loses_labels` is the result of that function for them.
+    /// Returns the time with which `row` is stored in the stream with `labels`. `loses_labels` is the result of the method of
+    /// that name for `labels`.
     pub fn time_ns(
         &self,
         (labels, loses_labels): (LabelsRef<'_>, bool),

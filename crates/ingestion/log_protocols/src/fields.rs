@@ -149,7 +149,8 @@ impl<'a> Fields<'a> {
         Some(&self.list.get(self.chosen[slot]?.1)?.name)
     }
 
-    /// The fields among the first `count` that no slot stores. The level stays as it was written, too.
+    /// Returns the fields among the first `count` that no slot stores. The field with the level is included, so that it is also
+    /// kept as it was written.
     pub fn others(&self, count: usize) -> impl Iterator<Item = &Field<'a>> {
         let is_stored = |at: usize| {
             let mut slots = self.chosen.iter().enumerate();

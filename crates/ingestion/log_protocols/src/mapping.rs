@@ -18,7 +18,7 @@ pub const TRACE_ID: usize = 3;
 pub const SPAN_ID: usize = 4;
 pub const FIRST_LABEL: usize = 5;
 
-/// Ages at which a time without a zone may be the present, west of Greenwich.
+/// Range of ages that a current local time west of Greenwich seems to have when it lacks a zone and is read as UTC.
 const ZONE_OFFSETS_NS: RangeInclusive<i64> = 15 * MINUTE_NS..=13 * HOUR_NS;
 
 /// Most fields in one parameter.

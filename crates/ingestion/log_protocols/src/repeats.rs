@@ -104,7 +104,7 @@ impl RepeatTracker {
             // Other requests get the lock in between.
             for part in stream.lines.chunks_mut(256) {
                 let mut state = self.lock();
-                // An id is stored with its line, and so tells it from others.
+                // A line with an id and a time needs no offset, because the id is stored with it and makes it unique.
                 for line in part.iter_mut().filter(|line| !line.has_id || line.ts_ns.is_none()) {
                     let hash = self.hasher.hash_one((
                         labels,
@@ -127,7 +127,8 @@ impl RepeatTracker {
 }
 
 impl State {
-    /// The nanoseconds to add to the next line with `sent_ns` in a stream, whose hash together is `key`.
+    /// Returns the nanoseconds to add to the next line with the time `sent_ns` in a stream. `key` is the hash of the stream and
+    /// that time.
     fn next_offset(&mut self, key: u64, sent_ns: i64, arrival: Arrival<'_>) -> i64 {
         if self.offsets[0].len() >= self.entries_max {
             self.offsets.swap(0, 1);
@@ -139,12 +140,13 @@ impl State {
         self.latest_ns[0] = self.latest_ns[0].max(sent_ns.min(arrival.now_ns));
         let (position, nodes) = (arrival.node.0 as i64, arrival.node.1.max(1) as i64);
         let first = || {
-            // A process may begin at 0 only where no other can have done so, nor will after a restart.
+            // Offsets may start at 0 only if no other process can have used 0 for this time, and none will after a restart.
             if nodes == 1 && self.horizon_ns < sent_ns && sent_ns <= arrival.now_ns {
                 return 0;
             }
             let unit_ns = [MS_NS, US_NS].into_iter().find(|unit_ns| sent_ns % unit_ns == 0).unwrap_or(0);
-            // The first quarter is left to a process that has begun at 0, and the last to the lines that follow.
+            // Start in the middle half of the unit. The first quarter is reserved for a process that started at 0, and the last
+            // quarter for the following lines.
             unit_ns / 4 + self.salt.checked_rem(unit_ns as u64 / 2).unwrap_or(0) as i64
         };
         let [newer, older] = &mut self.offsets;

@@ -26,7 +26,7 @@ struct DeltaSumHolder(Arc<AdmissionState>);
 
 impl Holder for DeltaSumHolder {
     fn erase<'a>(&'a self, erasure: &'a Erasure) -> BoxFuture<'a, Result<()>> {
-        // When a request is due, the sums have only newer deltas.
+        // Sums are reset when a request hides the rows. By the time that it is due, they contain only newer deltas.
         if erasure.stage == ErasureStage::Hidden {
             self.0.delta_sums.erase(erasure);
         }

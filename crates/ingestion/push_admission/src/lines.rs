@@ -43,7 +43,7 @@ pub struct AdmittedLines {
     pub bytes: u64,
     /// Contents of the push before any check.
     pub received: PushTotals,
-    /// The same by ingestion policy, without the number of streams. The empty name stands for no policy.
+    /// Contents of the push by ingestion policy, without the number of streams. The empty name stands for no policy.
     pub received_by_policy: BTreeMap<String, PushTotals>,
     /// Lines that failed a check.
     pub rejections: LineRejections,

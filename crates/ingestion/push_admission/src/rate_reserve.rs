@@ -9,11 +9,11 @@ use model::batch::BatchStream;
 use model::{Batch, Signal, StreamOwner, Tenant};
 use parking_lot::Mutex;
 
-/// Time over which the wishes of a service count, in seconds.
+/// Time constant in seconds with which the recorded demand of a service decays.
 const WINDOW_S: f64 = 10.0;
-/// Part of the limit that is added for those who want little.
+/// Size of the reserve for services with little demand, as a fraction of the limit.
 const RESERVE: f64 = 0.2;
-/// Part of the limit from which on a service wants much.
+/// Fraction of the limit above which the demand of a service counts as large, so that it cannot use the reserve.
 const LARGE: f64 = 0.1;
 /// Most tenants and services that are remembered.
 const ENTRIES_MAX: usize = 4096;
@@ -29,7 +29,7 @@ pub struct RateReserve {
 struct Reserve {
     tokens: f64,
     updated_ns: i64,
-    /// Bytes or rows that services wanted above the limit, by their hashed names. They fade.
+    /// Demand of each service in pushes above the limit, in bytes or rows, by the hash of its name. The values decay over time.
     wanted: HashMap<u32, f64>,
 }
 

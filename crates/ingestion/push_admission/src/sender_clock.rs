@@ -84,7 +84,8 @@ impl SenderClock {
         is_changed.then_some(behind_ns)
     }
 
-    /// The same limits, or those that accept rows from the future as long as the clock of this server is behind.
+    /// Returns `limits`, with a longer `creation_grace_period` while the clock of this server is behind, so that rows from the
+    /// future are accepted.
     pub fn correct(&self, limits: Arc<Limits>) -> Arc<Limits> {
         let behind_ns = self.behind_ns.load(Ordering::Relaxed);
         if behind_ns == 0 {

@@ -143,7 +143,7 @@ impl Group {
             ..Self::default()
         };
         let mut group = old.cloned().unwrap_or_else(new);
-        // Alerts compare both times, so they must be in order also within a millisecond.
+        // Alerts compare the push time with the failure time, so the two must be ordered even within one millisecond.
         match families {
             Some(_) => group.push_time_ms = now_ms.max(group.failure_time_ms.saturating_add(1)),
             None => group.failure_time_ms = now_ms.max(group.push_time_ms.saturating_add(1)),

@@ -112,7 +112,7 @@ impl StoredGroups {
         };
         let (all, results, records) = self.with_groups(plan).await;
         if records.is_empty() {
-            // Without a write, only a read shows that the answer to a client rests on the newest version.
+            // Nothing is written, so only a read can show that the response to the client is based on the newest version.
             match (is_own, is_refreshed) {
                 (true, _) => {}
                 (false, true) => self.environment.documents.check_current()?,

@@ -74,7 +74,8 @@ impl Worker {
     pub async fn change(&mut self, changes: Arc<[Change]>) -> Result<Vec<Result<()>>> {
         // Stale markers must not pile up while the store fails.
         self.write(Vec::new()).await?;
-        // After a push, the older series of its group would count as pushed after the requests.
+        // Apply the delete requests first. After a push, the older series of its group would count as pushed after the requests,
+        // and would survive.
         self.apply_erasures().await?;
         let Commit { mut results, new_families } = self.stored.commit(changes.clone()).await?;
         let rejected = self.write(new_families).await.map_err(|error| {

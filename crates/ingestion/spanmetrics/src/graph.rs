@@ -191,7 +191,8 @@ impl ServiceGraph {
             && span.parent_id != [0; 8]
             && let Some(same) = self.parents.get(&own_key).filter(|same| same.service != side.service)
         {
-            // The server has the same id and the same parent. Unless it waits for that, its request was counted when both were known.
+            // As in Zipkin, the server's span has the same id and parent. If it is not waiting for that parent, the request was
+            // already counted when both were known.
             if let Some(server) = self.take_server(&parent_key, &same.service) {
                 let client = WaitingSpan::new(side, span.kind, None);
                 Request::of_pair(&client, &server, trace).count(settings, table, now_ns);
@@ -318,7 +319,7 @@ impl ServiceGraph {
             // The span was sent again.
             Some(Waiting::Client(_)) => false,
             Some(Waiting::Servers(servers)) if servers.contains(&span) => false,
-            // Otherwise the span is counted now, and waits.
+            // The span has to wait. The guard counts it among the waiting spans, and the span is dropped if there is no room.
             _ if has_many_deadlines || self.waiting.take(owner, 1, max_unpaired).is_err() => {
                 self.dropped += 1;
                 false

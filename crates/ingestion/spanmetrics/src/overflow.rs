@@ -80,8 +80,9 @@ impl Reserves {
     }
 }
 
-/// Whether a series in a reserve keeps the label `name`. Without a label that a policy names, a team would miss its own spans, and a
-/// selector with `!=` would permit those of others. Such a label may also come from a dimension, or from one end of a connection.
+/// Whether a series in a reserve keeps the label `name`. Labels that an access policy tests are kept: otherwise a team would miss
+/// its own spans, and a selector with `!=` would permit the spans of other teams. Such a label may also come from a dimension, or
+/// from one end of a connection.
 pub fn is_essential(name: &str, access: &AccessLabels) -> bool {
     let of_end = name.strip_prefix("client_").or_else(|| name.strip_prefix("server_"));
     ESSENTIAL_LABELS.contains(&name)

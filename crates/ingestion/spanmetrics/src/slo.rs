@@ -55,7 +55,8 @@ pub fn observe(
     let service = resource.service;
     varint::put_bytes(key, service.as_bytes());
     key.extend_from_slice(resource.access.bytes());
-    // The limits on rules bound these series. But senders choose the values of access labels, so these need a bound of their own.
+    // The limits on rules bound the number of SLO series. Senders choose the values of access labels, though, so series with such
+    // labels need a bound of their own.
     let max_series = if resource.access.is_empty() { usize::MAX } else { max_series.saturating_mul(2) };
     let group = table.group(key, &FAMILY, service, max_series, now_ns, |labels| {
         set_access(labels, &resource.access);

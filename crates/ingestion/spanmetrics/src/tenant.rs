@@ -143,7 +143,8 @@ impl TenantMetrics {
     /// Drops what would write the series that `erasure` covers again.
     pub fn erase(&mut self, erasure: &Erasure, now_ns: i64) {
         self.table.erase(erasure);
-        // The labels of a request are known only when its wait ends, so any value that the selector asks for counts.
+        // The labels of a request are known only when its wait ends, so a waiting span is dropped if it has any value that the
+        // selector requires.
         let matchers = erasure.rows.matchers().iter();
         let is_other_metric = matchers.clone().any(|one| {
             one.name == "__name__" && one.op == model::MatchOp::Equal && !one.value.contains("service_graph")

@@ -334,7 +334,8 @@ async fn forward(
     if cluster.has_role(role) && !has_withdrawn {
         return next.run(request).await;
     }
-    // Its sender will learn of the new owner within seconds. Any other member would answer as if it were the owner.
+    // Do not forward a request that was meant for this node as the owner, because any other member would answer as if it were the
+    // owner. The sender learns of the new owner within seconds.
     let is_for_former_owner = has_withdrawn && request.headers().contains_key(&FOR_OWNER);
     if is_for_former_owner || request.headers().contains_key(&FORWARDED) {
         return no_member(role);

@@ -78,8 +78,8 @@ impl ListReply {
         self.pieces(content_type, pieces.boxed()).await
     }
 
-    /// Answers with pieces of any size. An error in the first [`PIECE_BYTES`] is the answer; a later one breaks the connection off, so
-    /// that no client takes a part for the whole.
+    /// Responds with pieces of any size. An error within the first [`PIECE_BYTES`] becomes the response. A later error aborts the
+    /// connection, so that no client mistakes a partial list for a complete one.
     pub async fn pieces(
         self,
         content_type: &'static str,

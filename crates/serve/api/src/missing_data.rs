@@ -28,7 +28,8 @@ impl MissingData {
     /// Makes every read fail that may lack data.
     pub const REJECTED: Self = Self(None);
 
-    /// Demand for the reads of the request. Outside of [`answer`] nobody would check the reasons, so reads must be complete there.
+    /// Returns the completeness that the reads of the request require. Outside of [`answer`] nobody would check the reasons, so
+    /// reads must be complete there.
     pub fn completeness(&self) -> Completeness {
         self.0.as_ref().map_or(Completeness::REQUIRED, |reasons| reasons.partial.completeness())
     }
@@ -43,8 +44,8 @@ impl MissingData {
         texts
     }
 
-    /// Lets the header alone tell the reasons so far. This suits lists from which people choose, in formats without a place for
-    /// warnings: one damaged block would otherwise make them fail until it expires.
+    /// Marks the reasons so far as reported, so that only the header carries them. This suits lists from which people choose, in
+    /// formats without a field for warnings: one damaged block would otherwise make such lists fail until it expires.
     pub fn tell_in_header(&self) {
         drop(self.tell());
     }
@@ -75,8 +76,8 @@ fn refusal(reasons: &[String]) -> Error {
     Error::unavailable(format!("the answer would be incomplete: {}", reasons.join("; ")))
 }
 
-/// Answers `request` with `handler`. An answer that may lack data gets the header with the reasons. It becomes a 503 if the handler
-/// has not reported them all, and so does a 404, because the thing may exist.
+/// Answers `request` with `handler`. A response that may lack data gets the header with the reasons. It becomes a 503 if the
+/// handler has not reported all of them. A 404 also becomes a 503, because the requested object may exist.
 pub fn answer(
     mut request: Request,
     handler: impl FnOnce(Request) -> BoxFuture<'static, Response>,

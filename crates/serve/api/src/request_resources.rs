@@ -21,7 +21,8 @@ const TENANTS_MAX: usize = 1024;
 /// Requests of a tenant about one kind of objects that run at a time. A large one counts as several.
 const TURNS: u32 = 8;
 
-/// The same for small pushes of Pushgateway groups. Those that wait share one write to the bucket, and the budget of pushes has their memory.
+/// Number of small pushes of Pushgateway groups that a tenant may run at a time. It is large, because waiting pushes share one
+/// write to the bucket, and their memory counts against the budget of pushes.
 const PUSH_GROUP_TURNS: u32 = 512;
 
 /// Memory of a parsed body, as a multiple of its text.

@@ -655,7 +655,7 @@ fn ruler_endpoints(context: &Context, queue: &QueryQueue) -> Table {
     rules.merge(alerts).merge(linked_pages()).merge(queued(ingest_preview(), queue))
 }
 
-/// The endpoints of the main port besides pushes of rows, and those that call them.
+/// Returns two tables of the main port: its endpoints without the pushes of rows, and the endpoints that call those internally.
 fn tables(context: &Context) -> (Table, Table) {
     let queue = QueryQueue::new(context);
     let of_role = |role, table: Table| table.map(|router| on_role(context.cluster(), role, router));

@@ -71,7 +71,7 @@ fn resolve(request: &Parts, context: &Context) -> HttpResult<Tenants> {
         return Err(forbidden("this is an incident file, which cannot be changed".to_owned()));
     }
     let tenants = permitted(request, context, needed)?;
-    // Only pushes and the query queue, which precedes a row, come without an audience.
+    // Only pushes and the query queue, which runs before the route's own handler, have no audience.
     if let Some(audience) = request.extensions.get::<Audience>() {
         check_audience(&tenants, *audience)?;
     }
@@ -371,8 +371,8 @@ impl Tenants {
         &self.scopes[self.ids.binary_search(tenant).unwrap_or(0)].policy
     }
 
-    /// Whether the caller may see a rule group or a silence that acts with the policy `owner`. The hidden fields of one role binding
-    /// do not withhold what another binding owns. Selectors of a header still count.
+    /// Whether the caller may see a rule group or a silence that acts with the policy `owner`. The hidden fields of one role
+    /// binding do not conceal an object that the caller may read through another binding. The selectors of a header still apply.
     pub fn may_see(&self, tenant: &Tenant, owner: &Policy) -> bool {
         let policy = self.policy(tenant);
         policy.may_access(owner)

@@ -192,7 +192,8 @@ impl<'a> Call<'a> {
         self.get(path, &[params, &times].concat()).await
     }
 
-    /// One of several parts of an answer, which can do without it. A caller without the right to read gets no answer at all.
+    /// Handles the `result` of an optional part of an answer: an error becomes a note and a default value. Errors of
+    /// authorization and rate limits still fail the whole call.
     pub fn part<T: Default>(&self, what: &str, result: ToolResult<T>) -> ToolResult<T> {
         match result {
             Err(error) if !matches!(error.status, 401 | 403 | 429) => {

@@ -135,7 +135,8 @@ fn all_reasons(first: &anyhow::Error, translated: &TranslatedFiles) -> String {
     for part in translated.parts() {
         let Err(error) = part.and_then(|config| Ok(agent::runtime::check(&config)?)) else { continue };
         let reason = error_text::with_causes(&error);
-        // The whole file names an item of a list by its index, and a part by its name.
+        // An error for the whole file names a list item by its index, and an error for a part names it by its name. So compare
+        // only the text after that.
         if !reasons.contains(reason.split_once("].").map_or(reason.as_str(), |(_, rest)| rest)) {
             reasons = format!("{reasons}\n{reason}");
         }
@@ -144,7 +145,7 @@ fn all_reasons(first: &anyhow::Error, translated: &TranslatedFiles) -> String {
 }
 
 fn check_config(options: &CheckOptions, product: Product, file: &Value) -> Result<()> {
-    // The server needs the name, too, if it would take the file for another one.
+    // The product is passed on only if the server would otherwise detect a different one from the file.
     let named = Some(product).filter(|product| FileKind::of(file) != FileKind::Server(*product));
     let run = RunOptions {
         config_file: Some(options.file.clone()),

@@ -46,7 +46,7 @@ impl StoppableInput {
     /// Reads `input` until its end, or until `stop` is set and what is there was read.
     pub fn new(mut input: impl Read + Send + 'static, stop: StopFlag) -> Self {
         let (sender, parts) = sync_channel(PARTS_MAX);
-        // Waits for input when the command ends, which does not wait for it.
+        // The thread may still be waiting for input when the command ends. The command does not wait for the thread.
         let failure = sender.clone();
         let started = task::spawn_thread("stdin", move || {
             loop {

@@ -56,7 +56,8 @@ async fn reply(line: Vec<u8>, server: &Server) -> Reply {
     }
 }
 
-/// Sends each line of standard input, of one that is too long only enough to tell.
+/// Sends each line of standard input. A line that is too long is cut one byte after the limit, so that the receiver can reject
+/// it.
 fn read_lines(sender: &mpsc::Sender<Vec<u8>>) {
     let mut input = std::io::stdin().lock();
     loop {
@@ -88,7 +89,7 @@ impl Runner for Server {
                 (200, text) => serde_json::from_str(&text).map_err(|_| {
                     ToolError::new(502, &format!("{} does not answer as Trefoil", self.0.base_url()))
                 }),
-                // The tool exists, but not what it was asked for.
+                // The tool exists, but the object that it was asked for does not.
                 (404, text) if !text.starts_with("404") => Err(ToolError::new(404, &text)),
                 (status, text) => Err(ToolError::new(status, &refusal(status, &text, &path))),
             }

@@ -112,7 +112,7 @@ impl TimeContext {
         // Times of day may still lie an hour ahead of the newest line of a log.
         let latest_ns = self.now_ns.saturating_sub(HOUR_NS);
         let settings = TimeSettings { zone: self.zone.clone(), order: None, first_year: None, latest_ns };
-        // Logs always have seconds.
+        // The parser of log times requires seconds, so also try the text with the missing parts added.
         let forms =
             [text.to_owned(), format!("{text}:00"), format!("{text} 00:00"), text.replacen(' ', ":00 ", 1)];
         forms.iter().find_map(|form| parse_single(form, &settings))

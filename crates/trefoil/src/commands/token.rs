@@ -60,7 +60,8 @@ impl TokenStore {
     }
 }
 
-/// The options of the service that a package has installed with `service_config`, if neither they nor this folder name another server.
+/// Makes `options` use `service_config`, the configuration of the service that a package has installed, unless the options or a
+/// data directory in the current folder identify another server.
 fn with_service_config(mut options: RunOptions, service_config: &Path) -> RunOptions {
     let names_server = options.config_file.is_some() || options.data.is_some() || !options.set.is_empty();
     let has_data = || Path::new(&Config::default().common.path_prefix).exists();

@@ -212,7 +212,8 @@ impl UploadSummary {
     }
 }
 
-/// Pushes `batch`. Retries while the server is busy. Without an answer before, a server that does not respond is no server.
+/// Pushes `batch`, and retries while the server is busy. If the server has never answered (`has_answered` is false), a missing
+/// response is an error at once.
 async fn push(
     client: Arc<Client>,
     batch: Vec<Chunk>,

@@ -27,8 +27,8 @@ const BEHIND_MAX_NS: i64 = HOUR_NS;
 /// Smallest gain for which evidence is followed. Otherwise nodes would push each other forward by their errors of measurement.
 const GAIN_MIN_NS: i64 = MINUTE_NS;
 
-/// Time for which a store must have been written since a long pause, before its receive times count. It is below every
-/// retention period, because the time between a pinned block and the retained ones looks like a pause.
+/// After a long pause between receive times, the later times count only once they span this long. It is shorter than every
+/// retention period, because the time between a pinned block and the retained ones also looks like a pause.
 const SETTLED_NS: i64 = 12 * HOUR_NS;
 
 /// The times of other hosts, Unix nanoseconds.
@@ -62,8 +62,8 @@ impl Evidence {
         }
     }
 
-    /// The earliest clock that is clearly behind the wall clock of `own`, and its owner. A lone peer counts only against a clock
-    /// that is unconfirmed anyway.
+    /// Returns the earliest time of another clock that is clearly behind the wall clock of `own`, and who owns that clock. A
+    /// single peer counts only if the own clock is unconfirmed anyway.
     fn contradiction(&self, own: &Judgement) -> Option<(i64, &'static str)> {
         let peers_ns =
             self.peers_wall_ns.filter(|_| !self.is_peer_alone || own.unconfirmed_ns() > TOLERANCE_NS);
@@ -110,7 +110,8 @@ impl Judgement {
         self
     }
 
-    /// Goes on after a pause that no clock has measured. An unconfirmed step remains one, unless the clock shows that it was corrected.
+    /// Resumes after a pause that no clock has measured. An unconfirmed step stays unconfirmed, unless the wall clock shows that
+    /// the step was reverted.
     pub fn after_boot(self, now: Reading) -> Self {
         let without_step_ns = now.wall_ns - self.step_ns();
         let has_step = without_step_ns >= self.confirmed_ns - TOLERANCE_NS;
@@ -162,7 +163,7 @@ impl Judgement {
         Some(Doubt { cause, unconfirmed_ns: self.unconfirmed_ns(), wall_ns: self.wall_ns, wait_ns })
     }
 
-    /// Whether more has happened since `earlier` than that time has passed.
+    /// Whether the state differs from `earlier` by more than the passing of time explains.
     pub fn differs_from(&self, mut earlier: Self) -> bool {
         earlier.pass_until(self.monotonic_ns);
         let times = |of: &Self| [of.wall_ns, of.steady_ns, of.confirmed_ns];
@@ -192,8 +193,9 @@ impl Judgement {
         elapsed_ns
     }
 
-    /// A step back takes back steps first, and then the gap. If it lasts, the confirmed time goes too: one that was wrong must not
-    /// confirm the same wrong clock later.
+    /// Handles a backward step of the wall clock, which first cancels earlier forward steps and then shortens the gap. If the
+    /// wall clock stays behind the confirmed time, that is set back too, so that a wrong confirmed time cannot later confirm the
+    /// same wrong clock.
     fn follow_step_back(&mut self, elapsed_ns: i64) {
         self.behind_ns = if self.is_behind() { self.behind_ns.saturating_add(elapsed_ns) } else { 0 };
         if self.behind_ns >= BEHIND_MAX_NS {
@@ -210,7 +212,7 @@ impl Judgement {
         }
     }
 
-    /// Confirms what another clock has reached too, up to `latest_ns`.
+    /// Advances the confirmed time to a time that the bucket or the peers have reached too, at most to `latest_ns`.
     fn follow_evidence(&mut self, evidence: &Evidence, latest_ns: i64) {
         let reached_ns = evidence.bucket_ns.max(evidence.peers_confirmed_ns).unwrap_or(0).min(latest_ns);
         if reached_ns - self.confirmed_ns > GAIN_MIN_NS {

@@ -8,8 +8,8 @@ use store::{Disk, DiskKind};
 const NOTICE_NS: i64 = 7 * DAY_NS;
 /// Space is low below this fraction of the disk.
 const LOW_SHARE: u64 = 10;
-/// On a disk that mostly other programs use, a tenth can last for years. There, space is low below a tenth of what the server has and
-/// can get, or below this size.
+/// Lower bound of the threshold for low space on a disk that mostly other programs use, where a tenth of the disk can last for
+/// years. The threshold there is the larger of this size and a tenth of the server's stored and usable bytes.
 const LOW_BYTES: u64 = 2 << 30;
 /// A warning lasts until time and space are beyond their limits by this fraction, so that flushes and compactions do not end it.
 const HYSTERESIS_SHARE: u8 = 4;
@@ -43,7 +43,8 @@ fn low_bytes(disk: &Disk) -> u64 {
     let low_bytes = (disk.space.total_bytes / LOW_SHARE).min(LOW_BYTES.max(own_bytes / LOW_SHARE));
     match disk.kept_free_bytes {
         0 => low_bytes,
-        // The operator has chosen the free space. Much less means that retention finds nothing to remove.
+        // The operator has chosen how much space retention keeps free. Less than half of that means that retention finds nothing
+        // more to remove.
         kept_bytes => low_bytes.min(kept_bytes / 2),
     }
 }

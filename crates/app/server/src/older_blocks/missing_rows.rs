@@ -109,7 +109,8 @@ impl MissingRows {
     pub async fn refresh(&self) -> Result<()> {
         let mut changed = Vec::new();
         for (name, version) in self.documents.watched_versions("").await? {
-            // Versions begin again at 1 when the bucket has lost a document, so they do not tell that a copy is still going on.
+            // Versions restart at 1 when the bucket has lost a document, so a known version proves nothing. The document of a
+            // copy in progress is therefore always read again.
             let is_settled = |(known, ranges): &(u64, Ranges)| {
                 *known == OWN_VERSION || *known == version && *ranges == Ranges::default()
             };
@@ -133,7 +134,7 @@ impl MissingRows {
         Ok(())
     }
 
-    /// Reads which blocks the bucket has. Queries must find those about which nobody warns.
+    /// Refreshes the stores' lists of blocks. Queries must be able to find a copied block before the warning about it ends.
     async fn read_blocks(&self) -> Result<()> {
         for store in &self.stores {
             store.refresh().await?;

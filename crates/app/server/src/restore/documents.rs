@@ -136,7 +136,7 @@ impl<'a> DocumentRestore<'a> {
             decisions.truncate(1);
             decisions.fill(Decision { outcome: Outcome::Merged, noun: form.noun, name: String::new() });
         }
-        // A document that is one record has its name after the tenant and the folder.
+        // If the whole document is one record, the record's name is the part of the path after the tenant and the folder.
         let own_name = item.name.splitn(3, '/').nth(2).filter(|_| matches!(form.layout, Layout::Whole));
         self.report.changes.extend(decisions.into_iter().map(|Decision { outcome, noun, name }| Change {
             outcome,

@@ -22,7 +22,7 @@ pub struct Form {
     pub noun: &'static str,
     pub layout: Layout,
     pub step: Step,
-    /// Whether nobody knows its records by name, so that a report has only the document.
+    /// Whether servers write the document and users do not know its records by name. A report then names only the document.
     pub is_bookkeeping: bool,
     /// Decides between the storage's and the backup's version of a record.
     pub winner: fn(&Value, &Value) -> Winner,
@@ -40,7 +40,7 @@ pub struct Form {
 /// The moment at which a document is restored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// It decides what happens to rows.
+    /// Before the blocks, because the document decides what happens to rows.
     BeforeData,
     Objects,
     /// Routes must not notify before their silences are back, and a dashboard needs the access rules of its folder.
@@ -128,7 +128,7 @@ pub fn form_of(kind: StateKind, name: &str) -> Option<Form> {
         StateKind::UsageRecords => usage(part),
         StateKind::SamplingProgress => SAMPLING_PROGRESS,
         StateKind::Tokens | StateKind::Sessions if name == "tokens" => TOKENS,
-        // A session ends without a trace, so sessions return only to a storage that has never had one.
+        // An ended session leaves no record, so sessions are restored only to a storage that has never had any.
         StateKind::Tokens | StateKind::Sessions => bookkeeping("sessions", Layout::Whole),
         // Their merge depends on the blocks: see `super::deletes`.
         StateKind::DeleteRequests | StateKind::RestoredDeleteTimes => return None,
@@ -223,7 +223,7 @@ fn dashboards(part: &str) -> Option<Form> {
 
 const PINS: Form = Form {
     step: Step::BeforeData,
-    // Servers measure all pins again and again, and extend those of alerts.
+    // Servers regularly update the measurements of all pins, and extend the pins of alerts. Such changes are no conflict.
     winner: |present, saved| {
         let is_equal = |field: &&str| present[*field] == saved[*field];
         let is_unchanged =
@@ -240,7 +240,7 @@ const PUSH_GROUPS: Form = Form {
     winner: |present, saved| greater(present, saved, |group| group["pushTimeMs"].as_i64()),
     erase: Some(erased::from_push_groups),
     quota: Some(ObjectKind::PushGroup),
-    // The key could confirm a guess at a masked value.
+    // Reports name a group by its id, because its key could confirm a guess at a masked value.
     ..objects("Pushgateway group", Layout::List(Identity { key: &["/key"], name: "/id" }))
 };
 
@@ -257,7 +257,7 @@ const READS: Form = Form {
         let times = ["queryMs", "dashboardMs", "ruleMs"];
         greater(present, saved, |pair| times.iter().filter_map(|time| pair[1][*time].as_i64()).max())
     },
-    // Both times say until when the log is inexact.
+    // Each field is a time until which the record of reads is inexact, so the later value wins.
     update_fields: |fields, saved, _| {
         for name in ["sinceMs", "widenedUntilMs"] {
             let latest =
@@ -269,7 +269,8 @@ const READS: Form = Form {
     ..bookkeeping("recorded reads", Layout::ListIn("selectors", Identity { key: &["/0"], name: "/0/signal" }))
 };
 
-/// Two totals of a month may have counted the same rows, so they cannot be added. The servers count on from the end of the larger one.
+/// The totals of a month in the backup and in the storage may include the same rows, so they cannot be added. The larger total
+/// wins, and the servers continue counting from its end.
 const MONTH: Form = Form {
     winner: |present, saved| {
         greater(present, saved, |month| {

@@ -32,7 +32,8 @@ impl Merge<'_> {
     pub fn apply(self, present: &mut Content, saved: Content) -> Vec<Decision> {
         let mut decisions = Vec::from_iter(self.restore_order(&mut present.records, &saved.records));
         let positions = positions(&present.records);
-        // A missing record follows the one that it follows in the backup. Slot `n` is before the present record `n`.
+        // A missing record is inserted after the record that precedes it in the backup. Slot `n` is before the present record
+        // `n`.
         let (mut slots, mut slot) = (vec![Vec::new(); present.records.len() + 1], 0);
         for record in saved.records {
             let position = positions.get(&record.key).copied();
@@ -87,7 +88,8 @@ impl Merge<'_> {
         }
     }
 
-    /// Gives the records that both sides have the order of the backup, in the places that they have, if the order counts.
+    /// If the order is significant, puts the records that both sides have into the order of the backup. They are rearranged
+    /// within the positions that they already occupy, and only with `overwrite`.
     fn restore_order(self, present: &mut [Record], saved: &[Record]) -> Option<Decision> {
         let Order::Significant(noun) = self.form.order else { return None };
         let positions = positions(present);

@@ -102,7 +102,8 @@ impl<'a> DayFolder<'a> {
         if !self.is_published().await? && read(self.bucket, &manifest_name).await?.is_none() {
             self.bucket.create(&manifest_name, self.stage(export, warning).await?).await?;
         }
-        // The manifest is read first: a second one can be created only after the day was published.
+        // Read the manifest before checking whether the day is published, because a second manifest can be created only after
+        // publication.
         let manifest = read(self.bucket, &manifest_name).await?;
         let published = match (self.is_published().await?, manifest) {
             (true, _) => None,
@@ -138,7 +139,7 @@ impl<'a> DayFolder<'a> {
         let (result, files) = (export.write(&mut staging).await, staging.files);
         if let Err(error) = result {
             for file in 0..files {
-                // Whatever stays is deleted when the day is complete.
+                // Staged files that cannot be deleted now are deleted when the day is complete.
                 if self.bucket.delete(&self.staged_name(&attempt, file)).await.is_err() {
                     break;
                 }

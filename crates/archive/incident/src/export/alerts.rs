@@ -140,7 +140,7 @@ fn periods(times: &[(i64, bool)], end_ns: i64) -> Vec<(i64, Option<i64>)> {
     periods
 }
 
-/// An alert without its times. Only one that `still_fires` can be the one that is active now.
+/// Describes an alert, without its times. It gets the annotations of the rule's active alert only if it `still_fires`.
 fn described(series: &Labels, rules: &[Rule], still_fires: bool) -> Alert {
     let pairs = series.iter().filter(|(name, _)| !matches!(*name, "__name__" | "alertstate"));
     let mut labels: Texts = pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();

@@ -14,7 +14,8 @@ pub const ALERT_ANNOTATION: &str = "detail";
 /// Most memory of a compiled selector. Every agent of the tenant compiles it.
 const SELECTOR_MEMORY_BYTES_MAX: u64 = 1 << 20;
 
-/// Labels of alerts that say what fails, each with that of lines. The first that an alert has counts.
+/// Labels of alerts that identify what fails, each with the corresponding label of log lines. The first one that an alert has is
+/// used.
 const ALERT_LABELS: [(&str, &str); 5] = [
     ("service_name", "service_name"),
     ("service", "service_name"),
@@ -94,7 +95,7 @@ pub fn for_query(query: &str, range: TimeRange, now_ns: i64) -> Option<Selection
         return None;
     }
     let (now_ms, end_ms) = (now_ns / MS_NS, range.end_ns / MS_NS);
-    // Whoever looks at the present will look again.
+    // A query that ends at about the present is likely to be repeated, so extend the range into the future.
     let end_ms = if end_ms > now_ms - AHEAD_MS / 2 { now_ms + AHEAD_MS } else { end_ms };
     Some((selector_text(&log.matchers), ((range.start_ns / MS_NS).max(end_ms - RANGE_MS), end_ms)))
 }

@@ -54,10 +54,11 @@ pub fn sample_span(rate: f64, context: &RowContext<'_>, row: RowRef<'_>) -> Resu
         return Ok(None);
     }
     let mut state = SamplingState::read(head.trace_state);
-    // A threshold precedes a probability in an attribute, so it has to include that.
+    // A threshold in the trace state takes precedence over a probability in an attribute, so a new threshold must include that
+    // probability.
     let weight = || context.weights.of_row(context.labels.as_ref(), &head, row.metadata);
     state.threshold.get_or_insert_with(|| Draw::new(1.0 / weight(), 0.0).threshold);
-    // Earlier rules have the same hash, so this one chooses among the positions that they have kept.
+    // Earlier rules use the same hash, so this rule chooses only among the positions that they have kept.
     let draw = Draw::new(rate / context.kept_rate, position / context.kept_rate);
     let (mut span, mut body) = (Span::decode_body(row.ts_ns, row.body).ok_or_else(damaged)?, Vec::new());
     span.details.trace_state = state.after(draw).write(head.trace_state);

@@ -40,7 +40,7 @@ pub struct LevelHints<'s> {
 }
 
 impl<'s> LevelHints<'s> {
-    /// Combines hints of a line with those that lines share. Of equal names the shared one counts.
+    /// Combines the hints of a line with the hints in its shared metadata. If both have the same name, the shared value wins.
     fn or_shared(self, shared: Self) -> Self {
         let field = match (self.field, shared.field) {
             (Some(own), Some(shared)) => Some(if own.0 < shared.0 { own } else { shared }),

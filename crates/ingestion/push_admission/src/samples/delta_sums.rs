@@ -127,7 +127,8 @@ impl DeltaSum {
     /// Returns the sample that a new delta from `start_ms` to `ts_ms` needs before it, if any.
     fn baseline_before(&self, start_ms: i64, ts_ms: i64) -> Option<(i64, f64)> {
         if self.count == 0 {
-            // After a restart, the last sample of the earlier sum is at `start_ms`, and queries would prefer it to a 0.
+            // After a restart, the last sample of the earlier sum is at `start_ms`, and queries would prefer it to a 0 at the
+            // same time. So the 0 is written a millisecond later.
             return Some((start_ms.saturating_add(1), 0.0)).filter(|(zero_ms, _)| *zero_ms < ts_ms);
         }
         // SDKs export nothing for an idle counter. A gap alone is no pause, because some senders begin an interval with its first event.

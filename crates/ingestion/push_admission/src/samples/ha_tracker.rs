@@ -118,8 +118,8 @@ impl HaTracker {
         elections
     }
 
-    /// Takes over the elections of other nodes, or those before a restart. The later of two elections counts, and of one election
-    /// the later request.
+    /// Merges the elections of other nodes, or the elections from before a restart. Of two different replicas, the one elected
+    /// later wins. For the same replica, the later request time is kept.
     pub fn merge(&self, elections: &[Election]) {
         let mut clusters = self.clusters.lock();
         for election in elections {

@@ -33,7 +33,8 @@ impl FromRequestParts<Context> for ConfigAccess {
     }
 }
 
-/// The admin of one among several tenants is a customer of the operator. So is a service token with only the permission `rules`.
+/// Whether the caller counts as the operator. On a server with several tenants, the admin of a tenant is only a customer of the
+/// operator. So is a service token with only the permission `rules`.
 fn is_admin(caller: &Principal, context: &Context) -> bool {
     let is_admin_of_tenant =
         caller.person().is_some() && caller.tenants().iter().any(|tenant| !caller.lacks_admin_role(tenant));
@@ -50,7 +51,8 @@ impl ConfigAccess {
     /// Why the caller may not change the configuration of `alertmanager`, and the setting that would allow it.
     pub fn refusal(self, config: &Config, alertmanager: &Alertmanager) -> Option<String> {
         self.refusal_of_caller(config).map(str::to_owned).or_else(|| {
-            // A stored configuration would end the operator's, whose later changes nobody would notice to be without effect.
+            // A stored configuration would replace the operator's, and nobody would notice that later changes to the operator's
+            // have no effect.
             let would_replace = config.alertmanager.enable_api.is_none() && alertmanager.uses_operator_config();
             would_replace.then(|| {
                 format!(

@@ -66,7 +66,8 @@ impl BodyLease {
             return Err(never_fits(bytes, share_bytes));
         }
         let all_bytes = self.budget.used_bytes() + more;
-        // A push without others is taken in any case. Memory that never shrinks would otherwise stop all.
+        // The memory of the process is not checked for the only push in progress. Otherwise a process whose memory never shrinks
+        // would reject every push.
         let is_burst = all_bytes > bytes && all_bytes > self.budget.limit_bytes() / UNCHECKED_SHARE;
         if all_bytes > share_bytes || (is_burst && !headroom::fits(all_bytes)) {
             return Err(busy());

@@ -55,7 +55,7 @@ pub async fn call(
 pub async fn adapt_to_sender(request: Request, next: Next) -> Response {
     let sender = sender(request.headers());
     let mut response = next.run(request).await;
-    // Clients talk to no server without it.
+    // Elasticsearch's clients refuse to work with a server that does not send this header.
     response.headers_mut().insert("x-elastic-product", HeaderValue::from_static("Elasticsearch"));
     if sender == Sender::Rsyslog && is_temporary(response.status()) {
         // rsyslog drops its batch after any complete answer.

@@ -26,8 +26,8 @@ impl KafkaReceiver {
         })
     }
 
-    /// Leaves 429, after which records are tried again, only where waiting helps. Streams beyond the limit on their number are dropped,
-    /// or one sender would stop a partition for all others.
+    /// Returns the status 429, after which records are retried, only if waiting can help. Streams beyond the limit on the number
+    /// of streams are dropped, or one sender would block a partition for all others.
     fn settle(mut outcome: PushOutcome) -> Result<PushOutcome, PushError> {
         lines::check_burst(&outcome)?;
         let bytes = outcome.rate_limited_bytes;
@@ -49,7 +49,8 @@ impl Handler for KafkaReceiver {
                 let body = body::complete(context, bytes.clone())?;
                 let outcome =
                     store::store(context, delivery.signal, &tenant, format, body, is_backfill, None).await?;
-                // An agent sends old lines again as a backfill, but no rejection reaches it through Kafka.
+                // An agent resends rejected old lines as a backfill, but no rejection reaches it through Kafka. So the consumer
+                // does that in its place.
                 let is_old = |error: &PushError| error.message().contains("has timestamp too old");
                 let has_old_lines =
                     delivery.signal == Signal::Line && outcome.error.as_ref().is_some_and(is_old);

@@ -43,7 +43,7 @@ pub async fn on_owner(State(context): State<Context>, request: Request, next: Ne
             return Ok(with_retry_after(next.run(request).await));
         }
         let response = ask_owner(cluster, Role::Distributor, work.clone(), request).await;
-        // Only an error that this node has made has the extension.
+        // Only errors that this node has generated have the extension, so a response of the owner is never retried.
         if response.extensions().get::<ErrorText>().is_none() || retries.next().is_none() {
             return Ok(with_retry_after(response));
         }

@@ -127,8 +127,8 @@ impl AdmittedRows for DecodedSamples {
             }
             None => {}
         }
-        // Without the samples of other replicas the client would conclude that its own are lost. A rejected series may also have rows
-        // for the start of its counter.
+        // Samples that another replica also sends count as written, or the client would conclude that they are lost. The
+        // subtraction saturates, because a rejected series may also have rows for the start of its counter.
         let kept = |admitted: u64, rejected, duplicates| admitted.saturating_sub(rejected) + duplicates;
         let all = admitted.admitted;
         let samples = SampleCounts {

@@ -310,8 +310,8 @@ async fn append_within_rate<R: AdmittedRows>(
             HttpError::from(error)
         })?;
         if !refused.is_empty() {
-            // The sender repeats the whole push. Rows that are stored now are there also if it gives up.
-            // Lines that get their times from the server would be stored twice if another node took the retry.
+            // Store the streams that fit now, so that they are kept even if the sender gives up retrying the whole push. Lines
+            // that get their times from the server are excepted: they would be stored twice if another node took the retry.
             if !matches!(push.decoder, Some(Decoder::Lines(_))) {
                 let others = admitted.clone().narrowed(|batch| batch.without_streams(&refused));
                 store.append(&others).await.map_err(HttpError::from)?;

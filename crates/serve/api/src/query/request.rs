@@ -158,7 +158,7 @@ impl QueryRequest {
         self.view(&|policy| self.context.stores()[signal].select(policy, &self.resources.pool))
     }
 
-    /// The same for requests about all stored data, in which the server's own streams match without being named.
+    /// Like [`QueryRequest::store`], for requests about all stored data. The server's own streams match without being named.
     pub fn store_with_own_streams(&self, signal: Signal) -> Arc<dyn Select> {
         let store = &self.context.stores()[signal];
         self.view(&|policy| store.select_with_own_streams(policy, &self.resources.pool))
@@ -236,7 +236,7 @@ impl QueryRequest {
         streams: StreamList,
         encode: impl FnOnce(&[StreamStats]) -> Vec<u8> + Send + 'static,
     ) -> Result<Bytes> {
-        // Sorted references and the texts take about as much as the list.
+        // Encoding needs sorted references and texts, which take about as much memory as the list itself.
         self.encode(streams.lease.bytes(), move || encode(&streams)).await
     }
 

@@ -16,8 +16,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Longest time that a query waits before it reads on. It also waits while the others wait for the bucket and use no threads,
-/// which nobody knows in advance.
+/// Longest time that a query waits for its turn. It is bounded because the other queries may be waiting for the bucket and using
+/// no threads, which cannot be known in advance.
 const WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// Time between two looks whether it is the query's turn.

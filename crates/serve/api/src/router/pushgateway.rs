@@ -19,12 +19,12 @@ pub fn endpoints(context: &Context) -> Table {
         .dialect(Dialect::Pushgateway)
         .route("/trefoil/api/v1/pushgateway/groups", get(list))
         .route("/trefoil/api/v1/pushgateway/groups/{id}", on(DELETE, delete_by_id, Removes(PushGroup)))
-        // It deletes the groups too, and only their owner can stop sampling them at once.
+        // Deleting a tenant also deletes its groups, and only the node that owns them can stop sampling them at once.
         .route(
             "/compactor/delete_tenant",
             post(delete_tenant, Stores(DeleteRequest)).parameters(&["dry_run"]),
         )
-        // Another node may know only an earlier request, which is finished.
+        // The same node answers the status, because another node may know only an earlier request that has finished.
         .route("/compactor/delete_tenant_status", get(tenant_status))
         .map(|router| router.route_layer(from_fn_with_state(context.clone(), on_owner)))
 }

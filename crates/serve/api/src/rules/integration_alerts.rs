@@ -36,7 +36,7 @@ struct EnableRequest {
     alerts: Vec<ChosenAlert>,
     /// `None` keeps the label of an enabled alert, and an empty name removes it.
     receiver: Option<String>,
-    /// Covering is a guess, which a person can overrule.
+    /// Enables an alert even if another rule seems to cover it. That detection is a guess, which a person can overrule.
     #[serde(default)]
     even_if_covered: bool,
 }
@@ -249,7 +249,8 @@ async fn with_existing<T: Send + 'static>(
         return Err(HttpError::new(StatusCode::SERVICE_UNAVAILABLE, "the rules are not read yet"));
     }
     let mut groups = services.map(|rules| rules.ruler.groups(tenant)).unwrap_or_default();
-    // The alerts of the setting watch the data of every team, and tell nothing but the defaults.
+    // The groups of `integrations.enable_alerts` count for every caller: they watch the data of all teams, and reveal nothing but
+    // the defaults.
     groups.retain(|group| is_visible(group, tenants) || group.key.is_of_integration_setting());
     task::run_blocking(move || read(&ExistingRules::new(&groups, &policy))).await
 }

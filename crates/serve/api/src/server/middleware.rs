@@ -41,7 +41,7 @@ pub fn with_middleware(
         context: context.clone(),
         guards,
         browser_rules: BrowserRules::new(context.config()),
-        // Wrong ones are an error before this.
+        // Invalid headers have already been rejected before this point.
         response_headers: response_headers::parse(&settings.response_headers).unwrap_or_default(),
         shutdown: shutdown.clone(),
         forwards: !context.cluster().is_alone(),

@@ -90,7 +90,7 @@ pub async fn get(State(context): State<Context>, mut request: Parts) -> HttpResu
 /// One row for each tenant and scope, with the permissions that have this scope.
 fn tenants_json(principal: &Principal) -> Vec<Value> {
     let named = principal.tenants();
-    // A tenant that no binding names shows the permissions in all tenants.
+    // Find a tenant name that no binding uses. Its permissions are those that apply to all tenants.
     let mut others = (0..=named.len()).filter_map(|number| Tenant::new(&format!("any-{number}")).ok());
     let other = others.find(|tenant| !named.contains(tenant));
     let mut rows = Vec::new();

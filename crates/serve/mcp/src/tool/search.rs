@@ -11,7 +11,8 @@ use model::labels::GoQuoted;
 use serde_json::{Value, json};
 use std::collections::HashMap;
 
-/// Lines that are grouped; the second number counts where the first are too large, or more than a query may return.
+/// Number of lines that are grouped. The second number is the fallback if the first gives too large an answer, or more lines than
+/// a query may return.
 const LINES_MAX: [usize; 2] = [1000, 30];
 
 /// Words at the start of a line that decide its group.

@@ -118,7 +118,7 @@ fn sources(config: &AgentConfig, signal: Signal) -> Vec<Sources<'_>> {
     found
 }
 
-/// Whether a client gets a signal that nobody sends elsewhere.
+/// Whether `client` gets `signal` when no configuration routes that signal elsewhere.
 fn wants(client: &ClientConfig, signal: Signal) -> bool {
     client.signals.is_empty() || client.signals.iter().any(|name| name == signal.name())
 }

@@ -38,7 +38,7 @@ impl Positions {
 
     /// Notes that the server has the samples of `source` up to `position`.
     pub fn set(&mut self, source: &Source, position: u64) {
-        // Prometheus may go on writing its log.
+        // No position is saved for a write-ahead log, because Prometheus may still be appending to it.
         if !self.is_frozen && position > 0 && !matches!(source.kind, SourceKind::Log { .. }) {
             self.known.insert(self.key(source), position);
         }

@@ -130,7 +130,7 @@ impl FileSource {
         let labels = with_filename(&self.settings.labels, &name);
         let (mut chunk, mut entry) = (Chunk::new(labels.clone()), Entry::default());
         let (mut result, mut has_lines) = (Ok(()), false);
-        // A pipe ends by itself, behind what was read.
+        // A pipe ignores the flag here, because its reader ends by itself once the pending input has been read.
         while is_live || !self.stop.is_set() {
             match reader.next(&mut entry) {
                 Ok(true) => {}
@@ -202,7 +202,7 @@ impl FileSource {
     }
 
     fn note_assumption(&mut self, assumption: Assumption, name: &str) {
-        // Nobody expects the zone of the host for times that name their own.
+        // Reading such a format as UTC is worth a note only if the user has named a zone.
         if assumption == Assumption::FormatInUtc && !self.settings.has_zone {
             return;
         }

@@ -67,7 +67,7 @@ struct Backfill<'a> {
 impl Backfill<'_> {
     /// Evaluates the rule at those of `times` for which it has no samples, and returns the number of samples written.
     async fn run(&self, times: &[i64]) -> Result<usize> {
-        // Known before the first push: new samples are no reason to leave out others.
+        // Find the existing samples before the first push, so that newly written samples do not cause other times to be skipped.
         let mut existing = BTreeSet::new();
         for part in times.chunks(STEPS_MAX) {
             let series = self.evaluate(Language::Promql, &self.existing_samples(), part).await?;

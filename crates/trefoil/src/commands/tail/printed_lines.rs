@@ -49,7 +49,7 @@ impl PrintedLines {
     pub fn resume_ns(&self) -> i64 {
         let last_ns = self.lines.last().map_or(self.first_ns, |(ts_ns, _)| *ts_ns);
         let oldest_known_ns = match self.lines.first() {
-            // Before it printed lines are forgotten.
+            // Printed lines up to this time may have been forgotten, and would be printed again.
             Some((ts_ns, _)) if self.lines.len() >= LINES_MAX => *ts_ns + 1,
             _ => i64::MIN,
         };

@@ -41,7 +41,7 @@ pub fn rows(scopes: &[ScopeSpans], spans_max: usize) -> Vec<Row<'_>> {
         }
     }
     roots.sort_by_key(|at| spans[*at].0.start_ns);
-    // Spans that are their own ancestors have no root, so each of them may be one.
+    // Spans in a cycle of parents have no root, so every span is also tried as a root.
     roots.extend(0..spans.len());
     children.iter_mut().for_each(|list| list.sort_by_key(|at| Reverse(spans[*at].0.start_ns)));
     let (mut rows, mut is_done) = (Vec::new(), vec![false; spans.len()]);

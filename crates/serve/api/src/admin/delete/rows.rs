@@ -51,8 +51,8 @@ pub async fn stored_part(
     TimeRange::new(range.start_ns, range.end_ns.min(newest_ns.saturating_add(1)))
 }
 
-/// Warns if an end of `range` may lie among metrics that a rule has thinned out. A request removes only stored samples, and queries
-/// restore others between them.
+/// Warns if an end of `range` may lie in downsampled or aggregated metrics. A delete request removes only stored samples, and
+/// queries reconstruct further samples between them.
 pub fn inexact_range_warning(
     context: &Context,
     tenant: &Tenant,

@@ -32,7 +32,7 @@ fn precondition(text: impl Into<String>) -> HttpError {
 /// A request to save a dashboard, without the dashboard.
 struct SaveRequest {
     summary: Summary,
-    /// The numbers by which the client says what it has seen.
+    /// The id and the version by which the client identifies the dashboard that it has seen.
     id: Option<u64>,
     version: Option<u64>,
     has_version: bool,
@@ -166,7 +166,8 @@ pub async fn read(State(context): State<Context>, tenants: Tenants, Path(uid): P
         folder => catalogue::find(&documents, Kind::Folder, folder).await?,
     };
     let versions = match documents.versions(&entry.name).await {
-        // Files may have names that no history has, and a dashboard is worth more than the times in a damaged one.
+        // A dashboard from a file may have a name that is invalid for a history. A damaged history must not hide the dashboard
+        // either, since it provides only metadata.
         Err(error) if matches!(error.kind(), ErrorKind::Invalid | ErrorKind::Corrupt) => Vec::new(),
         versions => versions?,
     };

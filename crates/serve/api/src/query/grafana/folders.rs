@@ -200,7 +200,7 @@ pub async fn remove(documents: &TenantDashboards, uid: &str, author: &Author) ->
     documents.check_writable(Kind::Folder, &entry).await?;
     let folders = documents.list(Kind::Folder).await?;
     let mut removed = HashSet::from([uid]);
-    // Each pass finds those in the folders of the pass before.
+    // Each pass adds the subfolders of the folders found so far.
     for _ in 0..DEPTH_MAX {
         let inside = folders.iter().filter(|folder| removed.contains(folder.summary.folder.as_str()));
         let inside: Vec<&str> = inside.map(|folder| folder.uid()).collect();

@@ -81,7 +81,7 @@ impl Resource {
             }
             _ => {
                 let dashboard = dashboard_of(content);
-                // They are in the metadata.
+                // The folder and the uid move to the metadata of the object.
                 (dashboard.edit(&["folder", "uid"], &[]), dashboard.get("folder"))
             }
         };
@@ -97,7 +97,8 @@ impl Resource {
         let annotations = (!folder.text().is_empty())
             .then(|| metadata.get("annotations").edit(&[], &[(FOLDER_ANNOTATION, folder.raw())]));
         known.extend(annotations.as_deref().map(|annotations| ("annotations", annotations)));
-        // Dashboards of the old and the new schema differ. Clients ask again for the version that is stored.
+        // The old and the new schema are not converted into each other. This status makes clients request the stored version
+        // instead.
         let status = (stored.starts_with("v2") != version.starts_with("v2")).then(|| {
             let error = format!("the dashboard is stored in {stored}");
             json!({"conversion": {"failed": true, "storedVersion": stored, "error": error}}).to_string()

@@ -45,7 +45,8 @@ async fn texts(request: &QueryRequest, name: Option<&str>) -> HttpResult<Vec<Str
         query => selector::matchers(query)?,
     };
     let range = limits::clamp_range(range, &request.limits(), request.now_ns)?;
-    // Lists of labels tell only which blocks overlap the range. A short one may lie between their lines.
+    // A list of labels shows only which blocks overlap the range. A short range may lie between the lines of these blocks, so it
+    // is checked by listing streams.
     let is_empty = if range.length_ns() < MARGIN_NS {
         request.streams(Signal::Line, range, &matchers).await?.is_empty()
     } else {

@@ -101,7 +101,8 @@ pub async fn run_range(request: &QueryRequest, query: RangeQuery) -> HttpResult<
         .map(|outcome| shown(request, outcome))
 }
 
-/// Removes the statistics that would tell a reader with hidden fields whether the store has found a filter's text in one.
+/// Removes the statistics from which a reader with hidden fields could infer whether a hidden field contains the text of a
+/// filter.
 fn shown(request: &QueryRequest, mut outcome: QueryOutcome) -> QueryOutcome {
     if request.tenants.all().iter().any(|tenant| !request.tenants.policy(tenant).hidden().is_empty()) {
         let stats = &mut outcome.stats;

@@ -14,8 +14,8 @@ const READ_BYTES_MAX: u64 = 32 << 20;
 const ESTIMATE: &str = "the sizes are estimates: chunks that cross a boundary of the range or of a step count as if their lines were \
     spread evenly; bytes_over_time and count_over_time are exact";
 
-/// Makes the runs of `streams`, which `matchers` select, add up exactly in each of `ranges`. Returns a warning instead if that costs too
-/// much.
+/// Recounts the runs of `streams`, which `matchers` select, so that their sizes are exact in each of `ranges`. Returns a warning
+/// instead if that would read too much.
 pub async fn make_exact(
     request: &QueryRequest,
     streams: StreamList,

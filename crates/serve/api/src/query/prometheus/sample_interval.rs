@@ -67,7 +67,7 @@ impl Probe {
     }
 }
 
-/// Chooses the ends and starts of the runs that look slowest, as far as they lie in `range`.
+/// Chooses probes at the starts and ends of the runs with the longest mean interval, within `range`.
 fn probes(streams: &[StreamStats], range: TimeRange) -> Vec<Probe> {
     let mean_ns = |run: &RunStats| {
         run.max_ns.saturating_sub(run.min_ns).checked_div(run.rows.saturating_sub(1) as i64).unwrap_or(0)

@@ -38,7 +38,7 @@ pub async fn search(early: Option<Extension<EarlyReplies>>, request: QueryReques
     let send = send.as_ref().map(|send| send as &EarlyResults<'_>);
     let rest = engine(&request).search_in_parts(&search, &request.limits(), send).await?;
     if rest.traces.is_empty() && !has_sent.load(Ordering::Relaxed) {
-        // Grafana would show that no trace matches.
+        // Fail if data may be missing, because Grafana would present the empty result as if no trace matched.
         request.missing.require_none()?;
     }
     let metrics = search_metrics(&request, &rest.stats);

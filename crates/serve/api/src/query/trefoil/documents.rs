@@ -187,7 +187,7 @@ async fn replace(
     headers: &HeaderMap,
     content: Bytes,
 ) -> HttpResult<u64> {
-    // No version has a number that is not one.
+    // A value that is not a number becomes a version that no document has, so the condition fails.
     let version = |value: &HeaderValue| {
         let text = value.to_str().unwrap_or_default();
         text.trim_matches('"').parse().unwrap_or(u64::MAX)

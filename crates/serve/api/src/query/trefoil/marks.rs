@@ -133,10 +133,12 @@ pub async fn unmerge_errors(
     changed(format!("the errors that were merged with {id} are separate"))
 }
 
-/// Stores the states that a list has `settled`. Its answer is right without that, and the next list tries again.
+/// Stores the states that a list has `settled`. Errors are ignored: the response is correct anyway, and the next list tries
+/// again.
 pub(super) async fn settle(request: &QueryRequest, settled: &Marks) {
     let (Some(store), [tenant]) = (&request.context.services().marks, request.tenants.all()) else { return };
-    // The marks of a smaller team must not reach all who read as much as the caller.
+    // Skip a caller who reads more than their team, because the team's marks must not reach everybody with the caller's wider
+    // policy.
     if !settled.is_empty() && edited_marks(store, tenant, &request.tenants).is_none() {
         let store = store.of_team(request.tenants.policy(tenant).selectors_id());
         let _ = tokio::time::timeout(READ_TIMEOUT, store.settle(tenant, settled)).await;

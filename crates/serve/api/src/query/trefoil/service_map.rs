@@ -144,7 +144,7 @@ impl<'a> Graph<'a> {
         let equal = |label, value| Matcher::new(label, MatchOp::Equal, value);
         let selectors = match request.params.get("service") {
             "" => vec![Vec::new()],
-            // The series without ends may have requests of any service.
+            // The third selector matches series without a client and a server, which may count requests of any service.
             service => vec![
                 vec![equal("client", service)?],
                 vec![equal("server", service)?],

@@ -98,7 +98,8 @@ fn encode(reply: Result<Reply, PushError>, message_bytes_max: usize) -> Answer {
     answer.unwrap_or_else(|error| grpc::refusal(&error))
 }
 
-/// The frames of a step after the headers were sent. So an error, and the reasons why data may be missing, go into the trailers.
+/// Returns the frames of a step after the headers were sent. An error, and the reasons why data may be missing, therefore go into
+/// the trailers.
 fn frames(step: Step, message_bytes_max: usize) -> Vec<Frame<Bytes>> {
     let (Answer { mut headers, body, trailers, .. }, is_last) = match step {
         Step::Early(reply) => (encode(Ok(reply), message_bytes_max), false),

@@ -44,7 +44,7 @@ fn encode(mut saved: SavedFindings, services: &[String], redactor: Option<&Redac
         saved.findings.iter_mut().for_each(|finding| redactor.json("", finding));
         saved.notes.iter_mut().for_each(|note| *note = redactor.text(note).into_owned());
     }
-    // The other half is left for the notes.
+    // The findings may take half of the size limit. The other half is left for the notes.
     let (count, mut bytes) = (saved.findings.len(), 0);
     saved.findings.retain(|finding| {
         bytes += finding.to_string().len();
@@ -76,7 +76,7 @@ fn decode(text: &str) -> Option<SavedFindings> {
 
 /// Puts the findings that the file has for `range` in the place of those that were made of its rows.
 pub(super) fn apply(manifest: &Manifest, range: TimeRange, is_filtered: bool, answer: &mut Answer) {
-    // Data that the file lacks may well have been examined by its server.
+    // The server that made the file may have examined data that the file lacks, so nothing is reported as unexamined.
     answer.unexamined.clear();
     // The file has only parts of the traffic of other services.
     answer
