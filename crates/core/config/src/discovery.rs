@@ -352,7 +352,7 @@ macro_rules! discoveries {
             dns_sd_configs: $crate::discovery::DnsDiscoveryConfig,
             /// Addresses from URLs.
             http_sd_configs: $crate::discovery::HttpDiscoveryConfig,
-            /// Kubernetes objects clusters.
+            /// Objects of Kubernetes clusters.
             kubernetes_sd_configs: $crate::discovery::KubernetesDiscoveryConfig,
             /// Containers of Docker.
             docker_sd_configs: $crate::discovery::DockerDiscoveryConfig,
