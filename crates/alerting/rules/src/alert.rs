@@ -202,8 +202,6 @@ pub struct AlertTracker {
     pending_before: BTreeMap<Labels, PendingBefore>,
     /// Alerts that are pending again, as they were before the start or the freeze.
     resumed: BTreeMap<Labels, PendingBefore>,
-    /// The resolved form of the alerts that the newest evaluation made pending again.
-    withdrawn: Vec<Alert>,
     /// Source of the next results.
     reading: Option<Arc<Reading>>,
 }
@@ -337,7 +335,6 @@ impl AlertTracker {
                 && (alert.fired_ns.is_none() || age_ns > RESOLVED_RETENTION_NS)
         };
         self.alerts.retain(|_, alert| !is_forgotten(alert));
-        self.withdrawn.clear();
         for (labels, (texts, value)) in found_by_labels {
             let known = self.alerts.remove(&labels).filter(|alert| alert.state != AlertState::Inactive);
             let before = self.pending_before.remove(&labels).filter(|_| known.is_none());
@@ -346,7 +343,6 @@ impl AlertTracker {
             let mut alert = known.unwrap_or_else(|| Alert::pending(texts.clone(), active_ns));
             alert.set_texts(texts, value, self.reading.clone());
             (alert.keep_firing_since_ns, alert.unconfirmed_until_ns) = (None, None);
-            self.withdrawn.extend(alert.withdraw_if_early(ts_ns, timing));
             if alert.state == AlertState::Pending && ts_ns - alert.active_ns >= timing.hold_ns {
                 (alert.state, alert.fired_ns) = (AlertState::Firing, Some(ts_ns));
             }
@@ -408,7 +404,7 @@ impl AlertTracker {
     pub fn take_changes(&mut self) -> Vec<Alert> {
         let is_changed =
             |alert: &&mut Alert| alert.state != AlertState::Pending && alert.state != alert.logged;
-        let changed = self.alerts.values_mut().chain(&mut self.withdrawn).filter(is_changed).map(|alert| {
+        let changed = self.alerts.values_mut().filter(is_changed).map(|alert| {
             alert.logged = alert.state;
             alert.clone()
         });
@@ -436,11 +432,7 @@ impl AlertTracker {
         generator_url: &str,
         provenance: &Arc<Provenance>,
     ) -> Vec<AlertMessage> {
-        let due = self
-            .alerts
-            .values_mut()
-            .chain(&mut self.withdrawn)
-            .filter(|alert| alert.is_due(ts_ns, resending.delay_ns));
+        let due = self.alerts.values_mut().filter(|alert| alert.is_due(ts_ns, resending.delay_ns));
         let messages = due.map(|alert| {
             alert.last_sent_ns = Some(ts_ns);
             alert.message(resending.valid_until_ns, generator_url, provenance)
@@ -537,19 +529,6 @@ impl Alert {
             self.active_ns = skipped(self.active_ns);
         }
         self.keep_firing_since_ns = self.keep_firing_since_ns.map(|kept_ns| skipped(kept_ns).min(ts_ns));
-    }
-
-    /// Makes a firing alert pending again if `for` has been raised beyond its age, as Prometheus does. Returns its resolved form.
-    fn withdraw_if_early(&mut self, ts_ns: i64, timing: AlertTiming) -> Option<Self> {
-        // The clock may have been set back since the alert fired.
-        let age_ns = ts_ns.max(self.fired_ns?) - self.active_ns;
-        if age_ns.max(0) >= timing.hold_ns {
-            return None;
-        }
-        let pending = Self::pending(self.texts.clone(), self.active_ns);
-        let firing =
-            std::mem::replace(self, Self { value: self.value, reading: self.reading.clone(), ..pending });
-        Some(Self { state: AlertState::Inactive, resolved_ns: Some(ts_ns), ..firing })
     }
 
     /// The expression did not hold at `ts_ns`.

@@ -137,25 +137,3 @@ fn equal_labels_are_refused() {
     let found = vec![(texts("a"), 1.0), (texts("a"), 2.0)];
     assert!(AlertTracker::default().update(0, AlertTiming::default(), found).is_err());
 }
-
-#[test]
-fn a_longer_for_makes_a_firing_alert_pending_again() {
-    let mut tracker = AlertTracker::default();
-    let timing = |seconds: i64| AlertTiming { hold_ns: seconds * S, keep_firing_ns: 0 };
-    let changes =
-        |tracker: &mut AlertTracker| Vec::from_iter(tracker.take_changes().iter().map(|one| one.state));
-    assert_eq!(evaluate(&mut tracker, 10, timing(0), &["a"]), "a firing since 10");
-    assert_eq!((messages(&mut tracker, 10).len(), changes(&mut tracker)), (1, vec![AlertState::Firing]));
-    assert_eq!(evaluate(&mut tracker, 5, timing(0), &["a"]), "a firing since 10", "the clock was set back");
-    assert_eq!(evaluate(&mut tracker, 30, timing(20), &["a"]), "a firing since 10");
-    assert_eq!(evaluate(&mut tracker, 45, timing(60), &["a"]), "a pending since 10");
-    assert_eq!(
-        (messages(&mut tracker, 45), changes(&mut tracker)),
-        (vec![(10, 45)], vec![AlertState::Inactive])
-    );
-    assert_eq!(evaluate(&mut tracker, 70, timing(60), &["a"]), "a firing since 10");
-    assert_eq!(
-        (messages(&mut tracker, 70), changes(&mut tracker)),
-        (vec![(70, 310)], vec![AlertState::Firing])
-    );
-}

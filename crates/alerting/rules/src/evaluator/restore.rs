@@ -45,12 +45,6 @@ impl RecordedAlert {
         // `for` may have been shorter then.
         self.active_ns.saturating_add(rule.timing.hold_ns).min(outage.evaluated_ns)
     }
-
-    /// Whether the alert was firing and is old enough for `rule`. A younger one may be that of another rule with the same name and
-    /// labels, which `rule` would resolve.
-    fn has_fired(&self, rule: &ParsedRule, outage: Outage) -> bool {
-        self.is_firing && outage.now_ns.saturating_sub(self.active_ns).max(0) >= rule.timing.hold_ns
-    }
 }
 
 /// Times of a restart.
@@ -179,10 +173,7 @@ impl GroupEvaluator {
                 !group.rules.iter().enumerate().any(|(other, rule)| other != at && may_belong(labels, rule))
             };
             let first_ns = self.rules.get(at).and_then(|state| state.first_ns);
-            let firing = own
-                .clone()
-                .filter(|(_, alert)| alert.has_fired(rule, outage) && first_ns.is_none())
-                .collect();
+            let firing = own.clone().filter(|(_, alert)| alert.is_firing && first_ns.is_none()).collect();
             let reading = self.reading_of(rule);
             // The series of an alert that has ended by a delete request have no stale marker.
             let earlier =
@@ -196,11 +187,11 @@ impl GroupEvaluator {
             if let Some(first_ns) = first_ns {
                 // The rule has newer knowledge. Alerts that have ended meanwhile must not come back.
                 for (labels, alert) in own.clone() {
-                    let fired_ns = alert.has_fired(rule, outage).then(|| alert.fired_ns(rule, outage));
+                    let fired_ns = alert.is_firing.then(|| alert.fired_ns(rule, outage));
                     state.alerts.restore_late(labels, before(alert), fired_ns, first_ns);
                 }
             } else {
-                let pending = own.clone().filter(|(_, alert)| !alert.has_fired(rule, outage));
+                let pending = own.clone().filter(|(_, alert)| !alert.is_firing);
                 let pending = pending.map(|(labels, alert)| (labels.clone(), before(alert)));
                 state.alerts.restore(pending.collect(), firing, confirm_until_ns);
             }

@@ -631,17 +631,3 @@ async fn the_ruler_names_the_labels_in_the_policies_of_its_groups() {
     ruler.set_groups(|_| true, vec![(key.clone(), crate::file::RuleGroup { owner, ..definition.clone() })]);
     assert_eq!(ruler.policy_labels(), [(Tenant::single(), "team".to_owned())].into());
 }
-
-#[tokio::test]
-async fn a_restart_does_not_resolve_the_alert_of_another_rule_with_the_same_name() {
-    let fixture = Fixture::new();
-    fixture.push("a", 0, 0.0).await;
-    evaluate(&mut fixture.evaluator("{name: g, rules: [{alert: Down, expr: up == 0}]}", None), 1).await;
-    let slow = "{name: h, rules: [{alert: Down, expr: up == 0, for: 1h}]}";
-    evaluate(&mut fixture.evaluator(slow, None), 0).await;
-    let restarted = Fixture::over(fixture.store.clone());
-    let mut evaluator = restarted.evaluator(slow, None);
-    evaluator.restore((START + 16) * S).await.unwrap();
-    evaluate(&mut evaluator, 16).await;
-    assert_eq!(restarted.inbox.0.lock().len(), 0);
-}
