@@ -31,7 +31,10 @@ test('a slow query is stopped, a wrong one is explained, and a limit can be answ
 
   // Earlier lines stay while the next ones are awaited.
   await run(SLOW)
-  await page.getByRole('button', { name: 'Stop' }).click()
+  // The page may still move while the builder and the labels load, and a click is lost if the button moves under it.
+  const stop = page.getByRole('button', { name: 'Stop', exact: true })
+  await stop.press('Enter')
+  await stop.waitFor({ state: 'detached' })
   const cancelled = async () =>
     /route="loki_api_v1_query_range",status_code="499"/.test(await (await fetch(`${server.url}/metrics`)).text())
   await expect.poll(cancelled, { timeout: 60_000 }).toBe(true)
