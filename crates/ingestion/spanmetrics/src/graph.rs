@@ -191,8 +191,8 @@ impl ServiceGraph {
             && span.parent_id != [0; 8]
             && let Some(same) = self.parents.get(&own_key).filter(|same| same.service != side.service)
         {
-            // As in Zipkin, the server's span has the same id and parent. If it is not waiting for that parent, the request was
-            // already counted when both were known.
+            // The server's span shares its id and parent with this one, as in Zipkin. If it is not waiting for that parent, the
+            // request was already counted when both were known.
             if let Some(server) = self.take_server(&parent_key, &same.service) {
                 let client = WaitingSpan::new(side, span.kind, None);
                 Request::of_pair(&client, &server, trace).count(settings, table, now_ns);
