@@ -23,7 +23,7 @@ impl Luhn {
     fn replace(&self, text: &str) -> Option<String> {
         let LuhnStageConfig { replacement, min_length, delimiters, .. } = &self.config;
         let (mut out, mut copied) = (String::new(), 0);
-        let skipped = self.skipped.iter().flat_map(|regex| regex.compiled().find_iter(text.as_bytes()));
+        let skipped = self.skipped.iter().flat_map(|regex| regex.find_all(text.as_bytes()));
         let skipped: Vec<_> = skipped.map(|found| found.range()).collect();
         let mut start = 0;
         while let Some(first) = text[start..].find(|c: char| c.is_ascii_digit()) {

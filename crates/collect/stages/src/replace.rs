@@ -39,7 +39,7 @@ impl Replace {
     /// `text` with all groups replaced, and the new texts of named groups. `None` if the expression does not match.
     fn replace(&mut self, entry: &Entry, text: &str) -> Option<(String, NamedTexts)> {
         let (mut out, mut named, mut copied) = (String::new(), Vec::new(), 0);
-        for captures in self.regex.compiled().captures_iter(text.as_bytes()) {
+        for captures in self.regex.captures_all(text.as_bytes()) {
             // Without groups, the whole match is replaced.
             let first = usize::from(captures.len() > 1);
             for group in first..captures.len() {

@@ -60,6 +60,21 @@ fn logfmt_and_regex_extract_values() {
 }
 
 #[test]
+fn empty_matches_do_not_split_characters() {
+    let line = |yaml: &str, line: &str| run(yaml, line).unwrap().line;
+    assert_eq!(line(r"[{replace: {expression: '(\d*)', replace: ''}}]", "Jürgen 4711"), "Jürgen ");
+    let template = |text: &str| {
+        line(&format!("[{{template: {{source: a, template: '{text}'}}}}, {{output: {{source: a}}}}]"), "")
+    };
+    assert_eq!(template(r#"{{ regexFindAll "x*" "äx" -1 | len }}"#), "2");
+    assert_eq!(template(r#"{{ regexSplit "x*" "äöxü" -1 }}"#), "[ä ö ü]");
+    assert_eq!(
+        template(r#"{{ regexSplit "," ",ä,ö," -1 | len }} {{ regexSplit "," "a,b,c" 2 }}"#),
+        "4 [a b,c]"
+    );
+}
+
+#[test]
 fn replace_changes_groups() {
     let line = |yaml: &str, line: &str| run(yaml, line).unwrap().line;
     assert_eq!(

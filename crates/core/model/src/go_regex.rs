@@ -18,6 +18,7 @@ use crate::fields::RegexpPiece;
 use base::{Error, Result};
 use invalid_utf8::ReplacementMatch;
 pub use invalid_utf8::decode_utf8;
+use regex::bytes::{Captures, Match};
 use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
@@ -133,6 +134,17 @@ impl GoRegex {
         &self.compiled
     }
 
+    /// All matches in `haystack`, like Go's `Regexp.FindAll`.
+    pub fn find_all<'h>(&self, haystack: &'h [u8]) -> impl Iterator<Item = Match<'h>> {
+        self.compiled.find_iter(haystack).filter(|found| !splits_character(haystack, found))
+    }
+
+    /// The groups of all matches in `haystack`, like Go's `Regexp.FindAllSubmatch`.
+    pub fn captures_all<'h>(&self, haystack: &'h [u8]) -> impl Iterator<Item = Captures<'h>> {
+        let all = self.compiled.captures_iter(haystack);
+        all.filter(|captures| captures.get(0).is_some_and(|found| !splits_character(haystack, &found)))
+    }
+
     /// Name of each capturing group by its number. Group 0 is the whole match and has no name.
     ///
     /// Unlike [`regex::bytes::Regex::capture_names`], this includes names that only Go allows: duplicates, and names
@@ -162,7 +174,7 @@ impl GoRegex {
 
     /// Appends `template` to `out` and replaces `$1`, `$name` and `${name}` by captures, like Go's `Regexp.Expand`. A name
     /// extends as far as possible, `$$` stands for `$`, and an unknown group is empty.
-    pub fn expand(&self, template: &[u8], captures: &regex::bytes::Captures<'_>, out: &mut Vec<u8>) {
+    pub fn expand(&self, template: &[u8], captures: &Captures<'_>, out: &mut Vec<u8>) {
         self.expand_within(template, captures, usize::MAX, out);
     }
 
@@ -170,7 +182,7 @@ impl GoRegex {
     pub fn expand_within(
         &self,
         template: &[u8],
-        captures: &regex::bytes::Captures<'_>,
+        captures: &Captures<'_>,
         bytes_max: usize,
         out: &mut Vec<u8>,
     ) {
@@ -179,12 +191,20 @@ impl GoRegex {
 
     /// Replaces every match in `haystack` by the expanded `template`, like Go's `Regexp.ReplaceAll`.
     pub fn replace_all<'h>(&self, haystack: &'h [u8], template: &[u8]) -> Cow<'h, [u8]> {
-        self.compiled.replace_all(haystack, |captures: &regex::bytes::Captures<'_>| {
+        self.compiled.replace_all(haystack, |captures: &Captures<'_>| {
             let mut out = Vec::new();
-            self.expand(template, captures, &mut out);
+            if captures.get(0).is_some_and(|found| !splits_character(haystack, &found)) {
+                self.expand(template, captures, &mut out);
+            }
             out
         })
     }
+}
+
+/// Whether `found` is an empty match inside a character. The engine finds these because it advances by bytes, and Go does not.
+fn splits_character(haystack: &[u8], found: &Match<'_>) -> bool {
+    let is_continuation_byte = |byte: &u8| byte & 0b1100_0000 == 0b1000_0000;
+    found.is_empty() && haystack.get(found.start()).is_some_and(is_continuation_byte)
 }
 
 impl fmt::Debug for GoRegex {

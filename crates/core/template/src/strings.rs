@@ -63,9 +63,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     }),
     function("count", TWO, None, |context, args| {
         let regex = context.regexes.get(text(args, 0))?;
-        let text = text(args, 1);
-        let matches = regex.compiled().find_iter(text.as_bytes());
-        Ok(Value::Int(matches.filter(|found| text.is_char_boundary(found.start())).count() as i64))
+        Ok(Value::Int(regex.find_all(text(args, 1).as_bytes()).count() as i64))
     }),
     function("fromJson", ONE, None, |_, args| Ok(from_json(text(args, 0)))),
     function("__line__", &[], None, |context, _| Ok(Value::text(context.line))),
@@ -283,11 +281,8 @@ pub fn regex_replace<'a>(
 ) -> Result<Value<'a>> {
     let regex = context.regexes.get(regex)?;
     let (mut out, mut from, mut expanded_bytes) = (Vec::new(), 0, 0);
-    for captures in regex.compiled().captures_iter(text.as_bytes()) {
-        // The engine works on bytes, so it also finds empty matches inside a character.
-        let Some(matched) = captures.get(0).filter(|found| text.is_char_boundary(found.start())) else {
-            continue;
-        };
+    for captures in regex.captures_all(text.as_bytes()) {
+        let Some(matched) = captures.get(0) else { continue };
         out.extend_from_slice(&text.as_bytes()[from..matched.start()]);
         if expands_groups {
             regex.expand_within(replacement.as_bytes(), &captures, TEXT_BYTES_MAX, &mut out);

@@ -156,7 +156,7 @@ fn find(rules: &Rules, text: &[u8], layer: usize) -> Vec<Edit> {
             }
         }
         for pattern in &rule.patterns {
-            matches.extend(pattern.compiled().find_iter(text).map(|found| found.range()));
+            matches.extend(pattern.find_all(text).map(|found| found.range()));
         }
     }
     let mut edits: Vec<Edit> = matches.into_iter().map(Edit::plain).collect();

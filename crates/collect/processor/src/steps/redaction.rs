@@ -145,7 +145,7 @@ impl Redaction {
                 continue;
             }
             let (mut new, mut end) = (String::new(), 0);
-            for found in regex.compiled().find_iter(old.as_bytes()) {
+            for found in regex.find_all(old.as_bytes()) {
                 let part = |start: usize, end: usize| old.get(start..end).unwrap_or_default();
                 new.push_str(part(end, found.start()));
                 new.push_str(&self.mask(part(found.start(), found.end())));

@@ -133,6 +133,17 @@ fn points_are_removed_with_their_metric() {
 }
 
 #[test]
+fn empty_matches_do_not_split_characters() {
+    let data = || spans(&[], &[&[("a", "ü1")]]);
+    let blocked = json!({"allow_all_keys": true, "blocked_values": ["[0-9]*"]});
+    assert_eq!(run("redaction", blocked, data()), ": a=****ü****");
+    for (replacement, expected) in [("-", ": a=-ü-"), ("<$0>", ": a=<>ü<1>")] {
+        let statement = format!(r#"replace_pattern(span.attributes["a"], "[0-9]*", "{replacement}")"#);
+        assert_eq!(run("transform", json!({"trace_statements": [statement]}), data()), expected);
+    }
+}
+
+#[test]
 fn secrets_are_masked() {
     let settings = json!({
         "allow_all_keys": false, "allowed_keys": ["card", "note", "ok"], "ignored_keys": ["kept"],

@@ -143,7 +143,7 @@ impl Splitter {
         match &self.boundary {
             Boundary::Newline => cut_line(text),
             Boundary::Start(pattern) => {
-                let mut matches = pattern.compiled().find_iter(text);
+                let mut matches = pattern.find_all(text);
                 let first = matches.next()?;
                 if first.start() > 0 {
                     return Some((0..first.start(), first.start()));
@@ -152,7 +152,7 @@ impl Splitter {
                 Some((if self.omits_pattern { first.end() } else { 0 }..next, next))
             }
             Boundary::End(pattern) => {
-                let end = pattern.compiled().find_iter(text).find(|end| end.end() > 0)?;
+                let end = pattern.find_all(text).find(|end| end.end() > 0)?;
                 Some((0..if self.omits_pattern { end.start() } else { end.end() }, end.end()))
             }
             Boundary::OctetCount => {

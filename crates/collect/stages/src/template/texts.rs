@@ -96,15 +96,22 @@ fn regex_find<'a>(context: &mut Context<'_, 'a>, args: &[Value<'a>]) -> Result<V
 }
 
 fn regex_find_all<'a>(context: &mut Context<'_, 'a>, args: &[Value<'a>]) -> Result<Value<'a>> {
-    let found = context.regexes.get(text(args, 0))?.compiled().find_iter(text(args, 1).as_bytes());
+    let found = context.regexes.get(text(args, 0))?.find_all(text(args, 1).as_bytes());
     Ok(list_of_texts(found.take(limit(int(args, 2))).map(|found| String::from_utf8_lossy(found.as_bytes()))))
 }
 
+/// Splits like Go's `Regexp.Split`, where an empty match at the start or the end of the text makes no empty part.
 fn regex_split<'a>(context: &mut Context<'_, 'a>, args: &[Value<'a>]) -> Result<Value<'a>> {
-    let regex = context.regexes.get(text(args, 0))?.compiled();
-    Ok(list_of_texts(
-        regex.splitn(text(args, 1).as_bytes(), limit(int(args, 2))).map(String::from_utf8_lossy),
-    ))
+    let (whole, parts_max) = (text(args, 1).as_bytes(), limit(int(args, 2)));
+    let separators = context.regexes.get(text(args, 0))?.find_all(whole);
+    let separators = separators.filter(|found| found.end() > 0 && found.start() < whole.len());
+    let (mut parts, mut start) = (Vec::new(), 0);
+    for separator in separators.take(parts_max.saturating_sub(1)) {
+        parts.push(&whole[start..separator.start()]);
+        start = separator.end();
+    }
+    parts.push(&whole[start..]);
+    Ok(list_of_texts(parts.into_iter().take(parts_max).map(String::from_utf8_lossy)))
 }
 
 fn date_in_zone<'a>(context: &mut Context<'_, 'a>, args: &[Value<'a>]) -> Result<Value<'a>> {

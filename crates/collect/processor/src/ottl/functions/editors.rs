@@ -299,7 +299,7 @@ impl<'a> Replacement<'a> {
         let (mut out, mut end, mut has_match) = (Vec::new(), 0, false);
         // Groups cost several times as much as the places of matches.
         if self.function.is_none() && !self.text.contains('$') {
-            for whole in regex.compiled().find_iter(text) {
+            for whole in regex.find_all(text) {
                 has_match = true;
                 text_budget::spend(self.text.len()).then_some(())?;
                 out.reserve(text.len() - end + self.text.len());
@@ -313,7 +313,7 @@ impl<'a> Replacement<'a> {
             });
         }
         let references = self.text.matches('$').count();
-        for captures in regex.compiled().captures_iter(text) {
+        for captures in regex.captures_all(text) {
             let Some(whole) = captures.get(0) else { continue };
             has_match = true;
             out.extend_from_slice(&text[end..whole.start()]);
