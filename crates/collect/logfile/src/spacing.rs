@@ -15,8 +15,25 @@ const TEXTS_MAX: usize = 1 << 20;
 /// Lines after a rotation or restart can repeat times that are this much older than the newest one before it.
 const OVERLAP_NS: i64 = 10 * SECOND_NS;
 
-/// The newest timestamp of a log and the first unused offset, both in nanoseconds. Another spacer can resume from this mark.
-pub type SpacingMark = (i64, i64);
+/// The state from which another spacer can resume a log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SpacingMark {
+    /// Newest timestamp of the log.
+    pub newest_ns: i64,
+    /// First offset that no line has got.
+    pub free_offset_ns: i64,
+}
+
+impl SpacingMark {
+    /// Returns the mark behind the lines of both marks.
+    #[must_use]
+    pub fn merge(self, other: Self) -> Self {
+        Self {
+            newest_ns: self.newest_ns.max(other.newest_ns),
+            free_offset_ns: self.free_offset_ns.max(other.free_offset_ns),
+        }
+    }
+}
 
 /// Summary of the times of a log that are no longer remembered one by one.
 struct PastTimes {
@@ -77,7 +94,8 @@ impl Default for DuplicateSpacer {
 impl DuplicateSpacer {
     /// A spacer for the lines of one log, however far they are out of order. It goes on from `mark`.
     pub fn of_log(mark: Option<SpacingMark>) -> Self {
-        let (resumed_ns, free_offset_ns) = (mark.map(|mark| mark.0), mark.map_or(0, |mark| mark.1));
+        let resumed_ns = mark.map(|mark| mark.newest_ns);
+        let free_offset_ns = mark.map_or(0, |mark| mark.free_offset_ns);
         Self { past: Some(PastTimes { resumed_ns, forgotten_ns: None, free_offset_ns }), ..Self::default() }
     }
 
@@ -85,7 +103,8 @@ impl DuplicateSpacer {
     pub fn mark(&self) -> Option<SpacingMark> {
         let newest_ns = self.moments.iter().map(|moment| moment.ts_ns).max()?;
         let offsets = self.moments.iter().map(|moment| moment.offset_ns.saturating_add(1));
-        Some((newest_ns, offsets.chain(self.past.as_ref().map(|past| past.free_offset_ns)).max()?))
+        let free_offset_ns = offsets.chain(self.past.as_ref().map(|past| past.free_offset_ns)).max()?;
+        Some(SpacingMark { newest_ns, free_offset_ns })
     }
 
     /// Time for the next line, which was written at `ts_ns`.

@@ -22,7 +22,8 @@ fn the_result_depends_only_on_the_lines() {
 
 #[test]
 fn only_times_that_may_recur_are_moved_after_a_mark() {
-    let mut spacer = DuplicateSpacer::of_log(Some((100 * SECOND_NS, 7)));
+    let mut spacer =
+        DuplicateSpacer::of_log(Some(SpacingMark { newest_ns: 100 * SECOND_NS, free_offset_ns: 7 }));
     let times = [50 * SECOND_NS, 95 * SECOND_NS, 95 * SECOND_NS + 500, 100 * SECOND_NS, 101 * SECOND_NS];
     assert_eq!(times.map(|ts_ns| spacer.next(ts_ns, b"a") - ts_ns), [0, 7, 0, 7, 0]);
     assert!((102..200).all(|second| spacer.next(second * SECOND_NS, b"a") == second * SECOND_NS));

@@ -47,7 +47,7 @@ pub struct FilePosition {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_complete: bool,
     /// Mark from which equal lines with one timestamp are moved apart after a restart.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", with = "super::spacing::stored_mark")]
     pub spacing: Option<SpacingMark>,
 }
 

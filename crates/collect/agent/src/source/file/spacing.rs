@@ -40,6 +40,21 @@ impl LogSpacer {
     /// Returns the mark behind all lines so far.
     pub fn mark(&self) -> Option<SpacingMark> {
         let marks = self.spacers.values().filter_map(DuplicateSpacer::mark);
-        marks.reduce(|one, other| (one.0.max(other.0), one.1.max(other.1))).or(self.resumed)
+        marks.reduce(SpacingMark::merge).or(self.resumed)
+    }
+}
+
+/// The stored form of a mark, which is an array of two numbers.
+pub mod stored_mark {
+    use logfile::SpacingMark;
+    use serde::{Deserialize as _, Deserializer, Serialize as _, Serializer};
+
+    pub fn serialize<S: Serializer>(mark: &Option<SpacingMark>, out: S) -> Result<S::Ok, S::Error> {
+        mark.map(|mark| [mark.newest_ns, mark.free_offset_ns]).serialize(out)
+    }
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(input: D) -> Result<Option<SpacingMark>, D::Error> {
+        let numbers = Option::<[i64; 2]>::deserialize(input)?;
+        Ok(numbers.map(|[newest_ns, free_offset_ns]| SpacingMark { newest_ns, free_offset_ns }))
     }
 }

@@ -1,5 +1,6 @@
 mod rotation;
 
+use super::position::FilePosition;
 use super::*;
 use crate::outbox::{Content, Importance, Outbox, OutboxReader};
 use crate::source::job::JobContext;
@@ -497,4 +498,13 @@ async fn wait_for_source(logs: &Logs, test: impl Fn(Option<u64>, &str) -> bool) 
         assert!(Instant::now() < deadline, "no source has the expected status");
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
+}
+
+#[test]
+fn a_spacing_mark_is_stored_as_two_numbers() {
+    let spacing = Some(logfile::SpacingMark { newest_ns: 100, free_offset_ns: 7 });
+    let position = FilePosition { spacing, ..FilePosition::new(Path::new("a"), 0, b"", b"", 0) };
+    let stored = serde_json::to_value(&position).unwrap();
+    assert_eq!(stored["spacing"], serde_json::json!([100, 7]));
+    assert_eq!(serde_json::from_value::<FilePosition>(stored).unwrap(), position);
 }
