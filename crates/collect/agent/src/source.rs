@@ -31,6 +31,7 @@ pub mod series_writer;
 pub mod statsd;
 pub mod stop;
 pub mod syslog;
+mod udp;
 
 use agent_config::{AgentConfig, LogSourceConfig};
 use base::Result;

@@ -3,6 +3,7 @@
 use super::OtlpReceiver;
 use crate::source::push::{Push, Receiver as _};
 use crate::source::stop::Stop;
+use crate::source::udp::watch_buffer;
 use axum::http::HeaderMap;
 use connect::receive_packets;
 use std::sync::Arc;
@@ -40,5 +41,5 @@ async fn receive_all(receiver: &Arc<OtlpReceiver>, address: &str) -> std::io::Re
             }
         }
     };
-    receive_packets(&socket, handle).await
+    watch_buffer(&receiver.job, address, &socket, receive_packets(&socket, handle)).await
 }

@@ -2,6 +2,7 @@
 
 use crate::source::job::Job;
 use crate::source::stop::Stop;
+use crate::source::udp::KernelDrops;
 use agent_config::StatsdConfig;
 use base::{Clock, Error, Result};
 use parking_lot::Mutex;
@@ -116,8 +117,7 @@ pub struct Sockets {
     aggregator: Arc<Mutex<Aggregator>>,
     stopping: watch::Sender<bool>,
     tasks: task::Group,
-    udp_inode: Option<String>,
-    kernel_drops: u64,
+    kernel_drops: Option<KernelDrops>,
 }
 
 impl Sockets {
@@ -129,7 +129,7 @@ impl Sockets {
         let udp = listen(job, udp, addresses.bind_udp()).await?;
         let tcp = listen(job, tcp, addresses.bind_tcp()).await?;
         let unix = listen(job, unix, async { addresses.bind_unix() }).await?;
-        let udp_inode = udp.as_ref().and_then(|udp| Some(rustix::fs::fstat(udp).ok()?.st_ino.to_string()));
+        let kernel_drops = udp.as_ref().map(KernelDrops::of);
         let mut tasks = task::Group::new();
         for input in udp.map(Input::Udp).into_iter().chain(unix.map(Input::Unix)) {
             tasks.spawn("statsd_datagrams", reader.clone().read_datagrams(input));
@@ -137,7 +137,7 @@ impl Sockets {
         if let Some(listener) = tcp {
             tasks.spawn("statsd_listener", reader.accept(listener));
         }
-        Ok(Self { addresses: addresses.clone(), aggregator, stopping, tasks, udp_inode, kernel_drops: 0 })
+        Ok(Self { addresses: addresses.clone(), aggregator, stopping, tasks, kernel_drops })
     }
 
     pub fn note_open(&self, job: &Job) {
@@ -146,15 +146,8 @@ impl Sockets {
 
     /// Counts the datagrams that Linux has dropped since the last call.
     pub fn count_kernel_drops(&mut self) {
-        let Some(inode) = self.udp_inode.as_deref() else { return };
-        let total = ["/proc/net/udp", "/proc/net/udp6"].into_iter().find_map(|path| {
-            let table = std::fs::read_to_string(path).ok()?;
-            let row = table.lines().find(|row| row.split_whitespace().nth(9) == Some(inode))?;
-            row.split_whitespace().nth(12)?.parse::<u64>().ok()
-        });
-        if let Some(total) = total.filter(|total| *total > self.kernel_drops) {
-            self.aggregator.lock().count_drops(DropReason::ReceiveBuffer, total - self.kernel_drops);
-            self.kernel_drops = total;
+        if let Some(count) = self.kernel_drops.as_mut().and_then(KernelDrops::take) {
+            self.aggregator.lock().count_drops(DropReason::ReceiveBuffer, count);
         }
     }
 
