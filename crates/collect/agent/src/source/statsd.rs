@@ -35,6 +35,8 @@ const LOG_INTERVAL: Duration = Duration::from_secs(300);
 const PART_SERIES: usize = 2000;
 /// Name of the received lines in the status.
 const LINES: &str = "lines";
+/// Label that distinguishes a section from an earlier one with the same labels.
+const LISTENER_LABEL: &str = "statsd_listener";
 
 static DROPPED: Metric = Metric::counter(
     "trefoil_agent_statsd_dropped_total",
@@ -75,9 +77,17 @@ pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
             )));
         }
     }
+    let mut used_labels: Vec<Labels> = Vec::new();
     let plans = config.statsd_sections().enumerate().map(|(at, own)| {
         let name = numbered_name("statsd", at);
-        let source = Statsd::new(own).map_err(|error| Error::invalid(format!("{name}: {error}")))?;
+        let mut source = Statsd::new(own).map_err(|error| Error::invalid(format!("{name}: {error}")))?;
+        let labels = &mut source.settings.labels;
+        // Each section counts on its own, so the samples of a shared series would alternate between their totals.
+        if used_labels.contains(labels) {
+            let listener = source.addresses.first_name();
+            *labels = LabelsBuilder::from((*labels).as_ref()).set(LISTENER_LABEL, &listener).build();
+        }
+        used_labels.push(labels.clone());
         Ok(SourcePlan::new(&name, Emits::Series, own.send_to.clone(), Box::new(source)))
     });
     plans.collect()
@@ -238,3 +248,6 @@ impl Source for Statsd {
         })
     }
 }
+
+#[cfg(test)]
+mod tests;

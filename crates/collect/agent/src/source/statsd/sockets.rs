@@ -61,6 +61,11 @@ impl Addresses {
             .map(|(scheme, address)| (!address.is_empty()).then(|| format!("{scheme}://{address}")))
     }
 
+    /// Returns the name of the first socket, which no other section has.
+    pub fn first_name(&self) -> String {
+        self.names().into_iter().flatten().next().unwrap_or_default()
+    }
+
     async fn bind_udp(&self) -> io::Result<UdpSocket> {
         let socket = connect::listen::udp(&self.udp).await?;
         if self.buffer_bytes > 0
