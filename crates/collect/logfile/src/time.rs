@@ -17,7 +17,7 @@ pub use calendar::{Calendar, DateOrder, Survey};
 pub use finder::TimeFinder;
 pub(crate) use json::{own_time_of, time_of as time_of_object};
 pub use lines::LineTimes;
-pub use live::LiveTimes;
+pub use live::{LiveTimes, is_ahead_of_clock};
 pub use parse::{DateLayout, WrittenTime, parse};
 
 use jiff::tz::TimeZone;

@@ -2,6 +2,7 @@
 
 mod framing;
 mod message;
+mod sockets;
 
 use super::job::Job;
 use super::labels::MessageLabels;
@@ -10,26 +11,17 @@ use super::{JobSource, Source};
 use crate::entry::{Entry, SourceId};
 use crate::stage::log_receiver::{Input, SyslogInput};
 use agent_config::{AgentConfig, LogSourceConfig, SyslogConfig};
-use axum::serve::Listener;
 use base::{Error, Result};
 use config::tls::TlsConfig;
 use connect::PortTls;
 pub use framing::Framing;
 use logfile::TimeSettings;
-use logfile::time::parse_single;
+use logfile::time::{is_ahead_of_clock, parse_single};
 pub use message::{Message, parse};
 use model::BoxFuture;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncReadExt as _};
-use tokio::sync::Semaphore;
-
-/// Connections at the same time. Further ones wait.
-const CONNECTIONS_MAX: usize = 4096;
-/// Text that is read at once.
-const READ_BYTES: usize = 64 << 10;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// Everything that receivers of a job share.
 struct Receiver {
@@ -38,6 +30,7 @@ struct Receiver {
     input: Option<Arc<SyslogInput>>,
     job: Arc<Job>,
     last_source: AtomicU64,
+    has_warned_of_time_ahead: AtomicBool,
 }
 
 /// The two ends of a connection or datagram.
@@ -105,6 +98,7 @@ impl Source for Syslog {
                 input: self.input.clone(),
                 job,
                 last_source: AtomicU64::new(0),
+                has_warned_of_time_ahead: AtomicBool::new(false),
             });
             let received = match self.config.listen_protocol.as_str() {
                 "udp" => receiver.receive_datagrams(&mut stop).await,
@@ -123,90 +117,6 @@ impl Source for Syslog {
 }
 
 impl Receiver {
-    async fn receive_datagrams(self: Arc<Self>, stop: &mut Stop) -> std::io::Result<()> {
-        let address = &self.config.listen_address;
-        let socket = self.job.note_port(address, connect::listen::udp(address).await)?;
-        let (mut buffer, local) = (vec![0; 64 << 10], socket.local_addr()?);
-        loop {
-            let (length, peer) = tokio::select! {
-                received = socket.recv_from(&mut buffer) => received?,
-                () = stop.wait() => return Ok(()),
-            };
-            let datagram = &buffer[..length];
-            let messages = match &self.input {
-                Some(input) => input.messages_of_datagram(datagram),
-                None if self.is_raw() => {
-                    self.take_messages(&mut self.framing(), &mut datagram.to_vec(), true)
-                }
-                None => vec![String::from_utf8_lossy(datagram).trim_end().to_owned()],
-            };
-            self.deliver(messages, 0, Ends::new(peer, local)).await;
-        }
-    }
-
-    async fn accept_connections(self: Arc<Self>, stop: &mut Stop) -> std::io::Result<()> {
-        let tls = tls(&self.config).map_err(std::io::Error::other)?;
-        let address = &self.config.listen_address;
-        let mut listener = self.job.note_port(address, connect::listen::tcp(address).await)?;
-        let wanted = self.input.as_ref().and_then(|input| input.connections_max);
-        let room = Arc::new(Semaphore::new(wanted.unwrap_or(CONNECTIONS_MAX).min(CONNECTIONS_MAX)));
-        let mut connections = task::Group::new();
-        loop {
-            let (stream, peer) = tokio::select! {
-                // Waits out errors: the other connections go on when a process has too many files open.
-                accepted = Listener::accept(&mut listener) => accepted,
-                Some(_) = connections.join_next() => continue,
-                () = stop.wait() => break,
-            };
-            let Ok(permit) = room.clone().acquire_owned().await else { break };
-            let Ok(ends) = stream.local_addr().map(|local| Ends::new(peer, local)) else { continue };
-            let (receiver, tls, stop) = (self.clone(), tls.clone(), stop.clone());
-            connections.spawn_job("syslog_connection", async move {
-                let read = match tls {
-                    Some(tls) => match tls.accept(stream).await {
-                        Ok(stream) => receiver.read_connection(stream, ends, stop).await,
-                        Err(error) => Err(error),
-                    },
-                    None => receiver.read_connection(stream, ends, stop).await,
-                };
-                if let Err(error) = read {
-                    tracing::debug!(%peer, %error, "a syslog connection has failed");
-                }
-                drop(permit);
-            });
-        }
-        while connections.join_next().await.is_some() {}
-        Ok(())
-    }
-
-    async fn read_connection(
-        &self,
-        mut stream: impl AsyncRead + Unpin,
-        ends: Ends,
-        mut stop: Stop,
-    ) -> std::io::Result<()> {
-        let source = self.last_source.fetch_add(1, Ordering::Relaxed) + 1;
-        let idle_timeout = self.config.idle_timeout.duration().max(Duration::from_secs(1));
-        let (mut buffer, mut framing) = (Vec::new(), self.framing());
-        let result = loop {
-            buffer.reserve(READ_BYTES);
-            let read = tokio::select! {
-                read = tokio::time::timeout(idle_timeout, stream.read_buf(&mut buffer)) => read,
-                () = stop.wait() => break Ok(()),
-            };
-            match read {
-                Ok(Ok(0)) | Err(_) => break Ok(()),
-                Ok(Ok(_)) => {
-                    self.deliver(self.take_messages(&mut framing, &mut buffer, false), source, ends).await;
-                }
-                Ok(Err(error)) => break Err(error),
-            }
-        };
-        self.deliver(self.take_messages(&mut framing, &mut buffer, true), source, ends).await;
-        self.job.end_input(source).await;
-        result
-    }
-
     fn is_raw(&self) -> bool {
         self.config.syslog_format == "raw"
     }
@@ -235,6 +145,18 @@ impl Receiver {
         messages
     }
 
+    fn messages_of_datagram(&self, datagram: &[u8]) -> Vec<String> {
+        match &self.input {
+            Some(input) => input.messages_of_datagram(datagram),
+            None if self.is_raw() => self.take_messages(&mut self.framing(), &mut datagram.to_vec(), true),
+            None => {
+                // Python's `SysLogHandler` ends each message with a zero byte.
+                let is_trailer = |c: char| c == '\0' || c.is_whitespace();
+                vec![String::from_utf8_lossy(datagram).trim_end_matches(is_trailer).to_owned()]
+            }
+        }
+    }
+
     /// Passes messages through the stages and to the outbox.
     async fn deliver(&self, messages: Vec<String>, source: SourceId, Ends { peer, local }: Ends) {
         let now_ns = self.job.clock.now_ns();
@@ -253,16 +175,16 @@ impl Receiver {
                 };
                 (now_ns..).zip(messages).map(entry).collect()
             }
-            None => messages
-                .iter()
-                .filter_map(|text| Some(Entry { source, ..self.entry(text, peer, now_ns)? }))
+            None => (now_ns..)
+                .zip(&messages)
+                .filter_map(|(read_ns, text)| Some(Entry { source, ..self.entry(text, peer, read_ns)? }))
                 .collect(),
         };
         self.job.send(&self.config.listen_address, entries, None).await;
     }
 
     /// The line of a message; `None` if it has no text or a rule of relabelling drops it.
-    fn entry(&self, text: &str, peer: SocketAddr, now_ns: i64) -> Option<Entry> {
+    fn entry(&self, text: &str, peer: SocketAddr, read_ns: i64) -> Option<Entry> {
         let message = if self.is_raw() { message::parse_raw(text) } else { parse(text) };
         let address = peer.ip().to_string();
         let mut facts = facts(&message, &address);
@@ -274,15 +196,27 @@ impl Receiver {
             .labels
             .apply(&self.config.labels, facts.iter().map(|(name, value)| (name.as_str(), *value)))?;
         let line = if self.config.use_rfc5424_message { text } else { message.text };
-        let written_ns = || {
-            let zone = jiff::tz::TimeZone::system();
-            parse_single(
-                message.time,
-                &TimeSettings { zone, order: None, first_year: None, latest_ns: now_ns },
-            )
-        };
-        let ts_ns = if self.config.use_incoming_timestamp { written_ns() } else { None };
-        (!line.is_empty()).then(|| Entry::new(ts_ns.unwrap_or(now_ns), line.to_owned(), &labels))
+        let ts_ns =
+            if self.config.use_incoming_timestamp { self.written_ns(&message, peer, read_ns) } else { None };
+        (!line.is_empty()).then(|| Entry::new(ts_ns.unwrap_or(read_ns), line.to_owned(), &labels))
+    }
+
+    /// Returns the time in `message`, unless it is ahead of the clock. A server would reject such a line.
+    fn written_ns(&self, message: &Message<'_>, peer: SocketAddr, read_ns: i64) -> Option<i64> {
+        let zone = jiff::tz::TimeZone::system();
+        let settings = TimeSettings { zone, order: None, first_year: None, latest_ns: read_ns };
+        let ts_ns = parse_single(message.time, &settings)?;
+        if !is_ahead_of_clock(ts_ns, read_ns) {
+            return Some(ts_ns);
+        }
+        if !self.has_warned_of_time_ahead.swap(true, Ordering::Relaxed) {
+            tracing::warn!(
+                job = %self.job.name, %peer, time = message.time,
+                "timestamps of syslog messages are ahead of the clock, so these messages get the time of reading; if the sender \
+                 is in another time zone, let it send RFC 5424 or set TZ for the agent"
+            );
+        }
+        None
     }
 }
 
@@ -300,3 +234,6 @@ fn facts<'m>(message: &Message<'m>, address: &'m str) -> Vec<(String, &'m str)> 
     let present = facts.into_iter().filter(|(_, value)| !value.is_empty());
     present.map(|(name, value)| (format!("__syslog_{name}"), value)).collect()
 }
+
+#[cfg(test)]
+mod tests;

@@ -9,6 +9,11 @@ const AHEAD_NS_MAX: i64 = MINUTE_NS;
 /// A line without a time inherits that of an earlier line only if it is read within this time. Otherwise it was written later.
 const INHERIT_NS_MAX: i64 = 2 * SECOND_NS;
 
+/// Whether `ts_ns` is too late for a line that is read at `now_ns`, as happens when its time zone is unknown.
+pub fn is_ahead_of_clock(ts_ns: i64, now_ns: i64) -> bool {
+    ts_ns > now_ns.saturating_add(AHEAD_NS_MAX)
+}
+
 /// Gives each line its own time, or that of reading it if it has no usable one.
 pub struct LiveTimes {
     /// `None` while the lines have no timestamps.
@@ -81,7 +86,7 @@ impl LiveTimes {
             }
             return self.last_ns;
         };
-        let is_ahead = ts_ns > now_ns.saturating_add(AHEAD_NS_MAX);
+        let is_ahead = is_ahead_of_clock(ts_ns, now_ns);
         self.has_time_ahead |= is_ahead;
         self.last_ns = if is_ahead { read_ns } else { ts_ns };
         self.inherits_until_ns = now_ns.saturating_add(INHERIT_NS_MAX);
