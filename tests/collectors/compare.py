@@ -37,7 +37,8 @@ def line(record: Record) -> str:
 def apply(record: Record, rule: Rule) -> Record:
     selected = set(filter(re.compile(rule["fields"]).fullmatch, record))
     if "text" in rule:
-        return record | {key: re.sub(rule["text"], "", record[key]) for key in selected if isinstance(record[key], str)}
+        texts = {key: str(record[key]) for key in selected if isinstance(record[key], str | int)}
+        return record | {key: re.sub(rule["text"], "", text) for key, text in texts.items()}
     return {key: value for key, value in record.items() if key not in selected}
 
 

@@ -23,6 +23,11 @@
   config: '(?s)stage\.labels.*stage\.timestamp(?![^}]*"skip")'
   records: '"line": .*"time": ("now"|\d+0000000[1-9])'
   fields: time
+- name: Nanoseconds of syslog messages
+  config: '(?s)loki\.source\.syslog.*use_incoming_timestamp'
+  records: '"time": \d{19}'
+  fields: time
+  text: '\d{6}\Z'
 - name: Metrics of stages
   config: 'stage\.metrics'
   records: _custom_

@@ -214,7 +214,7 @@ settings! {
         use_incoming_timestamp: bool = false,
         /// Send the whole message instead of its text.
         use_rfc5424_message: bool = false,
-        /// Longest message in bytes.
+        /// Maximum length of a message over TCP, 8KB by default. Longer messages are truncated without a warning.
         max_message_length: ByteSize = ByteSize(8192),
         /// `raw` keeps everything behind the priority as the line. With `rfc5424` or `rfc3164`, both formats and Cisco's are recognised.
         syslog_format: String = "rfc5424".to_owned(),

@@ -1,5 +1,6 @@
 //! A job: the sources of one entry of `scrape_configs`, with their stages and the way to the outbox.
 
+mod numbering;
 mod send;
 
 use super::file::OldPositions;
@@ -19,11 +20,12 @@ use agent_config::SendTo;
 use base::Clock;
 use kubernetes::Group;
 use logfile::DuplicateSpacer;
+use numbering::LineNumbers;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap};
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::sync::oneshot;
 
@@ -112,6 +114,8 @@ pub struct Job {
     /// The `send_to` and the context of stages for sources that this one creates.
     pub(super) origin: (Option<SendTo>, StageContext),
     spacers: Mutex<Spacers>,
+    /// Set by [`Job::number_lines`].
+    numbers: OnceLock<LineNumbers>,
     input: GraphInput,
     /// Locked until a delivery is on its way to the outbox.
     held: tokio::sync::Mutex<HeldLines>,
@@ -152,6 +156,7 @@ impl Job {
             context: context.clone(),
             origin: Default::default(),
             spacers: Mutex::default(),
+            numbers: OnceLock::new(),
             input: GraphInput::default(),
             held: HeldLines::new(held::prefix("", name)).into(),
             is_closed: AtomicBool::new(false),
@@ -280,11 +285,18 @@ impl Job {
         let mut spacers = self.spacers.lock();
         for entry in delivery.entries.iter_mut().filter(|entry| entry.record.is_none()) {
             let spacer = spacers.0.entry((entry.source, way_of(entry))).or_default();
-            entry.ts_ns = spacer.next(entry.ts_ns, entry.line.as_bytes());
+            let ts_ns = self.numbers.get().map_or(entry.ts_ns, |numbers| numbers.next(entry.ts_ns));
+            entry.ts_ns = spacer.next(ts_ns, entry.line.as_bytes());
         }
         drop(spacers);
         self.context.graph.pass(&mut delivery, self.clock.now_ns());
         (delivery, pause)
+    }
+
+    /// Keeps equal lines apart across all inputs of the job. A source that can read a line twice must not call this, because the
+    /// copies would get different times.
+    pub(super) fn number_lines(&self) {
+        self.numbers.get_or_init(|| LineNumbers::new(self.clock.now_ns()));
     }
 
     /// Discards the state that keeps the equal lines of `source` apart.

@@ -91,6 +91,7 @@ pub(super) fn source(job: &LogSourceConfig, _: &AgentConfig) -> Result<JobSource
 impl Source for Syslog {
     fn run(&self, job: Arc<Job>, mut stop: Stop) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
+            job.number_lines();
             let (config, labels) = (self.config.clone(), self.labels.clone());
             let receiver = Arc::new(Receiver {
                 config,

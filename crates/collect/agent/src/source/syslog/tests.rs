@@ -82,6 +82,34 @@ fn message(time: &str, text: &str) -> String {
 }
 
 #[tokio::test]
+async fn equal_lines_of_several_connections_are_all_kept() {
+    let from_text = json!([
+        {"regex": {"expression": "(?P<time>.*)"}},
+        {"timestamp": {"source": "time", "format": "RFC3339"}},
+    ]);
+    for (syslog, stages) in [(json!({"use_incoming_timestamp": true}), json!([])), (json!({}), from_text)] {
+        let port = Port::open(syslog, stages).await;
+        (0..3).for_each(|_| drop(port.connect_and_send(&message(WRITTEN, WRITTEN).repeat(2))));
+        port.wait_for_lines(6).await;
+        let rows = port.stop().await;
+        assert_eq!(rows.len(), 6);
+        assert!(rows.iter().all(|(ts_ns, _)| ts_ns / MS_NS == WRITTEN_NS / MS_NS), "{rows:?}");
+    }
+}
+
+#[tokio::test]
+async fn equal_datagrams_are_kept_among_those_of_other_senders() {
+    let port = Port::open(json!({"listen_protocol": "udp", "use_incoming_timestamp": true}), json!([])).await;
+    port.send_datagram(&message(WRITTEN, "login failed"));
+    (1..=40).for_each(|at| port.send_datagram(&message(&format!("2024-11-03T10:00:01.{at:06}Z"), "exact")));
+    port.send_datagram(&message(WRITTEN, "login failed"));
+    port.wait_for_lines(42).await;
+    let rows = port.stop().await;
+    assert_eq!(rows.len(), 42);
+    assert!(rows.contains(&(WRITTEN_NS + SECOND_NS + 40_000, "exact".to_owned())));
+}
+
+#[tokio::test]
 async fn a_stop_reads_the_connections_that_have_arrived() {
     let port = Port::open(json!({}), json!([])).await;
     let open: Vec<_> = (0..20).map(|_| port.connect_and_send(&message("-", "text").repeat(50))).collect();

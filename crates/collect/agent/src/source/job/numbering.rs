@@ -1,0 +1,28 @@
+//! Keeps equal lines apart in sources with many senders that never repeat a line.
+//!
+//! A [`logfile::DuplicateSpacer`] remembers the last times of one input. Equal lines of syslog also come over other connections, among
+//! the lines of other senders, and after a restart. Numbering all lines needs no memory of earlier ones.
+
+use base::unit::{MS_NS, SECOND_NS};
+use std::sync::atomic::{AtomicI64, Ordering};
+
+/// A counter that fills the nanoseconds of coarse timestamps.
+#[derive(Debug)]
+pub struct LineNumbers(AtomicI64);
+
+impl LineNumbers {
+    /// Creates a counter whose start depends on the clock, so that it differs between agents and between restarts.
+    pub fn new(now_ns: i64) -> Self {
+        // Lines of one time are out of order where the counter wraps, so it starts in the lower half of its range.
+        let microseconds = now_ns.rem_euclid(SECOND_NS) / 1000;
+        Self(AtomicI64::new(microseconds / 2))
+    }
+
+    /// Returns the time for the next line, within the millisecond of `ts_ns`. A time with a finer fraction stays exact.
+    pub fn next(&self, ts_ns: i64) -> i64 {
+        if ts_ns % MS_NS != 0 {
+            return ts_ns;
+        }
+        ts_ns.saturating_add(self.0.fetch_add(1, Ordering::Relaxed) % MS_NS)
+    }
+}
