@@ -1,9 +1,10 @@
-//! Requests and answers of Kafka's protocol, as functions of bytes. Only versions without tagged fields are used, which all brokers
-//! from 1.0 to 4 know.
+//! Requests and answers of Kafka's protocol, as functions of bytes. Versions without tagged fields are used, which all brokers
+//! from 1.0 to 4 know. Only the optional request of [`topic_id`] has them.
 
 pub mod codec;
 pub mod group;
 pub mod log;
+pub mod topic_id;
 
 use base::{Error, Result};
 use codec::{Reader, Writer};

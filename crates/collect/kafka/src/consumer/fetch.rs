@@ -7,15 +7,18 @@ use super::partition::Partition;
 use super::session::Session;
 use crate::client::ms;
 use crate::protocol::log::{End, Fetch, ListOffsets, OffsetForLeaderEpoch, PartitionData};
+use crate::protocol::topic_id::TopicIds;
 use crate::protocol::{Code, NO_EPOCH, PartitionId, Position, Request as _};
 use base::{Error, Result};
 use futures_util::future::join_all;
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
 /// Pause while no partition of a broker can be read.
 const IDLE_PAUSE: Duration = Duration::from_millis(100);
+/// Shortest time between two checks of the ID of a topic. A late check loses nothing, because the new topic is read from its start.
+const TOPIC_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Session<'_> {
     /// Reads from the broker at `address` while it leads a partition. Returns the address.
@@ -53,6 +56,10 @@ impl Session<'_> {
     async fn read_once(&self, address: &str, partitions: &[&Partition]) -> Result<()> {
         let Some(answer) = self.unless_ending(self.fetch(address, partitions)).await else { return Ok(()) };
         let (mut answer, mut work) = (BTreeMap::from_iter(answer?), Vec::new());
+        let checked = self.discard_recreated(address, partitions, &mut answer);
+        if self.unless_ending(checked).await.is_none() {
+            return Ok(());
+        }
         for partition in partitions.iter().copied() {
             let Some(fetched) = answer.remove(&partition.id) else { continue };
             work.push(async move {
@@ -86,6 +93,45 @@ impl Session<'_> {
         let request =
             Fetch { offsets: &offsets, wait_ms: ms(wait), bytes_max: config.max_fetch_size.0 as i32 };
         self.consumer.client.call_waiting(address, &request, wait).await
+    }
+
+    /// Restarts the partitions whose topic was deleted and created again, and removes their records from `answer`. Neither offsets
+    /// nor leader epochs reveal a new topic whose log has grown past the position.
+    async fn discard_recreated(
+        &self,
+        address: &str,
+        partitions: &[&Partition],
+        answer: &mut BTreeMap<PartitionId, PartitionData>,
+    ) {
+        let mut due = partitions.to_vec();
+        due.retain(|partition| {
+            let is_old =
+                partition.state.lock().topic_checked.is_none_or(|at| at.elapsed() >= TOPIC_CHECK_INTERVAL);
+            answer
+                .get(&partition.id)
+                .is_some_and(|fetched| is_old || fetched.code == Code::OFFSET_OUT_OF_RANGE)
+        });
+        let mut topics: Vec<&str> = due.iter().map(|partition| partition.id.topic.as_str()).collect();
+        topics.sort_unstable();
+        topics.dedup();
+        if topics.is_empty() {
+            return;
+        }
+        let ids = self.consumer.client.call(address, &TopicIds(&topics)).await.unwrap_or_else(|error| {
+            self.consumer.client.warn(&format!("cannot check whether a Kafka topic was recreated: {error}"));
+            BTreeMap::new()
+        });
+        for partition in due {
+            let PartitionId { topic, index } = &partition.id;
+            partition.state.lock().topic_checked = Some(Instant::now());
+            if ids.get(topic).is_some_and(|id| partition.note_topic_id(id)) {
+                tracing::warn!(
+                    group = %self.member.group, %topic, partition = index,
+                    "the Kafka topic was deleted and created again; reading it from its start"
+                );
+                answer.remove(&partition.id);
+            }
+        }
     }
 
     async fn accept(&self, address: &str, partition: &Partition, fetched: PartitionData) -> Result<()> {

@@ -3,11 +3,12 @@
 use super::STALL_TIME;
 use super::delivery::Delivery;
 use super::metrics::{Failure, PartitionMetrics};
-use super::position::{self, position_text};
+use super::position;
 use super::session::Session;
 use crate::batch::{Batches, Record};
 use crate::encoding::{ENCODING_HEADER, Encoding, TENANT_HEADER};
 use crate::protocol::log::{EpochQuery, Leader, PartitionData};
+use crate::protocol::topic_id::TopicId;
 use crate::protocol::{NO_EPOCH, PartitionId, Position};
 use base::unit::MS_NS;
 use base::{Backoff, Clock, Error, Result};
@@ -38,6 +39,12 @@ pub struct State {
     pub position: Option<Position>,
     /// Position that this session has committed.
     pub committed: Option<Position>,
+    /// The topic to which `position` belongs, if a broker or the commit has named it.
+    topic_id: Option<TopicId>,
+    /// Time at which `topic_id` was last compared with that of the broker.
+    pub topic_checked: Option<Instant>,
+    /// Number of times that this session has gone back to the start of the partition.
+    restarts: u64,
     /// End of the pause after a failure, and the pauses after further ones.
     pub pause: Option<(Instant, Backoff)>,
     /// Epoch of the leader whose log is known to contain `position`.
@@ -56,15 +63,28 @@ pub struct State {
 struct SessionEnd;
 
 impl State {
+    /// Returns the number that stands for `session` in commits and positions. It changes with each restart, because the positions
+    /// from before it would otherwise count as the latest.
+    fn session_number(&self, session: u64) -> u64 {
+        session.wrapping_add(self.restarts)
+    }
+
+    /// Goes back to `offset` in a log that has replaced the one that was read. Fetching waits until that is committed.
+    fn restart_at(&mut self, offset: i64) {
+        self.position = Some(Position { offset, epoch: NO_EPOCH });
+        (self.committed, self.validated_epoch) = (None, None);
+        self.restarts += 1;
+    }
+
     fn rows_per_record(&self) -> f64 {
         if self.rows > 0.0 && self.records > 0.0 { self.rows / self.records } else { 1.0 }
     }
 }
 
 impl Partition {
-    /// Creates a partition that resumes at the committed offset. The `text` of the commit names the session that made it and the
-    /// rows per record. A `known` position of the same session is newer than the commit, and is preferred. A position of another
-    /// session is ignored, because another member has read further or the group was reset.
+    /// Creates a partition that resumes at the committed offset. The `text` of the commit names the session that made it, the
+    /// rows per record and the ID of the topic. A `known` position of the same session is newer than the commit, and is preferred.
+    /// A position of another session is ignored, because another member has read further or the group was reset.
     pub fn new(
         id: PartitionId,
         (signal, encoding): (Signal, Encoding),
@@ -72,11 +92,13 @@ impl Partition {
         known: &[Option<String>],
         metrics: PartitionMetrics,
     ) -> Self {
-        let (session, rows) = text.split_once(' ').unwrap_or_default();
+        let mut words = text.split(' ');
+        let [session, rows, topic_id] = std::array::from_fn(|_| words.next().unwrap_or_default());
         let position = (committed.offset >= 0).then(|| position::latest(committed, session, known));
         let rows = rows.parse().ok().filter(|rows: &f64| rows.is_normal() && *rows > 0.0);
         let state = State {
             position,
+            topic_id: position.and(TopicId::parse(topic_id)),
             rows: rows.unwrap_or(0.0),
             records: rows.map_or(0.0, |_| 1.0),
             ..State::default()
@@ -131,7 +153,7 @@ impl Partition {
         if (0..current).contains(&epoch) {
             return Some(EpochQuery { current, earlier: epoch });
         }
-        if (0..epoch).contains(&current) {
+        if (0..epoch).contains(&current) && state.topic_id.is_none() {
             tracing::warn!(
                 topic = %self.id.topic, partition = self.id.index, offset,
                 "the leader epoch has fallen; if the topic was created anew, reset the offsets of the group"
@@ -161,7 +183,24 @@ impl Partition {
         let state = self.state.lock();
         let position = state.position.filter(|_| state.position != state.committed)?;
         let rows = if state.rows > 0.0 { state.rows_per_record() } else { 0.0 };
-        Some((position, format!("{session:x} {rows:.2}")))
+        let topic_id = state.topic_id.as_ref().map(|id| format!(" {id}")).unwrap_or_default();
+        Some((position, format!("{:x} {rows:.2}{topic_id}", state.session_number(session))))
+    }
+
+    /// Returns the text that says that `session` has stored this partition up to `position`.
+    pub fn position_text(&self, session: u64, position: Position) -> String {
+        position::position_text(self.state.lock().session_number(session), position)
+    }
+
+    /// Notes the ID that the topic has now. If the topic was deleted and created again, the partition goes back to its start, and
+    /// `true` is returned.
+    pub fn note_topic_id(&self, id: &TopicId) -> bool {
+        let mut state = self.state.lock();
+        let is_recreated = state.topic_id.replace(id.clone()).is_some_and(|earlier| id.replaces(&earlier));
+        if is_recreated {
+            state.restart_at(0);
+        }
+        is_recreated
     }
 
     /// Notes the offset behind the last record.
@@ -208,6 +247,7 @@ impl Partition {
                 %group, %topic, partition = index, offset, end = latest,
                 "the partition ends before the offset of the group, so it is new or has lost records; reading it from its start"
             );
+            self.state.lock().restart_at(earliest);
         } else {
             return Err(Error::unavailable(format!(
                 "{}: the broker does not have the offset {offset} yet",
@@ -329,7 +369,7 @@ impl Partition {
                     encoding,
                     tenant: tenant.as_ref(),
                     records,
-                    position: position_text(session.id, end),
+                    position: self.position_text(session.id, end),
                 };
                 match self.store(session, &delivery).await? {
                     Ok(outcome) => self.count(session, records, &outcome),
@@ -447,3 +487,6 @@ impl Partition {
         Err(SessionEnd)
     }
 }
+
+#[cfg(test)]
+mod tests;

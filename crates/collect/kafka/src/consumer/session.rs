@@ -4,7 +4,6 @@ use super::assign::Sizes;
 use super::heartbeat::Heartbeats;
 use super::metrics::Failure;
 use super::partition::Partition;
-use super::position::position_text;
 use super::{Consumer, Handler, Membership, backoff};
 use crate::protocol::group::{Member, OffsetCommit, OffsetFetch};
 use crate::protocol::log::{End, Layout, ListOffsets};
@@ -164,7 +163,7 @@ impl<'c> Session<'c> {
         let position = |(id, partition): (PartitionId, Partition)| {
             partition.metrics.lag_records.set(0.0);
             partition.metrics.lag_seconds.set(0.0);
-            Some((id, position_text(self.id, partition.position()?)))
+            Some((id, partition.position_text(self.id, partition.position()?)))
         };
         self.partitions.into_iter().filter_map(position).collect()
     }

@@ -35,7 +35,10 @@ impl Writer {
 
     /// Writes a number in zigzag encoding.
     pub fn varint(&mut self, value: i64) -> &mut Self {
-        let mut rest = ((value << 1) ^ (value >> 63)) as u64;
+        self.unsigned_varint(((value << 1) ^ (value >> 63)) as u64)
+    }
+
+    pub fn unsigned_varint(&mut self, mut rest: u64) -> &mut Self {
         while rest >= 0x80 {
             self.0.push(rest as u8 | 0x80);
             rest >>= 7;
@@ -102,18 +105,26 @@ impl Reader {
         self.0.try_get_i64().map_err(|_| damaged())
     }
 
+    pub fn uuid(&mut self) -> Result<u128> {
+        self.0.try_get_u128().map_err(|_| damaged())
+    }
+
     pub fn code(&mut self) -> Result<Code> {
         self.i16().map(Code)
     }
 
     /// Reads a number in zigzag encoding.
     pub fn varint(&mut self) -> Result<i64> {
+        self.unsigned_varint().map(|value| (value >> 1) as i64 ^ -((value & 1) as i64))
+    }
+
+    pub fn unsigned_varint(&mut self) -> Result<u64> {
         let mut value = 0u64;
         for shift in (0..64).step_by(7) {
             let byte = self.0.try_get_u8().map_err(|_| damaged())?;
             value |= u64::from(byte & 0x7f) << shift;
             if byte < 0x80 {
-                return Ok((value >> 1) as i64 ^ -((value & 1) as i64));
+                return Ok(value);
             }
         }
         Err(damaged())
@@ -145,6 +156,29 @@ impl Reader {
             count if count > ITEMS_MAX => Err(damaged()),
             count => (0..count).map(|_| read(self)).collect(),
         }
+    }
+
+    /// Reads the length of a text or array in a version with tagged fields.
+    fn compact_length(&mut self) -> Result<usize> {
+        let length = self.unsigned_varint()?.saturating_sub(1);
+        if length > ITEMS_MAX as u64 { Err(damaged()) } else { Ok(length as usize) }
+    }
+
+    pub fn compact_text(&mut self) -> Result<String> {
+        let length = self.compact_length()?;
+        Ok(String::from_utf8_lossy(&self.take(length)?).into_owned())
+    }
+
+    pub fn compact_array<T>(&mut self, mut read: impl FnMut(&mut Self) -> Result<T>) -> Result<Vec<T>> {
+        (0..self.compact_length()?).map(|_| read(self)).collect()
+    }
+
+    pub fn skip_tagged_fields(&mut self) -> Result<()> {
+        for _ in 0..self.unsigned_varint()? {
+            let (_tag, length) = (self.unsigned_varint()?, self.unsigned_varint()?);
+            self.skip(usize::try_from(length).map_err(|_| damaged())?)?;
+        }
+        Ok(())
     }
 
     /// Reads what [`Writer::partitions`] writes.
