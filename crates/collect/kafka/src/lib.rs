@@ -18,3 +18,4 @@ mod sasl;
 pub use consumer::{Consumer, Delivery, Handler};
 pub use encoding::Encoding;
 pub use producer::{Outgoing, Producer, WriteOutcome};
+pub use protocol::decode_as_every_answer;

@@ -7,6 +7,7 @@ pub mod log;
 pub mod topic_id;
 
 use base::{Error, Result};
+use bytes::Bytes;
 use codec::{Reader, Writer};
 use std::ops::RangeInclusive;
 
@@ -36,6 +37,35 @@ pub trait Request: Sync {
     fn fallback() -> Option<Self::Answer> {
         None
     }
+}
+
+/// Decodes `bytes` as the answer to every request in every version. It exists for the fuzz target.
+pub fn decode_as_every_answer(bytes: &[u8]) {
+    fn decode<R: Request>(bytes: &Bytes) {
+        for version in R::VERSIONS {
+            _ = (R::throttle_field(version, bytes), R::read(version, &mut Reader(bytes.clone())));
+        }
+    }
+    let decoders: [fn(&Bytes); _] = [
+        decode::<ApiVersions>,
+        decode::<SaslHandshake<'_>>,
+        decode::<SaslAuthenticate<'_>>,
+        decode::<group::FindCoordinator<'_>>,
+        decode::<group::JoinGroup<'_>>,
+        decode::<group::SyncGroup<'_>>,
+        decode::<group::Heartbeat<'_>>,
+        decode::<group::LeaveGroup<'_>>,
+        decode::<group::OffsetCommit<'_>>,
+        decode::<group::OffsetFetch<'_>>,
+        decode::<log::Metadata<'_>>,
+        decode::<log::Produce<'_>>,
+        decode::<log::Fetch<'_>>,
+        decode::<log::ListOffsets<'_>>,
+        decode::<log::OffsetForLeaderEpoch<'_>>,
+        decode::<topic_id::TopicIds<'_>>,
+    ];
+    let bytes = Bytes::copy_from_slice(bytes);
+    decoders.iter().for_each(|decode| decode(&bytes));
 }
 
 /// Leader epoch that is not known. Brokers before Kafka 2.1 tell none.
