@@ -4,6 +4,7 @@ import { untrack } from 'svelte'
 import { incomplete } from '../state/incomplete.svelte'
 import { route, serverPath } from '../state/route.svelte'
 import { connection } from './connection.svelte'
+import { tildeEscaped } from './escapedPath'
 import { readerHeaders } from './reader'
 import { session } from './session.svelte'
 
@@ -101,8 +102,10 @@ export function url(path: string, params: Params = {}): string {
     if (value === undefined) continue
     for (const one of Array.isArray(value) ? value : [value]) search.append(name, String(one))
   }
+  const escaped = tildeEscaped(path)
+  if (escaped) search.append('path_escapes', 'tilde')
   const text = search.toString()
-  return serverPath + path + (text ? '?' + text : '')
+  return serverPath + (escaped ?? path) + (text ? '?' + text : '')
 }
 
 export function tenantHeaders(): Record<string, string> {

@@ -5,6 +5,7 @@ mod browser_guard;
 mod compress;
 mod idle_timeout;
 mod middleware;
+mod path_escapes;
 mod request_metrics;
 mod response_headers;
 mod tls;
@@ -405,6 +406,9 @@ async fn serve_connection(
             request.extensions_mut().insert(ClientAddress(client));
             if let Some(entrance) = entrance {
                 request.extensions_mut().insert(entrance);
+            }
+            if let Some(uri) = path_escapes::resolve(request.uri()) {
+                *request.uri_mut() = uri;
             }
             request
         });
