@@ -3,7 +3,18 @@
 /** `boards` is the API's name of the permission to change dashboards. */
 export type Permission = 'read' | 'rules' | 'silences' | 'boards' | 'push' | 'deletes'
 
-export interface Grant {
+export interface AccessPolicy {
+  selectors: string[]
+  /** Names of hidden-field rules. */
+  hidden: string[]
+}
+
+/** A folder with the policy of the rule groups that the user creates in it. The empty path is the top level. */
+export interface RuleFolder extends AccessPolicy {
+  folder: string
+}
+
+export interface Grant extends AccessPolicy {
   /** `*` stands for all tenants. */
   tenant: string
   /** Service tokens have no role. */
@@ -11,9 +22,8 @@ export interface Grant {
   permissions: string[]
   /** Paths of dashboard folders and rule namespaces; empty for all. */
   folders: string[]
-  selectors: string[]
-  /** Names of hidden-field rules. */
-  hidden: string[]
+  /** Present with the permission `rules`. */
+  rule_folders?: RuleFolder[]
 }
 
 export const DEFAULT_TENANT = 'fake'
@@ -30,7 +40,7 @@ export const grantsFor = (grants: Grant[], tenant: string, permission: Permissio
 export const includesFolder = ({ folders }: Grant, path: string): boolean =>
   folders.length === 0 || folders.some((folder) => `${path}/`.startsWith(`${folder}/`))
 
-export const isUnrestricted = ({ selectors, hidden }: Grant): boolean => selectors.length + hidden.length === 0
+export const isUnrestricted = ({ selectors, hidden }: AccessPolicy): boolean => selectors.length + hidden.length === 0
 
 export const tenantsOf = (grants: Grant[]): string[] =>
   [...new Set(grants.map(({ tenant }) => (tenant === '*' ? DEFAULT_TENANT : tenant)))].sort()

@@ -125,10 +125,11 @@ export async function fetchMetricLabelValues(
   match?: string,
   signal?: AbortSignal,
   limit?: number,
+  headers: Record<string, string> = {},
 ): Promise<string[]> {
   const params = { ...rangeParams(range), 'match[]': match, limit }
   const path = `${API}label/${encodeURIComponent(name)}/values`
-  return (await getJson<Answer<string[]>>(path, params, { signal })).data
+  return (await getJson<Answer<string[]>>(path, params, { signal, headers })).data
 }
 
 /** Most series that `fetchMetricSeries` returns. */

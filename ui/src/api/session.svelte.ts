@@ -4,6 +4,7 @@ import { route, serverPath } from '../state/route.svelte'
 import { discardUnsaved } from '../state/unsaved'
 import { claimStorage } from '../state/userStorage'
 import { grantsFor, implicitTenant, includesFolder, isUnrestricted, type Grant, type Permission } from './grants'
+import { offeredFolders } from './ruleFolders'
 
 export interface Person {
   /** The name in role bindings, such as `oidc:SUBJECT`. */
@@ -51,6 +52,12 @@ class Session {
     this.#has('rules', (grant) => isUnrestricted(grant) && (grant.role ?? 'admin') === 'admin'),
   )
   readonly canChangeIngestRules = $derived(this.#has('deletes', isUnrestricted))
+  /** The folders for new rules; empty if the server has no roles or tokens. */
+  readonly ruleFolders = $derived.by(() => {
+    // The row of a named tenant includes the bindings for all tenants, and comes first.
+    const [grant] = grantsFor(this.grants, this.tenant, 'rules')
+    return offeredFolders(grant?.rule_folders ?? [])
+  })
   /** The name for `createdBy` of silences. */
   readonly author = $derived((this.isEnabled && this.info?.name) || 'web')
 

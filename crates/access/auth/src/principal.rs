@@ -6,6 +6,7 @@ use crate::token::{Permission, Permissions, Token};
 use base::Result;
 use model::Tenant;
 use policy::Policy;
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
@@ -178,6 +179,23 @@ impl Principal {
             .filter(|grant| grant.permissions.permit(permission) && grant.scope.folders.permits(path))
             .map(|grant| grant.scope.policy.clone())
             .reduce(|all, policy| all.union(&policy))
+    }
+
+    /// The folders that the role bindings with `permission` name, each with its [`Principal::policy_in_folder`]. The empty path
+    /// stands for the bindings without folders.
+    pub fn folder_policies(&self, tenant: &Tenant, permission: Permission) -> Vec<(&str, Policy)> {
+        let grants =
+            self.grants.iter().filter(|grant| grant.holds_in(tenant) && grant.permissions.permit(permission));
+        let paths: BTreeSet<&str> =
+            grants.flat_map(|grant| grant.scope.folders.names()).chain([""]).collect();
+        let with_policy = |path| Some((path, self.policy_in_folder(tenant, permission, path)?));
+        paths.into_iter().filter_map(with_policy).collect()
+    }
+
+    /// The policy of each role binding that grants `permission`.
+    pub fn binding_policies(&self, tenant: &Tenant, permission: Permission) -> Vec<Policy> {
+        let grants = self.grants_in(tenant).filter(|grant| grant.permissions.permit(permission));
+        grants.map(|grant| grant.scope.policy.clone()).collect()
     }
 
     /// Whether a single role binding or token may read an object that acts with the policy `owner`.

@@ -1,10 +1,8 @@
 //! The caller of a request as the owner of rules, silences and acknowledgements.
 
 use crate::context::Context;
-use crate::error::{HttpError, HttpResult};
-use crate::tenant::Tenants;
-use auth::token::Permission;
-use http::StatusCode;
+use crate::error::HttpResult;
+use crate::tenant::{Tenants, granted_in_namespace};
 use policy::Policy;
 
 /// Most characters of the name of a person that an object keeps.
@@ -26,13 +24,7 @@ pub fn policy_of(tenants: &Tenants) -> HttpResult<&Policy> {
 pub fn policy_in_namespace(tenants: &Tenants, namespace: &str) -> HttpResult<Policy> {
     let of_request = policy_of(tenants)?;
     let Some(principal) = tenants.principal() else { return Ok(of_request.clone()) };
-    let Some(granted) = principal.policy_in_folder(tenants.single()?, Permission::Rules, namespace) else {
-        let text = format!(
-            "your role does not apply to the namespace {namespace:?}; use one of the folders of your role"
-        );
-        return Err(HttpError::new(StatusCode::FORBIDDEN, text));
-    };
-    Ok(granted.intersect(of_request)?)
+    Ok(granted_in_namespace(principal, tenants.single()?, namespace)?.intersect(of_request)?)
 }
 
 /// Returns `policy` for an object that the request stores.

@@ -21,6 +21,9 @@ const TENANT_HEADER: &str = "X-Scope-OrgID";
 /// Header by which a gateway restricts a request to some streams. It may have several values.
 pub const LABEL_POLICY_HEADER: &str = "x-prom-label-policy";
 
+/// Header with a percent-encoded rule namespace. It limits a query to the data that the caller's new rules would read there.
+const RULE_NAMESPACE_HEADER: &str = "x-trefoil-rule-namespace";
+
 /// Tenants of a request, with the data and folders to which the permission of its endpoint extends in each.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Tenants {
@@ -87,6 +90,14 @@ fn permitted(request: &Parts, context: &Context, needed: Permission) -> HttpResu
             *scope =
                 principal.scope(tenant, needed).ok_or_else(|| not_permitted(principal, tenant, needed))?;
         }
+        if let Some(value) = request.headers.get(RULE_NAMESPACE_HEADER).filter(|_| needed == Permission::Read)
+        {
+            let namespace = percent_encoding::percent_decode(value.as_bytes()).decode_utf8_lossy();
+            for (tenant, scope) in tenants.ids.iter().zip(&mut tenants.scopes) {
+                scope.policy =
+                    granted_in_namespace(principal, tenant, &namespace)?.intersect(&scope.policy)?;
+            }
+        }
         tenants.principal = Some(principal.clone());
     }
     // Gateways add the header to pushes too, where it has no meaning for Loki and Mimir either.
@@ -96,6 +107,18 @@ fn permitted(request: &Parts, context: &Context, needed: Permission) -> HttpResu
         })?;
     }
     Ok(tenants)
+}
+
+/// The policy of the role bindings that let `principal` change the rule namespace `namespace`.
+///
+/// # Errors
+/// 403 if there are none.
+pub fn granted_in_namespace(principal: &Principal, tenant: &Tenant, namespace: &str) -> HttpResult<Policy> {
+    principal.policy_in_folder(tenant, Permission::Rules, namespace).ok_or_else(|| {
+        forbidden(format!(
+            "your role does not apply to the namespace {namespace:?}; use one of the folders of your role"
+        ))
+    })
 }
 
 /// Narrows `tenants` by the header. It never widens a role or a token, so any client may send it.

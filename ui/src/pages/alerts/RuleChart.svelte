@@ -2,6 +2,7 @@
 <script lang="ts">
   import { fetchLogSeries } from '../../api/loki'
   import { expandRateInterval, fetchSeries } from '../../api/prometheus'
+  import { previewHeaders } from '../../api/ruleFolders'
   import { seriesNames } from '../../api/series'
   import Chart from '../../components/Chart.svelte'
   import { isDashed, seriesColour } from '../../components/chartOptions'
@@ -14,7 +15,13 @@
   import { conditionOf, isOverLogs } from './rule'
   import { valueFormat } from './value'
 
-  let { query, prefersPromql }: { query: string; prefersPromql: boolean } = $props()
+  interface Props {
+    query: string
+    prefersPromql: boolean
+    /** Limits the chart to the data that the user's rules read in this namespace. */
+    namespace?: string | undefined
+  }
+  let { query, prefersPromql, namespace }: Props = $props()
 
   const POINTS = 240
   const SERIES_MAX = 50
@@ -27,16 +34,19 @@
   )
   // A rule sees every minute. With a longer step, each point is the value that came closest to firing.
   const text = $derived(stepS > 60 ? `${isLowerBound ? 'min' : 'max'}_over_time((${values}\n)[${stepS}s:1m])` : values)
-  const answer = ask((signal) => {
-    if (values.trim() === '') return undefined
-    if (isOverLogs(values, prefersPromql))
-      return fetchLogSeries(withFixedWindow(text), route.range, stepS * 1000, { signal }).then((found) => found.frame)
-    const { range } = route
-    return expandRateInterval(text, range, undefined, signal).then((fixed) =>
-      fetchSeries(fixed, range, stepS, { signal }),
-    )
-  })
+  const answer = ask((signal) => fetchFrame(namespace, signal))
+  const isEmpty = $derived(answer.data?.series.length === 0 && !answer.loading && !answer.error)
+  const ofUser = ask((signal) => (namespace !== undefined && isEmpty ? fetchFrame(undefined, signal) : undefined))
   const names = $derived(seriesNames(answer.data?.series.map((one) => one.labels) ?? []))
+
+  function fetchFrame(inNamespace: string | undefined, signal: AbortSignal) {
+    if (values.trim() === '') return undefined
+    const options = { signal, headers: previewHeaders(inNamespace) }
+    if (isOverLogs(values, prefersPromql))
+      return fetchLogSeries(withFixedWindow(text), route.range, stepS * 1000, options).then((found) => found.frame)
+    const { range } = route
+    return expandRateInterval(text, range, undefined, signal).then((fixed) => fetchSeries(fixed, range, stepS, options))
+  }
 </script>
 
 <div class="chart">
@@ -56,6 +66,9 @@
     />
   {/if}
 </div>
+{#if ofUser.data?.series.length}<div class="level-warn" role="alert">
+    The query finds data for you, but none within the access policy of the rule, so the rule cannot see that data.
+  </div>{/if}
 <CutNote max={SERIES_MAX} total={answer.data?.series.length ?? 0} what="series" />
 {#if stepS > 60}<small class="dim">
     Each point is the {isLowerBound ? 'min' : 'max'} of {secondsText(stepS)}.

@@ -3,11 +3,16 @@
   import { untrack } from 'svelte'
   import { changeRule, fetchRules, type GroupAddress, type RuleDefinition, WAIT_FOR_CAUSE } from '../../api/alerts'
   import { asApiError } from '../../api/client'
+  import { isUnrestricted } from '../../api/grants'
   import { expandRateInterval } from '../../api/prometheus'
+  import { query as ask } from '../../api/query.svelte'
   import type { ManagerConfig } from '../../api/routing'
-  import { ruleNamespace } from '../../api/ruleNamespace'
+  import { defaultFolder, groupNameFor, isSamePolicy, namespaceIn, policyOf } from '../../api/ruleFolders'
+  import { session } from '../../api/session.svelte'
   import Dialog from '../../components/Dialog.svelte'
   import Editor from '../../components/Editor.svelte'
+  import Restriction from '../../components/Restriction.svelte'
+  import RuleFolderChoice from '../../components/RuleFolderChoice.svelte'
   import { alertQuery, withFixedWindow } from '../../language/alertQuery'
   import type { Language } from '../../language/complete'
   import { notice } from '../../state/notice.svelte'
@@ -36,8 +41,6 @@
   }
   let { query, language, config, draft, original, copy = false, close }: Props = $props()
 
-  /** Namespace of rules that are made here. */
-  const NAMESPACE = ruleNamespace('web')
   const SEVERITIES = ['critical', 'warning', 'info']
 
   // The dialog is made anew for each rule.
@@ -81,7 +84,25 @@
   let threshold = $derived<number | null | undefined>(condition.threshold)
   // svelte-ignore state_referenced_locally
   let name = $state(before ? (before.alert ?? before.record ?? '') : (draft?.name ?? ''))
-  let group = $state(changes?.group.name ?? 'alerts')
+
+  let folder = $state(defaultFolder(session.ruleFolders)?.folder)
+  const place = $derived(changes ? undefined : session.ruleFolders.find((one) => one.folder === folder))
+  const namespace = $derived(changes?.group.file ?? namespaceIn(place, 'web'))
+  const source = $derived.by((): GroupAddress['source'] => {
+    if (changes && changes.group.source !== 'file') return changes.group.source
+    return isOverLogs(text, prefersPromql) ? 'loki' : 'prometheus'
+  })
+  const groups = ask((signal) => (session.ruleFolders.length > 0 ? fetchRules(signal) : undefined))
+  const neighbours = $derived((groups.data ?? []).filter((one) => one.source === source && one.file === namespace))
+  let typedGroup = $state(changes?.group.name)
+  const group = $derived(typedGroup ?? groupNameFor('alerts', place, neighbours))
+  /** An existing group keeps its policy, whoever saves it. */
+  const policy = $derived.by(() => {
+    const existing = neighbours.find(({ name }) => name === group)
+    return existing ? policyOf(existing) : place
+  })
+  const isLimited = $derived(policy !== undefined && !isUnrestricted(policy))
+
   // A single match leaves the window of a count before five minutes of waiting are over.
   let forText = $state(before ? (before.for ?? '') : first.counts ? '' : '5m')
   let keepText = $state(before?.keep_firing_for ?? '')
@@ -154,13 +175,6 @@
     }
   }
 
-  /** The group in which the rule will stand. */
-  function target(): GroupAddress {
-    if (changes && changes.group.source !== 'file')
-      return { source: changes.group.source, namespace: changes.group.file, name: group }
-    return { source: isOverLogs(text, prefersPromql) ? 'loki' : 'prometheus', namespace: NAMESPACE, name: group }
-  }
-
   async function save(event: SubmitEvent): Promise<void> {
     event.preventDefault()
     if (!/^[a-zA-Z_][\w:]*$/.test(name)) {
@@ -169,7 +183,7 @@
     }
     try {
       await receiverChoice?.store()
-      const [address, rule] = [target(), written()]
+      const [address, rule] = [{ source, namespace, name: group }, written()]
       if (address.source !== 'loki') rule.expr = await expandRateInterval(text, route.range)
       if (changes && changes.group.name !== group) {
         // The rule is in both groups for a moment, and never in none.
@@ -221,10 +235,15 @@
     {#if text && !hasCondition && !isRecorded}<p class="level-warn">
         Without a threshold the rule fires as long as there is any value.
       </p>{/if}
-    {#if charted}<RuleChart query={charted} {prefersPromql} />{/if}
+    {#if !changes}<RuleFolderChoice bind:folder />{/if}
+    {#if policy}<Restriction selectors={policy.selectors} hidden={policy.hidden} />{/if}
+    {#if policy && place && !isSamePolicy(policy, place)}<p class="level-warn">
+        The group {group} keeps another access policy than yours. Name a new group to run the rule with your policy.
+      </p>{/if}
+    {#if charted}<RuleChart query={charted} {prefersPromql} namespace={isLimited ? namespace : undefined} />{/if}
     <div class="grid">
       <label>Name <input class="input" placeholder="CheckoutErrors" bind:value={name} required /></label>
-      <label>Group <input class="input" bind:value={group} required /></label>
+      <label>Group <input class="input" bind:value={() => group, (next) => (typedGroup = next)} required /></label>
       {#if !isRecorded}
         <label>
           Pending period <input class="input" placeholder="none" bind:value={forText} pattern={DURATION} />
@@ -275,7 +294,7 @@
     <div class="row actions">
       <span class="gap"></span>
       <button type="button" class="button quiet" onclick={() => close()}>Cancel</button>
-      <button class="button primary">Save</button>
+      <button class="button primary" disabled={groups.loading}>Save</button>
     </div>
   </form>
 </Dialog>

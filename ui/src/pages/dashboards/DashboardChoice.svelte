@@ -10,6 +10,7 @@
   import { href } from '../../state/route.svelte'
   import { lastDashboard, rememberDashboard } from '../../state/settings.svelte'
   import { addPanel, EMPTY_DASHBOARD } from './edits'
+  import FolderChoice from './FolderChoice.svelte'
   import { canEditIn, foldersForPermissions, unusedName, writableFolder } from './folders'
   import { dashboardOf } from './model'
   import { panelFor } from './queryPanel'
@@ -24,6 +25,7 @@
   let title = $state(
     untrack(() => [...new Set(queries.map((query) => describeQuery(query, language).title))].join(', ')),
   )
+  let folderPath = $state<string>()
   let addedTo = $state('')
   const adding = new Mutation()
 
@@ -44,7 +46,7 @@
     const stored = newTitle ? undefined : await readDocument('board', name)
     const dashboard = stored
       ? dashboardOf(stored.content)
-      : { ...EMPTY_DASHBOARD, title: newTitle, folder: await writableFolder(undefined) }
+      : { ...EMPTY_DASHBOARD, title: newTitle, folder: await writableFolder(undefined, folderPath) }
     const panel = { ...panelFor(dashboard, queries, language), title }
     await writeDocument('board', name, addPanel(dashboard, panel), stored?.version)
     rememberDashboard(name)
@@ -58,6 +60,7 @@
   </a>
 {:else}
   <label>Title of the panel <input class="input" bind:value={title} /></label>
+  <FolderChoice bind:path={folderPath} />
   <Picker
     label="Find or name a dashboard"
     load={destinations}

@@ -12,6 +12,7 @@
   import DashboardView from './DashboardView.svelte'
   import DashboardCards from './DashboardCards.svelte'
   import { EMPTY_DASHBOARD } from './edits'
+  import FolderChoice from './FolderChoice.svelte'
   import { unusedName, writableFolder } from './folders'
   import { dashboardOf, type Dashboard } from './model'
   import { importNotes } from './notes'
@@ -24,6 +25,7 @@
 
   const canCreate = $derived(session.can('boards'))
   let wanted = $state('')
+  let folderPath = $state<string>()
   let pasted = $state('')
   let isImporting = $state(false)
   let fault = $state('')
@@ -35,7 +37,7 @@
   const nameOf = (title: string) => unusedName(title, 'dashboard', [...(dashboards.data ?? []), ...imported])
 
   async function writeNew(name: string, dashboard: Dashboard): Promise<void> {
-    const content = { ...dashboard, folder: await writableFolder(dashboard.folder) }
+    const content = { ...dashboard, folder: await writableFolder(dashboard.folder, folderPath) }
     await writeDocument('board', name, content).catch((error: unknown) => {
       // A dashboard that the user cannot see may have the same uid.
       if (!content.uid || asApiError(error).status !== 403) throw error
@@ -127,7 +129,7 @@
       void importFiles(event.dataTransfer?.files)
     }}
   >
-    <div class="row toolbar">
+    <div class="row toolbar" class:wrap={session.folders('boards').length > 1}>
       <input
         class="input"
         type="search"
@@ -137,6 +139,7 @@
       />
       <span class="gap"></span>
       {#if canCreate}
+        <FolderChoice bind:path={folderPath} />
         <button class="button" aria-expanded={isImporting} onclick={() => (isImporting = !isImporting)}>
           Import from Grafana
         </button>

@@ -40,13 +40,15 @@ export const canEditIn = (uid: string | undefined, folders: DocumentEntry[]): bo
 export const foldersForPermissions = async (signal?: AbortSignal): Promise<DocumentEntry[]> =>
   session.folders('boards').length > 0 ? listDocuments('folder', signal) : []
 
-/** The folder for a new dashboard: `wanted` if the user may write there, or else their first folder, which is created on demand. */
-export async function writableFolder(wanted: string | undefined): Promise<string | undefined> {
-  const [path] = session.folders('boards')
+/** The folder for a new dashboard: `wanted` if the user may write there, or else the folder `path`, which is created on demand. */
+export async function writableFolder(
+  wanted: string | undefined,
+  path = session.folders('boards')[0],
+): Promise<string | undefined> {
   const folders = await foldersForPermissions()
   if (!path || canEditIn(wanted, folders)) return wanted
   const uids = folders.map(uidOf)
   const end = path.lastIndexOf('/')
-  const parent = uids.find((uid) => `${folderTitles(uid, folders).join('/')}/` === path.slice(0, end + 1))
-  return uids.find((uid) => canEditIn(uid, folders)) ?? makeFolder(path.slice(end + 1), folders, parent)
+  const uidAt = (titles: string) => uids.find((uid) => `${folderTitles(uid, folders).join('/')}/` === titles)
+  return uidAt(`${path}/`) ?? makeFolder(path.slice(end + 1), folders, uidAt(path.slice(0, end + 1)))
 }

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import FormDialog from '../../components/FormDialog.svelte'
+  import Restriction from '../../components/Restriction.svelte'
   import { notice } from '../../state/notice.svelte'
   import { go } from '../../state/route.svelte'
   import { changeSlo, definitionOf } from './definition'
@@ -31,6 +32,7 @@
 
 <FormDialog title="Edit SLO {slo.name}" {save} {remove} cancel={() => close(false)}>
   <label>Service <input class="input" bind:value={values.service} required /></label>
+  <Restriction selectors={slo.group.owner?.selectors} hidden={slo.group.owner?.hidden} />
   <div class="abreast">
     <label>
       Target in percent

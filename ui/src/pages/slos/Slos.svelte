@@ -1,12 +1,13 @@
 <!-- Service level objectives with their error budgets, and a line for a new one. With a name, the page of that SLO. -->
 <script lang="ts">
-  import { deleteGroup, fetchRules, saveGroup, WAIT_FOR_CAUSE } from '../../api/alerts'
+  import { deleteGroup, fetchRules, saveGroup, type RuleGroup, WAIT_FOR_CAUSE } from '../../api/alerts'
   import { asApiError } from '../../api/client'
   import { fetchMetricLabelValues } from '../../api/prometheus'
   import { query as ask } from '../../api/query.svelte'
-  import { ruleNamespace } from '../../api/ruleNamespace'
+  import { defaultFolder, namespaceIn, previewHeaders } from '../../api/ruleFolders'
   import { session } from '../../api/session.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
+  import RuleFolderChoice from '../../components/RuleFolderChoice.svelte'
   import { notice } from '../../state/notice.svelte'
   import { href, route } from '../../state/route.svelte'
   import { secondsText } from '../../state/units'
@@ -14,7 +15,7 @@
   import SloPage from './SloPage.svelte'
 
   /** Namespace of SLOs that are made here. Each is a group of its own. */
-  const NAMESPACE = ruleNamespace('web-slos')
+  const NAMESPACE = 'web-slos'
   const REQUESTS = 'traces_spanmetrics_calls_total{span_kind=~"SPAN_KIND_(SERVER|CONSUMER)"}'
   const HOUR_MS = 3_600_000
 
@@ -22,13 +23,21 @@
   const slos = $derived(slosOf(groups.data ?? []))
   const opened = $derived(slos.find(({ name }) => name === route.get('name')))
   const states = ask((signal) => fetchStates(slos, signal))
-  const services = ask((signal) =>
-    fetchMetricLabelValues('service', { startMs: route.nowMs - HOUR_MS, endMs: route.nowMs }, REQUESTS, signal),
-  )
+  let folder = $derived(defaultFolder(session.ruleFolders)?.folder)
+  const place = $derived(session.ruleFolders.find((one) => one.folder === folder))
+  const namespace = $derived(namespaceIn(place, NAMESPACE))
+  const ownNamespaces = $derived([namespace, ...session.ruleFolders.map((one) => namespaceIn(one, NAMESPACE))])
+  const services = ask(fetchServices)
   let service = $state('')
   let target = $state(99.9)
   let latency = $state('')
   let fault = $state('')
+
+  /** The services whose requests an SLO in the chosen folder can read. */
+  function fetchServices(signal?: AbortSignal): Promise<string[]> {
+    const range = { startMs: route.nowMs - HOUR_MS, endMs: route.nowMs }
+    return fetchMetricLabelValues('service', range, REQUESTS, signal, undefined, previewHeaders(place && namespace))
+  }
 
   async function attempt(change: Promise<unknown>, message: string): Promise<void> {
     try {
@@ -45,25 +54,28 @@
     event.preventDefault()
     const name = latency ? `${service}-latency` : service
     const same = slos.find((slo) => slo.name === name)
-    if (same && same.group.file !== NAMESPACE) {
+    if (same && same.group.file !== namespace) {
       fault = `${name} has an SLO in ${same.group.file} already. Change it there.`
       return
     }
     if (same && !confirm(`Replace the SLO of ${name}?`)) return
-    const isUnknown = services.data?.every((name) => name !== service)
+    // The list may still be that of the folder that was chosen before.
+    const known = services.loading ? await fetchServices().catch(() => undefined) : services.data
+    const isUnknown = known?.every((name) => name !== service)
+    const within = place?.selectors.length ? ` within ${place.selectors.join(' or ')}` : ''
     if (
       isUnknown &&
-      !confirm(`No service named ${service} has answered requests in the last hour. Add the SLO anyway?`)
+      !confirm(`No service named ${service}${within} has answered requests in the last hour. Add the SLO anyway?`)
     )
       return
     const own = latency ? { latency } : { annotations: { [WAIT_FOR_CAUSE]: 'true' } }
     const group = { name, slos: [{ service, target, ...own }] }
-    await attempt(saveGroup('prometheus', NAMESPACE, group), 'Saved. The error budget appears within a minute.')
+    await attempt(saveGroup('prometheus', namespace, group), 'Saved. The error budget appears within a minute.')
   }
 
-  function remove(name: string): void {
+  function remove({ name, file }: RuleGroup): void {
     if (confirm(`Delete the SLO of ${name}?`))
-      void attempt(deleteGroup({ source: 'prometheus', namespace: NAMESPACE, name }), 'Deleted.')
+      void attempt(deleteGroup({ source: 'prometheus', namespace: file, name }), 'Deleted.')
   }
 </script>
 
@@ -87,6 +99,7 @@
       </datalist>
       succeed, or take at most
       <input class="input" aria-label="Latency" placeholder="such as 500ms" size="12" bind:value={latency} />
+      <RuleFolderChoice bind:folder />
       <button class="button primary">Add SLO</button>
     </form>
   {/if}
@@ -128,10 +141,8 @@
               <span class="level-warn">{dataWarning(slo, now)}</span>
             </td>
             <td>
-              {#if group.file === NAMESPACE && session.can('rules')}
-                <button class="button small" aria-label="Delete {name}" onclick={() => remove(group.name)}>
-                  Delete
-                </button>
+              {#if ownNamespaces.includes(group.file) && session.can('rules')}
+                <button class="button small" aria-label="Delete {name}" onclick={() => remove(group)}> Delete </button>
               {/if}
             </td>
           </tr>

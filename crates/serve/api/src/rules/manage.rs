@@ -10,9 +10,9 @@ use crate::ownership::{policy_in_namespace, storable_policy};
 use crate::tenant::Tenants;
 use auth::audit::Change;
 use auth::token::Permission;
-use axum::Extension;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse as _, Response};
+use axum::{Extension, Json};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use model::Tenant;
 use policy::Policy;
@@ -21,6 +21,7 @@ use rules::file::to_yaml;
 use rules::group::{Group, Origin};
 use rules::owner::Caller;
 use rules::store::{NO_GROUPS, RuleStore, StoredGroup};
+use serde_json::json;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -223,7 +224,22 @@ pub async fn set_group(
     let stored = store.set_group(tenant, origin, &namespace, body, &caller).await?;
     let group = &stored.group().definition;
     let change = Change(format!("set the group {:?} with {} rules", group.name, group.rules.len()));
-    Ok((Extension(change), accepted()).into_response())
+    let kept = group.policy();
+    let response = if kept.may_access(&policy) { accepted() } else { accepted_with_narrower_policy(&kept) };
+    Ok((Extension(change), response).into_response())
+}
+
+/// The response to saving a group that reads less than the caller does. Its rules would otherwise miss data in silence.
+fn accepted_with_narrower_policy(policy: &Policy) -> Response {
+    let hidden = policy.hidden().names().map(|name| format!("hide: {name}"));
+    let selectors = Some(policy.selectors().join(" or ")).filter(|text| !text.is_empty());
+    let warning = format!(
+        "the group keeps its access policy ({}), which is narrower than yours; save rules that need more data in a new group",
+        Vec::from_iter(selectors.into_iter().chain(hidden)).join(", ")
+    );
+    let body =
+        json!({"status": "success", "data": null, "errorType": "", "error": "", "warnings": [warning]});
+    (StatusCode::ACCEPTED, Json(body)).into_response()
 }
 
 /// Whether rules of the caller may read `source`. For service tokens `ruler.tenant_federation.enabled` alone decides, as in Mimir.

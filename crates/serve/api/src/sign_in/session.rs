@@ -106,17 +106,30 @@ fn tenants_json(principal: &Principal) -> Vec<Value> {
             }
         }
         rows.extend(scopes.iter().map(|(scope, permissions)| {
-            json!({
+            let mut row = json!({
                 "tenant": name,
                 "role": principal.role(tenant),
                 "permissions": permissions,
                 "folders": scope.folders.names(),
                 "selectors": scope.policy.selectors(),
                 "hidden": scope.policy.hidden().names().collect::<Vec<_>>(),
-            })
+            });
+            if permissions.contains(&Permission::Rules.name()) {
+                row["rule_folders"] = rule_folders_json(principal, tenant);
+            }
+            row
         }));
     }
     rows
+}
+
+/// The folders in which the caller may save rule groups, each with the policy that a new group gets there.
+fn rule_folders_json(principal: &Principal, tenant: &Tenant) -> Value {
+    let folders = principal.folder_policies(tenant, Permission::Rules).into_iter().map(|(folder, policy)| {
+        let hidden = Vec::from_iter(policy.hidden().names());
+        json!({"folder": folder, "selectors": policy.selectors(), "hidden": hidden})
+    });
+    folders.collect()
 }
 
 /// `POST`: signs in with a password, or with a token.
