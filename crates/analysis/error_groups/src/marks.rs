@@ -84,10 +84,11 @@ pub(crate) fn resolutions_ms(marks: &Marks, number: u64) -> impl Iterator<Item =
 }
 
 /// Reopens the error `id`. Any other resolved or ignored mark may belong to a former or merged id of the same group. If there is
-/// such a mark, `id` gets a newer, neutral mark that overrides it.
-fn reopen(marks: &mut Marks, id: &str, time_ms: i64) {
+/// such a mark, `id` gets a newer, neutral mark that overrides it. It always gets one in the marks of a team, because a member of
+/// several teams reads them together with those of the other teams.
+fn reopen(marks: &mut Marks, id: &str, time_ms: i64, is_of_team: bool) {
     marks.remove(id);
-    if marks.values().any(|mark| mark.state != MarkState::Expected) {
+    if is_of_team || marks.values().any(|mark| mark.state != MarkState::Expected) {
         marks.insert(id.to_owned(), Mark::neutral(time_ms));
     } else {
         marks.retain(|id, _| id::parse_id(id).is_err());
@@ -287,7 +288,9 @@ impl MarkStore {
         let edit = |marks: &mut Marks| {
             match (mark, subject) {
                 (Some(mark), _) => drop(marks.insert(id.to_owned(), mark.clone())),
-                (None, Subject::Error) => reopen(marks, id, self.clock.now_ns() / MS_NS),
+                (None, Subject::Error) => {
+                    reopen(marks, id, self.clock.now_ns() / MS_NS, !self.suffix.is_empty())
+                }
                 (None, Subject::Finding) => drop(marks.remove(id)),
             }
             Ok(())

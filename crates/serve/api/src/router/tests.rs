@@ -7,6 +7,7 @@ mod isolation;
 mod outage;
 mod reads;
 mod recordings;
+mod teams;
 
 use super::methods::Row;
 use super::*;

@@ -13,11 +13,15 @@ use axum::extract::{Path, State};
 use axum::response::IntoResponse as _;
 use bytes::Bytes;
 use error_groups::{MarkState, MarkStore, Marks, Subject};
+use futures_util::future::try_join_all;
 use http::StatusCode;
 use model::Tenant;
+use policy::Policy;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
+use std::collections::BTreeSet;
+use std::iter::once;
 use std::time::Duration;
 
 /// Longest id of a finding or an error, in bytes.
@@ -102,11 +106,11 @@ pub async fn set_error_state(
             )));
         }
     };
-    match mark {
-        Some(mark) => {
-            store(&context, &tenants)?.set(tenant, Subject::Error, &id, mark, &comment).await.map(drop)?;
+    for store in error_stores(&context, &tenants)? {
+        match mark {
+            Some(mark) => drop(store.set(tenant, Subject::Error, &id, mark, &comment).await?),
+            None => store.remove(tenant, Subject::Error, &id).await?,
         }
-        None => store(&context, &tenants)?.remove(tenant, Subject::Error, &id).await?,
     }
     changed(format!("the error {id} is {state}"))
 }
@@ -119,7 +123,9 @@ pub async fn merge_errors(
     body: Bytes,
 ) -> HttpResult {
     let MergeBody { ids } = parse(&body)?;
-    store(&context, &tenants)?.merge(tenants.single()?, &id, &ids).await?;
+    for store in error_stores(&context, &tenants)? {
+        store.merge(tenants.single()?, &id, &ids).await?;
+    }
     changed(format!("the errors {} are merged into {id}", ids.join(", ")))
 }
 
@@ -129,7 +135,16 @@ pub async fn unmerge_errors(
     tenants: Tenants,
     Path(id): Path<String>,
 ) -> HttpResult {
-    store(&context, &tenants)?.unmerge(tenants.single()?, &id).await?;
+    // The merge may be in only some of the sets.
+    let mut outcome = None;
+    for store in error_stores(&context, &tenants)? {
+        match store.unmerge(tenants.single()?, &id).await {
+            Err(error) if error.kind() == base::ErrorKind::Missing => outcome = outcome.or(Some(Err(error))),
+            Err(error) => return Err(error.into()),
+            Ok(()) => outcome = Some(Ok(())),
+        }
+    }
+    outcome.transpose()?;
     changed(format!("the errors that were merged with {id} are separate"))
 }
 
@@ -139,7 +154,7 @@ pub(super) async fn settle(request: &QueryRequest, settled: &Marks) {
     let (Some(store), [tenant]) = (&request.context.services().marks, request.tenants.all()) else { return };
     // Skip a caller who reads more than their team, because the team's marks must not reach everybody with the caller's wider
     // policy.
-    if !settled.is_empty() && edited_marks(store, tenant, &request.tenants).is_none() {
+    if !settled.is_empty() && other_sets(tenant, &request.tenants, Subject::Error).is_empty() {
         let store = store.of_team(request.tenants.policy(tenant).selectors_id());
         let _ = tokio::time::timeout(READ_TIMEOUT, store.settle(tenant, settled)).await;
     }
@@ -187,7 +202,7 @@ fn parse<T: Default + DeserializeOwned>(body: &[u8]) -> HttpResult<T> {
         .map_err(|error| HttpError::bad_request(format!("cannot read the body as JSON: {error}")))
 }
 
-/// The marks of the readers with the caller's selectors, without hidden values.
+/// The marks of the caller's selectors and of the [`other_sets`], without hidden values. The newest mark of an id applies.
 async fn visible_marks(
     store: &MarkStore,
     tenant: &Tenant,
@@ -195,10 +210,15 @@ async fn visible_marks(
     subject: Subject,
 ) -> base::Result<Marks> {
     let policy = tenants.policy(tenant);
-    let (mut marks, hidden) =
-        (store.of_team(policy.selectors_id()).list(tenant, subject).await?, policy.hidden());
-    if let Some(edited) = edited_marks(store, tenant, tenants) {
-        marks.extend(edited.list(tenant, subject).await?);
+    let sets = once(policy.selectors_id()).chain(other_sets(tenant, tenants, subject));
+    let stores = Vec::from_iter(sets.map(|id| store.of_team(id)));
+    let lists = Vec::from_iter(stores.iter().map(|store| store.list(tenant, subject)));
+    let mut lists = try_join_all(lists).await?.into_iter();
+    let (mut marks, hidden) = (lists.next().unwrap_or_default(), policy.hidden());
+    for (id, mark) in lists.flatten() {
+        if marks.get(&id).is_none_or(|known| known.time_ms <= mark.time_ms) {
+            marks.insert(id, mark);
+        }
     }
     if subject == Subject::Error {
         store.add_upgrade_time(&mut marks);
@@ -210,17 +230,38 @@ async fn visible_marks(
     Ok(marks)
 }
 
-/// The marks of the caller's team, if the caller reads more than the team. People must see the marks that they set.
-fn edited_marks(store: &MarkStore, tenant: &Tenant, tenants: &Tenants) -> Option<MarkStore> {
-    let (policy, edited) =
-        (tenants.policy(tenant), tenants.principal()?.scope(tenant, Permission::Silences)?);
-    (edited.policy.selectors() != policy.selectors() && policy.may_access(&edited.policy))
-        .then(|| store.of_team(edited.policy.selectors_id()))
+/// The ids of the sets of marks that the caller changes, apart from the set of the request's own selectors. People must see the marks
+/// that they set, also if they read more than they may edit.
+///
+/// A rule runs with the policy of one folder, so the marks of errors also go to each team of the caller. They show nothing to a
+/// team that cannot read the error. The marks of findings stay in one set, because a team can list their ids and comments.
+fn other_sets(tenant: &Tenant, tenants: &Tenants, subject: Subject) -> BTreeSet<Option<String>> {
+    let Some(principal) = tenants.principal() else { return BTreeSet::new() };
+    let Some(edited) = principal.scope(tenant, Permission::Silences) else { return BTreeSet::new() };
+    let mut policies = vec![edited.policy];
+    if subject == Subject::Error {
+        policies.extend(principal.binding_policies(tenant, Permission::Silences));
+        let folders = principal.folder_policies(tenant, Permission::Silences);
+        policies.extend(folders.into_iter().map(|(_, policy)| policy));
+    }
+    // Hidden fields do not count, because marks are masked after they are read.
+    let own = tenants.policy(tenant).without_hidden_fields();
+    policies.retain(|policy| {
+        policy.selectors() != own.selectors() && own.may_access(&policy.without_hidden_fields())
+    });
+    policies.iter().map(Policy::selectors_id).collect()
 }
 
+/// The marks of the request's own selectors.
 fn store(context: &Context, tenants: &Tenants) -> HttpResult<MarkStore> {
     let missing = || HttpError::new(StatusCode::NOT_IMPLEMENTED, "this server stores no marks");
     Ok(context.services().marks.as_ref().ok_or_else(missing)?.of_team(policy_of(tenants)?.selectors_id()))
+}
+
+/// All sets of marks in which the caller changes errors.
+fn error_stores(context: &Context, tenants: &Tenants) -> HttpResult<Vec<MarkStore>> {
+    let (own, others) = (store(context, tenants)?, other_sets(tenants.single()?, tenants, Subject::Error));
+    Ok(once(own.clone()).chain(others.into_iter().map(|id| own.of_team(id))).collect())
 }
 
 fn changed(text: String) -> HttpResult {

@@ -36,11 +36,16 @@ role_bindings:
   - {groups: [masked-editor], role: editor, hide: [mail]}
   - {groups: [shop-folder, reads-all], role: editor, folders: [Shop]}
   - {groups: [web-folder], role: editor, folders: [Shop/Web]}
+  - {groups: [shop], role: editor, folders: [shop], selectors: ['{namespace="shop"}']}
+  - {groups: [bank], role: editor, folders: [bank], selectors: ['{namespace="bank"}']}
+  - {groups: [bank-in-shop], role: editor, folders: [shop], selectors: ['{namespace="bank"}']}
+  - {groups: [support], role: viewer, hide: [mail]}
 "#;
 
 /// The service of the main port. People sign in by the header of a proxy.
 pub struct Server {
     service: Router,
+    pub clock: base::Clock,
     /// Secrets of service tokens by name.
     secrets: BTreeMap<&'static str, String>,
     _directory: tempfile::TempDir,
@@ -114,7 +119,7 @@ impl Server {
             core.config = Arc::new(config);
         });
         let service = crate::server::http_service(&context, &ShutdownSignal::never());
-        Self { service, secrets, _directory: directory }
+        Self { service, clock: context.clock().clone(), secrets, _directory: directory }
     }
 
     /// Status and text of the response to `call`, which is a method and a path. The tenant is `fake` unless `headers` name another.
