@@ -117,6 +117,8 @@ pub struct Gaps {
     /// Whether there were too many occurrences to pair all lines and events.
     may_count_twice: bool,
     lacks_users: bool,
+    /// Whether some occurrences name a user who is masked, and so cannot be told from other users.
+    has_masked_users: bool,
     notes: BTreeSet<String>,
 }
 
@@ -268,6 +270,9 @@ impl Collector {
                 "There are so many occurrences that some may count twice, as a log line and as a span event."
                     .to_owned(),
             );
+        }
+        if self.gaps.has_masked_users {
+            notes.push("Users whose ids are masked are not counted.".to_owned());
         }
         if self.gaps.lacks_users {
             notes.push(format!(
@@ -480,6 +485,7 @@ impl Collector {
         if is_counted {
             group.add(report.ts_ns, context, &|| (report.parse)().unwrap_or_default());
         }
+        self.gaps.has_masked_users |= context.has_masked_user();
         let user = if self.users < ALL_USERS_MAX { context.user } else { "" };
         self.users +=
             usize::from(group.add_context(report.ts_ns, &Context { user, ..*context }, report.signal));

@@ -73,6 +73,11 @@ impl<'a> Context<'a> {
         Self { user, trace, ..self }
     }
 
+    /// Whether a hidden-field rule or an ingest rule has masked the user, or a part of it.
+    pub fn has_masked_user(&self) -> bool {
+        self.user.contains(hidden_fields::MASK)
+    }
+
     /// `None` for a missing or invalid id. Ids of 64 bits are padded, as in spans.
     pub fn trace_id(&self) -> Option<TraceId> {
         let id = u128::from_str_radix(self.trace, 16).ok().filter(|id| *id != 0 && self.trace.len() >= 16)?;

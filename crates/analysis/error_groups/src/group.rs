@@ -313,7 +313,7 @@ impl GroupStats {
         if let Some(examples) = &mut self.examples {
             examples.fill_missing_users(context);
         }
-        !context.user.is_empty() && self.users.add(context.user)
+        !context.user.is_empty() && !context.has_masked_user() && self.users.add(context.user)
     }
 
     pub fn change_count(&mut self, ts_ns: i64, change: i32) {

@@ -294,6 +294,16 @@ async fn limits_on_selectors_and_searches_apply() {
 }
 
 #[tokio::test]
+async fn masked_users_are_not_counted() {
+    let world = World::new();
+    world.line("shop", ago(9), "failed user_id=***", &[]).await;
+    world.line("shop", ago(8), "failed user_id=***", &[("user_id", "guest-***")]).await;
+    let list = world.reader.list(&last_hour(), &Marks::new()).await.unwrap();
+    assert_eq!((list.errors[0].count, list.errors[0].users), (2, 0));
+    assert!(list.notes.iter().any(|note| note.contains("masked")), "{:?}", list.notes);
+}
+
+#[tokio::test]
 async fn long_stack_traces_keep_their_user_and_cut_ones_are_named() {
     let world = World::new();
     let long = STACK.to_owned() + &"\n\tat com.shop.Stock.take(Stock.java:12)".repeat(1000);

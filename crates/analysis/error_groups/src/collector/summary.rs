@@ -92,6 +92,7 @@ impl Collector {
         self.gaps.notes.extend(gaps.notes.iter().cloned());
         self.gaps.may_count_twice |= gaps.may_count_twice;
         self.gaps.lacks_users |= gaps.lacks_users;
+        self.gaps.has_masked_users |= gaps.has_masked_users;
         self.gaps.has_exceeded_limit |= gaps.has_exceeded_limit;
         let bytes: usize = self.groups.values().map(|group| GROUP_BYTES + group.users.held_bytes()).sum();
         self.memory.resize((bytes + self.source_bytes) as u64)
