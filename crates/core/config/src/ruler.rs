@@ -19,7 +19,7 @@ settings! {
         /// Accepted for compatibility and without effect: servers learn of each other's rules within seconds. Rule files are reloaded
         /// within 10 seconds after a change.
         poll_interval: Period = Period(MINUTE_NS),
-        /// URL under which users reach this server, for links in alerts. Empty: `http://` with the address of the HTTP port.
+        /// URL under which users reach this server, for links in alerts. Empty: `sign_in.external_url`, or the HTTP port's address.
         external_url: String = String::new(),
         /// Labels that are added to every alert when it is sent.
         external_labels: BTreeMap<String, String> = BTreeMap::new(),
