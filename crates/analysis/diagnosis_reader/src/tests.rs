@@ -126,6 +126,30 @@ fn span(trace: u128, (id, parent): (u64, u64), kind: u8, start_ns: i64) -> Span 
 }
 
 #[tokio::test]
+async fn the_server_of_a_shared_span_is_the_child_of_its_client() {
+    for server_parent in [0, 1] {
+        let world = World::new();
+        let named = |name: &str, ids, kind, ms: i64| Span {
+            name: name.into(),
+            ..span(1, ids, kind, START_NS + ms * MS_NS)
+        };
+        let caller =
+            [named("page", (1, 0), 2, 0), named("call", (2, 1), 3, 1), named("connect", (3, 2), 1, 2)];
+        world.spans("gateway", caller).await;
+        world.spans("api", [named("serve", (2, server_parent), 2, 3), named("work", (4, 2), 1, 4)]).await;
+        let spans = world.observe().await.spans;
+        let parents = spans.iter().map(|child| {
+            let parents = spans.iter().filter(|span| span.span_id == child.parent_id);
+            format!("{}<{}", child.name, parents.map(|span| &*span.name).collect::<String>())
+        });
+        assert_eq!(
+            Vec::from_iter(parents),
+            ["page<", "call<page", "connect<call", "serve<call", "work<serve"]
+        );
+    }
+}
+
+#[tokio::test]
 async fn a_message_has_its_counts_and_its_newest_traces() {
     let world = World::new();
     world.errors("shop", "prod").await;

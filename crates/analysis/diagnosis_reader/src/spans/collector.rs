@@ -40,7 +40,7 @@ const STATUS_ERROR: u8 = 2;
 const SOURCE_ATTRIBUTES: [&str; 5] =
     ["cloud.availability_zone", "cloud.region", "k8s.node.name", "k8s.cluster.name", "host.name"];
 /// Starts of the names of attributes that describe the outcome or the connection, and so cannot explain a failure.
-const IGNORED_ATTRIBUTES: [&str; 20] = [
+const IGNORED_ATTRIBUTES: [&str; 21] = [
     "thread.",
     "net.",
     "network.",
@@ -49,6 +49,7 @@ const IGNORED_ATTRIBUTES: [&str; 20] = [
     "error",
     "exception.",
     "otel.",
+    "zipkin.",
     "url.",
     "http.url",
     "http.target",
@@ -111,6 +112,37 @@ pub fn mixed(id: model::span::TraceId) -> u64 {
     model::stream::fingerprint(&id)
 }
 
+/// Gives a new id to each server's span that has the id of a client's span, as Zipkin's tracers send them. It becomes the child of
+/// the client's span, and the parent of the spans that name the shared id, except those that the calling service has made.
+fn separate_shared_ids(spans: &mut [Span]) {
+    let clients = spans.iter().enumerate().filter(|(_, span)| span.kind == SpanKind::Client);
+    let clients: HashMap<(u128, u64), usize> =
+        clients.map(|(at, span)| ((span.trace_id, span.span_id), at)).collect();
+    let servers = spans.iter().enumerate().filter(|(_, span)| span.kind == SpanKind::Server);
+    let pairs: Vec<(usize, usize)> =
+        servers.filter_map(|(at, span)| Some((*clients.get(&(span.trace_id, span.span_id))?, at))).collect();
+    let mut by_shared_id = HashMap::new();
+    for &(client, server) in &pairs {
+        let span = &mut spans[server];
+        by_shared_id.insert((span.trace_id, span.span_id), (client, server));
+        // A proxy that retries a request makes several servers share one id.
+        span.span_id =
+            model::stream::fingerprint(&[span.span_id.to_be_bytes(), span.start_ns.to_be_bytes()].concat());
+    }
+    for at in 0..spans.len() {
+        let Some(&(client, server)) = by_shared_id.get(&(spans[at].trace_id, spans[at].parent_id)) else {
+            continue;
+        };
+        let is_in_service_of = |other: usize| spans[other].source.service == spans[at].source.service;
+        if is_in_service_of(server) || !is_in_service_of(client) {
+            spans[at].parent_id = spans[server].span_id;
+        }
+    }
+    for (client, server) in pairs {
+        spans[server].parent_id = spans[client].span_id;
+    }
+}
+
 fn source(scope: &Scope, labels: LabelsRef<'_>) -> Option<Arc<Source>> {
     let attribute = |name: &&str| Some((Name::from(*name), service::first_value(labels, &[name])?.into()));
     Some(Arc::new(Source {
@@ -169,6 +201,7 @@ impl Collector {
             let key = |span: &Span| (span.start_ns, span.trace_id, span.span_id, span.kind as u8);
             spans.sort_unstable_by_key(|span| (key(span), std::cmp::Reverse(span.duration_ns)));
             spans.dedup_by_key(|span| key(span));
+            separate_shared_ids(&mut spans);
             spans
         };
         let group = |(message, traces): (Message, Examples)| {
