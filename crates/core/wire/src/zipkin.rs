@@ -28,6 +28,9 @@ const CONSUMER: u8 = 5;
 /// `StatusCode` of OTLP for errors.
 const STATUS_ERROR: u8 = 2;
 
+/// Attribute of a server's span that has the id of its client's span and names no parent. Nothing else tells it from a root span.
+const SHARED: &str = "zipkin.shared";
+
 /// Prefixes of tags that describe the resource. Exporters of OpenTelemetry write its attributes to each span.
 const RESOURCE_TAGS: &[&str] = &[
     "telemetry.",
@@ -61,6 +64,8 @@ struct ZipkinSpan {
     local: Endpoint,
     remote: Endpoint,
     tags: Vec<(String, String)>,
+    /// Whether the span has taken its id from the caller.
+    is_shared: bool,
 }
 
 impl ZipkinSpan {
@@ -72,7 +77,7 @@ impl ZipkinSpan {
 
     /// Converts the span to the model of OpenTelemetry.
     fn into_parts(self) -> (Origin, SpanBuilder) {
-        let Self { mut builder, start_us, duration_us, local, remote, tags } = self;
+        let Self { mut builder, start_us, duration_us, local, remote, tags, is_shared } = self;
         let mut origin = Origin::default();
         if !local.service.is_empty() {
             origin.resource.attributes.push(("service.name".to_owned(), Value::String(local.service)));
@@ -111,6 +116,9 @@ impl ZipkinSpan {
         }
         if span.parent_id == span.span_id {
             span.parent_id = [0; 8];
+        }
+        if is_shared && span.kind == SERVER && span.parent_id == [0; 8] {
+            span.attributes.push((SHARED.to_owned(), Value::Bool(true)));
         }
         let events = span.details.events.iter();
         let start_us = match start_us {

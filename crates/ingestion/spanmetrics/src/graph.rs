@@ -50,6 +50,9 @@ const DEADLINES_PER_SPAN: usize = 16;
 /// Client of requests that begin a trace and do not name it.
 const USER: &str = "user";
 
+/// Attribute by which the decoder of Zipkin marks a server's span that has the id of its client's span and names no parent.
+const SHARED_ATTRIBUTE: &str = "zipkin.shared";
+
 /// Start of the names of [`DATABASE_ATTRIBUTES`].
 const DATABASE_PREFIX: &[u8] = b"db.";
 
@@ -105,7 +108,7 @@ pub struct WaitingSpan {
     pub side: Side,
     pub is_client: bool,
     pub is_messaging: bool,
-    /// Name of the other side by the attributes of the span.
+    /// Name under which the other side is counted if its span does not come. Without one, no request is counted then.
     pub peer: Option<String>,
     /// Whether the span sent a message that was received already. There may be further receivers.
     pub is_received: bool,
@@ -171,9 +174,11 @@ impl ServiceGraph {
         }
         let (trace, own_key) = (span.trace_id, (span.trace_id, span.span_id));
         let is_filtered = !settings.request_filter.accepts(resource.labels, span, metadata);
+        let is_shared = is_shared_without_parent(span, metadata);
         if !is_client {
             let (service, access) = (resource.shared_service.clone(), resource.access.clone());
-            self.add_parent(settings, table, own_key, &Parent { service, access, is_filtered }, now_ns);
+            let parent = Parent { service, access, is_filtered, is_shared };
+            self.add_parent(settings, table, own_key, &parent, now_ns);
         }
         if !(is_client || matches!(span.kind, SERVER | CONSUMER)) {
             return;
@@ -186,10 +191,15 @@ impl ServiceGraph {
             return request.count(settings, table, now_ns);
         }
         let peer = settings.peer_attributes.iter().find_map(|name| attribute(metadata, name));
+        if is_shared {
+            let server = WaitingSpan::new(side, span.kind, peer.or(Some(USER)));
+            return self.pair(settings, table, own_key, server, now_ns);
+        }
         let parent_key = (trace, span.parent_id);
         if is_client
             && span.parent_id != [0; 8]
             && let Some(same) = self.parents.get(&own_key).filter(|same| same.service != side.service)
+            && !same.is_shared
         {
             // The server's span shares its id and parent with this one, as in Zipkin. If it is not waiting for that parent, the
             // request was already counted when both were known.
@@ -206,7 +216,7 @@ impl ServiceGraph {
             return request.count(settings, table, now_ns);
         }
         let key = if is_client || shares_id { own_key } else { parent_key };
-        let unpaired = WaitingSpan::new(side, span.kind, peer);
+        let unpaired = WaitingSpan::new(side, span.kind, peer.filter(|_| is_client));
         if !is_client
             && !matches!(self.unpaired.get(&key), Some(Waiting::Client(_)))
             && let Some(parent) = self.parents.get(&key)
@@ -351,25 +361,32 @@ impl ServiceGraph {
         self.unpaired.is_empty() && self.parents.is_empty()
     }
 
-    /// Ends the wait of spans whose time is over. A client that names its server makes a request.
+    /// Ends the wait of spans whose time is over. A span that names its peer makes a request.
     pub fn expire(&mut self, settings: &Settings, table: &mut SeriesTable, now_ns: i64) {
         self.parents.expire(now_ns);
         while let Some((_, key)) = self.deadlines.pop_front_if(|(deadline_ns, _)| *deadline_ns <= now_ns) {
             let Some(waiting) = self.unpaired.remove(&key) else { continue };
-            let spans = waiting.spans().iter().filter(|span| !span.side.is_filtered).count();
             self.end_wait(waiting.spans());
-            let (side, peer) = match waiting {
-                Waiting::Client(WaitingSpan { is_received: true, .. }) => continue,
-                Waiting::Client(WaitingSpan { side, peer: Some(peer), .. }) => (side, peer),
-                _ => {
-                    self.expired += spans as u64;
+            for span in waiting.spans().iter().filter(|span| !span.is_received) {
+                let Some(peer) = span.peer.as_deref() else {
+                    self.expired += u64::from(!span.side.is_filtered);
                     continue;
-                }
-            };
-            let request = Request { server: &peer, server_side: None, ..Request::of_side(&side, key.0) };
-            request.count(settings, table, now_ns);
+                };
+                let request = Request::of_side(&span.side, key.0);
+                let request = if span.is_client {
+                    Request { server: peer, server_side: None, ..request }
+                } else {
+                    Request { client: peer, client_side: None, ..request }
+                };
+                request.count(settings, table, now_ns);
+            }
         }
     }
+}
+
+/// Whether a server's span looks like a root, but has the id of a client's span.
+fn is_shared_without_parent(span: &SpanHead<'_>, metadata: LabelsRef<'_>) -> bool {
+    span.kind == SERVER && span.parent_id == [0; 8] && attribute(metadata, SHARED_ATTRIBUTE).is_some()
 }
 
 /// Name of the database that a client queries; `None` for other requests.

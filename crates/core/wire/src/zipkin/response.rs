@@ -1,6 +1,6 @@
 //! Responses of Zipkin's query API, version 2, in JSON. Times and durations are in microseconds.
 
-use super::{CLIENT, CONSUMER, PRODUCER, SERVER};
+use super::{CLIENT, CONSUMER, PRODUCER, SERVER, SHARED};
 use crate::jaeger::response::{Dependency, put_plain_value};
 use crate::json_text::{put_array, put_integer, put_key, put_string};
 use base::hex;
@@ -67,6 +67,10 @@ fn put_span(out: &mut Vec<u8>, origin: &Origin, span: &Span) {
         _ => "",
     };
     put_text(out, "kind", kind);
+    if span.attributes.iter().any(|(name, _)| name == SHARED) {
+        put_key(out, "shared");
+        out.extend_from_slice(b"true");
+    }
     put_number(out, "timestamp", span.start_ns / 1000);
     // Zipkin has no duration of 0.
     put_number(out, "duration", (span.duration_ns / 1000).max(1));
@@ -114,7 +118,7 @@ fn put_annotation(out: &mut Vec<u8>, event: &Event) {
 fn tags(origin: &Origin, span: &Span) -> Vec<(String, String)> {
     let is_endpoint = |name: &str| LOCAL.contains(&name) || REMOTE.contains(&name);
     let of_resource = origin.resource.attributes.iter().filter(|(name, _)| name != "service.name");
-    let of_span = span.attributes.iter().filter(|(name, _)| !is_endpoint(name));
+    let of_span = span.attributes.iter().filter(|(name, _)| !is_endpoint(name) && name != SHARED);
     let mut tags: Vec<_> =
         of_span.chain(of_resource).map(|(name, value)| (name.clone(), plain_text(value))).collect();
     let mut add = |name: &str, text: &str| {

@@ -127,3 +127,28 @@ fn spans_that_cannot_be_stored_are_rejected_alone() {
     assert_eq!(traces.rejected.count, 2);
     assert!(traces.rejected.reason.ends_with("it has no timestamp"), "{}", traces.rejected.reason);
 }
+
+#[test]
+fn a_shared_span_without_a_parent_is_marked() {
+    let is_marked = |traces: Result<DecodedTraces, WireError>| {
+        traces.unwrap().scopes[0].spans[0].attributes == [(SHARED.to_owned(), Value::Bool(true))]
+    };
+    let list = |fields: &str| format!(r#"[{{"traceId":"1","id":"2",{fields}}}]"#).into_bytes();
+    let shared = list(r#""kind":"SERVER","timestamp":5,"shared":true"#);
+    assert!(is_marked(json_v2(&shared)));
+    assert!(is_marked(json_v2(&response::trace(&json_v2(&shared).unwrap().scopes))), "as it is returned");
+    assert!(!is_marked(json_v2(&list(r#""kind":"SERVER","timestamp":5,"shared":false"#))));
+    let received = r#""annotations":[{"timestamp":5,"value":"sr"}]"#;
+    assert!(is_marked(json_v1(&list(received))));
+    assert!(!is_marked(json_v1(&list(&format!(r#""timestamp":5,{received}"#)))));
+    let mut body = Vec::new();
+    put_message(&mut body, 1, |out| {
+        put_bytes(out, 1, &1u64.to_be_bytes());
+        put_bytes(out, 3, &2u64.to_be_bytes());
+        put_varint(out, 4, 2);
+        out.push(6 << 3 | 1);
+        out.extend(START_US.to_le_bytes());
+        put_varint(out, 13, 1);
+    });
+    assert!(is_marked(proto(&body)));
+}

@@ -73,8 +73,9 @@ impl ZipkinSpan {
         budget.push(&mut self.tags, (key, value))
     }
 
-    /// Takes the times from the annotations if the span has none.
+    /// Takes the times from the annotations if the span has none. Only the side that created the span's id reports them.
     fn complete(mut self, times: &Times) -> Self {
+        self.is_shared = self.start_us == 0;
         if let (0, Some((first, last))) = (self.start_us, times.0) {
             self.start_us = first;
             self.duration_us = last - first;

@@ -40,6 +40,7 @@ fn json_span(reader: &mut Reader<'_>) -> Result<ZipkinSpan, WireError> {
             }
             b"timestamp" => out.start_us = json_integer(reader)?,
             b"duration" => out.duration_us = json_integer(reader)?,
+            b"shared" => out.is_shared = json_text(reader)? == "true",
             b"localEndpoint" => out.local = json_endpoint(reader)?,
             b"remoteEndpoint" => out.remote = json_endpoint(reader)?,
             b"annotations" => {
@@ -112,6 +113,7 @@ fn proto_span(bytes: &[u8], budget: &DecodeBudget) -> Result<ZipkinSpan, WireErr
                 out.add_event(time_us, name, budget)?;
             }
             11 => budget.push(&mut out.tags, proto_tag(value.bytes("Tags")?)?)?,
+            13 => out.is_shared = value.varint("Shared")? != 0,
             _ => {}
         }
     }

@@ -18,6 +18,8 @@ pub struct Parent {
     pub access: Labels,
     /// Whether filter policies reject the span.
     pub is_filtered: bool,
+    /// Whether the span waits under its own id for a client with that id.
+    pub is_shared: bool,
 }
 
 /// Services by spans.

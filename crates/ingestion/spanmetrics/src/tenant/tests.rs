@@ -185,6 +185,32 @@ fn sides_may_have_one_id() {
 }
 
 #[test]
+fn a_shared_span_without_a_parent_waits_for_its_client() {
+    let server = ("stock", span(2, 0, SERVER, &[("zipkin.shared", "true")]));
+    let pair = BTreeMap::from([("client=shop,server=stock".to_owned(), 1.0)]);
+    for parent in [0, 1] {
+        let client = ("shop", span(2, parent, CLIENT, &[("peer.service", "stock.local")]));
+        assert_eq!(requests(&[server.clone(), client.clone()]), pair);
+        assert_eq!(requests(&[client, server.clone()]), pair);
+    }
+    let alone = [("client=user,connection_type=virtual_node,server=stock".to_owned(), 1.0)];
+    assert_eq!(requests(std::slice::from_ref(&server)), alone.into());
+    assert!(requests(&[("stock", span(2, 1, SERVER, &[("peer.service", "shop")]))]).is_empty());
+
+    // Both spans reach one node, one after the other, and meet on another node.
+    let (mut here, mut there) = (metrics(Limits::default()), metrics(Limits::default()));
+    for (service, span) in [server, ("shop", span(2, 1, CLIENT, &[]))] {
+        here.observe(&batch(service, &[span]), 0);
+        let moving = here.take_moving(|_| true).into_iter();
+        there.pair(
+            &Vec::from_iter(moving.map(|(key, span)| MovingSpan { tenant: Tenant::single(), key, span })),
+            0,
+        );
+    }
+    assert_eq!(values(&mut there, crate::graph::REQUESTS), pair);
+}
+
+#[test]
 fn a_parent_may_ask_several_servers() {
     let slow = |own, parent, kind| Span { duration_ns: SECOND_NS, ..span(own, parent, kind, &[]) };
     // Two calls whose sides have one id each, and then the page from which they come.
