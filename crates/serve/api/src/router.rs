@@ -354,6 +354,7 @@ fn zipkin_queries() -> Table {
     Table::new()
         .route("/api/v2/services", get(zipkin::services))
         .route("/api/v2/spans", get(zipkin::span_names))
+        .route("/api/v2/remoteServices", get(zipkin::remote_services))
         .route("/api/v2/traces", get(zipkin::search))
         .route("/api/v2/trace/{id}", get(zipkin::trace))
         .route("/api/v2/traceMany", get(zipkin::traces))

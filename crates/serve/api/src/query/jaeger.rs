@@ -70,7 +70,11 @@ pub async fn dependencies(request: QueryRequest) -> HttpResult {
 /// Calls between services in `range`, sorted.
 pub async fn calls(request: &QueryRequest, range: TimeRange) -> HttpResult<Vec<Dependency>> {
     let seconds = (range.length_ns() / SECOND_NS).max(1);
-    let text = format!("sum by (client, server) (increase(traces_service_graph_request_total[{seconds}s]))");
+    // `anchored` turns off the extrapolation, but holds all samples. In a long range that costs much and changes little.
+    let modifier = if range.length_ns() <= DAY_NS { " anchored" } else { "" };
+    let text = format!(
+        "sum by (client, server) (increase(traces_service_graph_request_total[{seconds}s]{modifier}))"
+    );
     let calls = instant_values(request, text, range.end_ns).await?.into_iter().map(|(labels, calls)| {
         let label = |name: &str| labels.get(name).unwrap_or_default().to_owned();
         Dependency { parent: label("client"), child: label("server"), call_count: calls.round() as u64 }

@@ -12,7 +12,7 @@ use model::span::TraceId;
 use model::trace::{ScopeSpans, TraceMatch};
 use model::{Signal, TimeRange};
 use query::traceql;
-use query::traceql::parse::ast::{Expr, Field, Intrinsic};
+use query::traceql::parse::ast::{Attribute, Expr, Field, Intrinsic, Scope};
 use query::traceql::run::{SearchRequest, SpanIds, TagsRequest};
 use std::collections::BTreeSet;
 
@@ -27,6 +27,18 @@ const SERVICE_LABEL: &str = "resource.service.name";
 
 /// Kinds of spans in requests and responses.
 const SPAN_KINDS: [&str; 5] = ["server", "client", "producer", "consumer", "internal"];
+
+/// Tags that stand for another field of a stored span, with that field in TraceQL.
+const FIELD_TAGS: [(&str, &str); 5] = [
+    ("otel.scope.name", "instrumentation:name"),
+    ("otel.library.name", "instrumentation:name"),
+    ("otel.scope.version", "instrumentation:version"),
+    ("otel.library.version", "instrumentation:version"),
+    ("otel.status_description", "statusMessage"),
+];
+
+/// Attribute with the service of Zipkin's remote endpoint.
+const REMOTE_SERVICE: &str = "peer.service";
 
 /// Properties of a span.
 #[derive(Debug, Default)]
@@ -56,10 +68,28 @@ impl SpanSearch {
         [min, max].into_iter().flatten().fold(self, Self::and)
     }
 
-    /// The span has a tag with a value. Tags have no types here, so `500` matches the number and the text.
+    /// The remote endpoint of the span belongs to a service, unless `name` is empty.
     #[must_use]
-    pub fn tag(self, name: &str, value: &str) -> Self {
-        self.and(condition(name, value))
+    pub fn remote_service(self, name: &str) -> Self {
+        self.unless_empty(name, |name| format!("span.{REMOTE_SERVICE} = {}", quoted(name)))
+    }
+
+    /// The span, its process or one of its logs has a tag with a value, as in Jaeger.
+    #[must_use]
+    pub fn jaeger_tag(self, name: &str, value: &str) -> Self {
+        let field = match name {
+            // The message of a log without an event is stored as the name of the event.
+            "event" | "message" => Some("event:name"),
+            "hostname" => Some("resource.host.name"),
+            _ => None,
+        };
+        self.and(condition(&["span", "resource", "event"], field, name, value))
+    }
+
+    /// The span or its resource has a tag with a value. Zipkin's annotations have no fields.
+    #[must_use]
+    pub fn zipkin_tag(self, name: &str, value: &str) -> Self {
+        self.and(condition(&[""], (name == "error").then_some("statusMessage"), name, value))
     }
 
     /// The span has a tag or an event with this name.
@@ -81,7 +111,7 @@ impl SpanSearch {
         if text.is_empty() { self } else { self.and(condition(text)) }
     }
 
-    /// The newest traces with such a span.
+    /// The newest traces with such a span. A cut at [`LIMIT_MAX`] is reported as missing data.
     ///
     /// # Errors
     /// Errors of the query engine; 503 if none is found although some may exist.
@@ -100,10 +130,16 @@ impl SpanSearch {
             pipeline,
             range,
             duration_ns: i64::MIN..=i64::MAX,
-            limit: limit.min(LIMIT_MAX),
+            limit: limit.min(LIMIT_MAX + 1),
             spans_per_spanset: 1,
         };
-        let traces = engine(request).search(&search, &request.limits()).await?.traces;
+        let mut traces = engine(request).search(&search, &request.limits()).await?.traces;
+        if traces.len() > LIMIT_MAX {
+            traces.truncate(LIMIT_MAX);
+            request.missing.completeness().report_missing(format!(
+                "the search asks for {limit} traces, but returns at most {LIMIT_MAX}; lower its limit or shorten its range"
+            ))?;
+        }
         if traces.is_empty() {
             request.missing.require_none()?;
         }
@@ -111,15 +147,24 @@ impl SpanSearch {
     }
 }
 
-/// The condition for a tag.
-fn condition(name: &str, value: &str) -> String {
+/// The condition for a tag: an attribute in one of `scopes`, or the text in `field`.
+fn condition(scopes: &[&str], field: Option<&str>, name: &str, value: &str) -> String {
     match (name, value) {
         ("error", "true") | ("otel.status_code", "ERROR") => return "status = error".to_owned(),
         ("otel.status_code", "OK") => return "status = ok".to_owned(),
         ("span.kind", kind) if SPAN_KINDS.contains(&kind) => return format!("kind = {value}"),
         _ => {}
     }
-    let (name, text) = (format!(".{}", quoted(name)), quoted(value));
+    let field = field.or_else(|| FIELD_TAGS.iter().find(|(tag, _)| *tag == name).map(|(_, field)| *field));
+    let attributes =
+        scopes.iter().map(|scope| attribute_condition(&format!("{scope}.{}", quoted(name)), value));
+    let alternatives = attributes.chain(field.map(|field| format!("{field} = {}", quoted(value))));
+    format!("({})", alternatives.collect::<Vec<_>>().join(" || "))
+}
+
+/// The condition that the attribute `name` has a value. Tags have no types here, so `500` matches the number and the text.
+fn attribute_condition(name: &str, value: &str) -> String {
+    let text = quoted(value);
     // Answers show an array as JSON. TraceQL tests its elements one by one.
     if let Ok(elements) = serde_json::from_str::<Vec<serde_json::Value>>(value)
         && !elements.is_empty()
@@ -247,15 +292,33 @@ pub async fn span_names(
     kind: Option<&str>,
 ) -> HttpResult<Vec<String>> {
     let kind = kind.map(|kind| format!(" && kind = {kind}")).unwrap_or_default();
+    span_values(request, service, &kind, &Field::Intrinsic(Intrinsic::Name)).await
+}
+
+/// Names of the services that the spans of `service` have as their remote endpoint, sorted.
+///
+/// # Errors
+/// Errors of the query engine.
+pub async fn remote_services(request: &QueryRequest, service: &str) -> HttpResult<Vec<String>> {
+    let field = Field::Attribute(Attribute { scope: Scope::Span, name: REMOTE_SERVICE.to_owned() });
+    span_values(request, service, "", &field).await
+}
+
+/// Sorted values of `field` in the spans of `service`. `conditions` is empty or begins with `&&`.
+async fn span_values(
+    request: &QueryRequest,
+    service: &str,
+    conditions: &str,
+    field: &Field,
+) -> HttpResult<Vec<String>> {
     let tags = TagsRequest {
         tenants: request.tenants.all().to_vec(),
         range: names_range(request),
-        query: format!("{{ {SERVICE_LABEL} = {}{kind} }}", quoted(service)),
+        query: format!("{{ {SERVICE_LABEL} = {}{conditions} }}", quoted(service)),
         limit: 0,
         completeness: request.missing.completeness(),
     };
-    let field = Field::Intrinsic(Intrinsic::Name);
-    let (values, _) = engine(request).tag_values(&tags, &field, &request.limits()).await?;
+    let (values, _) = engine(request).tag_values(&tags, field, &request.limits()).await?;
     let names: BTreeSet<String> = values.into_iter().map(|(_, name)| name).collect();
     Ok(names.into_iter().collect())
 }

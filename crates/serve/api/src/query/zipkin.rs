@@ -26,9 +26,10 @@ const LIMIT_DEFAULT: i64 = 10;
 const LOOKBACK_DEFAULT_NS: i64 = DAY_NS;
 
 /// Paths of the queries.
-const PATHS: [&str; 6] = [
+const PATHS: [&str; 7] = [
     "/api/v2/services",
     "/api/v2/spans",
+    "/api/v2/remoteServices",
     "/api/v2/traces",
     "/api/v2/trace/{id}",
     "/api/v2/traceMany",
@@ -73,18 +74,26 @@ pub async fn span_names(request: QueryRequest) -> HttpResult {
     Ok(json_response(response::names(&names)))
 }
 
+/// `/api/v2/remoteServices`: names of the services at the remote endpoints of a service's spans.
+pub async fn remote_services(request: QueryRequest) -> HttpResult {
+    let names = span_search::remote_services(&request, service(&request)?).await?;
+    request.missing.tell_in_header();
+    Ok(json_response(response::names(&names)))
+}
+
 /// `/api/v2/traces`
 pub async fn search(request: QueryRequest) -> HttpResult {
     let params = &request.params;
     let duration = |name| Ok::<_, HttpError>(number(&request, name)?.map(|us| us.saturating_mul(1000)));
     let search = SpanSearch::default()
         .service(params.get("serviceName"))
+        .remote_service(params.get("remoteServiceName"))
         .name(params.get("spanName"))
         .duration(duration("minDuration")?, duration("maxDuration")?);
     // Such as `http.method=GET and error`.
     let terms = params.get("annotationQuery").split(" and ").map(str::trim).filter(|term| !term.is_empty());
     let search = terms.fold(search, |search, term| match term.split_once('=') {
-        Some((name, value)) => search.tag(name, value),
+        Some((name, value)) => search.zipkin_tag(name, value),
         None => search.has(term),
     });
     let limit = number(&request, "limit")?.unwrap_or(LIMIT_DEFAULT);

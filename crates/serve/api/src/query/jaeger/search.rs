@@ -97,7 +97,7 @@ fn span_search(request: &QueryRequest) -> HttpResult<SpanSearch> {
         .duration(durations[0], durations[1]);
     let search = params.all("tags").try_fold(search, |search, tags| with_tags(search, "tags", tags))?;
     params.all("tag").try_fold(search, |search, tag| match tag.split_once(':') {
-        Some((name, value)) => Ok(search.tag(name, value)),
+        Some((name, value)) => Ok(search.jaeger_tag(name, value)),
         None => {
             let text = format!("malformed 'tag' parameter, expecting key:value, received: {tag}");
             Err(HttpError::bad_request(text))
@@ -111,8 +111,8 @@ pub fn with_tags(search: SpanSearch, parameter: &str, tags: &str) -> HttpResult<
         HttpError::bad_request(format!("malformed '{parameter}' parameter, cannot unmarshal JSON: {error}"))
     })?;
     Ok(tags.iter().fold(search, |search, (name, value)| match value {
-        serde_json::Value::String(text) => search.tag(name, text),
-        other => search.tag(name, &other.to_string()),
+        serde_json::Value::String(text) => search.jaeger_tag(name, text),
+        other => search.jaeger_tag(name, &other.to_string()),
     }))
 }
 

@@ -13,7 +13,7 @@ const SPANS: &str = r#"[
     {"traceId":"1a","id":"1","name":"get","kind":"SERVER","timestamp":1741640390000000,"duration":5000,
         "localEndpoint":{"serviceName":"shop"},"tags":{"http.status_code":"500","error":"true"}},
     {"traceId":"1a","id":"2","parentId":"1","name":"select","kind":"CLIENT","timestamp":1741640390001000,"duration":900,
-        "localEndpoint":{"serviceName":"db"}},
+        "localEndpoint":{"serviceName":"db"},"remoteEndpoint":{"serviceName":"disk"}},
     {"traceId":"2b","id":"1","name":"get","kind":"SERVER","timestamp":1741640391000000,"duration":50,
         "localEndpoint":{"serviceName":"shop"}}]"#;
 
@@ -26,6 +26,12 @@ pub(crate) async fn service() -> axum::Router {
     let push = Request::post("/api/v2/spans").body(axum::body::Body::from(SPANS)).unwrap();
     assert_eq!(router.clone().oneshot(push).await.unwrap().status(), 202);
     router
+}
+
+async fn post(service: &axum::Router, path: &str, body: &Value) {
+    let push = Request::post(path).header("content-type", "application/json");
+    let push = push.body(axum::body::Body::from(body.to_string())).unwrap();
+    assert!(service.clone().oneshot(push).await.unwrap().status().is_success());
 }
 
 async fn get(service: &axum::Router, path: &str) -> (u16, Value) {
@@ -151,4 +157,69 @@ async fn version_3_has_names_summaries_and_traces_in_otlp() {
     );
     assert_eq!(get(&service, "/v3/trace-summaries?query.serviceName=shop").await.0, 400, "without a range");
     assert_eq!(get(&service, "/v3/traces/ffff").await.0, 404);
+}
+
+#[tokio::test]
+async fn tags_match_the_span_its_process_and_its_logs() {
+    let service = service().await;
+    let text = |key: &str, text: &str| json!({"key": key, "value": {"stringValue": text}});
+    let attempt = json!({"key": "attempt", "value": {"intValue": "2"}});
+    let span = json!({
+        "traceId": format!("{:032x}", 7), "spanId": format!("{:016x}", 7), "name": "pay",
+        "startTimeUnixNano": (NOW_NS - 9).to_string(), "endTimeUnixNano": NOW_NS.to_string(),
+        "attributes": [text("zone", "a")], "status": {"code": 2, "message": "refused"},
+        "events": [{"name": "exception", "attributes": [text("exception.type", "Boom")]}, {"name": "retry", "attributes": [attempt]}],
+    });
+    let resource =
+        json!({"attributes": [text("service.name", "bank"), text("zone", "b"), text("host.name", "h")]});
+    let scopes = json!([{"scope": {"name": "lib", "version": "1"}, "spans": [span]}]);
+    post(&service, "/v1/traces", &json!({"resourceSpans": [{"resource": resource, "scopeSpans": scopes}]}))
+        .await;
+    for (tags, traces) in [
+        ("exception.type:Boom", 1),
+        ("exception.type:Other", 0),
+        ("exception.type:Boom&tag=attempt:2", 1),
+        ("event:exception&tag=message:retry", 1),
+        ("event:other", 0),
+        ("zone:a&tag=zone:b&tag=hostname:h", 1),
+        ("otel.scope.name:lib&tag=otel.scope.version:1&tag=otel.status_description:refused", 1),
+    ] {
+        let (_, answer) = get(&service, &format!("/traces?service=bank&tag={tags}")).await;
+        assert_eq!(answer["data"].as_array().map(Vec::len), Some(traces), "{tags}: {answer}");
+    }
+    // Zipkin's annotations have no fields.
+    for (query, traces) in [("attempt%3D2", 0), ("otel.scope.name%3Dlib", 1), ("error%3Drefused", 1)] {
+        let (_, answer) = get_json(&service, &format!("/api/v2/traces?annotationQuery={query}")).await;
+        assert_eq!(answer.as_array().map(Vec::len), Some(traces), "{query}");
+    }
+}
+
+#[tokio::test]
+async fn calls_are_counted_without_extrapolation() {
+    let service = service().await;
+    let ends = json!([{"key": "client", "value": {"stringValue": "a"}}, {"key": "server", "value": {"stringValue": "b"}}]);
+    let points = [(40, 0), (25, 300), (10, 300)].map(|(seconds_ago, calls): (i64, i64)| {
+        json!({"timeUnixNano": (NOW_NS - seconds_ago * 1_000_000_000).to_string(), "asDouble": calls, "attributes": ends})
+    });
+    let metric = json!({"name": "traces_service_graph_request_total", "gauge": {"dataPoints": points}});
+    post(&service, "/v1/metrics", &json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": [metric]}]}]}))
+        .await;
+    let (_, answer) = get(&service, "/dependencies").await;
+    assert_eq!(answer["data"], json!([{"parent": "a", "child": "b", "callCount": 300}]));
+}
+
+#[tokio::test]
+async fn a_search_says_when_the_server_cuts_it() {
+    let service = service().await;
+    let span = |id: u32| json!({"traceId": format!("a{id:04x}"), "id": "1", "timestamp": NOW_NS / 1000 - 1});
+    post(&service, "/api/v2/spans", &(0..1500).map(span).collect()).await;
+    let range = "query.startTimeMin=2025-03-10T20:00:00Z&query.startTimeMax=2025-03-10T22:00:00Z";
+    for (limit, is_cut) in [(1500, false), (5000, true)] {
+        let request =
+            Request::get(format!("/jaeger/api/v3/trace-summaries?{range}&query.searchDepth={limit}"));
+        let response =
+            service.clone().oneshot(request.body(axum::body::Body::empty()).unwrap()).await.unwrap();
+        assert_eq!(response.status(), 200);
+        assert_eq!(response.headers().contains_key("x-trefoil-missing-data"), is_cut, "{limit}");
+    }
 }

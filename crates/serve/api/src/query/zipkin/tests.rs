@@ -7,6 +7,8 @@ async fn names_and_traces_have_zipkins_form() {
     for (path, answer) in [
         ("/api/v2/services", json!(["db", "shop"])),
         ("/api/v2/spans?serviceName=db", json!(["select"])),
+        ("/api/v2/remoteServices?serviceName=db", json!(["disk"])),
+        ("/api/v2/remoteServices?serviceName=shop", json!([])),
         ("/api/v2/dependencies?endTs=1741640400000", json!([])),
     ] {
         assert_eq!(get_json(&service, path).await, (200, answer), "{path}");
@@ -33,6 +35,7 @@ async fn traces_are_found_by_the_properties_of_a_span() {
         ("serviceName=shop", &["2b", "1a"][..]),
         ("limit=1", &["2b"]),
         ("serviceName=shop&spanName=get&minDuration=1000", &["1a"]),
+        ("remoteServiceName=disk", &["1a"]),
         ("maxDuration=100", &["2b"]),
         ("annotationQuery=http.status_code%3D500%20and%20error", &["1a"]),
         ("annotationQuery=http.status_code", &["1a"]),

@@ -74,6 +74,7 @@ const HEADER_ONLY: &[&str] = &[
     "/{plural}",
     "/api/v2/services",
     "/api/v2/spans",
+    "/api/v2/remoteServices",
     "/api/v2/traces",
 ];
 
@@ -94,6 +95,7 @@ const PARAMS: &[(&str, &str)] = &[
     ),
     ("/api/v2/traceMany", "traceIds=1a"),
     ("/api/v2/spans", "serviceName=shop"),
+    ("/api/v2/remoteServices", "serviceName=shop"),
     ("/incident", ""),
     ("/v1/export", r#"query={app="shop"}"#),
     ("/newest", "signal=logs"),

@@ -60,6 +60,7 @@ const PARAMS: &[(&str, &[&str])] = &[
     ),
     ("/api/v2/traceMany", &["traceIds={id}"]),
     ("/api/v2/spans", &["serviceName=web"]),
+    ("/api/v2/remoteServices", &["serviceName=web"]),
     ("/incident", &["keep_secrets=true&since=10m", "service=web&since=10m"]),
     (
         "/v1/export",
