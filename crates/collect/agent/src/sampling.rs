@@ -26,7 +26,7 @@ use wire::WireError;
 
 static REFERENCED: Metric = Metric::counter(
     "trefoil_agent_sampling_referenced_spans_total",
-    "Spans that were not sampled, but were sent because an error line or an exemplar points to their trace.",
+    "Spans that were not sampled, but were sent because an error line or an exemplar points to their trace, or because a later span made it failed or slow.",
     &["sampler"],
 );
 

@@ -71,12 +71,12 @@ settings! {
         group: Vec<String> = Vec::new(),
         /// Write the sampling probability into the trace state of ordinary traces, so that their metrics count all requests.
         record_probability: bool = true,
-        /// Time in which the spans of a trace must arrive.
+        /// Time for which spans wait for the rest of their trace, by default 10 seconds.
         decision_wait: Period = Period::seconds(10),
         /// Maximum size of the spans that wait for a decision. At the limit the oldest traces are decided early.
         memory: ByteSize = ByteSize(64 << 20),
-        /// Time after the decision in which a dropped trace is still sent if an error line or an exemplar in this agent points to it.
-        /// 0 turns this off.
+        /// Time after the decision in which a dropped trace is still sent if a later span makes it failed or slow, or if an error
+        /// line or an exemplar in this agent points to it. The default is 90 seconds; 0 turns this off.
         reference_wait: Period = Period::seconds(90),
         /// Maximum compressed size of the dropped spans that are held for `reference_wait`. At the limit the oldest spans are discarded.
         reference_memory: ByteSize = ByteSize(32 << 20),

@@ -1,4 +1,5 @@
-//! Dropped spans, which are held for a while because an error line or an exemplar may still point to their trace.
+//! Dropped spans, which are held for a while because an error line or an exemplar may still point to their trace, or a later span
+//! may make the sampler keep it.
 //!
 //! A reference never changes a verdict. The spans go on as unsampled ones, so the weights do not depend on when it arrives.
 
@@ -6,6 +7,7 @@ use crate::outbox::{SignalRequest, TraceReferences, reference_key};
 use crate::spans::filter;
 use base::unit::{ByteSize, Period};
 use bytes::Bytes;
+use model::Tenant;
 use std::collections::VecDeque;
 
 /// Bytes of spans that one round restores, about. Others follow in the next round.
@@ -17,6 +19,8 @@ pub struct DroppedSpans {
     memory: ByteSize,
     requests: VecDeque<DroppedRequest>,
     bytes: u64,
+    /// Traces of which the sampler has kept spans. They count as referenced, but only for this sampler.
+    kept: TraceReferences,
 }
 
 struct DroppedRequest {
@@ -43,7 +47,18 @@ pub struct ReferencedSpans {
 impl DroppedSpans {
     /// Holds spans for `wait`, as long as they fit into `memory`. `None` if `wait` is 0.
     pub fn new(wait: Period, memory: ByteSize) -> Option<Self> {
-        (!wait.is_zero()).then(|| Self { wait, memory, requests: VecDeque::new(), bytes: 0 })
+        (!wait.is_zero()).then(|| Self {
+            wait,
+            memory,
+            requests: VecDeque::new(),
+            bytes: 0,
+            kept: TraceReferences::default(),
+        })
+    }
+
+    /// Notes that the sampler keeps a trace, so that its dropped spans are sent too.
+    pub fn keep_trace(&mut self, tenant: Option<&Tenant>, trace_id: &[u8]) {
+        self.kept.add(tenant, trace_id);
     }
 
     /// Holds a request. `keys` has the trace of each of its spans that a reference may keep.
@@ -62,12 +77,15 @@ impl DroppedSpans {
         self.requests.push_back(DroppedRequest { request, keys, version: 0, dropped_ns, spans, bytes });
     }
 
-    /// Takes out the spans that `references` point to, and then gives up those for which there is no time or memory left.
+    /// Takes out the spans that `references` point to and those of kept traces, and then gives up those for which there is no time or memory left.
     pub fn take_referenced(&mut self, references: &TraceReferences, now_ns: i64) -> ReferencedSpans {
-        let (mut found, mut bytes, version) = (ReferencedSpans::default(), 0, references.version());
+        let (mut found, mut bytes, version) =
+            (ReferencedSpans::default(), 0, references.version() + self.kept.version());
         for held in self.requests.iter_mut().filter(|held| held.version != version) {
             held.version = version;
-            let keys = references.take_referenced(&mut held.keys);
+            let mut keys = references.take_referenced(&mut held.keys);
+            keys.extend(self.kept.take_referenced(&mut held.keys));
+            keys.sort_unstable();
             if keys.is_empty() {
                 continue;
             }

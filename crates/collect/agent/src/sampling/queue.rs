@@ -103,8 +103,14 @@ impl TraceQueue {
             let body = rewrite(&request.body, &mut |span| {
                 let verdict = self.choice.verdict(request.tenant.as_ref(), span.trace_id, now_ns);
                 verdicts.push(verdict);
-                if self.dropped.is_some() && matches!(verdict, Verdict::Represented | Verdict::Dropped) {
-                    held.push(reference_key(request.tenant.as_ref(), span.trace_id));
+                match (&mut self.dropped, verdict) {
+                    (Some(_), Verdict::Represented | Verdict::Dropped) => {
+                        held.push(reference_key(request.tenant.as_ref(), span.trace_id));
+                    }
+                    (Some(dropped), Verdict::Kept) => {
+                        dropped.keep_trace(request.tenant.as_ref(), span.trace_id)
+                    }
+                    _ => {}
                 }
                 outcome(span, Some(verdict).filter(|verdict| verdict.is_kept()))
             });
@@ -328,6 +334,26 @@ mod tests {
         assert_eq!((ids(&late.requests), late.spans, late.evicted_spans), (vec![2, 2], 2, 0));
         references.add(None, &[3; 16]);
         assert!(dropped.take_referenced(&references, 101).requests.is_empty(), "the time is over");
+    }
+
+    #[test]
+    fn a_trace_that_turns_out_failed_or_slow_gets_its_dropped_spans_back() {
+        let mut sampler =
+            queue(&TraceSamplingConfig { percent: 0.1, slower_than: Period(500), ..Default::default() });
+        sampler.dropped = DroppedSpans::new(Period::seconds(90), ByteSize(1 << 20));
+        let mut round = |spans: &[(u8, u64, u64)], second: i64| {
+            add(&mut sampler, request(spans), second * SECOND_NS);
+            let kept = sampler.take(second * SECOND_NS, true);
+            let dropped = sampler.dropped.as_mut().unwrap();
+            let restored = dropped.take_referenced(&TraceReferences::default(), second * SECOND_NS).requests;
+            assert!(trace_states(&restored).iter().all(|state| state == UNSAMPLED_ENTRY));
+            (ids(&kept), ids(&restored))
+        };
+        assert_eq!(round(&[(1, 1, 0), (2, 1, 0), (3, 1, 0)], 0), (vec![], vec![]));
+        assert_eq!(round(&[(1, 600, 0)], 15), (vec![1], vec![1]));
+        assert_eq!(round(&[], 50), (vec![], vec![]));
+        assert_eq!(round(&[(2, 1, 2), (3, 1, 0)], 60), (vec![2], vec![2]));
+        assert_eq!(round(&[(1, 1, 0)], 70), (vec![], vec![1]), "the sampler has forgotten that it was slow");
     }
 
     #[test]
