@@ -25,7 +25,8 @@
         hasSpans &&
         routes.some(({ name }) => !name) &&
         'Span metrics count requests without their route while they are at their limit, so other routes may lack requests and failures.',
-      'The figures cover the whole range, and percentiles are estimated from histograms.',
+      'The figures cover the whole range.',
+      family && 'Percentiles are estimated from histograms.',
       routes.length > SHOWN_MAX && `The busiest ${SHOWN_MAX} of ${routes.length} routes are shown.`,
     ]
       .filter(Boolean)
