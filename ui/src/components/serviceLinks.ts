@@ -62,9 +62,11 @@ export const requestsUrl = (service: Service, ...conditions: string[]): string =
   href('traces', { q: spansQuery(service, REQUESTS, ...conditions) })
 
 /** Address of the traces with a call, or of those in which it failed. */
-export function callUrl({ from, to, kind }: Call, isFailed: boolean): string {
+export function callUrl({ from, to, kind, peer = to }: Call, isFailed: boolean): string {
   const failed = isFailed ? 'status = error' : ''
   const q =
-    kind === 'service' ? `${spansQuery(from)} > ${spansQuery(to, failed)}` : spansQuery(from, peerCondition(to), failed)
+    kind === 'service'
+      ? `${spansQuery(from)} > ${spansQuery(to, failed)}`
+      : spansQuery(from, peerCondition(peer), failed)
   return href('traces', { q })
 }

@@ -3,7 +3,7 @@
   import { tick } from 'svelte'
   import { rolesOf, type Report } from '../../api/findings'
   import type { Query } from '../../api/query.svelte'
-  import { PEER_TITLES, type Call } from '../../components/callSample'
+  import { isToNamesake, PEER_TITLES, type Call } from '../../components/callSample'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import { perSecondText } from '../../components/figures'
   import { callUrl, serviceUrl } from '../../components/serviceLinks'
@@ -33,7 +33,13 @@
   let roomW = $state(0)
   let room = $state<HTMLElement>()
 
-  const all = $derived(calls.data ?? [])
+  // Boxes are known by their names, so a database with the name of its service needs another one.
+  const all = $derived(
+    (calls.data ?? []).map((call) =>
+      isToNamesake(call) ? { ...call, to: `${call.to} (${call.kind})`, peer: call.to } : call,
+    ),
+  )
+  const peers = $derived(new Map(all.map(({ to, peer }) => [to, peer])))
   const roles = $derived(rolesOf(report.findings))
   const known = $derived(new Map(report.services.map((one) => [one.name, one])))
   const kinds = $derived(new Map(all.map(({ to, kind }) => [to, kind])))
@@ -51,6 +57,7 @@
     for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1)
     return counts
   })
+  const estimated = $derived([...new Set(shown.filter((call) => call.isEstimate).map(({ to }) => to))])
   const map = $derived(layout(namesIn(shown).sort(), shown))
   const lines = $derived(drawLines(map, labelOf))
   const most = $derived(Math.max(0.001, ...all.map((call) => call.perSecond)))
@@ -146,7 +153,7 @@
           {@const isPeer = !known.has(name)}
           {@const more = undrawn.get(name)}
           <g transform="translate({x(point.column)} {y(point.row)})">
-            <a class="node {role ?? ''}" class:peer={isPeer} href={serviceUrl(name)}>
+            <a class="node {role ?? ''}" class:peer={isPeer} href={serviceUrl(peers.get(name) ?? name)}>
               <title>{name}</title>
               <rect width={NODE_W} height={NODE_H} rx={isPeer ? 18 : 6} />
               <text class="name" x="12" y="21">
@@ -168,7 +175,11 @@
     </div>
     <p class="note dim">
       Boxes show the rate, p95 and error rate of the last five minutes. Lines show the calls of the whole range.
-      {#if shown.some((call) => call.isEstimate)}The calls are estimated from a sample of traces.{/if}
+      {#if shown.every((call) => call.isEstimate)}
+        The calls are estimated from a sample of traces.
+      {:else if estimated.length > 0}
+        Calls to {estimated.join(', ')} are estimated from a sample of traces.
+      {/if}
     </p>
   {:else if calls.data && !calls.loading}
     <p class="dim">No calls between {wanted ? 'matching ' : ''}services in this range.</p>

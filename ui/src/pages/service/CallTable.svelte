@@ -19,7 +19,7 @@
 
   const own = $derived(
     (calls.data ?? [])
-      .filter((call) => call[end] !== service)
+      .filter((call) => (end === 'to' ? call.from === service : call.from !== service))
       .sort((a, b) => b.perSecond * b.failedShare - a.perSecond * a.failedShare || b.perSecond - a.perSecond),
   )
   const note = $derived(

@@ -40,7 +40,8 @@
     hasTraces && (report.data || report.error) ? fetchCalls(report.data ?? { scope, services: [] }, signal) : undefined,
   )
   const isPeer = $derived(
-    requests.data?.routes.length === 0 && calls.data?.some(({ to, kind }) => to === service && kind !== 'service'),
+    requests.data?.routes.length === 0 &&
+      calls.data?.some(({ from, to, kind }) => to === service && from !== service && kind !== 'service'),
   )
 
   // Routes are chosen further down the page than their charts.
