@@ -111,7 +111,7 @@ impl SpanSearch {
         if text.is_empty() { self } else { self.and(condition(text)) }
     }
 
-    /// The newest traces with such a span. A cut at [`LIMIT_MAX`] is reported as missing data.
+    /// The newest traces with such a span. A cut at the limit of the server is reported as missing data.
     ///
     /// # Errors
     /// Errors of the query engine; 503 if none is found although some may exist.

@@ -214,7 +214,8 @@ impl TestServer {
         {
             let resource =
                 attributes(&[("k8s.namespace.name", namespace), ("service.name", service), ("card", card)]);
-            let (at, own) = (time(), attributes(&[("user", email), (&format!("only_{namespace}"), "1")]));
+            let (at, own_name) = (time(), format!("only_{namespace}"));
+            let own = attributes(&[("user", email), (&own_name, "1"), ("peer.service", namespace)]);
             let span = json!({
                 "traceId": trace, "spanId": format!("{:016x}", parent + 1), "kind": kind, "name": format!("get {namespace}"),
                 "parentSpanId": if parent == 0 { String::new() } else { format!("{parent:016x}") },
