@@ -330,6 +330,10 @@ impl AlertmanagerState {
         while self.is_owner() {
             self.refresh_if_old().await;
             let wait = self.notify_due().await;
+            // A short loss of the tenant could be over after the wait.
+            if !self.is_owner() {
+                return;
+            }
             tokio::select! {
                 () = tokio::time::sleep(wait) => {}
                 () = self.has_changed.notified() => {}

@@ -132,6 +132,11 @@ impl Members {
         self.owner(role, work).is_some_and(|owner| self.view().is_own(&owner.name))
     }
 
+    /// Whether this node was paused until a moment ago, so that its view is outdated. See [`Membership::is_waking`].
+    pub fn is_waking(&self) -> bool {
+        self.read(Membership::is_waking)
+    }
+
     /// The member to which `work` belongs, among those that take on tasks of `role` now.
     pub fn owner(&self, role: Role, work: &str) -> Option<Arc<Member>> {
         self.ranked(role, work).into_iter().next()

@@ -27,6 +27,10 @@ pub const FANOUT: usize = 2;
 pub const UNHEALTHY_NS: i64 = 10 * SECOND_NS;
 /// Time without a new heartbeat after which a member is forgotten.
 pub const FORGET_NS: i64 = 600 * SECOND_NS;
+/// Gap in a node's own heartbeats after which the others may have taken over its work. Heartbeats need a round or two to reach them.
+const PAUSE_NS: i64 = UNHEALTHY_NS - 2 * ROUND_NS;
+/// Time that a node needs after such a gap to hear from the others, and they from it.
+const WAKING_NS: i64 = 3 * ROUND_NS;
 /// Most members that a node accepts from others, so that a broken peer cannot fill the memory.
 pub const MAX_MEMBERS: usize = 10_000;
 
@@ -41,6 +45,8 @@ pub struct Membership {
     missing_disks: Arc<[Disk]>,
     /// Whether any source has reported which disks there are.
     knows_disks: bool,
+    /// Time of the first heartbeat after this node's last pause.
+    woke_ns: Option<i64>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -160,6 +166,7 @@ impl Membership {
             forgotten: BTreeMap::new(),
             missing_disks: Arc::default(),
             knows_disks: false,
+            woke_ns: None,
         }
     }
 
@@ -183,6 +190,9 @@ impl Membership {
     /// Begins a round: counts the own heartbeat, forgets members that were silent for too long, and gives the members to call. An
     /// ingester is remembered as long as some of its rows may be in no block.
     pub fn begin_round(&mut self, now_ns: i64, random: &mut impl RngExt) -> Vec<Arc<Member>> {
+        if self.has_missed_heartbeats(now_ns) {
+            self.woke_ns = Some(now_ns);
+        }
         if let Some(own) = self.entries.get_mut(&self.own_name) {
             own.heartbeat += 1;
             own.heard_ns = now_ns;
@@ -203,6 +213,18 @@ impl Membership {
         // Unhealthy members are called, too: that is how the two halves of a healed network find each other again.
         let others = self.entries.values().filter(|entry| entry.member.name != self.own_name);
         others.map(|entry| entry.member.clone()).sample(random, FANOUT)
+    }
+
+    /// Whether this node was paused until a moment ago. Others may have done its work meanwhile, and it takes them for dead only
+    /// because it has not listened.
+    pub fn is_waking(&self, now_ns: i64) -> bool {
+        self.has_missed_heartbeats(now_ns) || self.woke_ns.is_some_and(|woke_ns| now_ns - woke_ns < WAKING_NS)
+    }
+
+    fn has_missed_heartbeats(&self, now_ns: i64) -> bool {
+        let own = &self.entries[&self.own_name];
+        // The first round begins only after the start, which may take long.
+        self.entries.len() > 1 && own.heartbeat > 1 && now_ns.saturating_sub(own.heard_ns) > PAUSE_NS
     }
 
     /// Drops a member permanently. It rejoins only with a new heartbeat.

@@ -89,11 +89,14 @@ impl AlertmanagerOwners {
         self.copies.clone()
     }
 
-    /// Whether this process runs the Alertmanager of a tenant.
+    /// Whether this process runs the Alertmanager of a tenant. A pause ends that for a moment, so that the Alertmanager reads what
+    /// another node has sent meanwhile.
     pub fn is_owner(&self) -> Arc<dyn Fn(&Tenant) -> bool + Send + Sync> {
         let members = self.members.clone();
         match self.network {
-            Some(_) => Arc::new(move |tenant| members.owns(Role::Ruler, &work_name(tenant))),
+            Some(_) => {
+                Arc::new(move |tenant| !members.is_waking() && members.owns(Role::Ruler, &work_name(tenant)))
+            }
             None => Arc::new(|_| true),
         }
     }

@@ -261,3 +261,20 @@ fn announcements_are_not_relied_on_beside_an_older_node_or_an_unknown_server() {
     node.set_missing_disks(vec![Disk { id: "1".into(), node: "c".into(), number: 1, copies: Vec::new() }]);
     assert!(!all_announce(&node));
 }
+
+#[test]
+fn a_node_knows_for_a_few_rounds_that_it_was_paused() {
+    let (mut node, mut random) = (Membership::new(member("a", 1), 0), StdRng::seed_from_u64(1));
+    let mut is_waking_around_round = |node: &mut Membership, second: i64| {
+        let before = node.is_waking(second * SECOND_NS);
+        node.begin_round(second * SECOND_NS, &mut random);
+        (before, node.is_waking(second * SECOND_NS))
+    };
+    for second in [1, 60] {
+        assert_eq!(is_waking_around_round(&mut node, second), (false, false), "nobody can replace it");
+    }
+    node.merge(Membership::new(member("b", 1), 0).news_of(&["b".into()], 0), 60 * SECOND_NS).unwrap();
+    for (second, is_waking) in [(61, false), (66, false), (106, true), (108, true), (109, false)] {
+        assert_eq!(is_waking_around_round(&mut node, second), (is_waking, is_waking), "{second}");
+    }
+}
