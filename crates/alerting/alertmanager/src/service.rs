@@ -38,6 +38,8 @@ struct State {
     sweep_at: usize,
     /// Tenants whose Alertmanager was stopped before it had read its log. Their receivers may wait for the end of alerts.
     unread: BTreeSet<Tenant>,
+    /// Latest time at which tenants may have moved to this process.
+    arrived_ns: i64,
 }
 
 struct Running {
@@ -79,8 +81,14 @@ impl AlertmanagerService {
     /// Creates the service. Tenants without a configuration of their own use `fallback`.
     pub fn new(environment: Environment, fallback: Setup) -> Self {
         let (tenants, unread) = (BTreeMap::new(), BTreeSet::new());
-        let state = State { fallback: Arc::new(fallback), tenants, sweep_at: TENANTS_BEFORE_SWEEP, unread };
         let started_ns = environment.clock.now_ns();
+        let state = State {
+            fallback: Arc::new(fallback),
+            tenants,
+            sweep_at: TENANTS_BEFORE_SWEEP,
+            unread,
+            arrived_ns: started_ns,
+        };
         Self {
             started_ns,
             environment: Arc::new(environment),
@@ -114,10 +122,18 @@ impl AlertmanagerService {
             has_fragments,
             self.erasures.clone(),
             self.siblings(),
+            state.arrived_ns,
         );
         let alertmanager = Arc::new(alertmanager);
         state.tenants.insert(tenant.clone(), Running { alertmanager: alertmanager.clone(), was_used: true });
         alertmanager
+    }
+
+    /// Notes that tenants may have moved to this process, and starts the Alertmanagers of the `tenants` that are known to have. Their
+    /// logs may have alerts that no sender repeats.
+    pub fn take_over(&self, tenants: impl IntoIterator<Item = Tenant>) {
+        self.state.lock().arrived_ns = self.environment.clock.now_ns();
+        tenants.into_iter().for_each(|tenant| drop(self.for_tenant(&tenant)));
     }
 
     /// Gives alerts to the Alertmanager of `tenant`.

@@ -12,6 +12,7 @@ mod escalation;
 mod fragments;
 mod history;
 mod inhibition;
+mod late_sources;
 mod lists;
 mod notifier;
 mod on_call;
@@ -45,6 +46,7 @@ use crate::silence::Silences;
 use base::Clock;
 use base::metrics::Registry;
 use documents::DocumentState;
+use late_sources::SourceWait;
 use model::{Append, Labels, Select, Tenant};
 use parking_lot::Mutex;
 use policy::Provenance;
@@ -157,6 +159,7 @@ struct State {
     log: NotificationLog,
     /// Whether `log` has all that was sent before this process got the tenant.
     has_whole_log: bool,
+    source_wait: SourceWait,
     /// How far the groups of a changed configuration are made.
     regrouping: Option<admission::Regrouping>,
     refusals: admission::Refusals,
@@ -184,6 +187,7 @@ impl State {
             inhibitors: inhibition::Inhibitors::new(charge()),
             log: NotificationLog::new(charge()),
             has_whole_log: false,
+            source_wait: SourceWait::OVER,
             regrouping: None,
             refusals: admission::Refusals::default(),
             rule_alerts: rule_alerts::RuleAlerts::default(),
@@ -213,11 +217,11 @@ impl Alertmanager {
     /// Starts the Alertmanager of `tenant`, which uses `fallback` unless the tenant has a configuration. Must be called inside a
     /// tokio runtime.
     pub fn start(tenant: Tenant, environment: Arc<Environment>, fallback: Arc<Setup>) -> Self {
-        Self::start_with(tenant, environment, fallback, false, Arc::default(), Box::new(Vec::new))
+        Self::start_with(tenant, environment, fallback, false, Arc::default(), Box::new(Vec::new), i64::MIN)
     }
 
     /// Starts the Alertmanager of `tenant`. With `has_fragments`, notifications wait for the first call of
-    /// [`Alertmanager::set_fragments`].
+    /// [`Alertmanager::set_fragments`]. The tenant has not moved to this process after `arrived_ns`.
     pub(crate) fn start_with(
         tenant: Tenant,
         environment: Arc<Environment>,
@@ -225,6 +229,7 @@ impl Alertmanager {
         has_fragments: bool,
         erasures: Arc<KnownErasures>,
         siblings: Siblings,
+        arrived_ns: i64,
     ) -> Self {
         let shared = Arc::new(AlertmanagerState {
             state: Mutex::new(State::new(&tenant, &environment.quotas, fallback)),
@@ -242,7 +247,7 @@ impl Alertmanager {
         });
         shared.state.lock().fragments.is_pending = has_fragments;
         let state = shared.clone();
-        Self { task: task::spawn_restarting("alertmanager", move || state.clone().run()), shared }
+        Self { task: task::spawn_restarting("alertmanager", move || state.clone().run(arrived_ns)), shared }
     }
 
     /// Replaces the configuration of tenants that have set none.
@@ -309,20 +314,24 @@ fn without_empty(labels: &Labels) -> Labels {
 
 impl AlertmanagerState {
     /// Notifies receivers while this process is the owner of the tenant. Never returns.
-    async fn run(self: Arc<Self>) {
+    async fn run(self: Arc<Self>, mut arrived_ns: i64) {
         self.wait_for_documents().await;
         self.wait_for_fragments().await;
         loop {
             if !self.is_owner() {
                 self.wait_for_ownership().await;
+                arrived_ns = self.environment.clock.now_ns();
             }
             let now_ns = self.environment.clock.now_ns();
             self.wait_for_log(now_ns).await;
+            self.state.lock().source_wait =
+                SourceWait::new(arrived_ns, self.environment.clock.now_ns() - now_ns);
             tokio::select! {
                 () = self.notify_while_owner() => {}
                 () = self.complete_log(now_ns) => {}
             }
             self.forget_alerts();
+            arrived_ns = self.environment.clock.now_ns();
         }
     }
 

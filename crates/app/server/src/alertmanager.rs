@@ -3,6 +3,7 @@
 use crate::cluster::AlertmanagerOwners;
 use crate::external_url::external_url;
 use crate::kubernetes::ClusterObjects;
+use crate::stores::Stores;
 use alertmanager::AlertmanagerService;
 use alertmanager::alert::ServiceFailure;
 use alertmanager::tenant::{ConfigFiles, Environment, PostedAlert};
@@ -15,6 +16,7 @@ use config::Config;
 use config::alerting::AlertmanagerConfig;
 use model::{Labels, Tenant};
 use quota::Quotas;
+use rules::Ruler;
 use rules::alert::AlertMessage;
 use rules::evaluator::{AlertSink, AlertSource};
 use rules::expand::AlertTexts;
@@ -79,6 +81,22 @@ pub fn start(
         task::spawn("alertmanager_file", watch_file(service.clone(), settings.clone(), files));
     }
     Ok(service)
+}
+
+/// Lets `service` start the Alertmanager of each tenant with logs or rules that moves to this node.
+pub fn follow_takeovers(
+    config: &Config,
+    owners: &AlertmanagerOwners,
+    service: &Arc<AlertmanagerService>,
+    stores: &Stores,
+    ruler: &Arc<Ruler>,
+) {
+    let (default, logs, ruler) =
+        (config.has_default_tenant().then(Tenant::single), stores.shared().logs, ruler.clone());
+    let known = move || {
+        logs.tenants_with_blocks().into_iter().chain(ruler.tenants()).chain(default.clone()).collect()
+    };
+    owners.follow_takeovers(service.clone(), Arc::new(known));
 }
 
 /// The configuration that the settings name.

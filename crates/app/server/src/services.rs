@@ -281,6 +281,7 @@ fn start_alerting(
         files,
     })?;
     rules.others = node.other_rulers(&rules.ruler);
+    alertmanager::follow_takeovers(config, &owners, &alertmanager, stores, &rules.ruler);
     let sink =
         alertmanager::AlertDistributor::new(config, alertmanager.clone(), owners, rules.notifier.clone())?;
     crate::span_metrics_alert::start(core, span_metrics.clone(), sink);

@@ -181,7 +181,8 @@ impl AlertmanagerState {
             return true;
         }
         for (group, flight) in due.into_iter().zip(flights) {
-            let is_suppressed: Vec<bool> = is_suppressed.by_ref().take(group.alerts.len()).collect();
+            let mut is_suppressed: Vec<bool> = is_suppressed.by_ref().take(group.alerts.len()).collect();
+            self.wait_for_sources(&group, &mut is_suppressed, now_ns);
             self.begin(&setup, group, &is_suppressed, flight, round);
         }
         has_more

@@ -1,6 +1,7 @@
 //! The way of alerts to the node that runs the Alertmanager of their tenant.
 
 mod copies;
+mod takeover;
 
 use alertmanager::AlertmanagerService;
 use alertmanager::alert::Alert;
