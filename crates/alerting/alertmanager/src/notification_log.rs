@@ -2,9 +2,11 @@
 //! survive restarts and can be queried.
 
 mod newest;
+mod posted;
 mod stored;
 
 pub use newest::NotificationLog;
+pub use posted::posted_entries;
 pub(crate) use stored::erased_group_key;
 
 use crate::alert::{Alert, ServiceFailure};
@@ -323,7 +325,14 @@ pub async fn read(
     let silent =
         |_| Error::unavailable(format!("the store of logs does not answer within {READ_SILENCE_MAX:?}"));
     while let Some(run) = tokio::time::timeout(READ_SILENCE_MAX, runs.next()).await.map_err(silent)? {
-        parse(&run?, &mut |sent_ns, notification| log.restore(sent_ns, notification)).await;
+        parse(&run?, &mut |sent_ns, notification| {
+            if notification.status == posted::POSTED {
+                log.posted.restore(sent_ns, &notification, now_ns);
+            } else {
+                log.restore(sent_ns, notification);
+            }
+        })
+        .await;
     }
     let reasons = partial.reasons();
     if !reasons.is_empty() {

@@ -5,6 +5,7 @@
 
 mod erased;
 
+use super::posted::PostedAlerts;
 use super::{KnownAlert, Notification, NotificationKey, Reason, TIMERS, Timers};
 use crate::alert::Alert;
 use crate::dispatch::GroupId;
@@ -133,6 +134,8 @@ pub struct NotificationLog {
     /// Number of entries with firing alerts that were evicted, or restored without their alerts, since the last call of
     /// `take_losses`.
     losses: u64,
+    /// The posted alerts of a log that was just read.
+    pub(super) posted: PostedAlerts,
     charge: Charge,
 }
 
@@ -148,6 +151,7 @@ impl NotificationLog {
             bytes: 0,
             allowance_bytes: ALLOWANCE_BYTES_MIN,
             losses: 0,
+            posted: PostedAlerts::default(),
             charge,
         }
     }
@@ -238,6 +242,13 @@ impl NotificationLog {
         }
         self.charge.set(self.bytes);
         alerts
+    }
+
+    /// Takes the posted alerts that were firing when the log was read, whether or not receivers know them.
+    pub fn take_posted_alerts(&mut self) -> Vec<Alert> {
+        let PostedAlerts { firing, losses, .. } = std::mem::take(&mut self.posted);
+        self.losses += losses;
+        firing.into_values().collect()
     }
 
     /// Labels of the alerts of rules among those that [`NotificationLog::take_firing_alerts`] has yet to take.

@@ -7,7 +7,8 @@ use crate::dispatch::{AlertGroup, Dispatcher};
 use crate::notification_log::{self, Notification, NotificationKey};
 use base::unit::{DAY_NS, MINUTE_NS};
 use base::{Error, ErrorKind, Result};
-use model::{Labels, Limits};
+use futures_util::future::join_all;
+use model::{BoxFuture, Labels, Limits};
 use parking_lot::MutexGuard;
 use quota::{ObjectKind, limit};
 use std::sync::Arc;
@@ -85,14 +86,19 @@ impl Alertmanager {
     /// # Errors
     /// [`ErrorKind::Limit`], [`ErrorKind::Busy`] or [`ErrorKind::Invalid`] with the number of rejected alerts and the first reasons.
     pub fn put(&self, alerts: Vec<PostedAlert>) -> Result<()> {
-        self.put_all(&mut alerts.into_iter())
+        self.put_all(&mut alerts.into_iter(), &mut Vec::new())
     }
 
-    /// The same for messages that are parsed as they are needed.
+    /// The same for messages that are parsed as they are needed. Adds the posted alerts that begin or end to `changed`, for
+    /// [`Alertmanager::log_posted`].
     ///
     /// # Errors
     /// The errors of [`Alertmanager::put`].
-    pub fn put_all(&self, alerts: &mut dyn Iterator<Item = PostedAlert>) -> Result<()> {
+    pub fn put_all(
+        &self,
+        alerts: &mut dyn Iterator<Item = PostedAlert>,
+        changed: &mut Vec<Arc<Alert>>,
+    ) -> Result<()> {
         let shared = &self.shared;
         let (now_ns, limits) =
             (shared.environment.clock.now_ns(), shared.environment.quotas.limits(&shared.tenant));
@@ -114,7 +120,13 @@ impl Alertmanager {
             let mut state = shared.state.lock();
             for alert in batch {
                 let labels = alert.labels.clone();
-                if let Err(error) = alert.check().and_then(|()| state.admit(alert, &limits, now_ns, false)) {
+                let was_resolved = state.alerts.get(&labels).map(|older| older.is_resolved(now_ns));
+                let admitted = alert.check().and_then(|()| state.admit(alert, &limits, now_ns, false));
+                let has_changed = |stored: &&Arc<Alert>| {
+                    stored.provenance.is_none() && was_resolved != Some(stored.is_resolved(now_ns))
+                };
+                changed.extend(state.alerts.get(&labels).filter(has_changed).cloned());
+                if let Err(error) = admitted {
                     problems.add(error, labels);
                 }
             }
@@ -123,6 +135,15 @@ impl Alertmanager {
         shared.state.lock().note_refusals(&problems, total, now_ns);
         shared.has_changed.notify_one();
         problems.error(total).map_or(Ok(()), Err)
+    }
+
+    /// Writes the `changed` alerts of [`Alertmanager::put_all`] to the log, from which the next owner of the tenant restores them. If
+    /// the store is down or slow, the write goes on in the background.
+    pub fn log_posted<'a>(&'a self, changed: &'a [Arc<Alert>]) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            let entries = notification_log::posted_entries(changed);
+            join_all(entries.iter().map(|entry| self.shared.log(entry))).await;
+        })
     }
 
     /// Repeats the firing alerts for which `is_wanted` holds in place of their sender, and returns them. An alert is left to its
@@ -195,6 +216,40 @@ impl AlertmanagerState {
                 total,
                 now_ns,
                 "receivers will not be notified when some alerts from before the restart resolve",
+            );
+        })
+        .await;
+    }
+
+    /// Takes over the `posted` alerts of the log, unless newer messages about them have arrived.
+    pub(super) async fn take_posted_alerts(self: &Arc<Self>, posted: Vec<Alert>) {
+        if posted.is_empty() {
+            return;
+        }
+        let shared = self.clone();
+        task::run_blocking(move || {
+            let (now_ns, limits) =
+                (shared.environment.clock.now_ns(), shared.environment.quotas.limits(&shared.tenant));
+            let (mut problems, total) = (Problems::default(), posted.len());
+            let mut state = shared.state.lock();
+            for alert in posted {
+                let (labels, setup) = (alert.labels.clone(), state.setup().clone());
+                let taken = match state.alerts.get(&labels).cloned() {
+                    None => state.admit(alert, &limits, now_ns, false),
+                    Some(stored) if stored.is_resolved(now_ns) => Ok(()),
+                    // One receiver may know the alert while it still waits in the group of another.
+                    Some(stored) => state.dispatcher.insert(&setup.config.route, &stored, now_ns),
+                };
+                if let Err(error) = taken {
+                    problems.add(error, labels);
+                }
+                MutexGuard::bump(&mut state);
+            }
+            state.report(
+                &problems,
+                total,
+                now_ns,
+                "some alerts that were posted before the restart are lost",
             );
         })
         .await;

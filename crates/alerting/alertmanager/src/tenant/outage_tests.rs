@@ -243,3 +243,38 @@ async fn a_clock_that_is_set_back_neither_holds_up_nor_repeats_notifications() {
     }
     assert_eq!(std::iter::from_fn(|| requests.try_recv().ok()).count(), 1);
 }
+
+/// Posts `alerts` as a node of a cluster does, a second after the previous request.
+async fn post(alertmanager: &Alertmanager, alerts: Vec<PostedAlert>) {
+    alertmanager.shared.environment.clock.advance(S);
+    let mut changed = Vec::new();
+    alertmanager.put_all(&mut alerts.into_iter(), &mut changed).unwrap();
+    alertmanager.log_posted(&changed).await;
+}
+
+#[tokio::test]
+async fn the_next_owner_sends_a_posted_alert_that_was_still_waiting() {
+    let (url, mut requests) = server(&[]).await;
+    let (environment, store) = faulty(&Bucket::memory());
+    let config = config(&url).replace("group_wait: 0s", "group_wait: 30s");
+    let until =
+        |name, seconds: i64| PostedAlert { ends_ns: Some(START + seconds * S), ..posted(name, "page") };
+    let first = start(&environment, &config);
+    first.ready().await;
+    post(&first, vec![until("Waiting", 7200), until("Ended", 7200), until("Expired", 20)]).await;
+    post(&first, vec![until("Ended", 2)]).await;
+    post(&first, vec![until("Waiting", 7200), until("Ended", 2)]).await;
+    assert_eq!(store.rows.row_count(), 2, "repetitions are not logged");
+    drop(first);
+
+    environment.clock.advance(40 * S);
+    for messages in [1, 0] {
+        let next_owner = start(&environment, &config);
+        next_owner.ready().await;
+        assert_eq!(names(&next_owner, &AlertFilter::default()), ["Waiting"]);
+        settle(&next_owner).await;
+        assert_eq!(std::iter::from_fn(|| requests.try_recv().ok()).count(), messages);
+        let filter = HistoryFilter { limit: 10, ..HistoryFilter::default() };
+        assert_eq!(next_owner.history(&filter, &UNRESTRICTED).await.unwrap().len(), 1);
+    }
+}

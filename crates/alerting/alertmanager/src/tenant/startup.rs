@@ -113,8 +113,9 @@ impl AlertmanagerState {
     /// Reads the log until `until_ns`, and returns a reason why a part of it may be missing.
     async fn read_log(self: &Arc<Self>, until_ns: i64) -> Result<Option<String>> {
         let select = &*self.environment.select;
-        let (log, missing) =
+        let (mut log, missing) =
             notification_log::read(select, &self.tenant, until_ns, self.alert_charge()).await?;
+        let posted = log.take_posted_alerts();
         {
             let mut state = self.state.lock();
             state.log.absorb(log);
@@ -123,6 +124,7 @@ impl AlertmanagerState {
         // A part of the log may show alerts as firing that have ended long ago, so only the whole log brings them back.
         if missing.is_empty() {
             self.take_known_alerts().await;
+            self.take_posted_alerts(posted).await;
             self.state.lock().rule_alerts.expect_none();
             self.state.lock().has_whole_log = true;
             self.has_changed.notify_one();
@@ -130,8 +132,7 @@ impl AlertmanagerState {
         Ok(missing.into_iter().next())
     }
 
-    /// Waits until the tenant comes to this process. Meanwhile another one gets its alerts, whose senders repeat them, and
-    /// notifies its receivers.
+    /// Waits until the tenant comes to this process. Meanwhile another one gets its alerts and notifies its receivers.
     pub(super) async fn wait_for_ownership(&self) {
         // Only the owner needs the log.
         self.state.lock().has_whole_log = true;

@@ -7,6 +7,7 @@ use crate::list_reply::ListReply;
 use crate::ownership::policy_of;
 use crate::params::Params;
 use crate::tenant::Tenants;
+use ::alertmanager::alert::Alert;
 use ::alertmanager::matchers::Matchers;
 use ::alertmanager::tenant::{AlertFilter, AlertStatus, Alertmanager, GroupStatus, ReceiverAccess};
 use axum::extract::{Path, State};
@@ -21,6 +22,7 @@ use serde::Serialize;
 use serde_json::json;
 use serde_json::value::RawValue;
 use std::fmt::Display;
+use std::sync::Arc;
 
 /// Alerts of a request that are kept between their check and their admission. Further ones are parsed twice, because a small
 /// alert takes ten times its JSON.
@@ -32,12 +34,18 @@ const HIDDEN_CONFIG: &str = "route:\n  receiver: hidden\nreceivers:\n- name: hid
 /// `POST /api/v2/alerts`: takes messages about alerts.
 pub async fn post(State(context): State<Context>, tenants: Tenants, body: Bytes) -> HttpResult {
     let alertmanager = alertmanager(&context, &tenants).await?;
-    task::run_blocking(move || put(&alertmanager, &body)).await?;
+    let (receiver, mut changed) = (alertmanager.clone(), Vec::new());
+    let (result, changed) = task::run_blocking(move || (put(&receiver, &body, &mut changed), changed)).await;
+    // A client cannot post an alert to several nodes, because all pass it on to the same one.
+    if !context.cluster().is_alone() {
+        alertmanager.log_posted(&changed).await;
+    }
+    result?;
     Ok(StatusCode::OK.into_response())
 }
 
-/// Gives the alerts in `body` to `alertmanager`, unless any is malformed.
-fn put(alertmanager: &Alertmanager, body: &[u8]) -> HttpResult<()> {
+/// Gives the alerts in `body` to `alertmanager`, unless any is malformed. Adds those that begin or end to `changed`.
+fn put(alertmanager: &Alertmanager, body: &[u8], changed: &mut Vec<Arc<Alert>>) -> HttpResult<()> {
     let malformed =
         |error: &dyn Display| HttpError::bad_request(format!("parsing alerts body failed: {error}"));
     let parse = |json: &&RawValue| posted::alert(json).map_err(|error| malformed(&error));
@@ -45,7 +53,7 @@ fn put(alertmanager: &Alertmanager, body: &[u8]) -> HttpResult<()> {
     let (first, further) = all.split_at(all.len().min(PARSED_ALERTS_MAX));
     let first = first.iter().map(parse).collect::<HttpResult<Vec<_>>>()?;
     further.iter().try_for_each(|json| parse(json).map(drop))?;
-    Ok(alertmanager.put_all(&mut first.into_iter().chain(further.iter().flat_map(parse)))?)
+    Ok(alertmanager.put_all(&mut first.into_iter().chain(further.iter().flat_map(parse)), changed)?)
 }
 
 /// `GET /api/v2/alerts`
