@@ -6,6 +6,7 @@ mod disk_traces;
 mod disk_watch;
 mod document_peers;
 mod document_repair;
+mod ha_keepers;
 mod http;
 mod ingest_rule_peers;
 mod rules;

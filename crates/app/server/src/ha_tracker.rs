@@ -1,5 +1,6 @@
-//! Saves which of several Prometheus servers with the same targets was chosen, and shares it with other nodes.
+//! Saves which of several Prometheus servers with the same targets was chosen, for restarts and for nodes of earlier releases.
 
+use crate::cluster::ClusterNode;
 use base::unit::MS_NS;
 use base::{Clock, Error, Result};
 use bucket::Bucket;
@@ -20,7 +21,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(5);
 ///
 /// # Errors
 /// Only for a faulty program.
-pub async fn start(config: &Config, bucket: &Bucket) -> Result<Arc<AdmissionState>> {
+pub async fn start(config: &Config, bucket: &Bucket, node: &ClusterNode) -> Result<Arc<AdmissionState>> {
     let config = &config.distributor.ha_tracker;
     let tracker = HaTracker::new(config.ha_tracker_failover_timeout.ns());
     let admission = Arc::new(AdmissionState::new(tracker));
@@ -33,6 +34,7 @@ pub async fn start(config: &Config, bucket: &Bucket) -> Result<Arc<AdmissionStat
             Ok(Err(error)) => tracing::warn!(%error, "cannot read the elected HA replicas"),
             Err(_) => tracing::warn!("reading the elected HA replicas from the bucket timed out"),
         }
+        node.share_ha_elections(&admission);
         let (shared, clock) = (admission.clone(), bucket.clock().clone());
         let silence = config.ha_tracker_failover_timeout.duration() + 2 * interval;
         task::spawn_restarting("ha_tracker", move || {

@@ -126,7 +126,7 @@ pub async fn start(
         pool: pool.clone(),
         query_memory: api::context::query_memory(config),
         quotas,
-        admission: ha_tracker::start(config, bucket).await?,
+        admission: ha_tracker::start(config, bucket, node).await?,
     };
     let shared = SharedWithRuler::start(foundation, &core, pins, &deletes)?;
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));

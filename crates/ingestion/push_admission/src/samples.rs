@@ -14,7 +14,7 @@ mod stored_metadata;
 
 use base::unit::MS_NS;
 pub use delta_sums::DeltaSums;
-pub use ha_tracker::{Election, HaTracker};
+pub use ha_tracker::{Arbiter, Candidate, Election, HaTracker};
 pub use metric_metadata::{CachedMetadata, MetadataByMetric, MetricMetadataCache};
 use rejections::SampleRejection;
 pub use rejections::{SampleRejectReason, SampleRejections, count_discarded};
@@ -52,6 +52,8 @@ pub struct RequestReplica {
 pub struct AdmittedSamples {
     /// Sender of the last series, if the tenant has groups of servers.
     pub replica: Option<RequestReplica>,
+    /// Sender whose samples are left out because it needs [`HaTracker::elect`]. The request must be admitted again after that.
+    pub candidate: Option<Candidate>,
     /// Samples that passed all checks.
     pub batch: Batch,
     /// Number of samples in `batch`.
@@ -85,6 +87,7 @@ pub struct SampleAdmission<'a> {
     process: Option<&'a str>,
     /// Cluster and replica of the last series, and whether it was accepted. All series of a request mostly have the same.
     last_replica: (Vec<u8>, Vec<u8>, bool),
+    candidate: Option<Candidate>,
     now_ns: i64,
     times: AcceptedTimes,
     /// Whether series without samples are rejected, as remote write 2.0 demands.
@@ -115,6 +118,7 @@ impl<'a> SampleAdmission<'a> {
             delta_sums: None,
             process: None,
             last_replica: (Vec::new(), Vec::new(), true),
+            candidate: None,
             now_ns,
             times: AcceptedTimes::new(limits, now_ns),
             rejects_empty_series: false,
@@ -201,6 +205,7 @@ impl<'a> SampleAdmission<'a> {
         let (cluster, name, is_accepted) = self.last_replica;
         AdmittedSamples {
             replica: (!name.is_empty()).then_some(RequestReplica { cluster, name, is_accepted }),
+            candidate: self.candidate,
             batch: self.batch.build(),
             admitted: self.admitted,
             received: self.received,
@@ -228,7 +233,13 @@ impl<'a> SampleAdmission<'a> {
                 );
                 return Err((SampleRejectReason::TooManyHaClusters, text));
             }
-            let is_accepted = tracker.accepts(self.tenant, cluster, replica, self.now_ns);
+            // A request waits for at most one election. This node decides alone on further clusters in it.
+            if self.candidate.is_none() && tracker.needs_arbiter(self.tenant, cluster, self.now_ns) {
+                let (tenant, cluster, replica) = (self.tenant.clone(), cluster.to_vec(), replica.to_vec());
+                self.candidate = Some(Candidate { tenant, cluster, replica, received_ns: self.now_ns });
+            }
+            let is_undecided = self.candidate.as_ref().is_some_and(|candidate| candidate.cluster == cluster);
+            let is_accepted = !is_undecided && tracker.accepts(self.tenant, cluster, replica, self.now_ns);
             self.last_replica = (cluster.to_vec(), replica.to_vec(), is_accepted);
         }
         labels.remove(replica_label);

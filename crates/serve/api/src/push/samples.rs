@@ -15,7 +15,7 @@ use ingest_rules::CheckedRows;
 use model::sample::Sample;
 use model::{Ack, Batch, BoxFuture, Limits, Signal};
 use push_admission::samples::{
-    AdmittedSamples, RequestReplica, SampleCounts, SampleRejectReason, count_discarded,
+    AdmittedSamples, Candidate, RequestReplica, SampleCounts, SampleRejectReason, count_discarded,
 };
 use push_admission::{AdmissionState, RateLimit};
 use std::sync::Arc;
@@ -57,6 +57,10 @@ impl AdmittedRows for DecodedSamples {
 
     fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError> {
         decode::decode(context, push, lease)
+    }
+
+    fn candidate(&self) -> Option<&Candidate> {
+        self.admitted.candidate.as_ref()
     }
 
     fn future_ns(&self) -> Option<i64> {

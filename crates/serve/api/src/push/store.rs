@@ -14,6 +14,7 @@ use ingest_rules::{AdmittedBatch, Arrival, CheckedRows, Intake, RuleOutcome};
 use model::{Ack, Batch, IngestionPolicies, Limits, Signal, Tenant};
 use push_admission::RateLimit;
 use push_admission::lines::AdmittedLines;
+use push_admission::samples::Candidate;
 use push_admission::spans::AdmittedSpans;
 use std::sync::Arc;
 use wire::port::PushOutcome;
@@ -134,6 +135,11 @@ pub trait AdmittedRows: CheckedRows + Sized + Send + 'static {
     /// Replaces the rows by the result of ingest rules. Removed rows then count neither against the rate limit nor in the outcome.
     fn replace_batch(&mut self, batch: Batch);
 
+    /// The HA replica whose election must be settled before the push is decoded again.
+    fn candidate(&self) -> Option<&Candidate> {
+        None
+    }
+
     /// Time of a row that was rejected because it lies in the future.
     fn future_ns(&self) -> Option<i64> {
         None
@@ -196,6 +202,10 @@ async fn store_rows<R: AdmittedRows>(
     lease: BodyLease,
 ) -> Result<PushOutcome, PushError> {
     let (mut decoded, mut lease) = decode::<R>(context, &push, lease).await?;
+    if let Some(candidate) = decoded.rows.candidate().cloned() {
+        context.admission().ha_tracker.elect(&candidate).await;
+        (decoded, lease) = decode::<R>(context, &push, lease).await?;
+    }
     if !push.is_backfill && observe_clock(context, &push, &decoded.rows) && decoded.rows.future_ns().is_some()
     {
         let limits = context.admission().sender_clock.correct(context.limits()(&push.tenant));

@@ -47,3 +47,21 @@ fn elections_are_shared_and_survive_a_restart() {
     first.merge(&restarted.elections());
     assert!(!first.accepts(&tenant, b"c1", b"a", 170 * SECOND_NS));
 }
+
+#[test]
+fn an_outdated_election_does_not_replace_a_replica_that_was_elected_again() {
+    let (current, outdated, tenant) = (HaTracker::default(), HaTracker::default(), Tenant::single());
+    let elect = |replica: &[u8], second: i64| {
+        assert!(current.accepts(&tenant, b"c1", replica, second * SECOND_NS));
+        current.elections()
+    };
+    let [first, second, third] = [elect(b"a", 0), elect(b"b", 100), elect(b"a", 200)];
+    for elections in [first, third, second] {
+        outdated.merge(&elections);
+    }
+    assert!(
+        outdated.accepts(&tenant, b"c1", b"a", 201 * SECOND_NS)
+            && !outdated.accepts(&tenant, b"c1", b"b", 202 * SECOND_NS)
+    );
+    assert_eq!(outdated.elections()[0].elected_ms, 200_000);
+}
