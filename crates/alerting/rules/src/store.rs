@@ -1,6 +1,7 @@
 //! Groups that clients manage over the APIs of Loki and Mimir, kept in the bucket.
 
 mod admission;
+mod catch_up;
 mod document;
 mod edit;
 mod index;

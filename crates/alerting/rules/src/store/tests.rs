@@ -44,6 +44,20 @@ fn with_memory(bucket: &Bucket, limits: Limits, object_bytes: u64) -> (Arc<Ruler
     (ruler, store)
 }
 
+#[tokio::test]
+async fn a_store_catches_up_with_the_group_of_another_process() {
+    let (bucket, tenant, origin) = (Bucket::memory(), Tenant::single(), Origin::PrometheusApi);
+    let [(_, writer), (_, reader)] = [(); 2].map(|()| rule_store(&bucket, Limits::default()));
+    writer.refresh().await.unwrap();
+    reader.refresh().await.unwrap();
+    reader.catch_up(&tenant, origin).await;
+    assert!(reader.tenants.lock().is_empty(), "a tenant without groups takes no memory");
+    let caller = Caller { name: "", policy: Policy::unrestricted(), may_federate: &|_| true };
+    writer.set_group(&tenant, origin, "ns", group("g"), &caller).await.unwrap();
+    reader.catch_up(&tenant, origin).await;
+    reader.delete_group(&tenant, origin, "ns", "g", &Policy::unrestricted()).await.unwrap();
+}
+
 fn group(name: &str) -> String {
     format!("{{name: {name}, rules: [{{record: r, expr: '1'}}]}}")
 }

@@ -49,6 +49,7 @@ pub async fn all(
     let groups = match store(&context, "ListRules") {
         Ok(store) => {
             let tenant = tenants.single()?;
+            catch_up(&context, store, tenant, origin).await;
             with_files(store.groups(tenant, origin, None)?, scope.file_groups(&context, tenant, None)).await?
         }
         Err(_) => Vec::new(),
@@ -172,6 +173,7 @@ pub async fn groups(
 ) -> HttpResult {
     let store = store(&context, "ListRules").map_err(|_| no_groups())?;
     let tenant = tenants.single()?;
+    catch_up(&context, store, tenant, origin).await;
     let files = scope.file_groups(&context, tenant, Some(&namespace));
     let groups = with_files(store.groups(tenant, origin, Some(&namespace))?, files).await?;
     list(&context, &tenants, origin, groups).await
@@ -186,6 +188,7 @@ pub async fn group(
     Path((namespace, name)): Path<(String, String)>,
 ) -> HttpResult {
     let (store, tenant) = (store(&context, "GetRuleGroup")?, tenants.single()?);
+    catch_up(&context, store, tenant, origin).await;
     let mut files = scope.file_groups(&context, tenant, Some(&namespace));
     files.retain(|group| group.key.name == name);
     let found = with_files(Vec::from_iter(store.group(tenant, origin, &namespace, &name)?), files).await?;
@@ -261,6 +264,7 @@ pub async fn delete_group(
 ) -> HttpResult {
     let store = store(&context, "DeleteRuleGroup")?;
     let (tenant, policy) = writer(&context, &tenants, &namespace, &headers)?;
+    catch_up(&context, store, tenant, origin).await;
     let is_stored = || Ok(store.group(tenant, origin, &namespace, &name)?.is_some());
     scope.check_changeable(&context, tenant, &namespace, is_stored)?;
     store.delete_group(tenant, origin, &namespace, &name, &policy).await?;
@@ -278,10 +282,18 @@ pub async fn delete_namespace(
 ) -> HttpResult {
     let store = store(&context, "DeleteNamespace")?;
     let (tenant, policy) = writer(&context, &tenants, &namespace, &headers)?;
+    catch_up(&context, store, tenant, origin).await;
     let is_stored = || Ok(!store.groups(tenant, origin, Some(&namespace))?.is_empty());
     scope.check_changeable(&context, tenant, &namespace, is_stored)?;
     store.delete_namespace(tenant, origin, &namespace, &policy).await?;
     Ok(accepted())
+}
+
+/// Reads the newest groups in a cluster, where a load balancer may have sent the client's previous request to another node.
+async fn catch_up(context: &Context, store: &RuleStore, tenant: &Tenant, origin: Origin) {
+    if !context.cluster().is_alone() {
+        store.catch_up(tenant, origin).await;
+    }
 }
 
 /// The store of rules.
