@@ -27,11 +27,12 @@ impl AlertmanagerOwners {
 async fn follow(members: Members, service: Arc<AlertmanagerService>, known: KnownTenants) {
     let (mut views, mut rulers, mut owned) = (members.watch(), BTreeSet::new(), BTreeSet::new());
     loop {
-        let current: BTreeSet<_> =
-            members.with_role(Role::Ruler).iter().map(|ruler| ruler.name.clone()).collect();
+        // A node that wakes from a pause has dropped its alerts, and takes over all its tenants again.
+        let active = if members.is_waking() { Vec::new() } else { members.with_role(Role::Ruler) };
+        let current: BTreeSet<_> = active.iter().map(|ruler| ruler.name.clone()).collect();
         if current != rulers {
             let mut tenants = known();
-            tenants.retain(|tenant| members.owns(Role::Ruler, &work_name(tenant)));
+            tenants.retain(|tenant| !current.is_empty() && members.owns(Role::Ruler, &work_name(tenant)));
             service.take_over(tenants.difference(&owned).cloned());
             (rulers, owned) = (current, tenants);
         }
