@@ -52,8 +52,7 @@ async fn a_store_catches_up_with_the_group_of_another_process() {
     reader.refresh().await.unwrap();
     reader.catch_up(&tenant, origin).await;
     assert!(reader.tenants.lock().is_empty(), "a tenant without groups takes no memory");
-    let caller = Caller { name: "", policy: Policy::unrestricted(), may_federate: &|_| true };
-    writer.set_group(&tenant, origin, "ns", group("g"), &caller).await.unwrap();
+    writer.set_group(&tenant, origin, "ns", group("g"), &Caller::unrestricted()).await.unwrap();
     reader.catch_up(&tenant, origin).await;
     reader.delete_group(&tenant, origin, "ns", "g", &Policy::unrestricted()).await.unwrap();
 }
