@@ -280,6 +280,39 @@ async fn a_proposed_retention_is_shorter_and_spares_exceptions() {
 }
 
 #[tokio::test]
+async fn a_proposed_rule_spares_server_errors_in_common_formats() {
+    use logql::run::pipeline::{Pipeline, PipelineOutput, Scratch};
+    let fixture = Fixture::new();
+    fixture.push(&[("app", "web")], &[(MARCH_NS, "a".into())]).await;
+    let rule = fixture.report(Dimension::Service).await.rows.remove(0).proposals.ingest_rules.remove(0);
+    let logql::parse::ast::Expr::Log(log) = logql::parse(rule["selector"].as_str().unwrap()).unwrap() else {
+        panic!("{rule}");
+    };
+    let pipeline =
+        Pipeline::compile(&log.stages, PipelineOutput::Lines).unwrap().for_stream(&Labels::default());
+    let lines = [
+        r#"10.0.0.1 "GET /x HTTP/1.1" STATUS 12"#,
+        "[10:00:00.512 INF] HTTP GET /x responded STATUS in 1512 ms",
+        "10:00:00,512 {'status': STATUS}",
+        r#"{"log":"{\"response\":\"STATUS\"}"}"#,
+        r#"{"log":"GET\tSTATUS"}"#,
+        "10.0.0.1:80 0.000 0.501 STATUS - 34",
+        "GET,10.0.0.1,STATUS,12",
+        "STATUS",
+    ];
+    let fields = ["status", "status_code", "http_status_code", "http_response_status_code"];
+    for (line, field) in lines.map(|line| (line, "a")).into_iter().chain(fields.map(|field| ("done", field)))
+    {
+        for status in ["200", "503"] {
+            let (body, metadata) = (line.replace("STATUS", status), Labels::from_pairs([(field, status)]));
+            let row = RowRef { ts_ns: 0, body: body.as_bytes(), metadata: metadata.as_ref() };
+            let is_selected = pipeline.line(&mut Scratch::default(), row).is_some();
+            assert_eq!(is_selected, status == "200", "{body} {field}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn nothing_is_proposed_for_the_service_of_the_audit_log() {
     let fixture = Fixture::new();
     fixture.push(&[("service_name", "trefoil"), ("job", "trefoil/alerts")], &[(MARCH_NS, "a".into())]).await;

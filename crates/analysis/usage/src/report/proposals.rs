@@ -23,11 +23,22 @@ const SAMPLE_RATE: f64 = 0.1;
 /// A row that needs more selectors gets no proposals.
 const SELECTORS_MAX: usize = 16;
 
-/// A status from 500 to 599: after a request or the name of a field, and where HAProxy, Gin and Rails write it.
-const SERVER_ERROR: &str = concat!(
-    r#"(HTTP/[\d.]+"? |(?i:status|code)"?[=:] ?"?|(GET|POST|PUT|PATCH|DELETE) \S+ "#,
-    r"|\d/\+?\d+ |\|\S* +|Completed )5\d\d\b"
-);
+/// A number from 500 to 599 that stands alone. Formats of logs differ too much to tell a status from other numbers, so only the
+/// fractions of times are left out: the digits after a point, or after a comma that does not separate columns.
+const SERVER_ERROR: &str = r"(^|[^\w.,]|\D,|\\t|\\u0022)5\d\d\b|,5\d\d,";
+
+/// Common names of the status in labels and structured metadata.
+const STATUS_LABELS: [&str; 9] = [
+    "status",
+    "status_code",
+    "statusCode",
+    "code",
+    "http_status",
+    "http_status_code",
+    "http_response_status_code",
+    "response_code",
+    "response_status",
+];
 
 const SERVER_LOG_LABEL: &str = "service_name";
 
@@ -132,14 +143,16 @@ fn line_filter(pattern: &str) -> String {
 fn without_failures(signal: Signal, selector: &str) -> String {
     match (signal, selector.strip_suffix(" }")) {
         (Signal::Line, _) => {
-            format!(r#"{selector} !~ `{SERVER_ERROR}` | detected_level!~"error|critical|fatal""#)
+            let statuses = STATUS_LABELS.map(|label| format!(r#" | {label}!~"5..""#)).concat();
+            format!(r#"{selector} !~ `{SERVER_ERROR}`{statuses} | detected_level!~"error|critical|fatal""#)
         }
         (Signal::Span, Some(conditions)) => format!("{conditions} && status != error }}"),
         _ => selector.to_owned(),
     }
 }
 
-/// Metrics and patterns are dropped. The lines and spans of a whole service or team are sampled. Failures always stay.
+/// Metrics and patterns are dropped. The lines and spans of a whole service or team are sampled. Lines and spans that
+/// report a failure stay.
 fn ingest_rule(signal: Signal, row: &Row, selector: &str) -> Value {
     let drops = signal == Signal::Sample || row.service.is_some();
     let (action, subject) =
