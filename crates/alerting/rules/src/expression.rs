@@ -5,6 +5,7 @@ use model::Matcher;
 use query::join::Language;
 use query::logql::parse::ast::Expr as LogExpr;
 use query::promql::parse::ast::{Expr as PromExpr, METRIC_NAME, Modifiers, Selector, ValueType};
+use query::promql::parse::functions::Function;
 use query::traceql::parse::ast::{Expr as TraceExpr, MetricsExpr};
 use query::{logql, promql, traceql};
 use std::fmt;
@@ -172,13 +173,17 @@ fn has_metric_name(selector: &Selector) -> bool {
     selector.matchers.iter().any(|matcher| matcher.name == METRIC_NAME)
 }
 
-/// Whether `condition` holds for every selector in `expr`.
+/// Whether `condition` holds for every selector that `expr` reads, including the one that `info` implies.
 pub fn all_selectors(expr: &PromExpr, condition: &mut impl FnMut(&Selector) -> bool) -> bool {
     match expr {
         PromExpr::Number(_) | PromExpr::String(_) => true,
         PromExpr::Selector(selector) => condition(selector),
         PromExpr::Range(range) => condition(&range.selector),
         PromExpr::Subquery(subquery) => all_selectors(&subquery.expr, condition),
+        PromExpr::Call(call) if call.function == Function::Info => {
+            call.args.first().is_none_or(|series| all_selectors(series, condition))
+                && promql::plan::info_selection(call).ok().is_none_or(|info| condition(&info.selector))
+        }
         PromExpr::Call(call) => call.args.iter().all(|arg| all_selectors(arg, condition)),
         PromExpr::Aggregation(aggregation) => {
             aggregation.parameter.iter().all(|parameter| all_selectors(parameter, condition))

@@ -3,6 +3,7 @@
 use crate::pin::Pin;
 use base::unit::{MINUTE_NS, MS_NS};
 use base::{Error, Result};
+use model::span::TraceId;
 use model::{
     LineFilter, MatchOp, Matcher, Needle, PerSignal, PinnedRows, PinnedSelection, Predicate, Signal,
     TimeRange,
@@ -12,6 +13,7 @@ use query::shared::join::trace_id;
 use query::traceql::SpanFilter;
 use query::traceql::parse::ast::{Expr, FieldExpr, FieldOp, Pipeline, SpansetExpr, Stage};
 use query::{logql, promql, traceql};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Time before a pin whose samples are kept too, because the first points of a graph are computed from them.
@@ -22,8 +24,18 @@ const SELECTIONS_MAX: usize = 2000;
 
 type Selector = (Signal, Vec<Matcher>);
 
-/// Returns the rows of `pin`. This compiles regular expressions, so it belongs on a blocking thread.
+/// Returns the rows of a new pin. This compiles regular expressions, so it belongs on a blocking thread.
 pub fn compile(pin: &Pin) -> Result<PerSignal<PinnedRows>> {
+    compile_up_to(pin, SELECTIONS_MAX)
+}
+
+/// Returns the rows of a stored pin. It may need more selections than the release that accepted it has counted, and an error
+/// would suspend the retention of the tenant.
+pub fn compile_stored(pin: &Pin) -> Result<PerSignal<PinnedRows>> {
+    compile_up_to(pin, usize::MAX)
+}
+
+fn compile_up_to(pin: &Pin, selections_max: usize) -> Result<PerSignal<PinnedRows>> {
     let mut selectors = Vec::new();
     for (signal, query) in pin.subjects.queries() {
         add_query(signal, query, &mut selectors).map_err(|error| {
@@ -36,8 +48,9 @@ pub fn compile(pin: &Pin) -> Result<PerSignal<PinnedRows>> {
         selectors.iter_mut().for_each(|(_, matchers)| matchers.retain(is_safe));
     }
     add_services(pin, &mut selectors)?;
+    let predicates = add_traces(pin, &mut selectors)?;
     let streams = selectors.into_iter().map(|(signal, matchers)| (signal, matchers, None));
-    let traces = trace_predicates(pin)?.into_iter().map(|(signal, one)| (signal, Vec::new(), Some(one)));
+    let traces = predicates.into_iter().map(|(signal, one)| (signal, Vec::new(), Some(one)));
     let (mut rows, mut count, hash) = (PerSignal::<PinnedRows>::default(), 0, pin.fingerprint());
     for (signal, matchers, predicate) in streams.chain(traces) {
         let lead_ns = if signal == Signal::Sample { SAMPLES_LEAD_NS } else { 0 };
@@ -55,9 +68,9 @@ pub fn compile(pin: &Pin) -> Result<PerSignal<PinnedRows>> {
                 count += 1;
             }
         }
-        if count > SELECTIONS_MAX {
+        if count > selections_max {
             return Err(Error::limit(format!(
-                "the pin needs {count} selectors or more, but the limit is {SELECTIONS_MAX}; divide it into several pins"
+                "the pin needs {count} selectors or more, but the limit is {selections_max}; divide it into several pins"
             )));
         }
     }
@@ -101,20 +114,37 @@ fn add_services(pin: &Pin, selectors: &mut Vec<Selector>) -> Result<()> {
 
 /// A matcher for one of `values` after the regular expression `prefix`; `None` without values.
 fn any_of(label: &str, prefix: &str, values: &[&str]) -> Result<Option<Matcher>> {
-    let escape = |c: char| r"\.+*?()|[]{}^$".contains(c).then_some('\\').into_iter().chain([c]);
     match values {
         [] => Ok(None),
         [value] if prefix.is_empty() => Matcher::new(label, MatchOp::Equal, value).map(Some),
         _ => {
-            let values: Vec<String> =
-                values.iter().map(|value| value.chars().flat_map(escape).collect()).collect();
+            let values = Vec::from_iter(values.iter().map(|value| escaped(value)));
             Matcher::new(label, MatchOp::Regex, &format!("{prefix}(?:{})", values.join("|"))).map(Some)
         }
     }
 }
 
-/// Conditions of which one holds for each span and log line of the pinned traces.
-fn trace_predicates(pin: &Pin) -> Result<Vec<(Signal, Predicate)>> {
+/// Returns the regular expression that matches only `text`.
+fn escaped(text: &str) -> String {
+    let escape = |c: char| r"\.+*?()|[]{}^$".contains(c).then_some('\\').into_iter().chain([c]);
+    text.chars().flat_map(escape).collect()
+}
+
+/// Returns the forms in which programs write the trace id that a pin spells as `given`. Clients with ids of 64 bits write only 16
+/// digits, and some leave out all zeros at the front.
+fn spellings(id: &TraceId, given: &str) -> BTreeSet<String> {
+    let whole = base::hex::encode(id);
+    let forms = [
+        whole.as_str(),
+        whole.strip_prefix("0000000000000000").unwrap_or(&whole),
+        whole.trim_start_matches('0'),
+    ];
+    let cased = forms.into_iter().flat_map(|form| [form.to_owned(), form.to_uppercase()]);
+    cased.chain([given.to_owned()]).filter(|text| trace_id::is_id(text)).collect()
+}
+
+/// Adds the log streams whose labels name a pinned trace. Returns conditions of which one holds for each other row of these traces.
+fn add_traces(pin: &Pin, selectors: &mut Vec<Selector>) -> Result<Vec<(Signal, Predicate)>> {
     let parse = |text: &String| {
         trace_id::parse(text.as_bytes()).ok_or_else(|| {
             Error::invalid(format!("the trace id is {text:?}; it must have 1 to 32 hexadecimal digits"))
@@ -125,17 +155,25 @@ fn trace_predicates(pin: &Pin) -> Result<Vec<(Signal, Predicate)>> {
         return Ok(Vec::new());
     }
     let mut predicates = vec![(Signal::Span, Predicate::Keys(ids.iter().copied().collect()))];
-    let texts: Vec<String> = ids.iter().map(|id| base::hex::encode(id)).collect();
-    // Clients with ids of 64 bits write only 16 digits.
-    let short = texts.iter().filter_map(|text| text.strip_prefix("0000000000000000"));
-    let texts: Vec<&str> = texts.iter().map(String::as_str).chain(short).collect();
+    let of_ids =
+        Vec::from_iter(ids.iter().zip(&pin.subjects.trace_ids).map(|(id, given)| spellings(id, given)));
     for label in trace_id::LABELS {
-        let visible: Vec<&str> = texts.iter().copied().filter(|text| is_visible(pin, label, text)).collect();
-        predicates.extend(any_of(label, "", &visible)?.map(|one| (Signal::Line, Predicate::Metadata(one))));
+        let texts = of_ids.iter().flatten().map(String::as_str);
+        let visible: Vec<&str> = texts.filter(|text| is_visible(pin, label, text)).collect();
+        if let Some(matcher) = any_of(label, "", &visible)? {
+            selectors.push((Signal::Line, vec![matcher.clone()]));
+            predicates.push((Signal::Line, Predicate::Metadata(matcher)));
+        }
     }
     // A hidden value in a line, such as a card number, can look like an id.
     if pin.policy.hidden().is_empty() {
-        let any = texts.iter().map(|text| Needle::text(text.as_bytes())).collect();
+        // A search for a short form also finds the longer ones.
+        let shortest = of_ids.iter().flat_map(|texts| {
+            texts.iter().filter(move |text| {
+                !texts.iter().any(|other| other != *text && text.contains(other.as_str()))
+            })
+        });
+        let any = shortest.map(|text| Needle::text(text.as_bytes())).collect();
         predicates.push((Signal::Line, Predicate::Line(LineFilter { negated: false, any })));
     }
     Ok(predicates)
@@ -201,9 +239,38 @@ fn resource_matchers(filter: &FieldExpr) -> Vec<Matcher> {
         FieldExpr::Binary(both) if both.op == FieldOp::And => {
             [resource_matchers(&both.left), resource_matchers(&both.right)].concat()
         }
+        FieldExpr::Binary(either) if either.op == FieldOp::Or => common_matchers(filter),
         _ => {
             let filter = SpanFilter::parse(&format!("{{ {filter} }}")).ok();
             filter.as_ref().and_then(SpanFilter::whole_streams).unwrap_or_default().to_vec()
         }
     }
+}
+
+/// Returns a matcher for each attribute that all alternatives of `filter` restrict. It accepts the values of any of them.
+fn common_matchers(filter: &FieldExpr) -> Vec<Matcher> {
+    let (mut waiting, mut alternatives) = (vec![filter], Vec::new());
+    while let Some(expr) = waiting.pop() {
+        match expr {
+            FieldExpr::Binary(either) if either.op == FieldOp::Or => {
+                waiting.extend([&either.right, &either.left])
+            }
+            _ => alternatives.push(resource_matchers(expr)),
+        }
+    }
+    let union = |name: &str| {
+        let expression = |matchers: &Vec<Matcher>| {
+            let matcher = matchers.iter().find(|matcher| matcher.name == name)?;
+            match matcher.op {
+                MatchOp::Equal => Some(escaped(&matcher.value)),
+                MatchOp::Regex => Some(format!("(?:{})", matcher.value)),
+                MatchOp::NotEqual | MatchOp::NotRegex => None,
+            }
+        };
+        let expressions: Option<Vec<String>> = alternatives.iter().map(expression).collect();
+        // Without a matcher that is too large, the pin keeps more.
+        Matcher::new(name, MatchOp::Regex, &expressions?.join("|")).ok()
+    };
+    let names = BTreeSet::from_iter(alternatives.iter().flatten().map(|matcher| matcher.name.as_str()));
+    names.into_iter().filter_map(union).collect()
 }

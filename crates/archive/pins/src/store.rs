@@ -1,7 +1,7 @@
 //! The pins of each tenant, in a collection that has its name. They stay parsed in memory, so a change costs as much as one pin.
 
 use crate::pin::Pin;
-use crate::selections::compile;
+use crate::selections::compile_stored;
 use base::unit::MS_NS;
 use base::{Error, Result};
 use model::{BoxFuture, PerSignal, PinnedRows, ReadPins, Signal, Tenant};
@@ -254,7 +254,8 @@ impl PinStore {
         if read_version < version {
             return Err(Error::unavailable(format!("version {version} of pins/{tenant} cannot be read yet")));
         }
-        let of_pin = move |pin: &Arc<Pin>| Ok((pin.expires_ms, std::mem::take(&mut compile(pin)?[signal])));
+        let of_pin =
+            move |pin: &Arc<Pin>| Ok((pin.expires_ms, std::mem::take(&mut compile_stored(pin)?[signal])));
         let rows = task::run_blocking(move || pins.iter().map(of_pin).collect::<Result<_>>()).await?;
         let compiled = Arc::new(CompiledPins { tenant: tenant.clone(), version: read_version, rows });
         self.compiled.lock()[signal] = Some(compiled.clone());

@@ -134,6 +134,53 @@ fn a_pin_keeps_the_streams_that_its_subjects_read() {
     assert_eq!([TRACE, "other"].map(|line| keeps(&trace, Signal::Line, &[], line)), [true, false]);
 }
 
+#[test]
+fn a_pin_keeps_the_series_from_which_info_takes_labels() {
+    for (query, name) in [("info(a)", "target_info"), (r#"info(a, {__name__="build_info"})"#, "build_info")] {
+        let pin = pin(json!({"metrics": [query]}));
+        let kept = ["a", name, "b"].map(|name| keeps(&pin, Signal::Sample, &[("__name__", name)], ""));
+        assert_eq!(kept, [true, true, false], "{query}");
+    }
+    let pin = pin(json!({"metrics": [r#"info(a, {version="1"})"#]}));
+    assert!(!keeps(&pin, Signal::Sample, &[("__name__", "b"), ("version", "1")], ""));
+}
+
+#[test]
+fn alternative_services_narrow_a_pin_of_spans() {
+    for (filter, expected) in [
+        (r#"NAME = "a.b" || NAME = "c""#, [true, true, false]),
+        (
+            r#"status = error && (NAME = "x" || NAME =~ "c|d" || (NAME = "a.b" && kind = server))"#,
+            [true, true, false],
+        ),
+        (r#"NAME = "c" || status = error"#, [true; 3]),
+        (r#"NAME = "c" || resource.team = "pay""#, [true; 3]),
+    ] {
+        let name = "resource.service.name";
+        let pin = pin(json!({"traces": [format!("{{ {} }}", filter.replace("NAME", name))]}));
+        let kept = ["a.b", "c", "axb"].map(|value| keeps(&pin, Signal::Span, &[(name, value)], ""));
+        assert_eq!(kept, expected, "{filter}");
+    }
+}
+
+#[test]
+fn a_pinned_trace_keeps_its_lines_in_each_spelling_of_the_id() {
+    let (upper, short) = (TRACE.to_uppercase(), "af7651916cd43dd");
+    let others = (1..99).map(|number| format!("0aB{number:012x}"));
+    let pin = pin(json!({"traceIds": Vec::from_iter(others.chain([TRACE, short].map(str::to_owned)))}));
+    let pinned = compile(&pin).unwrap();
+    for id in [TRACE, &upper, short, &format!("0{short}"), "0aB000000000001", "4bf92f3577b34da6"] {
+        let (named, none) = (Labels::from_pairs([("trace_id", id)]), LabelsRef::EMPTY);
+        for (labels, metadata, body) in
+            [(none, none, id), (none, named.as_ref(), ""), (named.as_ref(), none, "")]
+        {
+            let row = RowRef { ts_ns: pin.end_ms * MS_NS, body: body.as_bytes(), metadata };
+            let is_kept = pinned.logs.0.iter().any(|one| one.matches_stream(labels) && one.matches_row(&row));
+            assert_eq!(is_kept, id != "4bf92f3577b34da6", "{id} in {labels:?} {metadata:?} {body}");
+        }
+    }
+}
+
 #[tokio::test]
 async fn the_size_does_not_confirm_a_guess_of_a_hidden_value() {
     let setup = Setup::new(1000);
