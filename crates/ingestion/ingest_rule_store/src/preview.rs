@@ -52,6 +52,8 @@ const PREVIEW_KEY: &str = "the key of previews is no secret";
 pub struct Preview {
     /// Rules of one signal. Disabled ones count as enabled.
     pub rules: Vec<IngestRule>,
+    /// Rules that are in force, of any signal. One with the name of a previewed rule counts as replaced.
+    pub active_rules: Vec<IngestRule>,
     /// The server's key. It only decides whether rules that hash are valid.
     pub hash_key: HashKey,
     /// Owner of the data.
@@ -209,11 +211,13 @@ impl Preview {
     }
 
     /// Tells pushed streams from those that the server writes itself, to which no ingest rule applies.
-    fn pushed_filter(&self) -> impl Fn(&Labels) -> bool {
+    fn pushed_filter(&self) -> impl Fn(&Labels) -> bool + use<> {
         let recorded =
             self.groups.iter().flat_map(|group| &group.rules).map(|rule| rule.definition.record.as_str());
-        let own: HashSet<&str> = recorded.chain(["ALERTS", "ALERTS_FOR_STATE"]).collect();
-        move |labels| match self.signal {
+        let own: HashSet<String> =
+            recorded.chain(["ALERTS", "ALERTS_FOR_STATE"]).map(str::to_owned).collect();
+        let signal = self.signal;
+        move |labels| match signal {
             Signal::Line => model::OwnStream::of(Signal::Line, labels.as_ref()).is_none(),
             Signal::Sample => !labels.get(METRIC_NAME).is_some_and(|name| own.contains(name)),
             Signal::Span => true,
@@ -320,6 +324,14 @@ impl Preview {
             warnings.push(format!(
                 "Some data counts as saved because it would be rejected after the rule: {reason}"
             ));
+        }
+        if self.signal == Signal::Span && self.rules.iter().any(|rule| rule.action == "sample") {
+            warnings.push(
+                "Span metrics, the SLOs that use them and TraceQL metrics would estimate their counts from the \
+                 kept spans. The counts of rare failures or slow requests can be far off, so alerts may fire wrongly \
+                 or not at all. Exclude such spans in the selector."
+                    .to_owned(),
+            );
         }
         if self.rules.iter().any(|rule| rule.action == "hash") {
             warnings.push(

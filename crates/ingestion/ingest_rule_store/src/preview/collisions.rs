@@ -1,14 +1,16 @@
 //! Series that get equal labels while both have samples. Queries would show a mixture of their values, not the sum.
 
-use super::Preview;
 use super::example::{LabelMap, label_map};
-use super::trial::{Trial, times_of};
-use base::Result;
+use super::trial::{STREAM_BYTES, Trial, times_of};
+use super::{PREVIEW_KEY, Preview};
+use base::{Error, Result};
+use ingest_rules::{HashKey, IngestRule, RuleSet};
 use model::{Labels, MatchOp, Matcher, Signal, StreamStats};
 use query::promql::parse::ast::METRIC_NAME;
 use serde::Serialize;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
+use tokio::time::timeout_at;
 
 const EXAMPLES_MAX: usize = 10;
 const SOURCES_MAX: usize = 3;
@@ -52,8 +54,59 @@ pub async fn find(
         warnings
             .push(format!("Collisions with series that the rule does not select were not checked: {error}"));
     }
-    let ((others, _lease), trial) = (listed.ok().flatten().unzip(), trial.clone());
-    preview.pool.run(move || compare(&trial, &others.unwrap_or_default())).await
+    let (others, _lease) = listed.ok().flatten().unzip();
+    let others = Arc::<[StreamStats]>::from(others.unwrap_or_default());
+    let (shared, listed) = (trial.clone(), others.clone());
+    let (count, mut collisions) = preview.pool.run(move || compare(&shared, &listed)).await?;
+    match find_after_active_rules(preview, trial.clone(), others).await {
+        Ok(more) if more.series > collisions.series => collisions = more,
+        Ok(_) => {}
+        Err(error) => warnings
+            .push(format!("Collisions that arise together with the active rules were not checked: {error}")),
+    }
+    Ok((count, collisions))
+}
+
+/// Series that were stored before an active rule still have the labels that it removes, and these can hide a collision.
+async fn find_after_active_rules(
+    preview: &Preview,
+    trial: Arc<Trial>,
+    others: Arc<[StreamStats]>,
+) -> Result<Collisions> {
+    let stays = |rule: &&IngestRule| {
+        rule.signal == Signal::Sample.name() && preview.rules.iter().all(|new| new.name != rule.name)
+    };
+    let active = Vec::from_iter(preview.active_rules.iter().filter(stays).cloned());
+    if active.is_empty() || trial.changed_streams().all(|(_, fate)| fate.outputs.is_empty()) {
+        return Ok(Collisions::default());
+    }
+    let mut lease = preview.memory.lease(0)?;
+    let job = move || -> Result<Collisions> {
+        let active = RuleSet::compile(&active, &HashKey::new(PREVIEW_KEY))?;
+        let changed = trial.changed_streams().map(|(labels, fate)| (labels, fate.times_ns));
+        let mut arriving = HashMap::<Labels, (i64, i64)>::new();
+        for (labels, times_ns) in
+            changed.chain(others.iter().map(|stats| (&stats.stream.labels, times_of(stats))))
+        {
+            base::pool::check_cancelled()?;
+            // The labels are held as they are after the active rules, and after all rules.
+            lease.grow(2 * (STREAM_BYTES + labels.bytes().len() as u64))?;
+            for output in trial.try_stream(&active, labels)?.0 {
+                let known = arriving.entry(output).or_insert(times_ns);
+                *known = (known.0.min(times_ns.0), known.1.max(times_ns.1));
+            }
+        }
+        let mut sources = HashMap::<Labels, Vec<Source<'_>>>::new();
+        for (labels, times_ns) in &arriving {
+            base::pool::check_cancelled()?;
+            for output in trial.try_stream(&trial.rules, labels)?.0 {
+                sources.entry(output).or_default().push((*times_ns, labels));
+            }
+        }
+        Ok(among(sources.iter_mut().map(|(into, from)| (into, std::mem::take(from)))))
+    };
+    let too_slow = |_| Error::unavailable("the time of the preview has run out");
+    timeout_at(preview.step_deadline(), preview.pool.run(job)).await.map_err(too_slow)??
 }
 
 /// Matches the names that relabelled series have afterwards.
@@ -78,7 +131,12 @@ fn compare(trial: &Trial, others: &[StreamStats]) -> (usize, Collisions) {
             count = count.saturating_sub(1);
         }
     }
-    let groups = sources.into_iter().map(|(into, sources)| (into, simultaneous(sources)));
+    (count, among(sources.into_iter()))
+}
+
+/// Returns the collisions among the sources of each resulting series.
+fn among<'a>(sources: impl Iterator<Item = (&'a Labels, Vec<Source<'a>>)>) -> Collisions {
+    let groups = sources.map(|(into, sources)| (into, simultaneous(sources)));
     let mut groups: Vec<_> = groups.filter(|(_, from)| !from.is_empty()).collect();
     groups.sort_by_key(|&(into, ref from)| (std::cmp::Reverse(from.len()), into.bytes()));
     let examples = groups.iter().take(EXAMPLES_MAX).map(|(into, from)| Collision {
@@ -86,10 +144,7 @@ fn compare(trial: &Trial, others: &[StreamStats]) -> (usize, Collisions) {
         count: from.len(),
         from: from.iter().take(SOURCES_MAX).map(|labels| label_map(Labels::as_ref(labels))).collect(),
     });
-    (
-        count,
-        Collisions { series: groups.iter().map(|(_, from)| from.len()).sum(), examples: examples.collect() },
-    )
+    Collisions { series: groups.iter().map(|(_, from)| from.len()).sum(), examples: examples.collect() }
 }
 
 /// The sources whose times overlap those of another one. Series that follow each other, as after a restart, do not collide.

@@ -1,9 +1,12 @@
 //! Finds the dashboards, rules and SLOs whose queries would get other data after the rules of a preview.
 
+mod awaited;
 mod dashboard;
 mod effect;
+mod needs;
 mod selectors;
 mod spans;
+mod templates;
 mod variables;
 
 pub use spans::{is_span_metric, resource_matchers};
@@ -16,6 +19,7 @@ use dashboards::{Entry, TenantDashboards};
 use effect::{Effect, Finding};
 use futures_util::stream::{self, StreamExt as _};
 use model::{BoxFuture, Signal};
+use needs::Needs;
 use query::join::Language;
 use rules::group::Group;
 use serde::Serialize;
@@ -80,6 +84,8 @@ struct Query {
     language: Option<Language>,
     /// Current values of the dashboard's variables; `None` in a rule, where `$` has no meaning.
     variables: Option<Arc<BTreeMap<String, String>>>,
+    /// Labels of the result that are used: all in a rule, and those of the legend in a panel.
+    result: Needs,
 }
 
 struct Finder<'a> {
@@ -116,27 +122,46 @@ pub async fn find(preview: &Preview, trial: &Arc<Trial>, warnings: &mut Vec<Stri
 fn queries_of(group: &Group) -> Vec<Query> {
     let targets = group.rules.iter().filter(|rule| rule.definition.record == SLO_TARGET);
     let slos: HashSet<_> = targets.filter_map(|rule| rule.definition.labels.get("slo")).collect();
-    let queries = group.rules.iter().map(|rule| {
+    let queries = group.rules.iter().flat_map(|rule| {
         let (kind, name) = match rule.definition.labels.get("slo").filter(|name| slos.contains(name)) {
             Some(name) => (Kind::Slo, name.clone()),
             None if rule.definition.is_alert() => (Kind::AlertingRule, rule.definition.alert.clone()),
             None => (Kind::RecordingRule, rule.definition.record.clone()),
         };
-        Query {
-            place: Place { kind, name, location: group.key.namespace.clone(), part: group.key.name.clone() },
+        let place = Place { kind, name, location: group.key.namespace.clone(), part: group.key.name.clone() };
+        let expression = Query {
+            place: place.clone(),
             text: rule.expression.text.clone(),
             language: Some(rule.expression.language()),
             variables: None,
-        }
+            result: Needs::all(),
+        };
+        let texts = rule.definition.labels.values().chain(rule.definition.annotations.values());
+        let in_templates =
+            texts.filter(move |_| rule.definition.is_alert()).flat_map(|text| templates::queries(text));
+        std::iter::once(expression).chain(in_templates.map(move |text| Query {
+            place: place.clone(),
+            text,
+            language: None,
+            variables: Some(Arc::default()),
+            result: Needs::all(),
+        }))
     });
     queries.collect()
 }
 
-/// Parses `text` as a query of a dashboard with variables. For fuzzing.
+/// Parses `text` as a query of a dashboard with variables, and as the template of an alert. For fuzzing.
 pub fn parse_untrusted_query(text: &str) {
     let (name, location, part) = Default::default();
     let place = Place { kind: Kind::Dashboard, name, location, part };
-    let query = Query { place, text: text.to_owned(), language: None, variables: Some(Arc::default()) };
+    let query = Query {
+        place,
+        text: text.to_owned(),
+        language: None,
+        variables: Some(Arc::default()),
+        result: Needs::all(),
+    };
+    templates::queries(text);
     for selector in variables::selectors(&query, Signal::Sample).unwrap_or_default() {
         let _ = spans::behind_span_metric(&selector);
     }
@@ -193,16 +218,25 @@ impl Finder<'_> {
         // Span metrics weigh the spans that sampling keeps.
         let follows_span_metrics = self.preview.rules.iter().any(|rule| rule.action != "sample");
         let compare = move || -> Result<Vec<_>> {
-            let mut findings = Vec::new();
+            let (mut findings, mut lacks_rows) = (Vec::new(), false);
+            let is_rule = matches!(query.place.kind, Kind::AlertingRule | Kind::RecordingRule);
             for mut selector in variables::selectors(&query, trial.signal)? {
                 if trial.signal == Signal::Span && follows_span_metrics {
                     selector = spans::behind_span_metric(&selector)?.unwrap_or(selector);
                 }
                 if selector.signal == trial.signal {
-                    findings.extend(
-                        effect::compare(&selector, &trial)?.map(|finding| (finding, selector.matchers)),
-                    );
+                    match effect::compare(&selector, &trial)? {
+                        Some(finding) => findings.push((finding, selector.matchers)),
+                        None => {
+                            lacks_rows = lacks_rows || (is_rule && effect::lacks_rows(&selector, &trial)?)
+                        }
+                    }
                 }
+            }
+            if findings.is_empty() && lacks_rows {
+                return Err(Error::invalid(
+                    "the preview has seen no line or span that it matches, and cannot tell what the rule would do to one",
+                ));
             }
             Ok(findings)
         };

@@ -41,6 +41,7 @@ pub fn preview(store: &Arc<MemoryStore>, keys: &str) -> Preview {
     Preview {
         signal: rule.parse_signal().unwrap(),
         rules: vec![rule],
+        active_rules: Vec::new(),
         hash_key: HashKey::new("a key of sixteen bytes"),
         tenant: Tenant::single(),
         range: TimeRange::new(0, 1_000_000),
@@ -80,6 +81,26 @@ async fn collisions_are_those_that_a_comparison_of_all_pairs_finds() {
         assert_eq!(report["sampled"], read_bytes_max == 100);
         assert_eq!(report["collisions"]["series"], expected);
         assert_eq!(report["saved"], json!({"rows": 0, "bytes": 0, "streams": 54}));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_label_that_an_active_rule_removes_does_not_keep_series_apart() {
+    let store = Arc::new(MemoryStore::new());
+    for series in ["__name__=up pod=a instance=a", "__name__=up pod=b instance=b"] {
+        push_series(&store, series, 0..2).await;
+    }
+    let without = |label: &str| {
+        let configs = format!("[{{action: labeldrop, regex: {label}}}]");
+        preview(
+            &store,
+            &format!("signal: metrics, selector: up, action: relabel, relabel_configs: {configs}"),
+        )
+    };
+    for (name, disabled, expected) in [("other", false, 2), ("other", true, 0), ("rule", false, 0)] {
+        let active = IngestRule { name: name.to_owned(), disabled, ..without("pod").rules.remove(0) };
+        let report = report(Preview { active_rules: vec![active], ..without("instance") }).await;
+        assert_eq!(report["collisions"]["series"], expected, "{name} {disabled}");
     }
 }
 
@@ -176,5 +197,15 @@ async fn the_predicted_rows_are_those_that_a_store_keeps_after_the_rule() {
         let runs: Vec<model::Run> = after.select(all).try_collect().await.unwrap();
         assert_eq!(runs.iter().map(|run| run.rows.len()).sum::<usize>(), rows, "{rule}");
         assert_eq!(report(preview).await["after"]["rows"], rows, "{rule}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn sampling_spans_warns_that_slos_become_estimates() {
+    let store = Arc::new(MemoryStore::new());
+    for (action, warns) in [("sample, rate: 0.1", true), ("drop", false)] {
+        let report =
+            report(preview(&store, &format!("signal: traces, selector: '{{}}', action: {action}"))).await;
+        assert_eq!(report["warnings"].to_string().contains("SLOs"), warns, "{action}");
     }
 }

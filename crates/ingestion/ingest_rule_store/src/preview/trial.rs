@@ -5,9 +5,10 @@ use super::example::Example;
 use super::pieces::scatter;
 use base::{Lease, Result};
 use ingest_rules::RuleSet;
+use model::log_fields::LEVEL_LABELS;
 use model::{
-    Batch, BatchBuilder, Labels, LabelsRef, Limits, RowColumns, RowRef, Signal, StreamStats, Tenant,
-    float_body,
+    Batch, BatchBuilder, DETECTED_LEVEL, Labels, LabelsRef, Limits, Matcher, RowColumns, RowRef, Signal,
+    StreamStats, Tenant, float_body,
 };
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
@@ -16,13 +17,16 @@ use tokio::time::Instant;
 /// Rows that go through the rules together.
 const CHUNK_ROWS: usize = 128;
 
+/// Lines of a made-up stream. Several are needed to tell sampling from dropping.
+const MADE_UP_LINES: i64 = 32;
+
 const EXAMPLES_MAX: usize = 5;
 
 /// Memory of each [`Chunks`].
 const CHUNKS_BYTES_MAX: u64 = 8 << 20;
 
 /// Memory for a label set besides its bytes, in the tables here and in those of collisions.
-const STREAM_BYTES: u64 = 160;
+pub const STREAM_BYTES: u64 = 160;
 
 /// Rows and their bytes, multiplied by their weights.
 #[derive(Clone, Copy, Default)]
@@ -82,7 +86,10 @@ impl Chunks {
 
 /// Results of the rules for the rows so far.
 pub struct Trial {
-    rules: Arc<RuleSet>,
+    pub rules: Arc<RuleSet>,
+    /// Conditions on streams in the selectors of the rules.
+    pub rule_matchers: Vec<Matcher>,
+    pub is_pushed: Box<dyn Fn(&Labels) -> bool + Send + Sync>,
     limits: Arc<Limits>,
     tenant: Tenant,
     pub signal: Signal,
@@ -111,6 +118,12 @@ impl Trial {
     pub fn new(preview: &Preview, rules: Arc<RuleSet>) -> Result<Self> {
         Ok(Self {
             rules,
+            rule_matchers: preview
+                .rules
+                .iter()
+                .flat_map(|rule| rule.stream_matchers().unwrap_or_default())
+                .collect(),
+            is_pushed: Box::new(preview.pushed_filter()),
             limits: preview.limits.clone(),
             tenant: preview.tenant.clone(),
             signal: preview.signal,
@@ -187,6 +200,23 @@ impl Trial {
             self.rejection.get_or_insert(applied.rejected.reason);
         }
         Ok(Chunk { before, after: applied.batch })
+    }
+
+    /// Applies `rules` to made-up samples or lines of the stream `labels`. Returns the streams to which they go, and whether any
+    /// row is dropped.
+    pub fn try_stream(&self, rules: &RuleSet, labels: &Labels) -> Result<(HashSet<Labels>, bool)> {
+        let level = LEVEL_LABELS.iter().find_map(|name| labels.get(name));
+        let (metadata, sample) =
+            (Labels::from_pairs(level.map(|level| (DETECTED_LEVEL, level))), float_body(1.0));
+        let rows: Vec<_> = match self.signal {
+            Signal::Sample => vec![RowRef { ts_ns: 0, body: &sample, metadata: LabelsRef::EMPTY }],
+            _ => (0..MADE_UP_LINES)
+                .map(|ts_ns| RowRef { ts_ns, body: b"-", metadata: metadata.as_ref() })
+                .collect(),
+        };
+        let after = rules.apply(&self.batch(labels, &rows), &self.limits)?.batch;
+        let outputs = after.streams().map(|stream| stream.labels.to_owned()).collect();
+        Ok((outputs, after.row_count() < rows.len() as u64))
     }
 
     fn batch(&self, labels: &Labels, rows: &[RowRef<'_>]) -> Batch {

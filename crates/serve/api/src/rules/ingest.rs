@@ -158,8 +158,23 @@ pub async fn preview(State(context): State<Context>, request: Parts, body: Bytes
     groups.retain(|group| is_visible(group, tenants));
     let range = limits::clamp_range(TimeRange::new(start_ns, end_ns), &limits, request.now_ns)?;
     let lookback = limits.max_query_lookback;
+    // A restricted reader may not list the rules, so the preview must not show their effects.
+    let (mut active_rules, mut has_newer_rule) = (Vec::new(), false);
+    if !tenants.is_restricted() {
+        let stored = context
+            .services()
+            .ingest_rule_store
+            .as_ref()
+            .map(|store| store.known(tenant))
+            .unwrap_or_default();
+        active_rules = [&configured_rules(&limits)?[..], &stored.rules[..]].concat();
+        let in_force = stored.rules.iter().filter(|rule| !rule.disabled && rule.signal == signal.name());
+        let mut others = in_force.filter(|rule| rules.iter().all(|new| new.name != rule.name));
+        has_newer_rule = others.any(|rule| stored.saved_ns(&rule.name).iter().any(|ns| *ns > range.start_ns));
+    }
     let preview = Preview {
         rules,
+        active_rules,
         hash_key: hash_key(&context),
         tenant: tenant.clone(),
         signal,
@@ -175,6 +190,10 @@ pub async fn preview(State(context): State<Context>, request: Parts, body: Bytes
     let mut report = preview.run().await?;
     if range.start_ns > start_ns {
         report.warnings.push(format!("Data older than max_query_lookback ({lookback}) was not read."));
+    }
+    if has_newer_rule {
+        let text = "Another rule was saved after the start of the time range. Older data has not passed it, so the numbers and the affected queries may differ for new data.";
+        report.warnings.push(text.to_owned());
     }
     if tenants.is_restricted() || !tenants.permits_all_folders() {
         let text = "The preview covers only the data, dashboards and rules that you may see. The rule would apply to the whole tenant.";

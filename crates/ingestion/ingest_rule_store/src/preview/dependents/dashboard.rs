@@ -1,5 +1,6 @@
 //! The queries of panels, annotations and variables. The whole document is searched, so that all of Grafana's schemas work.
 
+use super::needs::Needs;
 use super::{Kind, Place, Query};
 use base::{Error, Result};
 use dashboards::Entry;
@@ -9,12 +10,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 const QUERIES_MAX: usize = 5000;
+const LEGEND_LABELS_MAX: usize = 50;
 const TITLE_CHARS_MAX: usize = 200;
 
 #[derive(Default)]
 struct Contents<'a> {
-    /// Title of the panel, text and language.
-    queries: Vec<(&'a str, String, Option<Language>)>,
+    /// Title of the panel, text, language and legend.
+    queries: Vec<(&'a str, String, Option<Language>, &'a str)>,
     variables: BTreeMap<String, String>,
 }
 
@@ -29,7 +31,7 @@ pub(super) fn queries(entry: &Entry, content: &[u8]) -> Result<Vec<Query>> {
         return Err(invalid(format!("has more than {QUERIES_MAX} queries")));
     }
     let variables = Some(Arc::new(contents.variables));
-    let queries = contents.queries.into_iter().map(|(title, text, language)| {
+    let queries = contents.queries.into_iter().map(|(title, text, language, legend)| {
         let (name, location) = (entry.summary.title.clone(), entry.name.clone());
         let part = title.chars().take(TITLE_CHARS_MAX).collect();
         Query {
@@ -37,9 +39,16 @@ pub(super) fn queries(entry: &Entry, content: &[u8]) -> Result<Vec<Query>> {
             text,
             language,
             variables: variables.clone(),
+            result: Needs::named(legend_labels(legend)),
         }
     });
     Ok(queries.collect())
+}
+
+/// Returns the labels in a legend such as `{{job}}: {{ pod }}`.
+fn legend_labels(legend: &str) -> Vec<String> {
+    let names = legend.split("{{").skip(1).filter_map(|rest| rest.split_once("}}"));
+    names.take(LEGEND_LABELS_MAX).map(|(name, _)| name.trim().to_owned()).collect()
 }
 
 impl<'a> Contents<'a> {
@@ -77,8 +86,9 @@ impl<'a> Contents<'a> {
         } else {
             None
         };
+        let legend = text("legendFormat").unwrap_or_default();
         match found {
-            Some((text, language)) => self.queries.push((title, text, language)),
+            Some((text, language)) => self.queries.push((title, text, language, legend)),
             None => members.values().for_each(|member| self.visit(member, title, language)),
         }
     }

@@ -1,14 +1,16 @@
 //! The data that a query reads: its selectors, each with the labels that the query needs from it.
 
+use super::needs::Needs;
 use super::spans;
 use super::variables::UNKNOWN;
 use base::{Error, Result};
 use model::{Matcher, Signal};
 use query::join::Language;
-use query::logql::parse::ast::{self as log, Grouping, LabelFilter, LogExpr, MetricExpr, Stage};
+use query::logql::parse::ast::{self as log, LabelFilter, LogExpr, MetricExpr, Stage};
 use query::logql::run::pipeline::{Pipeline, PipelineOutput};
-use query::promql::parse::ast::{Call, Expr, METRIC_NAME};
+use query::promql::parse::ast::{AggregateOp, Binary, BinaryOp, Call, Expr, METRIC_NAME, ValueType};
 use query::promql::parse::functions::Function;
+use query::shared::operators::{self, Matching, RangeOp, VectorOp};
 use query::traceql::SpanFilter;
 use query::{logql, promql};
 
@@ -18,146 +20,180 @@ pub struct Selector {
     pub matchers: Vec<Matcher>,
     /// Names of the stream labels in matchers, including those with variables.
     pub matched_labels: Vec<String>,
-    /// Names in groupings, vector matchings and filters on rows.
-    pub labels: Vec<String>,
+    /// Labels for groupings, vector matchings, filters on rows and the result.
+    pub needs: Needs,
     pub filter: RowFilter,
+    /// Whether the query measures the length of lines.
+    pub counts_bytes: bool,
 }
 
 pub enum RowFilter {
     All,
     Lines(Pipeline),
     Spans(SpanFilter),
+    RootSpans,
 }
 
 impl Selector {
-    pub fn new(signal: Signal, matchers: &[Matcher], labels: &[String], filter: RowFilter) -> Self {
+    pub fn new(signal: Signal, matchers: &[Matcher], needs: Needs, filter: RowFilter) -> Self {
         let is_known =
             |matcher: &&Matcher| !matcher.name.contains(UNKNOWN) && !matcher.value.contains(UNKNOWN);
         Self {
             signal,
             matchers: matchers.iter().filter(is_known).cloned().collect(),
             matched_labels: matchers.iter().map(|matcher| matcher.name.clone()).collect(),
-            labels: labels.to_vec(),
+            needs,
             filter,
+            counts_bytes: false,
         }
     }
 }
 
-/// The selectors of a query, including those of the queries that it joins.
-pub fn parse(language: Language, text: &str) -> Result<Vec<Selector>> {
+/// The selectors of a query, including those of the queries that it joins. Its reader needs `result` from its series.
+pub fn parse(language: Language, text: &str, result: &Needs) -> Result<Vec<Selector>> {
     let mut out = Vec::new();
     match language {
-        Language::PromQl => of_promql(&promql::parse(text)?, &[], &mut out)?,
+        Language::PromQl => of_promql(&promql::parse(text)?, result, &mut out)?,
         Language::TraceQl => spans::of_traceql(text, &mut out)?,
-        Language::LogQl => match logql::parse(text)? {
-            log::Expr::Log(lines) => of_lines(&lines, Vec::new(), &mut out)?,
-            log::Expr::Metric(expr) => of_logql(&expr, &[], &mut out)?,
-            log::Expr::Table(table) => {
-                let measured = table.statistics.iter().filter_map(|statistic| statistic.label.clone());
-                of_lines(&table.log, measured.chain(table.by.clone()).collect(), &mut out)?;
-            }
-        },
+        Language::LogQl => {
+            let (lines, named) = match logql::parse(text)? {
+                log::Expr::Metric(expr) => return of_logql(&expr, result, &mut out).map(|()| out),
+                log::Expr::Log(lines) => (lines, Vec::new()),
+                log::Expr::Table(table) => {
+                    let measured = table.statistics.iter().filter_map(|statistic| statistic.label.clone());
+                    (table.log.clone(), measured.chain(table.by.clone()).collect())
+                }
+            };
+            let selector = of_lines(&lines, Needs::named(named), &mut out)?;
+            out.push(selector);
+        }
     }
     Ok(out)
 }
 
-/// The labels that an aggregation needs from its operand, if `outer` are needed from its result.
-fn grouped(grouping: Option<&Grouping>, outer: &[String]) -> Vec<String> {
-    match grouping {
-        Some(Grouping { without: false, labels }) => labels.clone(),
-        Some(Grouping { labels, .. }) => {
-            outer.iter().filter(|name| !labels.contains(name)).cloned().collect()
-        }
-        None => outer.to_vec(),
-    }
-}
-
-fn of_promql(expr: &Expr, labels: &[String], out: &mut Vec<Selector>) -> Result<()> {
+fn of_promql(expr: &Expr, needs: &Needs, out: &mut Vec<Selector>) -> Result<()> {
     let matchers = match expr {
         Expr::Selector(selector) => &selector.matchers,
         Expr::Range(range) => &range.selector.matchers,
         Expr::Number(_) | Expr::String(_) => return Ok(()),
-        Expr::Subquery(subquery) => return of_promql(&subquery.expr, labels, out),
-        Expr::Unary(unary) => return of_promql(&unary.expr, labels, out),
-        Expr::Paren(paren) => return of_promql(&paren.expr, labels, out),
-        Expr::Call(call) => return of_call(call, labels, out),
+        Expr::Subquery(subquery) => return of_promql(&subquery.expr, needs, out),
+        Expr::Unary(unary) => return of_promql(&unary.expr, needs, out),
+        Expr::Paren(paren) => return of_promql(&paren.expr, needs, out),
+        Expr::Call(call) => return of_call(call, needs, out),
+        Expr::Binary(binary) => return of_binary(binary, needs, out),
         Expr::Aggregation(aggregation) => {
-            aggregation.parameter.iter().try_for_each(|parameter| of_promql(parameter, &[], out))?;
-            return of_promql(&aggregation.inner, &grouped(aggregation.grouping.as_ref(), labels), out);
-        }
-        Expr::Binary(binary) => {
-            let mut labels = labels.to_vec();
-            if let Some(matching) = &binary.matching {
-                labels.extend(matching.labels.iter().filter(|_| matching.on).cloned());
-                labels.extend(matching.group.iter().flat_map(|(_, copied)| copied.clone()));
-            }
-            of_promql(&binary.left, &labels, out)?;
-            return of_promql(&binary.right, &labels, out);
+            use AggregateOp::{Bottomk, LimitRatio, Limitk, Topk};
+            aggregation
+                .parameter
+                .iter()
+                .try_for_each(|parameter| of_promql(parameter, &Needs::default(), out))?;
+            let keeps_series = matches!(aggregation.op, Topk | Bottomk | Limitk | LimitRatio);
+            let needs = needs.of_aggregated(aggregation.grouping.as_ref(), keeps_series);
+            return of_promql(&aggregation.inner, &needs, out);
         }
     };
-    out.push(Selector::new(Signal::Sample, matchers, labels, RowFilter::All));
+    out.push(Selector::new(Signal::Sample, matchers, needs.clone(), RowFilter::All));
     Ok(())
 }
 
-fn of_call(call: &Call, labels: &[String], out: &mut Vec<Selector>) -> Result<()> {
-    let text = |arg: &Expr| if let Expr::String(text) = arg { Some(text.value.clone()) } else { None };
-    let (mut texts, mut labels) = (call.args.iter().filter_map(text), labels.to_vec());
-    if let Some(language) = call.function.joined_language() {
-        out.extend(parse(language, &texts.next().unwrap_or_default())?);
-        return Ok(());
-    }
-    match call.function {
-        Function::HistogramQuantile | Function::HistogramQuantiles | Function::HistogramFraction => {
-            labels.push("le".to_owned());
-        }
-        Function::LabelReplace => labels.extend(texts.nth(2)),
-        Function::LabelJoin => labels.extend(texts.skip(2)),
-        _ => {}
-    }
-    call.args.iter().try_for_each(|arg| of_promql(arg, &labels, out))
+fn of_binary(binary: &Binary, needs: &Needs, out: &mut Vec<Selector>) -> Result<()> {
+    let has_scalar = [&binary.left, &binary.right].iter().any(|side| side.value_type() == ValueType::Scalar);
+    let [left, right] = if has_scalar {
+        [needs.clone(), needs.clone()]
+    } else {
+        let written = binary.matching.clone().unwrap_or_default();
+        let matching = Matching { on: written.on, labels: written.labels, group: written.group };
+        needs.of_operands(&matching, binary.op.is_set_operator().then_some([true, binary.op == BinaryOp::Or]))
+    };
+    of_promql(&binary.left, &left, out)?;
+    of_promql(&binary.right, &right, out)
 }
 
-fn of_logql(expr: &MetricExpr, labels: &[String], out: &mut Vec<Selector>) -> Result<()> {
+fn of_call(call: &Call, needs: &Needs, out: &mut Vec<Selector>) -> Result<()> {
+    let text = |arg: &Expr| if let Expr::String(text) = arg { Some(text.value.clone()) } else { None };
+    let mut texts = call.args.iter().filter_map(text);
+    if let Some(language) = call.function.joined_language() {
+        out.extend(parse(language, &texts.next().unwrap_or_default(), needs)?);
+        return Ok(());
+    }
+    let needs = match call.function {
+        Function::HistogramQuantile | Function::HistogramQuantiles | Function::HistogramFraction => {
+            needs.with(["le".to_owned()])
+        }
+        Function::LabelReplace => needs.with(texts.nth(2)),
+        Function::LabelJoin => needs.with(texts.skip(2)),
+        Function::Absent | Function::AbsentOverTime | Function::ToScalar => Needs::default(),
+        Function::Info => {
+            let needs = needs.with(["instance", "job"].map(str::to_owned));
+            let info = promql::plan::info_selection(call)?.selector;
+            out.push(Selector::new(Signal::Sample, &info.matchers, needs.clone(), RowFilter::All));
+            return call.args.iter().take(1).try_for_each(|series| of_promql(series, &needs, out));
+        }
+        _ => needs.clone(),
+    };
+    call.args.iter().try_for_each(|arg| of_promql(arg, &needs, out))
+}
+
+fn of_logql(expr: &MetricExpr, needs: &Needs, out: &mut Vec<Selector>) -> Result<()> {
     match expr {
         MetricExpr::Range(range) => {
-            let mut labels = grouped(range.grouping.as_ref(), labels);
-            labels.extend(range.unwrap.iter().map(|unwrap| unwrap.label.clone()));
-            of_lines(&range.log, labels, out)
+            let keeps_series = range.grouping.is_none() && range.op != RangeOp::AbsentOverTime;
+            let needs = needs.of_aggregated(range.grouping.as_ref(), keeps_series);
+            let unwrapped = range.unwrap.iter().map(|unwrap| unwrap.label.clone());
+            let selector = of_lines(&range.log, needs.with(unwrapped), out)?;
+            let counts_bytes = matches!(range.op, RangeOp::BytesOverTime | RangeOp::BytesRate);
+            out.push(Selector { counts_bytes, ..selector });
+            Ok(())
         }
         MetricExpr::Vector(vector) => {
-            of_logql(&vector.inner, &grouped(vector.grouping.as_ref(), labels), out)
+            use VectorOp::{ApproxTopk, Bottomk, Sort, SortDesc, Topk};
+            let keeps_series = matches!(vector.op, Topk | Bottomk | ApproxTopk | Sort | SortDesc);
+            of_logql(&vector.inner, &needs.of_aggregated(vector.grouping.as_ref(), keeps_series), out)
         }
         MetricExpr::Binary(binary) => {
-            let on =
-                binary.matching.iter().filter(|matching| matching.on).flat_map(|matching| &matching.labels);
-            let labels: Vec<_> = on.chain(labels).cloned().collect();
-            of_logql(&binary.left, &labels, out)?;
-            of_logql(&binary.right, &labels, out)
+            use operators::BinaryOp::{And, Or, Unless};
+            let [left, right] = if is_number(&binary.left) || is_number(&binary.right) {
+                [needs.clone(), needs.clone()]
+            } else {
+                let set_sides = matches!(binary.op, And | Or | Unless).then_some([true, binary.op == Or]);
+                needs.of_operands(&binary.matching.clone().unwrap_or_default(), set_sides)
+            };
+            of_logql(&binary.left, &left, out)?;
+            of_logql(&binary.right, &right, out)
         }
         MetricExpr::LabelReplace(replace) => {
-            of_logql(&replace.inner, &[labels, std::slice::from_ref(&replace.src)].concat(), out)
+            of_logql(&replace.inner, &needs.with([replace.src.clone()]), out)
         }
-        MetricExpr::Subquery(subquery) => of_logql(&subquery.inner, labels, out),
+        MetricExpr::Subquery(subquery) => of_logql(&subquery.inner, needs, out),
         MetricExpr::VectorFn(_) | MetricExpr::Literal(_) => Ok(()),
     }
 }
 
-fn of_lines(lines: &LogExpr, mut labels: Vec<String>, out: &mut Vec<Selector>) -> Result<()> {
+fn is_number(expr: &MetricExpr) -> bool {
+    match expr {
+        MetricExpr::Binary(binary) => is_number(&binary.right) && is_number(&binary.left),
+        _ => matches!(expr, MetricExpr::Literal(_)),
+    }
+}
+
+/// Returns the selector of `lines`, and adds those of its joins to `out`.
+fn of_lines(lines: &LogExpr, mut needs: Needs, out: &mut Vec<Selector>) -> Result<Selector> {
     let mut stages = Vec::new();
     for stage in &lines.stages {
         match stage {
-            Stage::Join(line) => out.extend(parse(line.join.query.language, &line.join.query.text)?),
+            Stage::Join(line) => {
+                out.extend(parse(line.join.query.language, &line.join.query.text, &Needs::default())?);
+            }
             Stage::Distinct(_) | Stage::Sort(_) => {}
             _ if !stage.to_string().contains(UNKNOWN) => stages.push(stage.clone()),
-            Stage::LabelFilter(LabelFilter::Text(matcher)) => labels.push(matcher.name.clone()),
+            Stage::LabelFilter(LabelFilter::Text(matcher)) => needs.named.push(matcher.name.clone()),
             Stage::LineFilter(_) | Stage::LabelFilter(_) => {}
             // The input of later stages is unknown.
             _ => break,
         }
     }
     let filter = RowFilter::Lines(Pipeline::compile(&stages, PipelineOutput::Lines)?);
-    out.push(Selector::new(Signal::Line, &lines.matchers, &labels, filter));
-    Ok(())
+    Ok(Selector::new(Signal::Line, &lines.matchers, needs, filter))
 }
 
 /// Fails for a selector whose metric is a variable. It would match all metrics, and so seem affected by every rule.

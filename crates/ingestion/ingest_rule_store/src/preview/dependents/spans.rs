@@ -1,5 +1,6 @@
 //! The spans that a query reads, with TraceQL or through span metrics.
 
+use super::needs::Needs;
 use super::selectors::{self, RowFilter, Selector};
 use super::variables::UNKNOWN;
 use base::Result;
@@ -15,6 +16,13 @@ use query::traceql::{self, SpanFilter};
 
 /// Stands for the name of a span among the labels of a selector. Attributes have their scope and a dot before their names.
 pub const SPAN_NAME: &str = "name";
+
+/// Names that stand for fields whose values come from other spans of the trace, until [`add_other_spans`] replaces them.
+const ROOT_NAME: &str = "rootName";
+const ROOT_SERVICE: &str = "rootServiceName";
+const WHOLE_TRACE: &str = "trace";
+
+const SERVICE: &str = "resource.service.name";
 
 /// Whether the server makes a metric of this name from spans.
 pub fn is_span_metric(name: &str) -> bool {
@@ -51,15 +59,15 @@ pub fn behind_span_metric(selector: &Selector) -> Result<Option<Selector>> {
         conditions.push("(kind = server || kind = consumer)".to_owned());
     }
     let mut labels = Vec::new();
-    let service = "resource.service.name";
-    for (label, field) in [("service", service), ("server", service), ("span_name", SPAN_NAME)] {
+    for (label, field) in [("service", SERVICE), ("server", SERVICE), ("span_name", SPAN_NAME)] {
         conditions.extend(on(label).map(|matcher| matcher.to_string().replacen(label, field, 1)));
-        let is_used = selector.labels.iter().chain(&selector.matched_labels).any(|name| name == label);
+        let is_used = selector.needs.implies(label)
+            || selector.needs.named.iter().chain(&selector.matched_labels).any(|name| name == label);
         labels.extend(is_used.then(|| field.to_owned()));
     }
     let mut found = Vec::new();
     of_traceql(&format!("{{ {} }}", conditions.join(" && ")), &mut found)?;
-    Ok(found.pop().map(|spans| Selector { labels, ..spans }))
+    Ok(found.pop().map(|spans| Selector { needs: Needs::named(labels), ..spans }))
 }
 
 /// Adds a selector for each filter in the TraceQL query `text`.
@@ -119,11 +127,36 @@ fn of_spansets(expr: &SpansetExpr, labels: &[String], out: &mut Vec<Selector>) -
         SpansetExpr::Filter(filter) => {
             let (mut labels, mut matchers) = (labels.to_vec(), Vec::new());
             collect_fields(filter, &mut labels, out)?;
+            add_other_spans(&mut labels, out)?;
             let filter = SpanFilter::parse(&text_of(&relaxed(filter, &mut matchers)))?;
-            out.push(Selector::new(Signal::Span, &matchers, &labels, RowFilter::Spans(filter)));
+            out.push(Selector::new(Signal::Span, &matchers, Needs::named(labels), RowFilter::Spans(filter)));
             Ok(())
         }
     }
+}
+
+/// Replaces the `labels` that depend on other spans of the trace by selectors for those spans, which can be in any service.
+fn add_other_spans(labels: &mut Vec<String>, out: &mut Vec<Selector>) -> Result<()> {
+    let mut take = |name: &str| labels.extract_if(.., |label| label == name).count() > 0;
+    for (name, field) in [(ROOT_NAME, SPAN_NAME), (ROOT_SERVICE, SERVICE)] {
+        if take(name) {
+            out.push(Selector::new(
+                Signal::Span,
+                &[],
+                Needs::named(vec![field.to_owned()]),
+                RowFilter::RootSpans,
+            ));
+        }
+    }
+    if take(WHOLE_TRACE) {
+        out.push(Selector::new(
+            Signal::Span,
+            &[],
+            Needs::default(),
+            RowFilter::Spans(SpanFilter::parse("{}")?),
+        ));
+    }
+    Ok(())
 }
 
 /// `filter` without the conditions that have variables or depend on other spans. Conditions on resources go to `matchers` too.
@@ -158,7 +191,7 @@ fn collect_fields(expr: &FieldExpr, labels: &mut Vec<String>, out: &mut Vec<Sele
         FieldExpr::Match(regex) => collect_fields(&regex.value, labels, out)?,
         FieldExpr::Join(field, join) => {
             labels.extend(label_of(field));
-            out.extend(selectors::parse(join.query.language, &join.query.text)?);
+            out.extend(selectors::parse(join.query.language, &join.query.text, &Needs::default())?);
         }
         FieldExpr::Binary(binary) => {
             collect_fields(&binary.left, labels, out)?;
@@ -171,7 +204,11 @@ fn collect_fields(expr: &FieldExpr, labels: &mut Vec<String>, out: &mut Vec<Sele
 fn label_of(field: &Field) -> Option<String> {
     match field {
         Field::Attribute(attribute) => Some(format!("{}.{}", attribute.scope.text(), attribute.name)),
-        Field::Intrinsic(intrinsic) => (*intrinsic == Intrinsic::Name).then(|| SPAN_NAME.to_owned()),
+        Field::Intrinsic(Intrinsic::Name) => Some(SPAN_NAME.to_owned()),
+        Field::Intrinsic(Intrinsic::RootName) => Some(ROOT_NAME.to_owned()),
+        Field::Intrinsic(Intrinsic::RootServiceName) => Some(ROOT_SERVICE.to_owned()),
+        Field::Intrinsic(Intrinsic::TraceDuration | Intrinsic::ChildCount) => Some(WHOLE_TRACE.to_owned()),
+        Field::Intrinsic(_) => None,
     }
 }
 

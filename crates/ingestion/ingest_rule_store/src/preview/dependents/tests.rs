@@ -10,14 +10,24 @@ use tenant_state::{Documents, StateKind};
 
 async fn store() -> Arc<MemoryStore> {
     let store = Arc::new(MemoryStore::new());
-    for series in
-        ["hits job=api pod=a", "hits job=api pod=b", "hits job=db pod=c", "time_bucket job=api le=1"]
-    {
+    for series in [
+        "hits job=api pod=a",
+        "hits job=api pod=b",
+        "hits job=db pod=c",
+        "time_bucket job=api le=1",
+        "calls job=web code=200 team=pay",
+        "limit job=web code=200 team=pay",
+        "target_info job=web version=1",
+    ] {
         push_series(&store, &format!("__name__={series}"), 0..2).await;
     }
     for app in ["shop", "bank"] {
-        push_lines(&store, &format!("app={app} pod=a"), &["path=/health", "path=/pay user=anna@shop.test"])
-            .await;
+        push_lines(
+            &store,
+            &format!("app={app} pod=a level=info"),
+            &["path=/health", "path=/pay user=anna@shop.test"],
+        )
+        .await;
         for (name, kind) in [("ping", 2), ("pay", 2), ("query", 3)] {
             let (mut body, attributes) = (Vec::new(), labels("user=anna"));
             Span { trace_id: [1; 16], span_id: [kind; 8], name: name.into(), kind, ..Span::default() }
@@ -68,9 +78,16 @@ async fn each_query_gets_its_effect() {
             continue;
         };
         let variables = json!({"list": [{"name": "metric", "current": {"value": ["hits"]}}]});
-        let dashboard =
-            json!({"title": "Shop", "templating": variables, "panels": [{"targets": [{"expr": query}]}]});
-        let found = listed(rule, dashboard, "", &["effect"]).await;
+        let (query, text) = query.split_once(" ## ").unwrap_or((query, ""));
+        let (targets, rules) = match query.strip_prefix("alert ") {
+            Some(expr) => {
+                (json!([]), json!([{"alert": "A", "expr": expr, "annotations": {"summary": text}}]))
+            }
+            None => (json!([{"expr": query, "legendFormat": text}]), json!([])),
+        };
+        let dashboard = json!({"title": "Shop", "templating": variables, "panels": [{"targets": targets}]});
+        let file = json!({"groups": [{"name": "g", "rules": rules}]}).to_string();
+        let found = listed(rule, dashboard, &file, &["effect"]).await;
         if found != effect.trim_matches('-') {
             wrong.push(format!("{line}: {found:?}"));
         }

@@ -1,6 +1,7 @@
 //! Parses queries that have variables. A variable in a string can have any value. Elsewhere it gets a value with which the query parses.
 
 use super::Query;
+use super::needs::Needs;
 use super::selectors::{self, Selector};
 use base::{Error, Result};
 use model::Signal;
@@ -24,7 +25,9 @@ pub(super) fn selectors(query: &Query, signal: Signal) -> Result<Vec<Selector>> 
         (None, Signal::Line) => vec![Language::LogQl, Language::PromQl, Language::TraceQl],
         (None, _) => vec![Language::PromQl, Language::LogQl, Language::TraceQl],
     };
-    let Some(values) = &query.variables else { return selectors::parse(languages[0], &query.text) };
+    let Some(values) = &query.variables else {
+        return selectors::parse(languages[0], &query.text, &query.result);
+    };
     if query.text.is_empty() {
         return Err(Error::invalid("it was made in a form, and has no text"));
     } else if query.text.len() > QUERY_BYTES_MAX {
@@ -34,7 +37,7 @@ pub(super) fn selectors(query: &Query, signal: Signal) -> Result<Vec<Selector>> 
     for text in (0..ATTEMPTS_MAX).map_while(|attempt| substitute(&query.text, values, attempt)) {
         base::pool::check_cancelled()?;
         for language in &languages {
-            match parse(*language, &text) {
+            match parse(*language, &text, &query.result) {
                 Ok(selectors) => return Ok(selectors),
                 Err(error) => first_error = first_error.or(Some(error)),
             }
@@ -44,14 +47,14 @@ pub(super) fn selectors(query: &Query, signal: Signal) -> Result<Vec<Selector>> 
 }
 
 /// Parses a query, or Grafana's `label_values(selector, label)`.
-fn parse(language: Language, text: &str) -> Result<Vec<Selector>> {
+fn parse(language: Language, text: &str, result: &Needs) -> Result<Vec<Selector>> {
     let arguments = || text.strip_prefix("label_values")?.trim_start().strip_prefix('(')?.strip_suffix(')');
-    let Some(arguments) = arguments() else { return selectors::parse(language, text) };
+    let Some(arguments) = arguments() else { return selectors::parse(language, text, result) };
     let Some((selector, label)) = arguments.rsplit_once(',') else {
-        return selectors::parse(language, &format!("{{{arguments}=~\".+\"}}"));
+        return selectors::parse(language, &format!("{{{arguments}=~\".+\"}}"), result);
     };
-    let mut selectors = selectors::parse(language, selector)?;
-    selectors.iter_mut().for_each(|selector| selector.labels.push(label.trim().to_owned()));
+    let mut selectors = selectors::parse(language, selector, result)?;
+    selectors.iter_mut().for_each(|selector| selector.needs.named.push(label.trim().to_owned()));
     Ok(selectors)
 }
 

@@ -1,0 +1,161 @@
+//! Streams that a selector would match, but that did not occur in the time range. An alert on `requests_total{code="500"}` waits
+//! for such a stream. The preview makes up its labels, so that the rules can be applied to them.
+
+use super::selectors::Selector;
+use super::spans::is_span_metric;
+use crate::preview::trial::Trial;
+use base::Result;
+use base::pool::check_cancelled;
+use model::log_fields::LEVEL_LABELS;
+use model::{Labels, LabelsBuilder, MatchOp, Matcher, Signal};
+use query::promql::parse::ast::METRIC_NAME;
+use regex_syntax::hir::{Class, Hir, HirKind};
+use std::collections::{BTreeSet, HashSet};
+
+/// Most stored streams from which others are made for one selector.
+const SIBLINGS_MAX: usize = 16;
+
+/// Most values that are tried for one regular expression, and their greatest length.
+const EXAMPLES_MAX: usize = 16;
+const EXAMPLE_BYTES_MAX: usize = 1024;
+
+/// Value for a label of which a selector only excludes values.
+const OTHER_VALUE: &str = "other";
+
+/// Labels that say where a service runs.
+const PLACE_LABELS: [&str; 10] = [
+    "cluster",
+    "env",
+    "environment",
+    "host",
+    "instance",
+    "k8s_namespace_name",
+    "k8s_pod_name",
+    "namespace",
+    "node",
+    "pod",
+];
+
+/// Whether `label` names the source of a stream. A failure does not change its value.
+fn names_source(label: &str) -> bool {
+    label == METRIC_NAME
+        || PLACE_LABELS.contains(&label)
+        || rules::service::name_labels().any(|name| name == label)
+}
+
+/// Returns the labels of streams that `selector` may match in the future. `has_streams` tells whether it matches any of the trial.
+pub fn streams(selector: &Selector, trial: &Trial, has_streams: bool) -> Result<HashSet<Labels>> {
+    // A failure changes the status of spans, but not their resource.
+    if selector.signal == Signal::Span {
+        return Ok(HashSet::new());
+    }
+    let sources = Vec::from_iter(
+        selector.matchers.iter().filter(|one| names_source(&one.name) && !one.matches_empty()),
+    );
+    let may_change = |matcher: &&Matcher| {
+        if sources.is_empty() {
+            LEVEL_LABELS.contains(&matcher.name.as_str())
+        } else {
+            !names_source(&matcher.name)
+        }
+    };
+    let (changing, fixed): (Vec<&Matcher>, Vec<&Matcher>) = selector.matchers.iter().partition(may_change);
+    let mut starts = siblings(trial, &fixed, &changing)?;
+    if starts.is_empty() && !has_streams {
+        starts.push(Labels::default());
+        // The rules may select only streams of this source that did not occur either.
+        let is_shared = |source: &&Matcher| trial.rule_matchers.iter().any(|one| one.name == source.name);
+        if trial.streams.is_empty() && sources.iter().any(is_shared) {
+            let mut selected = LabelsBuilder::default();
+            for (name, value) in values(&trial.rule_matchers, &[]) {
+                selected.set(name, &value);
+            }
+            starts.push(selected.build());
+        }
+    }
+    if starts.is_empty() {
+        return Ok(HashSet::new());
+    }
+    let mut found = HashSet::new();
+    for values in [values(&selector.matchers, &[]), values(&selector.matchers, &trial.rule_matchers)] {
+        found.extend(starts.iter().filter_map(|start| adapted(start, &selector.matchers, &values)));
+    }
+    found.retain(|labels| !trial.streams.contains_key(labels) && can_be_pushed(trial, labels));
+    Ok(found)
+}
+
+fn can_be_pushed(trial: &Trial, labels: &Labels) -> bool {
+    let is_named =
+        trial.signal != Signal::Sample || labels.get(METRIC_NAME).is_some_and(|name| !is_span_metric(name));
+    is_named && !labels.is_empty() && (trial.is_pushed)(labels)
+}
+
+/// Returns streams that match `fixed`, but not `changing`. Those that the rules change come first.
+fn siblings(trial: &Trial, fixed: &[&Matcher], changing: &[&Matcher]) -> Result<Vec<Labels>> {
+    let mut found = Vec::new();
+    for (labels, fate) in trial.streams.iter().take_while(|_| !changing.is_empty()) {
+        check_cancelled()?;
+        let matches = |matchers: &[&Matcher]| matchers.iter().all(|one| one.matches_labels(labels.as_ref()));
+        if matches(fixed) && !matches(changing) {
+            found.push((fate.outputs.contains(labels), labels));
+        }
+    }
+    found.sort_unstable_by_key(|&(stays, labels)| (stays, labels.bytes()));
+    Ok(found.into_iter().take(SIBLINGS_MAX).map(|(_, labels)| labels.clone()).collect())
+}
+
+/// Returns `start` with `values` in the labels that do not match; `None` if the result does not match either.
+fn adapted(start: &Labels, matchers: &[Matcher], values: &[(&str, String)]) -> Option<Labels> {
+    let mut labels = LabelsBuilder::from(start.as_ref());
+    for (name, value) in values {
+        if matchers.iter().any(|one| one.name == *name && !one.matches_labels(start.as_ref())) {
+            labels.remove(name);
+            if !value.is_empty() {
+                labels.set(name, value);
+            }
+        }
+    }
+    Some(labels.build()).filter(|labels| matchers.iter().all(|one| one.matches_labels(labels.as_ref())))
+}
+
+/// Returns a value that `matchers` accept for each of their labels. A value that `preferred` asks for is taken if it fits.
+fn values<'a>(matchers: &'a [Matcher], preferred: &[Matcher]) -> Vec<(&'a str, String)> {
+    let value = |name: &'a str| {
+        let asked = preferred.iter().chain(matchers).filter(|one| one.name == name).flat_map(|one| match one
+            .op
+        {
+            MatchOp::Equal => vec![one.value.clone()],
+            MatchOp::Regex => regex_syntax::parse(&one.value).map(|hir| examples(&hir)).unwrap_or_default(),
+            MatchOp::NotEqual | MatchOp::NotRegex => Vec::new(),
+        });
+        let fits = |value: &String| matchers.iter().all(|one| one.name != name || one.matches(value));
+        Some((name, asked.chain([OTHER_VALUE.to_owned(), String::new()]).find(fits)?))
+    };
+    BTreeSet::from_iter(matchers.iter().map(|one| one.name.as_str())).into_iter().filter_map(value).collect()
+}
+
+/// Returns some short texts that a regular expression is likely to match.
+fn examples(hir: &Hir) -> Vec<String> {
+    let texts = match hir.kind() {
+        HirKind::Empty | HirKind::Look(_) | HirKind::Class(Class::Bytes(_)) => vec![String::new()],
+        HirKind::Literal(literal) => vec![String::from_utf8_lossy(&literal.0).into_owned()],
+        HirKind::Class(Class::Unicode(class)) => {
+            let has = |c: &char| class.iter().any(|range| (range.start()..=range.end()).contains(c));
+            let chosen =
+                ('0'..='9').chain('a'..='z').find(has).or(class.iter().next().map(|range| range.start()));
+            Vec::from_iter(chosen.map(String::from))
+        }
+        HirKind::Capture(capture) => examples(&capture.sub),
+        HirKind::Repetition(repetition) => {
+            let count = (repetition.min as usize).min(EXAMPLE_BYTES_MAX);
+            examples(&repetition.sub).iter().map(|text| text.repeat(count)).collect()
+        }
+        HirKind::Alternation(choices) => choices.iter().flat_map(examples).take(EXAMPLES_MAX).collect(),
+        HirKind::Concat(parts) => parts.iter().fold(vec![String::new()], |starts, part| {
+            let ends = examples(part);
+            let joined = starts.iter().flat_map(|start| ends.iter().map(move |end| format!("{start}{end}")));
+            joined.take(EXAMPLES_MAX).filter(|text| text.len() <= EXAMPLE_BYTES_MAX).collect()
+        }),
+    };
+    texts.into_iter().filter(|text| text.len() <= EXAMPLE_BYTES_MAX).collect()
+}
