@@ -8,6 +8,7 @@ use model::Labels;
 use model::path_pattern::matching_files;
 use model::select::BoxFuture;
 use parking_lot::Mutex;
+use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
@@ -109,13 +110,25 @@ fn read(path: &Path, bytes: u64) -> Result<Vec<Labels>> {
     let text = base::text_file::read(path)
         .map_err(|error| Error::unavailable(format!("cannot read {name}")).with_source(error))?;
     let is_json = path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("json"));
-    let groups = match is_json {
-        true => serde_json::from_str(&text).map_err(|error| error.to_string()),
-        false if text.trim().is_empty() => Ok(serde_json::json!([])),
-        false => config::yaml::parse(&text).map_err(|error| error.to_string()),
+    let groups = if is_json {
+        serde_json::from_str(&text).map_err(|error| error.to_string())
+    } else {
+        first_document(&name, &text).map_err(|error| error.to_string())
     };
     let groups = groups.map_err(|error| Error::invalid(format!("{name}: {error}")))?;
     group::targets(&groups, (PATH_LABEL, &name)).map_err(|error| Error::invalid(format!("{name}: {error}")))
+}
+
+/// Parses the first YAML document of the file `name`, as Prometheus does. A file without content is null.
+fn first_document(name: &str, text: &str) -> Result<Value, config::yaml::Error> {
+    let documents = config::yaml::documents(text)?;
+    if documents.len() > 1 {
+        tracing::warn!(
+            file = name,
+            "the file has several YAML documents; only the targets of the first one are used"
+        );
+    }
+    Ok(documents.first().map_or(Value::Null, config::yaml::Tree::to_value))
 }
 
 opens!(FileDiscoveryConfig => FileSource);
@@ -150,5 +163,28 @@ mod tests {
         std::fs::write(&path, r#"[{"targets": ["a:1"]}]"#).unwrap();
         std::fs::File::options().append(true).open(&path).unwrap().set_modified(modified).unwrap();
         assert_eq!(source.refresh().unwrap().len(), 1);
+    }
+
+    #[test]
+    fn a_file_without_groups_ends_its_targets() {
+        let directory = tempfile::tempdir().unwrap();
+        for (name, text, expected) in [
+            ("a.yml", "", Some(0)),
+            ("a.yml", "# - targets: [b]\n", Some(0)),
+            ("a.yml", "---\n", Some(0)),
+            ("a.yml", "---\n# no hosts\n...\n", Some(0)),
+            ("a.yml", "null\n", Some(0)),
+            ("a.json", "null", Some(0)),
+            ("a.yml", "- targets: [b, c]\n---\n", Some(2)),
+            ("a.yml", "- targets: [b, c]\n---\n# end\n", Some(2)),
+            // Prometheus reads only the first document, too.
+            ("a.yml", "- targets: [b, c]\n---\n- targets: [d]\n", Some(2)),
+            ("a.yml", "targets: [b]\n", None),
+            ("a.json", "", None),
+        ] {
+            let path = directory.path().join(name);
+            std::fs::write(&path, text).unwrap();
+            assert_eq!(read(&path, 0).ok().map(|targets| targets.len()), expected, "{text:?}");
+        }
     }
 }

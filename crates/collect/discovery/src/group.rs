@@ -6,7 +6,7 @@ use model::{Labels, LabelsBuilder};
 use serde_json::Value;
 
 /// Reads a list of groups and adds the label `meta` to each target. Numbers and booleans are accepted as values of labels, as in
-/// Prometheus.
+/// Prometheus, and null stands for an empty list.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for another form.
@@ -15,6 +15,9 @@ pub fn targets(groups: &Value, meta: (&str, &str)) -> Result<Vec<Labels>> {
         Error::invalid("expected a list of target groups: [{\"targets\": [\"HOST:PORT\"], \"labels\": {…}}]")
     };
     let mut found = Vec::new();
+    if groups.is_null() {
+        return Ok(found);
+    }
     for group in groups.as_array().ok_or_else(invalid)? {
         let group = group.as_object().ok_or_else(invalid)?;
         if let Some(unknown) = group.keys().find(|key| !["targets", "labels"].contains(&key.as_str())) {
