@@ -9,6 +9,7 @@ use base::Result;
 use hashbrown::HashMap;
 use model::Labels;
 use record::Record;
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 /// Start of the names of checkpoints, before the number of the last segment that they replace.
@@ -19,43 +20,77 @@ pub const LATE: &str = "wbl";
 /// Name of the log.
 pub const MAIN: &str = "wal";
 
-/// Passes on the samples of the WAL in `directory` that are not older than `from_ms`. A WAL is always read as a whole, so the
-/// position, which is the number of finished segments, is reported only after the last segment.
-///
-/// # Errors
-/// Files that cannot be read, and the errors of `visit`. A damaged end is left out: the process may write it right now.
-pub fn read(directory: &Path, from_ms: i64, visit: &mut Visit<'_>) -> Result<()> {
-    let (mut series, mut buffer) = (HashMap::<u64, Labels>::new(), SeriesBuffer::default());
-    if model::path_pattern::file_name(directory) == LATE {
-        for path in segments(&directory.with_file_name(MAIN))? {
+/// The series of a log and their deletions. It is read first, because a tombstone follows the samples that it deletes.
+#[derive(Default)]
+struct SeriesIndex {
+    labels: HashMap<u64, Labels>,
+    /// Deleted ranges in Unix milliseconds. The key is the labels, because a series can have several numbers.
+    deleted: HashMap<Labels, Vec<RangeInclusive<i64>>>,
+}
+
+impl SeriesIndex {
+    fn read(directory: &Path) -> Result<Self> {
+        let mut index = Self::default();
+        for path in segments(directory)? {
             segment::read(&path, &mut |bytes| {
-                if let Record::Series(found) = record::decode(bytes)? {
-                    series.extend(found);
+                match record::decode_without_samples(bytes)? {
+                    Record::Series(found) => index.labels.extend(found),
+                    Record::Tombstones(found) => {
+                        for (id, range_ms) in found {
+                            if let Some(labels) = index.labels.get(&id) {
+                                index.deleted.entry(labels.clone()).or_default().push(range_ms);
+                            }
+                        }
+                    }
+                    _ => {}
                 }
                 Ok(())
             })?;
         }
+        Ok(index)
     }
+
+    fn labels_unless_deleted(&self, id: u64, ts_ms: i64) -> Option<&Labels> {
+        let labels = self.labels.get(&id)?;
+        let deleted = self.deleted.get(labels).map(Vec::as_slice).unwrap_or_default();
+        (!deleted.iter().any(|range_ms| range_ms.contains(&ts_ms))).then_some(labels)
+    }
+}
+
+/// Passes on the samples of the WAL in `directory` that are neither deleted nor older than `from_ms`. A WAL is always read as a
+/// whole, so the position, which is the number of finished segments, is reported only after the last segment.
+///
+/// # Errors
+/// Files that cannot be read, and the errors of `visit`. A damaged end is left out: the process may write it right now.
+pub fn read(directory: &Path, from_ms: i64, visit: &mut Visit<'_>) -> Result<()> {
+    let is_late = model::path_pattern::file_name(directory) == LATE;
+    let main = if is_late { directory.with_file_name(MAIN) } else { directory.to_owned() };
+    let (mut index, mut buffer) = (SeriesIndex::read(&main)?, SeriesBuffer::default());
     let segments = segments(directory)?;
     for path in &segments {
         segment::read(path, &mut |bytes| {
             match record::decode(bytes)? {
-                Record::Series(found) => series.extend(found),
+                // A running Prometheus may have added series since the index was read.
+                Record::Series(found) => index.labels.extend(found),
                 Record::Floats(samples) => {
                     for (id, ts_ms, value) in samples {
-                        if let Some(labels) = series.get(&id).filter(|_| ts_ms >= from_ms) {
+                        if let Some(labels) =
+                            index.labels_unless_deleted(id, ts_ms).filter(|_| ts_ms >= from_ms)
+                        {
                             buffer.add_float(labels, ts_ms, value);
                         }
                     }
                 }
                 Record::Histograms(samples) => {
                     for (id, ts_ms, histogram) in samples {
-                        if let Some(labels) = series.get(&id).filter(|_| ts_ms >= from_ms) {
+                        if let Some(labels) =
+                            index.labels_unless_deleted(id, ts_ms).filter(|_| ts_ms >= from_ms)
+                        {
                             buffer.add_histogram(labels, ts_ms, histogram);
                         }
                     }
                 }
-                Record::Other => {}
+                Record::Tombstones(_) | Record::Other => {}
             }
             buffer.flush_if_full(0, visit)
         })?;

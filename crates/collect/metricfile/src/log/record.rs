@@ -4,9 +4,14 @@ use crate::bytes::Reader;
 use base::Result;
 use model::sample::{Buckets, Histogram, ResetHint};
 use model::{Labels, LabelsBuilder};
+use std::ops::RangeInclusive;
 
 /// Schema of histograms with custom buckets.
 const CUSTOM_SCHEMA: i32 = -53;
+
+/// Types of the records that are read before the samples.
+const SERIES: u8 = 1;
+const TOMBSTONES: u8 = 3;
 
 /// Content of a record.
 pub enum Record {
@@ -16,6 +21,8 @@ pub enum Record {
     Floats(Vec<(u64, i64, f64)>),
     /// Series, Unix milliseconds and native histogram.
     Histograms(Vec<(u64, i64, Histogram)>),
+    /// Series, and the deleted range in Unix milliseconds.
+    Tombstones(Vec<(u64, RangeInclusive<i64>)>),
     /// A record that holds no samples.
     Other,
 }
@@ -30,7 +37,8 @@ pub fn decode(record: &[u8]) -> Result<Record> {
         return Ok(Record::Other);
     }
     Ok(match reader.byte()? {
-        1 => Record::Series(series(&mut reader)?),
+        SERIES => Record::Series(series(&mut reader)?),
+        TOMBSTONES => Record::Tombstones(tombstones(&mut reader)?),
         2 => Record::Floats(samples(&mut reader, |reader| reader.f64())?),
         7 | 9 => Record::Histograms(samples(&mut reader, |reader| histogram(reader, true))?),
         8 | 10 => Record::Histograms(samples(&mut reader, |reader| histogram(reader, false))?),
@@ -39,6 +47,22 @@ pub fn decode(record: &[u8]) -> Result<Record> {
         13 => Record::Histograms(samples_with_start(&mut reader, |reader| histogram(reader, false))?),
         _ => Record::Other,
     })
+}
+
+/// Decodes a record of series or tombstones. Any other is [`Record::Other`].
+///
+/// # Errors
+/// [`base::ErrorKind::Corrupt`].
+pub fn decode_without_samples(record: &[u8]) -> Result<Record> {
+    if matches!(record.first(), Some(&(SERIES | TOMBSTONES))) { decode(record) } else { Ok(Record::Other) }
+}
+
+fn tombstones(reader: &mut Reader<'_>) -> Result<Vec<(u64, RangeInclusive<i64>)>> {
+    let mut found = Vec::new();
+    while !reader.rest.is_empty() {
+        found.push((reader.u64()?, reader.signed_varint()?..=reader.signed_varint()?));
+    }
+    Ok(found)
 }
 
 fn series(reader: &mut Reader<'_>) -> Result<Vec<(u64, Labels)>> {
