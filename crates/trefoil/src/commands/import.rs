@@ -182,8 +182,8 @@ fn print_summary(options: &ImportOptions, sent: &SentSummary, read: &ReadSummary
             let sources = count_text(read.known_sources, "source");
             eprintln!("left out {sources} that an earlier run has imported; --again imports them once more");
         }
-        if read.samples_outside > 0 && options.from.is_none() {
-            let samples = count_text(read.samples_outside, "sample");
+        if read.samples_too_old > 0 && options.from.is_none() {
+            let samples = count_text(read.samples_too_old, "sample");
             let text = format!(
                 "left out {samples} that are older than the server's retention period; with a longer retention, run the command again"
             );

@@ -44,8 +44,8 @@ pub struct ReadOptions {
 pub struct ReadSummary {
     /// Time of the first and last sample, Unix milliseconds.
     pub range_ms: Option<(i64, i64)>,
-    /// Number of samples outside of the time range.
-    pub samples_outside: u64,
+    /// Number of samples before the start of the time range.
+    pub samples_too_old: u64,
     /// Number of sources that an earlier run has imported.
     pub known_sources: u64,
     /// Errors of damaged sources.
@@ -119,9 +119,10 @@ fn read_source(
 
 /// Takes out what is outside of the time range, adds the labels, and cuts long series.
 fn prepare(mut part: SeriesPart, options: &ReadOptions, summary: &mut ReadSummary) -> Vec<SeriesPart> {
+    part.retain_range(i64::MIN, options.to_ms);
     let count = part.len();
-    part.retain_range(options.from_ms, options.to_ms);
-    summary.samples_outside += (count - part.len()) as u64;
+    part.retain_range(options.from_ms, i64::MAX);
+    summary.samples_too_old += (count - part.len()) as u64;
     let times =
         part.floats.iter().map(|(ts_ms, _)| *ts_ms).chain(part.histograms.iter().map(|(ts_ms, _)| *ts_ms));
     for ts_ms in times {
@@ -183,3 +184,6 @@ impl Request {
         sender.blocking_send(batch).map_err(|_| Error::invalid("the import has ended"))
     }
 }
+
+#[cfg(test)]
+mod tests;
