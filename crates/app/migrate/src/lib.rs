@@ -18,6 +18,7 @@
 //! | `server` | the configuration of the server |
 //! | `runtime_file` | limits of single tenants |
 //! | `product` | tables of Loki, Mimir, Tempo, Prometheus and Alertmanager |
+//! | `mixed_file` | files with sections of both Prometheus and Trefoil |
 //! | `storage` | ways in which files name an object store |
 //! | `source_stores` | the stores of Loki and Tempo, for imports |
 //! | `scraping` | sections that are those of Prometheus |
@@ -41,6 +42,7 @@ pub mod flags;
 pub mod grafana;
 pub mod kind;
 mod limits;
+mod mixed_file;
 mod policies;
 pub mod product;
 mod protective;
@@ -61,6 +63,7 @@ mod web_config;
 
 pub use effect::{KeyEffect, RefusedKey};
 pub use kind::FileKind;
+pub use mixed_file::MixedFile;
 pub use product::Product;
 pub use review::is_unknown;
 pub use runtime_file::parse_overrides;

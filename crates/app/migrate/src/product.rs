@@ -13,7 +13,7 @@ mod tempo;
 mod tempo_remote_write;
 
 pub use mimir::target_warning;
-pub(crate) use prometheus::lift_limits as lift_prometheus_limits;
+pub(crate) use prometheus::{lift_limits as lift_prometheus_limits, take_own_sections};
 pub(crate) use tempo_remote_write::SPAN_METRICS;
 
 pub use prometheus::{DATA_DIRECTORY as PROMETHEUS_DATA_DIRECTORY, keep_by_size_only, named_file};
@@ -154,9 +154,17 @@ impl fmt::Display for Product {
     }
 }
 
-/// Translates `file`, which is written for `product`, into the keys of Trefoil.
+/// Translates `file`, which is written for `product`, into the keys of Trefoil. A file of Prometheus may also have sections of Trefoil.
 pub fn translate(product: Product, file: &Value) -> Translation {
-    translate_with_flags(product, file, &Value::Null)
+    if product != Product::Prometheus {
+        return translate_with_flags(product, file, &Value::Null);
+    }
+    let mut file = file.clone();
+    let own = translate(Product::Trefoil, &take_own_sections(&mut file));
+    let mut translation = translate_with_flags(product, &file, &Value::Null);
+    tree::merge(&mut translation.file, own.file);
+    translation.effects.extend(own.effects);
+    translation
 }
 
 /// Like [`translate`], for a file to which the keys in `flags` were added.

@@ -2,6 +2,7 @@
 
 use crate::effect::{self, KeyEffect, RefusedKey};
 use crate::kind::FileKind;
+use crate::mixed_file::MixedFile;
 use crate::product::{self, Product};
 use crate::{
     access_values, limits, public, read_yaml, review, scraping, storage, tree, variables, web_config,
@@ -22,6 +23,10 @@ pub struct LoadedConfig {
     pub product: Product,
     /// Keys without effect, each with the reason.
     pub warnings: Vec<String>,
+    /// Warnings about settings that have an effect, but probably not the intended one.
+    pub notes: Vec<String>,
+    /// Set if the file was detected as Trefoil's own, but may be meant as Prometheus'.
+    pub mixed_file: Option<MixedFile>,
     /// Limits that no source sets, and that follow the memory.
     pub derived_limits: Vec<DerivedLimit>,
     /// The values of such limits while the server has several tenants, which the configuration alone does not tell.
@@ -58,10 +63,9 @@ pub struct Sources<'a> {
 /// # Errors
 /// A file that cannot be read or is not YAML, a value of the wrong type, a malformed flag; a [`RefusedKey`].
 pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
-    let (product, mut file, mut warnings) = match sources.file {
-        Some(path) => read_translated(path, sources.expand_env, sources.product)?,
-        None => (Product::Trefoil, tree::empty(), Vec::new()),
-    };
+    let (product, mut file, mut warnings) = read_translated(&sources)?;
+    let is_detected_as_own = sources.product.is_none() && product == Product::Trefoil;
+    let mixed_file = is_detected_as_own.then(|| MixedFile::of(&file, sources.flags)).flatten();
     check_names(sources.set)?;
     let pairs =
         sources.set.iter().chain(sources.flags.iter().filter(|pair| !pair.starts_with(DROP_LABEL_FLAG)));
@@ -117,7 +121,15 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     // Passwords protect nothing unless every request needs one or a token.
     config.trefoil.require_token |=
         !config.trefoil.basic_auth_users.is_empty() || config.trefoil.sign_in.is_enabled();
-    Ok(LoadedConfig { config, product, warnings, derived_limits, shared_limits })
+    Ok(LoadedConfig {
+        config,
+        product,
+        warnings,
+        notes: Vec::new(),
+        mixed_file,
+        derived_limits,
+        shared_limits,
+    })
 }
 
 /// Sets the limits that follow the memory for a server with one tenant, and returns them.
@@ -185,19 +197,19 @@ fn check_names(set: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// Reads the file at `path`, which may belong to another product, with the keys of Trefoil. Returns warnings about the keys of
+/// Reads the file of `sources`, which may belong to another product, with the keys of Trefoil. Returns warnings about the keys of
 /// another product.
-fn read_translated(
-    path: &Path,
-    expand_env: bool,
-    named: Option<Product>,
-) -> Result<(Product, Value, Vec<String>)> {
-    let mut file = read_yaml(path, expand_env)?;
-    let product = match named.map_or_else(|| FileKind::of(&file), FileKind::Server) {
+fn read_translated(sources: &Sources<'_>) -> Result<(Product, Value, Vec<String>)> {
+    let Some(path) = sources.file else { return Ok((Product::Trefoil, tree::empty(), Vec::new())) };
+    let mut file = read_yaml(path, sources.expand_env)?;
+    let product = match sources.product.map_or_else(|| FileKind::of(&file), FileKind::Server) {
         FileKind::Server(product) => product,
         other => bail!("{} is {other}", path.display()),
     };
+    let mut own_sections = tree::empty();
     if product == Product::Prometheus {
+        // They are checked later with the flags, and their paths stay relative to the working directory.
+        own_sections = product::take_own_sections(&mut file);
         scraping::resolve_paths(&mut file, path.parent().unwrap_or(Path::new("")));
     }
     if let Some(reason) = product.refusal() {
@@ -206,8 +218,9 @@ fn read_translated(
     if product.has_own_keys() {
         return Ok((product, file, Vec::new()));
     }
-    let translation = product::translate(product, &file);
+    let mut translation = product::translate(product, &file);
     effect::check(&translation.effects)?;
+    tree::merge(&mut translation.file, own_sections);
     Ok((product, translation.file, effect::warnings(&translation.effects)))
 }
 

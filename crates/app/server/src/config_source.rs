@@ -51,6 +51,9 @@ impl ConfigSource {
         if let Some(data) = &self.data {
             config.common.path_prefix = data.to_string_lossy().into_owned();
         }
+        if let Some(file) = &loaded.mixed_file {
+            loaded.notes.extend(file.check(Path::new(&config.common.path_prefix))?);
+        }
         if let Some(target) = &self.target {
             config.target.clone_from(target);
         }

@@ -160,7 +160,7 @@ fn check_config(options: &CheckOptions, product: Product, file: &Value) -> Resul
     }
     println!("This is a configuration of {product}.\n");
     print_effects(&effects);
-    print_attention(&effects, &[]);
+    print_attention(&effects, loaded.as_ref().map(|loaded| loaded.notes.as_slice()).unwrap_or_default());
     let file = options.file.display();
     if matches!(product, Product::Alertmanager)
         && let Err(error) = ConfigFiles::read(&options.file).and_then(|files| files.setup())

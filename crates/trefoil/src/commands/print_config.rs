@@ -8,7 +8,11 @@ pub fn run(options: &ConfigOptions) -> Result<()> {
     if options.reference {
         print!("{}", config::reference_page());
     } else {
-        print!("{}", migrate::to_public_yaml(&options.run.source().load()?.config)?);
+        let loaded = options.run.source().load()?;
+        print!("{}", migrate::to_public_yaml(&loaded.config)?);
+        for note in &loaded.notes {
+            eprintln!("warning: {note}");
+        }
     }
     Ok(())
 }

@@ -7,8 +7,8 @@ use anyhow::{Result, bail};
 use api::context::Build;
 use base::Clock;
 use base::unit::ByteSize;
-use migrate::LoadedConfig;
 use migrate::agent::Collector;
+use migrate::{LoadedConfig, Product};
 use server::{ConfigSource, ServerOptions, StopSignals};
 
 /// Runs the server until it is stopped. With `is_demo` it also follows this host's log files.
@@ -28,14 +28,22 @@ pub async fn run(options: RunOptions, is_demo: bool) -> Result<()> {
         for warning in &loaded.warnings {
             eprintln!("not used: {warning}");
         }
+        for note in &loaded.notes {
+            eprintln!("warning: {note}");
+        }
         println!("config is valid");
         return Ok(());
     }
     serve(loaded, options.source(), is_demo).await
 }
 
-async fn serve(loaded: LoadedConfig, source: ConfigSource, is_demo: bool) -> Result<()> {
-    let LoadedConfig { mut config, product, warnings, mut derived_limits, mut shared_limits } = loaded;
+async fn serve(loaded: LoadedConfig, mut source: ConfigSource, is_demo: bool) -> Result<()> {
+    let LoadedConfig { mut config, product, warnings, notes, mut derived_limits, mut shared_limits, .. } =
+        loaded;
+    if product == Product::Prometheus {
+        // A section that is added before a reload must not change how the rest of the file is read.
+        source.product = Some(product);
+    }
     if is_demo {
         demo::adjust(&mut config)?;
         // The demo has rates of its own.
@@ -45,6 +53,9 @@ async fn serve(loaded: LoadedConfig, source: ConfigSource, is_demo: bool) -> Res
     let (log_level, log_copy) = server_log::start(&config.server.log_level, is_demo);
     for warning in &warnings {
         tracing::warn!(%warning, "configuration key is not used");
+    }
+    for note in &notes {
+        tracing::warn!("{note}");
     }
     if !derived_limits.is_empty() {
         let limits: Vec<_> =

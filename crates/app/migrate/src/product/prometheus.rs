@@ -6,6 +6,7 @@ use crate::tree::{self, set_default};
 use crate::variables;
 use crate::walk::Table;
 use base::unit::ByteSize;
+use config::Config;
 use serde_json::Value;
 
 /// Effect of each key.
@@ -60,6 +61,13 @@ const RETENTION_SIZE: &str = "compactor.blocks_retention_size";
 
 /// Time for which Prometheus keeps samples if neither time nor size is set.
 const DEFAULT_PERIOD: &str = "15d";
+
+/// Removes the sections that only Trefoil has from `file`, and returns them.
+pub fn take_own_sections(file: &mut Value) -> Value {
+    let names = Config::SETTINGS.iter().map(|setting| setting.name);
+    let own = names.filter(|name| KEYS.iter().all(|(key, _)| key != name));
+    Value::Object(own.filter_map(|name| Some((name.to_owned(), tree::take(file, name)?))).collect())
+}
 
 /// Removes the default of the retention period if `flags`, which are keys of Trefoil, limit only the size.
 pub fn keep_by_size_only(file: &mut Value, flags: &Value) {

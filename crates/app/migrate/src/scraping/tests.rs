@@ -94,3 +94,35 @@ fn faults_are_named() {
         assert!(found.contains(error), "{found}");
     }
 }
+
+#[test]
+fn a_section_of_trefoil_in_a_file_of_prometheus_changes_only_its_settings() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("prometheus.yml");
+    let load_with = |sections: &str, set: &[&str]| {
+        let jobs = "global: {evaluation_interval: 15s}\nrule_files: [rules.yml]";
+        std::fs::write(&path, format!("{jobs}\n{sections}")).unwrap();
+        let set: Vec<String> = set.iter().map(|pair| (*pair).to_owned()).collect();
+        let product = Some(product::Product::Prometheus);
+        load(Sources { file: Some(&path), product, set: &set, ..Sources::default() })
+    };
+    for (sections, pair) in [
+        (
+            "limits_config: {downsampling: [{after: 2d, interval: 5m}]}",
+            r#"limits_config.downsampling=[{"after": "2d", "interval": "5m"}]"#,
+        ),
+        ("limits_config: {query_timeout: 5m}", "limits_config.query_timeout=5m"),
+        ("trefoil: {boards_directory: boards}", "trefoil.dashboards_directory=boards"),
+        ("trefoil: {token_file: tokens}", "trefoil.token_file=tokens"),
+        ("server: {otlp_grpc_port: 4317}", "server.otlp_grpc_port=4317"),
+        ("auth_enabled: true", "auth_enabled=true"),
+    ] {
+        let loaded = load_with(sections, &[]).unwrap();
+        assert_eq!(loaded.config, load_with("", &[pair]).unwrap().config, "{sections}");
+        assert_eq!((loaded.config.server.http_listen_port, loaded.warnings.len()), (9090, 0), "{sections}");
+    }
+    assert_eq!(load_with("server: {http_listen_prot: 1}", &[]).unwrap().warnings.len(), 1);
+    for sections in ["trefoil: {require_tokn: true}", "trefoil: {require_token: }", "limits_confg: {a: 1}"] {
+        assert!(load_with(sections, &[]).is_err(), "{sections}");
+    }
+}

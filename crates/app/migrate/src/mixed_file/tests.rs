@@ -1,0 +1,53 @@
+use super::*;
+use crate::{LoadedConfig, Sources, flags, load};
+
+const MIXED: &str = "{scrape_configs: [], limits_config: {max_line_size: 1KB}}";
+
+fn load_text(text: &str, product: Option<Product>, flags: &[String]) -> LoadedConfig {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), text).unwrap();
+    load(Sources { file: Some(file.path()), product, flags, ..Sources::default() }).unwrap()
+}
+
+#[test]
+fn a_mixed_file_keeps_the_defaults_of_trefoil_and_warns_if_it_resembles_prometheus() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = flags::prometheus::settings("storage.tsdb.path", "/p").unwrap();
+    let path: Vec<_> = path.iter().map(|(key, value)| format!("{key}={value}")).collect();
+    let with_key = "{global: {evaluation_interval: 15s}, trefoil: {}}";
+    for (text, product, flags, warns) in [
+        (MIXED, None, &[][..], false),
+        (MIXED, None, &path, true),
+        (with_key, None, &[], true),
+        (with_key, Some(Product::Trefoil), &path, false),
+        ("limits_config: {}", None, &path, false),
+    ] {
+        let LoadedConfig { config, mixed_file, .. } = load_text(text, product, flags);
+        assert_eq!((config.server.http_listen_port, config.compactor.retention_enabled), (3100, false));
+        let warning = mixed_file.and_then(|file| file.check(directory.path()).unwrap());
+        assert_eq!(warning.is_some(), warns, "{text} {product:?} {flags:?}");
+    }
+}
+
+#[test]
+fn no_empty_store_is_created_above_that_of_a_prometheus_file() {
+    let directory = tempfile::tempdir().unwrap();
+    let (data, file) = (directory.path(), load_text(MIXED, None, &[]).mixed_file.unwrap());
+    for name in ["wal", "trefoil/bucket"] {
+        std::fs::create_dir_all(data.join(name)).unwrap();
+    }
+    let error = file.check(data).unwrap_err().to_string();
+    assert!(error.contains("`limits_config`") && error.contains("-config.from=prometheus"), "{error}");
+    // A server that already has data in both places still starts.
+    std::fs::write(data.join("format-version"), "").unwrap();
+    assert!(file.check(data).unwrap().unwrap().contains("earlier data"));
+}
+
+#[test]
+fn the_effects_of_both_kinds_of_sections_are_reported() {
+    let file = config::yaml::parse("{global: {scrape_interval: 5s}, server: {http_listen_port: 1}}").unwrap();
+    let translation = crate::product::translate(Product::Prometheus, &file);
+    let used = ["global.scrape_interval", "server.http_listen_port"];
+    assert_eq!(translation.effects, used.map(|key| (key.to_owned(), crate::KeyEffect::Used)));
+    assert_eq!(translation.file["server"]["http_listen_port"], 1);
+}
