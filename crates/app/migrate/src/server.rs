@@ -10,6 +10,7 @@ use crate::{
 use anyhow::{Result, bail};
 use config::{Config, DerivedLimit};
 use serde_json::Value;
+use std::collections::HashMap;
 use std::path::Path;
 
 /// Start of the pair for `-distributor.drop-label`. Each use of that flag adds a label to those of the file.
@@ -121,15 +122,20 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     // Passwords protect nothing unless every request needs one or a token.
     config.trefoil.require_token |=
         !config.trefoil.basic_auth_users.is_empty() || config.trefoil.sign_in.is_enabled();
-    Ok(LoadedConfig {
-        config,
-        product,
-        warnings,
-        notes: Vec::new(),
-        mixed_file,
-        derived_limits,
-        shared_limits,
-    })
+    let notes = overridden_by_flags(&sources);
+    Ok(LoadedConfig { config, product, warnings, notes, mixed_file, derived_limits, shared_limits })
+}
+
+/// Returns a warning for each key of `--set` to which a flag of another product gives a different value. Values may be secrets.
+fn overridden_by_flags(sources: &Sources<'_>) -> Vec<String> {
+    let flags = sources.flags.iter().filter(|pair| !pair.starts_with(DROP_LABEL_FLAG));
+    let flags: HashMap<_, _> = flags.filter_map(|pair| pair.split_once('=')).collect();
+    let set = sources.set.iter().filter_map(|pair| pair.split_once('='));
+    set.filter(|(key, value)| flags.get(key).is_some_and(|of_flag| of_flag != value))
+        .map(|(key, _)| {
+            format!("--set {key} has no effect, because another flag sets the same key; remove one of them")
+        })
+        .collect()
 }
 
 /// Sets the limits that follow the memory for a server with one tenant, and returns them.

@@ -466,3 +466,14 @@ fn rules_and_configurations_that_another_product_has_stored_get_a_warning() {
         assert_eq!(named, expected, "{product}, {keys}");
     }
 }
+
+#[test]
+fn a_flag_that_overrides_set_gets_a_warning() {
+    let key = "limits_config.compactor_blocks_retention_period";
+    let flags = [format!("{key}=90d")];
+    let notes =
+        |set: String| load(Sources { set: &[set], flags: &flags, ..Sources::default() }).unwrap().notes;
+    assert!(notes(format!("{key}=400d"))[0].starts_with(&format!("--set {key} has no effect")));
+    assert!(notes(format!("{key}=90d")).is_empty());
+    assert!(notes("limits_config.retention_period=400d".to_owned()).is_empty());
+}
