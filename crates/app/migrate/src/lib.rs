@@ -22,6 +22,7 @@
 //! | `storage` | ways in which files name an object store |
 //! | `source_stores` | the stores of Loki and Tempo, for imports |
 //! | `scraping` | sections that are those of Prometheus |
+//! | `number_labels` | rules that expect whole numbers in `le` and `quantile` |
 //! | `limits` | checks of limits |
 //! | `web_config` | the file of `--web.config.file` |
 //! | `chart` | values of Helm charts |
@@ -43,6 +44,7 @@ pub mod grafana;
 pub mod kind;
 mod limits;
 mod mixed_file;
+mod number_labels;
 mod policies;
 pub mod product;
 mod protective;

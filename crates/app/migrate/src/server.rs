@@ -122,7 +122,10 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     // Passwords protect nothing unless every request needs one or a token.
     config.trefoil.require_token |=
         !config.trefoil.basic_auth_users.is_empty() || config.trefoil.sign_in.is_enabled();
-    let notes = overridden_by_flags(&sources);
+    let mut notes = overridden_by_flags(&sources);
+    if product == Product::Prometheus {
+        notes.extend(crate::number_labels::warnings(&config));
+    }
     Ok(LoadedConfig { config, product, warnings, notes, mixed_file, derived_limits, shared_limits })
 }
 
