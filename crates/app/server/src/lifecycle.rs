@@ -130,13 +130,33 @@ impl Reloader {
         rule_files.send_replace(files);
         let config = Arc::new(config);
         let old = std::mem::replace(&mut self.state.lock().config, config.clone());
-        for section in config.changed_keys(&old) {
-            if !RELOADED.contains(&section) {
-                tracing::warn!(section, "the section has changed, which takes effect after a restart");
-            }
+        for warning in restart_warnings(&old, &config) {
+            tracing::warn!("{warning}");
         }
         Ok(())
     }
+}
+
+/// Describes the changes from `old` to `new` that a reload does not apply.
+fn restart_warnings(old: &Config, new: &Config) -> Vec<String> {
+    let (mut warnings, mut new) = (Vec::new(), new.clone());
+    // Two keys of `global` are stored in the section `ruler`, which a file of Prometheus does not have.
+    if new.global.external_labels != old.global.external_labels {
+        let text = "global.external_labels has changed; remote_write uses the new labels now, but alerts, /federate and remote read only after a restart";
+        warnings.push(text.to_owned());
+        if new.ruler.external_labels == new.global.external_labels {
+            new.ruler.external_labels.clone_from(&old.ruler.external_labels);
+        }
+    }
+    if new.ruler.evaluation_interval != old.ruler.evaluation_interval {
+        warnings.push("evaluation_interval has changed, which takes effect after a restart".to_owned());
+        new.ruler.evaluation_interval = old.ruler.evaluation_interval;
+    }
+    let sections = new.changed_keys(old).into_iter().filter(|section| !RELOADED.contains(section));
+    warnings.extend(
+        sections.map(|name| format!("the section {name} has changed, which takes effect after a restart")),
+    );
+    warnings
 }
 
 /// Rejects a change of access control. After a successful reload, an operator would believe that a removed permission has ended.
@@ -186,3 +206,6 @@ impl Lifecycle for Reloader {
         let _ = rustix::process::kill_process(rustix::process::getpid(), rustix::process::Signal::TERM);
     }
 }
+
+#[cfg(test)]
+mod tests;
