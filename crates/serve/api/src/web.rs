@@ -14,7 +14,7 @@ use bytes::Bytes;
 use files::{FILES, VERSION};
 use flate2::Compression;
 use hashbrown::HashMap;
-use http::{HeaderMap, HeaderValue, StatusCode, header};
+use http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
 use std::sync::LazyLock;
 
 /// Only the application's own files run, and only its own server is asked. Texts of users never become HTML: `trusted-types`
@@ -54,6 +54,23 @@ pub async fn redirect_from_api() -> Redirect {
 /// `GET /status`: Prometheus' page about the server.
 pub async fn server_page() -> Redirect {
     Redirect::temporary("ui/server")
+}
+
+/// `GET /d/{uid}` with or without a slug: the `url` of a dashboard in Grafana's API. The UI looks the uid up, because this route is public.
+pub async fn dashboard_page(uri: Uri) -> Redirect {
+    let uid = uri.path().split('/').nth(2).unwrap_or_default().replace('&', "%26").replace('+', "%2B");
+    let query = uri.query().map(|query| format!("&{query}")).unwrap_or_default();
+    Redirect::temporary(&format!("{}ui/dashboards?uid={uid}{query}", path_to_root(&uri)))
+}
+
+/// `GET /dashboards/f/{uid}` with or without a slug: the `url` of a folder in Grafana's API. One page shows all folders.
+pub async fn folder_page(uri: Uri) -> Redirect {
+    Redirect::temporary(&format!("{}ui/dashboards", path_to_root(&uri)))
+}
+
+/// The relative path from `uri` to the root of the server, which also holds behind a proxy that adds a prefix.
+fn path_to_root(uri: &Uri) -> String {
+    "../".repeat(uri.path().matches('/').count().saturating_sub(1))
 }
 
 /// `GET /ui/` and `GET /ui/{place}`: the page. The program in it reads the rest of the address.

@@ -14,6 +14,7 @@
   import { EMPTY_DASHBOARD } from './edits'
   import FolderChoice from './FolderChoice.svelte'
   import { unusedName, writableFolder } from './folders'
+  import { dashboardAt } from './linkedDashboards'
   import { dashboardOf, type Dashboard } from './model'
   import { importNotes } from './notes'
   import { PANEL_KINDS } from './panels/kinds'
@@ -22,6 +23,13 @@
   const opened = $derived(route.get('dashboard'))
   const dashboards = ask((signal) => (opened ? undefined : listDocuments('board', signal)))
   const folders = ask((signal) => (opened ? undefined : listDocuments('folder', signal)))
+
+  // The server redirects Grafana's addresses here with the uid, which can differ from the name of the dashboard.
+  const linkedUid = $derived(opened ? '' : route.get('uid'))
+  const linked = $derived(linkedUid ? dashboardAt(`/d/${linkedUid}`, dashboards.data ?? []) : undefined)
+  $effect(() => {
+    if (linked) go({ dashboard: linked.name, uid: null }, { replace: true })
+  })
 
   const canCreate = $derived(session.can('boards'))
   let wanted = $state('')
@@ -149,6 +157,9 @@
       {/if}
     </div>
     {#if fault}<p class="fault" role="alert">{fault}</p>{/if}
+    {#if linkedUid && dashboards.data && !linked}
+      <p class="fault" role="alert">No dashboard that you can see has the uid “{linkedUid}”.</p>
+    {/if}
     {#each imported as entry, at (at)}
       {@const notes = notesOf(entry.dashboard)}
       <div class="note">

@@ -1,5 +1,4 @@
 use super::*;
-use http::Uri;
 use http_body_util::BodyExt as _;
 
 async fn text(response: Response) -> String {
@@ -46,4 +45,17 @@ fn the_licences_of_embedded_packages_are_shipped() {
     for package in ["svelte", "uplot", "@codemirror/view"] {
         assert!(licences.contains(&format!("{package} ")), "{package}");
     }
+}
+
+#[tokio::test]
+async fn addresses_of_grafana_lead_to_the_dashboards() {
+    let location = |redirect: Redirect| redirect.into_response().headers()[header::LOCATION].clone();
+    for (path, expected) in [
+        ("/d/Ab_1", "../ui/dashboards?uid=Ab_1"),
+        ("/d/a&b/", "../../ui/dashboards?uid=a%26b"),
+        ("/d/a/title?from=now-6h&var-x=1", "../../ui/dashboards?uid=a&from=now-6h&var-x=1"),
+    ] {
+        assert_eq!(location(dashboard_page(Uri::from_static(path)).await), expected);
+    }
+    assert_eq!(location(folder_page(Uri::from_static("/dashboards/f/a/b")).await), "../../../ui/dashboards");
 }
