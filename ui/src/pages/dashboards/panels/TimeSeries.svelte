@@ -198,6 +198,9 @@
     max-width: 45%;
     max-height: none;
   }
+  .side .legend.table {
+    max-width: 60%;
+  }
   /* A plain legend flows like text; a table has columns. */
   .legend:not(.table) :is(table, tbody) {
     display: flex;
@@ -241,7 +244,11 @@
     padding: 0;
     color: var(--ink);
   }
+  /* The names of a table are shortened before its values overflow. */
   .table .name {
+    display: grid;
+    grid-template-columns: 10px minmax(48px, max-content);
+    text-align: left;
     max-width: 420px;
   }
   .side .name {
