@@ -128,10 +128,12 @@ export async function fetchSlos({ service, range }: Scope, signal: AbortSignal):
   const ask = (query: string) => fetchValues(query, range.endMs, { signal })
   const targets = await ask(`slo:target:ratio{service=${quoted(service)}}`)
   const budgets = targets.length > 0 ? await ask('slo:budget_left:ratio') : []
-  return targets.map(({ labels: { slo = '', window = '' }, value }) => ({
-    name: slo,
+  // SLOs of different teams may have the same name, so all other labels of a budget must agree with those of its target.
+  const missing = Object.fromEntries(budgets.flatMap(({ labels }) => Object.keys(labels).map((name) => [name, ''])))
+  return targets.map(({ labels: { window = '', ...labels }, value }) => ({
+    name: labels.slo ?? '',
     window,
     target: value,
-    budgetLeft: valueOf(budgets, { slo }),
+    budgetLeft: valueOf(budgets, { ...missing, ...labels, __name__: 'slo:budget_left:ratio' }),
   }))
 }

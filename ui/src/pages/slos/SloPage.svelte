@@ -17,6 +17,7 @@
     ERRORS,
     FAST_BURN,
     REQUESTS,
+    selectorOf,
     type Slo,
     type SloState,
   } from './slo'
@@ -33,12 +34,12 @@
   const stepS = $derived(niceStep(route.range, POINTS))
   /** The rates cover five minutes. A longer step takes their mean, so that no burst falls between two points. */
   const rate = (metric: string) => {
-    const selector = `${metric}{slo=${JSON.stringify(name)}}`
+    const selector = selectorOf(metric, slo)
     return `sum(${stepS > 300 ? `avg_over_time(${selector}[${stepS}s])` : selector})`
   }
   const target = $derived(slo.percent / 100)
   const charts = $derived([
-    { title: 'Error budget left', query: `min(${BUDGET}{slo=${JSON.stringify(name)}})`, format: shareText, limit: 0 },
+    { title: 'Error budget left', query: `min(${selectorOf(BUDGET, slo)})`, format: shareText, limit: 0 },
     {
       title: `Bad requests, of which ${shareText(1 - target)} are allowed`,
       query: `${rate(ERRORS)} / (${rate(REQUESTS)} > 0)`,

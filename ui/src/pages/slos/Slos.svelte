@@ -11,7 +11,7 @@
   import { notice } from '../../state/notice.svelte'
   import { href, route } from '../../state/route.svelte'
   import { secondsText } from '../../state/units'
-  import { budgetText, burnText, dataWarning, fetchStates, slosOf } from './slo'
+  import { budgetText, burnText, dataWarning, fetchStates, keyOf, slosOf } from './slo'
   import SloPage from './SloPage.svelte'
 
   /** Namespace of SLOs that are made here. Each is a group of its own. */
@@ -21,7 +21,8 @@
 
   const groups = ask((signal) => (void route.nowMs, fetchRules(signal)))
   const slos = $derived(slosOf(groups.data ?? []))
-  const opened = $derived(slos.find(({ name }) => name === route.get('name')))
+  const named = $derived(slos.filter(({ name }) => name === route.get('name')))
+  const opened = $derived(named.find(({ groupKey }) => groupKey === route.get('group')) ?? named[0])
   const states = ask((signal) => fetchStates(slos, signal))
   let folder = $derived(defaultFolder(session.ruleFolders)?.folder)
   const place = $derived(session.ruleFolders.find((one) => one.folder === folder))
@@ -106,7 +107,7 @@
   {#if fault}<p class="level-error" role="alert">{fault}</p>{/if}
   {#if groups.error}<ErrorBox error={groups.error} retry={() => groups.again()} />{/if}
   {#if states.error}<ErrorBox error={states.error} retry={() => states.again()} />{/if}
-  {#if opened}<SloPage slo={opened} now={states.data?.get(opened.name)} changed={() => groups.again()} />
+  {#if opened}<SloPage slo={opened} now={states.data?.get(keyOf(opened))} changed={() => groups.again()} />
   {:else}
     {#if route.get('name') && groups.data}<p class="level-warn">There is no SLO named {route.get('name')}.</p>{/if}
     <table class="data">
@@ -122,15 +123,19 @@
       <tbody>
         {#each slos as slo, at (at)}
           {@const { name, group } = slo}
-          {@const now = states.data?.get(name)}
+          {@const now = states.data?.get(keyOf(slo))}
+          {@const link = href('slos', { name, group: slo.groupKey })}
           <tr>
-            <td><a href={href('slos', { name })}><strong>{name}</strong></a></td>
+            <td>
+              <a href={link}><strong>{name}</strong></a>
+              {#if slo.groupKey}<div class="dim">{group.file} / {group.name}</div>{/if}
+            </td>
             <td>{slo.percent} % {slo.latency ? `within ${secondsText(Number(slo.latency))}` : ''} in {slo.window}</td>
             <td>
               {#if now?.budgetLeft === undefined}<span class="dim">no requests yet</span>
               {:else}
                 <meter value={now.budgetLeft} low="0.1" high="0.3" optimum="1" aria-label="Budget of {name}"></meter>
-                <a class:level-error={now.budgetLeft < 0} href={href('slos', { name })}>
+                <a class:level-error={now.budgetLeft < 0} href={link}>
                   {budgetText(now.budgetLeft, now.ageS !== undefined)}
                 </a>
                 {#if now.ageS}<div class="dim">measured for {secondsText(now.ageS)}</div>{/if}

@@ -2,6 +2,8 @@
 
 import type { RuleGroup } from '../../api/alerts'
 import { fetchValues } from '../../api/prometheus'
+import type { Labels } from '../../api/series'
+import { tokenize, unquoted } from '../../language/tokens'
 import { parseDuration } from '../../state/time'
 import { threeDigits } from '../../state/units'
 
@@ -15,6 +17,10 @@ export const SLOW_BURN = 'ErrorBudgetBurnsSlowly'
 export interface Slo {
   group: RuleGroup
   name: string
+  /** Identifies the group if other SLOs have the same name, as those of different teams may. */
+  groupKey: string | undefined
+  /** Labels that tell its series from those of other SLOs. An empty value stands for a missing label. */
+  identity: Labels
   service: string
   percent: number
   window: string
@@ -33,23 +39,59 @@ export interface SloState {
   hasOwnCounters: boolean
 }
 
+/** Labels to which all `selectors` give the same value. The server adds them to the series that their owner records. */
+function fixedLabels(selectors: string[]): Labels {
+  const [first = {}, ...others] = selectors.map((selector) => {
+    const texts = tokenize(selector).map(({ text }) => text)
+    const nameOf = (text = '') => (/^["`]/.test(text) ? unquoted(text) : text).replace(/^resource\./, '')
+    const pair = (at: number) => [nameOf(texts[at - 1]).replace(/\W/g, '_'), unquoted(texts[at + 1] ?? '')] as const
+    return Object.fromEntries(texts.flatMap((text, at) => (text === '=' ? [pair(at)] : [])))
+  })
+  const isFixed = ([name, value]: [string, string]) =>
+    !name.startsWith('__') && others.every((labels) => labels[name] === value)
+  return Object.fromEntries(Object.entries(first).filter(isFixed))
+}
+
+/** The labels in which the `namesakes` differ, with the values of `own`. Others are left out, so that charts survive a change of them. */
+function differingLabels(own: Labels, namesakes: Labels[]): Labels {
+  const names = namesakes.flatMap((labels) => Object.keys(labels))
+  const differs = (name: string) => namesakes.some((labels) => (labels[name] ?? '') !== (own[name] ?? ''))
+  return Object.fromEntries(names.filter(differs).map((name) => [name, own[name] ?? '']))
+}
+
 export function slosOf(groups: RuleGroup[]): Slo[] {
   const targets = groups.flatMap((group) =>
-    group.rules.flatMap((rule) => (rule.name === TARGET ? { rule, group } : [])),
+    group.rules.flatMap((rule) => {
+      if (rule.name !== TARGET) return []
+      const { window = '', ...labels } = rule.labels ?? {}
+      return { rule, group, window, recorded: { ...fixedLabels(group.owner?.selectors ?? []), ...labels } }
+    }),
   )
-  return targets.map(({ rule, group }) => {
-    const { slo: name = '', service = '', window = '' } = rule.labels ?? {}
+  return targets.map(({ rule, group, window, recorded }) => {
+    const { slo: name = '', service = '' } = recorded
+    const namesakes = targets.map((one) => one.recorded).filter(({ slo = '' }) => slo === name)
+    const groupKey = namesakes.length > 1 ? [group.source, group.file, group.name].join('/') : undefined
+    const identity = { slo: name, ...differingLabels(recorded, namesakes) }
     const own = group.rules.filter(({ labels }) => labels?.slo === name)
     const errors = own.find((one) => one.name === ERRORS)?.query ?? ''
     const percent = Number((Number(/[\d.]+/.exec(rule.query)) * 100).toFixed(6))
     const latency = /traces_slo_.*?latency="([\d.]+)"/.exec(errors)?.[1]
     const isInterpolated = errors.includes('histogram_fraction')
     const firing = own.filter(({ state }) => state === 'firing').map((one) => one.name)
-    return { group, name, service, percent, window, latency, isInterpolated, firing }
+    return { group, name, groupKey, identity, service, percent, window, latency, isInterpolated, firing }
   })
 }
 
-/** States by the names of the SLOs. */
+export const keyOf = ({ name, groupKey }: Slo): string => JSON.stringify([name, groupKey])
+
+/** Selects the series of `metric` that the SLO records. */
+export function selectorOf(metric: string, { identity }: Slo): string {
+  const nameText = (name: string) => (/^[a-zA-Z_]\w*$/.test(name) ? name : JSON.stringify(name))
+  const matchers = Object.entries(identity).map(([name, value]) => `${nameText(name)}=${JSON.stringify(value)}`)
+  return `${metric}{${matchers.join(', ')}}`
+}
+
+/** States by the `keyOf` each SLO. */
 export async function fetchStates(slos: Slo[], signal: AbortSignal): Promise<Map<string, SloState>> {
   const query = (text: string) => fetchValues(text, Date.now(), { signal })
   const windows = [...new Set(slos.map(({ window }) => window))].filter((window) => parseDuration(window))
@@ -60,8 +102,10 @@ export async function fetchStates(slos: Slo[], signal: AbortSignal): Promise<Map
     Promise.all(windows.map((window) => query(`count_over_time(${TARGET}{window="${window}"}[${window}])`))),
   ])
   const counts = evaluations.flat()
-  const stateOf = ({ name, service, latency, group, window }: Slo): SloState => {
-    const own = (values: typeof budgets) => values.find(({ labels }) => labels.slo === name)?.value
+  const stateOf = ({ identity, service, latency, group, window }: Slo): SloState => {
+    const own = (values: typeof budgets) =>
+      values.find(({ labels }) => Object.entries(identity).every(([name, value]) => (labels[name] ?? '') === value))
+        ?.value
     const ageS = (own(counts) ?? 0) * group.interval
     return {
       budgetLeft: own(budgets),
@@ -70,7 +114,7 @@ export async function fetchStates(slos: Slo[], signal: AbortSignal): Promise<Map
       hasOwnCounters: counters.some(({ labels }) => labels.service === service && labels.latency === latency),
     }
   }
-  return new Map(slos.map((slo) => [slo.name, stateOf(slo)]))
+  return new Map(slos.map((slo) => [keyOf(slo), stateOf(slo)]))
 }
 
 /** A young SLO has not used the budget of its whole window. It would, if its errors went on. */
