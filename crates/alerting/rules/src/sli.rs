@@ -16,6 +16,12 @@ const BAD_REQUESTS: &str = "traces_slo_bad_requests_total";
 /// Time before a range in which a sample shows that a series of a counter is not new.
 const GAP_MAX: &str = "1h";
 
+/// Longest usual time between two samples, in seconds. A counter that is really new has only the requests of that time.
+const SAMPLE_SECONDS_MAX: u32 = 60;
+
+/// Value that a new counter may have even on an idle target.
+const FIRST_VALUE_ALLOWED: u32 = 100;
+
 /// An indicator that is counted where spans arrive.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct SpanSli {
@@ -82,17 +88,29 @@ pub(crate) fn span_rates(service: &str, latency: Option<Period>, range: Period) 
 
 /// Like [`span_rates`], for the selectors of a user's counters.
 ///
-/// `rate` ignores the first sample of a series, and libraries create a series with its first error. That sample counts here only if
+/// `rate` ignores the first sample of a series, and libraries create a series with its first error. That sample counts here if
 /// the series is new beside an older one of its target. On a newly scraped or relabelled target, the errors may have any age.
+///
+/// A single old counter also appears as a new series when it is relabelled, or no longer dropped. So the sample does not count if the
+/// series may continue one that has ended, or if the value fits the target's past but not its current traffic.
 pub(crate) fn counter_rates(requests: &str, errors: &str, range: Period) -> (String, String) {
     let (seconds, range) = (range.ns() / SECOND_NS, range.prometheus_text());
     let rate = |selector: &str| format!("sum(rate({selector}[{range}]))");
     // The times are compared because a series that ends without a stale marker has a value for five more minutes.
     let older = format!("max by (job, instance) (timestamp({requests}) and {requests} offset {range})");
+    let traffic = format!(
+        "clamp_min({SAMPLE_SECONDS_MAX} * sum by (job, instance) (rate({requests}[5m])), {FIRST_VALUE_ALLOWED})"
+    );
+    let past = format!("sum by (job, instance) ({requests} offset {range})");
+    let of_target = "on (job, instance) group_left ()";
     let first = |selector: &str| {
+        let value = format!("min_over_time({selector}[{range}])");
         let known = format!("last_over_time({selector}[{GAP_MAX}] offset {range})");
-        let beside_older = format!("timestamp({selector}) <= on (job, instance) group_left () {older}");
-        let new = format!("min_over_time({selector}[{range}]) unless {known} and {beside_older}");
+        let beside_older = format!("timestamp({selector}) <= {of_target} {older}");
+        let ended = format!("min by (job, instance) ({selector} offset {range} unless {selector})");
+        let renamed = format!("{selector} >= {of_target} {ended}");
+        let old = format!("{value} > {of_target} {traffic} <= {of_target} {past}");
+        let new = format!("{value} unless {known} and {beside_older} unless {renamed} unless {old}");
         format!("(sum({new}) / {seconds} or vector(0))")
     };
     let all = rate(requests);

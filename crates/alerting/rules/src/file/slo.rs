@@ -20,8 +20,9 @@ const BUDGET_LEFT: &str = "slo:budget_left:ratio";
 /// Number of rules that an SLO stands for.
 pub const RULES_PER_SLO: usize = 7;
 
-/// Most copies of a name or selector in these rules.
-const COPIES_MAX: usize = 64;
+/// Most copies of a name, and of a selector, in these rules.
+const NAME_COPIES_MAX: usize = 64;
+const SELECTOR_COPIES_MAX: usize = 128;
 
 const WINDOW_DEFAULT: Period = Period(30 * DAY_NS);
 const WINDOW_MIN: Period = Period(7 * DAY_NS);
@@ -77,8 +78,9 @@ impl Slo {
 
     /// Length of the texts of the SLO in its rules, at most.
     pub fn text_bytes(&self) -> usize {
-        let repeated = self.service.len() + self.name.len() + self.requests.len() + self.errors.len();
-        COPIES_MAX * repeated + 3 * (map_bytes(self.labels.as_ref()) + map_bytes(self.annotations.as_ref()))
+        let names = NAME_COPIES_MAX * (self.service.len() + self.name.len());
+        let selectors = SELECTOR_COPIES_MAX * (self.requests.len() + self.errors.len());
+        names + selectors + 3 * (map_bytes(self.labels.as_ref()) + map_bytes(self.annotations.as_ref()))
     }
 
     /// The rules for the SLO, which stands at `location`.

@@ -179,6 +179,45 @@ async fn old_errors_do_not_count_after_a_new_label_or_a_gap() {
     }
 }
 
+/// Runs a unit test that expects `errors` recorded errors until minute 20 for the `series` of one target.
+async fn failures_of_error_count(series: &[(&str, &str)], errors: u32) -> Vec<String> {
+    let input = series.iter().map(|(labels, values)| {
+        format!("  - {{series: 'http_total{{instance=\"a\", {labels}}}', values: '{values}'}}\n")
+    });
+    let test = format!(
+        "  input_series:\n{}  promql_expr_test:\n  - {{eval_time: 20m, \
+         expr: 'round(60 * sum(sum_over_time(slo:errors:rate5m[1h])))', exp_samples: [{{labels: '{{}}', value: {errors}}}]}}\n",
+        input.collect::<String>()
+    );
+    let slo = r#"{service: shop, target: 99, requests: http_total, errors: 'http_total{code="500"}'}"#;
+    failures(slo, &test).await
+}
+
+#[tokio::test]
+async fn old_errors_do_not_count_if_only_their_series_is_relabelled_or_no_longer_dropped() {
+    let good = (r#"code="200""#, "9000000+600x20");
+    let (old, new) = (r#"code="500", error="timeout""#, r#"code="500""#);
+    for series in [
+        vec![good, (old, "7+0x9 stale"), (new, "_x10 7+0x10")],
+        vec![good, (old, "2500+0x9"), (new, "_x10 2500+0x10")],
+        vec![good, (new, "_x10 2500+0x10")],
+    ] {
+        assert_eq!(failures_of_error_count(&series, 0).await, [""; 0], "{series:?}");
+    }
+}
+
+#[tokio::test]
+async fn the_first_errors_of_an_old_target_count_if_it_is_busy_or_idle_or_has_lost_a_series() {
+    let (good, other, new) = (r#"code="200""#, r#"code="500", error="timeout""#, r#"code="500""#);
+    for (series, errors) in [
+        (vec![(good, "9000000+600x20"), (new, "_x10 500+0x10")], 500),
+        (vec![(good, "9000000+0x20"), (new, "_x10 60+0x10")], 60),
+        (vec![(good, "9000000+600x20"), (other, "7+0x9 stale"), (new, "_x10 3+0x10")], 3),
+    ] {
+        assert_eq!(failures_of_error_count(&series, errors).await, [""; 0], "{series:?}");
+    }
+}
+
 #[tokio::test]
 async fn a_total_outage_fires_the_fast_alert_of_a_low_target() {
     let test = r#"
