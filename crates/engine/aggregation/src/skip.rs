@@ -9,6 +9,7 @@ pub enum Skip {
     InvalidValue,
     Collision,
     TooLarge,
+    Sparse,
     Pinned,
     Retention,
     AccessPolicy,
@@ -24,6 +25,7 @@ impl Skip {
             Self::InvalidValue => "invalid_value",
             Self::Collision => "collision",
             Self::TooLarge => "too_large",
+            Self::Sparse => "sparse",
             Self::Pinned => "pinned",
             Self::Retention => "retention",
             Self::AccessPolicy => "access_policy",
@@ -41,6 +43,9 @@ impl Skip {
             Self::InvalidValue => "a value is NaN, infinite or unreadable, or a counter is negative",
             Self::Collision => "another series already has the labels of their sum",
             Self::TooLarge => "one day of a series or of the sum is too large for the memory",
+            Self::Sparse => {
+                "they have so few samples that the sum would miss them; for gauges, use an interval of at most 5m"
+            }
             Self::Pinned => "they are pinned",
             Self::Retention => "a rule of retention_stream selects them by a label that would be removed",
             Self::AccessPolicy => "an access policy uses a label that would be removed",

@@ -48,6 +48,8 @@ pub struct Sum {
     /// For each time of the grid, the value of a gauge or the increase of a counter since the time before.
     steps: Vec<Option<Value>>,
     coverage: Coverage,
+    /// Whether a member has a sample in the day.
+    has_samples: bool,
     /// The exemplar with the greatest value in each interval.
     exemplars: BTreeMap<i64, (f64, Row)>,
 }
@@ -57,7 +59,7 @@ impl Sum {
     pub fn new(target: Target, day: Day) -> Self {
         let steps = vec![None; (DAY_NS / target.interval_ns) as usize + 1];
         let (coverage, exemplars) = Default::default();
-        Self { target, day, kind: None, changes: None, steps, coverage, exemplars }
+        Self { target, day, kind: None, changes: None, steps, coverage, has_samples: false, exemplars }
     }
 
     /// Adds a series. Series with fewer labels must be added first, because the records of earlier sums show which rows were
@@ -82,8 +84,10 @@ impl Sum {
         }
         let Some(layout) = series.layout.clone() else { return Ok(BorderRows::default()) };
         let metric_type = self.check_kind(&series, &layout)?;
+        self.has_samples |= series.points.iter().any(|point| range.contains(point.ts_ns));
         let stretches = match metric_type {
             MetricType::Counter => self.add_counter(&series, fingerprint)?,
+            MetricType::Gauge if self.misses_slow_gauge(&series) => return Err(Skip::Sparse),
             MetricType::Gauge => self.add_gauge(&series, fingerprint),
         };
         if !is_target {
@@ -179,6 +183,24 @@ impl Sum {
         Ok(counted)
     }
 
+    /// Whether a gauge has a sample that is farther than the lookback from its neighbours, in an interval at whose ends the gauge
+    /// has no value. Such a sample is no short burst: it stands for the whole time until the next one.
+    fn misses_slow_gauge(&self, series: &Series) -> bool {
+        let (start_ns, interval_ns) = (self.day.start_ns(), self.target.interval_ns);
+        let has_value = |ts_ns: i64| series.gauge_at(ts_ns).is_some();
+        let is_isolated = |ts_ns: i64| {
+            !has_value(ts_ns - 1) && has_value(ts_ns + LOOKBACK_NS - 1) && !has_value(ts_ns + LOOKBACK_NS)
+        };
+        let is_missed = |ts_ns: i64| {
+            let before_ns = (ts_ns - start_ns) / interval_ns * interval_ns;
+            !has_value(start_ns + before_ns.max(START_NS)) && !has_value(start_ns + before_ns + interval_ns)
+        };
+        let mut times_ns = series.points.iter().map(|point| point.ts_ns);
+        interval_ns > LOOKBACK_NS
+            && times_ns
+                .any(|ts_ns| self.day.range().contains(ts_ns) && is_isolated(ts_ns) && is_missed(ts_ns))
+    }
+
     /// Adds the value at each time of the grid. Returns the times that were counted.
     fn add_gauge(&mut self, series: &Series, fingerprint: u64) -> Vec<Stretch> {
         let (interval_ns, mut counted) = (self.target.interval_ns, Vec::new());
@@ -204,6 +226,9 @@ impl Sum {
         let name = self.target.labels.get("__name__").unwrap_or_default();
         if self.changes.is_some_and(|changes| changes.metric_type(name, self.target.evident_type).is_none()) {
             return Err(Skip::UnknownType);
+        }
+        if self.has_samples && self.steps.iter().all(Option::is_none) {
+            return Err(Skip::Sparse);
         }
         let (interval_ns, buckets_max) = (self.target.interval_ns, BUCKETS_MAX / self.steps.len());
         let (mut total, mut last_ns) = (None::<Value>, None);

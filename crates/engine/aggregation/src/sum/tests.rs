@@ -107,7 +107,9 @@ proptest! {
     ) {
         let mut stored = original.clone();
         for day in days {
-            aggregate(&mut stored, "x", Some(metric_type), day).unwrap();
+            let result = aggregate(&mut stored, "x", Some(metric_type), day).map_err(Skip::name);
+            prop_assume!(result != Err("sparse"));
+            result.unwrap();
             check(&original, &stored, metric_type);
         }
         original.extend(late.into_iter().map(|(pod, rows)| (format!("late-{pod}"), rows)));
@@ -115,7 +117,9 @@ proptest! {
             stored.entry(pod.clone()).or_default().extend(rows.clone());
         }
         for day in [100, 101] {
-            aggregate(&mut stored, "x", Some(metric_type), day).unwrap();
+            let result = aggregate(&mut stored, "x", Some(metric_type), day).map_err(Skip::name);
+            prop_assume!(result != Err("sparse"));
+            result.unwrap();
         }
         check(&original, &stored, metric_type);
         prop_assert!(stored.iter().all(|(pod, rows)| pod.is_empty() || rows.is_empty()));
@@ -174,4 +178,34 @@ fn groups_that_cannot_be_added_are_skipped() {
             "{name}"
         );
     }
+}
+
+/// Adds series that have samples at the given minutes of a day. Returns the reason if they are skipped.
+fn skip_reason(metric_type: MetricType, interval_ns: i64, members: &[&[i64]]) -> Option<&'static str> {
+    let target =
+        Target { labels: labels("x", ""), interval_ns, metric_type: Some(metric_type), evident_type: None };
+    let mut sum = Sum::new(target, Day(101));
+    let added = members.iter().enumerate().try_for_each(|(pod, minutes)| {
+        let row = |minute: &i64| (MIDNIGHT_NS + minute * MINUTE_NS, Sample::Float(1.0), Labels::default());
+        let (stream, rows) =
+            (Stream::new(labels("x", &pod.to_string())), encode(minutes.iter().map(row).collect()));
+        sum.add(Member { stream: &stream, rows: &rows, sparse_ns: 0 }).map(drop)
+    });
+    added.and_then(|()| sum.finish()).err().map(Skip::name)
+}
+
+#[test]
+fn series_that_would_vanish_between_the_samples_of_their_sum_are_skipped() {
+    use MetricType::{Counter, Gauge};
+    let steady = Vec::from_iter(1..200);
+    let (hourly, short_lived) = ([17, 77, 137], [17, 18, 19]);
+    assert_eq!(skip_reason(Gauge, HOUR_NS, &[&hourly]), Some("sparse"));
+    assert_eq!(skip_reason(Gauge, HOUR_NS, &[&steady, &hourly]), Some("sparse"));
+    assert_eq!(skip_reason(Gauge, HOUR_NS, &[&short_lived]), Some("sparse"));
+    assert_eq!(skip_reason(Counter, MINUTE_NS, &[&[600]]), Some("sparse"));
+
+    assert_eq!(skip_reason(Gauge, 5 * MINUTE_NS, &[&hourly]), None);
+    assert_eq!(skip_reason(Gauge, HOUR_NS, &[&[48, 58, 68, 78, 88, 98, 108, 118]]), None);
+    assert_eq!(skip_reason(Gauge, HOUR_NS, &[&steady, &short_lived]), None);
+    assert_eq!(skip_reason(Counter, HOUR_NS, &[&hourly]), None);
 }
