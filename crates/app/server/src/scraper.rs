@@ -6,9 +6,10 @@ use anyhow::Result;
 use api::context::Core;
 use base::{Error, Pool};
 use config::Config;
-use ingest_rules::{AdmittedAppend, Arrival, Intake, ScrapedSamples, TenantRules};
+use ingest_rules::{AdmittedAppend, AdmittedBatch, Arrival, Intake, ScrapedSamples, TenantRules};
 use model::select::BoxFuture;
-use model::{Batch, Labels, Tenant, TenantLimits};
+use model::{Batch, Labels, Signal, Tenant, TenantLimits};
+use parking_lot::Mutex;
 use push_admission::AdmissionState;
 use push_admission::samples::CachedMetadata;
 use scrape::{Environment, JobOutput, MetricDescription, Receiver, Scraper};
@@ -19,25 +20,75 @@ use store::Phase;
 /// Most targets of a job whose instances are reported. Reports are made every second.
 const INSTANCES_MAX: usize = 256;
 
-/// Stores what is scraped.
+/// Stores what is scraped. Each target has its own copy.
 struct StoreReceiver {
-    append: AdmittedAppend,
+    append: Arc<AdmittedAppend>,
     admission: Arc<AdmissionState>,
     rules: Arc<TenantRules>,
     limits: TenantLimits,
     pool: Pool,
+    target: Mutex<TargetRules>,
+}
+
+/// The ingest rules of a target. Rules run after the scraper has tracked staleness, so it cannot end the series that they replace.
+#[derive(Default)]
+struct TargetRules {
+    /// Rules of the newest scrape; `None` before the first one, and while the rules are unknown.
+    current: Option<Intake>,
+    /// Rules of the scrape before it if they differ, with stale markers for the series of that scrape.
+    replaced: Option<(Intake, Batch)>,
 }
 
 impl Receiver for StoreReceiver {
+    fn for_target(&self) -> Option<Arc<dyn Receiver>> {
+        Some(Arc::new(Self {
+            append: self.append.clone(),
+            admission: self.admission.clone(),
+            rules: self.rules.clone(),
+            limits: self.limits.clone(),
+            pool: self.pool.clone(),
+            target: Mutex::default(),
+        }))
+    }
+
+    fn begin_scrape<'a>(&'a self, markers: &'a (dyn Fn() -> Batch + Sync)) -> BoxFuture<'a, bool> {
+        Box::pin(async move {
+            let tenant = Tenant::single();
+            let limits = (self.limits)(&tenant);
+            // After an error, `append` tries again and reports it.
+            let current = Intake::open(&self.rules, &tenant, Signal::Sample, &limits).await.ok();
+            let mut target = self.target.lock();
+            let is_replaced = |old: &Intake| current.as_ref().is_some_and(|new| !new.has_rules_of(old));
+            let replaced = target.current.take().filter(is_replaced).map(|old| (old, markers()));
+            *target = TargetRules { current, replaced };
+            target.replaced.is_some()
+        })
+    }
+
     fn append(&self, batch: Batch) -> BoxFuture<'_, base::Result<()>> {
         Box::pin(async move {
             let limits = (self.limits)(batch.tenant());
-            let intake = Intake::open(&self.rules, batch.tenant(), batch.signal(), &limits).await?;
-            let is_short = intake.rules().is_none();
-            // A failed scrape is not repeated, so its effects count at once.
-            let admit = move || {
-                let admitted = intake.admit(&ScrapedSamples(batch), Arrival::default(), &limits);
-                admitted.inspect(|admitted| intake.count(&admitted.outcome().effects))
+            let (current, replaced) = {
+                let mut target = self.target.lock();
+                (target.current.clone(), target.replaced.take())
+            };
+            let intake = match current {
+                Some(intake) => intake,
+                None => Intake::open(&self.rules, batch.tenant(), batch.signal(), &limits).await?,
+            };
+            let is_short = intake.rules().is_none() && replaced.is_none();
+            let admit = move || -> base::Result<AdmittedBatch> {
+                let admitted = intake.admit(&ScrapedSamples(batch), Arrival::default(), &limits)?;
+                // A failed scrape is not repeated, so its effects count at once.
+                intake.count(&admitted.outcome().effects);
+                // If the old rules fail, they have stored nothing that would have to end.
+                let markers = replaced.and_then(|(old, markers)| {
+                    old.admit(&ScrapedSamples(markers), Arrival::default(), &limits).ok()
+                });
+                Ok(match markers {
+                    Some(markers) => admitted.ending_other_series(&markers),
+                    None => admitted,
+                })
             };
             let admitted = self.pool.run_unless_short(is_short, admit).await??;
             let ack = self.append.append(&admitted).await?;
@@ -71,11 +122,12 @@ pub fn start(
     Scraper::check(&config.global, &config.scrape_configs)?;
     let append = WatchedAppend::new(core.stores.metrics.append.clone(), core.clock.clone());
     let receiver = StoreReceiver {
-        append: AdmittedAppend::new(append.clone()),
+        append: Arc::new(AdmittedAppend::new(append.clone())),
         admission: core.admission.clone(),
         rules,
         limits: core.limits.clone(),
         pool: core.pool.clone(),
+        target: Mutex::default(),
     };
     let scraper = Arc::new(Scraper::new(Environment {
         receiver: Arc::new(receiver),

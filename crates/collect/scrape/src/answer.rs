@@ -118,6 +118,13 @@ pub fn without_answer(cache: &mut SeriesCache, time: &ScrapeTime, error: Option<
     DecodedAnswer { batch, counts: ScrapeCounts::default(), error, exceeds_label_limits: false }
 }
 
+/// Stale markers for all series of the last scrape.
+pub fn markers_of_last_scrape(cache: &SeriesCache, time: &ScrapeTime) -> BatchBuilder {
+    let mut batch = time.batch();
+    cache.last_series().for_each(|labels| end_series(&mut batch, labels, time.ts_ms));
+    batch
+}
+
 /// Adds a sample of a series about the scrape.
 pub fn add_report(batch: &mut BatchBuilder, labels: &Labels, ts_ms: i64, value: f64) {
     batch.add_row(RowRef {

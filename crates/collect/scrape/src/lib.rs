@@ -32,6 +32,7 @@ pub use status::{DroppedTarget, Health, JobOutput, JobStatus, TargetStatus};
 use base::Result;
 use model::select::BoxFuture;
 use model::{Batch, Labels};
+use std::sync::Arc;
 use std::time::Duration;
 pub use wire::series::MetricDescription;
 
@@ -73,6 +74,18 @@ pub trait Receiver: Send + Sync + 'static {
         _descriptions: &'a (dyn Fn() -> Vec<MetricDescription> + Sync),
     ) -> BoxFuture<'a, Result<()>> {
         self.append(batch)
+    }
+
+    /// Returns a receiver for the samples of a new target, if it has to remember something about each target.
+    fn for_target(&self) -> Option<Arc<dyn Receiver>> {
+        None
+    }
+
+    /// Prepares for the samples of the next scrape. Returns whether the receiver gives series other labels than at the last one.
+    /// It must then end the old series, for which `markers` makes a stale marker for each series of the last scrape. An adaptive
+    /// job leaves out no sample of the next scrape, so that the new series begin at once.
+    fn begin_scrape<'a>(&'a self, _markers: &'a (dyn Fn() -> Batch + Sync)) -> BoxFuture<'a, bool> {
+        Box::pin(std::future::ready(false))
     }
 
     /// Learns about metrics that a target has described for the first time, or in another way than before.

@@ -25,6 +25,8 @@ pub struct SeriesCache {
     descriptions: BTreeMap<String, CachedDescription>,
     /// Number of the current scrape.
     round: u64,
+    /// Whether the last scrape has succeeded.
+    is_up: bool,
 }
 
 /// Series in an answer.
@@ -67,6 +69,7 @@ impl SeriesCache {
 
     /// Ends a successful scrape. Calls `end` for each series that it did not show, and forgets these.
     pub fn succeed(&mut self, end: impl FnMut(Labels)) {
+        self.is_up = true;
         let Self { series, orphans, round, .. } = self;
         series.retain(|_, cached| {
             let (was_live, is_shown) = (cached.is_live, cached.round == *round);
@@ -89,11 +92,17 @@ impl SeriesCache {
 
     /// Ends a failed scrape. Calls `end` for each series that was live before.
     pub fn fail(&mut self, mut end: impl FnMut(Labels)) {
+        self.is_up = false;
         for cached in self.series.values_mut().filter(|cached| cached.is_live) {
             cached.is_live = false;
             cached.labels.iter().cloned().for_each(&mut end);
         }
         self.orphans.drain().for_each(end);
+    }
+
+    /// Series that the last scrape has passed on, including those with their own times.
+    pub fn last_series(&self) -> impl Iterator<Item = &Labels> {
+        self.series.values().flat_map(|cached| &cached.labels).chain(&self.orphans).filter(|_| self.is_up)
     }
 
     /// Forgets all labels, because the settings that they depend on have changed.

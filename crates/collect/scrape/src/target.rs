@@ -1,6 +1,5 @@
 //! One target: its task scrapes it at regular times.
 
-use crate::MetricDescription;
 use crate::adaptive::{Adaptation, ScrapeMoment};
 use crate::answer::{self, DecodedAnswer, ScrapeTime};
 use crate::context::ScrapeContext;
@@ -11,6 +10,7 @@ use crate::report::{ExtraReport, Report, ReportSeries};
 use crate::series_cache::SeriesCache;
 use crate::settings::JobSettings;
 use crate::status::{Health, TargetStatus};
+use crate::{MetricDescription, Receiver};
 use base::unit::{MS_NS, Period};
 use base::{Result, masked};
 use connect::HttpClient;
@@ -64,11 +64,19 @@ pub struct Target {
 /// State of a target between scrapes.
 #[derive(Default)]
 struct TargetState {
+    /// See [`Receiver::for_target`].
+    own_receiver: Option<Arc<dyn Receiver>>,
     cache: Mutex<SeriesCache>,
     adaptation: Mutex<Adaptation>,
     last: Mutex<LastScrape>,
     /// Time of the last warning, and whether the recovery after it is still to be logged.
     warning: Mutex<Option<(Instant, bool)>>,
+}
+
+impl TargetState {
+    fn receiver<'a>(&'a self, shared: &'a ScrapeContext) -> &'a dyn Receiver {
+        self.own_receiver.as_deref().unwrap_or(&*shared.receiver)
+    }
 }
 
 #[derive(Clone, Debug, Default)]
@@ -82,7 +90,8 @@ struct LastScrape {
 impl Target {
     /// Starts to scrape. Needs a tokio runtime.
     pub fn start(shared: Arc<ScrapeContext>, settings: TargetSettings) -> Self {
-        let state = Arc::new(TargetState::default());
+        let state =
+            Arc::new(TargetState { own_receiver: shared.receiver.for_target(), ..TargetState::default() });
         let (commands, receiver) = watch::channel(Command::Run(Arc::new(settings)));
         let task_state = state.clone();
         let task = task::spawn_restarting("scrape_target", move || {
@@ -204,6 +213,7 @@ async fn scrape(
         Ok(answer) => answer.body.len() as i64,
         Err(error) => -i64::from(error.is_too_large),
     };
+    prepare_receiver(shared, state, settings, &time).await;
     let decoded = decode(shared, state, settings, &time, answer).await;
     let DecodedAnswer { batch, counts, error, exceeds_label_limits } = match decoded {
         Ok(decoded) => decoded,
@@ -239,6 +249,27 @@ async fn scrape(
         shared.receiver.describe(descriptions);
     }
     pass_on(shared, state, settings, batch.build()).await;
+}
+
+/// Calls [`Receiver::begin_scrape`], while the cache still has the series of the last scrape.
+async fn prepare_receiver(
+    shared: &ScrapeContext,
+    state: &TargetState,
+    settings: &TargetSettings,
+    time: &ScrapeTime,
+) {
+    let markers = || {
+        let mut batch = answer::markers_of_last_scrape(&state.cache.lock(), time);
+        ReportSeries::new(&settings.endpoint.labels).end(
+            &mut batch,
+            time.ts_ms,
+            settings.job.has_extra_metrics,
+        );
+        batch.build()
+    };
+    if state.receiver(shared).begin_scrape(&markers).await {
+        *state.adaptation.lock() = Adaptation::default();
+    }
 }
 
 /// Logs that a target goes down or recovers. The failure log gets every failed scrape.
@@ -310,7 +341,7 @@ async fn pass_on(shared: &ScrapeContext, state: &TargetState, settings: &TargetS
     let descriptions = || state.cache.lock().descriptions();
     let rows = batch.row_count();
     if let Err(error) =
-        shared.receiver.append_of_target(batch, &settings.endpoint.discovered, &descriptions).await
+        state.receiver(shared).append_of_target(batch, &settings.endpoint.discovered, &descriptions).await
     {
         shared.metrics.lost.add(rows as f64);
         tracing::warn!(%error, samples = rows, "samples of a scrape are lost");

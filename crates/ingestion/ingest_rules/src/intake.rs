@@ -6,8 +6,9 @@
 use crate::evaluation::{RuleEffect, RuleOutcome};
 use crate::tenant_rules::{ActiveRules, TenantRules};
 use base::{Pool, Result};
+use foldhash::HashSet;
 use hidden_fields::renaming::{OTLP_METRICS, Renaming};
-use model::{Ack, Append, Batch, LabelsRef, Limits, Signal, Tenant};
+use model::{Ack, Append, Batch, BatchBuilder, LabelsRef, Limits, Signal, Tenant};
 use push_admission::lines::AdmittedLines;
 use push_admission::samples::AdmittedSamples;
 use push_admission::spans::AdmittedSpans;
@@ -79,6 +80,11 @@ impl Intake {
         self.rules.as_deref()
     }
 
+    /// Whether both were opened under the same compilation of the rules. Different compilations may have equal rules.
+    pub fn has_rules_of(&self, other: &Self) -> bool {
+        self.rules.as_ref().map(Arc::as_ptr) == other.rules.as_ref().map(Arc::as_ptr)
+    }
+
     /// The tenant's own sibling of the `shared` pool, if its rules read single rows, which can take long even for a small push.
     pub fn own_pool(&self, signal: Signal, shared: &Pool) -> Option<&Pool> {
         self.rules().filter(|rules| rules.set().reads_rows(signal)).map(|rules| rules.pool(shared))
@@ -128,6 +134,20 @@ impl AdmittedBatch {
 
     pub fn outcome(&self) -> &RuleOutcome {
         &self.outcome
+    }
+
+    /// Adds the stale `markers` of the series that this batch does not continue. They were admitted under earlier rules.
+    #[must_use]
+    pub fn ending_other_series(mut self, markers: &Self) -> Self {
+        let own = self.batch();
+        let mut all = BatchBuilder::new(own.tenant().clone(), own.signal(), own.received_ns());
+        own.streams().for_each(|stream| all.copy_stream(&stream));
+        let mut written: HashSet<&[u8]> = own.streams().map(|stream| stream.labels.bytes()).collect();
+        for stream in markers.batch().streams().filter(|stream| written.insert(stream.labels.bytes())) {
+            all.copy_stream(&stream);
+        }
+        self.outcome.batch = all.build();
+        self
     }
 
     /// Keeps only the part of the rows that `select` returns.

@@ -421,6 +421,47 @@ async fn stored_rules_follow_those_of_the_limits_and_fail_closed() {
     assert!(!registry.render().contains("rule=\""));
 }
 
+#[tokio::test]
+async fn a_change_of_the_rules_ends_only_the_series_that_it_replaces_or_drops() {
+    let store = Arc::new(Store(Mutex::new(None)));
+    let all = TenantRules::new(HashKey::default(), Some(store.clone()), Registry::default());
+    let (tenant, limits) = (Tenant::single(), Arc::new(Limits::default()));
+    let open = async || Intake::open(&all, &tenant, Signal::Sample, &limits).await.unwrap();
+    let set = |texts: &[&str]| *store.0.lock() = Some(rules(Signal::Sample, texts).unwrap().into());
+    set(&[]);
+    let without = open().await;
+    set(&[
+        "action: relabel, relabel_configs: [{action: labeldrop, regex: team}]",
+        "selector: c, action: drop",
+    ]);
+    let with = open().await;
+    assert!(with.has_rules_of(&open().await) && !with.has_rules_of(&without));
+    let admit = |intake: &Intake, body: &str| {
+        let series = ["__name__=a team=x", "__name__=b", "__name__=c"].map(|labels| (labels, body, ""));
+        intake.admit(&ScrapedSamples(batch(Signal::Sample, &series)), Arrival::default(), &limits).unwrap()
+    };
+    let changed = |old, new| rows(admit(new, "value").ending_other_series(&admit(old, "end")).batch());
+    let expected = |all: &[(&str, &str, &str)]| rows(&batch(Signal::Sample, all));
+    assert_eq!(
+        changed(&without, &with),
+        expected(&[
+            ("__name__=a team=x", "end", ""),
+            ("__name__=a", "value", ""),
+            ("__name__=b", "value", ""),
+            ("__name__=c", "end", "")
+        ])
+    );
+    assert_eq!(
+        changed(&with, &without),
+        expected(&[
+            ("__name__=a team=x", "value", ""),
+            ("__name__=a", "end", ""),
+            ("__name__=b", "value", ""),
+            ("__name__=c", "value", "")
+        ])
+    );
+}
+
 /// Actions and selectors of the comparison. The first four and three of them also fit metrics.
 const ACTIONS: [&str; 7] = [
     "drop",

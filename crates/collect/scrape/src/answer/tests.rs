@@ -154,3 +154,19 @@ fn answers_of_a_kubelet_keep_their_times_and_lose_empty_labels() {
     }
     assert_eq!(scrapes.next("resource_scrape_error 0\n").2[0], format!("{series} ended at 103000"));
 }
+
+#[test]
+fn markers_are_made_only_for_series_that_were_passed_on() {
+    let mut scrapes = Scrapes::new(|config| config.sample_limit = 2);
+    let mut marked_after = |body: &str| {
+        scrapes.next(body);
+        let time = ScrapeTime { tenant: Tenant::single(), ts_ms: 0, now_ns: 0 };
+        let markers = markers_of_last_scrape(&scrapes.cache, &time).build();
+        let mut names = Vec::from_iter(markers.streams().flat_map(|stream| stream.labels.get("__name__")));
+        names.sort_unstable();
+        names.join(" ")
+    };
+    assert_eq!(marked_after("a 1\ntimed 3 90\n# EOF"), "a timed");
+    assert_eq!(marked_after("b 1\n# EOF"), "b");
+    assert_eq!(marked_after("b 1\nc 1\nd 1\n# EOF"), "");
+}
