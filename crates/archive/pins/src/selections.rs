@@ -118,16 +118,10 @@ fn any_of(label: &str, prefix: &str, values: &[&str]) -> Result<Option<Matcher>>
         [] => Ok(None),
         [value] if prefix.is_empty() => Matcher::new(label, MatchOp::Equal, value).map(Some),
         _ => {
-            let values = Vec::from_iter(values.iter().map(|value| escaped(value)));
+            let values = Vec::from_iter(values.iter().map(|value| model::go_regex::quote_meta(value)));
             Matcher::new(label, MatchOp::Regex, &format!("{prefix}(?:{})", values.join("|"))).map(Some)
         }
     }
-}
-
-/// Returns the regular expression that matches only `text`.
-fn escaped(text: &str) -> String {
-    let escape = |c: char| r"\.+*?()|[]{}^$".contains(c).then_some('\\').into_iter().chain([c]);
-    text.chars().flat_map(escape).collect()
 }
 
 /// Returns the forms in which programs write the trace id that a pin spells as `given`. Clients with ids of 64 bits write only 16
@@ -239,38 +233,9 @@ fn resource_matchers(filter: &FieldExpr) -> Vec<Matcher> {
         FieldExpr::Binary(both) if both.op == FieldOp::And => {
             [resource_matchers(&both.left), resource_matchers(&both.right)].concat()
         }
-        FieldExpr::Binary(either) if either.op == FieldOp::Or => common_matchers(filter),
         _ => {
             let filter = SpanFilter::parse(&format!("{{ {filter} }}")).ok();
             filter.as_ref().and_then(SpanFilter::whole_streams).unwrap_or_default().to_vec()
         }
     }
-}
-
-/// Returns a matcher for each attribute that all alternatives of `filter` restrict. It accepts the values of any of them.
-fn common_matchers(filter: &FieldExpr) -> Vec<Matcher> {
-    let (mut waiting, mut alternatives) = (vec![filter], Vec::new());
-    while let Some(expr) = waiting.pop() {
-        match expr {
-            FieldExpr::Binary(either) if either.op == FieldOp::Or => {
-                waiting.extend([&either.right, &either.left])
-            }
-            _ => alternatives.push(resource_matchers(expr)),
-        }
-    }
-    let union = |name: &str| {
-        let expression = |matchers: &Vec<Matcher>| {
-            let matcher = matchers.iter().find(|matcher| matcher.name == name)?;
-            match matcher.op {
-                MatchOp::Equal => Some(escaped(&matcher.value)),
-                MatchOp::Regex => Some(format!("(?:{})", matcher.value)),
-                MatchOp::NotEqual | MatchOp::NotRegex => None,
-            }
-        };
-        let expressions: Option<Vec<String>> = alternatives.iter().map(expression).collect();
-        // Without a matcher that is too large, the pin keeps more.
-        Matcher::new(name, MatchOp::Regex, &expressions?.join("|")).ok()
-    };
-    let names = BTreeSet::from_iter(alternatives.iter().flatten().map(|matcher| matcher.name.as_str()));
-    names.into_iter().filter_map(union).collect()
 }

@@ -146,24 +146,6 @@ fn a_pin_keeps_the_series_from_which_info_takes_labels() {
 }
 
 #[test]
-fn alternative_services_narrow_a_pin_of_spans() {
-    for (filter, expected) in [
-        (r#"NAME = "a.b" || NAME = "c""#, [true, true, false]),
-        (
-            r#"status = error && (NAME = "x" || NAME =~ "c|d" || (NAME = "a.b" && kind = server))"#,
-            [true, true, false],
-        ),
-        (r#"NAME = "c" || status = error"#, [true; 3]),
-        (r#"NAME = "c" || resource.team = "pay""#, [true; 3]),
-    ] {
-        let name = "resource.service.name";
-        let pin = pin(json!({"traces": [format!("{{ {} }}", filter.replace("NAME", name))]}));
-        let kept = ["a.b", "c", "axb"].map(|value| keeps(&pin, Signal::Span, &[(name, value)], ""));
-        assert_eq!(kept, expected, "{filter}");
-    }
-}
-
-#[test]
 fn a_pinned_trace_keeps_its_lines_in_each_spelling_of_the_id() {
     let (upper, short) = (TRACE.to_uppercase(), "af7651916cd43dd");
     let others = (1..99).map(|number| format!("0aB{number:012x}"));
