@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-4e7501b78753";
+pub const VERSION: &str = "v-099fb7f33011";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
@@ -57,6 +57,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("ResultHeading.js", include_bytes!("files/ResultHeading.js")),
     ("RotationEditor.js", include_bytes!("files/RotationEditor.js")),
     ("RouteEditor.js", include_bytes!("files/RouteEditor.js")),
+    ("RuleFolderChoice.js", include_bytes!("files/RuleFolderChoice.js")),
     ("SaveMenu.js", include_bytes!("files/SaveMenu.js")),
     ("SavedViews.js", include_bytes!("files/SavedViews.js")),
     ("ScopeFilters.js", include_bytes!("files/ScopeFilters.js")),
@@ -89,7 +90,6 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("deployments.svelte.js", include_bytes!("files/deployments.svelte.js")),
     ("describe.js", include_bytes!("files/describe.js")),
     ("disks.js", include_bytes!("files/disks.js")),
-    ("documentName.js", include_bytes!("files/documentName.js")),
     ("documents.js", include_bytes!("files/documents.js")),
     ("download.js", include_bytes!("files/download.js")),
     ("errors.js", include_bytes!("files/errors.js")),
@@ -120,7 +120,6 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("receiverForm.js", include_bytes!("files/receiverForm.js")),
     ("rolldown-runtime.js", include_bytes!("files/rolldown-runtime.js")),
     ("routing.js", include_bytes!("files/routing.js")),
-    ("ruleNamespace.js", include_bytes!("files/ruleNamespace.js")),
     ("savedView.js", include_bytes!("files/savedView.js")),
     ("series.js", include_bytes!("files/series.js")),
     ("spanValues.js", include_bytes!("files/spanValues.js")),

@@ -1,1 +1,1 @@
-import{Vn as e,hn as t,kn as n,pn as r}from"./app.js";import i from"./AddData.js";var a=t(`<div class="page svelte-13jd5av"><!></div>`);function o(t){var o=a(),s=n(o);i(s,{}),e(o),r(t,o)}export{o as default};
+import{Cn as e,Ln as t,Yn as n,xn as r}from"./app.js";import i from"./AddData.js";var a=e(`<div class="page svelte-13jd5av"><!></div>`);function o(e){var o=a(),s=t(o);i(s,{}),n(o),r(e,o)}export{o as default};

@@ -1,4 +1,4 @@
-import{t as e}from"./files.js";import{Et as t}from"./app.js";function n(n,r){if(r===`txt`)return n.map(e=>e.text).join(`
+import{t as e}from"./files.js";import{Pt as t}from"./app.js";function n(n,r){if(r===`txt`)return n.map(e=>e.text).join(`
 `)+`
 `;if(r===`json`)return n.map(e=>({time:new Date(e.ms).toISOString(),timestamp_ns:e.ns,line:e.text,...e.labels,...e.metadata,...e.parsed})).map(e=>JSON.stringify(e)).join(`
 `)+`

@@ -1,1 +1,1 @@
-import{G as e,Y as t,vt as n,xt as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:e}=await i(`view`,a);n(`${r}ui/${e.address}`)}catch(n){e.show(`The view could not be opened: ${t(n).message}`)}}export{a as t};
+import{Et as e,G as t,Y as n,kt as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:t}=await i(`view`,a);e(`${r}ui/${t.address}`)}catch(e){t.show(`The view could not be opened: ${n(e).message}`)}}export{a as t};

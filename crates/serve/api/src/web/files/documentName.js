@@ -1,1 +1,0 @@
-var e=e=>e.toLowerCase().replace(/[^a-z0-9]+/g,`-`).replace(/^-|-$/g,``).slice(0,60);export{e as t};

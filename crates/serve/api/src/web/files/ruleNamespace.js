@@ -1,1 +1,0 @@
-import{t as e}from"./documentName.js";import{ct as t,lt as n,ot as r}from"./app.js";function i(i){let[a]=r.folders(`rules`);if(a)return`${a}/${i}`;let o=t(r.grants,r.tenant,`rules`);return o.length===0||o.some(n)?i:e([i,...o.flatMap(({selectors:e,hidden:t})=>[...e,...t])].join(` `))}export{i as t};
