@@ -100,3 +100,6 @@ pub fn check_count(count: usize) -> Result<()> {
          labels, and selectors that differ in only one label"
     )))
 }
+
+#[cfg(test)]
+mod tests;

@@ -50,3 +50,6 @@ impl Merge {
         Poll::Ready(None)
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -99,3 +99,6 @@ fn replace(rows: &RunRows) -> Option<RunRows> {
         ..SpanRows::new(SpanColumns::from_rows(&replaced.build())?)
     }))
 }
+
+#[cfg(test)]
+mod tests;

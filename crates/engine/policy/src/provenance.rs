@@ -103,3 +103,6 @@ impl AlertView<'_> {
         is_shown.then(|| self.hidden.mask_value(name, text))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -144,3 +144,6 @@ impl Select for RestrictedSelect {
         })
     }
 }
+
+#[cfg(test)]
+mod tests;

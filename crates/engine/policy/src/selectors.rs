@@ -251,3 +251,6 @@ impl<'de> Deserialize<'de> for Selectors {
         Self::parse(&Vec::<String>::deserialize(deserializer)?).map_err(serde::de::Error::custom)
     }
 }
+
+#[cfg(test)]
+mod tests;

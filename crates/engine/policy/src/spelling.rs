@@ -132,3 +132,6 @@ fn may_match_integer(matcher: &Matcher) -> bool {
 fn absent(label: &str) -> Result<Matcher> {
     Matcher::new(label, MatchOp::Equal, "")
 }
+
+#[cfg(test)]
+mod tests;

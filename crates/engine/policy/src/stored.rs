@@ -48,3 +48,6 @@ impl Policy {
         if self.is_unrestricted() { String::new() } else { serde_json::json!(self).to_string() }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -8,15 +8,15 @@ use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 use std::collections::BTreeSet;
 
-fn try_policy(selectors: &[&str]) -> Result<Policy> {
+pub(crate) fn try_policy(selectors: &[&str]) -> Result<Policy> {
     Policy::new(&Vec::from_iter(selectors.iter().map(|text| (*text).to_owned())), HiddenFields::default())
 }
 
-fn policy(selectors: &[&str]) -> Policy {
+pub(crate) fn policy(selectors: &[&str]) -> Policy {
     try_policy(selectors).unwrap()
 }
 
-fn permits(policy: &Policy, signal: Signal, labels: &[(&str, &str)]) -> bool {
+pub(crate) fn permits(policy: &Policy, signal: Signal, labels: &[(&str, &str)]) -> bool {
     policy.permits(signal, Labels::from_pairs(labels.iter().copied()).as_ref())
 }
 
@@ -244,4 +244,164 @@ fn wrong_selectors_are_rejected() {
         assert!(try_policy(&[selector]).is_err(), "{selector}");
     }
     assert!(serde_json::from_str::<Policy>("{}").is_err());
+}
+
+/// A policy that hides the field `card` and email addresses.
+pub(crate) fn masking(selectors: &[&str]) -> Policy {
+    let hidden = HiddenFields::new("private", &["card".into()], &["email".into()], &[]).unwrap();
+    Policy { hidden, ..policy(selectors) }
+}
+
+pub(crate) fn matchers(selector: &str) -> Vec<Matcher> {
+    promql_syntax::parse_selector(selector).unwrap()
+}
+
+pub(crate) fn selection(signal: Signal) -> Selection {
+    Selection::new(Tenant::single(), signal, TimeRange::new(0, 100), ByteBudget::new("query", 1 << 30))
+}
+
+pub(crate) const SHOP: &str = r#"{team="shop"}"#;
+
+/// One line in a stream of each job.
+fn lines(tenant: Tenant, jobs: &[&str]) -> Batch {
+    let mut batch = BatchBuilder::new(tenant, Signal::Line, 0);
+    for job in jobs {
+        let row = RowRef { ts_ns: 1, body: b"a", metadata: LabelsRef::EMPTY };
+        batch.add_rows(Labels::from_pairs([("job", *job)]).as_ref(), [row]);
+    }
+    batch.build()
+}
+
+async fn store(tenant: Tenant, jobs: &[&str]) -> Arc<dyn Select> {
+    let store = MemoryStore::new();
+    store.append(lines(tenant, jobs)).await.unwrap();
+    Arc::new(store)
+}
+
+/// The jobs that `selection` finds, after checking that all kinds of reads agree on them.
+async fn jobs(view: &dyn Select, selection: Selection) -> Vec<String> {
+    let (query, none) = (|| selection.stream_query(), || model::Deletions::from([]));
+    let jobs = view.label_values(query(), "job").await.unwrap();
+    let counts = [
+        view.select(selection.clone()).try_collect::<Vec<_>>().await.unwrap().len(),
+        view.select_remaining(selection.clone(), none()).try_collect::<Vec<_>>().await.unwrap().len(),
+        view.streams(query()).await.unwrap().len(),
+        view.remaining_streams(query(), none()).await.unwrap().len(),
+        view.estimate(selection.clone()).await.unwrap().streams as usize,
+    ];
+    assert_eq!(counts, [jobs.len(); 5], "{jobs:?}");
+    assert_eq!(view.label_names(query()).await.unwrap(), Vec::from_iter((!jobs.is_empty()).then_some("job")));
+    jobs
+}
+
+#[tokio::test]
+async fn own_streams_are_read_only_if_they_are_named_and_permitted() {
+    let store = store(Tenant::single(), &["shop", "trefoil/alerts", "trefoil/audit"]).await;
+    let (any, named) = (r#"{job=~".+"}"#, r#"{job=~"trefoil/.+"}"#);
+    let select = |selector| Selection { matchers: matchers(selector), ..selection(Signal::Line) };
+    for (policy, own) in [
+        (Policy::unrestricted(), &["trefoil/alerts", "trefoil/audit"][..]),
+        (Policy::unrestricted().without_audit_log(), &["trefoil/alerts"]),
+        (masking(&[]), &[]),
+        (policy(&[any]), &[]),
+    ] {
+        let view = policy.restrict(store.clone(), Pool::inline());
+        assert_eq!(jobs(&*view, select(any)).await, ["shop"], "{policy:?}");
+        assert_eq!(jobs(&*view, select(named)).await, own, "{policy:?}");
+        let view = policy.restrict_with_own_streams(store.clone(), Pool::inline());
+        assert_eq!(jobs(&*view, select(any)).await, [&["shop"], own].concat(), "{policy:?}");
+    }
+    let view = Policy::unrestricted().restrict(store, Pool::inline());
+    assert_eq!(view.label_values(selection(Signal::Line).stream_query(), "job").await.unwrap().len(), 3);
+}
+
+#[tokio::test]
+async fn each_tenant_is_read_through_its_own_view_and_others_not_at_all() {
+    let mut views = TenantViews(Default::default());
+    for id in ["a", "b"] {
+        views.0.insert(Tenant::new(id).unwrap(), store(Tenant::new(id).unwrap(), &[id]).await);
+    }
+    let of = |id| Selection { tenant: Tenant::new(id).unwrap(), ..selection(Signal::Line) };
+    assert_eq!([jobs(&views, of("a")).await, jobs(&views, of("b")).await], [["a"], ["b"]]);
+    assert!(views.select(of("c")).try_next().await.is_err());
+    assert!(views.streams(of("c").stream_query()).await.is_err());
+}
+
+#[test]
+fn a_batch_keeps_only_the_permitted_streams() {
+    for (selector, expected) in
+        [(r#"{job="b"}"#, &["b"][..]), (r#"{job!="c"}"#, &["a", "b"]), (r#"{job="c"}"#, &[])]
+    {
+        let batch = policy(&[selector]).permitted_streams(lines(Tenant::single(), &["a", "b"]));
+        assert_eq!(Vec::from_iter(batch.streams().filter_map(|stream| stream.labels.get("job"))), expected);
+    }
+}
+
+#[test]
+fn removing_the_hidden_fields_keeps_the_other_restrictions() {
+    assert_eq!(masking(&[SHOP]).without_hidden_fields(), policy(&[SHOP]));
+    assert_eq!(masking(&[]).without_audit_log().without_hidden_fields(), policy(&[]).without_audit_log());
+}
+
+#[test]
+fn the_audit_log_is_shown_by_a_union_if_one_shows_it_and_by_an_intersection_if_both_do() {
+    let shows = |policy: &Policy| permits(policy, Signal::Line, &[("job", "trefoil/audit")]);
+    let policies = [Policy::unrestricted(), Policy::unrestricted().without_audit_log(), policy(&[SHOP])];
+    assert_eq!(policies.each_ref().map(shows), [true, false, false]);
+    for (at, one) in policies.iter().enumerate() {
+        for (other_at, other) in policies.iter().enumerate() {
+            assert_eq!(one.includes(other), at <= other_at, "{one:?} {other:?}");
+            assert_eq!(one.union(other), policies[at.min(other_at)]);
+            assert_eq!(one.intersect(other).unwrap(), policies[at.max(other_at)]);
+        }
+    }
+    assert!(permits(&policies[1], Signal::Sample, &[("job", "trefoil/audit")]));
+}
+
+#[test]
+fn a_union_hides_values_unless_one_policy_shows_everything() {
+    let bank = r#"{team="bank"}"#;
+    for (one, other, expected) in [
+        (masking(&[SHOP]), policy(&[bank]), masking(&[SHOP, bank])),
+        (masking(&[SHOP]), policy(&[SHOP, bank]), policy(&[SHOP, bank])),
+        (masking(&[]).without_audit_log(), policy(&[SHOP]), masking(&[]).without_audit_log()),
+    ] {
+        assert_eq!([one.union(&other), other.union(&one)], [expected.clone(), expected]);
+    }
+}
+
+#[test]
+fn a_granted_matcher_on_a_hidden_field_does_not_prevent_narrowing() {
+    let narrowed = masking(&[r#"{card=~"4.*"}"#]).intersect(&policy(&[SHOP])).unwrap();
+    assert_eq!(narrowed, masking(&[r#"{card=~"4.*", team="shop"}"#]));
+}
+
+#[test]
+fn results_get_the_labels_that_all_selectors_fix_and_no_hidden_values() {
+    let policy = policy(&[
+        r#"{"resource.cost.center"="7", team="a", app=~"x", zone="", __name__="up"}"#,
+        r#"{"resource.cost.center"="7", team="b", app=~"x", zone="", __name__="up"}"#,
+    ]);
+    assert_eq!(Vec::from_iter(policy.fixed_labels()), [("cost_center".to_owned(), "7")]);
+    let card = |value| Labels::from_pairs([("card", value)]);
+    assert_eq!(masking(&[]).confine(card("4111")).unwrap(), card(hidden_fields::MASK));
+}
+
+#[test]
+fn plain_relations_to_matchers_are_recognised() {
+    for (selectors, selector, [overlaps, covers, is_within]) in [
+        (&[][..], r#"{t="a"}"#, [true, true, false]),
+        (&[r#"{t="a"}"#], r#"{t="b"}"#, [false, false, false]),
+        (&[r#"{t="a"}"#], r#"{u="a"}"#, [true, false, false]),
+        (&[r#"{t="a"}"#], r#"{t="a", u="a"}"#, [true, true, false]),
+        (&[r#"{t="a"}"#], r#"{t=~"a|b"}"#, [true, false, true]),
+        (&[r#"{t=~"a|b"}"#], r#"{t="a"}"#, [true, true, false]),
+        (&[r#"{t="a"}"#, r#"{t="b"}"#], r#"{t="a"}"#, [true, true, false]),
+        (&[r#"{"resource.t.u"="a"}"#], r#"{t_u="a"}"#, [true, true, true]),
+    ] {
+        let (policy, matchers) = (policy(selectors), matchers(selector));
+        let found = [policy.overlaps(&matchers), policy.covers(&matchers), policy.is_within(&matchers)];
+        assert_eq!(found, [overlaps, covers, is_within], "{selectors:?} {selector}");
+        assert!(policy.is_within(&[]));
+    }
 }
