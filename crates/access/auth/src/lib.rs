@@ -14,3 +14,6 @@ pub use principal::Principal;
 pub use roles::Roles;
 pub use scope::{Folders, Role, Scope};
 pub use token::Tenancy;
+
+#[cfg(test)]
+mod tests;

@@ -57,3 +57,6 @@ impl Person {
         format!("{}:{}", self.method.name(), self.subject)
     }
 }
+
+#[cfg(test)]
+mod tests;

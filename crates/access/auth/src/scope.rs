@@ -98,3 +98,6 @@ impl Scope {
         Self { policy: self.policy.union(&other.policy), folders: self.folders.union(&other.folders) }
     }
 }
+
+#[cfg(test)]
+mod tests;

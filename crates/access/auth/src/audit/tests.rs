@@ -63,3 +63,58 @@ async fn long_texts_are_cut() {
     let entries = entries(&store);
     assert_eq!(entries[0]["details"].as_str().unwrap().chars().count(), TEXT_CHARS_MAX + 1);
 }
+
+#[tokio::test]
+async fn a_tracked_address_is_counted_however_many_others_fail() {
+    for others in [1, ADDRESSES_MAX] {
+        let (log, store, clock) = log();
+        log.refused("tracked".to_owned(), "unknown").await;
+        for address in 0..others {
+            log.refused(address.to_string(), "unknown").await;
+        }
+        clock.advance(MINUTE_NS - 1);
+        log.refused("tracked".to_owned(), "unknown").await;
+        clock.advance(1);
+        log.refused("tracked".to_owned(), "expired").await;
+        let expected =
+            serde_json::json!({"kind": "refused", "client": "tracked", "details": "expired", "requests": 2});
+        assert_eq!(entries(&store).pop(), Some(expected), "{others}");
+    }
+}
+
+#[tokio::test]
+async fn an_entry_names_its_node_and_keeps_texts_up_to_the_limit() {
+    let store = Arc::new(Lines::default());
+    let log = AuditLog::new(store.clone(), Tenant::single(), Clock::manual(0), Some("node-1".into()));
+    let full = "a".repeat(TEXT_CHARS_MAX);
+    let (request, tenant) = (format!("{full}b"), format!("{full}c"));
+    log.write(AuditEntry { kind: "rules", details: full.clone(), request, tenant, ..AuditEntry::default() })
+        .await;
+    let cut = format!("{full}…");
+    let expected = serde_json::json!({"kind": "rules", "node": "node-1", "details": full, "request": cut, "tenant": cut});
+    assert_eq!(entries(&store), [expected]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_store_that_hangs_delays_a_request_only_until_the_timeout() {
+    struct Hanging;
+    impl Append for Hanging {
+        fn append(&self, _: Batch) -> BoxFuture<'_, Result<Ack>> {
+            Box::pin(std::future::pending())
+        }
+    }
+    let log = AuditLog::new(Arc::new(Hanging), Tenant::single(), Clock::manual(0), None);
+    assert!(tokio::time::timeout(2 * WRITE_TIMEOUT, log.write(AuditEntry::default())).await.is_ok());
+}
+
+#[test]
+fn a_deletion_is_described_with_its_queries_and_times() {
+    let queries = [(Signal::Line, "{a}"), (Signal::Span, "{b}")];
+    let (lines, spans) = (Signal::Line.name(), Signal::Span.name());
+    for (start_ns, start) in [(i64::MIN, "the beginning"), (0, "1970-01-01T00:00:00Z")] {
+        assert_eq!(
+            Change::deletion("7", &queries, TimeRange::new(start_ns, MINUTE_NS)).0,
+            format!("delete request 7: {lines} {{a}}, {spans} {{b}} from {start} to 1970-01-01T00:01:00Z")
+        );
+    }
+}

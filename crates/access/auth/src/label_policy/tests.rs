@@ -30,3 +30,12 @@ fn malformed_entries_are_rejected() {
         assert!(parse(&[value.as_bytes()]).is_err(), "{value}");
     }
 }
+
+#[test]
+fn the_limits_count_all_values_together() {
+    let entry = b"a:x".as_slice();
+    assert!(parse(&[entry; ENTRIES_MAX]).is_ok() && parse(&[entry; ENTRIES_MAX + 1]).is_err());
+    let half = format!("a:{}", "x".repeat(BYTES_MAX / 2 - 2));
+    assert!(parse(&[half.as_bytes(), half.as_bytes()]).is_ok());
+    assert!(parse(&[half.as_bytes(), format!("{half}x").as_bytes()]).is_err());
+}

@@ -159,3 +159,43 @@ fn the_bindings_of_the_keycloak_guide_match_only_the_full_path_of_a_group() {
         assert_eq!(given, expected, "{group}");
     }
 }
+
+#[test]
+fn only_ldap_subjects_are_matched_without_regard_to_case() {
+    for method in SignInMethod::ALL {
+        let roles = Roles::new(&configured(&format!("{{role: viewer, users: ['{}:ID']}}", method.name())));
+        let roles = roles.unwrap();
+        let has_role = |subject: &str| {
+            let person = Person { method, subject: subject.into(), ..person(&[]) };
+            roles.principal(&person).has_tenant(&Tenant::single())
+        };
+        assert_eq!(["ID", "id", "other"].map(has_role), [true, method == SignInMethod::Ldap, false]);
+    }
+}
+
+#[test]
+fn empty_subjects_and_empty_parts_of_folders_are_rejected() {
+    for keys in ["users: ['oidc:']", "groups: [a], folders: ['shop/']", "groups: [a], folders: ['']"] {
+        let error = Roles::new(&configured(&format!("{{role: viewer, {keys}}}"))).unwrap_err();
+        assert!(error.message().contains("is not valid"), "{error}");
+    }
+}
+
+#[test]
+fn auditing_queries_needs_an_audit_tenant() {
+    for (audit_queries, tenant, is_valid) in [(true, "", false), (true, "ops", true), (false, "", true)] {
+        let mut config = configured("");
+        (config.trefoil.audit_queries, config.trefoil.audit_tenant) = (audit_queries, tenant.into());
+        assert_eq!(Roles::new(&config).is_ok(), is_valid, "{audit_queries} {tenant}");
+    }
+}
+
+#[test]
+fn the_cache_of_policies_is_bounded_and_mixes_none_up() {
+    let roles = Roles::default();
+    for team in (0..=CACHED_POLICIES_MAX).flat_map(|team| [team, team]) {
+        let restriction = Restriction { selectors: vec![format!("{{team=\"t{team}\"}}")], hide: Vec::new() };
+        assert_eq!(roles.policy(&restriction).unwrap().selectors(), restriction.selectors);
+        assert!(roles.policies.lock().len() <= CACHED_POLICIES_MAX);
+    }
+}

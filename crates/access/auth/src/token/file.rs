@@ -127,3 +127,6 @@ impl TokenFile {
             .with_source(error)
     }
 }
+
+#[cfg(test)]
+mod tests;

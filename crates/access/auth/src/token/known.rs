@@ -111,3 +111,6 @@ impl KnownTokens {
         self.file.values().filter(|token| self.shared.with_hash(&token.sha256).next().is_none())
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,5 +1,8 @@
 //! Tokens that a running server accepts.
 
+#[cfg(test)]
+mod tests;
+
 use super::known::{KnownTokens, ListedToken};
 use super::passwords::PasswordUsers;
 use super::shared::{Edit, NAME, SharedEntries, SharedToken};

@@ -51,3 +51,6 @@ impl Restriction {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

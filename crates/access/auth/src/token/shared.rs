@@ -301,3 +301,6 @@ impl SharedToken {
         self.token == *token || is_fixed && self.token.sha256 == token.sha256
     }
 }
+
+#[cfg(test)]
+mod tests;

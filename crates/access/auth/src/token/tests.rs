@@ -9,11 +9,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use tenant_state::{Documents, StateKind};
 
-fn token(name: &str) -> (String, Token) {
+pub(super) fn token(name: &str) -> (String, Token) {
     Token::create(request(name, &["shop"], &[Permission::Read]), SECOND_NS).unwrap()
 }
 
-fn request(name: &str, tenants: &[&str], permissions: &[Permission]) -> TokenRequest {
+pub(super) fn request(name: &str, tenants: &[&str], permissions: &[Permission]) -> TokenRequest {
     TokenRequest {
         name: name.to_owned(),
         tenants: tenants.iter().map(|id| Tenant::new(id).unwrap()).collect(),
@@ -23,7 +23,7 @@ fn request(name: &str, tenants: &[&str], permissions: &[Permission]) -> TokenReq
 }
 
 /// A configuration with its data in `dir`.
-fn config(dir: &std::path::Path) -> Config {
+pub(super) fn config(dir: &std::path::Path) -> Config {
     let mut config = Config::for_tests();
     config.common.path_prefix = dir.to_string_lossy().into_owned();
     config.trefoil.require_token = true;
@@ -166,14 +166,14 @@ fn tokens_without_a_use_are_refused() {
 }
 
 /// A node of a cluster with its data in `dir`.
-async fn node(dir: &std::path::Path, bucket: &Bucket, disk: &str) -> Arc<TokenRegistry> {
+pub(super) async fn node(dir: &std::path::Path, bucket: &Bucket, disk: &str) -> Arc<TokenRegistry> {
     let shared = SharedTokens::new(Documents::open(bucket, StateKind::Tokens), Some(disk.into()));
     let registry = TokenRegistry::open(&config(dir), Some(shared), Clock::manual(SECOND_NS)).unwrap();
     registry.start().await;
     Arc::new(registry)
 }
 
-async fn status_at(node: &TokenRegistry, secret: &str) -> u16 {
+pub(super) async fn status_at(node: &TokenRegistry, secret: &str) -> u16 {
     let mut headers = HeaderMap::new();
     headers.insert(header::AUTHORIZATION, format!("Bearer {secret}").parse().unwrap());
     node.authenticate(&headers).await.map_or_else(|error| error.status().as_u16(), |_| 200)
@@ -385,7 +385,7 @@ async fn nodes_share_many_tokens_through_a_journal() {
     assert_eq!(statuses, [401, 200, 200, 401]);
 }
 
-fn restricted(selector: &str, permission: Permission) -> TokenRequest {
+pub(super) fn restricted(selector: &str, permission: Permission) -> TokenRequest {
     let restriction = Restriction { selectors: vec![selector.to_owned()], hide: Vec::new() };
     TokenRequest { restriction, ..request("team", &["shop"], &[permission]) }
 }
@@ -481,4 +481,82 @@ async fn no_token_keeps_a_removed_tenant_unless_it_is_named() {
         let expected = ["revoked", "shop+till: read", "revoked", "till: read", ": admin", "till: read"];
         assert_eq!(Vec::from_iter(secrets.iter().map(access)), expected);
     }
+}
+
+#[test]
+fn a_new_token_has_a_name_sorted_tenants_and_a_time_in_seconds() {
+    let request = request("", &["till", "shop", "till"], &[Permission::Read]);
+    let (secret, token) = Token::create(request, 62 * SECOND_NS + 5).unwrap();
+    assert_eq!(token.name, hash(&secret)[..8]);
+    assert_eq!(tenants_text(&token.tenants), "the tenants shop, till");
+    assert_eq!(token.created, "1970-01-01T00:01:02Z");
+}
+
+#[test]
+fn the_limits_of_a_new_token_are_exact() {
+    let named = |bytes| request(&"a".repeat(bytes), &["shop"], &[Permission::Read]);
+    let expiring = |expires_ns| TokenRequest { expires_ns: Some(expires_ns), ..named(1) };
+    for (request, is_valid) in [
+        (named(NAME_BYTES_MAX), true),
+        (named(NAME_BYTES_MAX + 1), false),
+        (expiring(SECOND_NS + 1), true),
+        (expiring(SECOND_NS), false),
+        (request("a", &[], &[Permission::Metrics]), true),
+        (request("a", &[], &[Permission::Admin, Permission::Read]), false),
+    ] {
+        assert_eq!(Token::create(request.clone(), SECOND_NS).is_ok(), is_valid, "{request:?}");
+    }
+}
+
+#[test]
+fn each_feature_of_a_token_needs_the_version_that_introduced_it() {
+    let plain = request("a", &["shop"], &[Permission::Read, Permission::Write, Permission::Admin]);
+    for (request, version) in [
+        (plain.clone(), 1),
+        (TokenRequest { expires_ns: Some(1), ..plain }, 2),
+        (request("a", &["shop", "till"], &[Permission::Read]), 2),
+        (request("a", &["shop"], &[Permission::Read, Permission::Push]), 2),
+        (request("a", &[], &[Permission::Metrics]), 3),
+        (restricted("{a=\"b\"}", Permission::Read), 3),
+    ] {
+        let token = Token::create(request, 0).unwrap().1;
+        assert_eq!(token.format_version(), version, "{token:?}");
+        assert_eq!(serde_json::from_value::<Token>(serde_json::json!(token)).unwrap(), token);
+    }
+}
+
+#[test]
+fn two_versions_of_a_token_permit_only_what_both_do() {
+    let version = |tenants: &[&str], expires_ns| {
+        let request = request("a", tenants, &[Permission::Read, Permission::Metrics]);
+        Token::create(TokenRequest { expires_ns, ..request }, 0).unwrap().1
+    };
+    let wide = version(&["shop", "till"], Some(7));
+    for (other, tenants, permissions, expires_ns) in [
+        (version(&["bank", "shop"], None), &["shop"][..], "read, metrics", 7),
+        (version(&["bank"], Some(5)), &[], "metrics", 5),
+    ] {
+        for both in [wide.narrowed_by(&other), other.narrowed_by(&wide)] {
+            assert_eq!(Vec::from_iter(both.tenants.iter().map(Tenant::as_str)), tenants);
+            assert_eq!(
+                (both.permissions.to_string(), both.expires_ns),
+                (permissions.into(), Some(expires_ns))
+            );
+        }
+    }
+}
+
+#[test]
+fn a_permission_that_is_stored_as_false_is_not_given() {
+    let stored = r#"{"read": false, "admin": true, "dashboards": true}"#;
+    let permissions: Permissions = serde_json::from_str(stored).unwrap();
+    assert_eq!(permissions.to_string(), "admin, boards");
+    assert!(permissions.permit(Permission::Metrics) && !permissions.permit(Permission::Read));
+}
+
+#[test]
+fn a_password_user_is_recognised_by_more_than_the_name() {
+    let hash = config::Secret::new(bcrypt::hash("secret", 4).unwrap());
+    let users = PasswordUsers::new(&[("ann".to_owned(), hash)].into(), 0).unwrap().unwrap();
+    assert!(!users.has(&token("ann").1));
 }

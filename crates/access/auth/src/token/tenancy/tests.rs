@@ -98,3 +98,43 @@ fn settings_for_one_tenant_and_a_second_tenant_exclude_each_other() {
         assert!(error.contains(&format!("name the tenants a, b; remove {setting},")), "{error}");
     }
 }
+
+#[test]
+fn a_tenant_counts_until_its_last_writing_token_is_removed() {
+    let (tenancy, mut counts) = (Tenancy::default(), TokenCounts::default());
+    let of_rules = Token::create(request(&["b"], Permission::Rules), 0).unwrap().1;
+    let reading = Token::create(request(&["b"], Permission::Read), 0).unwrap().1;
+    for token in [&token(&["a"]), &token(&["b"]), &token(&["b"]), &of_rules, &reading] {
+        counts.add(token);
+    }
+    for (removed, has_several) in
+        [(reading, true), (token(&["b"]), true), (token(&["b"]), true), (of_rules, false)]
+    {
+        counts.remove(&removed);
+        tenancy.set_tokens(&counts);
+        assert_eq!(tenancy.has_several(), has_several);
+    }
+}
+
+#[test]
+fn only_the_token_that_adds_the_second_tenant_gets_a_warning() {
+    let required = "trefoil: {require_token: true}";
+    let disabled = "ruler: {remote_write: {enabled: false, clients: {a: {url: 'http://127.0.0.1:9'}}}}";
+    for (text, present, has_warning) in [
+        (required.to_owned(), &["a"][..], true),
+        (format!("{required}\n{disabled}"), &["a"], true),
+        (required.to_owned(), &[], false),
+        (required.to_owned(), &["a", "c"], false),
+        ("trefoil: {require_token: false}".to_owned(), &["a"], false),
+    ] {
+        let (tenancy, mut counts) = (Tenancy::default(), TokenCounts::default());
+        counts.add(&token(present));
+        tenancy.set_tokens(&counts);
+        let warning = tenancy.check_new_token(&config(&text), &request(&["b"], Permission::Push)).unwrap();
+        assert_eq!(
+            warning.map(|text| text.contains("the tenants a, b")),
+            has_warning.then_some(true),
+            "{text}"
+        );
+    }
+}
