@@ -1,8 +1,5 @@
 //! Tokens that a running server accepts.
 
-#[cfg(test)]
-mod tests;
-
 use super::known::{KnownTokens, ListedToken};
 use super::passwords::PasswordUsers;
 use super::shared::{Edit, NAME, SharedEntries, SharedToken};
@@ -550,3 +547,6 @@ pub fn credentials(headers: &HeaderMap) -> Option<(String, String)> {
         _ => None,
     }
 }
+
+#[cfg(test)]
+mod tests;
