@@ -103,14 +103,22 @@ pub(crate) fn counter_rates(requests: &str, errors: &str, range: Period) -> (Str
     );
     let past = format!("sum by (job, instance) ({requests} offset {range})");
     let of_target = "on (job, instance) group_left ()";
+    let unknown = |selector: &str| {
+        format!(
+            "(min_over_time({selector}[{range}]) unless last_over_time({selector}[{GAP_MAX}] offset {range}))"
+        )
+    };
+    let old = |selector: &str| format!("{} > {of_target} {traffic} <= {of_target} {past}", unknown(selector));
     let first = |selector: &str| {
-        let value = format!("min_over_time({selector}[{range}])");
-        let known = format!("last_over_time({selector}[{GAP_MAX}] offset {range})");
         let beside_older = format!("timestamp({selector}) <= {of_target} {older}");
         let ended = format!("min by (job, instance) ({selector} offset {range} unless {selector})");
         let renamed = format!("{selector} >= {of_target} {ended}");
-        let old = format!("{value} > {of_target} {traffic} <= {of_target} {past}");
-        let new = format!("{value} unless {known} and {beside_older} unless {renamed} unless {old}");
+        let mut new = format!("{} and {beside_older} unless {renamed}", unknown(selector));
+        // Few old errors would count without their many old requests if only the large series were left out.
+        new += &format!(" unless on (job, instance) {}", old(requests));
+        if selector != requests {
+            new += &format!(" unless {}", old(selector));
+        }
         format!("(sum({new}) / {seconds} or vector(0))")
     };
     let all = rate(requests);

@@ -22,7 +22,7 @@ pub const RULES_PER_SLO: usize = 7;
 
 /// Most copies of a name, and of a selector, in these rules.
 const NAME_COPIES_MAX: usize = 64;
-const SELECTOR_COPIES_MAX: usize = 128;
+const SELECTOR_COPIES_MAX: usize = 160;
 
 const WINDOW_DEFAULT: Period = Period(30 * DAY_NS);
 const WINDOW_MIN: Period = Period(7 * DAY_NS);

@@ -201,6 +201,7 @@ async fn old_errors_do_not_count_if_only_their_series_is_relabelled_or_no_longer
         vec![good, (old, "7+0x9 stale"), (new, "_x10 7+0x10")],
         vec![good, (old, "2500+0x9"), (new, "_x10 2500+0x10")],
         vec![good, (new, "_x10 2500+0x10")],
+        vec![good, (r#"code="200", path="/old""#, "_x10 900000+1x10"), (new, "_x10 90+0x10")],
     ] {
         assert_eq!(failures_of_error_count(&series, 0).await, [""; 0], "{series:?}");
     }
