@@ -324,8 +324,7 @@ impl AlertmanagerState {
             }
             let now_ns = self.environment.clock.now_ns();
             self.wait_for_log(now_ns).await;
-            self.state.lock().source_wait =
-                SourceWait::new(arrived_ns, self.environment.clock.now_ns() - now_ns);
+            self.state.lock().source_wait.begin(arrived_ns, self.environment.clock.now_ns() - now_ns);
             tokio::select! {
                 () = self.notify_while_owner() => {}
                 () = self.complete_log(now_ns) => {}

@@ -137,6 +137,13 @@ impl Members {
         self.read(Membership::is_waking)
     }
 
+    /// Whether this node is waking, and another one with `role` may have done its work meanwhile.
+    pub fn may_be_replaced(&self, role: Role) -> bool {
+        let view = self.view();
+        let could_replace = |member: &Member| !view.is_own(&member.name) && member.roles.contains(&role);
+        self.is_waking() && view.members().iter().any(|status| could_replace(&status.member))
+    }
+
     /// The member to which `work` belongs, among those that take on tasks of `role` now.
     pub fn owner(&self, role: Role, work: &str) -> Option<Arc<Member>> {
         self.ranked(role, work).into_iter().next()

@@ -22,9 +22,13 @@ pub(super) struct SourceWait {
 impl SourceWait {
     pub(super) const OVER: Self = Self { arrived_ns: i64::MIN, until_ns: i64::MIN };
 
-    /// The wait for a tenant that arrived at `arrived_ns`. Reading its log took `reading_ns`, in which rules could not run either.
-    pub(super) fn new(arrived_ns: i64, reading_ns: i64) -> Self {
-        Self { arrived_ns, until_ns: arrived_ns.saturating_add(WAIT_NS + reading_ns.clamp(0, WAIT_NS)) }
+    /// Begins the wait for a tenant that arrived at `arrived_ns`. Reading its log took `reading_ns`, in which rules could not run
+    /// either. A running wait keeps its end, or a node that stalls often would never send the alerts.
+    pub(super) fn begin(&mut self, arrived_ns: i64, reading_ns: i64) {
+        if arrived_ns >= self.until_ns {
+            self.until_ns = arrived_ns.saturating_add(WAIT_NS + reading_ns.clamp(0, WAIT_NS));
+        }
+        self.arrived_ns = arrived_ns;
     }
 
     /// Whether `alert` may wait. A posted alert that ends during the wait would never be sent.

@@ -95,9 +95,9 @@ impl AlertmanagerOwners {
     pub fn is_owner(&self) -> Arc<dyn Fn(&Tenant) -> bool + Send + Sync> {
         let members = self.members.clone();
         match self.network {
-            Some(_) => {
-                Arc::new(move |tenant| !members.is_waking() && members.owns(Role::Ruler, &work_name(tenant)))
-            }
+            Some(_) => Arc::new(move |tenant| {
+                !members.may_be_replaced(Role::Ruler) && members.owns(Role::Ruler, &work_name(tenant))
+            }),
             None => Arc::new(|_| true),
         }
     }

@@ -55,3 +55,12 @@ async fn only_old_targets_wait_and_only_for_two_minutes() {
     alertmanager.shared.has_changed.notify_one();
     assert_eq!(notified(&alertmanager, &mut requests).await, ["Target"]);
 }
+
+#[test]
+fn a_further_takeover_does_not_prolong_a_running_wait() {
+    let mut wait = super::SourceWait::OVER;
+    for (arrived_s, until_s) in [(0, 120), (100, 120), (130, 250)] {
+        wait.begin(arrived_s * S, 0);
+        assert_eq!(wait.until_ns, until_s * S);
+    }
+}

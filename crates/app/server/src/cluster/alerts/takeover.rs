@@ -28,7 +28,8 @@ async fn follow(members: Members, service: Arc<AlertmanagerService>, known: Know
     let (mut views, mut rulers, mut owned) = (members.watch(), BTreeSet::new(), BTreeSet::new());
     loop {
         // A node that wakes from a pause has dropped its alerts, and takes over all its tenants again.
-        let active = if members.is_waking() { Vec::new() } else { members.with_role(Role::Ruler) };
+        let active =
+            if members.may_be_replaced(Role::Ruler) { Vec::new() } else { members.with_role(Role::Ruler) };
         let current: BTreeSet<_> = active.iter().map(|ruler| ruler.name.clone()).collect();
         if current != rulers {
             let mut tenants = known();
