@@ -329,6 +329,8 @@ pub async fn read(
             if notification.status == posted::POSTED {
                 log.posted.restore(sent_ns, &notification, now_ns);
             } else {
+                // An owner of an earlier release logs the end of a posted alert only with its notification.
+                log.posted.end_resolved(&notification);
                 log.restore(sent_ns, notification);
             }
         })

@@ -50,9 +50,7 @@ pub(super) struct PostedAlerts {
 impl PostedAlerts {
     /// Applies an entry from `logged_ns`. Entries must come in the order of their times.
     pub(super) fn restore(&mut self, logged_ns: i64, entry: &Notification, now_ns: i64) {
-        for fingerprint in entry.resolved.iter().filter_map(|text| u64::from_str_radix(text, 16).ok()) {
-            self.remove(fingerprint);
-        }
+        self.end_resolved(entry);
         for alert in entry.alerts.iter().map(|known| known.renewed(logged_ns)) {
             self.remove(alert.fingerprint());
             // With a deleted value, it would be another alert, which its sender could not end.
@@ -65,6 +63,13 @@ impl PostedAlerts {
             }
             self.bytes += alert.memory_bytes();
             self.firing.insert(alert.fingerprint(), alert);
+        }
+    }
+
+    /// Removes the alerts that `entry` reports as resolved.
+    pub(super) fn end_resolved(&mut self, entry: &Notification) {
+        for fingerprint in entry.resolved.iter().filter_map(|text| u64::from_str_radix(text, 16).ok()) {
+            self.remove(fingerprint);
         }
     }
 

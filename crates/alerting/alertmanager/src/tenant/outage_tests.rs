@@ -278,3 +278,25 @@ async fn the_next_owner_sends_a_posted_alert_that_was_still_waiting() {
         assert_eq!(next_owner.history(&filter, &UNRESTRICTED).await.unwrap().len(), 1);
     }
 }
+
+#[tokio::test]
+async fn a_posted_alert_does_not_return_if_only_its_resolved_notification_was_logged() {
+    let (url, mut requests) = server(&[]).await;
+    let (environment, _store) = faulty(&Bucket::memory());
+    let until = |seconds: i64| PostedAlert { ends_ns: Some(START + seconds * S), ..posted("Ended", "page") };
+    let first = start(&environment, &config(&url));
+    first.ready().await;
+    post(&first, vec![until(7200)]).await;
+    settle(&first).await;
+    environment.clock.advance(S);
+    first.put(vec![until(2)]).unwrap();
+    super::tests::pass_interval(&first);
+    settle(&first).await;
+    assert_eq!(std::iter::from_fn(|| requests.try_recv().ok()).count(), 2);
+    drop(first);
+
+    environment.clock.advance(S);
+    let next_owner = start(&environment, &config(&url));
+    next_owner.ready().await;
+    assert_eq!(names(&next_owner, &AlertFilter::default()), [""; 0]);
+}
