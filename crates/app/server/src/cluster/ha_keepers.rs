@@ -30,6 +30,9 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(2);
 /// Pause between two checks whether a node that was paused knows the others again.
 const WAKING_PAUSE: Duration = Duration::from_millis(200);
 
+/// Most such pauses of one push. A node that has left the cluster has no more heartbeats, so it seems to be waking until it exits.
+const WAKING_PAUSES_MAX: usize = 20;
+
 /// A request to a keeper. The answer is the election of the candidate's cluster, if there is one.
 #[derive(Serialize, Deserialize)]
 struct Message {
@@ -113,7 +116,7 @@ impl Arbiter for Keepers {
             decides,
         };
         Box::pin(async move {
-            while self.members.is_waking() {
+            for _ in (0..WAKING_PAUSES_MAX).take_while(|_| self.members.is_waking()) {
                 tokio::time::sleep(WAKING_PAUSE).await;
             }
             let answers = self.ask_all(&message(false)).await;
