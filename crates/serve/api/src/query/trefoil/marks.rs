@@ -154,7 +154,7 @@ pub(super) async fn settle(request: &QueryRequest, settled: &Marks) {
     let (Some(store), [tenant]) = (&request.context.services().marks, request.tenants.all()) else { return };
     // Skip a caller who reads more than their team, because the team's marks must not reach everybody with the caller's wider
     // policy.
-    if !settled.is_empty() && other_sets(tenant, &request.tenants, Subject::Error).is_empty() {
+    if !settled.is_empty() && other_visible_sets(tenant, &request.tenants, Subject::Error).is_empty() {
         let store = store.of_team(request.tenants.policy(tenant).selectors_id());
         let _ = tokio::time::timeout(READ_TIMEOUT, store.settle(tenant, settled)).await;
     }
@@ -202,7 +202,7 @@ fn parse<T: Default + DeserializeOwned>(body: &[u8]) -> HttpResult<T> {
         .map_err(|error| HttpError::bad_request(format!("cannot read the body as JSON: {error}")))
 }
 
-/// The marks of the caller's selectors and of the [`other_sets`], without hidden values. The newest mark of an id applies.
+/// The marks of the caller's selectors and of the [`other_visible_sets`], without hidden values. The newest mark of an id applies.
 async fn visible_marks(
     store: &MarkStore,
     tenant: &Tenant,
@@ -210,7 +210,7 @@ async fn visible_marks(
     subject: Subject,
 ) -> base::Result<Marks> {
     let policy = tenants.policy(tenant);
-    let sets = once(policy.selectors_id()).chain(other_sets(tenant, tenants, subject));
+    let sets = once(policy.selectors_id()).chain(other_visible_sets(tenant, tenants, subject));
     let stores = Vec::from_iter(sets.map(|id| store.of_team(id)));
     let lists = Vec::from_iter(stores.iter().map(|store| store.list(tenant, subject)));
     let mut lists = try_join_all(lists).await?.into_iter();
@@ -250,6 +250,16 @@ fn other_sets(tenant: &Tenant, tenants: &Tenants, subject: Subject) -> BTreeSet<
         policy.selectors() != own.selectors() && own.may_access(&policy.without_hidden_fields())
     });
     policies.iter().map(Policy::selectors_id).collect()
+}
+
+/// Returns the [`other_sets`] that the caller sees. A person who edits the marks of the whole tenant sees no team's marks, because the
+/// tenant's rules do not follow them.
+fn other_visible_sets(tenant: &Tenant, tenants: &Tenants, subject: Subject) -> BTreeSet<Option<String>> {
+    let edited = tenants.principal().and_then(|principal| principal.scope(tenant, Permission::Silences));
+    if edited.is_some_and(|scope| scope.policy.selectors().is_empty()) {
+        return BTreeSet::new();
+    }
+    other_sets(tenant, tenants, subject)
 }
 
 /// The marks of the request's own selectors.

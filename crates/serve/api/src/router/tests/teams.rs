@@ -57,6 +57,13 @@ async fn an_expected_finding_of_a_member_of_two_teams_is_not_shown_to_one_team()
 }
 
 #[tokio::test]
+async fn an_editor_of_the_whole_tenant_does_not_take_the_marks_of_their_team_for_the_tenants() {
+    let server = server().await;
+    set_state(&server, "shop", "shop", "ignored").await;
+    assert_eq!(error_of(&server, "editor,shop", "shop").await["state"], "unresolved");
+}
+
+#[tokio::test]
 async fn a_person_with_hidden_fields_sees_their_own_marks() {
     let server = server().await;
     set_state(&server, "shop,support", "shop", "ignored").await;
