@@ -202,7 +202,8 @@ impl Receiver {
         (!line.is_empty()).then(|| Entry::new(ts_ns.unwrap_or(read_ns), line.to_owned(), &labels))
     }
 
-    /// Returns the time in `message`, unless it is ahead of the clock. A server would reject such a line.
+    /// Returns the time in `message`, unless it is ahead of the clock, as in a time zone east of the agent. Queries would miss
+    /// such a line until that time, or the server would reject it.
     fn written_ns(&self, message: &Message<'_>, peer: SocketAddr, read_ns: i64) -> Option<i64> {
         let zone = jiff::tz::TimeZone::system();
         let settings = TimeSettings { zone, order: None, first_year: None, latest_ns: read_ns };
