@@ -57,7 +57,8 @@ impl MixedFile {
             "the file is read as Trefoil's own, not as Prometheus', because it has {}",
             self.sections
         );
-        let advice = "Add -config.from=prometheus to keep Prometheus' defaults, or -config.from=trefoil to confirm Trefoil's";
+        let advice = "Add -config.from=trefoil to confirm Trefoil's defaults, or -config.from=prometheus for Prometheus' defaults, \
+                      which delete metrics older than 15 days unless you set --storage.tsdb.retention.time";
         if has_store(&earlier) {
             let (earlier, current) = (earlier.display(), directory.display());
             let text = format!(

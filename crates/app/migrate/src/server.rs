@@ -229,6 +229,9 @@ fn read_translated(sources: &Sources<'_>) -> Result<(Product, Value, Vec<String>
     }
     let mut translation = product::translate(product, &file);
     effect::check(&translation.effects)?;
+    if tree::at(&file, "storage.tsdb.retention.time").is_none() {
+        product::keep_by_size_only(&mut translation.file, &own_sections);
+    }
     tree::merge(&mut translation.file, own_sections);
     Ok((product, translation.file, effect::warnings(&translation.effects)))
 }

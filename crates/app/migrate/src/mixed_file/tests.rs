@@ -51,3 +51,17 @@ fn the_effects_of_both_kinds_of_sections_are_reported() {
     assert_eq!(translation.effects, used.map(|key| (key.to_owned(), crate::KeyEffect::Used)));
     assert_eq!(translation.file["server"]["http_listen_port"], 1);
 }
+
+#[test]
+fn a_size_limit_in_a_section_of_trefoil_ends_only_the_default_retention_period() {
+    let size = "compactor: {blocks_retention_size: 50GB}";
+    for (text, days) in [
+        (MIXED.to_owned(), 15),
+        (format!("{{scrape_configs: [], {size}}}"), 0),
+        (format!("{{storage: {{tsdb: {{retention: {{time: 15d}}}}}}, {size}}}"), 15),
+    ] {
+        let config = load_text(&text, Some(Product::Prometheus), &[]).config;
+        let period = config.limits_config.compactor_blocks_retention_period;
+        assert_eq!(period.ns(), days * base::unit::DAY_NS, "{text}");
+    }
+}
