@@ -13,7 +13,7 @@ use super::series_writer::{SampleOutput, final_labels};
 use super::stop::Stop;
 use crate::entry::Entry;
 use crate::hostname::hostname;
-use agent_config::{AgentConfig, StatsdConfig};
+use agent_config::{AgentConfig, SendTo, StatsdConfig};
 use base::metrics::Metric;
 use base::unit::MS_NS;
 use base::{Error, Result};
@@ -77,20 +77,29 @@ pub(super) fn plans(config: &AgentConfig) -> Result<Vec<SourcePlan>> {
             )));
         }
     }
-    let mut used_labels: Vec<Labels> = Vec::new();
+    let mut earlier: Vec<(Labels, &Option<SendTo>)> = Vec::new();
     let plans = config.statsd_sections().enumerate().map(|(at, own)| {
         let name = numbered_name("statsd", at);
         let mut source = Statsd::new(own).map_err(|error| Error::invalid(format!("{name}: {error}")))?;
         let labels = &mut source.settings.labels;
         // Each section counts on its own, so the samples of a shared series would alternate between their totals.
-        if used_labels.contains(labels) {
+        if earlier
+            .iter()
+            .any(|(used, send_to)| used == labels && may_share_destination(send_to, &own.send_to))
+        {
             let listener = source.addresses.first_name();
             *labels = LabelsBuilder::from((*labels).as_ref()).set(LISTENER_LABEL, &listener).build();
         }
-        used_labels.push(labels.clone());
+        earlier.push((labels.clone(), &own.send_to));
         Ok(SourcePlan::new(&name, Emits::Series, own.send_to.clone(), Box::new(source)))
     });
     plans.collect()
+}
+
+/// Whether the metrics of two sections may go to the same client or processor. Without `send_to`, they go to all clients.
+fn may_share_destination(one: &Option<SendTo>, other: &Option<SendTo>) -> bool {
+    let (Some(one), Some(other)) = (one, other) else { return true };
+    one.metrics.iter().any(|name| other.metrics.contains(name))
 }
 
 fn mapper(config: &StatsdConfig) -> Result<Mapper> {

@@ -17,4 +17,13 @@ fn sections_with_equal_labels_write_different_series() {
         Labels::from_pairs([("instance", "a"), ("job", "one"), ("statsd_listener", "udp://127.0.0.1:3")]),
     ];
     assert_eq!(found, expected);
+
+    let sending = |port: u16, client: &str| {
+        let mut section = section(port, "one");
+        section["send_to"] = json!([client]);
+        section
+    };
+    let file = json!({"statsd_jobs": [sending(1, "x"), sending(2, "y"), sending(3, "x")]});
+    let found: Vec<_> = plans(&serde_json::from_value(file).unwrap()).unwrap().iter().map(labels).collect();
+    assert_eq!(found, [0, 0, 2].map(|at| expected[at].clone()));
 }
