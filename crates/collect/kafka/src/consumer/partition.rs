@@ -247,7 +247,10 @@ impl Partition {
                 %group, %topic, partition = index, offset, end = latest,
                 "the partition ends before the offset of the group, so it is new or has lost records; reading it from its start"
             );
-            self.state.lock().restart_at(earliest);
+            let mut state = self.state.lock();
+            state.restart_at(earliest);
+            // If the topic is new, its ID must not cause a second restart.
+            state.topic_id = None;
         } else {
             return Err(Error::unavailable(format!(
                 "{}: the broker does not have the offset {offset} yet",
