@@ -25,7 +25,7 @@ const SELECTORS_MAX: usize = 16;
 
 /// A number from 500 to 599 that stands alone. Formats of logs differ too much to tell a status from other numbers, so only the
 /// fractions of times are left out: the digits after a point, or after a comma that does not separate columns.
-const SERVER_ERROR: &str = r"(^|[^\w.,]|\D,|\\t|\\u0022)5\d\d\b|,5\d\d,";
+const SERVER_ERROR: &str = r"(^|[^\w.,]|\D,|\\t|\\u0022|\[[\d;]*m)5\d\d\b|,5\d\d(,|$)";
 
 /// Common names of the status in labels and structured metadata.
 const STATUS_LABELS: [&str; 9] = [
