@@ -282,3 +282,353 @@ async fn a_higher_version_begins_a_new_segment() {
     assert_eq!(segments(dir.path()).iter().map(version_of).collect::<Vec<_>>(), [1, 3]);
     assert_eq!(drain(wal.read_again().await.unwrap()), kept);
 }
+
+#[tokio::test]
+async fn the_setting_decides_whether_an_append_waits_for_a_sync_and_closing_always_syncs() {
+    for (sync, syncs_before, syncs_after) in
+        [(Sync::Always, 2.0, 2.0), (Sync::Off, 0.0, 1.0), (Sync::Interval(Duration::MAX), 0.0, 1.0)]
+    {
+        let (dir, options) = (tempfile::tempdir().unwrap(), options(sync));
+        let registry = options.registry.clone();
+        let (wal, _) = Wal::open(dir.path(), options).unwrap();
+        for text in ["one", "three"] {
+            wal.append(payload(text)).await.unwrap();
+        }
+        assert_eq!(metric(&registry, "trefoil_wal_sync_seconds_count"), syncs_before, "{sync:?}");
+        wal.close().await;
+        assert_eq!(metric(&registry, "trefoil_wal_sync_seconds_count"), syncs_after, "{sync:?}");
+        let bytes = 2 * RECORD_HEADER_BYTES + 8;
+        assert_eq!(metric(&registry, "trefoil_wal_written_bytes_total"), bytes as f64);
+        assert_eq!(wal.segment_sizes(), [(1, (HEADER_BYTES + bytes) as u64)].into());
+        assert!(wal.free_bytes().is_some_and(|bytes| bytes > 4096));
+    }
+}
+
+#[tokio::test]
+async fn a_failed_sync_keeps_records_that_were_acknowledged_before_it() {
+    let (dir, options) = (tempfile::tempdir().unwrap(), options(Sync::Off));
+    let (wal, _) = Wal::open(dir.path(), options.clone()).unwrap();
+    let first = wal.append(payload("first")).await.unwrap();
+    wal.0.faults.arm(Operation::Sync);
+    assert_eq!(wal.rotate().await.unwrap_err().kind(), ErrorKind::Unavailable);
+    let second = wal.append(payload("second")).await.unwrap();
+    assert!(second.segment > first.segment);
+    assert_eq!(
+        drain(wal.read_again().await.unwrap()),
+        [(first, payload("first")), (second, payload("second"))]
+    );
+    assert_eq!(metric(&options.registry, "trefoil_wal_disk_full_failures_total"), 0.0);
+}
+
+mod directory {
+    use super::*;
+    use crate::segment::Header;
+    use std::fs::File;
+    use std::io::{self, Write as _};
+
+    const LOCK_FILE: &str = "LOCK";
+
+    const SEGMENT_BYTES: u64 = HEADER_BYTES as u64 + 10;
+
+    fn header(segment: u64) -> Header {
+        Header { segment, mark: 1, version: 1 }
+    }
+
+    fn file_of(directory: &Directory, segment: u64, extension: &str) -> PathBuf {
+        directory.path().join(format!("{segment:020}.{extension}"))
+    }
+
+    /// A directory with the segments 1 to 3, and its lock.
+    fn filled(path: &Path) -> (Directory, File) {
+        let (directory, lock) = Directory::open(path).unwrap();
+        for segment in 1..=3 {
+            directory.create(&header(segment)).unwrap().write_all(&[7; 10]).unwrap();
+            directory.set_size(segment, SEGMENT_BYTES);
+        }
+        (directory, lock)
+    }
+
+    /// The sizes that `directory` knows, which must be those on the disk.
+    fn checked_sizes(directory: &Directory) -> Vec<(u64, u64)> {
+        let known =
+            directory.sizes().into_iter().map(|(segment, bytes)| (file_of(directory, segment, "wal"), bytes));
+        let stored = segments(directory.path())
+            .into_iter()
+            .map(|path| (path.clone(), fs::metadata(path).unwrap().len()));
+        assert_eq!(Vec::from_iter(known), Vec::from_iter(stored));
+        directory.sizes().into_iter().collect()
+    }
+
+    #[test]
+    fn an_unlocked_directory_rejects_changes_and_holds_no_lock() {
+        let dir = tempfile::tempdir().unwrap();
+        let (directory, _lock) = filled(dir.path());
+        fs::remove_file(dir.path().join(LOCK_FILE)).unwrap();
+        assert!(!directory.while_locked(Directory::accept_losses).unwrap());
+        assert!(
+            File::open(dir.path().join(LOCK_FILE)).unwrap().try_lock().is_err(),
+            "the new lock file is locked"
+        );
+        directory.unlock();
+        directory.while_locked(|directory| directory.remove_before(3)).unwrap_err();
+        assert_eq!(Directory::open(dir.path()).unwrap().0.sizes().len(), 3);
+    }
+
+    #[test]
+    fn segments_stay_if_the_inventory_cannot_note_their_removal() {
+        let dir = tempfile::tempdir().unwrap();
+        let (directory, _lock) = filled(dir.path());
+        let lock_file = dir.path().join(LOCK_FILE);
+        fs::remove_file(&lock_file).unwrap();
+        fs::create_dir(&lock_file).unwrap();
+        directory.remove_before(3).unwrap_err();
+        assert_eq!(checked_sizes(&directory).len(), 3);
+        fs::remove_dir(&lock_file).unwrap();
+        assert_eq!(directory.remove_before(3).unwrap(), 2, "a missing inventory cannot become outdated");
+    }
+
+    #[test]
+    fn old_segments_are_removed_and_the_newest_one_is_only_emptied() {
+        let (full, empty) = (SEGMENT_BYTES, HEADER_BYTES as u64);
+        for (before, removed, left) in [
+            (1, 0, vec![(1, full), (2, full), (3, full)]),
+            (2, 1, vec![(2, full), (3, full)]),
+            (3, 2, vec![(3, full)]),
+            (4, 3, vec![(3, empty)]),
+            (u64::MAX, 3, vec![(3, empty)]),
+        ] {
+            let dir = tempfile::tempdir().unwrap();
+            let (directory, lock) = filled(dir.path());
+            assert_eq!([(); 2].map(|()| directory.remove_before(before).unwrap()), [removed, 0], "{before}");
+            assert_eq!(checked_sizes(&directory), left, "{before}");
+            drop(lock);
+            let (directory, _lock) = Directory::open(dir.path()).unwrap();
+            assert_eq!((directory.lacks_segments(), directory.next_segment()), (false, 4), "{before}");
+        }
+    }
+
+    #[test]
+    fn a_segment_is_lost_if_its_file_is_shorter_than_what_was_written() {
+        for (bytes, is_lost) in
+            [(SEGMENT_BYTES - 1, true), (SEGMENT_BYTES, false), (SEGMENT_BYTES + 1, false)]
+        {
+            let dir = tempfile::tempdir().unwrap();
+            let (directory, _lock) = filled(dir.path());
+            fs::write(file_of(&directory, 1, "wal"), vec![0; bytes as usize]).unwrap();
+            assert_eq!((directory.has_lost_files(), directory.accept_losses().unwrap()), (is_lost, is_lost));
+            assert!(!directory.has_lost_files());
+            assert_eq!(directory.sizes()[&1], bytes.min(SEGMENT_BYTES));
+        }
+    }
+
+    #[test]
+    fn a_failed_replacement_or_creation_leaves_no_trace() {
+        let dir = tempfile::tempdir().unwrap();
+        let (directory, _lock) = filled(dir.path());
+        let before = directory.sizes();
+        directory.replace(2, |_| Err(io::ErrorKind::StorageFull.into())).unwrap_err();
+        fs::create_dir(file_of(&directory, 4, "wal")).unwrap();
+        directory.create(&header(4)).unwrap_err();
+        fs::remove_dir(file_of(&directory, 4, "wal")).unwrap();
+        assert!([2, 4].iter().all(|segment| !file_of(&directory, *segment, "tmp").exists()));
+        assert_eq!(checked_sizes(&directory), Vec::from_iter(before));
+    }
+
+    #[test]
+    fn opening_removes_drafts_and_leaves_foreign_files_alone() {
+        let dir = tempfile::tempdir().unwrap();
+        let files = [
+            ("00000000000000000007.wal", true),
+            ("00000000000000000008.tmp", false),
+            ("00000000000000000006.spare", false),
+            ("00000000000000000005.bak", true),
+            ("+0000000000000000004.wal", true),
+            ("99999999999999999999.wal", true),
+            ("3.wal", true),
+            ("notes.tmp", true),
+        ];
+        files.iter().for_each(|(name, _)| fs::write(dir.path().join(name), "abc").unwrap());
+        let (directory, _lock) = Directory::open(dir.path()).unwrap();
+        assert_eq!(directory.sizes(), [(7, 3)].into());
+        assert_eq!([0, 7, 8].map(|from| directory.first_from(from)), [Some(7), Some(7), None]);
+        assert_eq!((directory.size_of_newest(), directory.next_segment()), (Some((7, 3)), 8));
+        for (name, stays) in files {
+            assert_eq!(dir.path().join(name).exists(), stays, "{name}");
+        }
+    }
+
+    #[test]
+    fn the_reach_tells_a_new_directory_from_a_used_one_and_never_decreases() {
+        let dir = tempfile::tempdir().unwrap();
+        let reach_at_open = || Directory::open(dir.path()).unwrap().0.reach().segment;
+        assert_eq!([reach_at_open(), reach_at_open()], [0, 1]);
+        let (directory, _lock) = Directory::open(dir.path()).unwrap();
+        let far = Position { segment: 2, sequence: 1 };
+        directory.advance_reach(far);
+        directory.advance_reach(Position { segment: 1, sequence: 9 });
+        assert_eq!(directory.reach(), far);
+    }
+}
+
+mod replay {
+    use super::*;
+    use crate::segment::{Header, RecordHeader, payload_checksum};
+
+    const PAYLOAD: &[u8] = b"a record";
+    const RECORD_BYTES: usize = RECORD_HEADER_BYTES + PAYLOAD.len();
+    const SEGMENT_BYTES: usize = HEADER_BYTES + 3 * RECORD_BYTES;
+
+    /// The bytes of a segment with three records.
+    fn segment(segment: u64) -> Vec<u8> {
+        let mark = 0x0123_4567_89ab_cdef;
+        let mut bytes = Header { segment, mark, version: 1 }.encode().to_vec();
+        for sequence in 0..3 {
+            let (payload_checksum, length) = (payload_checksum(PAYLOAD), PAYLOAD.len() as u32);
+            bytes.extend(RecordHeader { mark, sequence, payload_checksum, length }.encode());
+            bytes.extend(PAYLOAD);
+        }
+        bytes
+    }
+
+    fn open(dir: &Path, segments: &[&[u8]]) -> Replay {
+        for (number, bytes) in (1..).zip(segments) {
+            fs::write(dir.join(format!("{number:020}.wal")), bytes).unwrap();
+        }
+        let directory = Arc::new(Directory::open(dir).unwrap().0);
+        Replay::open(directory, Metrics::new(&Registry::default(), "log")).unwrap()
+    }
+
+    fn positions(replay: &mut Replay) -> Vec<String> {
+        replay.map(|record| record.unwrap().position.to_string()).collect()
+    }
+
+    #[test]
+    fn a_torn_tail_is_truncated_and_counted_apart_from_damage() {
+        for (records, torn_bytes) in
+            [(0, 0), (0, 5), (1, 0), (1, RECORD_HEADER_BYTES), (2, RECORD_BYTES - 1), (3, 0)]
+        {
+            let (dir, valid_bytes) = (tempfile::tempdir().unwrap(), HEADER_BYTES + records * RECORD_BYTES);
+            let mut replay = open(dir.path(), &[&segment(1)[..valid_bytes + torn_bytes]]);
+            assert_eq!((replay.torn_bytes(), positions(&mut replay).len()), (torn_bytes as u64, records));
+            assert_eq!(replay.damage(), Damage::default());
+            assert_eq!(open(dir.path(), &[]).progress().total_bytes, valid_bytes as u64);
+        }
+    }
+
+    #[test]
+    fn damage_before_the_last_record_is_skipped_and_summed_up() {
+        let (dir, mut newest) = (tempfile::tempdir().unwrap(), segment(2));
+        newest[HEADER_BYTES + 2 * RECORD_BYTES - 1] ^= 1;
+        let mut replay = open(dir.path(), &[&segment(1)[..SEGMENT_BYTES - 1], &newest]);
+        assert_eq!(positions(&mut replay), ["1/0", "1/1", "2/0", "2/2"]);
+        assert_eq!(replay.damage(), Damage { places: 2, bytes: 2 * RECORD_BYTES as u64 - 1 });
+        assert_eq!(replay.torn_bytes(), 0);
+    }
+
+    #[test]
+    fn a_newest_segment_without_anything_valid_is_damage_and_stays() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut replay = open(dir.path(), &[&[7; 100]]);
+        assert!(positions(&mut replay).is_empty());
+        assert_eq!((replay.damage(), replay.torn_bytes()), (Damage { places: 1, bytes: 100 }, 0));
+    }
+
+    #[test]
+    fn progress_counts_the_bytes_up_to_the_last_record_that_was_read() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut replay = open(dir.path(), &[&segment(1), &segment(2)]);
+        let total_bytes = 2 * SEGMENT_BYTES as u64;
+        assert_eq!(replay.progress(), Progress { done_bytes: 0, total_bytes });
+        for record in 0..6 {
+            replay.next().unwrap().unwrap();
+            let done_bytes = ((record / 3 + 1) * HEADER_BYTES + (record + 1) * RECORD_BYTES) as u64;
+            assert_eq!(replay.progress(), Progress { done_bytes, total_bytes });
+        }
+        let directory = Arc::new(Directory::open(dir.path()).unwrap().0);
+        let mut closed = Replay::of_segments_before(2, directory, Metrics::new(&Registry::default(), "log"));
+        assert_eq!(positions(&mut closed), ["1/0", "1/1", "1/2"]);
+        assert_eq!(closed.progress().total_bytes, SEGMENT_BYTES as u64);
+    }
+
+    #[test]
+    fn an_unreadable_segment_ends_the_replay_with_an_error() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut replay = open(dir.path(), &[&segment(1), &segment(2), &segment(3)]);
+        fs::remove_file(dir.path().join(format!("{:020}.wal", 2))).unwrap();
+        let error = replay.nth(3).unwrap().unwrap_err();
+        assert_eq!(error.kind(), ErrorKind::Unavailable);
+        assert!(error.message().contains("segment 2"), "{error}");
+        assert!(replay.next().is_none());
+    }
+}
+
+mod queue {
+    use super::*;
+    use crate::queue::WriterTask;
+    use futures_util::FutureExt as _;
+    use std::time::Instant;
+
+    /// Appends a record of `bytes`; `None` if the queue has no room for it.
+    fn try_append(queue: &Queue, bytes: usize) -> Option<Result<()>> {
+        queue.append(vec![0; bytes].into(), 0, oneshot::channel().0, None).now_or_never()
+    }
+
+    /// Describes the next task, without waiting for one.
+    fn next(queue: &Queue) -> String {
+        match queue.next_task(Some(Instant::now())) {
+            WriterTask::Write(group) => {
+                format!("{:?}", Vec::from_iter(group.iter().map(|record| record.payload.len())))
+            }
+            WriterTask::Rotate(_) => "rotate".to_owned(),
+            WriterTask::Sync => "sync".to_owned(),
+            WriterTask::Closed => "closed".to_owned(),
+        }
+    }
+
+    #[test]
+    fn groups_keep_their_order_and_end_at_a_rotation() {
+        let queue = Queue::new(1 << 20);
+        assert_eq!(next(&queue), "sync");
+        for bytes in [1, 2] {
+            try_append(&queue, bytes).unwrap().unwrap();
+        }
+        queue.rotate(oneshot::channel().0).unwrap();
+        try_append(&queue, 3).unwrap().unwrap();
+        queue.close();
+        try_append(&queue, 4).unwrap().unwrap_err();
+        queue.rotate(oneshot::channel().0).unwrap_err();
+        assert_eq!([(); 4].map(|()| next(&queue)), ["[1, 2]", "rotate", "[3]", "closed"]);
+    }
+
+    #[test]
+    fn a_group_is_bounded_in_bytes_unless_it_has_one_record() {
+        let (queue, max) = (Queue::new(u32::MAX), 8usize << 20);
+        let groups = [vec![max - 3, 1, 2], vec![1], vec![max + 1], vec![0]];
+        groups.iter().flatten().for_each(|bytes| try_append(&queue, *bytes).unwrap().unwrap());
+        for group in groups {
+            assert_eq!(next(&queue), format!("{group:?}"));
+        }
+    }
+
+    #[test]
+    fn appends_wait_for_room_even_if_their_records_are_empty() {
+        for (bytes, fitting) in [(0, 4), (256, 2), (257, 1), (100_000, 1)] {
+            let queue = Queue::new(1024);
+            for _ in 0..2 {
+                assert_eq!((0..10).filter_map(|_| try_append(&queue, bytes)).count(), fitting, "{bytes}");
+                next(&queue);
+            }
+        }
+    }
+
+    #[test]
+    fn no_caller_waits_for_a_writer_that_has_stopped() {
+        let (queue, (reply, mut queued)) = (Queue::new(1), oneshot::channel());
+        queue.append(Bytes::new(), 0, reply, None).now_or_never().unwrap().unwrap();
+        let mut waiting = Box::pin(queue.append(Bytes::new(), 0, oneshot::channel().0, None));
+        assert!(waiting.as_mut().now_or_never().is_none());
+        queue.close_and_clear();
+        waiting.now_or_never().unwrap().unwrap_err();
+        assert_eq!(queued.try_recv().unwrap_err(), oneshot::error::TryRecvError::Closed);
+    }
+}

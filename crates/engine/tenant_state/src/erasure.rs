@@ -46,3 +46,6 @@ pub trait DeletedValues: Send + Sync {
     /// confirm it if the filters have only plain words.
     fn filters_apply_to(&self, labels: LabelsRef<'_>) -> bool;
 }
+
+#[cfg(test)]
+mod tests;

@@ -56,3 +56,6 @@ impl Holders {
         })
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -176,3 +176,6 @@ impl Erasures {
         Reading { time_ns: 0, known_ns: before_ns.fold(reading.known_ns, i64::min), ..reading.clone() }
     }
 }
+
+#[cfg(test)]
+mod tests;

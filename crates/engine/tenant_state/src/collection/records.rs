@@ -158,3 +158,6 @@ impl Records {
         content
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -169,3 +169,19 @@ async fn records_can_be_ordered_by_key_in_both_forms() {
         assert_eq!(texts.iter().map(|text| key_of(text)).collect::<Vec<_>>(), ["a", "b", "c"]);
     }
 }
+
+#[tokio::test]
+async fn a_collection_tells_whether_its_next_write_asks_for_all_records() {
+    for (padding_bytes, is_journal) in [(0, false), (JOURNAL_BYTES_MIN, true)] {
+        let documents = documents(2);
+        let [mut first, mut second] = [(); 2].map(|()| Owner::new(&documents));
+        let text = format!("a {}", "x".repeat(padding_bytes));
+        assert!(first.collection.needs_all_records());
+        first.change(&record(&text)).await;
+        second.refresh().await;
+        assert!(!first.collection.needs_all_records());
+        assert_eq!(second.collection.needs_all_records(), !is_journal);
+        let written = second.collection.write(&[record("b")], &|| Err(Error::invalid("asked"))).await;
+        assert_eq!(written.is_ok(), is_journal);
+    }
+}

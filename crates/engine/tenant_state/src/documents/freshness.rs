@@ -48,3 +48,6 @@ impl Freshness {
         })
     }
 }
+
+#[cfg(test)]
+mod tests;

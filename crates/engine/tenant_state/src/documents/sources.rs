@@ -91,3 +91,6 @@ impl<'a> Sources<'a> {
         Ok(decoded)
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -197,3 +197,55 @@ async fn a_dry_run_counts_the_lines_that_its_request_hides_and_says_when_it_is_c
         assert_eq!(lines(&visible).await.len() as u64, left, "{query:?}");
     }
 }
+
+#[tokio::test]
+async fn filters_and_projections_apply_to_all_streams_that_are_read_beside_a_rewritten_one() {
+    let (store, tenant) = (Arc::new(MemoryStore::new()), Tenant::single());
+    let lines = [(1, r#"{"state":"wanted"}"#.to_owned()), (2, r#"{"state":"other"}"#.to_owned())];
+    for stream in [OwnStream::AlertHistory, OwnStream::Audit] {
+        stream.write(&*store, &tenant, &lines, 1).await.unwrap();
+    }
+    let documents = Documents::in_memory(StateKind::DeleteRequests);
+    let requests = Arc::new(DeleteRequests::new(documents, Clock::manual(1_000_000)));
+    requests.refresh().await.unwrap();
+    requests.add(&tenant, &[(Signal::Span, "{}")], TimeRange::ALL).await.unwrap();
+    let visible = VisibleRows::new(store, requests, Pool::inline());
+    let wanted = Predicate::Line(model::LineFilter {
+        negated: false,
+        any: vec![model::Needle::text("wanted".as_bytes())],
+    });
+    for selector in [r#"{job=~"trefoil/.+"}"#, r#"{job=~".+"}"#] {
+        for (predicates, count) in [(vec![wanted.clone()], 2), (vec![], 4)] {
+            for body in [true, false] {
+                let selection = Selection {
+                    matchers: logql_syntax::parse_selector(selector).unwrap(),
+                    predicates: predicates.clone(),
+                    projection: Projection { body, ..Projection::ALL },
+                    row_limit: None,
+                    ..selection()
+                };
+                let runs: Vec<Run> = visible.select(selection).try_collect().await.unwrap();
+                let have_bodies = runs.iter().flat_map(|run| run.rows.rows()).map(|row| !row.body.is_empty());
+                assert_eq!(Vec::from_iter(have_bodies), vec![body; count], "{selector}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_deletion_concerns_only_selections_that_share_times_and_streams_with_it() {
+    use crate::deletes::condition::RowDeletion;
+    let deletion =
+        RowDeletion::new(Signal::Line, &Tenant::single(), r#"{app="a"}"#, TimeRange::new(10, 20)).unwrap();
+    for (app, start_ns, end_ns, expected) in [
+        ("a", 0, 10, false),
+        ("a", 0, 11, true),
+        ("a", 19, 30, true),
+        ("a", 20, 30, false),
+        ("b", 0, 30, false),
+    ] {
+        let matchers = vec![Matcher::new("app", MatchOp::Equal, app).unwrap()];
+        let selection = Selection { matchers, range: TimeRange::new(start_ns, end_ns), ..selection() };
+        assert_eq!(may_concern(&deletion, &selection), expected, "{app} {start_ns} {end_ns}");
+    }
+}

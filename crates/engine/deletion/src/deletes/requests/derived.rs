@@ -152,3 +152,6 @@ impl ParsedRequest {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -75,3 +75,6 @@ impl DeleteRequests {
         self.restored_times.update(tenant.as_str(), update).await
     }
 }
+
+#[cfg(test)]
+mod tests;

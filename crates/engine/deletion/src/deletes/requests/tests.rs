@@ -237,3 +237,118 @@ async fn requests_are_limited_in_number_size_and_memory_but_stored_ones_load() {
     clock.advance(RETENTION_NS);
     small.add(&tenant, &[(Signal::Line, QUERY)], range).await.unwrap();
 }
+
+async fn loaded(clock: &Clock) -> DeleteRequests {
+    let requests = requests(&Bucket::memory(), clock);
+    requests.refresh().await.unwrap();
+    requests
+}
+
+#[tokio::test]
+async fn a_request_concerns_exactly_the_queries_that_overlap_its_range() {
+    let (requests, tenant) = (loaded(&Clock::manual(DAY_NS)).await, Tenant::single());
+    let queries = [(Signal::Line, r#"{app="web"}"#), (Signal::Line, QUERY)];
+    requests.add(&tenant, &queries, TimeRange::new(10, 20)).await.unwrap();
+    for (start_ns, end_ns, count) in [(0, 10, 0), (0, 11, 1), (19, 30, 1), (20, 30, 0)] {
+        let range = TimeRange::new(start_ns, end_ns);
+        assert_eq!(requests.hidden(Signal::Line, &tenant, range).unwrap().len(), 2 * count, "{range:?}");
+        let streams = requests.hidden_streams(Signal::Line, &tenant, range).unwrap();
+        assert_eq!(streams.len(), count, "a request with a filter hides no stream: {range:?}");
+    }
+    let end_ns = DAY_NS + model::deletion::CLOCK_DIFFERENCE_MAX_NS;
+    for (start_ns, count) in [(end_ns - 1, 2), (end_ns, 0)] {
+        assert_eq!(requests.rewrites(&tenant, TimeRange::new(start_ns, i64::MAX)).unwrap().len(), count);
+    }
+}
+
+#[tokio::test]
+async fn a_recent_request_has_the_signal_has_arrived_in_the_period_and_covers_a_part_of_it() {
+    let since_ns = DAY_NS + HOUR_NS;
+    for (signal, created_ns, end_ns, is_recent) in [
+        (Signal::Sample, since_ns, since_ns + 1, true),
+        (Signal::Sample, since_ns, since_ns, false),
+        (Signal::Sample, since_ns - 1, i64::MAX, false),
+        (Signal::Line, since_ns, i64::MAX, false),
+    ] {
+        let (clock, tenant) = (Clock::manual(created_ns), Tenant::single());
+        let requests = loaded(&clock).await;
+        requests.add(&tenant, &[(signal, r#"{app="web"}"#)], TimeRange::new(0, end_ns)).await.unwrap();
+        clock.advance(since_ns + MINUTE_NS - created_ns);
+        let recent = requests.recent(Signal::Sample, &tenant, MINUTE_NS);
+        assert_eq!(recent.len(), usize::from(is_recent), "{signal:?} {created_ns} {end_ns}");
+    }
+}
+
+#[tokio::test]
+async fn a_request_is_found_by_its_matchers_and_cancelled_until_the_end_of_its_period() {
+    let (clock, tenant) = (Clock::manual(DAY_NS), Tenant::single());
+    let requests = loaded(&clock).await;
+    let other = requests.add(&tenant, &[(Signal::Line, QUERY)], TimeRange::ALL).await.unwrap();
+    let id = requests.add(&tenant, &[(Signal::Line, r#"{pod="1"}"#)], TimeRange::ALL).await.unwrap();
+    let find = |name: &str| {
+        requests.find(&tenant, &|_, matchers| matchers.iter().any(|one| one.name == name)).unwrap()
+    };
+    assert_eq!(find("pod"), Some(id.clone()));
+    clock.advance(HOUR_NS);
+    assert_eq!(requests.cancel(&tenant, &id, HOUR_NS - 1).await.unwrap_err().kind(), ErrorKind::Invalid);
+    requests.cancel(&tenant, &id, HOUR_NS).await.unwrap();
+    assert_eq!((find("pod"), find("app")), (None, Some(other)));
+    let audit_log = format!(r#"{{job="{}"}}"#, model::OwnStream::Audit.job());
+    let refused =
+        requests.add(&tenant, &[(Signal::Line, audit_log.as_str())], TimeRange::ALL).await.unwrap_err();
+    assert!(refused.message().contains("audit log"), "{refused}");
+}
+
+#[test]
+fn a_backup_keeps_the_finished_requests_that_the_storage_has_forgotten() {
+    let request = |id: &str, finished_ns: Option<i64>| {
+        serde_json::json!({
+            "id": id, "query": QUERY, "start_ns": 1, "end_ns": 2, "created_ns": 3, "finished_ns": finished_ns, "deleted_rows": 0,
+        })
+    };
+    let earlier = [request("forgotten", Some(4)), request("cancelled", None), request("reopened", Some(4))];
+    let newer = [request("reopened", None), request("new", None)];
+    let merged = with_forgotten(&encode(&earlier).unwrap(), &encode(&newer).unwrap()).unwrap();
+    let merged: Vec<serde_json::Value> = serde_json::from_slice(&merged).unwrap();
+    assert_eq!(merged, [&earlier[..1], &newer[..]].concat());
+    assert_eq!(with_forgotten(b"[", b"[]").unwrap_err().kind(), ErrorKind::Corrupt);
+}
+
+#[test]
+fn a_query_may_take_32_mib_of_memory() {
+    let bytes = |length: usize| query_memory_bytes(&"x".repeat(length));
+    assert!((31 << 20..=32 << 20).contains(&bytes((2 << 20) - 1000).unwrap()));
+    assert_eq!(bytes(2 << 20).unwrap_err().kind(), ErrorKind::Limit);
+}
+
+/// Fails its first call to separate rows, and notes the times of all.
+#[derive(Default)]
+struct SeparatingStore(Mutex<Vec<i64>>);
+
+impl Operate for SeparatingStore {
+    fn flush(&self, _: Option<Tenant>) -> BoxFuture<'_, Result<()>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    fn separate(&self, _: &Tenant, until_ns: i64) -> BoxFuture<'_, Result<()>> {
+        let mut calls = self.0.lock();
+        calls.push(until_ns);
+        Box::pin(std::future::ready(if calls.len() == 1 { Err(Error::unavailable("busy")) } else { Ok(()) }))
+    }
+
+    fn ready(&self) -> Result<()> {
+        Ok(())
+    }
+}
+
+#[tokio::test]
+async fn the_rows_of_a_request_are_separated_until_that_has_succeeded_once() {
+    let (clock, store) = (Clock::manual(DAY_NS), Arc::new(SeparatingStore::default()));
+    let requests = loaded(&clock).await.with_stores(PerSignal::new(|_| store.clone() as Arc<dyn Operate>));
+    requests.add(&Tenant::single(), &[(Signal::Line, QUERY)], TimeRange::ALL).await.unwrap();
+    clock.advance(HOUR_NS);
+    for _ in 0..2 {
+        requests.separate().await.unwrap();
+        assert_eq!(*store.0.lock(), [DAY_NS; 2]);
+    }
+}

@@ -71,3 +71,81 @@ async fn a_request_leaves_the_list_and_the_bucket_30_days_after_its_processing()
         assert_eq!((requests.all(&Tenant::single()).unwrap().len(), is_stored), (is_kept.into(), is_kept));
     }
 }
+
+/// Reports the same number of deleted rows for each call, or fails without one.
+struct FixedStore {
+    rows: Option<u64>,
+    calls: AtomicUsize,
+}
+
+impl Operate for FixedStore {
+    fn flush(&self, _: Option<Tenant>) -> BoxFuture<'_, Result<()>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    fn delete(&self, _: Arc<dyn Deletion>) -> BoxFuture<'_, Result<u64>> {
+        self.calls.fetch_add(1, Ordering::Relaxed);
+        Box::pin(std::future::ready(self.rows.ok_or_else(|| Error::unavailable("the bucket is away"))))
+    }
+
+    fn ready(&self) -> Result<()> {
+        Ok(())
+    }
+}
+
+fn config(cancel_period_ns: i64, is_active: bool, deletes: bool) -> WorkerConfig {
+    WorkerConfig {
+        cancel_period_ns,
+        is_active: Arc::new(move |_| is_active),
+        deletes: Box::new(move |_| deletes),
+    }
+}
+
+/// Works on one request, with stores of logs, metrics and traces that delete `rows`. Returns the deleted rows if the request is
+/// finished, and the calls of each store.
+async fn outcome(
+    query: (Signal, &str),
+    rows: [Option<u64>; 3],
+    config: &WorkerConfig,
+) -> (Option<u64>, [usize; 3]) {
+    let requests =
+        DeleteRequests::new(Documents::in_memory(StateKind::DeleteRequests), Clock::manual(DAY_NS));
+    requests.refresh().await.unwrap();
+    requests.add(&Tenant::single(), &[query], TimeRange::ALL).await.unwrap();
+    let stores = rows.map(|rows| Arc::new(FixedStore { rows, calls: 0.into() }));
+    let [logs, metrics, traces] = stores.clone().map(|store| store as Arc<dyn Operate>);
+    delete_due(&requests, &PerSignal { logs, metrics, traces }, config).await;
+    let request = requests.all(&Tenant::single()).unwrap().remove(0);
+    (
+        request.finished_ns.map(|_| request.deleted_rows),
+        stores.map(|store| store.calls.load(Ordering::Relaxed)),
+    )
+}
+
+#[tokio::test]
+async fn rewritten_lines_count_as_deleted_only_if_the_request_names_their_streams() {
+    for (query, rows, calls) in [
+        ((Signal::Line, r#"{app="shop"}"#), 5, [2, 0, 0]),
+        ((Signal::Line, r#"{job="trefoil/alerts"}"#), 10, [2, 0, 0]),
+        ((Signal::Sample, r#"{job="trefoil/alerts"}"#), 7, [1, 1, 0]),
+        ((Signal::Sample, "{}"), 7, [0, 1, 0]),
+        ((Signal::Span, "{}"), 11, [1, 0, 1]),
+    ] {
+        let found = outcome(query, [Some(5), Some(7), Some(11)], &config(0, true, true)).await;
+        assert_eq!(found, (Some(rows), calls), "{query:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_failing_store_keeps_the_request_open_but_does_not_stop_the_other_store() {
+    for rows in [[None, Some(7), Some(11)], [Some(5), Some(7), None]] {
+        assert_eq!(outcome((Signal::Span, "{}"), rows, &config(0, true, true)).await, (None, [1, 0, 1]));
+    }
+}
+
+#[tokio::test]
+async fn storage_stays_as_it_is_in_the_cancel_period_on_other_nodes_and_for_tenants_that_only_hide() {
+    for config in [config(1, true, true), config(0, false, true), config(0, true, false)] {
+        assert_eq!(outcome((Signal::Span, "{}"), [Some(1); 3], &config).await, (None, [0; 3]));
+    }
+}

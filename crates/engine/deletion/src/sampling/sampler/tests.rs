@@ -161,3 +161,60 @@ fn the_weights_of_the_remaining_spans_add_up_to_all_requests() {
         assert!(deletion.apply(labels, &remaining).is_none(), "a second pass changes nothing");
     }
 }
+
+/// A sampler that keeps no ordinary trace of `store` for longer than `after_ns`.
+fn sampler(
+    store: &MemoryStore,
+    deletions: &Arc<Deletions>,
+    documents: &Documents,
+    clock: &Clock,
+    after_ns: i64,
+) -> Sampler {
+    let trace_sampling_after = base::unit::Period(after_ns);
+    Sampler::new(SamplerParts {
+        stores: PerSignal::new(|_| Arc::new(store.clone()) as Arc<dyn Select>),
+        operate: deletions.clone(),
+        pins: Arc::new(PinnedTrace),
+        documents: documents.clone(),
+        limits: Limits { trace_sampling_after, trace_sampling_share: 0.0, ..Limits::default() }.fixed(),
+        clock: clock.clone(),
+        interval: Duration::from_mins(10),
+        tenants: Box::new(|| vec![Tenant::single()]),
+        is_active: Box::new(|| true),
+    })
+}
+
+#[tokio::test]
+async fn stored_progress_never_goes_back() {
+    let (documents, tenant) = (Documents::in_memory(StateKind::SamplingProgress), Tenant::single());
+    let sampler =
+        sampler(&MemoryStore::new(), &Arc::default(), &documents, &Clock::manual(START_NS), HOUR_NS);
+    for (until_ns, stored_ns, version) in [(10, 10, 1), (9, 10, 1), (10, 10, 1), (11, 11, 2)] {
+        assert_eq!(sampler.advance(&tenant, until_ns).await.unwrap(), stored_ns);
+        assert_eq!(sampler.stored_until_ns(&tenant).await.unwrap(), Some(stored_ns));
+        assert_eq!(documents.read(tenant.as_str()).await.unwrap().unwrap().version, version);
+    }
+}
+
+#[tokio::test]
+async fn one_of_two_processes_samples_each_window_of_four_hours_once_it_is_an_hour_old() {
+    for is_enabled in [true, false] {
+        let (store, deletions, clock) = (MemoryStore::new(), Arc::default(), Clock::manual(401 * HOUR_NS));
+        let spans = [399, 400, 405].map(|hour| Span { start_ns: hour * HOUR_NS, ..span(1, "get", 0, 0) });
+        let mut batch = BatchBuilder::new(Tenant::single(), Signal::Span, 0);
+        batch.add_rows(Origin::default().labels().as_ref(), rows(&spans).rows());
+        store.append(batch.build()).await.unwrap();
+        let documents = Documents::in_memory(StateKind::SamplingProgress);
+        let samplers = [(); 2].map(|()| sampler(&store, &deletions, &documents, &clock, is_enabled.into()));
+        let windows =
+            [(400, 404), (404, 408)].map(|(start, end)| TimeRange::new(start * HOUR_NS, end * HOUR_NS));
+        for (later_ns, count) in [(0, 0), (4 * HOUR_NS - 1, 0), (1, 1), (24 * HOUR_NS, 2)] {
+            clock.advance(later_ns);
+            for sampler in &samplers {
+                sampler.sample_all().await;
+            }
+            let sampled = Vec::from_iter(deletions.0.lock().iter().map(|deletion| deletion.range()));
+            assert_eq!(sampled, windows[..if is_enabled { count } else { 0 }]);
+        }
+    }
+}

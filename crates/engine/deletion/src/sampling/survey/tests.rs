@@ -65,3 +65,35 @@ fn the_share_of_kept_traces_is_right_also_for_ids_that_count_up() {
     assert!((900..1100).contains(&count), "{count}");
     assert!((0..100u128).all(|id| kept.has(&id.to_be_bytes(), 1.0) && !kept.has(&id.to_be_bytes(), 0.0)));
 }
+
+#[test]
+fn a_trace_is_in_the_same_share_in_every_release() {
+    let ids = [1u128, 0x4bf9_2f35_77b3_4da6_a3ce_929d_0e0e_4736];
+    assert_eq!(ids.map(|id| hash(&id.to_be_bytes())), [0x7c17_043a_a4de_989b, 0x2731_4dc7_719f_0a9b]);
+}
+
+#[test]
+fn ids_that_differ_only_in_their_first_half_are_different_traces() {
+    let (mut kept, id) = (KeptTraces::default(), |number: u128| (number << 64).to_be_bytes());
+    let count = (0..10_000).filter(|number| kept.has(&id(*number), 0.1)).count();
+    assert!((900..1100).contains(&count), "{count}");
+    assert!(kept.add(&id(1)));
+    assert_eq!([1, 2].map(|number| kept.has(&id(number), 0.0)), [true, false]);
+    assert_eq!(
+        [(1, 0.5), (2, 0.5), (2, 1.0)].map(|(number, share)| kept.draw(&id(number), share).is_some()),
+        [false, true, false]
+    );
+}
+
+#[test]
+fn an_operation_is_rare_below_100_spans_and_at_most_1_percent_of_it_is_slow() {
+    for (fast, slow, expected) in
+        [(99, 0, [true, true]), (100, 0, [false, true]), (198, 2, [false, true]), (197, 3, [false, false])]
+    {
+        let (mut survey, spans) = (Survey::default(), [span("get", 0, 0), span("get", i64::MAX, 0)]);
+        (0..fast + slow).for_each(|at| survey.add("shop", &spans[usize::from(at >= fast)]));
+        (0..500).for_each(|_| survey.add("other", &spans[1]));
+        survey.finish();
+        assert_eq!(spans.map(|span| survey.is_special("shop", &span)), expected, "{fast} {slow}");
+    }
+}
