@@ -13,7 +13,7 @@ use std::sync::Arc;
 /// continue. A crash leaves either the old or the new segment.
 ///
 /// # Errors
-/// [`base::ErrorKind::Unavailable`] when the disk fails. The old segment stays then.
+/// [`base::ErrorKind::Unavailable`] when the disk fails or the log is closed. The old segment stays then.
 pub fn rewrite(
     directory: &Arc<Directory>,
     segment: u64,
@@ -42,5 +42,5 @@ pub fn rewrite(
             out.into_inner().map_err(io::IntoInnerError::into_error)
         })
     };
-    write().map_err(|error| read_error(directory, segment, error))
+    directory.while_locked(|_| write()).map_err(|error| read_error(directory, segment, error))
 }

@@ -76,6 +76,8 @@ async fn a_closed_log_leaves_the_files_to_the_next_one() {
     closed.close().await;
     let (_next, replay) = Wal::open(dir.path(), options(Sync::Always)).unwrap();
     assert_eq!(closed.truncate_before(kept[39].0).await.unwrap_err().kind(), ErrorKind::Unavailable);
+    let rewritten = closed.rewrite_segment(kept[0].0.segment, |_| Bytes::new());
+    assert_eq!(rewritten.unwrap_err().kind(), ErrorKind::Unavailable);
     assert_eq!(drain(replay), kept);
 }
 
