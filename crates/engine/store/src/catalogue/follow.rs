@@ -277,3 +277,6 @@ impl LogStatus {
         listing.strays.iter().any(|id| !self.undeletable.contains(id))
     }
 }
+
+#[cfg(test)]
+mod tests;

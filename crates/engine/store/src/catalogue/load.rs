@@ -227,3 +227,6 @@ pub(crate) fn unless_missing<T>(result: Result<T>) -> Result<Option<T>> {
         result => result.map(Some),
     }
 }
+
+#[cfg(test)]
+mod tests;

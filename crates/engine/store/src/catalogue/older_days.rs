@@ -459,3 +459,6 @@ impl Catalogue {
         run_snapshot_job(lines, free).await
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -47,3 +47,6 @@ impl State {
         Ok(state)
     }
 }
+
+#[cfg(test)]
+mod tests;

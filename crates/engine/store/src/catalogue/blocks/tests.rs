@@ -1,3 +1,4 @@
+use super::{ListedBlock, Position};
 use crate::block::BlockMeta;
 use crate::catalogue::{Change, State, Tombstone};
 use model::{Signal, Tenant, TimeRange};
@@ -54,6 +55,34 @@ fn a_day_with_several_tables_is_listed_as_a_plain_list() {
         assert_eq!(state.block_count(), list.len());
         assert!(list.iter().all(|meta| state.has(&meta.tenant, &meta.name)));
     }
+}
+
+fn listed(position: u64, number: i64) -> ListedBlock {
+    ListedBlock::placed(Position(position, Box::default()), meta(number, 0).into()).unwrap()
+}
+
+#[test]
+fn a_block_lies_only_in_ranges_with_all_of_its_rows() {
+    let block = listed(0, 4);
+    let (min_ns, max_ns) = (block.meta.min_ns, block.meta.max_ns);
+    for (start_ns, end_ns, overlaps, lies_in) in [
+        (min_ns, max_ns + 1, true, true),
+        (min_ns + 1, max_ns + 1, true, false),
+        (min_ns, max_ns, true, false),
+        (max_ns + 1, max_ns + 2, false, false),
+        (min_ns - 1, min_ns, false, false),
+    ] {
+        let range = TimeRange::new(start_ns, end_ns);
+        assert_eq!((block.overlaps(range), block.lies_in(range)), (overlaps, lies_in), "{range:?}");
+    }
+}
+
+#[test]
+fn sorting_removes_repeated_blocks_and_keeps_others_with_the_same_position() {
+    let blocks = [listed(2, 8), listed(1, 4), listed(2, 12), listed(1, 4)];
+    let mut sorted: Vec<i64> = ListedBlock::in_order(blocks.iter()).map(|meta| meta.min_ns).collect();
+    sorted[1..].sort_unstable();
+    assert_eq!(sorted, [4, 8, 12]);
 }
 
 proptest! {

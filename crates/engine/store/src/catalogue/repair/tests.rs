@@ -387,3 +387,42 @@ async fn a_node_keeps_the_lost_blocks_listed_that_a_command_has_left_out() {
     assert_eq!(numbers(&start_empty(&bucket, "command", &clock).await), [2].into());
     assert_eq!(numbers(&start(&bucket, &disk, "a", &clock).await), [1, 2].into());
 }
+
+#[tokio::test]
+async fn blocks_that_no_process_remembers_are_found_although_a_snapshot_repairs_the_log() {
+    let (bucket, clock) = (Bucket::memory(), clock());
+    let node = start_empty(&bucket, "a", &clock).await;
+    for number in 1..=3 {
+        add(&node, number).await;
+    }
+    let (meta, bytes) = block(4);
+    bucket.put(&meta.name, bytes).await.unwrap();
+    expire(&bucket, 1).await;
+    node.verify().await.unwrap();
+    assert_eq!(numbers(&node), (1..=4).collect());
+}
+
+#[tokio::test]
+async fn a_repair_that_loses_the_race_for_a_number_follows_only_an_ordinary_entry() {
+    let entry = |reset| {
+        let change = Change { added: vec![block(1).0], reset, ..Change::default() };
+        encode(&Header::new(ObjectKind::Entry, Signal::Line, 1, "b", 0), &change).unwrap()
+    };
+    let text = String::from_utf8(entry(false).to_vec()).unwrap();
+    let body = format!("{}{{\"of a newer program\":1}}\n", &text[..text.rfind("{\"xxh3\"").unwrap()]);
+    let newer = format!("{body}{{\"xxh3\":\"{:016x}\"}}\n", xxhash_rust::xxh3::xxh3_64(body.as_bytes()));
+    for (winner, expected) in [
+        (entry(false), Ok(true)),
+        (entry(true), Ok(false)),
+        (Bytes::from("damaged"), Ok(false)),
+        (Bytes::from(newer), Err(ErrorKind::Invalid)),
+    ] {
+        let (bucket, clock) = (Bucket::memory(), clock());
+        bucket.put(&object_name(Signal::Line, 1, ObjectKind::Entry), winner).await.unwrap();
+        let node = open(&bucket, "a", &clock);
+        let written = node.write_reset(1, State::default(), Vec::new(), StoredDays::default()).await;
+        assert_eq!(written.map_err(|error| error.kind()), expected);
+        let behind = node.read_entry(2).await.ok().map(|entry| (entry.change.reset, entry.change.added));
+        assert_eq!(behind, (expected == Ok(true)).then(|| (true, vec![block(1).0])));
+    }
+}

@@ -1,0 +1,39 @@
+//! Object stores charge for each request, so the usual calls must not read the log again.
+
+use super::super::tests::{NOW_NS, add, block, open};
+use super::super::{Catalogue, Change};
+use base::Clock;
+use base::unit::{Period, SECOND_NS};
+use bucket::Bucket;
+use config::storage::FaultInjectionConfig;
+use tokio::time::Instant;
+
+/// Returns a catalogue with some entries on a bucket whose every request takes a second.
+async fn slow_catalogue() -> Catalogue {
+    let faults = FaultInjectionConfig { hang_percent: 100, hang: Period(SECOND_NS), ..Default::default() };
+    let catalogue = open(&Bucket::faulty_memory(&faults, 0), "a", &Clock::manual(NOW_NS));
+    for number in 1..=3 {
+        add(&catalogue, number).await;
+    }
+    catalogue
+}
+
+async fn count_round_trips(work: impl Future<Output = base::Result<()>>) -> u64 {
+    let began = Instant::now();
+    work.await.unwrap();
+    began.elapsed().as_secs()
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_uncontended_commit_only_checks_its_anchor_before_and_after_the_entry() {
+    let catalogue = slow_catalogue().await;
+    let change = Change { added: vec![block(4).0], ..Change::default() };
+    assert_eq!(count_round_trips(catalogue.commit(&change)).await, 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn verifying_an_intact_log_costs_one_listing_more_than_a_refresh() {
+    let catalogue = slow_catalogue().await;
+    assert_eq!(count_round_trips(catalogue.refresh()).await, 2);
+    assert_eq!(count_round_trips(catalogue.verify()).await, 3);
+}
