@@ -66,7 +66,8 @@ impl Request for TopicIds<'_> {
     fn read(_: i16, answer: &mut Reader) -> Result<Self::Answer> {
         answer.skip_tagged_fields()?;
         answer.skip(4)?.compact_array(skip_broker)?;
-        let cluster = u32::from_be_bytes(crate::batch::checksum(answer.compact_text()?.as_bytes()));
+        let cluster =
+            crc_fast::checksum(crc_fast::CrcAlgorithm::Crc32Iscsi, answer.compact_text()?.as_bytes()) as u32;
         let _controller = answer.i32()?;
         let topics = answer.compact_array(|topic| {
             let (_code, name, uuid) = (topic.code()?, topic.compact_text()?, topic.uuid()?);
