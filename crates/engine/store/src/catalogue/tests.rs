@@ -284,3 +284,13 @@ async fn flushes_that_wait_together_become_one_entry() {
     assert!(catalogue.commit_flush(&flush(3)).await.unwrap(), "a repeated commit is harmless");
     assert_eq!(catalogue.state().sequence, 2);
 }
+
+#[test]
+fn a_deleted_block_counts_as_restored_after_a_commit_but_not_after_a_repair() {
+    let names = [1, 2].map(|number| block(number).0.name);
+    for (reset, expected) in [(false, &names[1..]), (true, &names[..])] {
+        let mut deleted = names.to_vec();
+        forget_restored(&mut deleted, &Change { added: vec![block(1).0], reset, ..Change::default() });
+        assert_eq!(deleted, expected, "reset: {reset}");
+    }
+}

@@ -140,3 +140,6 @@ impl DocumentCopy<'_> {
         turns[xxh3_64(name.as_bytes()) as usize % turns.len()].lock().await
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -26,3 +26,6 @@ impl Documents {
         self.bucket.local_directory().is_some()
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -149,3 +149,15 @@ async fn storage_stays_as_it_is_in_the_cancel_period_on_other_nodes_and_for_tena
         assert_eq!(outcome((Signal::Span, "{}"), [Some(1); 3], &config).await, (None, [0; 3]));
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn nothing_is_deleted_while_a_cancellation_on_another_server_cannot_be_ruled_out() {
+    let (bucket, store) = (Bucket::memory().reconnect(), Arc::<CountingStore>::default());
+    let requests = with_one_request(&bucket, &Clock::manual(DAY_NS)).await;
+    bucket.set_connection(bucket::Connection::Refuses);
+    pass(&requests, &store).await;
+    assert_eq!(store.deletions.load(Ordering::Relaxed), 0);
+    bucket.set_connection(bucket::Connection::Works);
+    pass(&requests, &store).await;
+    assert_eq!(requests.all(&Tenant::single()).unwrap()[0].status(), "processed");
+}

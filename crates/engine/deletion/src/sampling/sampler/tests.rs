@@ -218,3 +218,37 @@ async fn one_of_two_processes_samples_each_window_of_four_hours_once_it_is_an_ho
         }
     }
 }
+
+/// A pin of all spans of the service `shop`.
+struct PinnedService;
+
+impl ReadPins for PinnedService {
+    fn pinned_rows<'a>(&'a self, _: &'a Tenant, _: Signal, _: i64) -> BoxFuture<'a, Result<PinnedRows>> {
+        let matchers = vec![Matcher::new("resource.service.name", model::MatchOp::Equal, "shop").unwrap()];
+        let selection = PinnedSelection { hash: 1, range: TimeRange::ALL, matchers, predicate: None };
+        Box::pin(std::future::ready(Ok(PinnedRows(vec![Arc::new(selection)]))))
+    }
+}
+
+#[tokio::test]
+async fn a_pin_of_one_service_keeps_no_trace_of_another() {
+    let (store, deletions) = (MemoryStore::new(), Arc::default());
+    let services = [("shop", 0..500), ("web", 500..1000)].map(|(service, traces)| {
+        let spans: Vec<Span> = traces.map(|trace| span(trace, "get", 5, 0)).collect();
+        (Labels::from_pairs([("resource.service.name", service)]), rows(&spans))
+    });
+    for (labels, rows) in &services {
+        let mut batch = BatchBuilder::new(Tenant::single(), Signal::Span, 0);
+        batch.add_rows(labels.as_ref(), rows.rows());
+        store.append(batch.build()).await.unwrap();
+    }
+    let documents = Documents::in_memory(StateKind::SamplingProgress);
+    let mut sampler = sampler(&store, &deletions, &documents, &Clock::manual(START_NS), HOUR_NS);
+    sampler.parts.pins = Arc::new(PinnedService);
+    let limits = Limits { trace_sampling_share: 0.0, ..Limits::default() };
+    sampler.sample(&Tenant::single(), TimeRange::new(START_NS, START_NS + WINDOW_NS), &limits).await.unwrap();
+    let deletion = deletions.0.lock().remove(0);
+    let remaining =
+        services.map(|(labels, rows)| deletion.apply(labels.as_ref(), &rows).unwrap_or(rows).len());
+    assert_eq!(remaining, [500, 0]);
+}

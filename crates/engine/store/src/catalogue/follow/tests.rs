@@ -4,7 +4,7 @@ use super::super::tests::{NOW_NS, add, block, open};
 use super::super::{Catalogue, Change};
 use base::Clock;
 use base::unit::{Period, SECOND_NS};
-use bucket::Bucket;
+use bucket::{Bucket, OtherServers};
 use config::storage::FaultInjectionConfig;
 use tokio::time::Instant;
 
@@ -36,4 +36,14 @@ async fn verifying_an_intact_log_costs_one_listing_more_than_a_refresh() {
     let catalogue = slow_catalogue().await;
     assert_eq!(count_round_trips(catalogue.refresh()).await, 2);
     assert_eq!(count_round_trips(catalogue.verify()).await, 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_periodic_refresh_lists_an_intact_log_again_only_beside_unknown_servers() {
+    for (others, listings) in [(OtherServers::Announcing, 0), (OtherServers::Unknown, 1)] {
+        let catalogue = slow_catalogue().await;
+        catalogue.bucket.set_other_servers(move || others);
+        // One request looks for the oldest object, and two are those of a refresh.
+        assert_eq!(count_round_trips(catalogue.refresh_if_changed()).await, 3 + listings, "{others:?}");
+    }
 }

@@ -116,3 +116,25 @@ async fn damage_before_the_outline_is_repaired_when_the_older_blocks_are_read() 
     assert_eq!((state.all_blocks().count(), state.checkpoints()), expected);
     assert_eq!(state.all_blocks().filter(|meta| meta.min_ns > BLOCKS).count(), 69);
 }
+
+#[tokio::test]
+async fn a_start_keeps_its_own_flush_whose_entry_was_lost_and_whose_number_was_used_again() {
+    let (bucket, clock, writer) = large().await;
+    let disk = Bucket::memory();
+    let start = async || {
+        let connection = bucket.reconnect();
+        connection.set_local_copy(disk.clone());
+        let catalogue = open(&connection, "b", &clock);
+        assert!(catalogue.open_local().await);
+        catalogue.open_recent().await.unwrap();
+        catalogue
+    };
+    let before = start().await;
+    let own = add(&before, 2 * BLOCKS).await;
+    bucket.delete(&object_name(writer.signal, before.state().sequence, ObjectKind::Entry)).await.unwrap();
+    let other = add(&writer, 3 * BLOCKS).await;
+    assert_eq!(writer.state().sequence, before.state().sequence);
+    let state = start().await.state();
+    assert_eq!([own, other].map(|meta| state.has(&tenant(), &meta.name)), [true; 2]);
+    assert_eq!(state.checkpoint("b", &tenant()), before.state().checkpoint("b", &tenant()));
+}

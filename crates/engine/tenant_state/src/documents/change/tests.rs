@@ -65,3 +65,20 @@ async fn a_write_whose_caller_stops_waiting_is_announced() {
     sleep(Duration::from_secs(5)).await;
     assert_eq!(reader.watched_versions("").await.unwrap().len(), 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_late_writer_waits_for_its_turn_and_the_last_writer_leaves_no_lock() {
+    let (documents, began) = (&Documents::in_memory(StateKind::Pins), Instant::now());
+    let write = |arrival_seconds| async move {
+        sleep(Duration::from_secs(arrival_seconds)).await;
+        let attempt = |_| async move {
+            let turn_seconds = began.elapsed().as_secs();
+            sleep(Duration::from_secs(10)).await;
+            Ok(Some(turn_seconds))
+        };
+        documents.change("shop", attempt).await
+    };
+    // The third writer arrives after the first has left, and the fourth is alone.
+    assert_eq!(try_join_all([0, 1, 15, 40].map(write)).await.unwrap(), [0, 10, 20, 40]);
+    assert!(documents.part.writers.0.lock().is_empty());
+}

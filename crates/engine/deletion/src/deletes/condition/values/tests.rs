@@ -142,3 +142,17 @@ fn texts_are_named_under_their_escapes() {
         assert_eq!(request(Signal::Line, query).covers_text(text), is_covered, "{query} on {text}");
     }
 }
+
+#[test]
+fn a_single_address_is_named_and_a_range_of_addresses_contradicts_no_label() {
+    let labels = "addr=10.1.2.3 user=7";
+    check_labels(
+        Signal::Line,
+        &[
+            (r#"{app="shop"} | user="7" | addr=ip("10.1.2.3")"#, labels, "addr user"),
+            (r#"{app="shop"} | user="7" | addr=ip("10.1.2.4")"#, labels, ""),
+            (r#"{app="shop"} | user="7" | addr=ip("10.0.0.0/8")"#, labels, "user"),
+            (r#"{app="shop"} | user="7" | addr=ip("10.1.2.1-10.1.2.9")"#, labels, "user"),
+        ],
+    );
+}
