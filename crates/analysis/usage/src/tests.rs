@@ -299,6 +299,8 @@ async fn a_proposed_rule_spares_server_errors_in_common_formats() {
         "10.0.0.1:80 0.000 0.501 STATUS - 34",
         "GET,10.0.0.1,STATUS,12",
         "GET,12,STATUS",
+        r#""GET /x HTTP/1.1" STATUS 512"#,
+        "took 120 STATUS",
         "GET /x \x1b[31mSTATUS\x1b[0m",
         "STATUS",
     ];

@@ -24,8 +24,14 @@ const SAMPLE_RATE: f64 = 0.1;
 const SELECTORS_MAX: usize = 16;
 
 /// A number from 500 to 599 that stands alone. Formats of logs differ too much to tell a status from other numbers, so only the
-/// fractions of times are left out: the digits after a point, or after a comma that does not separate columns.
-const SERVER_ERROR: &str = r"(^|[^\w.,]|\D,|\\t|\\u0022|\[[\d;]*m)5\d\d\b|,5\d\d(,|$)";
+/// fractions of times and the size in the Common Log Format are left out.
+const SERVER_ERROR: &str = concat!(
+    // After a delimiter or a colour code, but not after a point or a decimal comma.
+    r"(^|[^\w., ]|\D,|\\t|\\u0022|\[[\d;]*m",
+    // After a space, unless a quoted request and its status precede that.
+    r#"|(^|\D|(^|\D)\d\d?|(^|[^ ]|[^"] )\d{3}) )"#,
+    r"5\d\d\b|,5\d\d(,|$)",
+);
 
 /// Common names of the status in labels and structured metadata.
 const STATUS_LABELS: [&str; 9] = [

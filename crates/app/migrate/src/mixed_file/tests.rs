@@ -14,13 +14,13 @@ fn a_mixed_file_keeps_the_defaults_of_trefoil_and_warns_if_it_resembles_promethe
     let directory = tempfile::tempdir().unwrap();
     let path = flags::prometheus::settings("storage.tsdb.path", "/p").unwrap();
     let path: Vec<_> = path.iter().map(|(key, value)| format!("{key}={value}")).collect();
-    let with_key = "{global: {evaluation_interval: 15s}, trefoil: {}}";
+    let with_key = "{global: {evaluation_interval: 15s}, trefoil: {require_token: false}}";
     for (text, product, flags, warns) in [
         (MIXED, None, &[][..], false),
         (MIXED, None, &path, true),
         (with_key, None, &[], true),
         (with_key, Some(Product::Trefoil), &path, false),
-        ("limits_config: {}", None, &path, false),
+        ("limits_config: {max_line_size: 1KB}", None, &path, false),
     ] {
         let LoadedConfig { config, mixed_file, .. } = load_text(text, product, flags);
         assert_eq!((config.server.http_listen_port, config.compactor.retention_enabled), (3100, false));
