@@ -2,7 +2,7 @@
 //!
 //! Some sections of Trefoil make a file count as Trefoil's own, with another port, data directory and
 //! retention. That detection cannot change, because servers that run with such a file would lose their data to Prometheus' retention.
-//! So the operator names the product, and is told to do so where the file is probably misread.
+//! The operator names the product with `-config.from` instead, and the server asks for that flag if it probably misreads the file.
 
 use crate::product::{self, Product};
 use crate::tree;
