@@ -306,6 +306,24 @@ mod tests {
     }
 
     #[test]
+    fn labels_of_the_command_line_reach_the_clients_of_a_file() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("promtail.yaml");
+        std::fs::write(&path, "clients: [{url: a, external_labels: {zone: file}}]\nclient: {url: b}")
+            .unwrap();
+        let options = ConfigSource {
+            config_file: Some(path),
+            server: vec!["c".to_owned()],
+            label: vec!["zone=flag".to_owned()],
+            ..ConfigSource::default()
+        };
+        let config = load(&options).unwrap().config;
+        let clients = config.clients.iter().chain(&config.client);
+        let zones: Vec<_> = clients.map(|client| client.external_labels.0["zone"].as_str()).collect();
+        assert_eq!(zones, ["file", "flag", "flag"]);
+    }
+
+    #[test]
     fn without_a_file_everything_on_this_machine_is_collected() {
         let config = load(&ConfigSource::default()).unwrap().config;
         assert_eq!(config.clients[0].url, "http://127.0.0.1:3100");

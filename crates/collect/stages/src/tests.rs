@@ -190,6 +190,39 @@ fn lines_are_joined_until_one_begins_an_entry() {
 }
 
 #[test]
+fn lines_pass_until_their_stream_has_a_first_line() {
+    let mut pipeline = pipeline("[{multiline: {firstline: '^[0-9]'}}]", &context());
+    let other = || Entry::new(NOW_NS, "{}".to_owned(), &Labels::from_pairs([("job", "other")]));
+    assert_eq!(pipeline.apply(entry("banner")).unwrap().line, "banner");
+    assert!(pipeline.apply(entry("1 error")).is_none());
+    assert_eq!(pipeline.apply(other()).unwrap().line, "{}");
+    let mut out = Vec::new();
+    pipeline.flush(Flush::Idle(i64::MAX), &mut out);
+    // The rest of a stack trace that comes after a pause is still one entry.
+    pipeline.process(entry(" a"), &mut out);
+    pipeline.process(entry(" b"), &mut out);
+    pipeline.flush(Flush::All, &mut out);
+    assert_eq!(out.iter().map(|entry| entry.line.as_str()).collect::<Vec<_>>(), ["1 error", " a\n b"]);
+}
+
+#[test]
+fn the_reserved_label_chooses_the_tenant() {
+    for (yaml, expected) in [
+        ("[{static_labels: {__tenant_id__: hr}}]", Some("hr")),
+        ("[{labels: {__tenant_id__: job}}]", Some("test")),
+        ("[{relabel: [{target_label: __tenant_id__, replacement: hr}]}]", Some("hr")),
+        ("[{tenant: {value: shop}}, {static_labels: {__tenant_id__: hr}}]", Some("hr")),
+        ("[{static_labels: {__tenant_id__: hr}}, {tenant: {value: shop}}]", Some("shop")),
+        ("[{static_labels: {__tenant_id__: 'a/b'}}]", None),
+    ] {
+        let mut out = Vec::new();
+        pipeline(yaml, &context()).process(entry("x"), &mut out);
+        assert_eq!(out[0].tenant.as_ref().map(model::Tenant::as_str), expected, "{yaml}");
+        assert_eq!(out[0].labels.build().to_string(), r#"{job="test"}"#, "{yaml}");
+    }
+}
+
+#[test]
 fn card_numbers_are_replaced() {
     for (settings, line, expected) in [
         (

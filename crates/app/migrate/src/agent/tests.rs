@@ -42,3 +42,56 @@ fn missing_sources_and_misspelt_keys_stop_the_start() {
     let error = parse(&file).err().unwrap().to_string();
     assert!(error.contains("clients.tenantid") && error.contains("scrape_configs.gelf"), "{error}");
 }
+
+/// Reads a file with the top-level `keys` and one `stage`, with variables replaced, and returns the stage.
+fn expanded_stage(keys: &str, stage: &str) -> Value {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("promtail.yaml");
+    std::fs::write(&path, format!("{keys}\nscrape_configs: [{{pipeline_stages: [{stage}]}}]")).unwrap();
+    assert_eq!(Collector::at(&path, true).unwrap(), Some(Collector::Agent));
+    let translated = translate(&path, true, AlloyEnvironment::default()).unwrap();
+    translated.settings["scrape_configs"][0]["pipeline_stages"][0].clone()
+}
+
+#[test]
+fn backslashes_that_were_doubled_for_promtail_are_halved() {
+    for (keys, written, expected) in [
+        ("", r"'password=(\\S+)'", r"password=(\S+)"),
+        ("", r#""n=(\\\\d+)""#, r"n=(\d+)"),
+        ("", r"'^\\[\d+\\]\\\\'", r"^\[\d+\]\\"),
+        ("", r#""a\\"b""#, "a\"b"),
+        ("disk_buffer: {directory: /d}", r"'password=(\\S+)'", r"password=(\S+)"),
+    ] {
+        let stage = expanded_stage(keys, &format!("{{regex: {{expression: {written}}}}}"));
+        assert_eq!(stage["regex"]["expression"], expected, "{written}");
+    }
+}
+
+#[test]
+fn backslashes_that_were_not_doubled_for_promtail_stay() {
+    for (keys, stage) in [
+        ("", r"{regex: {expression: '\d+\.\S'}}"),
+        ("", r#"{regex: {expression: "\\d+"}}"#),
+        ("", r#"{regex: {expression: "\\bword\\b"}}"#),
+        ("", r#"{regex: {expression: '"(?:[^"\\]|\\.)*"'}}"#),
+        ("", r#"{match: {selector: '{a="b"} |~ "\\d+"'}}"#),
+        ("outbox: {directory: /d}", r"{replace: {expression: '(\\n|C:\\Windows)'}}"),
+        ("positions: {take_over: [/d]}", r"{replace: {expression: '(\\n)'}}"),
+    ] {
+        assert_eq!(expanded_stage(keys, stage), config::yaml::parse(stage).unwrap(), "{stage}");
+    }
+}
+
+#[test]
+fn names_of_groups_and_of_template_variables_stay() {
+    let path = std::env::var("PATH").unwrap();
+    for (written, expected) in [
+        ("{{ $v := .job }}{{ $v }}", "{{ $v := .job }}{{ $v }}"),
+        ("v-$zone $$zone $1 ${NOWHERE:-$zone}", "v-$zone $zone $1 $zone"),
+        ("$NOWHERE${nowhere}", ""),
+        ("$PATH", path.as_str()),
+    ] {
+        let stage = expanded_stage("", &format!("{{template: {{template: '{written}'}}}}"));
+        assert_eq!(stage["template"]["template"], expected, "{written}");
+    }
+}

@@ -167,3 +167,8 @@ fn the_command_line_of_alloy_runs_the_agent() {
     assert!(translated(&["agent", "run", "a.alloy", "--set", "a=b"]).contains(&"--set=a=b".to_owned()));
     assert_eq!(translated(&["run", "--port", "1"]), ["run", "--port", "1"]);
 }
+
+#[test]
+fn the_order_of_promtails_printed_configuration_has_no_effect() {
+    assert_eq!(translated(&["agent", "-log-config-reverse-order", "x.log"]), ["agent", "x.log"]);
+}

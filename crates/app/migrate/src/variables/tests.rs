@@ -34,3 +34,19 @@ fn variables_without_a_value_are_named() {
     let names = unset("${PATH} $NOWHERE_A ${NOWHERE_B} ${NOWHERE_C:-x} ${1} $$NOWHERE_D");
     assert_eq!(names.into_iter().collect::<Vec<_>>(), ["NOWHERE_A", "NOWHERE_B"]);
 }
+
+#[test]
+fn operators_change_the_value() {
+    let lookup = |name: &str, _: &str| (name == "HOST").then(|| "web.EU.example".to_owned());
+    for (text, expected) in [
+        ("${NONE:=a} ${NONE=b:c} ${HOST:=d} ${NONE:-=e} ${NONE:/f#g}", "a b:c web.EU.example =e /f#g"),
+        ("${HOST^^} ${HOST,,} ${HOST^}", "WEB.EU.EXAMPLE web.eu.example Web.EU.example"),
+        (
+            "${HOST%%.*} ${HOST%.*} ${HOST##*.} ${HOST#*.} ${HOST#x}",
+            "web web.EU example EU.example web.EU.example",
+        ),
+        ("${HOST/./-} ${HOST//./-} ${NONE^^}|", "web-EU.example web-EU-example |"),
+    ] {
+        assert_eq!(expand_with(text, lookup), expected, "{text}");
+    }
+}

@@ -42,6 +42,26 @@ fn patterns_and_folders_name_files() {
 }
 
 #[test]
+fn patterns_may_end_with_two_stars_and_nest_braces() {
+    let dir = tempfile::tempdir().unwrap();
+    for name in ["top.log", "a/x.log", "a/deep/z.log", "b/y.txt"] {
+        let path = dir.path().join(name);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, "x").unwrap();
+    }
+    let names = |path: &str, exclude: &str| {
+        let below = |pattern: &str| format!("{}/{pattern}", dir.path().display());
+        let labels = json!({"__path__": below(path), "__path_exclude__": below(exclude)});
+        let found = find(json!({"static_configs": [{"labels": labels}]}));
+        found.into_iter().map(|(name, _)| name).collect::<Vec<_>>()
+    };
+    assert_eq!(names("**", "none"), ["z.log", "x.log", "y.txt", "top.log"]);
+    assert_eq!(names("*/**", "none"), ["z.log", "x.log", "y.txt"]);
+    assert_eq!(names("**", "a/**"), ["y.txt", "top.log"]);
+    assert_eq!(names("{a/{x,y}.log,b/*.txt}", "none"), ["x.log", "y.txt"]);
+}
+
+#[test]
 fn pods_and_containers_have_labels() {
     let dir = tempfile::tempdir().unwrap();
     let pod = dir.path().join("shop_web-7d9c5b8f6d-x2v9k_1234-uid/nginx");
