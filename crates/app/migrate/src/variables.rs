@@ -1,5 +1,8 @@
 //! Variables of the environment in a configuration file: `$VAR`, `${VAR}`, `${VAR:default}` and `${VAR:-default}`. `$$` is a dollar
 //! sign. Groups of regular expressions, such as `${1}`, and hashes of passwords, such as `$2b$10$…`, stay what they are.
+//! Operators such as `${VAR^^}` are in [`operators`].
+
+mod operators;
 
 use std::collections::BTreeSet;
 
@@ -60,10 +63,7 @@ pub fn expand_with(text: &str, mut lookup: impl FnMut(&str, &str) -> Option<Stri
             expanded.push('$');
             rest = after;
         } else if let Some((variable, after)) = braced.and_then(|braced| braced.split_once('}')) {
-            let (name, default) = variable.split_once(':').unwrap_or((variable, ""));
-            let default = default.strip_prefix('-').unwrap_or(default);
-            let value = lookup(name, default).filter(|value| !value.is_empty());
-            expanded.push_str(value.as_deref().unwrap_or(default));
+            expanded.push_str(&braced_value(variable, &mut lookup));
             rest = after;
         } else {
             let end = rest.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(rest.len());
@@ -77,6 +77,18 @@ pub fn expand_with(text: &str, mut lookup: impl FnMut(&str, &str) -> Option<Stri
     }
     expanded.push_str(rest);
     expanded
+}
+
+/// Returns the value of `${variable}`.
+fn braced_value(variable: &str, lookup: &mut impl FnMut(&str, &str) -> Option<String>) -> String {
+    let name_end = variable.find([':', '=', '^', ',', '#', '%', '/']).filter(|end| *end > 0);
+    let (name, operation) = variable.split_at(name_end.unwrap_or(variable.len()));
+    match [":-", ":=", ":", "="].into_iter().find_map(|sign| operation.strip_prefix(sign)) {
+        Some(default) => {
+            lookup(name, default).filter(|value| !value.is_empty()).unwrap_or_else(|| default.to_owned())
+        }
+        None => operators::apply(operation, &lookup(name, "").unwrap_or_default()),
+    }
 }
 
 /// Returns the length of the capture group reference or password hash at the start of `text`, which follows a dollar sign.
