@@ -2,6 +2,7 @@
 
 pub mod alloy;
 pub mod collector;
+mod expansion;
 mod kafka;
 mod memory_limiter;
 #[cfg(test)]
@@ -77,7 +78,7 @@ impl Collector {
             if alloy::is_file(&file) {
                 return Ok(Some(Self::Alloy));
             }
-            if let Some(collector) = Self::of(&read_yaml(&file, expand_env)?) {
+            if let Some(collector) = Self::of(&expansion::read(&file, expand_env)?.0) {
                 return Ok(Some(collector));
             }
         }
@@ -260,7 +261,7 @@ pub fn translate(
     }
     let mut of_collector = Vec::new();
     for file in others {
-        let keys = read_yaml(&file, expand_env)?;
+        let (keys, unset) = expansion::read(&file, expand_env)?;
         if Collector::of(&keys) == Some(Collector::OpenTelemetry) {
             // Its variables have their own syntax, and must not be replaced twice.
             let keys = if expand_env { read_yaml(&file, false).unwrap_or(keys) } else { keys };
@@ -269,9 +270,7 @@ pub fn translate(
             of_collector.push((prefix, keys));
             continue;
         }
-        if expand_env {
-            found.unset.extend(variables::unset(&read(&file)?));
-        }
+        found.unset.extend(unset);
         merge(&mut found.settings, keys);
     }
     for translation in translations {

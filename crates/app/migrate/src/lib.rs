@@ -84,8 +84,13 @@ use std::path::Path;
 pub fn read_yaml(path: &Path, expand_env: bool) -> Result<Value> {
     let text = base::text_file::read(path).with_context(|| format!("cannot read {}", path.display()))?;
     let text = if expand_env { variables::expand(&text) } else { text };
-    let value = config::yaml::parse(&text).map_err(|error| {
-        let hint = variables::hint(&text, expand_env);
+    parse_sections(&text, path, expand_env)
+}
+
+/// Parses `text`, which is the content of the file at `path`. With `is_expanded`, its variables are already replaced.
+fn parse_sections(text: &str, path: &Path, is_expanded: bool) -> Result<Value> {
+    let value = config::yaml::parse(text).map_err(|error| {
+        let hint = variables::hint(text, is_expanded);
         anyhow::anyhow!("{} is not valid YAML: {}{hint}", path.display(), public::syntax_error(&error))
     })?;
     match value {
