@@ -9,6 +9,9 @@ use std::sync::Arc;
 /// Source of lines within a job, such as one file or one connection. Numbers are not reused.
 pub type SourceId = u64;
 
+/// Label with which a stage chooses the tenant of a line, as in Promtail and Alloy.
+pub(crate) const TENANT_LABEL: &str = "__tenant_id__";
+
 /// A line with everything that stages can read and change.
 #[derive(Clone, Debug)]
 pub struct Entry {
@@ -55,6 +58,15 @@ impl Entry {
     pub fn set_metadata(&mut self, name: &str, value: String) {
         self.metadata.retain(|(known, _)| known != name);
         self.metadata.push((name.to_owned(), value));
+    }
+
+    /// Removes the label `__tenant_id__` and makes its value the tenant, unless no tenant can have that name.
+    pub(crate) fn take_tenant_label(&mut self) {
+        let Some(name) = self.labels.get(TENANT_LABEL) else { return };
+        if let Ok(tenant) = Tenant::new(name) {
+            self.tenant = Some(tenant);
+        }
+        self.labels.remove(TENANT_LABEL);
     }
 
     /// Size in memory, apart from the labels that lines share.

@@ -2,7 +2,7 @@
 //! `labeldrop`, `labelallow`, `relabel`, `tenant`, `output` and `pack`.
 
 use super::{Stage, StageContext};
-use crate::entry::Entry;
+use crate::entry::{Entry, TENANT_LABEL};
 use agent_config::{OutputStageConfig, PackStageConfig, TenantStageConfig, TextMap};
 use base::{Clock, Error, Result};
 use config::alerting::RelabelConfig;
@@ -105,13 +105,14 @@ impl Stage for Relabel {
         let labels = entry.labels.build();
         if self.last.as_ref().is_none_or(|(last, _)| *last != labels) {
             let changed = Relabeling::apply_all(&self.rules, &labels);
-            // Names with two underscores are only for rules.
-            let lasting = changed.map(|labels| {
-                model::Labels::from_pairs(labels.iter().filter(|(name, _)| !name.starts_with("__")))
-            });
+            // Other names with two underscores are only for rules.
+            let is_lasting = |name: &str| name == TENANT_LABEL || !name.starts_with("__");
+            let lasting = changed
+                .map(|labels| model::Labels::from_pairs(labels.iter().filter(|(name, _)| is_lasting(name))));
             self.last = Some((labels, lasting));
         }
         entry.labels.replace(self.last.as_ref()?.1.clone()?);
+        entry.take_tenant_label();
         Some(entry)
     }
 }
@@ -194,6 +195,8 @@ impl Stage for Tenant {
         // Lines with a name that no tenant can have go to the tenant of the client.
         if let Some(tenant) = name.and_then(|name| model::Tenant::new(&name).ok()) {
             entry.tenant = Some(tenant);
+            // The label of an earlier stage must not override this choice.
+            entry.labels.remove(TENANT_LABEL);
         }
         Some(entry)
     }

@@ -265,6 +265,7 @@ impl Pipeline {
 
 impl End {
     fn send(&mut self, mut entry: Entry, out: &mut Vec<Entry>) {
+        entry.take_tenant_label();
         match self {
             Self::All => out.push(entry),
             Self::Route(route) => {
