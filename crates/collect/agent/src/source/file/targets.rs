@@ -361,12 +361,32 @@ fn patterns(key: &str, text: &str) -> Result<Vec<glob::Pattern>> {
 
 /// Patterns without braces: `/a/{b,c}/*.log` is `/a/b/*.log` and `/a/c/*.log`.
 fn alternatives(pattern: &str) -> Vec<String> {
-    let parts = pattern.split_once('{').and_then(|(before, rest)| Some((before, rest.split_once('}')?)));
+    let parts = pattern.split_once('{').and_then(|(before, rest)| Some((before, split_choices(rest)?)));
     let Some((before, (names, after))) = parts else { return vec![as_glob(pattern)] };
-    names.split(',').flat_map(|name| alternatives(&format!("{before}{name}{after}"))).collect()
+    names.into_iter().flat_map(|name| alternatives(&format!("{before}{name}{after}"))).collect()
 }
 
-/// `pattern` in the form of [`glob`]. In Promtail's, `[^a]` is `[!a]`, and `**` beside other characters is `*`.
+/// Splits the text behind an opening brace into its choices and the text behind its closing brace. Choices may have braces too.
+fn split_choices(text: &str) -> Option<(Vec<&str>, &str)> {
+    let (mut choices, mut start, mut depth) = (Vec::new(), 0, 0_usize);
+    for (at, letter) in text.char_indices() {
+        match letter {
+            '{' => depth += 1,
+            '}' if depth > 0 => depth -= 1,
+            ',' | '}' if depth == 0 => {
+                choices.push(&text[start..at]);
+                start = at + 1;
+                if letter == '}' {
+                    return Some((choices, &text[start..]));
+                }
+            }
+            _ => {}
+        }
+    }
+    None
+}
+
+/// Converts a pattern of Promtail for [`glob`]: `[^a]` is `[!a]`, `**` beside other characters is `*`, and a final `**` is `**/*`.
 fn as_glob(pattern: &str) -> String {
     let part = |part: &str| {
         let mut part = part.replace("[^", "[!");
@@ -375,7 +395,11 @@ fn as_glob(pattern: &str) -> String {
         }
         part
     };
-    pattern.split('/').map(part).collect::<Vec<_>>().join("/")
+    let mut parts: Vec<String> = pattern.split('/').map(part).collect();
+    if parts.last().is_some_and(|last| last == "**") {
+        parts.push("*".to_owned());
+    }
+    parts.join("/")
 }
 
 /// Adds the text logs in use below a folder. Rotated ones are found when they have text that was not read.
