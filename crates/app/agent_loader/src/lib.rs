@@ -125,11 +125,35 @@ fn load_with(options: &ConfigSource, kubernetes: BTreeMap<String, String>) -> Re
             "the agent finds nothing to collect in this file; `trefoil check` shows what becomes of each component"
         );
     }
+    if options.config_file.is_some() {
+        add_external_labels(&mut file.config, &named_labels(options)?);
+    }
     if options.stdin {
         read_stdin_only(&mut file.config);
     }
     options.programs(&file).check(&file.config)?;
     Ok(file)
+}
+
+/// Parses the pairs of `--label`.
+fn named_labels(options: &ConfigSource) -> Result<BTreeMap<String, String>> {
+    let mut labels = BTreeMap::new();
+    for pair in &options.label {
+        let (name, value) = pair
+            .split_once('=')
+            .with_context(|| format!("--label {pair:?} must have the form name=value"))?;
+        labels.insert(name.to_owned(), value.to_owned());
+    }
+    Ok(labels)
+}
+
+/// Adds `labels` to the lines of all clients, as Promtail does with `-client.external-labels`. The labels of a client win.
+fn add_external_labels(config: &mut AgentConfig, labels: &BTreeMap<String, String>) {
+    for client in config.clients.iter_mut().chain(&mut config.client) {
+        for (name, value) in labels {
+            client.external_labels.0.entry(name.clone()).or_insert_with(|| value.clone());
+        }
+    }
 }
 
 /// Replaces all sources by standard input, with the labels and stages of the first of them.
@@ -178,12 +202,7 @@ fn settings(options: &ConfigSource) -> Result<Value> {
     }
     let mut labels = Map::new();
     labels.insert("host".to_owned(), hostname().into());
-    for pair in &options.label {
-        let (name, value) = pair
-            .split_once('=')
-            .with_context(|| format!("--label {pair:?} must have the form name=value"))?;
-        labels.insert(name.to_owned(), value.into());
-    }
+    labels.extend(named_labels(options)?.into_iter().map(|(name, value)| (name, Value::from(value))));
     if !options.paths.is_empty() {
         settings.insert("scrape_configs".to_owned(), named_sources(&options.paths, &labels).into());
     } else if !has_file {
