@@ -1,4 +1,4 @@
-//! `multiline`: joins lines until one begins a new entry.
+//! `multiline`: joins lines until one begins a new entry. Lines pass one by one until their stream has had a first line.
 
 use super::{Flush, Stage, StageContext};
 use crate::entry::{Entry, SourceId};
@@ -6,10 +6,13 @@ use agent_config::MultilineStageConfig;
 use base::{Clock, Error, Result};
 use model::Labels;
 use model::go_regex::GoRegex;
-use std::collections::BTreeMap;
+use model::stream::fingerprint;
+use std::collections::{BTreeMap, HashSet};
 
 /// Longest joined entry. Servers reject longer lines.
 const ENTRY_BYTES_MAX: usize = 256 << 10;
+/// Most streams that are remembered to have had a first line. Beyond it, all are forgotten until their next one.
+const STARTED_MAX: usize = 100_000;
 
 /// The stage `multiline`.
 pub struct Multiline {
@@ -19,6 +22,8 @@ pub struct Multiline {
     clock: Clock,
     /// Entries that may go on, by source and stream.
     open: BTreeMap<(SourceId, Labels), OpenEntry>,
+    /// Fingerprints of the streams that have had a first line.
+    started: HashSet<u64>,
 }
 
 struct OpenEntry {
@@ -50,6 +55,7 @@ impl Multiline {
             lines_max: config.max_lines.max(1),
             clock: context.clock.clone(),
             open: BTreeMap::new(),
+            started: HashSet::new(),
         })
     }
 }
@@ -69,6 +75,13 @@ impl Stage for Multiline {
                 open.changed_ns = changed_ns;
                 return None;
             }
+        } else if is_first {
+            if self.started.len() >= STARTED_MAX {
+                self.started.clear();
+            }
+            self.started.insert(fingerprint(key.1.bytes()));
+        } else if !self.started.contains(&fingerprint(key.1.bytes())) {
+            return Some(entry);
         }
         let new = OpenEntry { entry, lines: 1, changed_ns };
         self.open.insert(key, new).map(OpenEntry::finish)
