@@ -94,6 +94,7 @@ const AGENT_FLAGS: &[(&str, &str, bool)] = &[
     ("stdin", "stdin", false),
     ("dry-run", "dry-run", false),
     ("inspect", "", false),
+    ("log-config-reverse-order", "", false),
     ("version", "version", false),
     ("help", "help", false),
 ];
