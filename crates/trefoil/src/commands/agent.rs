@@ -4,7 +4,7 @@ mod run;
 
 pub use run::{reject_unknown_command, run};
 
-use crate::args::AgentStatusOptions;
+use crate::args::{AgentStatusOptions, ConnectionOptions};
 use crate::terminal::{Colors, bytes_text, print_table};
 use agent::AgentStatus;
 use agent::status::{ClientStatus, SourceStatus};
@@ -16,7 +16,10 @@ use wire::targets::{ScrapePool, TargetList};
 /// Runs `trefoil agent status`.
 pub async fn status(options: AgentStatusOptions) -> Result<()> {
     let address = super::client::base_url(&options.addr)?;
-    let response = reqwest::get(format!("{address}{}", agent::server::STATUS_PATH))
+    let http = super::client::builder(&ConnectionOptions::default(), true)?.build()?;
+    let response = http
+        .get(format!("{address}{}", agent::server::STATUS_PATH))
+        .send()
         .await
         .with_context(|| format!("there is no agent at {address}; name it with --addr"))?;
     let text = response.error_for_status()?.text().await?;

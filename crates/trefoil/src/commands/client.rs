@@ -373,7 +373,7 @@ pub fn base_url(addr: &str) -> Result<String> {
 }
 
 /// The HTTP client with the headers and TLS options of `connection`.
-fn builder(connection: &ConnectionOptions, enable_http2: bool) -> Result<ClientBuilder> {
+pub fn builder(connection: &ConnectionOptions, enable_http2: bool) -> Result<ClientBuilder> {
     let mut headers = HeaderMap::new();
     if let Some(tenant) = &connection.org_id {
         headers.insert("x-scope-orgid", HeaderValue::from_str(tenant).context("invalid --org-id")?);
