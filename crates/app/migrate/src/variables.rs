@@ -1,6 +1,6 @@
 //! Variables of the environment in a configuration file: `$VAR`, `${VAR}`, `${VAR:default}` and `${VAR:-default}`. `$$` is a dollar
 //! sign. Groups of regular expressions, such as `${1}`, and hashes of passwords, such as `$2b$10$…`, stay what they are.
-//! Operators such as `${VAR^^}` are in [`operators`].
+//! Operators such as `${VAR^^}` are in the module `operators`.
 
 mod operators;
 

@@ -2,6 +2,7 @@
 //!
 //! With this flag Promtail turns `\\` into `\`, so its users double each backslash. The agent's own files, such as those of the Helm
 //! chart and of `trefoil check --translate`, are not written that way. The content of a file tells which kind it is.
+//! Only stages and expressions are halved, so that a password or token that works as written never changes.
 
 use crate::{parse_sections, variables};
 use anyhow::{Context as _, Result};
@@ -44,7 +45,11 @@ pub fn read(path: &Path, expand_env: bool) -> Result<(Value, BTreeSet<String>)> 
     let text = escape_other_names(&text)?;
     let parse = |text: &str| parse_sections(&variables::expand(text), path, true);
     let keys = match (parse(&text), parse(&halve_backslashes(&text))) {
-        (Ok(written), Ok(halved)) if has_doubled_backslashes(&written, &halved) => halved,
+        (Ok(mut written), Ok(halved)) if has_doubled_backslashes(&written, &halved) => {
+            copy_expressions(&halved, &mut written);
+            written
+        }
+        // Only Promtail's rule makes this file valid, so it applies to all values.
         (Err(_), Ok(halved)) => halved,
         (written, _) => written?,
     };
@@ -67,6 +72,28 @@ fn escape_other_names(text: &str) -> Result<String> {
 /// Turns `\\` into `\` and `\/` into `/`, as Promtail does.
 fn halve_backslashes(text: &str) -> String {
     text.split(r"\\").map(|part| part.replace(r"\/", "/")).collect::<Vec<_>>().join(r"\")
+}
+
+/// Replaces the stages and expressions in `written` by those of `halved`.
+fn copy_expressions(halved: &Value, written: &mut Value) {
+    match written {
+        Value::Array(items) => {
+            items.iter_mut().enumerate().for_each(|(at, item)| copy_expressions(&halved[at], item));
+        }
+        Value::Object(entries) => {
+            for (key, entry) in entries {
+                let key = key.as_str();
+                let Some(new) = halved.get(key) else { continue };
+                let is_expression = EXPRESSION_KEYS.contains(&key) || LITERAL_KEYS.contains(&key);
+                if key == "pipeline_stages" || (is_expression && new.is_string()) {
+                    entry.clone_from(new);
+                } else {
+                    copy_expressions(new, entry);
+                }
+            }
+        }
+        _ => {}
+    }
 }
 
 /// Whether the file was written for Promtail's rule: it works with halved backslashes, and has either only Promtail's keys or an

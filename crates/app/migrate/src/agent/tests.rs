@@ -83,6 +83,22 @@ fn backslashes_that_were_not_doubled_for_promtail_stay() {
 }
 
 #[test]
+fn credentials_keep_their_backslashes() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("promtail.yaml");
+    let text = r#"
+clients:
+  - {url: a, basic_auth: {username: 'corp\\ann', password: "a\\nb"}, headers: {X-Key: 'a\\b'}}
+  - {url: b, bearer_token: 'a\/b\\c'}
+scrape_configs: [{relabel_configs: [{regex: '\\d+'}]}]
+"#;
+    std::fs::write(&path, text).unwrap();
+    let settings = translate(&path, true, AlloyEnvironment::default()).unwrap().settings;
+    assert_eq!(settings["clients"], config::yaml::parse(text).unwrap()["clients"]);
+    assert_eq!(settings["scrape_configs"][0]["relabel_configs"][0]["regex"], r"\d+");
+}
+
+#[test]
 fn names_of_groups_and_of_template_variables_stay() {
     let path = std::env::var("PATH").unwrap();
     for (written, expected) in [
