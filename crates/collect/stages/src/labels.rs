@@ -90,23 +90,31 @@ impl Stage for MatchingMetadata {
 /// The stage `relabel`.
 pub struct Relabel {
     rules: Vec<Relabeling>,
+    /// Whether a rule names the tenant's label. Otherwise a sender could make that name with a `labelmap` rule.
+    sets_tenant: bool,
     /// The last labels with the result, because most lines of a source have the same. `None` for labels that are dropped.
     last: Option<(model::Labels, Option<model::Labels>)>,
 }
 
 impl Relabel {
     pub fn new(rules: &[RelabelConfig]) -> Result<Self> {
-        Ok(Self { rules: Relabeling::parse_all(rules)?, last: None })
+        let sets_tenant =
+            rules.iter().any(|rule| rule.target_label == TENANT_LABEL || rule.replacement == TENANT_LABEL);
+        Ok(Self { rules: Relabeling::parse_all(rules)?, sets_tenant, last: None })
     }
 }
 
 impl Stage for Relabel {
     fn apply(&mut self, mut entry: Entry) -> Option<Entry> {
+        if !self.sets_tenant {
+            entry.take_tenant_label();
+        }
         let labels = entry.labels.build();
         if self.last.as_ref().is_none_or(|(last, _)| *last != labels) {
             let changed = Relabeling::apply_all(&self.rules, &labels);
             // Other names with two underscores are only for rules.
-            let is_lasting = |name: &str| name == TENANT_LABEL || !name.starts_with("__");
+            let is_lasting =
+                |name: &str| (self.sets_tenant && name == TENANT_LABEL) || !name.starts_with("__");
             let lasting = changed
                 .map(|labels| model::Labels::from_pairs(labels.iter().filter(|(name, _)| is_lasting(name))));
             self.last = Some((labels, lasting));

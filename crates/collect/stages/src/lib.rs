@@ -33,7 +33,7 @@ pub use matching::{install_logql, parse_selector};
 pub use metrics::{CustomMetrics, LineMetrics};
 pub use windows::label_name;
 
-use crate::entry::{Entry, SourceId};
+use crate::entry::{Entry, SourceId, TENANT_LABEL};
 use crate::route::Route;
 use agent_config as settings;
 use base::{Clock, Error, Result};
@@ -224,7 +224,9 @@ impl Pipeline {
     }
 
     /// Processes a line, and adds it to `out` once for each way behind the stages.
-    pub fn process(&mut self, entry: Entry, out: &mut Vec<Entry>) {
+    pub fn process(&mut self, mut entry: Entry, out: &mut Vec<Entry>) {
+        // Only stages may choose the tenant by this label. The sender of a line may not.
+        entry.labels.remove(TENANT_LABEL);
         if let Some(entry) = self.apply(entry) {
             self.end.send(entry, out);
         } else if self.can_split() {

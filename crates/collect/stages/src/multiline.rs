@@ -68,7 +68,7 @@ impl Stage for Multiline {
         if let Some(open) = self.open.get_mut(&key) {
             let has_room =
                 open.lines < self.lines_max && open.entry.line.len() + entry.line.len() < ENTRY_BYTES_MAX;
-            if !is_first && has_room {
+            if !is_first && has_room && open.entry.tenant == entry.tenant {
                 open.entry.line.push('\n');
                 open.entry.line.push_str(&entry.line);
                 open.lines += 1;

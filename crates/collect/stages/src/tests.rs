@@ -223,6 +223,31 @@ fn the_reserved_label_chooses_the_tenant() {
 }
 
 #[test]
+fn labels_of_a_sender_do_not_choose_the_tenant() {
+    let labels = Labels::from_pairs([("__tenant_id__", "hr"), ("app___tenant_id__", "hr")]);
+    for (yaml, expected) in [
+        ("[]", None),
+        ("[{relabel: [{action: labelmap, regex: 'app_(.+)'}]}]", None),
+        (
+            "[{static_labels: {__tenant_id__: shop}}, {relabel: [{action: labelmap, regex: 'app_(.+)'}]}]",
+            Some("shop"),
+        ),
+    ] {
+        let mut out = Vec::new();
+        pipeline(yaml, &context()).process(Entry::new(NOW_NS, "x".to_owned(), &labels), &mut out);
+        assert_eq!(out[0].tenant.as_ref().map(model::Tenant::as_str), expected, "{yaml}");
+    }
+}
+
+#[test]
+fn lines_of_different_tenants_are_not_joined() {
+    let mut pipeline = pipeline("[{multiline: {firstline: '^[0-9]'}}]", &context());
+    assert!(pipeline.apply(entry("1 error")).is_none());
+    let other = Entry { tenant: model::Tenant::new("hr").ok(), ..entry(" salary") };
+    assert_eq!(pipeline.apply(other).unwrap().line, "1 error");
+}
+
+#[test]
 fn card_numbers_are_replaced() {
     for (settings, line, expected) in [
         (
