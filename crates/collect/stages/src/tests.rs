@@ -604,3 +604,9 @@ fn half_a_surrogate_pair_does_not_make_json_malformed() {
     }
     assert_eq!(run("[{docker: {}}]", r#"{"log":"cut \ud83d\n"}"#).unwrap().line, "cut \u{fffd}");
 }
+
+#[test]
+fn an_applications_own_field_log_is_no_part_of_a_line() {
+    let line = r#"{"log":"{\"log\":\"text\"}\n","stream":"stdout"}"#;
+    assert_eq!(run("[{docker: {}}, {docker: {}}]", line).unwrap().line, "text");
+}

@@ -186,3 +186,11 @@ async fn data_of_one_pipeline_never_reach_the_server_of_another() {
     agent.stop(Duration::from_secs(5)).await;
     assert!(!of_second.lock().contains_key("/api/v1/write"), "{of_second:?}");
 }
+
+#[test]
+fn the_disk_buffer_is_in_the_folder_of_the_replaced_collector() {
+    let dir = tempfile::tempdir().unwrap();
+    let config = config(json!({"positions": {"take_over": [dir.path().join("missing"), dir.path()]}}));
+    assert_eq!(outbox_directory(&config, Path::new("data/agent")), dir.path().join("trefoil-agent/outbox"));
+    assert_eq!(outbox_directory(&config, Path::new("/chosen")), Path::new("/chosen/outbox"));
+}

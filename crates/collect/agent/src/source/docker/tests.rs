@@ -131,3 +131,20 @@ async fn the_log_of_a_removed_container_is_read_to_its_end() {
     wait_for(&agent, Some(2)).await;
     agent.stop(Duration::ZERO).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_cursor_of_alloy_is_taken_over() {
+    let directory = tempfile::tempdir().unwrap();
+    let folder = directory.path().join("loki.source.docker.test");
+    std::fs::create_dir(&folder).unwrap();
+    let text = "positions:\n  ? path: cursor-c1\n    labels: '{}'\n  : \"100\"\n";
+    std::fs::write(folder.join("positions.yml"), text).unwrap();
+    let mut imported = crate::source::file::OldPositions::default();
+    imported.add(directory.path());
+    let mut context = crate::source::job::JobContext::for_test(&directory.path().join("outbox"));
+    context.imported = Arc::new(imported);
+    let job = super::Job::new("test", Default::default(), crate::outbox::Importance::Normal, &context);
+    let cursor = |id| format!("{:?}", super::Cursor::imported(&job, id));
+    assert!(cursor("c1").contains("100000000000"), "{}", cursor("c1"));
+    assert!(!cursor("c2").contains("100000000000"));
+}

@@ -1,4 +1,5 @@
 mod rotation;
+mod take_over;
 
 use super::position::FilePosition;
 use super::*;
