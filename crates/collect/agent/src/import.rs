@@ -1,6 +1,6 @@
 //! Positions of other agents, which are taken over at the first start. Promtail's file is also kept up to date for a way back.
 
-use crate::source::file::{FilePosition, OldPositions};
+use crate::source::file::{FilePosition, OldPosition, OldPositions, unix_ns};
 use base::{Error, Result};
 use config::yaml;
 use serde::Deserialize;
@@ -26,7 +26,14 @@ impl OldPositions {
     /// Adds the positions in `place`: a file of Promtail, or a folder of Alloy or of the Collector's extension `file_storage`.
     pub fn add(&mut self, place: &Path) {
         if !place.is_dir() {
-            self.by_path.extend(read(place));
+            let written_ns = written_ns(place);
+            for (path, value) in read(place) {
+                self.by_path.entry(path).or_default().push(OldPosition {
+                    value,
+                    written_ns,
+                    ..OldPosition::default()
+                });
+            }
             return;
         }
         let mut files = Vec::new();
@@ -35,10 +42,10 @@ impl OldPositions {
             if file.file_name().is_some_and(|name| name == ALLOY_FILE) {
                 let text = std::fs::read_to_string(&file).unwrap_or_default();
                 match parse_alloy(&text) {
-                    Ok(found) => self.add_alloy(found),
+                    Ok(found) => self.add_alloy(&file, found),
                     Err(error) => report(&file, &error.to_string()),
                 }
-            } else if file.parent() == Some(place) {
+            } else if file.parent() == Some(place) || name_of(&file).starts_with("receiver_") {
                 self.add_collector(&file);
             }
         }
@@ -46,13 +53,12 @@ impl OldPositions {
         self.by_head.sort_by_key(|(head, _)| std::cmp::Reverse(head.len()));
     }
 
-    fn add_alloy(&mut self, found: Vec<AlloyEntry>) {
-        for entry in found {
-            let Ok(offset) = entry.offset.parse::<u64>() else { continue };
-            // Alloy can have read a file several times with different labels. The lowest offset is used, so that no line is
-            // skipped.
-            let known = self.by_path.entry(entry.path.into()).or_insert(offset);
-            *known = offset.min(*known);
+    fn add_alloy(&mut self, file: &Path, found: Vec<AlloyEntry>) {
+        let (component, written_ns) = (file.parent().map(name_of).unwrap_or_default(), written_ns(file));
+        for AlloyEntry { path, labels, offset } in found {
+            let Ok(value) = offset.parse() else { continue };
+            let position = OldPosition { value, written_ns, component: component.clone(), labels };
+            self.by_path.entry(path.into()).or_default().push(position);
         }
     }
 
@@ -67,7 +73,10 @@ impl OldPositions {
                 continue;
             }
             match known_files(value) {
-                Some(found) => self.by_head.extend(found),
+                Some(found) => {
+                    self.by_head.extend(found);
+                    self.storages.insert(name_of(file));
+                }
                 None => report(file, "its positions have an unknown form"),
             }
         }
@@ -90,6 +99,15 @@ fn known_files(value: &[u8]) -> Option<Vec<(Vec<u8>, u64)>> {
     Some(found)
 }
 
+fn name_of(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+/// Returns the time of the last change of `file` in Unix nanoseconds; the largest number if it is unknown.
+fn written_ns(file: &Path) -> i64 {
+    std::fs::metadata(file).and_then(|metadata| metadata.modified()).map_or(i64::MAX, unix_ns)
+}
+
 fn report(file: &Path, error: &str) {
     tracing::error!(file = %file.display(), error, "cannot take over positions; the files are read from their start");
 }
@@ -109,6 +127,8 @@ fn add_files(folder: &Path, depth: usize, files: &mut Vec<PathBuf>) {
 #[derive(Deserialize)]
 struct AlloyEntry {
     path: String,
+    #[serde(default)]
+    labels: String,
     #[serde(default)]
     offset: String,
 }
@@ -201,7 +221,8 @@ pub fn write<'p>(file: &Path, positions: impl Iterator<Item = &'p str>) -> Resul
     // A log can have positions in rotated files as well; the newest counts.
     positions.sort_by_key(|position| position.order);
     for position in positions {
-        all.insert(position.path.to_string_lossy().into_owned(), position.offset.to_string());
+        let Some(key) = position.promtail_key() else { continue };
+        all.insert(key.to_string_lossy().into_owned(), position.offset.to_string());
     }
     if all == known {
         return Ok(());

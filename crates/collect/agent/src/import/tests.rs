@@ -16,6 +16,7 @@ fn positions_of_the_collector_are_taken_over() {
         std::fs::write(storages.join("other"), "no database").unwrap();
         let mut imported = OldPositions::default();
         imported.add(&storages);
+        assert!(imported.has_storage_of("filelog") && !imported.has_storage_of("filelog/other"));
         for (text, offset) in [
             ("first line of a\nsecond line\nthird\n", Some(16)),
             ("first line of b\n", Some(16)),
@@ -24,7 +25,7 @@ fn positions_of_the_collector_are_taken_over() {
         ] {
             let log = logs.join("x.log");
             std::fs::write(&log, text).unwrap();
-            assert_eq!(imported.offset(&log), offset, "{text}");
+            assert_eq!(imported.offset_by_head(&log), offset, "{text}");
         }
         // Damaged files are no positions, and nothing worse.
         for at in (0..content.len()).step_by(97) {
@@ -65,9 +66,11 @@ fn positions_of_alloy_are_taken_over() {
     std::fs::write(folder.join(ALLOY_FILE), text).unwrap();
     let mut imported = OldPositions::default();
     imported.add(&dir.path().join("alloy"));
-    assert_eq!(imported.offset(&log), Some(3));
-    std::fs::write(&log, "1").unwrap();
-    assert_eq!(imported.offset(&log), None, "a shorter file is another one");
+    let offset = |labels: &str| {
+        imported.of_file(&log, "loki.source.file.logs", &[labels.to_owned()]).map(|position| position.value)
+    };
+    assert_eq!(offset("{job=\"a\"}"), Some(4));
+    assert_eq!(offset("{job=\"c\"}"), Some(3), "without an entry of its own, a target skips no line");
 }
 
 #[test]

@@ -16,11 +16,12 @@ mod rotation;
 mod search;
 mod spacing;
 mod start;
+mod take_over;
 mod targets;
 
 pub use containers::FileLabels;
-pub use old::OldPositions;
-pub use position::FilePosition;
+pub use old::{OldPosition, OldPositions};
+pub use position::{FilePosition, unix_ns};
 pub use records::read_records;
 pub use targets::Targets;
 
@@ -192,6 +193,8 @@ impl FileFollower {
         if known.is_empty() && !config.legacy_positions_file.is_empty() {
             legacy.add(Path::new(&config.legacy_positions_file));
         }
+        // The Collector, too, ignores `start_at` once it has stored positions: a file without one is new.
+        let skips_old_text = config.start_at_end && !job.imported().has_storage_of(&job.name);
         Ok(Self {
             legacy,
             folders: FolderWatch::default(),
@@ -199,7 +202,7 @@ impl FileFollower {
             job,
             times,
             encoding,
-            skipped_until_ns: config.start_at_end.then_some(i64::MAX),
+            skipped_until_ns: skips_old_text.then_some(i64::MAX),
             logs: BTreeMap::new(),
             spacers: HashMap::new(),
             last_order: known.values().map(|position| position.order).max().unwrap_or(0),
@@ -421,7 +424,7 @@ impl FileFollower {
         if names::is_packed(path) {
             let offset = match self.known_position(id, path) {
                 Some(known) => known.offset,
-                None => self.start_of_compressed(path, &file)?,
+                None => self.start_of_compressed(path, &file, &log.labels)?,
             };
             let reader = FileReader::compressed(path, file, offset, self.encoding)?;
             let mut file = self.open_file(path, id, reader);
@@ -433,7 +436,8 @@ impl FileFollower {
             log.current = Some(file);
             return Ok(());
         }
-        let Some(offset) = self.start_of(path, id, &file) else { return Ok(()) };
+        let imported = self.take_over(path, id, &file, &log.labels).await;
+        let Some(offset) = self.start_of(path, id, &file, imported) else { return Ok(()) };
         let reader = FileReader::plain(file, offset, self.encoding)?;
         let file = self.open_file(path, id, reader);
         if offset > 0 && self.targets.filelog().is_none() {

@@ -23,7 +23,6 @@ use logfile::DuplicateSpacer;
 use numbering::LineNumbers;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap};
-use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -68,7 +67,7 @@ pub struct JobContext {
 #[cfg(test)]
 impl JobContext {
     /// A context for the job `test`, with an outbox in `directory` for the server `test`.
-    pub fn for_test(directory: &Path) -> Self {
+    pub fn for_test(directory: &std::path::Path) -> Self {
         let stages = crate::stage::StageContext::default();
         let (outbox, intake) = Outbox::open(crate::outbox::OutboxOptions {
             directory: directory.to_owned(),
@@ -243,9 +242,9 @@ impl Job {
         if found.is_empty() { left } else { found }
     }
 
-    /// Offset up to which another agent has read the file at `path`.
-    pub fn imported_offset(&self, path: &Path) -> Option<u64> {
-        self.context.imported.offset(path)
+    /// Positions that other agents have left.
+    pub fn imported(&self) -> &OldPositions {
+        &self.context.imported
     }
 
     /// Passes a delivery on to the outbox. Waits while that is behind.

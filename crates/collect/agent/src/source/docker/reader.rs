@@ -12,7 +12,6 @@ use base::{Error, Result};
 use model::Labels;
 use model::time::parse_rfc3339;
 use reqwest::Response;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
@@ -40,8 +39,8 @@ impl Cursor {
 
     /// The second at which Alloy has stopped reading the container, or else the beginning.
     pub fn imported(job: &Job, id: &str) -> Self {
-        let seconds = job.imported_offset(Path::new(&format!("cursor-{id}")));
-        let ts_ns = seconds.and_then(|seconds| i64::try_from(seconds).ok()?.checked_mul(SECOND_NS));
+        let seconds = job.imported().cursor_seconds(id, &job.name);
+        let ts_ns = seconds.and_then(|seconds| seconds.checked_mul(SECOND_NS));
         Self([Position::at(ts_ns.unwrap_or(0)); 2])
     }
 

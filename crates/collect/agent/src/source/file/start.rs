@@ -1,15 +1,21 @@
 //! Finds the offset at which reading a file begins.
 
 use super::position::{self, FileId, FilePosition};
-use super::{FileFollower, names};
+use super::{FileFollower, FileLabels, names};
 use std::fs::File;
 use std::io;
 use std::path::Path;
 
 impl FileFollower {
     /// Finds out where reading `file` begins, which is at `path` now. `None` if it must wait: it is the copy of a log that is about to
-    /// be cut.
-    pub(super) fn start_of(&self, path: &Path, id: FileId, file: &File) -> Option<u64> {
+    /// be cut. `imported` is the offset of another collector.
+    pub(super) fn start_of(
+        &self,
+        path: &Path,
+        id: FileId,
+        file: &File,
+        imported: Option<u64>,
+    ) -> Option<u64> {
         let own = self.known.iter().filter(|((other, _), _)| *other == id).map(|(_, position)| position);
         let own = own.filter(|position| !position.is_older_than(file) && position.matches(file));
         if let Some(position) = own.max_by_key(|position| position.offset) {
@@ -49,16 +55,21 @@ impl FileFollower {
             None if last.is_some() => Some(0),
             None => {
                 let is_skipped = || self.skipped_until_ns.is_some_and(|ns| position::created_ns(file) <= ns);
-                let imported = self.job.imported_offset(path).or_else(|| self.legacy.offset(path));
                 Some(imported.unwrap_or_else(|| if is_skipped() { length } else { 0 }))
             }
         }
     }
 
-    /// Finds out where `filelog` begins in a compressed file without a position: behind the text that it has read before the rotation.
-    pub(super) fn start_of_compressed(&self, path: &Path, file: &File) -> io::Result<u64> {
+    /// Finds out where reading begins in a compressed file without a position. `filelog` skips the text that it has read before
+    /// the rotation.
+    pub(super) fn start_of_compressed(
+        &self,
+        path: &Path,
+        file: &File,
+        labels: &FileLabels,
+    ) -> io::Result<u64> {
         if self.targets.filelog().is_none() {
-            return Ok(0);
+            return self.take_over_compressed(path, file, labels);
         }
         let mut offset = 0;
         for known in self.known.values().filter(|known| known.path.parent() == path.parent()) {
