@@ -19,6 +19,8 @@ use std::path::{Path, PathBuf};
 const DEFAULT_SERVER: &str = "http://127.0.0.1:3100";
 /// Folders with the journal of systemd.
 const JOURNAL_FOLDERS: [&str; 2] = ["/var/log/journal", "/run/log/journal"];
+/// Promtail's default of `positions.filename`.
+const PROMTAIL_POSITIONS: &str = "/var/log/positions.yaml";
 const POD_FOLDER: &str = "/var/log/pods";
 const DOCKER_FOLDER: &str = "/var/lib/docker/containers";
 /// Finds the service in the path of a log: the first name below `/var/log`, without a date or an extension.
@@ -127,6 +129,16 @@ fn load_with(options: &ConfigSource, kubernetes: BTreeMap<String, String>) -> Re
     }
     if options.config_file.is_some() {
         add_external_labels(&mut file.config, &named_labels(options)?);
+    }
+    let positions = &mut file.config.positions;
+    let names_no_positions = positions.filename.is_empty() && positions.take_over.is_empty();
+    if options.config_file.is_some()
+        && !file.is_translated
+        && names_no_positions
+        && Path::new(PROMTAIL_POSITIONS).is_file()
+    {
+        // Setting `filename` instead would move the disk buffer of an existing agent.
+        positions.take_over.push(PROMTAIL_POSITIONS.to_owned());
     }
     if options.stdin {
         read_stdin_only(&mut file.config);

@@ -224,8 +224,8 @@ fn prefix_components(settings: &mut Value, prefix: &str) {
     }
 }
 
-/// Folder in which Alloy's packages let it keep positions.
-const ALLOY_FOLDER: &str = "/var/lib/alloy/data";
+/// Folders in which Alloy keeps positions: that of its packages and image, and the default of `--storage.path`.
+const ALLOY_FOLDERS: [&str; 2] = ["/var/lib/alloy/data", "data-alloy"];
 
 /// Keys that take over the positions in `folders`.
 fn take_over(folders: &[String]) -> Value {
@@ -257,7 +257,7 @@ pub fn translate(
         let translation =
             alloy::translate(&blocks, first.parent().unwrap_or(Path::new("")), alloy_environment);
         translations.push(translation.with_context(|| format!("{} is not valid", path.display()))?);
-        merge(&mut found.settings, take_over(&[ALLOY_FOLDER.to_owned()]));
+        merge(&mut found.settings, take_over(&ALLOY_FOLDERS.map(str::to_owned)));
     }
     let mut of_collector = Vec::new();
     for file in others {
