@@ -247,7 +247,7 @@ pub enum AgentCommand {
 }
 
 /// Default of `trefoil agent --data`.
-pub const AGENT_DATA_DIRECTORY: &str = "data/agent";
+pub const AGENT_DATA_DIRECTORY: &str = agent::runtime::DEFAULT_DIRECTORY;
 
 /// Options of the agent.
 #[derive(Clone, Debug, Default, ClapArgs)]

@@ -40,6 +40,8 @@ use tokio::task::JoinHandle;
 /// Time in which sources can end. They would wait forever for a full disk, and for an outbox that no server
 /// empties.
 const SOURCES_TIMEOUT: Duration = Duration::from_secs(5);
+/// Default of `trefoil agent --data`.
+pub const DEFAULT_DIRECTORY: &str = "data/agent";
 /// Kind of the positions of files.
 const FILE_KIND: &str = "file|";
 
@@ -423,8 +425,8 @@ fn client_names(clients: &[(ClientConfig, OutboxPart)]) -> Result<Vec<String>> {
     Ok(names)
 }
 
-/// Returns the directory of the outbox. Unless one is configured, it is next to Promtail's positions file, which is on persistent
-/// storage, or else below `default`.
+/// Returns the directory of the outbox. Unless one is configured, it is with the positions of the replaced collector, which
+/// are on persistent storage, or else below `default`.
 pub fn outbox_directory(config: &AgentConfig, default: &Path) -> PathBuf {
     let positions = Path::new(&config.positions.filename);
     if !config.disk_buffer.directory.is_empty() {
@@ -432,8 +434,22 @@ pub fn outbox_directory(config: &AgentConfig, default: &Path) -> PathBuf {
     }
     match positions.parent() {
         Some(parent) if !positions.as_os_str().is_empty() => parent.join("trefoil-agent"),
-        _ => default.join("outbox"),
+        _ => outbox_in_old_folder(config, default).unwrap_or_else(|| default.join("outbox")),
     }
+}
+
+/// Returns the place of the outbox in a folder of Alloy or the Collector. `None` if the user has chosen `data`, if an outbox is
+/// already there, or if no such folder is writable.
+fn outbox_in_old_folder(config: &AgentConfig, data: &Path) -> Option<PathBuf> {
+    if data != Path::new(DEFAULT_DIRECTORY) || data.join("outbox").exists() {
+        return None;
+    }
+    let folders = config.positions.take_over.iter().map(Path::new);
+    let outbox = |folder: &Path| folder.join("trefoil-agent/outbox");
+    let is_writable =
+        |folder: &&Path| folder.is_dir() && rustix::fs::access(*folder, rustix::fs::Access::WRITE_OK).is_ok();
+    let writable: Vec<PathBuf> = folders.filter(is_writable).map(outbox).collect();
+    writable.iter().find(|outbox| outbox.exists()).or(writable.first()).cloned()
 }
 
 #[cfg(test)]
