@@ -130,10 +130,12 @@ fn read_docker(entry: &mut Entry) -> Option<LinePart> {
     if !stream.is_empty() {
         entry.labels.set("stream", &stream);
     }
-    // Docker splits lines of more than 16 KB. Only the last part ends with a line break.
+    // Docker splits lines of more than 16 KB. Only the last part ends with a line break. A line that was decoded before is the
+    // application's own JSON, and is complete.
+    let is_decoded = entry.extracted.text(&OUTPUT).is_some() && entry.extracted.text(&STREAM).is_some();
     let (text, is_part) = match log.strip_suffix('\n') {
         Some(text) => (text.strip_suffix('\r').unwrap_or(text).to_owned(), false),
-        None => (log.clone(), true),
+        None => (log.clone(), !is_decoded),
     };
     entry.extracted.set(&TIMESTAMP, Value::Text(time));
     entry.extracted.set(&STREAM, Value::Text(stream.clone()));
