@@ -5,16 +5,27 @@ use super::targets::PATH;
 use crate::stage::label_name;
 use agent_config::{DockerLogsConfig, TextMap};
 use base::{Error, Result};
+use config::alerting::RelabelConfig;
 use model::go_regex::GoRegex;
 use model::{Labels, LabelsBuilder};
+use parking_lot::Mutex;
 use serde::Deserialize;
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::path::{Path, PathBuf};
 
 /// Labels by which rules recognise containers and their streams.
 const ID: &str = "__meta_docker_container_id";
 const STREAM: &str = "__meta_docker_container_log_stream";
+
+/// Labels of a container's network by which rules can keep or drop it.
+const NETWORK_MODE: &str = "__meta_docker_container_network_mode";
+const NETWORK_NAME: &str = "__meta_docker_network_name";
+const NETWORK_ID: &str = "__meta_docker_network_id";
+const NETWORK_IP: &str = "__meta_docker_network_ip";
+/// Beginnings of the names of all labels that Promtail has for networks and ports.
+const NETWORK_PREFIXES: [&str; 3] = [NETWORK_MODE, "__meta_docker_network_", "__meta_docker_port_"];
 
 /// Streams of a container.
 const STREAMS: [&str; 2] = ["stdout", "stderr"];
@@ -23,6 +34,10 @@ const STREAMS: [&str; 2] = ["stdout", "stderr"];
 pub struct Containers {
     directory: NamedFolder,
     filters: Vec<Filter>,
+    /// Network labels that are set.
+    network_labels: Vec<&'static str>,
+    /// Folders of the containers that were reported for having no log file.
+    reported: Mutex<BTreeSet<PathBuf>>,
 }
 
 /// Condition on containers, with Docker's meaning.
@@ -149,20 +164,72 @@ struct ContainerNetworks {
 struct ContainerNetwork {
     #[serde(rename = "NetworkID")]
     network_id: Option<String>,
+    #[serde(rename = "IPAddress")]
+    ip_address: Option<String>,
+}
+
+impl ContainerFile {
+    /// Returns the value of the network label `name`. As in Promtail, the first network by name counts.
+    fn network_label(&self, name: &str, folder: &Path) -> Option<String> {
+        if name == NETWORK_MODE {
+            let text = fs::read(folder.join("hostconfig.json")).ok()?;
+            let host: serde_json::Value = serde_json::from_slice(&text).ok()?;
+            return host["NetworkMode"].as_str().map(str::to_owned);
+        }
+        let mut networks = self.network_settings.networks.iter().flatten();
+        let (network_name, network) = networks.find_map(|(name, network)| Some((name, network.as_ref()?)))?;
+        match name {
+            NETWORK_NAME => Some(network_name.clone()),
+            NETWORK_ID => network.network_id.clone(),
+            _ => network.ip_address.clone(),
+        }
+    }
+}
+
+/// Returns the network labels by which `rules` keep or drop containers, and warns of the other labels of networks and ports that
+/// they read. Those stay unset, because a rule that copies them would change the labels of existing streams.
+fn selecting_labels(rules: &[RelabelConfig]) -> Vec<&'static str> {
+    let selects_by = |name: &str| {
+        rules.iter().any(|rule| {
+            ["keep", "drop"].iter().any(|action| rule.action.eq_ignore_ascii_case(action))
+                && rule.source_labels.iter().any(|label| label == name)
+        })
+    };
+    let set: Vec<&'static str> = [NETWORK_MODE, NETWORK_NAME, NETWORK_ID, NETWORK_IP]
+        .into_iter()
+        .filter(|name| selects_by(name))
+        .collect();
+    for label in rules.iter().flat_map(|rule| &rule.source_labels) {
+        if NETWORK_PREFIXES.iter().any(|prefix| label.starts_with(*prefix))
+            && set.iter().all(|name| *name != label.as_str())
+        {
+            tracing::warn!(
+                %label,
+                "docker_sd_configs does not set a label that a relabeling rule reads; use docker_source, which has all labels"
+            );
+        }
+    }
+    set
 }
 
 impl Containers {
-    /// The containers that `config` names.
+    /// The containers that `config` names, with the labels that `rules` need.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for an unknown filter.
-    pub fn new(config: &DockerLogsConfig) -> Result<Self> {
+    pub fn new(config: &DockerLogsConfig, rules: &[RelabelConfig]) -> Result<Self> {
         let filters = config.filters.iter().map(|filter| Filter::parse(&filter.name, &filter.values));
-        Ok(Self { directory: NamedFolder::new(&config.directory), filters: filters.collect::<Result<_>>()? })
+        Ok(Self {
+            directory: NamedFolder::new(&config.directory),
+            filters: filters.collect::<Result<_>>()?,
+            network_labels: selecting_labels(rules),
+            reported: Mutex::default(),
+        })
     }
 
     /// Labels of all containers, with the paths of their logs.
     pub fn find(&self) -> Vec<LabelsBuilder> {
+        self.reported.lock().retain(|folder| folder.exists());
         self.directory.entries().iter().filter_map(|folder| self.read(folder)).collect()
     }
 
@@ -174,6 +241,19 @@ impl Containers {
         }
         let mut labels = LabelsBuilder::default();
         let file = folder.path().join(format!("{}-json.log", container.id));
+        for name in &self.network_labels {
+            if let Some(value) = container.network_label(name, &folder.path()) {
+                labels.set(name, &value);
+            }
+        }
+        let has_file = file.exists() || Path::new(&container.log_path).is_file();
+        if container.state.running && !has_file && self.reported.lock().insert(folder.path()) {
+            tracing::warn!(
+                container = %container.name,
+                "the logs of a container are not collected, because it has no JSON log file; use the log driver json-file, or \
+                 docker_source, which reads the Docker API"
+            );
+        }
         // The path in the file is that of the daemon, which may be another one in a container.
         let path = if file.exists() { file.to_string_lossy().into_owned() } else { container.log_path };
         labels.set(PATH, &path);

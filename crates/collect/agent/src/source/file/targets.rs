@@ -95,7 +95,11 @@ impl Targets {
             file_relabelings: Relabeling::parse_all(&config.file_relabel_configs)?,
             relabelings: Relabeling::parse_all(&config.relabel_configs)?,
             pods: config.kubernetes_sd_configs.iter().map(Pods::new).collect::<Result<_>>()?,
-            containers: config.docker_sd_configs.iter().map(Containers::new).collect::<Result<_>>()?,
+            containers: config
+                .docker_sd_configs
+                .iter()
+                .map(|docker| Containers::new(docker, &config.relabel_configs))
+                .collect::<Result<_>>()?,
             listed: Mutex::default(),
             exclude,
             filelog,
