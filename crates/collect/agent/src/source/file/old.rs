@@ -3,6 +3,7 @@
 use super::names;
 use super::position::FilePosition;
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
 use std::fs::File;
 use std::io::Read as _;
 use std::path::{Component, Path, PathBuf};
@@ -81,7 +82,7 @@ impl OldPositions {
                 if c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_') {
                     file.push(c);
                 } else {
-                    file.push_str(&format!("~{:04X}", u32::from(c)));
+                    _ = write!(file, "~{:04X}", u32::from(c));
                 }
             }
             self.storages.contains(&file)
