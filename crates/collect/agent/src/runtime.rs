@@ -1,8 +1,11 @@
 //! Runs the parts of an agent, and changes them when the configuration changes: parts with the same settings go on.
 
 mod group;
+mod place;
 mod reload;
 mod upkeep;
+
+pub use place::{DEFAULT_DIRECTORY, outbox_directory};
 
 use crate::client::{AgentFacts, Client, OutboxPart, client_name, former_client_names};
 use crate::entry::Entry;
@@ -40,8 +43,6 @@ use tokio::task::JoinHandle;
 /// Time in which sources can end. They would wait forever for a full disk, and for an outbox that no server
 /// empties.
 const SOURCES_TIMEOUT: Duration = Duration::from_secs(5);
-/// Default of `trefoil agent --data`.
-pub const DEFAULT_DIRECTORY: &str = "data/agent";
 /// Kind of the positions of files.
 const FILE_KIND: &str = "file|";
 
@@ -122,9 +123,9 @@ impl Agent {
     ) -> BoxFuture<'static, Result<Arc<Self>>> {
         Box::pin(async move {
             detail::check(&config)?;
-            let directory = outbox_directory(&config, &options.directory);
+            let place = place::OutboxPlace::find(&config, &options.directory);
             let (outbox, intake) = Outbox::open(OutboxOptions {
-                directory,
+                directory: place.directory.clone(),
                 bytes_max: config.disk_buffer.max_size.0.max(1 << 20),
                 drops_when_full: match config.disk_buffer.when_full.as_str() {
                     "drop" => true,
@@ -138,6 +139,7 @@ impl Agent {
                 registry: options.registry.clone(),
                 clock: options.clock.clone(),
             })?;
+            place.claim();
             if config.detail.enabled {
                 let (clock, registry) = (options.clock.clone(), options.registry.clone());
                 outbox.set_detail(Detail::open(outbox.directory(), &config.detail, clock, registry)?);
@@ -423,33 +425,6 @@ fn client_names(clients: &[(ClientConfig, OutboxPart)]) -> Result<Vec<String>> {
         }
     }
     Ok(names)
-}
-
-/// Returns the directory of the outbox. Unless one is configured, it is with the positions of the replaced collector, which
-/// are on persistent storage, or else below `default`.
-pub fn outbox_directory(config: &AgentConfig, default: &Path) -> PathBuf {
-    let positions = Path::new(&config.positions.filename);
-    if !config.disk_buffer.directory.is_empty() {
-        return PathBuf::from(&config.disk_buffer.directory);
-    }
-    match positions.parent() {
-        Some(parent) if !positions.as_os_str().is_empty() => parent.join("trefoil-agent"),
-        _ => outbox_in_old_folder(config, default).unwrap_or_else(|| default.join("outbox")),
-    }
-}
-
-/// Returns the place of the outbox in a folder of Alloy or the Collector. `None` if the user has chosen `data`, if an outbox is
-/// already there, or if no such folder is writable.
-fn outbox_in_old_folder(config: &AgentConfig, data: &Path) -> Option<PathBuf> {
-    if data != Path::new(DEFAULT_DIRECTORY) || data.join("outbox").exists() {
-        return None;
-    }
-    let folders = config.positions.take_over.iter().map(Path::new);
-    let outbox = |folder: &Path| folder.join("trefoil-agent/outbox");
-    let is_writable =
-        |folder: &&Path| folder.is_dir() && rustix::fs::access(*folder, rustix::fs::Access::WRITE_OK).is_ok();
-    let writable: Vec<PathBuf> = folders.filter(is_writable).map(outbox).collect();
-    writable.iter().find(|outbox| outbox.exists()).or(writable.first()).cloned()
 }
 
 #[cfg(test)]

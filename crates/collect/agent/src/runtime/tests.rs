@@ -194,3 +194,36 @@ fn the_disk_buffer_is_in_the_folder_of_the_replaced_collector() {
     assert_eq!(outbox_directory(&config, Path::new("data/agent")), dir.path().join("trefoil-agent/outbox"));
     assert_eq!(outbox_directory(&config, Path::new("/chosen")), Path::new("/chosen/outbox"));
 }
+
+#[test]
+fn agents_with_positions_in_one_folder_have_separate_disk_buffers() {
+    let dir = tempfile::tempdir().unwrap();
+    let start = |positions: serde_json::Value| {
+        let config = config(json!({"positions": positions}));
+        let place = place::OutboxPlace::find(&config, Path::new(DEFAULT_DIRECTORY));
+        std::fs::create_dir_all(place.directory.join("wal")).unwrap();
+        place.claim();
+        place.directory
+    };
+    let of_promtail = |name: &str| start(json!({"filename": dir.path().join(name)}));
+    let usual = dir.path().join("trefoil-agent");
+    std::fs::create_dir_all(usual.join("wal")).unwrap();
+    assert_eq!(of_promtail("a.yaml"), usual, "the buffer of an earlier release stays in use");
+    let second = of_promtail("b.yaml");
+    assert_ne!(second, usual);
+    assert_eq!([of_promtail("b.yaml"), of_promtail("a.yaml")], [second, usual.clone()]);
+
+    // An agent with `--storage.path` has its buffer here.
+    std::fs::create_dir_all(usual.join("outbox/wal")).unwrap();
+    let of_alloy = start(json!({"take_over": [dir.path()]}));
+    assert!(of_alloy.starts_with(dir.path()) && !of_alloy.starts_with(&usual), "{}", of_alloy.display());
+    assert_eq!(start(json!({"take_over": [dir.path()]})), of_alloy);
+}
+
+#[test]
+fn the_disk_buffer_is_not_put_into_a_folder_for_temporary_files() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::set_permissions(dir.path(), std::os::unix::fs::PermissionsExt::from_mode(0o1777)).unwrap();
+    let config = config(json!({"positions": {"take_over": [dir.path()]}}));
+    assert_eq!(outbox_directory(&config, Path::new("data/agent")), Path::new("data/agent/outbox"));
+}
