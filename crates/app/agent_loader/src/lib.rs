@@ -130,10 +130,13 @@ fn load_with(options: &ConfigSource, kubernetes: BTreeMap<String, String>) -> Re
     if options.config_file.is_some() {
         add_external_labels(&mut file.config, &named_labels(options)?);
     }
+    // A file that places the disk buffer, as that of the Helm chart does, was not written for Promtail. The positions of an
+    // unrelated Promtail on the host would make its agent skip lines.
+    let may_be_of_promtail = !file.is_translated && file.config.disk_buffer.directory.is_empty();
     let positions = &mut file.config.positions;
     let names_no_positions = positions.filename.is_empty() && positions.take_over.is_empty();
     if options.config_file.is_some()
-        && !file.is_translated
+        && may_be_of_promtail
         && names_no_positions
         && Path::new(PROMTAIL_POSITIONS).is_file()
     {
