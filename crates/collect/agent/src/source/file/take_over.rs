@@ -19,7 +19,7 @@ enum OldPlace {
     Current(u64),
     /// An offset in a file into which the log was rotated.
     Rotated(File, u64),
-    /// A file that was removed or compressed.
+    /// A file that was removed or compressed, or that cannot be recognised.
     Gone,
 }
 
@@ -52,7 +52,7 @@ impl FileFollower {
             }
             OldPlace::Gone => tracing::warn!(
                 file = %path.display(),
-                "a log file was replaced after the previous collector stopped, and its former file is removed or compressed; the new \
+                "a log file was replaced after the previous collector stopped, and its former file cannot be identified; the new \
                  file is read from its start, and lines around the change may be repeated or missing"
             ),
         }
@@ -95,7 +95,16 @@ impl FileFollower {
     fn place_by_path(&self, path: &Path, file: &File, old: &OldPosition) -> OldPlace {
         let has_offset = |file: &File| file.metadata().is_ok_and(|metadata| metadata.len() >= old.value);
         let is_younger = |file: &File| position::created_ns(file) > old.written_ns;
-        if old.value == 0 || (has_offset(file) && !is_younger(file)) {
+        if old.value == 0 {
+            // No text was read by which a rotated file could be recognised.
+            let has_new_text = |(_, file): &(PathBuf, File)| {
+                file.metadata().is_ok_and(|metadata| metadata.len() > 0)
+                    && position::modified_ns(file) > old.written_ns
+            };
+            let is_rotated = self.unknown_rotations(path).iter().any(has_new_text);
+            return if is_rotated { OldPlace::Gone } else { OldPlace::Current(0) };
+        }
+        if has_offset(file) && !is_younger(file) {
             return OldPlace::Current(old.value);
         }
         let mut rotated = self.unknown_rotations(path).into_iter().map(|(_, file)| file);
