@@ -64,8 +64,8 @@ impl OutboxPlace {
         };
         let folders = || config.positions.take_over.iter().map(Path::new);
         // An existing outbox stays in use even if its folder has become read-only, so that the start fails with the reason.
-        let existing = folders().map(&place_in).find(|place| place.directory.exists());
-        existing.or_else(|| folders().find(|folder| is_suitable(folder)).map(&place_in))
+        let existing = folders().map(place_in).find(|place| place.directory.exists());
+        existing.or_else(|| folders().find(|folder| is_suitable(folder)).map(place_in))
     }
 
     fn select(usual: PathBuf, separate: PathBuf, owner: &str, is_taken: bool) -> Self {
