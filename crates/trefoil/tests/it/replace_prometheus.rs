@@ -153,3 +153,24 @@ async fn files_of_other_programs_are_imported_once() {
     let counted = server.get("/prometheus/api/v1/query", &query).await;
     assert_eq!(counted["result"][0]["value"][1], "1048", "{counted}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn imports_bypass_the_series_limit_and_the_election_of_replicas() {
+    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("../collect/metricfile/golden");
+    let mut server = Server::new("");
+    let settings = ["limits_config.accept_ha_samples=true", "limits_config.max_global_series_per_user=1"];
+    server.flags.extend(settings.into_iter().flat_map(|setting| ["--set".to_owned(), setting.to_owned()]));
+    server.start().await;
+    for (replica, path) in [
+        ("__replica__=a", "prometheus/01MA9HADNZEQH1MSQ81SNX4611"),
+        ("__replica__=b", "victoriametrics/native.bin"),
+    ] {
+        let mut command = trefoil(&["import", "--from", "2023-01-01", "--addr", &server.url()]);
+        command.args(["--label", "cluster=eu", "--label", replica]);
+        let printed = run(command.env("XDG_STATE_HOME", server.dir()).arg(golden.join(path)));
+        assert!(printed.err.contains("samples imported in "), "{}", printed.err);
+    }
+    let count = "sum(count_over_time({cluster=\"eu\", __replica__=\"\"}[3h]))";
+    let counted = server.get("/prometheus/api/v1/query", &[("query", count), ("time", "1700005000")]).await;
+    assert_eq!(counted["result"][0]["value"][1], "1048", "{counted}");
+}

@@ -101,7 +101,7 @@ fn json_lines() {
     let found = json_parts(&(line + "\n\n")).unwrap();
     let [(1, first), (2, second), (3, third), (4, fourth)] = found[0].floats[..] else { panic!("{found:?}") };
     assert_eq!((first, third, fourth), (1.0, f64::INFINITY, -2.5));
-    assert!(second.is_nan());
+    assert_eq!(second.to_bits(), STALE_BITS);
 }
 
 #[test]
