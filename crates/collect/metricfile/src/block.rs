@@ -31,7 +31,16 @@ pub struct BlockMeta {
     /// End of the time range, Unix milliseconds.
     pub max_time: i64,
     #[serde(default)]
+    compaction: Compaction,
+    #[serde(default)]
     thanos: ThanosMeta,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+struct Compaction {
+    /// Origin of a block with only some samples of its time range, such as `from-out-of-order`.
+    #[serde(default)]
+    hints: Vec<String>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -60,6 +69,16 @@ impl BlockMeta {
         let text = std::fs::read(&path).map_err(|error| unreadable(&path, error))?;
         serde_json::from_slice(&text)
             .map_err(|error| Error::corrupt(format!("{} is damaged", path.display())).with_source(error))
+    }
+
+    /// Whether the block has only some samples of its time range, such as the late ones. The others may still be in the WAL.
+    pub fn is_partial(&self) -> bool {
+        !self.compaction.hints.is_empty()
+    }
+
+    /// The tenant that Cortex and older versions of Mimir record in a block.
+    pub fn tenant(&self) -> Option<&str> {
+        self.thanos.labels.get("__org_id__").map(String::as_str)
     }
 
     /// Whether the samples are averages that Thanos has made of others.

@@ -6,12 +6,23 @@ use crate::series::Visit;
 use crate::{log, text, victoria};
 use base::{Error, Result};
 use model::path_pattern::{entries, file_name};
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 /// Depth up to which directories are searched for blocks: a bucket has them below the tenants.
 const DEPTH_MAX: usize = 4;
+
+/// Subdirectories of Prometheus' data directory that are not searched. Snapshots and the uploads of a Thanos sidecar are copies
+/// of blocks, and can hold series that were deleted since. Trefoil's own data is in the last one.
+const SKIPPED_BESIDE_WAL: [&str; 3] = ["snapshots", "thanos", "trefoil"];
+
+/// Length of a ULID, which is the name of a block's directory.
+const ULID_CHARS: usize = 26;
+
+/// Directories or tenants that an error lists.
+const NAMES_MAX: usize = 10;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SourceKind {
@@ -72,7 +83,7 @@ impl Source {
 /// The sources at `path`, in the order of their times: a file, a block, or a directory with blocks and a log.
 ///
 /// # Errors
-/// A path that does not exist or holds no metrics.
+/// A path that does not exist, holds no metrics, or may hold those of several tenants.
 pub fn find(path: &Path) -> Result<Vec<Source>> {
     let metadata = std::fs::metadata(path).map_err(|error| unreadable(path, error))?;
     if !metadata.is_dir() {
@@ -80,6 +91,7 @@ pub fn find(path: &Path) -> Result<Vec<Source>> {
     }
     let (mut blocks, mut logs) = (Vec::new(), Vec::new());
     search(path, 0, &mut blocks, &mut logs)?;
+    check_single_origin(path, &blocks, &logs)?;
     blocks.sort_unstable_by_key(|(meta, source): &(BlockMeta, Source)| (meta.min_time, source.path.clone()));
     let mut sources: Vec<_> = blocks.into_iter().map(|(_, source)| source).collect();
     sources.append(&mut logs);
@@ -93,14 +105,53 @@ pub fn find(path: &Path) -> Result<Vec<Source>> {
     }
 }
 
+/// Refuses sources that may belong to different tenants or servers. One could read the series of the other, and equal series would
+/// overwrite each other.
+fn check_single_origin(path: &Path, blocks: &[(BlockMeta, Source)], logs: &[Source]) -> Result<()> {
+    let sources = blocks.iter().map(|(_, source)| source).chain(logs);
+    let directories: BTreeSet<String> =
+        sources.filter_map(|source| Some(source.path.parent()?.display().to_string())).collect();
+    let tenants: BTreeSet<String> =
+        blocks.iter().filter_map(|(meta, _)| meta.tenant().map(str::to_owned)).collect();
+    for (names, kind, remedy) in [
+        (directories, "directories", "import each directory separately"),
+        (tenants, "tenants", "move each tenant's blocks to its own directory and import it separately"),
+    ] {
+        if names.len() > 1 {
+            let more = if names.len() > NAMES_MAX { ", …" } else { "" };
+            let names = names.into_iter().take(NAMES_MAX).collect::<Vec<_>>().join(", ");
+            return Err(Error::invalid(format!(
+                "{} has metrics of several {kind} ({names}{more}), which would be merged; {remedy}, with its tenant in \
+                 --org-id. To merge them, name each of them as a path",
+                path.display()
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Whether `directory` is a block. An incomplete block counts too, so that reading it reports the missing file.
+fn is_block(directory: &Path) -> bool {
+    let has = |name: &str| directory.join(name).exists();
+    let name = file_name(directory);
+    let is_ulid = name.len() == ULID_CHARS
+        && name.bytes().all(|byte| byte.is_ascii_digit() || byte.is_ascii_uppercase());
+    (has("meta.json") && has("index")) || (is_ulid && (has("meta.json") || has("index") || has("chunks")))
+}
+
 fn search(
     directory: &Path,
     depth: usize,
     blocks: &mut Vec<(BlockMeta, Source)>,
     logs: &mut Vec<Source>,
 ) -> Result<()> {
-    if directory.join("meta.json").is_file() && directory.join("index").is_file() {
-        let meta = BlockMeta::read(directory)?;
+    if is_block(directory) {
+        // Thanos and Mimir have replaced or deleted a marked block. It is read only if the user names it.
+        if depth > 0 && directory.join("deletion-mark.json").exists() {
+            return Ok(());
+        }
+        let has_meta = directory.join("meta.json").exists();
+        let meta = if has_meta { BlockMeta::read(directory)? } else { BlockMeta::default() };
         // Averages of Thanos repeat what the raw blocks hold.
         if !meta.is_downsampled() {
             blocks.push((meta, source(directory, SourceKind::Block)));
@@ -112,15 +163,20 @@ fn search(
     }
     let known = blocks.len();
     let directories: Vec<_> = entries(directory)?.into_iter().filter(|path| path.is_dir()).collect();
+    let has_wal = directory.join(log::MAIN).is_dir();
     // `chunks_head` repeats the log, and temporary directories are unfinished.
     let is_searched = |path: &&PathBuf| {
         let name = file_name(path);
-        ![log::MAIN, log::LATE, "chunks_head"].contains(&name.as_str()) && !name.contains(".tmp")
+        let is_skipped = [log::MAIN, log::LATE, "chunks_head"].contains(&name.as_str())
+            || name.contains(".tmp")
+            || (has_wal && SKIPPED_BESIDE_WAL.contains(&name.as_str()));
+        !is_skipped
     };
     for path in directories.iter().filter(is_searched) {
         search(path, depth + 1, blocks, logs)?;
     }
-    let from_ms = blocks[known..].iter().map(|(meta, _)| meta.max_time).max().unwrap_or(i64::MIN);
+    let complete = blocks[known..].iter().filter(|(meta, _)| !meta.is_partial());
+    let from_ms = complete.map(|(meta, _)| meta.max_time).max().unwrap_or(i64::MIN);
     for (name, from_ms) in [(log::MAIN, from_ms), (log::LATE, i64::MIN)] {
         let path = directory.join(name);
         if path.is_dir() && log::segments(&path)?.iter().any(|file| file.is_file()) {
