@@ -174,7 +174,7 @@ struct JsonLine {
     timestamps: Vec<i64>,
 }
 
-/// A value in JSON, which has no infinite numbers: they are texts there, and NaN is null.
+/// A value in JSON, which has no infinite numbers: they are strings there. A staleness marker is null.
 struct JsonFloat(f64);
 
 impl<'de> Deserialize<'de> for JsonFloat {
@@ -205,7 +205,7 @@ impl Visitor<'_> for JsonFloatVisitor {
     }
 
     fn visit_unit<E>(self) -> Result<f64, E> {
-        Ok(f64::NAN)
+        Ok(f64::from_bits(STALE_BITS))
     }
 
     fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<f64, E> {
