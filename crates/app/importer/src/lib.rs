@@ -23,6 +23,7 @@ pub use halves::halves;
 pub use loki::{DeleteSource, Detection, LokiOptions};
 pub use plan::{Amount, Plan, Problems, TenantPlan};
 pub use progress::{Progress, Totals};
+pub use retention::Retention;
 pub use target::{Server, TenantChoice};
 
 use base::Result;

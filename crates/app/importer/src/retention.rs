@@ -21,6 +21,10 @@ impl Default for Retention {
 }
 
 impl Retention {
+    /// Computes the retention at `now_ns` from the default `period` and the `rules` by selector.
+    ///
+    /// # Errors
+    /// A selector is invalid.
     pub fn new(signal: Signal, period: Period, mut rules: Vec<StreamRetention>, now_ns: i64) -> Result<Self> {
         let oldest_ns =
             |period: Period| if period.ns() > 0 { now_ns.saturating_sub(period.ns()) } else { i64::MIN };

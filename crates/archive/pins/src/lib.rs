@@ -13,6 +13,7 @@ mod store;
 pub use alerts::PinningSink;
 pub use erasure::without_deleted_values;
 pub use pin::{Pin, Subjects};
+pub use selections::SAMPLES_LEAD_NS;
 pub use service::PinService;
 pub use size::Stores;
 pub use store::PinStore;

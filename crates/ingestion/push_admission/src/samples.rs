@@ -80,6 +80,8 @@ pub struct SampleAdmission<'a> {
     limits: &'a Limits,
     /// Decides which replicas are accepted; `None` accepts all.
     ha_tracker: Option<&'a HaTracker>,
+    /// Whether every replica is accepted without an election. Its label is still removed.
+    accepts_any_replica: bool,
     is_repaired: Option<RepairTest<'a>>,
     /// Adds up counters with delta temporality.
     delta_sums: Option<&'a DeltaSums>,
@@ -114,6 +116,7 @@ impl<'a> SampleAdmission<'a> {
             tenant,
             limits,
             ha_tracker: None,
+            accepts_any_replica: false,
             is_repaired: None,
             delta_sums: None,
             process: None,
@@ -153,6 +156,12 @@ impl<'a> SampleAdmission<'a> {
     #[must_use]
     pub fn with_ha_tracker(self, tracker: &'a HaTracker) -> Self {
         Self { ha_tracker: self.limits.accept_ha_samples.then_some(tracker), ..self }
+    }
+
+    /// Accepts the samples of any HA replica, and leaves the elected one as it is. History says nothing about who is live.
+    #[must_use]
+    pub fn accepting_any_replica(self) -> Self {
+        Self { accepts_any_replica: true, ..self }
     }
 
     /// Adds up counters with delta temporality in `sums`. In a cluster `process` is the name of this process.
@@ -225,7 +234,7 @@ impl<'a> SampleAdmission<'a> {
         let replica_label = self.limits.ha_replica_label.as_bytes();
         let cluster = labels.get(self.limits.ha_cluster_label.as_bytes());
         let (Some(cluster), Some(replica)) = (cluster, labels.get(replica_label)) else { return Ok(true) };
-        if self.last_replica.0 != cluster || self.last_replica.1 != replica {
+        if !self.accepts_any_replica && (self.last_replica.0 != cluster || self.last_replica.1 != replica) {
             let clusters_max = self.limits.ha_max_clusters;
             if clusters_max > 0 && tracker.exceeds(self.tenant, cluster, clusters_max) {
                 let text = format!(

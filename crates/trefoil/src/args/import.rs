@@ -51,7 +51,7 @@ pub struct ImportOptions {
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u8).range(1..=64), conflicts_with = "paths", help_heading = BUCKETS)]
     pub parallel: u8,
     /// Also import data that the server's delete requests match, for example to repeat an import that you have deleted
-    #[arg(long, conflicts_with = "paths", help_heading = BUCKETS)]
+    #[arg(long)]
     pub restore_deleted: bool,
     /// Replace `${VARIABLE}` in the configuration file
     #[arg(long, conflicts_with = "paths", help_heading = BUCKETS)]

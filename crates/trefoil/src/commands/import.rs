@@ -1,5 +1,6 @@
 //! `trefoil import`: brings metrics in as other programs have stored them. Logs and traces are in `history`.
 
+mod destination;
 mod history;
 mod positions;
 mod reader;
@@ -7,11 +8,12 @@ mod reader;
 use super::client::Client;
 use super::push::parse_labels;
 use super::time::parse_time;
-use super::upload::{push_body, stop_signal};
+use super::upload::stop_signal;
 use crate::args::ImportOptions;
 use crate::terminal::{Colors, ProgressBar, count_text, time_text};
 use anyhow::{Result, anyhow, bail};
-use base::unit::{MS_NS, Period};
+use base::unit::MS_NS;
+use destination::{Destination, KeptSamples, Unstored};
 use futures_util::{StreamExt as _, stream};
 use metricfile::Source;
 use model::Labels;
@@ -19,9 +21,6 @@ use positions::Positions;
 use reader::{Batch, ReadOptions, ReadSummary, read_all};
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot};
-
-/// Path for pushes of samples.
-const PUSH_PATH: &str = "/api/v1/write";
 
 /// Pushes at the same time.
 const PUSHES_MAX: usize = 4;
@@ -39,7 +38,8 @@ const REFUSALS_MAX: usize = 5;
 #[derive(Default)]
 struct SentSummary {
     samples: u64,
-    doubtful_samples: u64,
+    rejected_samples: u64,
+    deleted_samples: u64,
     refusals: Vec<String>,
 }
 
@@ -55,30 +55,28 @@ pub async fn run(options: ImportOptions) -> Result<()> {
         let with_hint = |error| anyhow!("{error}. For logs and traces, use --loki or --tempo");
         sources.extend(metricfile::find(path).map_err(with_hint)?);
     }
-    let (from_ms, to_ms) = time_range(&client, &options).await?;
-    let target = format!(
-        "{} {} {labels} {} {}",
-        client.base_url(),
-        options.connection.org_id.as_deref().unwrap_or_default(),
-        options.from.as_deref().unwrap_or_default(),
-        options.to.as_deref().unwrap_or_default()
-    );
-    let mut positions = Positions::open(&target, options.again);
+    let (from_ms, to_ms) = time_range(&options)?;
+    let destination = Destination::ask(&client).await?;
+    let target = format!("{} {} {labels}", client.base_url(), destination.tenant);
+    // An explicit start overrides the retention.
+    let kept = if options.from.is_some() { KeptSamples::default() } else { destination.kept_samples()? };
+    let filter = format!("{from_ms} {to_ms} {:016x}", model::stream::fingerprint(kept.settings.as_bytes()));
+    let mut positions = Positions::open(&target, &filter, options.again);
     let starts: Vec<_> = sources.iter().map(|source| positions.get(source)).collect();
     let (sender, batches) = mpsc::channel(QUEUED_BATCHES_MAX);
     let (result_sender, result) = oneshot::channel();
     let (started, read_sources) = (Instant::now(), sources.clone());
     // The end of the program does not wait for this thread.
     task::spawn_thread("reader", move || {
-        let read_options = ReadOptions { labels, from_ms, to_ms };
+        let read_options = ReadOptions { labels, from_ms, to_ms, kept };
         // Fails only if the command has ended.
         let _ = result_sender.send(read_all(&read_sources, &starts, &read_options, &sender));
     })?;
-    let sent = send_all(&client, batches, &sources, &mut positions, options.quiet).await;
+    let sent = send_all(&client, batches, &sources, &mut positions, &options).await;
     positions.save();
     let (sent, read) = (sent?, result.await?);
     print_summary(&options, &sent, &read, started.elapsed());
-    if sent.doubtful_samples > 0 || !read.errors.is_empty() {
+    if !sent.refusals.is_empty() || !read.errors.is_empty() {
         bail!(
             "not everything was imported. Run the command again after you have fixed the cause; the import resumes where it stopped"
         );
@@ -86,22 +84,15 @@ pub async fn run(options: ImportOptions) -> Result<()> {
     Ok(())
 }
 
-/// First and last time in Unix milliseconds. Samples that the server would remove at once are left out.
-async fn time_range(client: &Client, options: &ImportOptions) -> Result<(i64, i64)> {
+/// First and last time in Unix milliseconds.
+fn time_range(options: &ImportOptions) -> Result<(i64, i64)> {
+    let from_ms = match &options.from {
+        Some(from) => parse_time("--from", from)? / MS_NS,
+        None => i64::MIN,
+    };
     let to_ms = match &options.to {
         Some(to) => parse_time("--to", to)? / MS_NS - 1,
         None => i64::MAX,
-    };
-    if let Some(from) = &options.from {
-        return Ok((parse_time("--from", from)? / MS_NS, to_ms));
-    }
-    // A server that does not tell it may still accept all samples.
-    let info = client.get("/api/v1/status/runtimeinfo", &[]).await.unwrap_or_default();
-    let retention = info.pointer("/data/storageRetention").and_then(|retention| retention.as_str());
-    let retention = retention.and_then(|text| text.split(' ').next()?.parse::<Period>().ok());
-    let from_ms = match retention.map(Period::ns).filter(|ns| *ns > 0) {
-        Some(retention_ns) => (base::Clock::System.now_ns() - retention_ns) / MS_NS,
-        None => i64::MIN,
     };
     Ok((from_ms, to_ms))
 }
@@ -109,28 +100,23 @@ async fn time_range(client: &Client, options: &ImportOptions) -> Result<(i64, i6
 /// Sends the batches in their order, several at a time, and notes how far the server has stored them.
 async fn send_all(
     client: &Client,
-    mut batches: mpsc::Receiver<Batch>,
+    batches: mpsc::Receiver<Batch>,
     sources: &[Source],
     positions: &mut Positions,
-    quiet: bool,
+    options: &ImportOptions,
 ) -> Result<SentSummary> {
-    let mut progress = ProgressBar::new("importing", sources.iter().map(|source| source.bytes).sum(), quiet);
+    let mut progress =
+        ProgressBar::new("importing", sources.iter().map(|source| source.bytes).sum(), options.quiet);
     let (mut summary, mut saved) = (SentSummary::default(), Instant::now());
-    // The first answer tells whether there is a server at all.
-    let first = match batches.recv().await {
-        Some(batch) => Some(push(client, batch, false).await?),
-        None => None,
-    };
     let waiting = stream::unfold(batches, |mut batches| async move {
         let batch = batches.recv().await?;
         Some((batch, batches))
     });
-    let answers = waiting.map(|batch| push(client, batch, true)).buffered(PUSHES_MAX);
-    let answers = stream::iter(first.map(Ok)).chain(answers);
+    let answers = waiting.map(|batch| push(client, batch, options.restore_deleted)).buffered(PUSHES_MAX);
     let stop = stop_signal();
     tokio::pin!(answers, stop);
     loop {
-        let (batch, refusal) = tokio::select! {
+        let (batch, unstored) = tokio::select! {
             answer = answers.next() => match answer {
                 Some(answer) => answer?,
                 None => return Ok(summary),
@@ -140,15 +126,15 @@ async fn send_all(
                 bail!("stopped; the same command resumes the import");
             }
         };
-        match refusal {
-            None => summary.samples += batch.samples,
-            Some(refusal) => {
-                summary.doubtful_samples += batch.samples;
-                // Another run sends the rejected samples again.
-                positions.freeze();
-                if summary.refusals.len() < REFUSALS_MAX && !summary.refusals.contains(&refusal) {
-                    summary.refusals.push(refusal);
-                }
+        let Unstored { rejected, deleted, error } = unstored;
+        summary.samples += batch.samples.saturating_sub(rejected).saturating_sub(deleted);
+        summary.rejected_samples += rejected;
+        summary.deleted_samples += deleted;
+        if let Some(refusal) = error {
+            // Another run sends the rejected samples again.
+            positions.freeze();
+            if summary.refusals.len() < REFUSALS_MAX && !summary.refusals.contains(&refusal) {
+                summary.refusals.push(refusal);
             }
         }
         positions.set(&sources[batch.source], batch.position);
@@ -160,13 +146,9 @@ async fn send_all(
     }
 }
 
-async fn push(client: &Client, batch: Batch, has_answered: bool) -> Result<(Batch, Option<String>)> {
-    let refusal = if batch.body.is_empty() {
-        None
-    } else {
-        push_body(client, PUSH_PATH, &batch.body, true, has_answered).await?
-    };
-    Ok((batch, refusal))
+async fn push(client: &Client, batch: Batch, restores_deleted: bool) -> Result<(Batch, Unstored)> {
+    let unstored = destination::push(client, &batch.body, batch.samples, restores_deleted).await?;
+    Ok((batch, unstored))
 }
 
 fn print_summary(options: &ImportOptions, sent: &SentSummary, read: &ReadSummary, time: Duration) {
@@ -182,12 +164,20 @@ fn print_summary(options: &ImportOptions, sent: &SentSummary, read: &ReadSummary
             let sources = count_text(read.known_sources, "source");
             eprintln!("left out {sources} that an earlier run has imported; --again imports them once more");
         }
-        if read.samples_too_old > 0 && options.from.is_none() {
-            let samples = count_text(read.samples_too_old, "sample");
-            let text = format!(
-                "left out {samples} that are older than the server's retention period; with a longer retention, run the command again"
-            );
-            eprintln!("{}", colors.warning(&text));
+    }
+    for (count, reason) in [
+        (
+            read.samples_too_old,
+            "that are older than the server's retention period; with a longer retention, run the command again",
+        ),
+        (
+            sent.deleted_samples,
+            "that the server's delete requests match; --again --restore-deleted overrides them",
+        ),
+        (sent.rejected_samples, "that the server has rejected"),
+    ] {
+        if count > 0 {
+            eprintln!("{}", colors.warning(&format!("left out {} {reason}", count_text(count, "sample"))));
         }
     }
     for error in read.errors.iter().chain(&sent.refusals) {

@@ -241,30 +241,45 @@ pub async fn push_body(
     is_backfill: bool,
     has_answered: bool,
 ) -> Result<Option<String>> {
-    let (mut parts, mut refusal) = (vec![Cow::Borrowed(body)], None);
+    let responses = push_in_parts(client, path, body, is_backfill, has_answered).await?;
+    let is_accepted = |status: u16| matches!(Verdict::of_status(status), Verdict::Accepted);
+    let rejection = responses.into_iter().find(|(status, _)| !is_accepted(*status));
+    Ok(rejection.map(|(status, text)| super::client::refusal(status, &text, path)))
+}
+
+/// Like [`push_body`], but returns the status and text of the last response to each part.
+///
+/// # Errors
+/// No server answers, or it fails again and again.
+pub async fn push_in_parts(
+    client: &Client,
+    path: &str,
+    body: &[u8],
+    is_backfill: bool,
+    has_answered: bool,
+) -> Result<Vec<(u16, String)>> {
+    let (mut parts, mut responses) = (vec![Cow::Borrowed(body)], Vec::new());
     while let Some(part) = parts.pop() {
-        let Some((status, text)) = push_part(client, path, &part, is_backfill, has_answered).await? else {
-            continue;
-        };
+        let (status, text) = push_part(client, path, &part, is_backfill, has_answered).await?;
         if status == StatusCode::PAYLOAD_TOO_LARGE
             && let Some([first, second]) = importer::halves(&part)
         {
             parts.extend([Cow::Owned(second), Cow::Owned(first)]);
         } else {
-            refusal.get_or_insert_with(|| super::client::refusal(status, &text, path));
+            responses.push((status, text));
         }
     }
-    Ok(refusal)
+    Ok(responses)
 }
 
-/// Pushes `body` again while the server is busy. Returns the status and text of a rejection.
+/// Pushes `body` again while the server is busy. Returns the status and text of the last response.
 async fn push_part(
     client: &Client,
     path: &str,
     body: &[u8],
     is_backfill: bool,
     has_answered: bool,
-) -> Result<Option<(u16, String)>> {
+) -> Result<(u16, String)> {
     let attempts = retry(Backoff::new(RETRY_PAUSE_MIN, RETRY_PAUSE_MAX), |attempt| async move {
         let response = client.push(path, body.to_vec(), is_backfill);
         let response = if has_answered { response.await } else { first_answer(client, response).await };
@@ -279,13 +294,12 @@ async fn push_part(
             }
         };
         match Verdict::of_status(status) {
-            Verdict::Accepted => Attempt::Last(Ok(None)),
             Verdict::Busy | Verdict::Limited if attempt < ATTEMPTS_MAX => Attempt::Again(None),
             Verdict::Busy | Verdict::Limited => {
                 Attempt::Last(Err(anyhow!("{} (status {status} after {attempt} attempts)", text.trim())))
             }
-            Verdict::Refused | Verdict::Blocked | Verdict::Unknown | Verdict::Denied => {
-                Attempt::Last(Ok(Some((status, text))))
+            Verdict::Accepted | Verdict::Refused | Verdict::Blocked | Verdict::Unknown | Verdict::Denied => {
+                Attempt::Last(Ok((status, text)))
             }
         }
     });

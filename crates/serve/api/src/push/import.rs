@@ -1,4 +1,4 @@
-//! `/trefoil/api/v1/import/logs` and `/trefoil/api/v1/import/traces`: data that another system has admitted and stored before, as
+//! `/trefoil/api/v1/import/logs`, `/metrics` and `/traces`: data that another system has admitted and stored before, as
 //! `trefoil import` sends it.
 
 use crate::context::Context;
@@ -9,7 +9,7 @@ use crate::push::{BodyFormat, MessageFormat, PushError, backfill, body};
 use crate::tenant::Tenants;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse as _, Response};
-use base::unit::ByteSize;
+use base::unit::{ByteSize, MS_NS};
 use http::{StatusCode, Uri, header};
 use model::{Deletions, Limits, Signal, Tenant};
 use serde_json::{Value, json};
@@ -50,17 +50,53 @@ pub async fn describe(State(context): State<Context>, tenants: Tenants, uri: Uri
     if compactor.retention_sizes().iter().any(|size| size.0 > 0) {
         notes.push("The server has a retention by size, which deletes the oldest data first.".to_owned());
     }
+    let pinned = pinned_beyond_retention(&context, signal, &push).await?;
+    if signal != Signal::Sample && !pinned.is_empty() {
+        notes.push(format!(
+            "The tenant {tenant} has pins that are older than its retention, and the import leaves out expired data even if it is \
+             pinned. To import it, raise the retention for the time of the import."
+        ));
+    }
+    let warning = (!push.is_backfill).then(|| {
+        format!(
+            "the imported series count against the limits of the tenant {tenant}, and can make the server reject new live \
+             series; {}",
+            backfill_advice(&push)
+        )
+    });
     let mut description = json!({
         "tenant": tenant.as_str(),
         "now_ns": push.received_ns,
         "discover_service_name": limits.discover_service_name,
         "notes": notes,
+        "warning": warning,
+        "pinned_ranges_ms": pinned,
     });
     if compactor.retention_enabled {
         description["retention_period"] = json!(signal.retention_period(limits));
         description["retention_stream"] = json!(signal.stream_retention(limits));
     }
     Ok(json_response(&description))
+}
+
+/// Returns the first and last time, in Unix milliseconds, of each pin that begins before the tenant's shortest retention period.
+async fn pinned_beyond_retention(
+    context: &Context,
+    signal: Signal,
+    push: &Push,
+) -> HttpResult<Vec<(i64, i64)>> {
+    let periods = signal.stream_retention(&push.limits).into_iter().map(|rule| rule.period);
+    let periods = periods.chain([signal.retention_period(&push.limits)]);
+    let shortest_ns = periods.map(|period| period.ns()).filter(|ns| *ns > 0).min();
+    let shortest_ns = shortest_ns.filter(|_| context.config().compactor.retention_enabled);
+    let (Some(shortest_ns), Some(service)) = (shortest_ns, &context.services().pins) else {
+        return Ok(Vec::new());
+    };
+    let kept_from_ms = push.received_ns.saturating_sub(shortest_ns) / MS_NS;
+    let lead_ms = if signal == Signal::Sample { pins::SAMPLES_LEAD_NS / MS_NS } else { 0 };
+    let all = service.list(&push.tenant).await?;
+    let ranges = all.iter().map(|pin| (pin.start_ms.saturating_sub(lead_ms), pin.end_ms));
+    Ok(ranges.filter(|(start_ms, _)| *start_ms < kept_from_ms).collect())
 }
 
 /// Stores the body, and answers with the numbers of rejected and of deleted rows.
@@ -104,26 +140,36 @@ async fn deletions(
 }
 
 fn signal_of(uri: &Uri) -> Signal {
-    if uri.path().ends_with("/traces") { Signal::Span } else { Signal::Line }
+    match uri.path().rsplit('/').next() {
+        Some("traces") => Signal::Span,
+        Some("metrics") => Signal::Sample,
+        _ => Signal::Line,
+    }
 }
 
 async fn begin(context: &Context, signal: Signal, tenant: &Tenant) -> HttpResult<Push> {
     let format = match signal {
         Signal::Span => BodyFormat { compression: Some(Encoding::Snappy), message: MessageFormat::OtlpProto },
-        _ => BodyFormat { compression: None, message: MessageFormat::LokiProto },
+        Signal::Sample => {
+            BodyFormat { compression: Some(Encoding::Snappy), message: MessageFormat::RemoteWriteV1 }
+        }
+        Signal::Line => BodyFormat { compression: None, message: MessageFormat::LokiProto },
     };
     let push = Push::new(context, signal, tenant, format, None).await.map_err(http_error)?;
-    if !backfill::allows_backfill(context, tenant) {
-        return Err(HttpError::new(
-            StatusCode::CONFLICT,
-            format!(
-                "the limit backfill is {:?}; set it to \"always\" in limits_config or in the overrides of the tenant {tenant} \
-                 for the time of the import",
-                push.limits.backfill
-            ),
-        ));
+    let is_backfill = backfill::allows_backfill(context, tenant);
+    // Live pushes accept old samples by default, so metrics can also be imported within the limits of those.
+    if !is_backfill && signal != Signal::Sample {
+        return Err(HttpError::new(StatusCode::CONFLICT, backfill_advice(&push)));
     }
-    Ok(Push { is_backfill: true, is_import: true, ..push })
+    Ok(Push { is_backfill, is_import: true, ..push })
+}
+
+fn backfill_advice(push: &Push) -> String {
+    format!(
+        "the limit backfill is {:?}; set it to \"always\" in limits_config or in the overrides of the tenant {} \
+         for the time of the import",
+        push.limits.backfill, push.tenant
+    )
 }
 
 /// Returns `limits` without those whose effect depends on how rows are divided into pushes, or on how often they are sent. Equal

@@ -11,5 +11,6 @@ pub fn endpoints() -> Table {
     let methods = || on(&[Method::GET], import::describe, Pushes).and(POST, import::receive, Pushes);
     Table::new()
         .route("/trefoil/api/v1/import/logs", methods())
+        .route("/trefoil/api/v1/import/metrics", methods())
         .route("/trefoil/api/v1/import/traces", methods())
 }

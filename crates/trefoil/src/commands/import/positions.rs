@@ -1,8 +1,27 @@
 //! How far earlier runs of `trefoil import` have come, in a file of the user.
 
 use metricfile::{Source, SourceKind};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::time::UNIX_EPOCH;
+
+/// A place in a source up to which the server has the samples.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Position {
+    /// See [`Source::read`].
+    pub offset: u64,
+    /// Whether the time range or the retention has excluded samples before `offset`.
+    pub is_filtered: bool,
+}
+
+/// A position in the file.
+#[derive(Deserialize, Serialize)]
+struct SavedPosition {
+    offset: u64,
+    /// The filter that has excluded samples. A run with another filter may need them, so it reads the source again.
+    filter: Option<String>,
+}
 
 /// Positions in sources for one server and tenant.
 pub struct Positions {
@@ -10,37 +29,44 @@ pub struct Positions {
     path: Option<PathBuf>,
     /// Start of the keys.
     target: String,
+    /// Describes the time range and the retention of this run.
+    filter: String,
     /// Positions by server, tenant and source.
-    known: BTreeMap<String, u64>,
+    known: BTreeMap<String, SavedPosition>,
     is_frozen: bool,
 }
 
 impl Positions {
-    /// The positions for `target`. With `again` it begins anew.
-    pub fn open(target: &str, again: bool) -> Self {
-        Self::at(state_directory().map(|directory| directory.join("import.json")), target, again)
+    /// The positions for `target`, in a run whose time range and retention `filter` describes. With `again` it begins anew.
+    pub fn open(target: &str, filter: &str, again: bool) -> Self {
+        Self::at(state_directory().map(|directory| directory.join("import.json")), target, filter, again)
     }
 
-    fn at(path: Option<PathBuf>, target: &str, again: bool) -> Self {
+    fn at(path: Option<PathBuf>, target: &str, filter: &str, again: bool) -> Self {
         let text = path.as_ref().and_then(|path| std::fs::read(path).ok()).unwrap_or_default();
         // A damaged file costs only the time of another import.
-        let mut known: BTreeMap<String, u64> = serde_json::from_slice(&text).unwrap_or_default();
+        let mut known: BTreeMap<String, SavedPosition> = serde_json::from_slice(&text).unwrap_or_default();
         if again {
             known.retain(|key, _| !key.starts_with(target));
         }
-        Self { path, target: target.to_owned(), known, is_frozen: false }
+        Self { path, target: target.to_owned(), filter: filter.to_owned(), known, is_frozen: false }
     }
 
     /// Position up to which the server has the samples of `source`.
-    pub fn get(&self, source: &Source) -> u64 {
-        self.known.get(&self.key(source)).copied().unwrap_or(0)
+    pub fn get(&self, source: &Source) -> Position {
+        let saved = self.known.get(&self.key(source));
+        saved
+            .filter(|saved| saved.filter.as_ref().is_none_or(|filter| *filter == self.filter))
+            .map(|saved| Position { offset: saved.offset, is_filtered: saved.filter.is_some() })
+            .unwrap_or_default()
     }
 
     /// Notes that the server has the samples of `source` up to `position`.
-    pub fn set(&mut self, source: &Source, position: u64) {
+    pub fn set(&mut self, source: &Source, position: Position) {
         // No position is saved for a write-ahead log, because Prometheus may still be appending to it.
-        if !self.is_frozen && position > 0 && !matches!(source.kind, SourceKind::Log { .. }) {
-            self.known.insert(self.key(source), position);
+        if !self.is_frozen && position.offset > 0 && !matches!(source.kind, SourceKind::Log { .. }) {
+            let filter = position.is_filtered.then(|| self.filter.clone());
+            self.known.insert(self.key(source), SavedPosition { offset: position.offset, filter });
         }
     }
 
@@ -58,7 +84,16 @@ impl Positions {
 
     fn key(&self, source: &Source) -> String {
         let path = source.path.canonicalize().unwrap_or_else(|_| source.path.clone());
-        format!("{} {} {}", self.target, path.display(), source.bytes)
+        // A file can be rewritten with the same size, but the samples of a block never change.
+        let file = std::fs::metadata(&path).ok().filter(std::fs::Metadata::is_file);
+        let modified = file.and_then(|file| file.modified().ok()?.duration_since(UNIX_EPOCH).ok());
+        format!(
+            "{} {} {} {}",
+            self.target,
+            path.display(),
+            source.bytes,
+            modified.unwrap_or_default().as_nanos()
+        )
     }
 }
 
@@ -70,25 +105,4 @@ pub fn state_directory() -> Option<PathBuf> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn positions_are_kept_for_each_server() {
-        let directory = tempfile::tempdir().unwrap();
-        let path = Some(directory.path().join("new/import.json"));
-        let block = Source { path: "/a".into(), kind: SourceKind::Block, bytes: 5 };
-        let log = Source { path: "/wal".into(), kind: SourceKind::Log { from_ms: 0 }, bytes: 5 };
-        let mut positions = Positions::at(path.clone(), "server", false);
-        positions.set(&block, 7);
-        positions.set(&log, 7);
-        positions.freeze();
-        positions.set(&block, 8);
-        positions.save();
-        let positions = Positions::at(path.clone(), "server", false);
-        assert_eq!((positions.get(&block), positions.get(&log)), (7, 0));
-        assert_eq!(positions.get(&Source { bytes: 6, ..block.clone() }), 0);
-        assert_eq!(Positions::at(path.clone(), "other", false).get(&block), 0);
-        assert_eq!(Positions::at(path, "server", true).get(&block), 0);
-    }
-}
+mod tests;

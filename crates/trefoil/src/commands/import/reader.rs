@@ -1,5 +1,7 @@
 //! Reads the sources and puts their samples into requests.
 
+use super::destination::KeptSamples;
+use super::positions::Position;
 use base::{Error, Result};
 use metricfile::{SeriesPart, Source};
 use model::{Labels, LabelsBuilder};
@@ -24,7 +26,7 @@ pub struct Batch {
     /// Number of the source.
     pub source: usize,
     /// Position behind the samples in the source.
-    pub position: u64,
+    pub position: Position,
     /// Size of what was read, for the progress.
     pub bytes: u64,
 }
@@ -37,6 +39,8 @@ pub struct ReadOptions {
     pub from_ms: i64,
     /// Last time, Unix milliseconds.
     pub to_ms: i64,
+    /// Samples that the server would not delete at once.
+    pub kept: KeptSamples,
 }
 
 /// Result of reading.
@@ -44,7 +48,9 @@ pub struct ReadOptions {
 pub struct ReadSummary {
     /// Time of the first and last sample, Unix milliseconds.
     pub range_ms: Option<(i64, i64)>,
-    /// Number of samples before the start of the time range.
+    /// Number of samples outside of the time range.
+    pub samples_outside: u64,
+    /// Number of samples in the time range that the server would delete at once.
     pub samples_too_old: u64,
     /// Number of sources that an earlier run has imported.
     pub known_sources: u64,
@@ -52,10 +58,16 @@ pub struct ReadSummary {
     pub errors: Vec<String>,
 }
 
+impl ReadSummary {
+    fn excluded_samples(&self) -> u64 {
+        self.samples_outside + self.samples_too_old
+    }
+}
+
 /// Reads each source from its position in `starts` on. Damaged sources are noted, and the others still read.
 pub fn read_all(
     sources: &[Source],
-    starts: &[u64],
+    starts: &[Position],
     options: &ReadOptions,
     sender: &Sender<Batch>,
 ) -> ReadSummary {
@@ -80,14 +92,14 @@ pub fn read_all(
 fn read_source(
     source: &Source,
     number: usize,
-    start: u64,
+    start: Position,
     done_bytes: u64,
     options: &ReadOptions,
     sender: &Sender<Batch>,
     summary: &mut ReadSummary,
 ) -> Result<()> {
     let end = source.end()?;
-    if end.is_some_and(|end| start >= end) || (end.is_none() && start > 0) {
+    if end.is_some_and(|end| start.offset >= end) || (end.is_none() && start.offset > 0) {
         summary.known_sources += 1;
         return Ok(());
     }
@@ -97,44 +109,51 @@ fn read_source(
     };
     let mut request = Request::default();
     let mut position = start;
-    let result = source.read(start, &mut |part, next| {
-        for part in prepare(part, options, summary) {
+    let excluded_before = summary.excluded_samples();
+    let result = source.read(start.offset, &mut |part, next| {
+        let parts = prepare(part, options, summary);
+        position.is_filtered |= summary.excluded_samples() > excluded_before;
+        for part in parts {
             request.add(&part);
             if request.message.len() >= REQUEST_BYTES {
                 // The position counts only when the whole series is stored.
-                request.send(sender, number, position, bytes_at(position))?;
+                request.send(sender, number, position, bytes_at(position.offset))?;
             }
         }
-        position = position.max(next);
+        position.offset = position.offset.max(next);
         Ok(())
     });
     if result.is_ok() {
         // Deleted series may stand behind the last one with samples.
-        position = end.unwrap_or(position.max(1));
+        position.offset = end.unwrap_or(position.offset.max(1));
     }
     // Samples that were read before an error count.
     request.send(sender, number, position, done_bytes + source.bytes)?;
     result
 }
 
-/// Takes out what is outside of the time range, adds the labels, and cuts long series.
+/// Adds the labels, removes samples that are expired or outside of the time range, and splits long series.
 fn prepare(mut part: SeriesPart, options: &ReadOptions, summary: &mut ReadSummary) -> Vec<SeriesPart> {
-    part.retain_range(i64::MIN, options.to_ms);
-    let count = part.len();
-    part.retain_range(options.from_ms, i64::MAX);
-    summary.samples_too_old += (count - part.len()) as u64;
-    let times =
-        part.floats.iter().map(|(ts_ms, _)| *ts_ms).chain(part.histograms.iter().map(|(ts_ms, _)| *ts_ms));
-    for ts_ms in times {
-        let (first, last) = summary.range_ms.unwrap_or((ts_ms, ts_ms));
-        summary.range_ms = Some((first.min(ts_ms), last.max(ts_ms)));
-    }
     if !options.labels.is_empty() {
         let mut labels = LabelsBuilder::from(part.labels.as_ref());
         for (name, value) in options.labels.iter() {
             labels.set(name, value);
         }
         part.labels = labels.build();
+    }
+    let count = part.len();
+    part.retain_range(options.from_ms, options.to_ms);
+    let count_in_range = part.len();
+    let is_kept = options.kept.of_series(part.labels.as_ref());
+    part.floats.retain(|(ts_ms, _)| is_kept(*ts_ms));
+    part.histograms.retain(|(ts_ms, _)| is_kept(*ts_ms));
+    summary.samples_outside += (count - count_in_range) as u64;
+    summary.samples_too_old += (count_in_range - part.len()) as u64;
+    let times =
+        part.floats.iter().map(|(ts_ms, _)| *ts_ms).chain(part.histograms.iter().map(|(ts_ms, _)| *ts_ms));
+    for ts_ms in times {
+        let (first, last) = summary.range_ms.unwrap_or((ts_ms, ts_ms));
+        summary.range_ms = Some((first.min(ts_ms), last.max(ts_ms)));
     }
     let mut parts = Vec::new();
     for floats in part.floats.chunks(SERIES_SAMPLES_MAX) {
@@ -171,7 +190,7 @@ impl Request {
         self.message.extend(wire::prometheus::encode::write_request(&[series], &[]));
     }
 
-    fn send(&mut self, sender: &Sender<Batch>, source: usize, position: u64, bytes: u64) -> Result<()> {
+    fn send(&mut self, sender: &Sender<Batch>, source: usize, position: Position, bytes: u64) -> Result<()> {
         let Self { message, samples } = std::mem::take(self);
         let body = if message.is_empty() {
             Vec::new()

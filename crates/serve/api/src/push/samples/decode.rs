@@ -46,6 +46,9 @@ pub fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<D
     if push.is_backfill {
         admission = admission.accepting_any_age();
     }
+    if push.is_import {
+        admission = admission.accepting_any_replica();
+    }
     if config.ha_tracker.enable_ha_tracker {
         admission = admission.with_ha_tracker(&state.ha_tracker);
     }
