@@ -122,7 +122,7 @@ fn options(args: &ImportOptions, location: &str) -> Result<Options> {
         location: location.to_owned(),
         expand_env: args.expand_env,
         tenants: args.tenant.iter().map(|text| TenantChoice::from(text.as_str())).collect(),
-        org_id: args.connection.org_id.clone(),
+        org_id: tenant_of_headers(&args.connection.header).or_else(|| args.connection.org_id.clone()),
         range: from_ns..to_ns,
         rate_bytes: args.rate.map_or(0, |rate| rate.0),
         workers: usize::from(args.parallel),
@@ -134,6 +134,13 @@ fn options(args: &ImportOptions, location: &str) -> Result<Options> {
         again: args.again,
         restores_deleted: args.restore_deleted,
     })
+}
+
+/// Returns the tenant that `--header` names. Each request of the import sets that header itself, which would override it.
+fn tenant_of_headers(headers: &[String]) -> Option<String> {
+    let mut pairs = headers.iter().filter_map(|header| header.split_once(':'));
+    let (_, tenant) = pairs.rfind(|(name, _)| name.trim().eq_ignore_ascii_case("x-scope-orgid"))?;
+    Some(tenant.trim().to_owned())
 }
 
 fn warn(text: &str) {
@@ -221,3 +228,6 @@ fn print_summary(totals: &Totals, nouns: Nouns, time: Duration) {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;
