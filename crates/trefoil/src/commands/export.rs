@@ -3,7 +3,7 @@
 use super::client::Client;
 use super::language;
 use crate::args::{ExportOptions, Language};
-use crate::terminal::{ProgressBar, bytes_text, count_text};
+use crate::terminal::{ProgressBar, bytes_text, clear_progress, count_text};
 use ::export::download::FrameReader;
 use anyhow::{Context as _, Result, bail, ensure};
 use base::Clock;
@@ -86,6 +86,13 @@ async fn download(options: &ExportOptions, signal: Signal, out: &mut (dyn Write 
         let summary = format!("{} ({})", count_text(frames.header.rows, noun), bytes_text(bytes));
         if frames.header.done {
             out.flush()?;
+            let is_guessed = options.lang.is_none() && options.query.trim_end().ends_with('}');
+            if frames.header.rows == 0 && signal == Signal::Line && is_guessed && !options.quiet {
+                clear_progress();
+                eprintln!(
+                    "The selector was read as LogQL. Add --lang promql for metrics, or --lang traceql for spans."
+                );
+            }
             return Ok(summary);
         }
         bar.set(frames.header.permille, &summary);
