@@ -91,7 +91,7 @@ impl DailyExport {
             match pending {
                 Ok(days) => self.registry.gauge(&PENDING, &[signal.name()]).set(days as f64),
                 Err(error) => {
-                    tracing::error!(signal = signal.name(), %error, "the daily export cannot use its destination; check trefoil.daily_export");
+                    tracing::error!(signal = signal.name(), %error, "the daily export cannot use its destination; check trefoil.daily_export, and if it has never worked, set its `from` so that the missed days are exported");
                     self.registry.counter(&FAILURES, &[signal.name()]).inc();
                 }
             }

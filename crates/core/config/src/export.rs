@@ -23,7 +23,7 @@ settings! {
         tenants: Vec<String> = Vec::new(),
         /// Signals to export: `logs`, `metrics` and `traces`. Empty: all.
         signals: Vec<String> = Vec::new(),
-        /// First day to export, such as `2026-03-01`. Empty: the day before the first start with this destination.
+        /// First day to export, such as `2026-03-01`. Empty: the day before the server first writes to this destination.
         from: String = String::new(),
         /// Time to wait for late data after a day has ended. Data that arrives after the export of its day is not exported.
         delay: Period = Period(3 * HOUR_NS),
