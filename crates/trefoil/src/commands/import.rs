@@ -56,7 +56,8 @@ pub async fn run(options: ImportOptions) -> Result<()> {
         sources.extend(metricfile::find(path).map_err(with_hint)?);
     }
     let (from_ms, to_ms) = time_range(&options)?;
-    let destination = Destination::ask(&client).await?;
+    let org_id = history::named_tenant(&options).unwrap_or_default();
+    let destination = Destination::ask(&client, &org_id).await?;
     let target = format!("{} {} {labels}", client.base_url(), destination.tenant);
     // An explicit start overrides the retention.
     let kept = if options.from.is_some() { KeptSamples::default() } else { destination.kept_samples()? };
@@ -72,7 +73,7 @@ pub async fn run(options: ImportOptions) -> Result<()> {
         // Fails only if the command has ended.
         let _ = result_sender.send(read_all(&read_sources, &starts, &read_options, &sender));
     })?;
-    let sent = send_all(&client, batches, &sources, &mut positions, &options).await;
+    let sent = send_all(&client, &destination, batches, &sources, &mut positions, &options).await;
     positions.save();
     let (sent, read) = (sent?, result.await?);
     print_summary(&options, &sent, &read, started.elapsed());
@@ -100,6 +101,7 @@ fn time_range(options: &ImportOptions) -> Result<(i64, i64)> {
 /// Sends the batches in their order, several at a time, and notes how far the server has stored them.
 async fn send_all(
     client: &Client,
+    destination: &Destination,
     batches: mpsc::Receiver<Batch>,
     sources: &[Source],
     positions: &mut Positions,
@@ -112,7 +114,8 @@ async fn send_all(
         let batch = batches.recv().await?;
         Some((batch, batches))
     });
-    let answers = waiting.map(|batch| push(client, batch, options.restore_deleted)).buffered(PUSHES_MAX);
+    let answers =
+        waiting.map(|batch| push(client, destination, batch, options.restore_deleted)).buffered(PUSHES_MAX);
     let stop = stop_signal();
     tokio::pin!(answers, stop);
     loop {
@@ -146,8 +149,13 @@ async fn send_all(
     }
 }
 
-async fn push(client: &Client, batch: Batch, restores_deleted: bool) -> Result<(Batch, Unstored)> {
-    let unstored = destination::push(client, &batch.body, batch.samples, restores_deleted).await?;
+async fn push(
+    client: &Client,
+    destination: &Destination,
+    batch: Batch,
+    restores_deleted: bool,
+) -> Result<(Batch, Unstored)> {
+    let unstored = destination.push(client, &batch.body, batch.samples, restores_deleted).await?;
     Ok((batch, unstored))
 }
 

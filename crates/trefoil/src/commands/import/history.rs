@@ -122,7 +122,7 @@ fn options(args: &ImportOptions, location: &str) -> Result<Options> {
         location: location.to_owned(),
         expand_env: args.expand_env,
         tenants: args.tenant.iter().map(|text| TenantChoice::from(text.as_str())).collect(),
-        org_id: tenant_of_headers(&args.connection.header).or_else(|| args.connection.org_id.clone()),
+        org_id: named_tenant(args),
         range: from_ns..to_ns,
         rate_bytes: args.rate.map_or(0, |rate| rate.0),
         workers: usize::from(args.parallel),
@@ -134,6 +134,11 @@ fn options(args: &ImportOptions, location: &str) -> Result<Options> {
         again: args.again,
         restores_deleted: args.restore_deleted,
     })
+}
+
+/// Returns the tenant that `--header` or `--org-id` names.
+pub fn named_tenant(args: &ImportOptions) -> Option<String> {
+    tenant_of_headers(&args.connection.header).or_else(|| args.connection.org_id.clone())
 }
 
 /// Returns the tenant that `--header` names. Each request of the import sets that header itself, which would override it.
