@@ -48,6 +48,9 @@ struct ThanosMeta {
     /// Labels of the Prometheus that has written the block.
     #[serde(default)]
     labels: BTreeMap<String, String>,
+    /// Component of Thanos or Mimir that has uploaded the block.
+    #[serde(default)]
+    source: String,
     #[serde(default)]
     downsample: Downsample,
 }
@@ -79,6 +82,11 @@ impl BlockMeta {
     /// The tenant that Cortex and older versions of Mimir record in a block.
     pub fn tenant(&self) -> Option<&str> {
         self.thanos.labels.get("__org_id__").map(String::as_str)
+    }
+
+    /// Whether the block comes from a bucket of Mimir or Cortex, whose directories are tenants. Thanos requires external labels.
+    pub fn is_from_tenant_directory(&self) -> bool {
+        !self.thanos.source.is_empty() && self.thanos.labels.keys().all(|name| name.starts_with("__"))
     }
 
     /// Whether the samples are averages that Thanos has made of others.

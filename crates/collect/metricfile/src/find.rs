@@ -21,7 +21,7 @@ const SKIPPED_BESIDE_WAL: [&str; 3] = ["snapshots", "thanos", "trefoil"];
 /// Length of a ULID, which is the name of a block's directory.
 const ULID_CHARS: usize = 26;
 
-/// Directories or tenants that an error lists.
+/// Most tenants that an error lists.
 const NAMES_MAX: usize = 10;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,7 +83,7 @@ impl Source {
 /// The sources at `path`, in the order of their times: a file, a block, or a directory with blocks and a log.
 ///
 /// # Errors
-/// A path that does not exist, holds no metrics, or may hold those of several tenants.
+/// A path that does not exist, holds no metrics, or holds those of several tenants.
 pub fn find(path: &Path) -> Result<Vec<Source>> {
     let metadata = std::fs::metadata(path).map_err(|error| unreadable(path, error))?;
     if !metadata.is_dir() {
@@ -91,7 +91,7 @@ pub fn find(path: &Path) -> Result<Vec<Source>> {
     }
     let (mut blocks, mut logs) = (Vec::new(), Vec::new());
     search(path, 0, &mut blocks, &mut logs)?;
-    check_single_origin(path, &blocks, &logs)?;
+    check_single_tenant(path, &blocks)?;
     blocks.sort_unstable_by_key(|(meta, source): &(BlockMeta, Source)| (meta.min_time, source.path.clone()));
     let mut sources: Vec<_> = blocks.into_iter().map(|(_, source)| source).collect();
     sources.append(&mut logs);
@@ -105,29 +105,32 @@ pub fn find(path: &Path) -> Result<Vec<Source>> {
     }
 }
 
-/// Refuses sources that may belong to different tenants or servers. One could read the series of the other, and equal series would
-/// overwrite each other.
-fn check_single_origin(path: &Path, blocks: &[(BlockMeta, Source)], logs: &[Source]) -> Result<()> {
-    let sources = blocks.iter().map(|(_, source)| source).chain(logs);
-    let directories: BTreeSet<String> =
-        sources.filter_map(|source| Some(source.path.parent()?.display().to_string())).collect();
-    let tenants: BTreeSet<String> =
-        blocks.iter().filter_map(|(meta, _)| meta.tenant().map(str::to_owned)).collect();
-    for (names, kind, remedy) in [
-        (directories, "directories", "import each directory separately"),
-        (tenants, "tenants", "move each tenant's blocks to its own directory and import it separately"),
-    ] {
-        if names.len() > 1 {
-            let more = if names.len() > NAMES_MAX { ", …" } else { "" };
-            let names = names.into_iter().take(NAMES_MAX).collect::<Vec<_>>().join(", ");
-            return Err(Error::invalid(format!(
-                "{} has metrics of several {kind} ({names}{more}), which would be merged; {remedy}, with its tenant in \
-                 --org-id. To merge them, name each of them as a path",
-                path.display()
-            )));
+/// Refuses blocks of several tenants. One could read the series of the other, and equal series would overwrite each other.
+fn check_single_tenant(path: &Path, blocks: &[(BlockMeta, Source)]) -> Result<()> {
+    let mut tenants = BTreeSet::new();
+    let mut named_directories = BTreeSet::new();
+    for (meta, block) in blocks {
+        if let Some(tenant) = meta.tenant() {
+            tenants.insert(tenant.to_owned());
+            named_directories.insert(block.path.parent());
         }
     }
-    Ok(())
+    // Newer blocks of Mimir do not name their tenant, so the directory does.
+    for (meta, block) in blocks {
+        if meta.is_from_tenant_directory() && !named_directories.contains(&block.path.parent()) {
+            tenants.extend(block.path.parent().map(file_name));
+        }
+    }
+    if tenants.len() <= 1 {
+        return Ok(());
+    }
+    let more = if tenants.len() > NAMES_MAX { ", …" } else { "" };
+    let names = tenants.into_iter().take(NAMES_MAX).collect::<Vec<String>>().join(", ");
+    Err(Error::invalid(format!(
+        "{} has metrics of several tenants ({names}{more}), which would be merged; import each tenant's blocks separately, with \
+         the tenant in --org-id. To merge them, name each tenant's directory or blocks as a path",
+        path.display()
+    )))
 }
 
 /// Whether `directory` is a block. An incomplete block counts too, so that reading it reports the missing file.
@@ -175,7 +178,9 @@ fn search(
     for path in directories.iter().filter(is_searched) {
         search(path, depth + 1, blocks, logs)?;
     }
-    let complete = blocks[known..].iter().filter(|(meta, _)| !meta.is_partial());
+    // Blocks in subdirectories say nothing about this WAL.
+    let own = blocks[known..].iter().filter(|(_, block)| block.path.parent() == Some(directory));
+    let complete = own.filter(|(meta, _)| !meta.is_partial());
     let from_ms = complete.map(|(meta, _)| meta.max_time).max().unwrap_or(i64::MIN);
     for (name, from_ms) in [(log::MAIN, from_ms), (log::LATE, i64::MIN)] {
         let path = directory.join(name);

@@ -53,7 +53,15 @@ pub async fn run(options: ImportOptions) -> Result<()> {
     let mut sources = Vec::new();
     for path in &options.paths {
         let with_hint = |error| anyhow!("{error}. For logs and traces, use --loki or --tempo");
-        sources.extend(metricfile::find(path).map_err(with_hint)?);
+        let found = metricfile::find(path).map_err(with_hint)?;
+        if found.windows(2).any(|pair| pair[0].path.parent() != pair[1].path.parent()) {
+            client.warn(&format!(
+                "{} has metrics in several directories, which are merged into one tenant; if they come from different servers \
+                 or tenants, import each separately, with its own --label or --org-id",
+                path.display()
+            ));
+        }
+        sources.extend(found);
     }
     let (from_ms, to_ms) = time_range(&options)?;
     let org_id = history::named_tenant(&options).unwrap_or_default();

@@ -62,11 +62,12 @@ fn snapshots_and_blocks_marked_for_deletion_are_skipped() {
 fn blocks_of_several_tenants_are_refused() {
     let directory = tempfile::tempdir().unwrap();
     let root = directory.path();
-    write_block(&root.join("team-a").join(FIRST), 10, r#","thanos":{"labels":{"__org_id__":"a"}}"#);
-    write_block(&root.join("team-b").join(FIRST), 10, "");
+    write_block(&root.join("team-a").join(FIRST), 10, r#","thanos":{"source":"receive"}"#);
+    write_block(&root.join("team-b").join(FIRST), 10, r#","thanos":{"source":"compactor"}"#);
     let error = find(root).unwrap_err().to_string();
     assert!(error.contains("team-a") && error.contains("team-b") && error.contains("--org-id"), "{error}");
-    assert_eq!(paths(&root.join("team-a")).len(), 1);
+    write_block(&root.join("team-a/older"), 10, r#","thanos":{"labels":{"__org_id__":"a"}}"#);
+    assert_eq!(paths(&root.join("team-a")).len(), 2);
     write_block(&root.join("team-a").join(SECOND), 10, r#","thanos":{"labels":{"__org_id__":"c"}}"#);
     let error = find(&root.join("team-a")).unwrap_err().to_string();
     assert!(error.contains("several tenants (a, c)"), "{error}");
@@ -78,4 +79,19 @@ fn an_incomplete_block_is_a_source_that_fails() {
     write(&directory.path().join(FIRST).join("index"), "");
     let error = find(directory.path()).unwrap()[0].end().unwrap_err().to_string();
     assert!(error.contains("meta.json"), "{error}");
+}
+
+#[test]
+fn directories_of_prometheus_and_thanos_are_read_together() {
+    let directory = tempfile::tempdir().unwrap();
+    let root = directory.path();
+    write_block(&root.join(FIRST), 10, "");
+    write(&root.join("wal/00000000"), "");
+    for name in ["eu", "us"] {
+        write_block(&root.join(name).join(FIRST), 20, "");
+        let thanos = format!(r#","thanos":{{"source":"sidecar","labels":{{"region":"{name}"}}}}"#);
+        write_block(&root.join(name).join(SECOND), 30, &thanos);
+    }
+    let sources = find(root).unwrap();
+    assert_eq!((sources.len(), sources[5].kind), (6, SourceKind::Log { from_ms: 10 }));
 }
