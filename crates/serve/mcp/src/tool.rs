@@ -99,3 +99,6 @@ impl Tool {
         schema::object((self.fields)().into_iter().chain([("incomplete?", incomplete), ("notes?", notes)]))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -34,3 +34,8 @@ fn a_series_is_summed_up_without_values_that_are_not_finite() {
 fn amounts_keep_two_decimals() {
     assert_eq!(json!([5_468_266.45, 123.456].map(rounded)).to_string(), "[5468266.45,123.46]");
 }
+
+#[test]
+fn almost_all_is_not_rounded_to_all() {
+    assert_eq!(json!([0.999_96, 99.996, 1.0].map(rounded)).to_string(), "[0.99996,99.996,1]");
+}
