@@ -46,7 +46,11 @@ pub fn cut(text: &str, chars_max: usize) -> String {
 /// Rounds to two decimals, or to four significant digits below 100, so that counts, times and amounts of money stay exact.
 pub fn rounded(number: f64) -> Value {
     let text = if number.abs() >= 100.0 { format!("{number:.2}") } else { format!("{number:.3e}") };
-    let short: f64 = text.parse().unwrap_or(number);
+    let mut short: f64 = text.parse().unwrap_or(number);
+    // An availability of 0.99996 or 99.996% must not look perfect.
+    if number < short && (short == 1.0 || short == 100.0) {
+        short = format!("{number:.7e}").parse().unwrap_or(number);
+    }
     if short.fract() == 0.0 && short.abs() < 1e15 { (short as i64).into() } else { short.into() }
 }
 

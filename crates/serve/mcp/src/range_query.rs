@@ -1,10 +1,13 @@
 //! Queries over a time range, at a step that is short enough to show peaks.
 
-use crate::answer::series::{self, Series};
+use crate::answer::items;
+use crate::answer::series::{self, Series, Steps};
 use crate::call::{Call, Language, ToolResult};
 use crate::variables;
-use base::unit::{Period, SECOND_NS};
+use base::unit::{MS_NS, Period, SECOND_NS};
+use logql_syntax::ast::{BinaryOp, Expr, MetricExpr, RangeOp, VectorOp};
 use model::TimeRange;
+use model::time::rfc3339;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -23,7 +26,12 @@ const WINDOW_STEPS_MAX: i64 = 240;
 
 /// Runs any query but one that finds traces, at few steps.
 pub async fn coarse(call: &Call<'_>, language: Language, query: &str, range: TimeRange) -> ToolResult {
-    at_step(call, (language, query), range, series::step_seconds(range)).await
+    let step_seconds = series::step_seconds(range);
+    let rest_ns = range.length_ns() % (step_seconds * SECOND_NS);
+    // The steps of PromQL count from the start, and the last one must be the end.
+    let shift_ns = if language == Language::Promql && rest_ns < range.length_ns() { rest_ns } else { 0 };
+    at_step(call, (language, query), TimeRange::new(range.start_ns + shift_ns, range.end_ns), step_seconds)
+        .await
 }
 
 async fn at_step(
@@ -52,13 +60,100 @@ async fn at_step(
     call.get_in(path, range, &params).await
 }
 
-/// Evaluates a query again at the shortest step that the number of series in its [`coarse`] answer allows. Returns the series
-/// and that step in seconds, and notes if it may hide peaks.
+/// Returns the series of a query within `range`, and notes what a summary of them hides. `coarse_answer` comes from [`coarse`], and
+/// `series_count` decides the step.
 pub async fn fine_series(
     call: &Call<'_>,
     (language, query): (Language, &str),
     range: TimeRange,
     coarse_answer: &Value,
+    series_count: usize,
+) -> ToolResult<(Vec<Series>, Steps)> {
+    let (mut all, step_seconds) =
+        at_shortest_step(call, (language, query), range, coarse_answer, series_count).await;
+    let is_absent_zero = language == Language::Logql && counts_lines(query);
+    let mut steps = Steps { range, step_seconds, last_ns: range.end_ns, is_absent_zero };
+    if language == Language::Promql {
+        steps.last_ns = range.end_ns - step_seconds * SECOND_NS + MS_NS;
+    } else {
+        // The other APIs round the range outwards to multiples of the step.
+        all.retain_mut(|one| one.clip(range));
+        let last = at_end(call, (language, query), steps).await?;
+        all = merged(all, series::read(&last).into_iter().map(|one| one.at(range.end_ns)));
+    }
+    if items(&coarse_answer["data"]["result"]).iter().any(|one| one.get("histograms").is_some()) {
+        call.note("a native histogram is shown as its count; use histogram_quantile or histogram_avg for its values");
+    }
+    if all.iter().any(|one| !one.not_finite().is_empty()) {
+        call.note("some values are +Inf, -Inf or NaN; minimums, maximums and means leave them out");
+    }
+    if all.iter().any(|one| one.has_gaps(steps)) {
+        call.note(
+            "some series have values in only a part of the range, and their means cover only that part",
+        );
+    }
+    Ok((all, steps))
+}
+
+/// Runs a LogQL or TraceQL query as an instant query at the end of the range.
+async fn at_end(call: &Call<'_>, (language, query): (Language, &str), steps: Steps) -> ToolResult {
+    let (end_ns, step_ns) = (steps.range.end_ns, steps.step_seconds * SECOND_NS);
+    let query = variables::expand(query, |_| step_ns);
+    if language == Language::Traceql {
+        let window = TimeRange::new((end_ns - step_ns).max(0), end_ns);
+        call.get_in("/tempo/api/metrics/query", window, &[("q", query)]).await
+    } else {
+        call.get("/loki/api/v1/query", &[("query", query), ("time", rfc3339(end_ns))]).await
+    }
+}
+
+/// Whether a LogQL query counts lines or bytes, so that a step without a point means zero.
+fn counts_lines(query: &str) -> bool {
+    matches!(logql_syntax::parse(&variables::with_placeholders(query)), Ok(Expr::Metric(expr)) if is_count(&expr))
+}
+
+fn is_count(expr: &MetricExpr) -> bool {
+    match expr {
+        MetricExpr::Range(range) => {
+            matches!(
+                range.op,
+                RangeOp::CountOverTime | RangeOp::Rate | RangeOp::BytesOverTime | RangeOp::BytesRate
+            )
+        }
+        MetricExpr::Vector(vector) => {
+            matches!(vector.op, VectorOp::Sum | VectorOp::Max | VectorOp::Sort | VectorOp::SortDesc)
+                && is_count(&vector.inner)
+        }
+        MetricExpr::Binary(binary) => match (&binary.left, &binary.op, &binary.right) {
+            (inner, BinaryOp::Mul | BinaryOp::Div, MetricExpr::Literal(_))
+            | (MetricExpr::Literal(_), BinaryOp::Mul, inner) => is_count(inner),
+            _ => false,
+        },
+        MetricExpr::LabelReplace(replace) => is_count(&replace.inner),
+        _ => false,
+    }
+}
+
+/// Appends each of the `later` series to the one with the same labels.
+fn merged(earlier: Vec<Series>, later: impl IntoIterator<Item = Series>) -> Vec<Series> {
+    let mut all = BTreeMap::<String, Series>::new();
+    for one in earlier.into_iter().chain(later) {
+        match all.get_mut(&one.id) {
+            Some(known) => known.append(one),
+            None => drop(all.insert(one.id.clone(), one)),
+        }
+    }
+    all.into_values().collect()
+}
+
+/// Evaluates a query again at the shortest step that `series_count` allows. Returns the series and that step in seconds, and notes
+/// if it may hide peaks.
+async fn at_shortest_step(
+    call: &Call<'_>,
+    (language, query): (Language, &str),
+    range: TimeRange,
+    coarse_answer: &Value,
+    series_count: usize,
 ) -> (Vec<Series>, i64) {
     let (mut all, mut step_seconds) = (series::read(coarse_answer), series::step_seconds(range));
     // In TraceQL the step is also the window, so every span counts, and another step would change the meaning of the values.
@@ -66,7 +161,7 @@ pub async fn fine_series(
         call.note(format!("each value covers {step_seconds}s; choose a shorter range to see shorter peaks"));
         return (all, step_seconds);
     }
-    let request_steps = (REQUEST_POINTS_MAX / all.len().max(1) as i64).clamp(1, REQUEST_STEPS_MAX);
+    let request_steps = (REQUEST_POINTS_MAX / series_count.max(1) as i64).clamp(1, REQUEST_STEPS_MAX);
     let step_for = |requests: i64| range.length_ns() / SECOND_NS / (request_steps * requests) + 1;
     // These functions would mean something else in each request.
     let uses_range = ["start(", "end(", "range("].iter().any(|function| query.contains(function));
@@ -102,21 +197,16 @@ async fn in_parts(
     range: TimeRange,
     (step_seconds, request_steps): (i64, i64),
 ) -> ToolResult<Vec<Series>> {
-    let (step_ns, mut all) = (step_seconds * SECOND_NS, BTreeMap::<String, Series>::new());
-    // The last step is the end of the range.
+    let (step_ns, mut all) = (step_seconds * SECOND_NS, Vec::new());
+    // In PromQL, this makes the end of the range the last step.
     let mut start_ns = range.start_ns + range.length_ns() % step_ns;
     while start_ns < range.end_ns {
         let end_ns = start_ns.saturating_add(step_ns.saturating_mul(request_steps)).min(range.end_ns);
-        for one in series::read(&at_step(call, query, TimeRange::new(start_ns, end_ns), step_seconds).await?)
-        {
-            match all.get_mut(&one.id) {
-                Some(known) => known.append(one),
-                None => drop(all.insert(one.id.clone(), one)),
-            }
-        }
+        let part = at_step(call, query, TimeRange::new(start_ns, end_ns), step_seconds).await?;
+        all = merged(all, series::read(&part));
         start_ns = end_ns;
     }
-    Ok(all.into_values().collect())
+    Ok(all)
 }
 
 #[cfg(test)]

@@ -77,6 +77,7 @@ fn calls() -> Vec<(&'static str, Value, &'static str, Value)> {
             json!(40),
         ),
         ("ask", json!({"query": "waiting"}), "/series/0/last", json!(9)),
+        ("ask", json!({"query": "waiting / 0"}), "/series/0/notFinite", json!(["+Inf"])),
         ("ask", json!({"query": "{ status = error }"}), "/traces/0/id", json!(TRACE)),
         ("ask", json!({"query": "{} | count_over_time()"}), "/series/0/max", json!(3)),
         ("trace", json!({"id": TRACE}), "/spans/1/depth", json!(1)),

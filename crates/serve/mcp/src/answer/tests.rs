@@ -25,9 +25,12 @@ fn a_series_is_summed_up_without_values_that_are_not_finite() {
     let all = series::read(&json!({"data": {"result": [{"metric": {"job": "a"}, "values": values}]}}));
     let expected = json!({
         "labels": {"job": "a"}, "last": 4, "min": 1, "max": 8, "maxAt": "1970-01-01T00:01:50Z", "mean": 4,
+        "lastAt": "1970-01-01T00:02:00Z", "notFinite": ["+Inf", "NaN"],
         "values": [2, null, null, null, null, null, null, null, null, null, null, 6],
     });
-    assert_eq!(all[0].json(model::TimeRange::new(0, 120 * SECOND_NS)), expected);
+    let range = model::TimeRange::new(0, 120 * SECOND_NS);
+    let steps = series::Steps { range, step_seconds: 5, last_ns: range.end_ns, is_absent_zero: false };
+    assert_eq!(all[0].json(steps), expected);
 }
 
 #[test]

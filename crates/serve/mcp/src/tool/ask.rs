@@ -75,12 +75,13 @@ async fn run(call: &Call<'_>) -> ToolResult {
         } else if data["columns"].is_object() {
             ("rows", rows(data))
         } else {
-            let (mut all, step_seconds) =
-                range_query::fine_series(call, (language, query), range, &result).await;
-            answer["stepSeconds"] = step_seconds.into();
+            let series_count = series::read(&result).len();
+            let (mut all, steps) =
+                range_query::fine_series(call, (language, query), range, &result, series_count).await?;
+            answer["stepSeconds"] = steps.step_seconds.into();
             all.sort_by(|a, b| b.size().total_cmp(&a.size()));
-            call.keep(&mut all, call.limit(), "series");
-            ("series", all.iter().map(|one| one.json(range)).collect())
+            call.keep(&mut all, call.limit(), "series (those with the largest values)");
+            ("series", all.iter().map(|one| one.json(steps)).collect())
         }
     };
     if found.is_empty() {

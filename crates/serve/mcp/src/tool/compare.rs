@@ -127,10 +127,18 @@ async fn compare_fields(
 
 async fn compare_series(call: &Call<'_>, language: Language, sides: [Side<'_>; 2]) -> ToolResult {
     let mut means = BTreeMap::<String, (Map<String, Value>, [Option<f64>; 2])>::new();
+    let mut answers = Vec::new();
+    for (query, range) in sides {
+        answers.push(range_query::coarse(call, language, query, range).await?);
+    }
+    // Both sides need the same step, because it is the window of `$__interval`.
+    let series_count =
+        answers.iter().map(|answer| crate::answer::series::read(answer).len()).max().unwrap_or(0);
     for (side, (query, range)) in sides.into_iter().enumerate() {
-        let coarse = range_query::coarse(call, language, query, range).await?;
-        for one in range_query::fine_series(call, (language, query), range, &coarse).await.0 {
-            let mean = one.mean();
+        let (all, steps) =
+            range_query::fine_series(call, (language, query), range, &answers[side], series_count).await?;
+        for one in all {
+            let mean = one.mean(steps);
             means.entry(one.id).or_insert((one.labels, [None; 2])).1[side] = mean;
         }
     }
