@@ -8,8 +8,9 @@ use crate::parameter::{END, Kind, Parameter, SINCE, START, limit, optional};
 use crate::schema::{integer, list, object, text};
 use model::TimeRange;
 use model::labels::GoQuoted;
-use regex::Regex;
+use regex::{Captures, Regex};
 use serde_json::{Value, json};
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
@@ -25,6 +26,16 @@ static MESSAGE_FIELD: LazyLock<Option<Regex>> = LazyLock::new(|| {
     let name = "(msg|message|error|err|exception|level)";
     Regex::new(&format!(r#"(?:"{name}"\s*:\s*|(?:^|\s){name}=)("(?:[^"\\]|\\.)*"|[^\s,]*)"#)).ok()
 });
+
+/// Matches the status of an HTTP request in an access log or in a field.
+static HTTP_STATUS: LazyLock<Option<Regex>> = LazyLock::new(|| {
+    let request = r#"HTTP/[0-9.]+"? |(?:GET|HEAD|POST|PUT|PATCH|DELETE) \S+ "#;
+    Regex::new(&format!(r#"(?:{request}|[Ss]tatus(?:_code|Code)?"?\s*[:=]\s*"?)([1-5][0-9][0-9])\b"#)).ok()
+});
+
+/// Matches a run of JSON's escapes for characters outside ASCII.
+static UNICODE_ESCAPES: LazyLock<Option<Regex>> =
+    LazyLock::new(|| Regex::new(r"(?:\\u[0-9a-fA-F]{4})+").ok());
 
 pub const TOOL: Tool = Tool {
     name: "search",
@@ -125,22 +136,50 @@ pub async fn groups(
     Ok((lines.len(), groups.iter().map(|group| group_json(group)).collect()))
 }
 
-/// Returns the words that decide the group of a line: those of its message, error and level if it has a message field.
-fn message_words(text: &str) -> Vec<&str> {
+/// Returns the words that decide the group of a line: those of its message, error and level if it has a message field, and its
+/// HTTP status.
+fn message_words(text: &str) -> Vec<String> {
     let (mut has_message, mut found) = (false, Vec::new());
     for field in MESSAGE_FIELD.iter().flat_map(|pattern| pattern.captures_iter(text)) {
         let name = field.get(1).or_else(|| field.get(2)).map_or("", |name| name.as_str());
-        has_message |= matches!(name, "msg" | "message");
-        found.extend(words(field.get(3).map_or("", |value| value.as_str())));
+        let own = words(field.get(3).map_or("", |value| value.as_str()));
+        has_message |= matches!(name, "msg" | "message") && !own.is_empty();
+        found.extend(own);
     }
-    if has_message { found } else { words(text) }
+    if !has_message {
+        found = words(text);
+    }
+    // Lines without any word have nothing in common.
+    if found.is_empty() {
+        return vec![text.to_owned()];
+    }
+    let status = HTTP_STATUS.as_ref().and_then(|pattern| pattern.captures(text)?.get(1));
+    found.extend(status.map(|status| status.as_str().to_owned()));
+    found
 }
 
-/// The words that lines with the same message share: those without digits, which ids, times and amounts have.
-fn words(text: &str) -> Vec<&str> {
+/// Returns the words that lines with the same message share: those without digits, which ids, times and amounts have.
+fn words(text: &str) -> Vec<String> {
+    let text = unescaped(text);
     let words = text.split(|c: char| !c.is_alphanumeric() && !matches!(c, '-' | '_' | '.' | '@'));
-    let is_fixed = |word: &&str| !word.is_empty() && !word.chars().any(|c| c.is_ascii_digit() || c == '@');
-    words.filter(is_fixed).take(WORDS_MAX).collect()
+    let fixed = words.flat_map(|word| {
+        let varies = word.chars().any(|c| c.is_ascii_digit() || c == '@');
+        word.split(move |c: char| varies && !is_written_without_spaces(c))
+    });
+    fixed.filter(|word| !word.is_empty()).take(WORDS_MAX).map(str::to_owned).collect()
+}
+
+/// Decodes escapes such as `\u0412`, whose digits are not part of the text.
+fn unescaped(text: &str) -> Cow<'_, str> {
+    let Some(pattern) = UNICODE_ESCAPES.as_ref() else { return Cow::Borrowed(text) };
+    pattern.replace_all(text, |run: &Captures<'_>| {
+        serde_json::from_str::<String>(&format!("\"{}\"", &run[0])).unwrap_or_default()
+    })
+}
+
+/// Whether `c` is Thai, Lao, Burmese, Khmer, Japanese, Chinese or Korean, in which no space separates a number from the next word.
+fn is_written_without_spaces(c: char) -> bool {
+    matches!(u32::from(c), 0x0E00..=0x0EFF | 0x1000..=0x109F | 0x1780..=0x17FF | 0x3040..=0x9FFF | 0xAC00..=0xD7AF)
 }
 
 /// `group` has at least one line, the newest first.
