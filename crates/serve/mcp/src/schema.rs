@@ -10,6 +10,10 @@ pub fn integer(description: &str) -> Value {
     described(json!({"type": "integer"}), description)
 }
 
+pub fn boolean(description: &str) -> Value {
+    described(json!({"type": "boolean"}), description)
+}
+
 pub fn number(description: &str) -> Value {
     described(json!({"type": "number"}), description)
 }

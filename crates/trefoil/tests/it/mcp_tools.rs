@@ -18,6 +18,7 @@ fn check(value: &Value, schema: &Value, path: &str, seen: &mut BTreeSet<String>)
         "string" => value.is_string(),
         "integer" => value.is_i64(),
         "number" => value.is_number(),
+        "boolean" => value.is_boolean(),
         "array" => value.is_array(),
         "object" => value.is_object(),
         _ => value.is_null(),

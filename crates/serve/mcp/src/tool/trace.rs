@@ -10,9 +10,12 @@ use base::unit::MINUTE_NS;
 use model::TimeRange;
 use serde_json::{Value, json};
 use std::cmp::Reverse;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 const LINES_MAX: usize = 15;
+
+/// Time before and after a trace in which its log lines are searched, as in a join.
+const MARGIN_NS: i64 = 5 * MINUTE_NS;
 
 pub const TOOL: Tool = Tool {
     name: "trace",
@@ -26,6 +29,10 @@ pub const TOOL: Tool = Tool {
 fn answer_fields() -> Fields {
     let span = object([
         ("depth", integer("0 for a root; the parent is the last span before with a smaller depth.")),
+        (
+            "isParentOmitted?",
+            schema::boolean("True if the parent is not shown, so that no span before is its parent."),
+        ),
         ("service", text("")),
         ("name", text("")),
         ("offsetMs", number("Time since the start of the trace.")),
@@ -38,7 +45,13 @@ fn answer_fields() -> Fields {
         ("start", text("")),
         ("durationMs", number("")),
         ("spans", list(span, "")),
-        ("lines", list(line, "Lines with the id in their metadata or text, the oldest first.")),
+        (
+            "lines",
+            list(
+                line,
+                "Lines with the id in their metadata or text, within five minutes of the trace, the oldest first.",
+            ),
+        ),
     ]
 }
 
@@ -93,14 +106,11 @@ async fn run(call: &Call<'_>) -> ToolResult {
     else {
         return Err(ToolError::new(404, &format!("there is no trace {id}")));
     };
-    let mut shown: Vec<_> = tree(&spans).into_iter().enumerate().collect();
-    shown.sort_by_key(|(_, (_, span))| {
-        Reverse((span.has_failed(), span.end_ns.saturating_sub(span.start_ns)))
-    });
-    call.keep(&mut shown, call.limit(), "spans");
-    shown.sort_unstable_by_key(|(at, _)| *at);
-    let shown: Vec<_> = shown.iter().map(|(_, (depth, span))| span.short(*depth, start_ns)).collect();
-    let around = TimeRange::new(start_ns.saturating_sub(MINUTE_NS), end_ns.saturating_add(MINUTE_NS));
+    let shown = shown_spans(&tree(&spans), call.limit(), start_ns);
+    if shown.len() < spans.len() {
+        call.note(format!("{} of {} spans are shown", shown.len(), spans.len()));
+    }
+    let around = TimeRange::new(start_ns.saturating_sub(MARGIN_NS), end_ns.saturating_add(MARGIN_NS));
     let lines = call.part("lines", lines_of(call, &id, around).await)?;
     let duration = milliseconds(start_ns, end_ns);
     Ok(json!({"start": time_text(start_ns), "durationMs": duration, "spans": shown, "lines": lines}))
@@ -150,6 +160,53 @@ fn tree<'a>(spans: &'a [Span<'a>]) -> Vec<(usize, &'a Span<'a>)> {
         }
     }
     ordered
+}
+
+/// Chooses at most `limit` spans of `tree`, each with its ancestors: first those in which a failure began, then other failed ones,
+/// then the slowest. A failed span is shown even if its ancestors do not fit.
+fn shown_spans(tree: &[(usize, &Span<'_>)], limit: usize, trace_start_ns: i64) -> Vec<Value> {
+    let (mut parents, mut path) = (Vec::<Option<usize>>::new(), Vec::<usize>::new());
+    for (at, (depth, _)) in tree.iter().enumerate() {
+        path.truncate(*depth);
+        parents.push(path.last().copied());
+        path.push(at);
+    }
+    let has_failed: Vec<bool> = tree.iter().map(|(_, span)| span.has_failed()).collect();
+    let mut has_failure_below = vec![false; tree.len()];
+    for (at, parent) in parents.iter().enumerate().rev() {
+        if let Some(parent) = parent.filter(|_| has_failed[at] || has_failure_below[at]) {
+            has_failure_below[parent] = true;
+        }
+    }
+    let is_origin = |at: usize| has_failed[at] && !has_failure_below[at];
+    let mut order: Vec<usize> = (0..tree.len()).collect();
+    order.sort_by_key(|&at| {
+        let span = tree[at].1;
+        Reverse((is_origin(at), has_failed[at], span.end_ns.saturating_sub(span.start_ns)))
+    });
+    // The ancestors of one deep failure must not crowd out all other failures.
+    let mut shown: BTreeSet<usize> =
+        order.iter().copied().filter(|at| is_origin(*at)).take(limit.div_ceil(2)).collect();
+    for at in order {
+        let room = limit - shown.len();
+        if room == 0 {
+            break;
+        }
+        let lineage = std::iter::successors(Some(at), |at| parents[*at]).take(limit + 1);
+        let missing: Vec<usize> = lineage.filter(|at| !shown.contains(at)).collect();
+        if missing.len() <= room || has_failed[at] {
+            shown.extend(missing.into_iter().take(room));
+        }
+    }
+    let short = shown.iter().map(|&at| {
+        let (depth, span) = tree[at];
+        let mut short = span.short(depth, trace_start_ns);
+        if parents[at].is_some_and(|parent| !shown.contains(&parent)) {
+            short["isParentOmitted"] = true.into();
+        }
+        short
+    });
+    short.collect()
 }
 
 async fn lines_of(call: &Call<'_>, id: &str, range: TimeRange) -> ToolResult<Vec<Value>> {
