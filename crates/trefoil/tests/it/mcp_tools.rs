@@ -149,6 +149,9 @@ async fn answers_are_as_described(shop: &Shop) {
         "evidence.finding",
         "evidence.exceptions.",
         "errors.stackTrace",
+        // The unit tests of the tools have a silence.
+        "overview.alerts.mutedBy",
+        "evidence.alerts.mutedBy",
         // The test of alerts about errors has services with the same name.
         "errors.errors.place",
     ];

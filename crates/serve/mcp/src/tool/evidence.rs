@@ -12,6 +12,7 @@ use model::labels::GoQuoted;
 use model::time::parse_rfc3339;
 use model::{OwnStream, TimeRange};
 use serde_json::{Value, json};
+use std::collections::HashSet;
 
 const ALERTS_MAX: usize = 5;
 const ERRORS_MAX: usize = 5;
@@ -80,6 +81,9 @@ async fn run(call: &Call<'_>) -> ToolResult {
         let text = format!("no alert {:?} is active or fired in the range; try a longer one", cut(name, 80));
         return Err(ToolError::new(404, &text));
     }
+    if alerts.is_empty() && !name.is_empty() {
+        call.note("no alert of this name is active or fired in the range for this service");
+    }
     call.keep(&mut alerts, ALERTS_MAX, "alerts");
     for alert in &mut alerts {
         call.part("the evidence of an alert", resolve_evidence(call, alert).await)?;
@@ -104,19 +108,27 @@ fn service_of(alert: &Value) -> Option<&str> {
     if alert["labels"]["job"] == value { value.rsplit('/').next() } else { Some(value) }
 }
 
-/// The active alerts called `name`, or all without one; else those that fired in `range`.
+/// The active alerts called `name`, or all without one, followed by those of that name that fired in `range`.
 async fn alerts(call: &Call<'_>, name: &str, range: TimeRange) -> ToolResult<Vec<Value>> {
     let mut active = active_alerts(call).await?;
     active.retain(|alert| {
         let began_ns = parse_rfc3339(text_of(&alert["activeAt"])).unwrap_or(0);
         (name.is_empty() || alert["labels"]["alertname"] == name) && began_ns <= range.end_ns
     });
-    if active.is_empty() && !name.is_empty() {
-        let mut alerts = past_alerts(call, name, range).await?;
-        call.part("the history of alerts", add_history(call, name, range, &mut alerts).await)?;
+    let mut alerts: Vec<Value> = active.iter().map(with_evidence).collect();
+    if name.is_empty() {
         return Ok(alerts);
     }
-    Ok(active.iter().map(with_evidence).collect())
+    let past = past_alerts(call, name, range).await;
+    let mut past = if alerts.is_empty() { past? } else { call.part("past alerts", past)? };
+    let firing = alerts.iter().filter(|alert| alert["state"] == "firing");
+    let firing: HashSet<String> = firing.map(|alert| alert["labels"].to_string()).collect();
+    past.retain(|alert| !firing.contains(&alert["labels"].to_string()));
+    if !past.is_empty() {
+        call.part("the history of alerts", add_history(call, name, range, &mut past).await)?;
+    }
+    alerts.extend(past);
+    Ok(alerts)
 }
 
 /// The last time in `range` in which each alert called `name` fired, exact to a step; the newest first.

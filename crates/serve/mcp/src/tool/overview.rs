@@ -5,10 +5,11 @@ use crate::answer::{VALUE_CHARS_MAX, cut, fields, integer_of, items, labels, sec
 use crate::call::{Call, ToolResult};
 use crate::parameter::{END, SINCE, START};
 use crate::schema::{self, list, object, text, texts};
-use base::unit::MS_NS;
-use model::time::parse_rfc3339;
+use base::unit::{MS_NS, SECOND_NS};
+use model::TimeRange;
+use model::time::{parse_rfc3339, rfc3339};
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 const SERVICES_MAX: usize = 200;
 const FINDINGS_MAX: usize = 3;
@@ -36,6 +37,10 @@ fn answer_fields() -> Fields {
         ),
         ("alerts", list(object(alert_fields()), "Those that fire come first.")),
         ("deployments", list(deployment, "The newest first.")),
+        (
+            "firedAlerts",
+            texts("Names of the alerts of rules that fired in the range, for the tool evidence."),
+        ),
     ]
 }
 
@@ -46,6 +51,10 @@ pub fn alert_fields() -> Fields {
         ("since", text("")),
         ("labels", schema::labels("")),
         ("summary?", text("")),
+        (
+            "mutedBy?",
+            text("silence, inhibition or time interval, if one of them holds back its notifications."),
+        ),
     ]
 }
 
@@ -61,15 +70,72 @@ pub fn alert_json(alert: &Value) -> Value {
     if let Some(summary) = alert["annotations"]["summary"].as_str() {
         short["summary"] = cut(summary, 2 * VALUE_CHARS_MAX).into();
     }
+    if let Some(reason) = alert["mutedBy"].as_str() {
+        short["mutedBy"] = reason.into();
+    }
     short
 }
 
-/// The alerts of the tenant's rules, those that fire first.
+/// The alerts of the tenant's rules and of its Alertmanager, those that fire first.
 pub async fn active_alerts(call: &Call<'_>) -> ToolResult<Vec<Value>> {
     let answer = call.part("alerts", call.get("/prometheus/api/v1/alerts", &[]).await)?;
-    let mut alerts = items(&answer["data"]["alerts"]).to_vec();
+    let received = match call.get("/alertmanager/api/v2/alerts", &[]).await {
+        // The server runs no Alertmanager.
+        Err(error) if error.status == 404 => Value::Null,
+        result => call.part("posted alerts and silences", result)?,
+    };
+    let mut alerts = with_received(items(&answer["data"]["alerts"]), items(&received));
     alerts.sort_by_key(|alert| alert["state"] != "firing");
     Ok(alerts)
+}
+
+/// Adds the alerts that the Alertmanager has `received` from others to those `of_rules`, and marks all that are muted.
+fn with_received(of_rules: &[Value], received: &[Value]) -> Vec<Value> {
+    let (mut positions, mut name_lists) = (HashMap::new(), BTreeSet::new());
+    for (at, alert) in of_rules.iter().enumerate().filter(|(_, alert)| alert["state"] == "firing") {
+        let names: Vec<&str> = fields(&alert["labels"]).map(|(name, _)| name).collect();
+        positions.insert(label_key(alert, &names), at);
+        name_lists.insert(names);
+    }
+    let mut alerts = of_rules.to_vec();
+    for alert in received {
+        // The ruler adds its external labels when it sends an alert, so only the labels of the rule's alert are compared.
+        let same = name_lists
+            .iter()
+            .filter_map(|names| Some((names.len(), *positions.get(&label_key(alert, names))?)));
+        let at = same.max().map_or(alerts.len(), |(_, at)| at);
+        if at == alerts.len() {
+            alerts.push(json!({
+                "labels": alert["labels"],
+                "annotations": alert["annotations"],
+                "state": "firing",
+                "activeAt": alert["startsAt"],
+            }));
+        }
+        let reasons =
+            [("silencedBy", "silence"), ("inhibitedBy", "inhibition"), ("mutedBy", "time interval")];
+        if let Some((_, reason)) =
+            reasons.into_iter().find(|(field, _)| !items(&alert["status"][*field]).is_empty())
+        {
+            alerts[at]["mutedBy"] = reason.into();
+        }
+    }
+    alerts
+}
+
+/// Returns a text that is equal for alerts whose labels with these `names` are equal.
+fn label_key(alert: &Value, names: &[&str]) -> String {
+    Value::from_iter(names.iter().map(|name| json!([name, alert["labels"][*name]]))).to_string()
+}
+
+/// Returns the names of the alerts that fired in `range`. An incident file has these, but no active alerts.
+async fn fired_alerts(call: &Call<'_>, range: TimeRange) -> ToolResult<Vec<String>> {
+    let seconds = (range.length_ns() / SECOND_NS).max(1);
+    let query = format!("count by (alertname) (last_over_time(ALERTS{{alertstate=\"firing\"}}[{seconds}s]))");
+    let answer =
+        call.get("/prometheus/api/v1/query", &[("query", query), ("time", rfc3339(range.end_ns))]).await?;
+    let names = items(&answer["data"]["result"]).iter().map(|one| text_of(&one["metric"]["alertname"]));
+    Ok(names.map(|name| cut(name, VALUE_CHARS_MAX)).collect())
 }
 
 async fn run(call: &Call<'_>) -> ToolResult {
@@ -98,9 +164,16 @@ async fn run(call: &Call<'_>) -> ToolResult {
     call.keep(&mut services, SERVICES_MAX, "services");
     call.keep(&mut findings, FINDINGS_MAX, "findings");
     call.keep(&mut alerts, ALERTS_MAX, "alerts");
+    let mut fired = call.part("past alerts", fired_alerts(call, range).await)?;
+    call.keep(&mut fired, ALERTS_MAX, "names of alerts that fired");
     call.keep(&mut deployments, DEPLOYMENTS_MAX, "deployments");
     call.pass_on_notes(&diagnosis);
-    Ok(
-        json!({"now": second_text(call.now_ns), "services": services, "findings": findings, "alerts": alerts, "deployments": deployments}),
-    )
+    Ok(json!({
+        "now": second_text(call.now_ns),
+        "services": services,
+        "findings": findings,
+        "alerts": alerts,
+        "deployments": deployments,
+        "firedAlerts": fired,
+    }))
 }
