@@ -7,6 +7,7 @@ mod evidence;
 mod explain;
 mod findings;
 mod labels;
+mod namesakes;
 mod overview;
 mod search;
 mod trace;

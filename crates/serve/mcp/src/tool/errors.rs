@@ -1,11 +1,11 @@
 //! `errors`: exceptions and error lines in groups, or the stack trace of one group.
 
-use super::Tool;
 use super::findings::{add_links, time_of};
+use super::{Tool, namesakes};
 use crate::answer::{VALUE_CHARS_MAX, cut, integer_of, items, text_of};
 use crate::call::{Call, ToolError, ToolResult};
 use crate::parameter::{END, ENVIRONMENT, Kind, NAMESPACE, Parameter, SINCE, START, limit, optional};
-use crate::schema::{integer, list, object, text};
+use crate::schema::{boolean, integer, list, object, text};
 use serde_json::{Value, json};
 
 const MESSAGE_CHARS_MAX: usize = 300;
@@ -50,6 +50,7 @@ pub fn schema() -> Value {
         ("count", integer("")),
         ("firstSeen", text("")),
         ("lastSeen", text("")),
+        ("isNew", boolean("Whether it began in the range.")),
         ("query?", text("Finds its occurrences, with the tool ask.")),
         ("language?", text("Language of the query.")),
         ("traceId?", text("An example, for the tool trace.")),
@@ -65,6 +66,7 @@ pub fn group(group: &Value) -> Value {
         "type": word("type"),
         "message": cut(text_of(&group["message"]), MESSAGE_CHARS_MAX),
         "state": word("state"),
+        "isNew": group["isNew"].as_bool().unwrap_or(false),
         "count": integer_of(&group["count"]),
         "firstSeen": time_of(&group["firstSeenMs"]),
         "lastSeen": time_of(&group["lastSeenMs"]),
@@ -80,11 +82,16 @@ pub fn group(group: &Value) -> Value {
 
 async fn run(call: &Call<'_>) -> ToolResult {
     let names = ["service", "search", "state", "environment", "namespace", "cluster"];
-    let (params, range) = (names.map(|name| (name, call.text(name).to_owned())), call.range()?);
+    let (chosen, range) = (call.text("service"), call.range()?);
+    let service = namesakes::resolve(call, chosen, range).await?.name;
+    let params = names
+        .map(|name| (name, if name == "service" { service.clone() } else { call.text(name).to_owned() }));
     let id = call.text("id");
     if id.is_empty() {
         let answer = call.get_in("/trefoil/api/v1/errors", range, &params).await?;
-        let mut groups: Vec<_> = items(&answer["errors"]).iter().map(group).collect();
+        let own =
+            items(&answer["errors"]).iter().filter(|one| service == chosen || one["displayName"] == chosen);
+        let mut groups: Vec<_> = own.map(group).collect();
         call.keep(&mut groups, call.limit(), "groups");
         call.pass_on_notes(&answer);
         return Ok(json!({"errors": groups}));

@@ -1,7 +1,7 @@
 //! `evidence`: what is known about an alert, or about a service that fails.
 
 use super::overview::{active_alerts, alert_fields, alert_json};
-use super::{Fields, Tool, ask, errors, findings, search};
+use super::{Fields, Tool, ask, errors, findings, namesakes, search};
 use crate::answer::{self, VALUE_CHARS_MAX, cut, fields, integer_of, items, number_of, rounded, second_text};
 use crate::answer::{series, text_of, traces};
 use crate::call::{Call, ToolError, ToolResult};
@@ -9,6 +9,7 @@ use crate::parameter::{END, SINCE, START, optional};
 use crate::schema::{list, number, number_or_null, object, text};
 use base::unit::{MINUTE_NS, MS_NS, SECOND_NS};
 use model::labels::GoQuoted;
+use model::service::{Place, PlacePart};
 use model::time::parse_rfc3339;
 use model::{OwnStream, TimeRange};
 use serde_json::{Value, json};
@@ -72,7 +73,10 @@ async fn run(call: &Call<'_>) -> ToolResult {
     if name.is_empty() && chosen.is_empty() {
         return Err(ToolError::invalid("give alert or service; the tool overview lists both"));
     }
+    let resolved = namesakes::resolve(call, chosen, range).await?;
+    let (chosen, chosen_place) = (resolved.name.as_str(), &resolved.place);
     let mut alerts = alerts(call, name, range).await?;
+    alerts.retain(|alert| !namesakes::place_of(&alert["labels"]).contradicts(chosen_place));
     alerts.retain(|alert| match service_of(alert) {
         Some(service) => chosen.is_empty() || service == chosen,
         None => !name.is_empty(),
@@ -97,7 +101,13 @@ async fn run(call: &Call<'_>) -> ToolResult {
     let end_ns = time("until").unwrap_or(range.end_ns);
     let start_ns =
         time("since").map(|ns| ns - EARLIER_NS).filter(|ns| *ns < end_ns).unwrap_or(range.start_ns);
-    let mut answer = of_service(call, service, TimeRange::new(start_ns, end_ns)).await?;
+    let place = match first {
+        Some(alert) if !name.is_empty() && *chosen_place == Place::default() => {
+            namesakes::place_of(&alert["labels"])
+        }
+        _ => chosen_place.clone(),
+    };
+    let mut answer = of_service(call, service, place, TimeRange::new(start_ns, end_ns)).await?;
     answer["alerts"] = alerts.clone().into();
     Ok(answer)
 }
@@ -218,9 +228,20 @@ fn with_evidence(alert: &Value) -> Value {
     short
 }
 
-async fn of_service(call: &Call<'_>, service: &str, range: TimeRange) -> ToolResult {
-    let found = call.get_in("/trefoil/api/v1/evidence", range, &[("service", service.to_owned())]).await?;
-    let errors = search::groups(call, &search::query(service, "", "error"), range, ERRORS_MAX).await;
+/// Returns the evidence about `service`. `place` counts only if several services have that name.
+async fn of_service(call: &Call<'_>, service: &str, place: Place, range: TimeRange) -> ToolResult {
+    let mut params = vec![("service", service.to_owned())];
+    let mut found = call.get_in("/trefoil/api/v1/evidence", range, &params).await?;
+    let mut lines = search::query(service, "", "error");
+    if found["hasNamesakes"] == true && place != Place::default() {
+        for (name, part) in [("namespace", PlacePart::Namespace), ("environment", PlacePart::Environment)] {
+            params.push((name, place.get(part).unwrap_or_default().to_owned()));
+        }
+        found = call.get_in("/trefoil/api/v1/evidence", range, &params).await?;
+        lines += &namesakes::line_filters(&place);
+        call.note(format!("failedTraces covers all services named {service}"));
+    }
+    let errors = search::groups(call, &lines, range, ERRORS_MAX).await;
     let failed = format!("{{ resource.service.name = {} && status = error }}", GoQuoted(service));
     let failed = ask::search_traces(call, &failed, range, TRACES_MAX).await;
     let short = |value: &Value| cut(text_of(value), 3 * VALUE_CHARS_MAX);

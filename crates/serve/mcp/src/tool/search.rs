@@ -1,6 +1,6 @@
 //! `search`: log lines with a text, as groups of similar ones.
 
-use super::{Fields, Tool};
+use super::{Fields, Tool, namesakes};
 use crate::answer::lines::{self, Line};
 use crate::answer::{VALUE_CHARS_MAX, cut, second_text, time_text};
 use crate::call::{Call, ToolError, ToolResult};
@@ -78,8 +78,11 @@ pub fn group_schema() -> Value {
 }
 
 async fn run(call: &Call<'_>) -> ToolResult {
-    let query = query(call.text("service"), call.text("text"), call.text("level"));
-    let (count, groups) = groups(call, &query, call.range()?, call.limit()).await?;
+    let range = call.range()?;
+    let service = namesakes::resolve(call, call.text("service"), range).await?;
+    let mut query = query(&service.name, call.text("text"), call.text("level"));
+    query += &namesakes::line_filters(&service.place);
+    let (count, groups) = groups(call, &query, range, call.limit()).await?;
     if count == 0 {
         call.note("no line matches; try a longer range, and see the tool overview for the names of services");
     }

@@ -61,6 +61,7 @@ pub async fn evidence(request: QueryRequest) -> HttpResult {
         "deployment": deployment.map(deployment_json),
         "finding": finding,
         "exceptions": exceptions,
+        "hasNamesakes": !service.is_single,
         "notes": notes,
     });
     request.json_with_warnings(json_text(&body)?)
