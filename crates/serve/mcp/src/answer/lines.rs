@@ -16,8 +16,8 @@ pub struct Line<'a> {
     categories: &'a Value,
 }
 
-/// The lines of the `result` of a query, the newest first.
-pub fn newest_first(result: &Value) -> Vec<Line<'_>> {
+/// The lines of the `result` of a query, in the order of the API.
+pub fn read(result: &Value) -> Vec<Line<'_>> {
     let lines = items(result).iter().flat_map(|stream| {
         items(&stream["values"]).iter().map(|line| Line {
             ts_ns: integer_of(&line[0]),
@@ -26,7 +26,12 @@ pub fn newest_first(result: &Value) -> Vec<Line<'_>> {
             categories: &line[2],
         })
     });
-    let mut lines: Vec<_> = lines.collect();
+    lines.collect()
+}
+
+/// The lines of the `result` of a query, the newest first.
+pub fn newest_first(result: &Value) -> Vec<Line<'_>> {
+    let mut lines = read(result);
     lines.sort_by_key(|line| std::cmp::Reverse(line.ts_ns));
     lines
 }
@@ -41,11 +46,13 @@ impl Line<'_> {
         cut(self.text, LINE_CHARS_MAX)
     }
 
-    /// Parsed labels are left out: the text has them.
+    /// Leaves out the parsed labels whose values the shown text has.
     pub fn json(&self) -> Value {
+        let text = self.short_text();
         let metadata = fields(&self.categories["structuredMetadata"]);
-        let labels = labels(fields(self.stream).chain(metadata));
-        json!({"time": time_text(self.ts_ns), "text": self.short_text(), "labels": labels})
+        let parsed = fields(&self.categories["parsed"]).filter(|(_, value)| !text.contains(text_of(value)));
+        let labels = labels(fields(self.stream).chain(metadata).chain(parsed));
+        json!({"time": time_text(self.ts_ns), "text": text, "labels": labels})
     }
 }
 
@@ -63,6 +70,8 @@ pub fn with_common_labels(lines: &[Line<'_>]) -> (Vec<Value>, Value) {
 }
 
 pub fn schema() -> Value {
-    let labels = schema::labels("Labels and structured metadata besides the common ones.");
+    let labels = schema::labels(
+        "Labels and structured metadata besides the common ones, and parsed labels that the text lacks.",
+    );
     object([("time", text("")), ("text", text("Long texts end with …")), ("labels", labels)])
 }

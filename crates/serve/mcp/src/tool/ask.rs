@@ -6,6 +6,7 @@ use crate::call::{Call, Language, ToolResult};
 use crate::parameter::{END, LANGUAGE, SINCE, START, limit, required};
 use crate::range_query;
 use crate::schema::{self, list, object, text};
+use logql_syntax::ast::{Expr, Stage};
 use model::TimeRange;
 use serde_json::{Value, json};
 
@@ -36,7 +37,7 @@ fn answer_fields() -> Fields {
         ("start", text("")),
         ("end", text("")),
         ("commonLabels?", schema::labels("Labels of all these lines.")),
-        ("lines?", list(lines::schema(), "The newest first.")),
+        ("lines?", list(lines::schema(), "The newest first, unless the query sorts them.")),
         ("series?", list(series::schema(), "Those with the largest values first.")),
         ("stepSeconds?", schema::integer("Time between the points from which the series were summed up.")),
         ("rows?", list(row, "Rows of a table.")),
@@ -47,6 +48,12 @@ fn answer_fields() -> Fields {
 /// Whether a query of TraceQL finds traces, and computes no numbers.
 pub fn finds_traces(query: &str) -> bool {
     !matches!(traceql_syntax::parse(query), Ok(query) if matches!(query.expr, traceql_syntax::ast::Expr::Metrics(_)))
+}
+
+/// Whether a LogQL query has a stage `sort by`.
+fn sorts_lines(query: &str) -> bool {
+    let Ok(Expr::Log(log)) = logql_syntax::parse(query) else { return false };
+    log.stages.iter().any(|stage| matches!(stage, Stage::Sort(_)))
 }
 
 /// Finds at most `limit` traces.
@@ -69,7 +76,9 @@ async fn run(call: &Call<'_>) -> ToolResult {
         let result = range_query::coarse(call, language, query, range).await?;
         let data = &result["data"];
         if data["resultType"] == "streams" {
-            let (lines, common) = lines::with_common_labels(&lines::newest_first(&data["result"]));
+            let found = &data["result"];
+            let found = if sorts_lines(query) { lines::read(found) } else { lines::newest_first(found) };
+            let (lines, common) = lines::with_common_labels(&found);
             answer["commonLabels"] = common;
             ("lines", lines)
         } else if data["columns"].is_object() {
