@@ -1,7 +1,7 @@
 //! `trefoil mcp`: the Model Context Protocol on standard input and output. Tools run on the server, with the permissions of the token.
 
 use super::client::{Client, refusal};
-use crate::args::McpOptions;
+use crate::args::{ConnectionOptions, McpOptions};
 use crate::output;
 use anyhow::Result;
 use futures_util::StreamExt as _;
@@ -14,6 +14,7 @@ use reqwest::Method;
 use serde_json::Value;
 use std::collections::HashMap;
 use std::io::{BufRead as _, Read as _};
+use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::mpsc;
 
 /// Most messages that are answered at the same time. Further ones are not read meanwhile.
@@ -21,7 +22,8 @@ const RUNNING_MAX: usize = 32;
 
 /// Answers messages until standard input ends and all are answered.
 pub async fn run(options: McpOptions) -> Result<()> {
-    let server = Server(Client::new(&options.connection)?);
+    let client = Mutex::new(Arc::new(Client::new(&options.connection)?));
+    let server = Server { client, connection: options.connection };
     let (sender, mut messages) = mpsc::channel(1);
     task::spawn_thread("stdin", move || read_lines(&sender))?;
     let (mut running, mut handles) = (FuturesUnordered::new(), HashMap::<String, AbortHandle>::new());
@@ -74,7 +76,27 @@ fn read_lines(sender: &mpsc::Sender<Vec<u8>>) {
     }
 }
 
-struct Server(Client);
+struct Server {
+    client: Mutex<Arc<Client>>,
+    connection: ConnectionOptions,
+}
+
+impl Server {
+    fn client(&self) -> Arc<Client> {
+        Arc::clone(&self.client.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Posts `arguments`. After status 401 it reads the saved login again, which `trefoil login` may have renewed.
+    async fn post(&self, path: &str, arguments: &Value) -> Result<(u16, String)> {
+        let answer = self.client().send(Method::POST, path, Some(arguments)).await?;
+        if answer.0 != 401 {
+            return Ok(answer);
+        }
+        let client = Arc::new(Client::new(&self.connection)?);
+        *self.client.lock().unwrap_or_else(PoisonError::into_inner) = Arc::clone(&client);
+        client.send(Method::POST, path, Some(arguments)).await
+    }
+}
 
 impl Runner for Server {
     fn run<'a>(
@@ -84,10 +106,10 @@ impl Runner for Server {
     ) -> BoxFuture<'a, Result<Value, ToolError>> {
         Box::pin(async move {
             let path = format!("{}/{}", mcp::PATH, tool.name);
-            let answer = self.0.send(Method::POST, &path, Some(arguments)).await;
+            let answer = self.post(&path, arguments).await;
             match answer.map_err(|error| ToolError::new(502, &format!("{error:#}")))? {
                 (200, text) => serde_json::from_str(&text).map_err(|_| {
-                    ToolError::new(502, &format!("{} does not answer as Trefoil", self.0.base_url()))
+                    ToolError::new(502, &format!("{} does not answer as Trefoil", self.client().base_url()))
                 }),
                 // The tool exists, but the object that it was asked for does not.
                 (404, text) if !text.starts_with("404") => Err(ToolError::new(404, &text)),

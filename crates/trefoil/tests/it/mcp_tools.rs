@@ -80,7 +80,12 @@ fn calls() -> Vec<(&'static str, Value, &'static str, Value)> {
         ("ask", json!({"query": "waiting"}), "/series/0/last", json!(9)),
         ("ask", json!({"query": "waiting / 0"}), "/series/0/notFinite", json!(["+Inf"])),
         ("ask", json!({"query": "{ status = error }"}), "/traces/0/id", json!(TRACE)),
-        ("ask", json!({"query": "{ status = error } | count() > 0"}), "/traces/0/attributes/count()", json!("1")),
+        (
+            "ask",
+            json!({"query": "{ status = error } | count() > 0"}),
+            "/traces/0/attributes/count()",
+            json!("1"),
+        ),
         ("ask", json!({"query": "{} | count_over_time()"}), "/series/0/max", json!(3)),
         ("trace", json!({"id": TRACE}), "/spans/1/depth", json!(1)),
         ("trace", json!({"id": TRACE, "limit": 1}), "/spans/0/error", json!("no pool")),
