@@ -50,6 +50,8 @@ fn described(schema: &Value, path: &str) -> Vec<String> {
 fn calls() -> Vec<(&'static str, Value, &'static str, Value)> {
     let cart = "{service_name=\"cart\"}";
     let errors = format!("sum(count_over_time({cart} |= \"exhausted\" [10m]))");
+    // The line of payroll belongs between two lines of cart.
+    let sorted = r#"{service_name=~"cart|payroll"} | logfmt | label_format key="{{.zone}}{{.msg}}c" | sort by (key desc)"#;
     vec![
         ("overview", json!({}), "/services", json!(["cart", "payroll", "trefoil", "web"])),
         ("overview", json!({}), "/alerts/0/summary", json!("orders wait")),
@@ -70,6 +72,7 @@ fn calls() -> Vec<(&'static str, Value, &'static str, Value)> {
         ("search", json!({"text": "POOL e", "level": "warn"}), "/lines", json!(30)),
         ("search", json!({"text": "msg=login"}), "/groups/0/traceId", json!(TRACE)),
         ("ask", json!({"query": cart, "limit": 3}), "/commonLabels/service_name", json!("cart")),
+        ("ask", json!({"query": sorted}), "/lines/1/text", json!("salary paid")),
         ("ask", json!({"query": errors}), "/series/0/max", json!(30)),
         (
             "ask",

@@ -55,6 +55,10 @@ pub(super) async fn evaluate(
         lines.append(&mut part_lines);
     }
     let next_cursor = request.cursor.and_then(|cursor| cursor.take_page(&mut lines, limit));
+    // With `categorize`, the labels of `sort by` need not be among those of a stream, so grouping would lose the order.
+    if result_stages.has_sort() && request.categorize {
+        return Ok((group_neighbors(lines), next_cursor));
+    }
     Ok((group_by_labels(lines, result_stages.has_sort()), next_cursor))
 }
 
@@ -185,6 +189,18 @@ fn apply_interval(lines: &mut Vec<CandidateLine>, interval_ns: i64) {
         }
         is_far
     });
+}
+
+/// Groups consecutive lines with the same labels. The lines keep their order, and a label set may occur several times.
+fn group_neighbors(lines: Vec<CandidateLine>) -> Vec<ResultStream> {
+    let mut streams: Vec<ResultStream> = Vec::new();
+    for line in lines {
+        match streams.last_mut() {
+            Some(last) if last.labels == line.labels => last.lines.push(line.result),
+            _ => streams.push(ResultStream { labels: line.labels, lines: vec![line.result] }),
+        }
+    }
+    streams
 }
 
 /// Groups lines by label set. Sets are ordered by their text, or by their first line if the query has a `sort
