@@ -63,7 +63,9 @@ pub fn read(answer: &Value) -> Vec<Series> {
         let value = float_of(pair[1].get("count").unwrap_or(&pair[1]))?;
         Some(((number_of(&pair[0])? * 1e3).round() as i64 * MS_NS, value))
     };
-    let of_samples = items(&answer["data"]["result"]).iter().map(|series| {
+    let result = &answer["data"]["result"];
+    let scalar = (answer["data"]["resultType"] == "scalar").then(|| json!([{"metric": {}, "value": result}]));
+    let of_samples = items(scalar.as_ref().unwrap_or(result)).iter().map(|series| {
         let pairs =
             items(&series["values"]).iter().chain(items(&series["histograms"])).chain([&series["value"]]);
         let mut points: Vec<(i64, f64)> = pairs.filter_map(point).collect();
