@@ -61,7 +61,8 @@ fn float_of(value: &Value) -> Option<f64> {
 pub fn read(answer: &Value) -> Vec<Series> {
     let point = |pair: &Value| {
         let value = float_of(pair[1].get("count").unwrap_or(&pair[1]))?;
-        Some(((number_of(&pair[0])? * 1e3).round() as i64 * MS_NS, value))
+        let ts_ms = (number_of(&pair[0])? * 1e3).round() as i64;
+        Some((ts_ms.saturating_mul(MS_NS), value))
     };
     let result = &answer["data"]["result"];
     let scalar = (answer["data"]["resultType"] == "scalar").then(|| json!([{"metric": {}, "value": result}]));

@@ -179,3 +179,17 @@ async fn a_cut_trace_keeps_the_ancestors_of_a_failure() {
     let answer = call("trace", json!({"id": "1a", "limit": 2}), api).await;
     assert_eq!(column(&answer["spans"], "isParentOmitted"), json!([true, null]));
 }
+
+#[tokio::test]
+async fn a_logql_scalar_is_the_last_value() {
+    // The time of a scalar is in milliseconds, as in Loki.
+    let answer = call("ask", json!({"query": "1 + 1", "since": "1m"}), |path, _| {
+        if path == "/loki/api/v1/query" {
+            json!({"data": {"resultType": "scalar", "result": [NOW * 1000, "2"]}})
+        } else {
+            matrix(json!([[NOW - 1, "2"]]))
+        }
+    })
+    .await;
+    assert_eq!(column(&answer["series"], "last"), json!([2]));
+}
