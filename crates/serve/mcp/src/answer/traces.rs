@@ -40,9 +40,9 @@ pub fn schema() -> Value {
         ("service", text("Service of the root span.")),
         ("name", text("Name of the root span.")),
         ("matchingSpans", texts("Names of the first spans that match.")),
-        ("matched", integer("Number of spans that match; with by(), in the first group.")),
+        ("matched?", integer("Number of spans that match; with by(), in the first group.")),
         (
-            "attributes",
+            "attributes?",
             schema::labels(
                 "Aggregates such as count(), and the attributes that the query names, of the first span that matches.",
             ),

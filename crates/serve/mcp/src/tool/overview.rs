@@ -38,7 +38,7 @@ fn answer_fields() -> Fields {
         ("alerts", list(object(alert_fields()), "Those that fire come first.")),
         ("deployments", list(deployment, "The newest first.")),
         (
-            "firedAlerts",
+            "firedAlerts?",
             texts("Names of the alerts of rules that fired in the range, for the tool evidence."),
         ),
     ]
