@@ -91,17 +91,21 @@ pub async fn active_alerts(call: &Call<'_>) -> ToolResult<Vec<Value>> {
 
 /// Adds the alerts that the Alertmanager has `received` from others to those `of_rules`, and marks all that are muted.
 fn with_received(of_rules: &[Value], received: &[Value]) -> Vec<Value> {
-    let (mut positions, mut name_lists) = (HashMap::new(), BTreeSet::new());
+    let mut positions = HashMap::new();
+    // The lists of label names that the alerts of each alert name have.
+    let mut name_lists = HashMap::<&str, BTreeSet<Vec<&str>>>::new();
     for (at, alert) in of_rules.iter().enumerate().filter(|(_, alert)| alert["state"] == "firing") {
         let names: Vec<&str> = fields(&alert["labels"]).map(|(name, _)| name).collect();
         positions.insert(label_key(alert, &names), at);
-        name_lists.insert(names);
+        name_lists.entry(text_of(&alert["labels"]["alertname"])).or_default().insert(names);
     }
     let mut alerts = of_rules.to_vec();
     for alert in received {
         // The ruler adds its external labels when it sends an alert, so only the labels of the rule's alert are compared.
         let same = name_lists
-            .iter()
+            .get(text_of(&alert["labels"]["alertname"]))
+            .into_iter()
+            .flatten()
             .filter_map(|names| Some((names.len(), *positions.get(&label_key(alert, names))?)));
         let at = same.max().map_or(alerts.len(), |(_, at)| at);
         if at == alerts.len() {
