@@ -193,3 +193,58 @@ async fn a_logql_scalar_is_the_last_value() {
     .await;
     assert_eq!(column(&answer["series"], "last"), json!([2]));
 }
+
+#[tokio::test]
+async fn the_overview_names_the_alerts_that_fired() {
+    let answer = call("overview", json!({}), |path, _| {
+        if path == "/prometheus/api/v1/query" {
+            json!({"data": {"result": [{"metric": {"alertname": "Sick"}, "value": [NOW, "1"]}]}})
+        } else {
+            Value::Null
+        }
+    })
+    .await;
+    assert_eq!(json!([answer["alerts"], answer["firedAlerts"]]), json!([[], ["Sick"]]));
+}
+
+#[tokio::test]
+async fn the_evidence_of_an_alert_is_about_the_service_in_its_namespace() {
+    let answer = call("evidence", json!({"alert": "Sick"}), |path, params| match path {
+        "/prometheus/api/v1/alerts" => {
+            let labels = json!({"alertname": "Sick", "service": "api", "namespace": "shop"});
+            json!({"data": {"alerts": [{"labels": labels, "state": "firing", "activeAt": "2027-01-15T07:50:00Z"}]}})
+        }
+        "/trefoil/api/v1/evidence" if params["namespace"] == "shop" => json!({"message": {"text": "of shop"}}),
+        "/trefoil/api/v1/evidence" => json!({"hasNamesakes": true, "message": {"text": "of all"}}),
+        "/loki/api/v1/query_range" if text_of(&params["query"]).contains(r#" namespace="shop""#) => {
+            assert!(logql_syntax::parse(text_of(&params["query"])).is_ok(), "{params}");
+            streams(&["shop failed"])
+        }
+        _ => Value::Null,
+    })
+    .await;
+    assert_eq!(answer["message"]["text"], "of shop");
+    assert_eq!(column(&answer["errors"], "text"), json!(["shop failed"]));
+}
+
+#[tokio::test]
+async fn parsed_labels_are_shown_if_the_text_lacks_them() {
+    let answer = call("ask", json!({"query": "{a=\"b\"} | json"}), |_, _| {
+        let line = |detail: &str| json!(["1", "timeout", {"parsed": {"detail": detail}}]);
+        json!({"data": {"resultType": "streams", "result": [{"values": [line("timeout"), line("no pool")]}]}})
+    })
+    .await;
+    assert_eq!(column(&answer["lines"], "labels"), json!([{}, {"detail": "no pool"}]));
+}
+
+#[tokio::test]
+async fn a_cut_chain_of_failures_keeps_its_deepest_spans() {
+    let answer = call("trace", json!({"id": "1a", "limit": 2}), |_, _| {
+        let spans = [("a", ""), ("b", "a"), ("c", "b"), ("d", "c")].map(|(id, parent)| {
+            json!({"spanId": id, "name": id, "parentSpanId": parent, "status": {"code": "STATUS_CODE_ERROR"}})
+        });
+        json!({"trace": {"resourceSpans": [{"scopeSpans": [{"spans": spans}]}]}})
+    })
+    .await;
+    assert_eq!(column(&answer["spans"], "name"), json!(["c", "d"]));
+}
