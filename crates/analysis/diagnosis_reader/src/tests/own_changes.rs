@@ -73,6 +73,21 @@ async fn a_rule_that_drops_some_lines_does_not_excuse_total_silence() {
 }
 
 #[tokio::test]
+async fn a_rule_for_logs_explains_fewer_lines_of_a_service_that_only_logs() {
+    let mut world = World::new();
+    let row = |second: i64| (START_NS + second * SECOND_NS, "done".into(), Labels::default());
+    let rows = (0..3000).chain((3000..3600).step_by(10)).map(row).collect();
+    world.append(Signal::Line, &[("service_name", "web")], rows).await;
+    world.steady_lines("shop", 3600).await;
+    for signal in [Signal::Line, Signal::Span] {
+        world.reader.changes = vec![RecordedChange { signals: vec![signal], ..partial_rule(50) }];
+        let summary = world.report().await.findings.remove(0).summary;
+        assert!(summary.starts_with("web logged 0.1"), "{summary}");
+        assert_eq!(summary.ends_with("; at that time, it changed."), signal == Signal::Line, "{summary}");
+    }
+}
+
+#[tokio::test]
 async fn a_rule_that_drops_successful_requests_explains_a_share_of_failures_but_not_more_of_them() {
     for (failure_period, is_incident) in [(10, false), (2, true)] {
         let mut world = World::new();
