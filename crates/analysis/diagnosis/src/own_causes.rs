@@ -23,6 +23,7 @@ impl OwnChange {
             && match (finding.kind, self.services.get(finding.service.as_str())) {
                 (Kind::Silence, None) => finding.service.is_empty(),
                 (Kind::Silence, Some(data)) => data.has_lines,
+                (Kind::TrafficDrop, Some(data)) if is_seen_in_lines(finding) => data.has_lines,
                 (Kind::TrafficDrop, Some(data)) => data.has_requests || is_counted_in_lines(),
                 (Kind::MissingOperation, Some(_)) => true,
                 (Kind::Errors, Some(data)) => {
@@ -34,6 +35,12 @@ impl OwnChange {
                 _ => false,
             }
     }
+}
+
+/// Whether the finding's symptom was found in log lines.
+fn is_seen_in_lines(finding: &Finding) -> bool {
+    let query = finding.evidence.first().and_then(|fact| fact.query.as_ref());
+    query.is_some_and(|query| query.language == Language::Logql)
 }
 
 /// The requests of the finding's service that were counted in its log.
