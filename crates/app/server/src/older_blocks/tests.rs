@@ -125,6 +125,28 @@ async fn an_interrupted_copy_can_be_finished_by_hand() {
 }
 
 #[tokio::test]
+async fn a_finished_copy_is_not_repeated_for_another_address() {
+    let (folder, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let local = store::folder_bucket(folder.path()).unwrap();
+    add(&local, Signal::Line, DAY_NS).await;
+    for (finished_ns, is_copied) in [(None, true), (Some(1), false)] {
+        let marker = Marker { target: "an earlier endpoint".to_owned(), node: "a".to_owned(), finished_ns };
+        write_marker(&local, &marker).await.unwrap();
+        assert_eq!(OlderBlocks::find(folder.path(), &bucket, "a").await.unwrap().is_some(), is_copied);
+    }
+}
+
+#[tokio::test]
+async fn an_unfinished_copy_is_not_reported_as_finished() {
+    let folder = tempfile::tempdir().unwrap();
+    let local = store::folder_bucket(folder.path()).unwrap();
+    let marker = Marker { target: "memory".to_owned(), node: "a".to_owned(), finished_ns: None };
+    write_marker(&local, &marker).await.unwrap();
+    let error = refuse_moved(&local).await.unwrap_err().to_string();
+    assert!(error.contains("has not finished"), "{error}");
+}
+
+#[tokio::test]
 async fn a_server_without_a_local_storage_copies_nothing() {
     let (folder, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
     let find = async |folder: &Path| OlderBlocks::find(folder, &bucket, "a").await.unwrap().is_some();

@@ -82,3 +82,51 @@ async fn checksums_are_sent_once_the_bucket_demands_them() {
     assert_eq!([requests_for("b").await, requests_for("c").await], [2, 1]);
     assert!(!bucket.create("b", Bytes::from_static(b"other")).await.unwrap());
 }
+
+#[tokio::test]
+async fn a_proxy_that_answers_404_to_everything_is_an_outage() {
+    let (server, bucket) = start().await;
+    bucket.put("a", Bytes::from_static(b"x")).await.unwrap();
+    server.refuse("", 404, "NotFound", usize::MAX);
+    let error = bucket.unless_away(bucket.list("catalogue")).await.unwrap_err();
+    assert!(bucket.is_outage(&error), "{error}");
+    for error in [bucket.get("a").await.unwrap_err(), bucket.delete("a").await.unwrap_err()] {
+        assert!(bucket.is_outage(&error), "{error}");
+    }
+    bucket.put("b", Bytes::from_static(b"x")).await.unwrap_err();
+    assert!(bucket.outage().is_some());
+
+    server.recover();
+    bucket.get("a").await.unwrap();
+    assert_eq!(bucket.get("b").await.unwrap_err().kind(), ErrorKind::Missing);
+    assert_eq!(bucket.outage(), None);
+}
+
+#[tokio::test]
+async fn a_missing_bucket_is_an_outage_if_the_disk_has_used_it() {
+    let (server, bucket) = start().await;
+    let copy = Bucket::memory();
+    bucket.set_local_copy(copy.clone());
+    server.refuse("", 404, "NoSuchBucket", usize::MAX);
+    assert_eq!(bucket.check_create_only().await.unwrap_err().kind(), ErrorKind::Invalid);
+    copy.put("catalogue/logs", Bytes::from_static(b"x")).await.unwrap();
+    let error = bucket.unless_away(bucket.check_create_only()).await.unwrap_err();
+    assert!(bucket.is_outage(&error), "{error}");
+}
+
+#[tokio::test]
+async fn reads_stop_waiting_for_a_throttled_catalogue_while_other_requests_succeed() {
+    let (server, bucket) = start().await;
+    server.refuse("GET /trefoil-test?list-type=2&prefix=catalogue", 503, "SlowDown", usize::MAX);
+    let reads = (0..8).map(|_| bucket.unless_away(bucket.list("catalogue/logs")));
+    let other_requests = async {
+        for _ in 0..40 {
+            bucket.list("rules").await.unwrap();
+            tokio::time::sleep(Duration::from_millis(300)).await;
+        }
+    };
+    tokio::select! {
+        results = futures_util::future::join_all(reads) => assert!(results.iter().all(Result::is_err)),
+        () = other_requests => panic!("the reads still wait"),
+    }
+}

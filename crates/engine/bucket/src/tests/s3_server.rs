@@ -72,6 +72,11 @@ impl S3Server {
         self.state.lock().refusals.push(Refusal { start, status, code, remaining: count });
     }
 
+    /// Ends all refusals.
+    pub fn recover(&self) {
+        self.state.lock().refusals.clear();
+    }
+
     /// Creates objects some time after it has looked whether they exist.
     pub fn create_slowly(&self) {
         self.state.lock().creation = Duration::from_millis(20);

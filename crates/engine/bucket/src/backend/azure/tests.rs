@@ -47,3 +47,12 @@ fn a_signature_in_the_connection_string_takes_the_place_of_a_key() {
     let builder = with_credentials(MicrosoftAzureBuilder::new(), &config, &connection);
     assert_eq!(builder.get_config_value(&AzureConfigKey::CredentialType).as_deref(), Some("access_key"));
 }
+
+#[test]
+fn the_account_can_be_in_the_path_of_the_endpoint() {
+    let account =
+        |url: &str| ConnectionString::parse(&format!("BlobEndpoint={url}")).account_of_endpoint().to_owned();
+    assert_eq!(account("http://127.0.0.1:10000/dev/"), "dev");
+    assert_eq!(account("http://127.0.0.1:10000/dev"), "dev");
+    assert_eq!(account("https://blobs.example.com"), "");
+}

@@ -179,3 +179,22 @@ async fn blocks_that_another_node_has_compacted_and_deleted_are_not_lost() {
     assert_eq!(lost_blocks(&store).await, (0, 0));
     assert_eq!(query(&store).await, (5, vec![]));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_damaged_response_leaves_the_cache_once_its_object_is_found_intact() {
+    let (setup, cache) = (TestSetup::new(), tempfile::tempdir().unwrap());
+    let store = setup.open().await;
+    push(&store, "a", &[(1, "row")]).await;
+    store.flush(None).await.unwrap();
+    let meta = store.engine.catalogue.state().all_blocks().next().unwrap().clone();
+    kill(store).await;
+    let bucket = setup.bucket.reconnect_with_cache(cache.path()).unwrap();
+    let mut bytes = bucket.get(&meta.name).await.unwrap().to_vec();
+    bytes[meta.size_bytes as usize - 9] ^= 16;
+    bucket.put_cached(&meta.name, meta.size_bytes, 0, Bytes::from(bytes)).await.unwrap();
+    let setup = TestSetup { bucket, ..setup };
+    let store = setup.open().await;
+    assert_eq!(query(&store).await.0, 0);
+    assert_eq!(lost_blocks(&store).await, (0, 0));
+    assert_eq!(query(&store).await, (1, vec![]));
+}
