@@ -2,12 +2,14 @@
 
 use crate::Bucket;
 use crate::create_only::CHECK_NAME;
-use crate::outage::PROBE_NAME;
 use crate::write_failures::public_cause;
 use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
 use std::time::Duration;
 use tokio::time::timeout;
+
+/// Object whose size a probe asks for. The answer that it does not exist is as good as any other.
+const PROBE_NAME: &str = "probe";
 
 /// A kind of requests that a bucket can refuse. Whoever can write is taken to be able to read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -16,6 +16,10 @@ pub struct Availability {
     answers: AtomicU64,
     /// Whether the last request has failed, for each [`Access`].
     failed: [AtomicBool; 2],
+    /// Whether a listing has got status 404, and no request has succeeded since.
+    is_bucket_missing: AtomicBool,
+    /// Number of attempts of probes that have failed in a row.
+    pub rejected_probes: AtomicU64,
     gauge: Gauge,
 }
 
@@ -29,7 +33,14 @@ struct Outage {
 impl Availability {
     pub fn new(gauge: Gauge) -> Self {
         gauge.set(1.0);
-        Self { outage: Mutex::default(), answers: AtomicU64::new(0), failed: Default::default(), gauge }
+        Self {
+            outage: Mutex::default(),
+            answers: AtomicU64::new(0),
+            failed: Default::default(),
+            is_bucket_missing: AtomicBool::new(false),
+            rejected_probes: AtomicU64::new(0),
+            gauge,
+        }
     }
 
     /// Notes the result of a request.
@@ -42,6 +53,16 @@ impl Availability {
         self.failed[access as usize].load(Ordering::Relaxed)
     }
 
+    /// Notes that a listing has got status 404, which a working bucket never sends.
+    pub fn note_missing_bucket(&self) {
+        self.is_bucket_missing.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether the bucket itself is not found, so that status 404 says nothing about an object.
+    pub fn is_bucket_missing(&self) -> bool {
+        self.is_bucket_missing.load(Ordering::Relaxed)
+    }
+
     /// Number that grows with each answer.
     pub fn answers(&self) -> u64 {
         self.answers.load(Ordering::Relaxed)
@@ -50,6 +71,7 @@ impl Availability {
     /// Notes that a request was answered, or that a part of an answer has arrived.
     pub fn note_answer(&self) {
         self.answers.fetch_add(1, Ordering::Relaxed);
+        self.is_bucket_missing.store(false, Ordering::Relaxed);
         if let Some(outage) = self.outage.lock().take() {
             self.gauge.set(1.0);
             tracing::info!(after = ?outage.since.elapsed(), "the bucket answers again");

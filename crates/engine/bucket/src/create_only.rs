@@ -53,7 +53,8 @@ impl Bucket {
     /// writers lose each other's blocks. Does nothing once the check has succeeded on this bucket.
     ///
     /// # Errors
-    /// [`ErrorKind::Invalid`] when the store overwrites, rejects such puts, or has no such bucket; otherwise as [`Self::put`].
+    /// [`ErrorKind::Invalid`] when the store overwrites, rejects such puts, or has no such bucket and this server has never
+    /// used it; otherwise as [`Self::put`].
     pub fn check_create_only(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
             if self.inner.backend.directory.is_some() {
@@ -65,6 +66,12 @@ impl Bucket {
                 Ok(()) => {}
                 Err(ErrorKind::Conflict) => return Ok(()),
                 Err(ErrorKind::Missing) => {
+                    // A proxy also answers 404 while the store behind it is down.
+                    if self.was_used().await {
+                        return Err(Error::unavailable(format!(
+                            "{address} is not found (status 404), although this server has used it before"
+                        )));
+                    }
                     return Err(Error::invalid(format!(
                         "{address} does not exist; create it, or correct its name and endpoint"
                     )));
@@ -85,6 +92,12 @@ impl Bucket {
                 "{address} overwrites objects that must be new (If-None-Match: * is ignored), {ADVICE}"
             )))
         })
+    }
+
+    /// Whether the local copy has objects of this bucket.
+    async fn was_used(&self) -> bool {
+        let Some(copy) = self.local_copy() else { return false };
+        copy.folders().await.is_ok_and(|folders| !folders.is_empty())
     }
 
     /// Checks that only one of several writers that create an object at the same time succeeds. Some stores look first whether it

@@ -85,6 +85,8 @@ pub struct Bucket {
 #[derive(Debug)]
 struct Inner {
     backend: Backend,
+    /// The configured prefix of all objects, without a `/` at its ends.
+    root: String,
     requests: RequestExecutor,
     cache: Option<DiskCache>,
     changes: Changes,
@@ -105,6 +107,7 @@ impl Inner {
             Default::default();
         Self {
             backend,
+            root: String::new(),
             requests,
             cache,
             changes,
@@ -151,7 +154,9 @@ impl Bucket {
         let faults = &config.trefoil.bucket_faults;
         let requests = RequestExecutor::new(&backend, RETRIES_MAX, faults, metrics);
         let root = config.common.storage.object_store.storage_prefix.trim_matches('/');
-        let bucket = Self::new(Inner { cache, changes: Changes::new(root), ..Inner::new(backend, requests) });
+        let changes = Changes::new(root);
+        let bucket =
+            Self::new(Inner { root: root.to_owned(), cache, changes, ..Inner::new(backend, requests) });
         match root {
             "" => Ok(bucket),
             prefix => bucket.with_prefix(prefix),

@@ -1,8 +1,13 @@
 //! Outages of the bucket, for callers that can go on without it and must not wait for the timeouts of their requests.
 
 use crate::Bucket;
+use crate::metrics::Operation;
+use crate::request::Request;
 use base::{Error, ErrorKind, Result};
+use futures_util::TryStreamExt as _;
 use futures_util::future::BoxFuture;
+use object_store::path::Path;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -10,8 +15,12 @@ use tokio::time::timeout;
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// Timeout of a probe.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
-/// Object whose size a probe asks for. The answer that it does not exist is as good as any other.
-pub(crate) const PROBE_NAME: &str = "probe";
+/// Empty folder that a probe lists. Unlike a read, a listing tells a missing bucket from a missing object. The folder is next to
+/// the catalogues, because stores throttle by prefix.
+const PROBE_FOLDER: &str = "catalogue/probe";
+/// Number of rejected probes in a row that begin an outage even while other requests succeed. A store that throttles only a
+/// share of the requests hardly ever reaches it.
+const REJECTED_PROBES_MAX: u64 = 8;
 
 impl Bucket {
     /// Cause for which the bucket does not answer, as far as [`Bucket::unless_away`] has found out.
@@ -54,18 +63,42 @@ impl Bucket {
             let bucket = self.clone();
             // This probe has the timeouts of a normal request, so that an outage also ends if the bucket is slower than
             // `PROBE_TIMEOUT`.
-            task::spawn_job("bucket_probe", async move { drop(bucket.size(PROBE_NAME).await) });
+            task::spawn_job("bucket_probe", async move { drop(bucket.send_probe().await) });
         }
         Err(Error::unavailable(cause))
+    }
+
+    /// Lists [`PROBE_FOLDER`] with the timeouts and retries of a normal request.
+    fn send_probe(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let folder = Path::from(format!("{}/{PROBE_FOLDER}", self.inner.root));
+            let rejected = &self.inner.requests.availability.rejected_probes;
+            let list = || async {
+                let mut listing = self.inner.backend.list(&folder, None);
+                let listed = listing.try_next().await.map(drop);
+                if listed.is_ok() {
+                    rejected.store(0, Ordering::Relaxed);
+                } else {
+                    rejected.fetch_add(1, Ordering::Relaxed);
+                }
+                listed
+            };
+            self.inner.requests.execute(Request::new(Operation::Iter, folder.as_ref(), 0), list).await
+        })
     }
 
     fn probe(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
             let availability = &self.inner.requests.availability;
             let answers = availability.answers();
-            let error = match timeout(PROBE_TIMEOUT, self.size(PROBE_NAME)).await {
+            let rejected = || availability.rejected_probes.load(Ordering::Relaxed);
+            let rejected_before = rejected();
+            let error = match timeout(PROBE_TIMEOUT, self.send_probe()).await {
                 Ok(Err(error)) if error.kind() == ErrorKind::Unavailable => error,
                 Ok(_) => return Ok(()),
+                Err(_) if rejected() >= REJECTED_PROBES_MAX.max(rejected_before + 1) => Error::unavailable(
+                    format!("{}: requests for the catalogue are throttled", self.address()),
+                ),
                 // Other responses have arrived meanwhile, so the bucket works. Large responses can saturate a slow connection.
                 Err(_) if availability.answers() != answers => return Ok(()),
                 Err(_) => {

@@ -162,12 +162,21 @@ impl RequestExecutor {
     {
         let metrics = self.metrics.operation(request.operation);
         let started = Instant::now();
-        let response = self.send_if_mounted(request, progress, send).await;
+        let mut response = self.send_if_mounted(request, progress, send).await;
         metrics.total.inc();
         metrics.seconds.observe(started.elapsed().as_secs_f64());
-        match &response {
+        let failure = response.as_ref().err().map(Error::kind);
+        match failure {
+            Some(ErrorKind::Missing) if self.availability.is_bucket_missing() => {
+                metrics.failures.inc();
+                // No caller may conclude that the object was deleted. For an upload, the error already refers to the bucket.
+                if request.operation != Operation::Upload {
+                    let text = format!("{}: the bucket is not found (status 404)", self.address);
+                    response = Err(Error::unavailable(text));
+                }
+            }
             // Callers use requests to find out whether an object exists, so these two are no failures.
-            Err(e) if !matches!(e.kind(), ErrorKind::Missing | ErrorKind::Conflict) => metrics.failures.inc(),
+            Some(kind) if !matches!(kind, ErrorKind::Missing | ErrorKind::Conflict) => metrics.failures.inc(),
             _ => self.availability.note_answer(),
         }
         let has_failed = response.as_ref().is_err_and(|error| error.kind() == ErrorKind::Unavailable);
@@ -239,6 +248,9 @@ impl RequestExecutor {
                 Some(Ok(value)) => return Ok(value),
                 Some(Err(e)) => {
                     self.has_rate_limit.fetch_or(status_of(&e) == Some(TOO_MANY_REQUESTS), Ordering::Relaxed);
+                    if request.operation == Operation::Iter && status_of(&e) == Some(NOT_FOUND) {
+                        self.availability.note_missing_bucket();
+                    }
                     (self.error(request, &e), self.retry_after(&e))
                 }
                 None => (self.timeout_error(request), Retry::Soon),
@@ -308,6 +320,7 @@ impl RequestExecutor {
     }
 }
 
+const NOT_FOUND: u16 = 404;
 const CONFLICT: u16 = 409;
 const TOO_MANY_REQUESTS: u16 = 429;
 const NOT_IMPLEMENTED: u16 = 501;
