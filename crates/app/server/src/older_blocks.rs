@@ -130,14 +130,24 @@ struct OlderBlocks {
 }
 
 impl OlderBlocks {
-    /// The storage in `folder`; `None` if there is none, or `bucket` has everything of it.
+    /// The storage in `folder`; `None` if there is none, or it was copied completely.
     async fn find(folder: &Path, bucket: &Bucket, node: &str) -> Result<Option<Self>> {
         if !folder.is_dir() {
             return Ok(None);
         }
         let local = store::folder_bucket(folder)?;
-        let is_finished = |marker: &Marker| marker.target == bucket.address() && marker.finished_ns.is_some();
-        if local.list("").await?.is_empty() || read_marker(&local).await?.as_ref().is_some_and(is_finished) {
+        if local.list("").await?.is_empty() {
+            return Ok(None);
+        }
+        // Another address may name the same objects. A second copy would bring back rows that were deleted or aggregated since.
+        if let Some(Marker { target, finished_ns: Some(_), .. }) = read_marker(&local).await? {
+            if target != bucket.address() {
+                tracing::warn!(
+                    folder = %folder.display(), copied_to = target.as_str(),
+                    "the earlier local storage was copied to another address, and is not copied again; delete the folder, or run \
+                     `trefoil restore` on it if this bucket has never had its data"
+                );
+            }
             return Ok(None);
         }
         Ok(Some(Self { folder: folder.to_owned(), node: node.to_owned(), local, bucket: bucket.clone() }))
