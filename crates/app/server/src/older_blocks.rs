@@ -50,8 +50,15 @@ struct Marker {
 /// The way to go on.
 pub async fn refuse_moved(bucket: &Bucket) -> Result<()> {
     let Some(folder) = bucket.local_directory() else { return Ok(()) };
-    let Some(Marker { target, .. }) = read_marker(bucket).await? else { return Ok(()) };
+    let Some(Marker { target, finished_ns, .. }) = read_marker(bucket).await? else { return Ok(()) };
     let folder = folder.display();
+    if finished_ns.is_none() {
+        bail!(
+            "a copy of the blocks in {folder} to {target} has not finished, and that object store may have newer data: configure it \
+             again to finish the copy. If the server has never written to it, for example because of wrong credentials, delete \
+             {folder}/{MARKER_FOLDER} to continue with this folder"
+        );
+    }
     bail!(
         "the blocks in {folder} were copied to {target}, which has the newer ones: configure that object store again. To go back to \
          a folder, make one of all blocks with `trefoil backup FOLDER`, delete FOLDER/@states and set \
