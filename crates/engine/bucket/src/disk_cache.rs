@@ -154,6 +154,17 @@ impl DiskCache {
         retained.await.map_err(|e| Error::bug("cleaning the disk cache panicked").with_source(e))
     }
 
+    /// Deletes the pages of the object `name`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Bug`].
+    pub async fn remove(&self, name: &str) -> Result<()> {
+        let (object, files) = (self.object(name), Arc::clone(&self.files));
+        let removed =
+            task::spawn_blocking_job("disk_cache", move || files.retain(|key| key.object != object));
+        removed.await.map_err(|e| Error::bug("cleaning the disk cache panicked").with_source(e))
+    }
+
     /// Number that stands for an object in the keys of its pages.
     fn object(&self, name: &str) -> u128 {
         xxh3_128(format!("{}\n{name}", self.address).as_bytes())

@@ -135,6 +135,17 @@ impl Bucket {
         })
     }
 
+    /// Drops an object from the disk cache, so that the next read fetches it again.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Bug`]; [`base::ErrorKind::Invalid`] for something that is no name of an object.
+    pub fn remove_cached<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let Some(cache) = &self.inner.cache else { return Ok(()) };
+            cache.remove(self.path(name)?.as_ref()).await
+        })
+    }
+
     /// Lets the next [`Bucket::retain_cached`] drop an object although it is new, because it was deleted.
     pub fn note_deleted(&self, name: &str) {
         if let (Some(cache), Ok(path)) = (&self.inner.cache, self.path(name)) {

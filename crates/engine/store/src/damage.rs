@@ -6,8 +6,9 @@ use base::{Error, ErrorKind, Result};
 use model::Completeness;
 
 /// Ways to end the warnings about a block.
-pub const ADVICE: &str = "delete what is left of its object, then run `trefoil restore` with a backup, or \
-     accept the loss of its data with `trefoil cluster confirm-loss --all`";
+pub const ADVICE: &str = "if `trefoil cluster status` also reports the loss, delete what is left of its object, \
+     then run `trefoil restore` with a backup, or accept the loss of its data with \
+     `trefoil cluster confirm-loss --all`";
 
 /// Part of a block that a query cannot read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

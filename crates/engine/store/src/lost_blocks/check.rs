@@ -108,6 +108,11 @@ impl Engine {
         }
         let mut has_returned = false;
         for (meta, fault) in metas.iter().zip(faults) {
+            if fault.is_none() {
+                // The object is intact, but the caches may hold a damaged response or an earlier, damaged object.
+                self.bucket.remove_cached(&meta.name).await?;
+                self.block_cache.remove(&meta.name);
+            }
             let is_lost = fault.is_some()
                 && self.catalogue.state_of(&meta.tenant, range_of(meta)).await?.has(&meta.tenant, &meta.name);
             has_returned |= self.lost_blocks.findings.lock().record(meta, fault.filter(|_| is_lost));
