@@ -56,6 +56,15 @@ impl Bucket {
         }
     }
 
+    /// Whether the bucket works but refuses to read the object `name`, as it does for an archived one. Bypasses the cache.
+    pub fn refuses_to_read<'a>(&'a self, name: &'a str) -> BoxFuture<'a, bool> {
+        Box::pin(async move {
+            let Ok(path) = self.path(name) else { return false };
+            let read = self.unless_away(Box::pin(self.fetch(&path, 0..1))).await;
+            read.is_err_and(|error| error.kind() == ErrorKind::Unavailable && !self.is_outage(&error))
+        })
+    }
+
     /// Fails during an outage, and looks in the background whether it has ended.
     fn check_outage(&self) -> Result<()> {
         let Some(cause) = self.outage() else { return Ok(()) };

@@ -148,7 +148,7 @@ impl Engine {
             let (declared, names) = match self.type_evidence(&meta, &mut declared).await {
                 Ok(evidence) => evidence,
                 Err(error) => {
-                    self.report_failed_rewrite(&meta, error)?;
+                    self.report_failed_rewrite(&meta, error).await?;
                     continue;
                 }
             };
@@ -188,8 +188,11 @@ impl Engine {
     }
 
     /// Logs that a block stays as it is. Returns the error instead if other blocks would fail, too.
-    fn report_failed_rewrite(&self, meta: &BlockMeta, error: base::Error) -> Result<()> {
-        if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) {
+    async fn report_failed_rewrite(&self, meta: &BlockMeta, error: base::Error) -> Result<()> {
+        let kind = error.kind();
+        if kind == ErrorKind::Cancelled
+            || kind == ErrorKind::Unavailable && !self.bucket.refuses_to_read(&meta.name).await
+        {
             return Err(error);
         }
         tracing::error!(tenant = %meta.tenant, block = meta.name, %error, "cannot downsample a block; will try again");
@@ -213,7 +216,7 @@ impl Engine {
             match self.try_rewrite_rows(meta, dropped, downsampled, mode).await {
                 Ok(is_rewritten) => Ok(is_rewritten),
                 Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
-                    self.report_failed_rewrite(meta, error).map(|()| false)
+                    self.report_failed_rewrite(meta, error).await.map(|()| false)
                 }
             }
         })

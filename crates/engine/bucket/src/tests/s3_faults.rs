@@ -130,3 +130,13 @@ async fn reads_stop_waiting_for_a_throttled_catalogue_while_other_requests_succe
         () = other_requests => panic!("the reads still wait"),
     }
 }
+
+#[tokio::test]
+async fn an_archived_object_is_told_from_a_missing_one_and_from_an_outage() {
+    let (server, bucket) = start().await;
+    server.refuse("GET /trefoil-test/archived", 403, "InvalidObjectState", usize::MAX);
+    assert!(bucket.refuses_to_read("archived").await);
+    assert!(!bucket.refuses_to_read("missing").await);
+    server.refuse("", 403, "ExpiredToken", usize::MAX);
+    assert!(!bucket.refuses_to_read("archived").await);
+}
