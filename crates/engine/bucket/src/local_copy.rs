@@ -32,6 +32,16 @@ impl Bucket {
         if self.local_directory().is_some_and(shares_disk) && !folder.is_dir() {
             return Ok(());
         }
+        let has_other_copy =
+            || std::fs::read_dir(data.join(FOLDER)).is_ok_and(|mut entries| entries.next().is_some());
+        if !folder.is_dir() && has_other_copy() {
+            tracing::warn!(
+                storage = self.address(),
+                prefix = self.prefix(),
+                "this data directory was used with another storage, endpoint or storage_prefix before; queries do not find the data \
+                 of an earlier storage unless it is copied to this one"
+            );
+        }
         let backend = backend::open_directory(&folder)?;
         // Documents have the secrets of receivers. Some volumes have no permissions, which is no reason not to start.
         if let Err(error) = std::fs::set_permissions(data.join(FOLDER), Permissions::from_mode(0o700)) {
