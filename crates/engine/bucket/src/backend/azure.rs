@@ -132,10 +132,12 @@ impl ConnectionString {
         (!suffix.is_empty()).then(|| format!("{protocol}://{account}.blob.{suffix}"))
     }
 
-    /// Name of the account in `https://ACCOUNT.blob.…`: a string with a signature has it nowhere else. May be empty.
+    /// Name of the account in `https://ACCOUNT.blob.…` or `http://HOST/ACCOUNT`: a string with a signature has it nowhere else. May
+    /// be empty.
     fn account_of_endpoint(&self) -> &str {
         let host = self.blob_endpoint.split_once("://").map_or("", |(_, host)| host);
-        host.split_once(".blob.").map_or("", |(account, _)| account)
+        let in_path = host.split('/').nth(1).unwrap_or_default();
+        host.split_once(".blob.").map_or(in_path, |(account, _)| account)
     }
 }
 
