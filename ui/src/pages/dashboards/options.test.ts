@@ -1,12 +1,15 @@
 // Options of imported dashboards that change the numbers of a panel.
 
 import { beforeEach, expect, test, vi } from 'vitest'
+import { fetchTraceMarks } from '../../api/exemplars'
+import { thresholdsOf } from './display'
 import { columnOf } from './frames'
 import { shownLink } from './links'
 import { dashboardOf, type Dashboard, type Panel } from './model'
 import { importNotes } from './notes'
 import { fetchPanel } from './panelData'
 import { heatmapData } from './panels/heatmap'
+import { histogramValues } from './panels/histogram'
 import { groupBy, groupingToMatrix } from './transforms/rows'
 import { loadVariables } from './variableValues'
 
@@ -279,4 +282,45 @@ test('a link formats and encodes the built-in variables, and passes on an automa
   expect(shownLink(link, { dashboards: [], values })?.url).toBe(
     `https://a.test/?to=${endMs / 1000}&name=A%20%26%20B&var-iv=%24__auto`,
   )
+})
+
+test.each([{ queryType: 'instant' }, { instant: true }])('$__auto is the whole range for Loki with %j', async (kind) => {
+  vector({ a: 1 })
+  const { sent } = await run({ datasource: LOKI, targets: [{ expr: 'count_over_time({a="b"}[$__auto])', ...kind }] })
+  expect(sent?.query).toBe('count_over_time({a="b"}[604800s])')
+})
+
+async function histogramBars(format?: string) {
+  const panel = { type: 'histogram', targets: [{ expr: 'a', instant: true, format }] }
+  return histogramValues(panel as Panel, (await run(panel)).frames).map(({ name, cell }) => [name, cell])
+}
+
+test.each(['heatmap', undefined])('a histogram panel with the format %s counts observations', async (format) => {
+  const buckets = (host: string, counts: number[]) =>
+    ['1', '5', '+Inf'].map((le, at) => ({ metric: { host, le }, value: [0, String(counts[at])] }))
+  answerWith('vector', [...buckets('a', [10, 30, 31]), ...buckets('b', [100, 100, 102])])
+  expect(await histogramBars(format)).toEqual([
+    ['≤ 1', 110],
+    ['1 – 5', 20],
+    ['> 5', 3],
+  ])
+  const native = [
+    [3, '-1e-128', '1e-128', '7'],
+    [0, '1', '2', '5'],
+  ]
+  answerWith('vector', [{ metric: {}, histogram: [0, { count: '12', sum: '8', buckets: native }] }])
+  expect(await histogramBars(format)).toEqual([
+    ['≤ 0', 7],
+    ['0 – 2', 5],
+  ])
+})
+
+test.each(['a_seconds', 'a_seconds_bucket{route="/cart/{id}"}'])('the exemplars of %s are fetched', async (selector) => {
+  server.answer = { data: [] }
+  await fetchTraceMarks(`histogram_quantile(0.95, sum by (le) (rate(${selector}[$__rate_interval])))`, WEEK, signal)
+  expect(server.requests.map(({ query }) => query)).toEqual([selector])
+})
+
+test('the empty string that grafanalib writes for threshold steps means no thresholds', () => {
+  expect(thresholdsOf({ thresholds: { steps: '' as never } })).toEqual([])
 })
