@@ -272,7 +272,10 @@ async function askSpans(question: Question, query: string, signal: AbortSignal):
 export async function answerOf(asked: Question, signal: AbortSignal): Promise<Answer> {
   const { target, range, stepS } = asked
   const rangeS = (range.endMs - range.startMs) / 1000
-  const query = asked.signal === 'metrics' ? withRange(asked.text, rangeS) : withIntervals(asked.text, stepS, rangeS)
+  // An instant query has no steps, so its automatic window is the whole range.
+  const isInstant = (target.instant || target.queryType === 'instant') && !target.range
+  const text = isInstant && asked.signal === 'logs' ? asked.text.replace(/\$__auto\b/g, '$$__range') : asked.text
+  const query = asked.signal === 'metrics' ? withRange(text, rangeS) : withIntervals(text, stepS, rangeS)
   const question = { ...asked, text: query }
   if (question.signal === 'traces') return askSpans(question, query, signal)
   if (question.signal === 'logs' && isTableQuery(query)) {
