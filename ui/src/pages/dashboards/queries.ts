@@ -49,6 +49,8 @@ const LINES = 1000
 /** The server's default limit on the lines of a query. */
 const LINES_MAX = 5000
 const TRACES = 50
+/** The zero bucket of a native histogram has a tiny bound such as 2^-128, which is shown as 0. */
+const ZERO_BOUND_MAX = 1e-30
 
 const HISTOGRAM_NOTE =
   'The result has native histograms, so the panel shows their number of observations. Use histogram_quantile or histogram_avg for their values.'
@@ -78,7 +80,8 @@ function classicBuckets(entries: MatrixEntry[]): Series[] {
   const times = [...new Set(samples.map(([time]) => time))].sort((a, b) => a - b)
   const countsByBound = new Map<string, Map<number, number>>()
   for (const [time, { buckets = [] }] of samples) {
-    for (const [, , upper, count] of buckets) {
+    for (const [, , bound, count] of buckets) {
+      const upper = Math.abs(Number(bound)) < ZERO_BOUND_MAX ? '0' : bound
       const counts = countsByBound.get(upper) ?? new Map<number, number>()
       countsByBound.set(upper, counts.set(time, (counts.get(time) ?? 0) + Number(count)))
     }
@@ -177,8 +180,11 @@ function statisticsFrame({ by, statistics, rows }: LogTable, refId: string): Dat
 function bucketFrames(series: Series[], question: Question): DataFrame[] {
   const bound = ({ labels }: Series) => numberOf(labels.le ?? 'NaN')
   const sorted = series.filter(({ labels }) => labels.le !== undefined).sort((a, b) => bound(a) - bound(b))
-  return sorted.map((one, at) => {
-    const below = sorted[at - 1]?.values
+  const lastByHistogram = new Map<string, Cell[]>()
+  return sorted.map((one) => {
+    const histogram = JSON.stringify({ ...one.labels, le: undefined })
+    const below = lastByHistogram.get(histogram)
+    lastByHistogram.set(histogram, one.values)
     const values = one.values.map((value, row) => Number(value) - Number(below?.[row] ?? 0))
     return seriesFrame({ ...one, values }, { ...question, legend: '{{le}}' })
   })
@@ -227,6 +233,7 @@ async function askMetrics(question: Question, signal: AbortSignal): Promise<[Ser
   let hasCounts = false
   const isInstant = target.instant === true || (isLogs && target.queryType === 'instant')
   const isRange = !isInstant || target.range === true
+  const showsBuckets = target.format === 'heatmap' || /^(heatmap|histogram)$/.test(question.panel.type)
   if (isRange) {
     const offsetS = Math.round(offsetMs(range.endMs, question.zone) / 1000)
     const entries = isLogs
@@ -234,16 +241,21 @@ async function askMetrics(question: Question, signal: AbortSignal): Promise<[Ser
       : await fetchMatrix(query, range, stepS, { signal, scrapeS, offsetS, onwindows })
     const kept = answered.stepS > stepS ? thinned(entries, answered.stepS, offsetS) : entries
     hasCounts = kept.some(({ histograms }) => histograms)
-    if (hasCounts && (target.format === 'heatmap' || question.panel.type === 'heatmap'))
-      return [classicBuckets(kept), answered, false]
+    if (hasCounts && showsBuckets) return [classicBuckets(kept), answered, false]
     series.push(...seriesOf(kept))
   }
-  // Heat maps show buckets over time; a single moment beside them would be a second histogram.
-  if (isInstant && !(isRange && target.format === 'heatmap')) {
+  // A single moment beside buckets over time would be a second histogram.
+  if (isInstant && !(isRange && showsBuckets)) {
     const found: InstantValue[] = isLogs
       ? await fetchLogValues(query, range.endMs, { signal })
       : await fetchValues(query, range.endMs, { signal, stepS, scrapeS, ...(!isRange && { onwindows }) })
     hasCounts ||= found.some(({ histogram }) => histogram)
+    if (hasCounts && showsBuckets) {
+      const entries = found.flatMap(({ labels, histogram }): MatrixEntry[] =>
+        histogram ? [{ metric: labels, histograms: [[range.endMs / 1000, histogram]] }] : [],
+      )
+      return [classicBuckets(entries), answered, false]
+    }
     series.push(...instantSeries(found, range))
   }
   return [series, answered, hasCounts]
