@@ -1,5 +1,6 @@
 // Traces behind the values of a histogram.
 
+import { firstSelector } from '../language/promql'
 import type { TimeRange } from '../state/time'
 import { fetchExemplars } from './prometheus'
 
@@ -14,7 +15,8 @@ const MARKS_MAX = 100
 
 /** The largest values behind a query over a histogram that name their traces. */
 export async function fetchTraceMarks(query: string, range: TimeRange, signal: AbortSignal): Promise<TraceMark[]> {
-  const selector = /[a-zA-Z_:][\w:]*_bucket(\{[^}]*\})?/.exec(query)?.[0]
+  // The name of a native histogram has no suffix, so only the function around it identifies it.
+  const selector = firstSelector(/\bhistogram_(quantile|avg)\b.*|[\w:]+_bucket\b.*/s.exec(query)?.[0] ?? '')
   const found = selector ? await fetchExemplars(selector, range, signal) : []
   return found
     .flatMap(({ ms, value, labels }) => {
