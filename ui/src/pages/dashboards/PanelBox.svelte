@@ -229,6 +229,7 @@
         </small>
       </p>
     {:else if answer.data || !asks}
+      <svelte:boundary>
       <kind.component
         {panel}
         {values}
@@ -241,6 +242,10 @@
         marks={marks.data ?? []}
         {linksOf}
       />
+      {#snippet failed(error, reset)}
+        <p class="fault">The panel cannot be drawn: {String(error)} <button class="button small" onclick={reset}>Try again</button></p>
+      {/snippet}
+      </svelte:boundary>
     {:else}<p class="none dim late">Waiting …</p>{/if}
   </div>
   {#if hint && !isEmpty && (panel.gridPos?.h ?? HINT_ROWS_MIN) >= HINT_ROWS_MIN}<p

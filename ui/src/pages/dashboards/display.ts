@@ -1,5 +1,6 @@
 // Texts and colours of values by the settings of their column.
 
+import { stepsOf } from './model'
 import { colourOf, FALLBACK, isScale, paletteColour, scaleColour, shadeColour } from './colours'
 import { patternOf, type Cell } from './frames'
 import type { FieldSettings } from './model'
@@ -82,7 +83,7 @@ export interface ThresholdColour {
 
 /** Thresholds with their colours, ascending; the first is the base. */
 export function thresholdsOf(settings: FieldSettings): ThresholdColour[] {
-  return (settings.thresholds?.steps ?? []).map(({ color, value }, at) => ({
+  return (stepsOf(settings) ?? []).map(({ color, value }, at) => ({
     value: at === 0 ? -Infinity : (value ?? -Infinity),
     colour: colourOf(color) ?? FALLBACK,
   }))

@@ -302,6 +302,10 @@ export function dashboardOf(content: unknown): Dashboard {
   return outer.spec ? { ...dashboard, ...(name && { uid: name }), ...(folder && { folder }) } : dashboard
 }
 
+/** Returns the threshold steps if they are a list. grafanalib writes an empty string where there are none. */
+export const stepsOf = ({ thresholds }: FieldSettings): Threshold[] | undefined =>
+  Array.isArray(thresholds?.steps) ? thresholds.steps : undefined
+
 function placedRow(row: NonNullable<Dashboard['rows']>[number]): Panel[] {
   const px = (value: number | string | undefined) => Number(String(value ?? '').replace('px', '')) || 0
   let x = 0

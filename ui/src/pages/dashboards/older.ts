@@ -1,6 +1,6 @@
 // Settings of panels that older versions of Grafana wrote, in the form of the newer ones.
 
-import type { FieldSettings, Mapping, Override, Panel, Threshold } from './model'
+import { stepsOf, type FieldSettings, type Mapping, type Override, type Panel, type Threshold } from './model'
 
 type Old = Record<string, unknown>
 const objectOf = (value: unknown): Old => (value && typeof value === 'object' ? (value as Old) : {})
@@ -35,7 +35,7 @@ const withMappings = (settings: FieldSettings): FieldSettings =>
   settings.mappings?.some((one) => typeof one.type === 'number')
     ? {
         ...settings,
-        mappings: settings.mappings.map((one) => mappingOf(one as unknown as Old, settings.thresholds?.steps)),
+        mappings: settings.mappings.map((one) => mappingOf(one as unknown as Old, stepsOf(settings))),
       }
     : settings
 

@@ -1,6 +1,6 @@
 <!-- Colours by thresholds, and texts instead of values. -->
 <script lang="ts">
-  import type { FieldSettings, Mapping, Panel, Threshold } from '../model'
+  import { stepsOf, type FieldSettings, type Mapping, type Panel, type Threshold } from '../model'
   import ColourField from './ColourField.svelte'
 
   let { panel = $bindable() }: { panel: Panel } = $props()
@@ -16,7 +16,7 @@
 
   const defaults = $derived(panel.fieldConfig?.defaults ?? {})
   const steps = $derived<Threshold[]>(
-    defaults.thresholds?.steps ?? [
+    stepsOf(defaults) ?? [
       { value: null, color: 'green' },
       { value: 80, color: 'red' },
     ],
