@@ -63,7 +63,7 @@
   let dialog = $state.raw<'settings' | 'variables' | 'versions' | undefined>()
   let edited = $state.raw<{ panel: Panel; isNew: boolean } | undefined>()
 
-  const stored = ask((signal) => readDocument<unknown>('board', name, signal))
+  const stored = ask((signal) => readDocument<object>('board', name, signal))
   const saved = $derived(stored.data && dashboardOf(stored.data.content))
   const dashboard = $derived(history.present ?? saved)
   /** Only links need the other dashboards. */
@@ -212,6 +212,12 @@
     }
   }
 
+  /** Adds the uid by which the API knows the dashboard, so that uploading the file updates it instead of making another. */
+  function downloadJson(content: object): void {
+    const file = dashboard?.uid ? content : { ...content, uid: name }
+    download(`${name}.json`, JSON.stringify(file, null, 2), 'application/json')
+  }
+
   const isShown = (variable: { hide?: number; type: string }) =>
     variable.hide !== 2 && variable.type !== 'constant' && variable.type !== 'datasource'
 </script>
@@ -314,8 +320,7 @@
         class="button quiet icon"
         aria-label="Download as JSON for Grafana"
         title="Download as JSON for Grafana"
-        onclick={() =>
-          download(`${name}.json`, JSON.stringify(stored.data?.content ?? dashboard, null, 2), 'application/json')}
+        onclick={() => downloadJson(stored.data?.content ?? dashboard)}
       >
         <Icon name="download" />
       </button>
