@@ -9,6 +9,7 @@
   import type { Language } from '../../language/joins'
   import { href } from '../../state/route.svelte'
   import { lastDashboard, rememberDashboard } from '../../state/settings.svelte'
+  import { draftOf, keepDraft } from './drafts'
   import { addPanel, EMPTY_DASHBOARD } from './edits'
   import FolderChoice from './FolderChoice.svelte'
   import { canEditIn, foldersForPermissions, unusedName, writableFolder } from './folders'
@@ -48,7 +49,13 @@
       ? dashboardOf(stored.content)
       : { ...EMPTY_DASHBOARD, title: newTitle, folder: await writableFolder(undefined, folderPath) }
     const panel = { ...panelFor(dashboard, queries, language), title }
-    await writeDocument('board', name, addPanel(dashboard, panel), stored?.version)
+    const version = await writeDocument('board', name, addPanel(dashboard, panel), stored?.version)
+    // Unsaved edits get the panel too, so that saving them neither conflicts with it nor removes it.
+    const draft = draftOf(name)
+    if (draft && draft.version === stored?.version) {
+      const own = { ...panelFor(draft.dashboard, queries, language), title }
+      keepDraft(name, { dashboard: addPanel(draft.dashboard, own), version })
+    }
     rememberDashboard(name)
     addedTo = name
   }

@@ -47,8 +47,8 @@
 
   interface Props {
     name: string
-    /** Stores the dashboard under a name of its own, and opens it. */
-    saveCopy: (dashboard: Dashboard) => void
+    /** Stores the dashboard under a name of its own, and opens it. Returns whether it was stored. */
+    saveCopy: (dashboard: Dashboard) => Promise<boolean>
   }
   let { name, saveCopy }: Props = $props()
 
@@ -58,6 +58,7 @@
   const history = new History()
   if (draft) history.change(draft.dashboard, undefined)
   let version = $state(draft?.version ?? '')
+  let hasConflict = $state(false)
   let toggled = $state.raw(new Set<string>())
   let hidden = $state.raw(new Set<string>())
   let dialog = $state.raw<'settings' | 'variables' | 'versions' | undefined>()
@@ -191,25 +192,29 @@
 
   function stopEditing(): void {
     history.clear()
+    if (hasConflict) stored.again()
+    hasConflict = false
     go({ edit: null }, { replace: true })
   }
 
-  async function save(): Promise<void> {
+  async function save(expectedVersion?: string): Promise<void> {
     if (!history.present) return stopEditing()
     try {
-      version = await writeDocument('board', name, history.present, version)
+      version = await writeDocument('board', name, history.present, expectedVersion)
       stored.again()
       dashboards.again()
       notice.show('Saved.')
       stopEditing()
     } catch (error) {
       const { status, message } = asApiError(error)
-      notice.show(
-        status === 412
-          ? 'Somebody else has changed this dashboard since you opened it. Download your version, then reload the page.'
-          : message,
-      )
+      if (status === 412) hasConflict = true
+      else notice.show(message)
     }
+  }
+
+  async function saveDraftAsCopy(edits: Dashboard): Promise<void> {
+    const original = name
+    if (await saveCopy(edits)) keepDraft(original, undefined)
   }
 
   /** Adds the uid by which the API knows the dashboard, so that uploading the file updates it instead of making another. */
@@ -309,7 +314,7 @@
       <button class="button" onclick={() => (dialog = 'variables')}>Variables</button>
       <button class="button" onclick={() => (dialog = 'settings')}>Settings</button>
       <button class="button quiet" onclick={stopEditing}>Cancel</button>
-      <button class="button primary" onclick={save}>Save</button>
+      <button class="button primary" onclick={() => save(version)}>Save</button>
     {:else if dashboard}
       <DashboardLinks {dashboard} dashboards={dashboards.data ?? []} {values} />
       {#if isAutomatic && server.has('alerts')}<AlertOffers dashboard={name} />{/if}
@@ -330,6 +335,14 @@
       {:else if session.can('boards')}<button class="button" onclick={() => saveCopy(dashboard)}>
           {isAutomatic ? 'Edit a copy' : 'Save a copy'}
         </button>{/if}
+    {/if}
+    {#if hasConflict && dashboard}
+      <p class="row wrap conflict" role="alert">
+        <span class="level-warn">Somebody else has changed this dashboard since you opened it.</span>
+        <button class="button" onclick={() => downloadJson(dashboard)}>Download my version</button>
+        <button class="button" onclick={() => saveDraftAsCopy(dashboard)}>Save as a copy</button>
+        <button class="button" onclick={() => save()}>Overwrite</button>
+      </p>
     {/if}
   </div>
   <Waiting query={variables} />
@@ -417,6 +430,9 @@
   .title {
     width: 260px;
     font-weight: 600;
+  }
+  .conflict {
+    width: 100%;
   }
   .mark {
     display: flex;

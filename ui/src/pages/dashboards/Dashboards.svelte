@@ -93,7 +93,7 @@
     }
   }
 
-  async function copyDashboard(dashboard: Dashboard): Promise<void> {
+  async function copyDashboard(dashboard: Dashboard): Promise<boolean> {
     const title = `${dashboard.title ?? 'Dashboard'} (copy)`
     try {
       const name = unusedName(title, 'dashboard', await listDocuments('board'))
@@ -105,8 +105,10 @@
       })
       notice.show(`You are editing the copy “${title}”. The original stays unchanged.`)
       go({ dashboard: name, edit: true })
+      return true
     } catch (error) {
       notice.show(asApiError(error).message)
+      return false
     }
   }
 
@@ -126,7 +128,7 @@
 {/snippet}
 
 {#if opened}
-  {#key opened}<DashboardView name={opened} saveCopy={(dashboard) => void copyDashboard(dashboard)} />{/key}
+  {#key opened}<DashboardView name={opened} saveCopy={copyDashboard} />{/key}
 {:else}
   <!-- svelte-ignore a11y_no_static_element_interactions -->
   <div
