@@ -67,9 +67,14 @@
   const stored = ask((signal) => readDocument<object>('board', name, signal))
   const saved = $derived(stored.data && dashboardOf(stored.data.content))
   const dashboard = $derived(history.present ?? saved)
-  /** Only links need the other dashboards. */
+  const isMissing = $derived(stored.error?.status === 404)
   const isLinked = $derived(dashboard !== undefined && hasLinks(dashboard))
-  const dashboards = ask((signal) => (isLinked ? listDocuments('board', signal) : undefined))
+  const dashboards = ask((signal) => (isLinked || isMissing ? listDocuments('board', signal) : undefined))
+  // The address may have the uid instead of the name, which differs for a provisioned dashboard.
+  $effect(() => {
+    const found = isMissing && dashboards.data?.find((one) => one.uid === name && one.name !== name)
+    if (found) go({ dashboard: found.name }, { replace: true })
+  })
   const folders = ask(foldersForPermissions)
   const canEdit = $derived(canEditIn(saved?.folder, folders.data ?? []))
   const isEditing = $derived(canEdit && stored.data?.version !== '' && route.get('edit') === '1')
