@@ -56,10 +56,13 @@
   async function store(text: string): Promise<void> {
     const dashboard = dashboardOf(JSON.parse(text))
     const title = dashboard.title || 'Untitled'
-    const name = nameOf(title)
     // Two dashboards with one uid could not be told apart by links and by programs.
-    const isTaken = dashboard.uid !== undefined && dashboards.data?.some((entry) => entry.uid === dashboard.uid)
-    await writeNew(name, { ...dashboard, title, ...(isTaken && { uid: undefined }) })
+    const taken = dashboards.data?.find((entry) => (entry.uid ?? entry.name) === dashboard.uid)
+    const replaces =
+      taken && !taken.readOnly && confirm(`“${taken.title}” has the same uid. Replace it? Cancel imports a copy.`)
+    const name = replaces ? taken.name : nameOf(title)
+    if (replaces) await writeDocument('board', name, { ...dashboard, title, folder: taken.folder })
+    else await writeNew(name, { ...dashboard, title, ...(taken && { uid: undefined }) })
     imported = [...imported, { name, title, dashboard }]
   }
 
