@@ -5,6 +5,7 @@
   import { listDocuments } from '../../api/documents'
   import Dialog from '../../components/Dialog.svelte'
   import { notice } from '../../state/notice.svelte'
+  import { parseTime } from '../../state/time'
   import { makeFolder, uidOf } from './folders'
   import { annotationsOf, type Annotation, type DashboardLink, type Dashboard } from './model'
 
@@ -21,6 +22,13 @@
   const folder = $derived(folders.data?.find((one) => uidOf(one) === dashboard.folder)?.title ?? dashboard.folder ?? '')
   const marks = $derived(annotationsOf(dashboard))
   const links = $derived(dashboard.links ?? [])
+
+  function setStart(input: HTMLInputElement): void {
+    const from = input.value.trim() || 'now-1h'
+    const isValid = parseTime(from, Date.now()) !== undefined
+    input.setCustomValidity(isValid ? '' : `“${from}” is not a time. Write a start such as now-6h.`)
+    if (input.reportValidity()) set({ time: { from, to: 'now' } })
+  }
 
   /** Puts the dashboard into the folder of this title, which is made if there is none. */
   async function setFolder(title: string): Promise<void> {
@@ -96,7 +104,7 @@
           class="input"
           value={dashboard.time?.from ?? ''}
           placeholder="now-1h"
-          onchange={(event) => set({ time: { from: event.currentTarget.value || 'now-1h', to: 'now' } })}
+          onchange={(event) => setStart(event.currentTarget)}
         />
       </label>
       <label>
