@@ -402,6 +402,7 @@
   {#if dialog === 'variables'}<VariableEditor {dashboard} {change} close={() => (dialog = undefined)} />{/if}
   {#if dialog === 'versions'}<VersionList
       {name}
+      folder={saved?.folder}
       canRestore={canEdit}
       restored={() => {
         dialog = undefined

@@ -12,11 +12,13 @@
 
   interface Props {
     name: string
+    /** Uid of the dashboard's present folder. */
+    folder: string | undefined
     canRestore: boolean
     restored: () => void
     close: () => void
   }
-  let { name, canRestore, restored, close }: Props = $props()
+  let { name, folder, canRestore, restored, close }: Props = $props()
 
   const versions = ask((signal) => listVersions(name, signal))
   let opened = $state<number | undefined>()
@@ -33,7 +35,10 @@
 
   async function restore(version: number): Promise<void> {
     try {
-      await writeDocument('board', name, await readVersion(name, version))
+      const content = await readVersion(name, version)
+      const old = dashboardOf(content)
+      // The folder decides who sees the dashboard, so it is not restored.
+      await writeDocument('board', name, old.folder === folder ? content : { ...old, folder })
       notice.show(`Version ${version} was restored.`)
       restored()
     } catch (error) {
