@@ -1,9 +1,8 @@
 // Texts and colours of values by the settings of their column.
 
-import { stepsOf } from './model'
 import { colourOf, FALLBACK, isScale, paletteColour, scaleColour, shadeColour } from './colours'
 import { patternOf, type Cell } from './frames'
-import type { FieldSettings } from './model'
+import { stepsOf, type FieldSettings } from './model'
 import type { ShownColumn } from './settings'
 import { isTimeUnit, valueFormat } from './valueFormat'
 

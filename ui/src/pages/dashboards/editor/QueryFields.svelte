@@ -37,6 +37,13 @@
     }
     setQueryText(target, { text, language })
     followQuery(panel, target, before, { text, language })
+    coverRange(target)
+  }
+
+  /** Gives an instant LogQL query the window `$__auto`. The builder's `$__interval` would count only the last step. */
+  function coverRange(target: Target): void {
+    if (target.instant && languageOf(target) === 'logql')
+      setQueryText(target, { text: textOf(target).replaceAll('[$__interval]', '[$__auto]'), language: 'logql' })
   }
 
   function add(): void {
@@ -90,7 +97,10 @@
           <input
             type="checkbox"
             checked={target.instant === true}
-            onchange={(event) => (target.instant = event.currentTarget.checked)}
+            onchange={(event) => {
+ target.instant = event.currentTarget.checked
+ coverRange(target)
+}}
           /> Instant
         </label>
       </div>
