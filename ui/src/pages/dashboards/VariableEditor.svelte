@@ -2,6 +2,7 @@
 <script lang="ts">
   import Dialog from '../../components/Dialog.svelte'
   import Icon from '../../components/Icon.svelte'
+  import { renameVariable } from './edits'
   import { variablesOf, type Dashboard, type Variable } from './model'
   import { sourceTypeOf } from './variables'
 
@@ -36,6 +37,14 @@
 
   const update = (changes: Partial<Variable>) =>
     store(all.map((one, at) => (at === opened ? { ...one, ...changes } : one)))
+
+  function rename(from: string, to: string): void {
+    if (!/^\w+$/.test(to)) return
+    // References to a name that two variables share cannot be told apart.
+    const isClear = /^\w+$/.test(from) && all.every((one) => one === variable || ![from, to].includes(one.name))
+    if (isClear) change(renameVariable(dashboard, from, to))
+    else update({ name: to })
+  }
 
   function add(): void {
     const taken = new Set(all.map((one) => one.name))
@@ -77,7 +86,7 @@
               value={variable.name}
               pattern="\w+"
               onchange={(event) =>
-                /^\w+$/.test(event.currentTarget.value) && update({ name: event.currentTarget.value })}
+                rename(variable.name, event.currentTarget.value)}
             />
           </label>
           <label>

@@ -9,6 +9,7 @@ import {
   moveRow,
   removeRow,
   renameRow,
+  renameVariable,
   replacePanel,
 } from './edits'
 import { sectionsOf, type Dashboard, type Panel } from './model'
@@ -104,4 +105,13 @@ test('the difference between versions in words', () => {
 test('a panel joins a dashboard with rows of the old kind', () => {
   const old: Dashboard = { rows: [{ title: 'r', panels: [{ id: 7, type: 'stat' }] }] }
   expect(shape(addPanel(old, panel(8, 20)))).toEqual([['r', '7@1', '8@20']])
+})
+
+test('renaming a variable renames its references, and no longer names', () => {
+  const using = (name: string) =>
+    ({
+      templating: { list: [{ name, type: 'custom' }] },
+      panels: [{ type: 'stat', repeat: name, title: `env $${name} \${${name}:csv} [[${name}]] $environment` }],
+    }) as Dashboard
+  expect(renameVariable(using('env'), 'env', 'stage')).toEqual(using('stage'))
 })

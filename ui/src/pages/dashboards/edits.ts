@@ -139,3 +139,14 @@ export function movePanelTo(dashboard: Dashboard, panel: Panel, key: string): Da
   })
   return withSections(dashboard, sections)
 }
+
+/** Renames a variable with its references, which are `$name`, `${name…}`, `[[name…]]` and `repeat`. Both names must be words. */
+export function renameVariable(dashboard: Dashboard, from: string, to: string): Dashboard {
+  const reference = new RegExp(`(\\$\\{?|\\[\\[)${from}\\b`, 'g')
+  const renamed = JSON.parse(JSON.stringify(dashboard), (key, value: unknown) => {
+    if (typeof value !== 'string') return value
+    return key === 'repeat' && value === from ? to : value.replace(reference, (_, start: string) => start + to)
+  }) as Dashboard
+  for (const variable of renamed.templating?.list ?? []) if (variable.name === from) variable.name = to
+  return renamed
+}
