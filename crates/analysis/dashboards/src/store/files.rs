@@ -102,3 +102,6 @@ fn read_and_report(path: &Path, has_changed: bool) -> Vec<u8> {
     }
     content.unwrap_or_default()
 }
+
+#[cfg(all(test, unix))]
+mod tests;

@@ -92,6 +92,8 @@ async fn terraform_manages_folders_and_dashboards() {
     let restored = client.call("POST", "/api/dashboards/uid/orders/restore", json!({"version": 1})).await;
     assert_eq!((restored.0, &restored.1["version"]), (200, &json!(3)));
     assert_eq!(client.get("/api/dashboards/uid/orders").await.1["dashboard"]["title"], "Orders");
+    // Version 1 was in a folder, which the dashboard has left since.
+    assert_eq!(client.get("/api/dashboards/uid/orders").await.1["meta"]["folderUid"], "");
 
     assert_eq!(client.call("DELETE", "/api/dashboards/uid/orders", Value::Null).await.0, 200);
     assert_eq!(client.get("/api/dashboards/uid/orders").await.0, 404);

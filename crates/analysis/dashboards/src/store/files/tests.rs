@@ -1,0 +1,25 @@
+use super::scan;
+use std::fs;
+
+#[test]
+fn a_replaced_file_with_the_same_size_and_time_is_read_again() {
+    let directory = tempfile::tempdir().unwrap();
+    let (path, next) = (directory.path().join("a.json"), directory.path().join("next"));
+    let deploy = |title: &str| {
+        fs::write(&next, format!(r#"{{"title":"{title}"}}"#)).unwrap();
+        fs::File::options().write(true).open(&next).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+        fs::rename(&next, &path).unwrap();
+    };
+    deploy("old");
+    let before = scan(directory.path(), None);
+    deploy("new");
+    let after = scan(directory.path(), Some(&before));
+    assert_eq!(after.entries.by_name.get("file-a").unwrap().summary.title, "new");
+}
+
+#[test]
+fn a_dangling_link_is_not_listed() {
+    let directory = tempfile::tempdir().unwrap();
+    std::os::unix::fs::symlink("missing", directory.path().join("a.json")).unwrap();
+    assert!(scan(directory.path(), None).entries.by_name.is_empty());
+}
