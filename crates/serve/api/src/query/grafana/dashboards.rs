@@ -96,9 +96,8 @@ impl SaveRequest {
     }
 }
 
-/// The document for the dashboard in a request to save it. Numbers that Grafana gives are left out.
-fn stored(body: Json<'_>, uid: &str, folder: &str) -> String {
-    let dashboard = body.get("dashboard");
+/// The document for a dashboard with this uid and folder. Numbers that Grafana gives are left out.
+fn stored(dashboard: Json<'_>, uid: &str, folder: &str) -> String {
     let (uid, quoted_folder) = (Json::quote(uid), Json::quote(folder));
     if is_object(dashboard) {
         let metadata = dashboard.get("metadata");
@@ -136,7 +135,7 @@ pub async fn save(State(context): State<Context>, tenants: Tenants, body: Bytes)
     let (name, expected) =
         present.map_or_else(|| (name_of(&uid), 0), |present| (present.name, present.version));
     let (author, own_uid, own_folder) = (author_of(&tenants, &request.message), uid.clone(), folder.clone());
-    let content = rewrite(&documents, body, move |body| stored(body, &own_uid, &own_folder)).await?;
+    let content = rewrite(&documents, body, move |body| stored(body.get("dashboard"), &own_uid, &own_folder)).await?;
     let version =
         match documents.write(Kind::Dashboard, &name, Some(expected), &content, author.clone()).await {
             // Somebody else has just saved it. The name is looked up again, because it may belong to another uid.
@@ -266,6 +265,13 @@ pub async fn restore(
         let text = format!("the version {number} of the dashboard {uid:?} is not kept");
         return Err(HttpError::new(StatusCode::NOT_FOUND, text));
     };
+    // The folder decides who sees the dashboard, so it is not restored.
+    let (own_uid, folder) = (uid.clone(), entry.summary.folder.clone());
+    let content = rewrite(&documents, content, move |old| {
+        let dashboard = if is_object(old) { old } else { dashboard_of(old) };
+        stored(dashboard, &own_uid, &folder)
+    })
+    .await?;
     let author = author_of(&tenants, &format!("Restored from version {number}"));
     let version =
         documents.write(Kind::Dashboard, &entry.name, Some(entry.version), &content, author).await?;
