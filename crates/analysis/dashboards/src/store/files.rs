@@ -28,9 +28,31 @@ pub struct Files {
 
 struct Scan {
     began: Instant,
-    /// Size and time of the last change by name. A file is parsed again when they differ.
-    states: HashMap<String, (u64, Option<SystemTime>)>,
+    /// States by name, with `None` for a link that leads nowhere. A file is parsed again when its state differs.
+    states: HashMap<String, Option<FileState>>,
     entries: Arc<ReadOnlyEntries>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+struct FileState {
+    bytes: u64,
+    modified: Option<SystemTime>,
+    /// The inode and its change time in seconds and nanoseconds. Reproducible builds give all files one modification time.
+    #[cfg(unix)]
+    inode: (u64, i64, i64),
+}
+
+impl FileState {
+    fn of(file: &fs::Metadata) -> Self {
+        #[cfg(unix)]
+        use std::os::unix::fs::MetadataExt as _;
+        Self {
+            bytes: file.len(),
+            modified: file.modified().ok(),
+            #[cfg(unix)]
+            inode: (file.ino(), file.ctime(), file.ctime_nsec()),
+        }
+    }
 }
 
 impl Files {
@@ -76,8 +98,15 @@ fn scan(directory: &Path, before: Option<&Scan>) -> Scan {
     let entries = files.filter_map(|file| {
         let path = Some(file.path()).filter(|path| path.extension().is_some_and(|end| end == EXTENSION))?;
         let name = format!("{PREFIX}{}", path.file_stem()?.to_str()?);
-        let state = fs::metadata(&path).map_or((0, None), |file| (file.len(), file.modified().ok()));
+        let state = fs::metadata(&path).ok().map(|file| FileState::of(&file));
         let unchanged = before.filter(|before| before.states.get(&name) == Some(&state));
+        if state.is_none() {
+            if unchanged.is_none() {
+                tracing::warn!(file = %path.display(), "a dashboard is left out because its file cannot be opened");
+            }
+            states.insert(name, state);
+            return None;
+        }
         let entry = match unchanged.and_then(|before| before.entries.by_name.get(&name)) {
             // A file that could not be read is tried again.
             Some(entry) if entry.bytes > 0 => entry.clone(),
