@@ -114,7 +114,7 @@ test('a dashboard of Grafana is imported, used, edited and given back', async ()
   ])
   const expected = structuredClone(DASHBOARD)
   if (expected.panels[1]) expected.panels[1].title = 'Refused'
-  expect(JSON.parse(await savedText(download))).toEqual(expected)
+  expect(JSON.parse(await savedText(download))).toEqual({ ...expected, uid: expect.any(String) })
   expectNoErrors(page)
 })
 

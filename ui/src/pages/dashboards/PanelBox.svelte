@@ -230,21 +230,23 @@
       </p>
     {:else if answer.data || !asks}
       <svelte:boundary>
-      <kind.component
-        {panel}
-        {values}
-        {dashboards}
-        {frames}
-        {lines}
-        {range}
-        {stepS}
-        {events}
-        marks={marks.data ?? []}
-        {linksOf}
-      />
-      {#snippet failed(error, reset)}
-        <p class="fault">The panel cannot be drawn: {String(error)} <button class="button small" onclick={reset}>Try again</button></p>
-      {/snippet}
+        <kind.component
+          {panel}
+          {values}
+          {dashboards}
+          {frames}
+          {lines}
+          {range}
+          {stepS}
+          {events}
+          marks={marks.data ?? []}
+          {linksOf}
+        />
+        {#snippet failed(error, reset)}
+          <p class="fault">
+            The panel cannot be drawn: {String(error)} <button class="button small" onclick={reset}>Try again</button>
+          </p>
+        {/snippet}
       </svelte:boundary>
     {:else}<p class="none dim late">Waiting …</p>{/if}
   </div>

@@ -85,8 +85,7 @@
               class="input"
               value={variable.name}
               pattern="\w+"
-              onchange={(event) =>
-                rename(variable.name, event.currentTarget.value)}
+              onchange={(event) => rename(variable.name, event.currentTarget.value)}
             />
           </label>
           <label>

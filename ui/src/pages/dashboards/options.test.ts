@@ -284,11 +284,14 @@ test('a link formats and encodes the built-in variables, and passes on an automa
   )
 })
 
-test.each([{ queryType: 'instant' }, { instant: true }])('$__auto is the whole range for Loki with %j', async (kind) => {
-  vector({ a: 1 })
-  const { sent } = await run({ datasource: LOKI, targets: [{ expr: 'count_over_time({a="b"}[$__auto])', ...kind }] })
-  expect(sent?.query).toBe('count_over_time({a="b"}[604800s])')
-})
+test.each([{ queryType: 'instant' }, { instant: true }])(
+  '$__auto is the whole range for Loki with %j',
+  async (kind) => {
+    vector({ a: 1 })
+    const { sent } = await run({ datasource: LOKI, targets: [{ expr: 'count_over_time({a="b"}[$__auto])', ...kind }] })
+    expect(sent?.query).toBe('count_over_time({a="b"}[604800s])')
+  },
+)
 
 async function histogramBars(format?: string) {
   const panel = { type: 'histogram', targets: [{ expr: 'a', instant: true, format }] }
@@ -315,11 +318,14 @@ test.each(['heatmap', undefined])('a histogram panel with the format %s counts o
   ])
 })
 
-test.each(['a_seconds', 'a_seconds_bucket{route="/cart/{id}"}'])('the exemplars of %s are fetched', async (selector) => {
-  server.answer = { data: [] }
-  await fetchTraceMarks(`histogram_quantile(0.95, sum by (le) (rate(${selector}[$__rate_interval])))`, WEEK, signal)
-  expect(server.requests.map(({ query }) => query)).toEqual([selector])
-})
+test.each(['a_seconds', 'a_seconds_bucket{route="/cart/{id}"}'])(
+  'the exemplars of %s are fetched',
+  async (selector) => {
+    server.answer = { data: [] }
+    await fetchTraceMarks(`histogram_quantile(0.95, sum by (le) (rate(${selector}[$__rate_interval])))`, WEEK, signal)
+    expect(server.requests.map(({ query }) => query)).toEqual([selector])
+  },
+)
 
 test('the empty string that grafanalib writes for threshold steps means no thresholds', () => {
   expect(thresholdsOf({ thresholds: { steps: '' as never } })).toEqual([])

@@ -98,9 +98,9 @@
             type="checkbox"
             checked={target.instant === true}
             onchange={(event) => {
- target.instant = event.currentTarget.checked
- coverRange(target)
-}}
+              target.instant = event.currentTarget.checked
+              coverRange(target)
+            }}
           /> Instant
         </label>
       </div>

@@ -26,7 +26,10 @@ function bucketBars(panel: Panel, buckets: ShownColumn[], column: ShownColumn): 
   const totals = new Map<number, number>()
   for (const { labels, values } of buckets) {
     const bound = numberOf(labels.le ?? '')
-    totals.set(bound, values.filter(isNumber).reduce((a, b) => a + b, totals.get(bound) ?? 0))
+    totals.set(
+      bound,
+      values.filter(isNumber).reduce((a, b) => a + b, totals.get(bound) ?? 0),
+    )
   }
   // The format `heatmap` has subtracted the lower buckets already.
   const isCumulative = !panel.targets?.some((target) => target.format === 'heatmap')

@@ -135,7 +135,8 @@ pub async fn save(State(context): State<Context>, tenants: Tenants, body: Bytes)
     let (name, expected) =
         present.map_or_else(|| (name_of(&uid), 0), |present| (present.name, present.version));
     let (author, own_uid, own_folder) = (author_of(&tenants, &request.message), uid.clone(), folder.clone());
-    let content = rewrite(&documents, body, move |body| stored(body.get("dashboard"), &own_uid, &own_folder)).await?;
+    let content =
+        rewrite(&documents, body, move |body| stored(body.get("dashboard"), &own_uid, &own_folder)).await?;
     let version =
         match documents.write(Kind::Dashboard, &name, Some(expected), &content, author.clone()).await {
             // Somebody else has just saved it. The name is looked up again, because it may belong to another uid.
