@@ -107,10 +107,11 @@ test('a panel joins a dashboard with rows of the old kind', () => {
   expect(shape(addPanel(old, panel(8, 20)))).toEqual([['r', '7@1', '8@20']])
 })
 
-test('renaming a variable renames its references, and no longer names', () => {
+test('renaming a variable renames its references and no other text', () => {
   const using = (name: string) =>
     ({
       templating: { list: [{ name, type: 'custom' }] },
+      title: '[[env-a]] [[env, b]] ${env-c} ${env',
       panels: [{ type: 'stat', repeat: name, title: `env $${name} \${${name}:csv} [[${name}]] $environment` }],
     }) as Dashboard
   expect(renameVariable(using('env'), 'env', 'stage')).toEqual(using('stage'))

@@ -2,6 +2,7 @@
 
 import { below, joined, moved, type GridPlace } from './layout'
 import { panelsOf, sectionsOf, type Dashboard, type Panel, type Section } from './model'
+import { renameReferences } from './variables'
 
 const nextId = (dashboard: Dashboard): number => Math.max(0, ...panelsOf(dashboard).map((panel) => panel.id ?? 0)) + 1
 
@@ -142,10 +143,10 @@ export function movePanelTo(dashboard: Dashboard, panel: Panel, key: string): Da
 
 /** Renames a variable with its references, which are `$name`, `${name…}`, `[[name…]]` and `repeat`. Both names must be words. */
 export function renameVariable(dashboard: Dashboard, from: string, to: string): Dashboard {
-  const reference = new RegExp(`(\\$\\{?|\\[\\[)${from}\\b`, 'g')
   const renamed = JSON.parse(JSON.stringify(dashboard), (key, value: unknown) => {
-    if (typeof value !== 'string') return value
-    return key === 'repeat' && value === from ? to : value.replace(reference, (_, start: string) => start + to)
+    // In `renamePattern`, `$1` is a group of a regular expression.
+    if (typeof value !== 'string' || key === 'renamePattern') return value
+    return key === 'repeat' && value === from ? to : renameReferences(value, from, to)
   }) as Dashboard
   for (const variable of renamed.templating?.list ?? []) if (variable.name === from) variable.name = to
   return renamed

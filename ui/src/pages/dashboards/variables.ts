@@ -127,6 +127,10 @@ const REFERENCE = /\$\{(\w+)(?:\.([^:}]*))?(?::([^}]+))?\}|\$(\w+)|\[\[(\w+)(?::
 export const referencesIn = (text: string): string[] =>
   [...text.matchAll(REFERENCE)].map((found) => found[1] ?? found[4] ?? found[5] ?? '')
 
+/** Gives the references to a variable another name, and keeps their fields and formats. */
+export const renameReferences = (text: string, from: string, to: string): string =>
+  text.replace(REFERENCE, (whole) => (referencesIn(whole)[0] === from ? whole.replace(/\w+/, to) : whole))
+
 function replaced(
   text: string,
   values: Values,
