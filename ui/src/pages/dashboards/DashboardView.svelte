@@ -224,7 +224,8 @@
 
   /** Adds the uid by which the API knows the dashboard, so that uploading the file updates it instead of making another. */
   function downloadJson(content: object): void {
-    const file = dashboard?.uid ? content : { ...content, uid: name }
+    // Grafana and the API reject other uids, and a name can be longer or come from a file's name.
+    const file = !dashboard?.uid && /^[\w-]{1,40}$/.test(name) ? { ...content, uid: name } : content
     download(`${name}.json`, JSON.stringify(file, null, 2), 'application/json')
   }
 
