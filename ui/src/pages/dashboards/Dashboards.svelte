@@ -13,7 +13,7 @@
   import DashboardCards from './DashboardCards.svelte'
   import { EMPTY_DASHBOARD } from './edits'
   import FolderChoice from './FolderChoice.svelte'
-  import { unusedName, writableFolder } from './folders'
+  import { canEditIn, uidOf, unusedName, writableFolder } from './folders'
   import { dashboardAt } from './linkedDashboards'
   import { dashboardOf, type Dashboard } from './model'
   import { importNotes } from './notes'
@@ -57,9 +57,9 @@
     const dashboard = dashboardOf(JSON.parse(text))
     const title = dashboard.title || 'Untitled'
     // Two dashboards with one uid could not be told apart by links and by programs.
-    const taken = dashboards.data?.find((entry) => (entry.uid ?? entry.name) === dashboard.uid)
-    const replaces =
-      taken && !taken.readOnly && confirm(`“${taken.title}” has the same uid. Replace it? Cancel imports a copy.`)
+    const taken = dashboards.data?.find((entry) => uidOf(entry) === dashboard.uid)
+    const canReplace = taken && !taken.readOnly && canEditIn(taken.folder, folders.data ?? [])
+    const replaces = canReplace && confirm(`“${taken.title}” has the same uid. Replace it? Cancel imports a copy.`)
     const name = replaces ? taken.name : nameOf(title)
     if (replaces) await writeDocument('board', name, { ...dashboard, title, folder: taken.folder })
     else await writeNew(name, { ...dashboard, title, ...(taken && { uid: undefined }) })
