@@ -37,9 +37,10 @@ struct Scan {
 struct FileState {
     bytes: u64,
     modified: Option<SystemTime>,
-    /// The inode and its change time in seconds and nanoseconds. Reproducible builds give all files one modification time.
+    /// Change time in seconds and nanoseconds, because reproducible builds give all files one modification time. The inode number
+    /// is left out, because it is not stable on some network and FUSE file systems.
     #[cfg(unix)]
-    inode: (u64, i64, i64),
+    changed: (i64, i64),
 }
 
 impl FileState {
@@ -50,7 +51,7 @@ impl FileState {
             bytes: file.len(),
             modified: file.modified().ok(),
             #[cfg(unix)]
-            inode: (file.ino(), file.ctime(), file.ctime_nsec()),
+            changed: (file.ctime(), file.ctime_nsec()),
         }
     }
 }

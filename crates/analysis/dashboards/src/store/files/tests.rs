@@ -1,5 +1,6 @@
 use super::scan;
 use std::fs;
+use std::os::unix::fs::MetadataExt as _;
 
 #[test]
 fn a_replaced_file_with_the_same_size_and_time_is_read_again() {
@@ -9,10 +10,15 @@ fn a_replaced_file_with_the_same_size_and_time_is_read_again() {
         fs::write(&next, format!(r#"{{"title":"{title}"}}"#)).unwrap();
         fs::File::options().write(true).open(&next).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
         fs::rename(&next, &path).unwrap();
+        let file = fs::metadata(&path).unwrap();
+        (file.ctime(), file.ctime_nsec())
     };
-    deploy("old");
+    let first_change = deploy("old");
     let before = scan(directory.path(), None);
-    deploy("new");
+    // The clock of a file system advances in ticks of a few milliseconds.
+    while deploy("new") == first_change {
+        std::thread::yield_now();
+    }
     let after = scan(directory.path(), Some(&before));
     assert_eq!(after.entries.by_name.get("file-a").unwrap().summary.title, "new");
 }
