@@ -230,3 +230,15 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: late, master_host: db}
             exp_annotations: {summary: MySQL at late is 10m 0s behind db., description: *behind}
+  - name: An exporter that stays down keeps the alert firing after a day
+    interval: 1m
+    input_series:
+      - {series: 'mysql_up{job="db", instance="lost"}', values: 1 stale}
+      - {series: 'up{job="db", instance="lost"}', values: 1 0x1450 1x10}
+    alert_rule_test:
+      - eval_time: 24h8m
+        alertname: MySQLDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: db, instance: lost}
+            exp_annotations: {summary: MySQL at lost is unreachable., description: *down}
+      - {eval_time: 24h13m, alertname: MySQLDown, exp_alerts: []}

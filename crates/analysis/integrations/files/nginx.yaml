@@ -113,3 +113,15 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: full}
             exp_annotations: {summary: nginx at full drops 25% of new connections., description: *drops}
+  - name: An exporter that stays down keeps the alert firing after a day
+    interval: 1m
+    input_series:
+      - {series: 'nginx_up{job="db", instance="lost"}', values: 1 stale}
+      - {series: 'up{job="db", instance="lost"}', values: 1 0x1450 1x10}
+    alert_rule_test:
+      - eval_time: 24h8m
+        alertname: NginxDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: db, instance: lost}
+            exp_annotations: {summary: nginx at lost is unreachable., description: *down}
+      - {eval_time: 24h13m, alertname: NginxDown, exp_alerts: []}

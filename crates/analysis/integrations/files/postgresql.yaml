@@ -227,3 +227,27 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: stuck}
             exp_annotations: {summary: PostgreSQL at stuck cannot archive its WAL., description: *archiving}
+  - name: An exporter that stays down keeps the alert firing after a day
+    interval: 1m
+    input_series:
+      - {series: 'pg_up{job="db", instance="lost"}', values: 1 stale}
+      - {series: 'up{job="db", instance="lost"}', values: 1 0x1450 1x10}
+    alert_rule_test:
+      - eval_time: 24h8m
+        alertname: PostgreSQLDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: db, instance: lost}
+            exp_annotations: {summary: PostgreSQL at lost is unreachable., description: *down}
+      - {eval_time: 24h13m, alertname: PostgreSQLDown, exp_alerts: []}
+  - name: Connections that are reserved for superusers do not count as free
+    interval: 1m
+    input_series:
+      - {series: 'pg_stat_database_numbackends{instance="small", datid="5", datname="shop"}', values: 17x10}
+      - {series: 'pg_settings_max_connections{instance="small", server="db:5432"}', values: 20x10}
+      - {series: 'pg_settings_superuser_reserved_connections{instance="small", server="db:5432"}', values: 3x10}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: PostgreSQLConnectionsNearLimit
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: small}
+            exp_annotations: {summary: PostgreSQL at small uses 100% of its connections., description: *connections}

@@ -228,3 +228,28 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: lost, master_host: cache}
             exp_annotations: {summary: The Redis replica at lost is not connected to its primary cache., description: *replica}
+  - name: An exporter that stays down keeps the alert firing after a day
+    interval: 1m
+    input_series:
+      - {series: 'redis_up{job="db", instance="lost"}', values: 1 stale}
+      - {series: 'up{job="db", instance="lost"}', values: 1 0x1450 1x10}
+    alert_rule_test:
+      - eval_time: 24h8m
+        alertname: RedisDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: db, instance: lost}
+            exp_annotations: {summary: Redis at lost is unreachable., description: *down}
+      - {eval_time: 24h13m, alertname: RedisDown, exp_alerts: []}
+  - name: Full memory fires with an eviction policy if writes are rejected
+    interval: 1m
+    input_series:
+      - {series: 'redis_memory_used_bytes{instance="full"}', values: 100x10}
+      - {series: 'redis_memory_max_bytes{instance="full"}', values: 100x10}
+      - {series: 'redis_instance_info{instance="full", maxmemory_policy="volatile-lru"}', values: 1x10}
+      - {series: 'redis_errors_total{instance="full", err="OOM"}', values: 1+5x10}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: RedisMemoryNearLimit
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: full}
+            exp_annotations: {summary: Redis at full uses 100% of its memory limit., description: *memory}

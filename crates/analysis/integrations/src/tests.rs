@@ -158,3 +158,32 @@ fn a_rule_covers_an_alert_that_watches_the_same_thing() {
         assert_eq!(WatchedMetrics::by_alert(&alert).overlaps(&watched), covers, "{offered} and {own}");
     }
 }
+
+#[test]
+fn a_rule_about_the_opposite_problem_covers_nothing() {
+    let catalog = Catalog::default();
+    for case in [
+        "redis RedisDown false changes(redis_up[1h]) > 6",
+        "redis RedisDown true count(redis_up == 0) > 0",
+        "redis RedisDown true count(redis_up == 1) < 2",
+        "redis RedisConnectionsNearLimit false redis_connected_clients < 5",
+        "redis RedisConnectionsNearLimit true 100 < redis_connected_clients",
+        "mysql MySQLConnectionsNearLimit false mysql_global_status_threads_connected == 0",
+        "postgresql PostgreSQLConnectionsNearLimit false sum(pg_stat_activity_count) < 5",
+        "postgresql PostgreSQLConnectionsNearLimit true sum(pg_stat_activity_count) > 90",
+        "hosts HostMemoryAlmostFull false node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes > 0.8",
+        "hosts HostMemoryAlmostFull true (node_memory_MemAvailable_bytes > 0) / node_memory_MemTotal_bytes < 0.1",
+        "hosts HostDiskAlmostFull false node_filesystem_free_bytes / node_filesystem_size_bytes > 0.8",
+        "hosts HostDiskAlmostFull false node_filesystem_avail_bytes / node_filesystem_size_bytes > 0.8",
+        "hosts HostCpuSaturated false rate(node_cpu_seconds_total{mode='idle'}[5m]) > 0.8",
+        "hosts HostCpuSaturated true 1 - rate(node_cpu_seconds_total{mode='idle'}[5m]) > 0.8",
+        "hosts HostCpuSaturated true sum(rate(node_cpu_seconds_total{mode!='idle'}[5m])) > 0.8",
+        "hosts HostCpuSaturated false sum(rate(node_cpu_seconds_total{mode!='idle'}[5m])) < 0.1",
+    ] {
+        let [file, name, covers, own] = case.splitn(4, ' ').collect::<Vec<_>>()[..] else { panic!("{case}") };
+        let integration = catalog.get(file).unwrap();
+        let alert = integration.alerts.iter().find(|alert| alert.name == name).unwrap();
+        let watched = WatchedMetrics::by_expression(&promql_syntax::parse(own).unwrap(), &Recordings::new());
+        assert_eq!(WatchedMetrics::by_alert(alert).overlaps(&watched), covers == "true", "{case}");
+    }
+}

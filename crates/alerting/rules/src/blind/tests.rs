@@ -14,7 +14,7 @@ const BEFORE: Range<i64> = -1500..0;
 const AFTER: Range<i64> = 0..60;
 
 /// Writes a row at each of `minutes`: `SELECTOR` is a sample, `SELECTOR TEXT` a line, and `SERVICE;NAME;KEY;VALUE` a span. A
-/// metric counts up unless its name has `rare`.
+/// metric counts up unless its row has `rare`, which makes it 1, or `zero`.
 pub(crate) async fn write(store: &MemoryStore, row: &str, minutes: impl IntoIterator<Item = i64>) {
     let (mut span, mut origin) = (Span::default(), Origin::default());
     let (selector, text) = row.split_once("} ").map_or((row.to_owned(), ""), |(a, b)| (format!("{a}}}"), b));
@@ -34,7 +34,8 @@ pub(crate) async fn write(store: &MemoryStore, row: &str, minutes: impl IntoIter
             (span.trace_id, span.span_id, span.start_ns) = (i128::from(ts_ns).to_be_bytes(), [1; 8], ts_ns);
             span.encode_body(&mut body);
         } else if signal == Signal::Sample {
-            body = model::sample::float_body(if row.contains("rare") { 1.0 } else { minute as f64 }).to_vec();
+            let value = if row.contains("rare") { 1.0 } else { minute as f64 };
+            body = model::sample::float_body(if row.contains("zero") { 0.0 } else { value }).to_vec();
         }
         batch.add_row(RowRef { ts_ns, body: &body, metadata: span.metadata().as_ref() });
     }
@@ -194,4 +195,26 @@ async fn a_service_that_stops_is_not_taken_for_an_unrelated_one_that_begins() {
     write(&store, r#"{service_name="trefoil"} alert fires"#, AFTER).await;
     let found = watch(&store, r#"rate({service_name="cart"} |= "OutOfMemory" [5m])"#, -1..10).await;
     assert_eq!(found, []);
+}
+
+#[tokio::test]
+async fn an_exporter_that_reports_its_target_as_down_makes_no_rule_blind() {
+    for (health, count) in [
+        (r#"db_up{job="cart",value="zero"}"#, 0),
+        (r#"probe_success{job="cart",value="zero"}"#, 0),
+        (r#"db_up{job="other",value="zero"}"#, 1),
+        (r#"node_network_up{job="cart",value="zero"}"#, 1),
+    ] {
+        let store = cart(false, AFTER.end).await;
+        write(&store, r#"waiting{job="cart"}"#, BEFORE).await;
+        write(&store, health, AFTER).await;
+        assert_eq!(watch(&store, "waiting > 5", 20..21).await.len(), count, "{health}");
+    }
+}
+
+#[tokio::test]
+async fn an_alert_that_ends_makes_no_rule_on_alerts_blind() {
+    let store = cart(false, AFTER.end).await;
+    write(&store, r#"ALERTS{alertname="Other",job="cart"}"#, BEFORE).await;
+    assert_eq!(watch(&store, r#"ALERTS{alertname="Rule"}"#, 20..21).await, []);
 }
