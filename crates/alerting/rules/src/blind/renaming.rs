@@ -6,7 +6,7 @@ use super::reader::{Fields, Reader, VALUES_MAX, parts};
 use super::selector::{Condition, Selector, TEXT, WINDOW_NS, service_fields};
 use super::similarity::{similarity, words};
 use base::Result;
-use base::unit::{DAY_NS, MINUTE_NS};
+use base::unit::{DAY_NS, MINUTE_NS, SECOND_NS};
 use model::labels::GoQuoted;
 use model::{MatchOp, Matcher, Signal, TimeRange};
 use query::join::Language;
@@ -32,6 +32,10 @@ const QUOTE_CHARS_MAX: usize = 200;
 
 /// Metrics that have the labels of a service although it sends nothing: those of scrapers, alerts and recording rules.
 const METRICS_OF_OTHERS: &str = "up|scrape_.*|ALERTS.*|.*:.*|trefoil_slo_.*";
+
+/// Series with which a scraper, an exporter or a prober reports that its target is down. Longer names, such as `node_network_up`,
+/// describe only a part of a target.
+const DOWN_SERIES: &str = r#"{__name__=~"up|[^_]+_up|probe_success"} == 0"#;
 
 /// A service that goes on sending.
 pub(super) struct Change {
@@ -66,6 +70,9 @@ pub(super) async fn find(
     let (last, before) = (until(last_ns + 1), until(last_ns - ROLLOUT_NS));
     // A service that shuts down sends its last rows after the last match.
     let after = TimeRange::new((last_ns + (now_ns - last_ns) / 2).max(now_ns - PAUSE_NS_MAX), now_ns);
+    if selector.signal == Signal::Sample && are_targets_down(reader, selector, last_ns, after).await? {
+        return Ok(None);
+    }
     let (service, of_service) = service_of(reader, selector, last).await?;
     let mut sender = selector.filtered(&Condition::selects_sender);
     sender.conditions.extend(of_service.clone());
@@ -107,6 +114,22 @@ pub(super) async fn find(
     let is_similar = candidate.score >= SIMILAR
         && !is_other_rare_event(reader, selector, &candidate, &relaxed, last_ns).await?;
     Ok(Some(Change { service, renaming: Some(Renaming { text, is_similar }) }))
+}
+
+/// Whether a target that sent the last matches is reported as down in `range`, and none of them is healthy. The exporter of a
+/// stopped database still sends metrics about itself, which do not show that the database sends.
+async fn are_targets_down(
+    reader: Reader<'_>,
+    selector: &Selector,
+    last_ns: i64,
+    range: TimeRange,
+) -> Result<bool> {
+    let (window_seconds, last_seconds) = (PAUSE_NS_MAX / SECOND_NS, last_ns / SECOND_NS + 1);
+    let matched = format!("last_over_time({selector}[{window_seconds}s] @ {last_seconds})");
+    let down = format!("{DOWN_SERIES} and on (job, instance) {matched}");
+    let healthy = format!("up > 0 and on (job, instance) {matched} unless on (job, instance) {DOWN_SERIES}");
+    let query = (Language::PromQl, format!("count({down}) unless count({healthy})"));
+    Ok(!reader.active_times_ns(&query, range).await?.is_empty())
 }
 
 /// Whether `candidate` may be another rare error that occurred first after a restart, rather than a new name. Counters of rare
