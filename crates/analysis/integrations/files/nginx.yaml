@@ -7,7 +7,7 @@ dashboard:
     - {label: instance, title: Instance}
   panels:
     - title: Reachable
-      description: Whether the exporter can read stub_status. At 0 %, nginx is down, has no free connection or denies access to that page, or the exporter itself does not answer.
+      description: Whether the exporter can read stub_status. At 0 %, nginx is down, has no free connection or denies access to that page, or the exporter itself does not answer. The line ends a day after the last answer of the exporter.
       unit: percentunit
       queries:
         - expr: |-
@@ -61,8 +61,11 @@ dashboard:
 alerts:
   - name: NginxDown
     title: nginx is unreachable
-    # When a host fails, its exporter fails too and nginx_up disappears.
-    expr: nginx_up == 0 or (up == 0 and on (job, instance) last_over_time(nginx_up[1d]))
+    # When a host fails, its exporter fails too and nginx_up disappears. After a day, only the alert's own series identifies the target.
+    expr: |-
+      nginx_up == 0 or (up == 0 and on (job, instance) (
+        last_over_time(nginx_up[1d]) or last_over_time(ALERTS{alertname="NginxDown", alertstate="firing"}[1d])
+      ))
     for: 2m
     severity: critical
     summary: nginx at {{ $labels.instance }} is unreachable.

@@ -7,7 +7,7 @@ dashboard:
     - {label: instance, title: Instance}
   panels:
     - title: Reachable
-      description: Whether the exporter can connect. At 0 %, the server is down or rejects the exporter's login, or the exporter itself does not answer.
+      description: Whether the exporter can connect. At 0 %, the server is down or rejects the exporter's login, or the exporter itself does not answer. The line ends a day after the last answer of the exporter.
       width: 6
       unit: percentunit
       queries:
@@ -106,8 +106,11 @@ dashboard:
 alerts:
   - name: PostgreSQLDown
     title: PostgreSQL is unreachable
-    # When a host fails, its exporter fails too and pg_up disappears.
-    expr: pg_up == 0 or (up == 0 and on (job, instance) last_over_time(pg_up[1d]))
+    # When a host fails, its exporter fails too and pg_up disappears. After a day, only the alert's own series identifies the target.
+    expr: |-
+      pg_up == 0 or (up == 0 and on (job, instance) (
+        last_over_time(pg_up[1d]) or last_over_time(ALERTS{alertname="PostgreSQLDown", alertstate="firing"}[1d])
+      ))
     for: 2m
     severity: critical
     summary: PostgreSQL at {{ $labels.instance }} is unreachable.

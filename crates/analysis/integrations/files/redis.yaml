@@ -7,7 +7,7 @@ dashboard:
     - {label: instance, title: Instance}
   panels:
     - title: Reachable
-      description: Whether the exporter can connect. At 0 %, the server is down, has no free connection or rejects the exporter's password, or the exporter itself does not answer.
+      description: Whether the exporter can connect. At 0 %, the server is down, has no free connection or rejects the exporter's password, or the exporter itself does not answer. The line ends a day after the last answer of the exporter.
       width: 6
       unit: percentunit
       queries:
@@ -102,8 +102,11 @@ dashboard:
 alerts:
   - name: RedisDown
     title: Redis is unreachable
-    # When a host fails, its exporter fails too and redis_up disappears.
-    expr: redis_up == 0 or (up == 0 and on (job, instance) last_over_time(redis_up[1d]))
+    # When a host fails, its exporter fails too and redis_up disappears. After a day, only the alert's own series identifies the target.
+    expr: |-
+      redis_up == 0 or (up == 0 and on (job, instance) (
+        last_over_time(redis_up[1d]) or last_over_time(ALERTS{alertname="RedisDown", alertstate="firing"}[1d])
+      ))
     for: 2m
     severity: critical
     summary: Redis at {{ $labels.instance }} is unreachable.
