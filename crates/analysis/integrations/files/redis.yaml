@@ -113,15 +113,17 @@ alerts:
     description: &down The exporter cannot connect to the server, or does not answer itself. Check that both run, and whether the kernel killed Redis for lack of memory.
   - name: RedisMemoryNearLimit
     title: Redis is running out of memory
-    # A cache that evicts keys is meant to be full.
+    # A cache that evicts keys is meant to be full, unless it rejects writes.
     expr: |-
       redis_memory_used_bytes / (redis_memory_max_bytes > 0) > $threshold
-      and on (job, instance) redis_instance_info{maxmemory_policy="noeviction"}
+      and on (job, instance) (
+        redis_instance_info{maxmemory_policy="noeviction"} or increase(redis_errors_total{err="OOM"}[5m]) > 0
+      )
     threshold: {title: Usage above, default: 0.9, unit: percentunit}
     for: 5m
     severity: warning
     summary: Redis at {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit.
-    description: &memory With the policy noeviction, Redis rejects writes at maxmemory. Raise the limit, or find large keys with redis-cli --bigkeys.
+    description: &memory Redis rejects writes at maxmemory if its policy is noeviction, or if it finds no key that it may evict. Raise the limit, or find large keys with redis-cli --bigkeys.
   - name: RedisConnectionsNearLimit
     title: Redis is running out of connections
     expr: redis_connected_clients / (redis_max_clients or redis_config_maxclients) > $threshold
