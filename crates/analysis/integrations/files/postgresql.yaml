@@ -119,12 +119,14 @@ alerts:
     title: PostgreSQL is running out of connections
     expr: |-
       sum without (datid, datname, server) (pg_stat_database_numbackends)
-      / sum without (server) (pg_settings_max_connections) > $threshold
+      / sum without (server) (
+        pg_settings_max_connections - pg_settings_superuser_reserved_connections or pg_settings_max_connections
+      ) > $threshold
     threshold: {title: Usage above, default: 0.85, unit: percentunit}
     for: 5m
     severity: warning
     summary: PostgreSQL at {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its connections.
-    description: &connections New clients are rejected at max_connections. Group pg_stat_activity by usename, client_addr and state to see who holds them.
+    description: &connections New clients are rejected at max_connections minus superuser_reserved_connections. Group pg_stat_activity by usename, client_addr and state to see who holds them.
     covered_by: [pg_stat_activity_count]
   - name: PostgreSQLIdleTransaction
     title: A PostgreSQL transaction was left open
