@@ -176,7 +176,9 @@ impl Problems {
             );
         }
         for (at, selector) in alert.covered_by.iter().enumerate() {
-            self.selector(&format!("{place}: covered_by[{at}]"), selector);
+            // A selector may be followed by `> 0` or `< 1`, which says whether its high or its low values are the problem.
+            let plain = selector.strip_suffix(" > 0").or(selector.strip_suffix(" < 1")).unwrap_or(selector);
+            self.selector(&format!("{place}: covered_by[{at}]"), plain);
         }
     }
 }

@@ -31,6 +31,24 @@ enum Role {
     Filter,
 }
 
+/// The values of a selector or an expression for which a rule fires.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Direction {
+    High,
+    Low,
+    Unknown,
+}
+
+impl Direction {
+    fn reversed(self) -> Self {
+        match self {
+            Self::High => Self::Low,
+            Self::Low => Self::High,
+            Self::Unknown => Self::Unknown,
+        }
+    }
+}
+
 #[derive(Debug)]
 struct Read {
     /// The name that all variants of the metric share.
@@ -38,6 +56,7 @@ struct Read {
     /// The conditions on other labels than the name.
     matchers: Vec<Matcher>,
     role: Role,
+    direction: Direction,
 }
 
 /// The metrics that an alerting rule watches.
@@ -56,13 +75,15 @@ enum Aspect {
     Absence,
     /// The counters of the series were reset, as after a restart.
     Resets,
+    /// The values change often, as when a server flaps.
+    Changes,
 }
 
 impl WatchedMetrics {
     /// The metrics of a user's expression, with those behind the recorded ones.
     pub fn by_expression(expr: &Expr, recordings: &Recordings<'_>) -> Self {
         let mut collector = Collector { recordings, expansions: 0, watched: Self::default() };
-        collector.add(expr, Role::Subject, &[]);
+        collector.add(expr, Role::Subject, Direction::Unknown, &[]);
         collector.watched
     }
 
@@ -75,20 +96,44 @@ impl WatchedMetrics {
         watched
     }
 
-    /// Whether the user's rule `other` watches the same thing: they have a subject in common, or they compute their values from two common metrics, as
-    /// `free / size` and `size / (size - free)` do.
+    /// Whether the user's rule `other` watches the same thing: they have a subject in common, or they compute their values from two
+    /// common metrics, as `free / size` and `size / (size - free)` do. A metric is not common if one of them fires for its high
+    /// values and the other for its low ones.
     pub fn overlaps(&self, other: &Self) -> bool {
-        let mut common = BTreeSet::new();
+        if self.aspect != other.aspect {
+            return false;
+        }
+        let (mut common, mut has_opposite_subject) = (BTreeSet::new(), false);
         let pairs = self.reads.iter().flat_map(|own| other.reads.iter().map(move |other| (own, other)));
-        self.aspect == other.aspect
-            && pairs.filter(|(own, other)| own.has_series_of(other)).any(|(own, other)| {
+        for (own, other) in pairs.filter(|(own, other)| own.has_series_of(other)) {
+            let is_subject = own.role.max(other.role) == Role::Subject;
+            if own.is_opposite_of(other) {
+                has_opposite_subject |= is_subject;
+            } else if is_subject {
+                return true;
+            } else {
                 common.insert(&own.metric);
-                own.role.max(other.role) == Role::Subject || common.len() > 1
-            })
+            }
+        }
+        common.len() > 1 && !has_opposite_subject
     }
 }
 
 impl Read {
+    /// Whether the two fire for opposite values. High values of `mode!="idle"` mean low values of `mode="idle"`.
+    fn is_opposite_of(&self, other: &Self) -> bool {
+        let selects = |name: &str, value: &str| {
+            let is_positive = |own: &&Matcher| matches!(own.op, MatchOp::Equal | MatchOp::Regex);
+            self.matchers.iter().filter(is_positive).any(|own| own.name == name && own.matches(value))
+        };
+        let is_complement = other.matchers.iter().any(|matcher| {
+            matches!(matcher.op, MatchOp::NotEqual | MatchOp::NotRegex)
+                && matcher.value.split('|').any(|value| selects(&matcher.name, value))
+        });
+        let opposite = if is_complement { other.direction } else { other.direction.reversed() };
+        self.direction != Direction::Unknown && self.direction == opposite
+    }
+
     /// Whether both may read the same series. That requires that `other` is not limited to a single object, and that no label is
     /// certain to separate their series, as `reason="OOMKilled"` and `reason="Error"` would.
     fn has_series_of(&self, other: &Self) -> bool {
@@ -119,42 +164,63 @@ struct Collector<'a> {
 
 impl Collector<'_> {
     /// `outer` are the matchers with which an expression reads the recording rule `expr`.
-    fn add(&mut self, expr: &Expr, role: Role, outer: &[Matcher]) {
+    fn add(&mut self, expr: &Expr, role: Role, direction: Direction, outer: &[Matcher]) {
         if role == Role::Filter {
             return;
         }
         if let Some(selector) = query::as_selector(expr) {
-            return self.add_selector(selector, role, outer);
+            return self.add_selector(selector, role, direction, outer);
         }
-        if let Some(aspect) = special_aspect(expr).filter(|_| self.expansions == 0) {
+        // A condition such as `and changes(x[10m]) == 0` does not make a rule one about flapping.
+        let aspect =
+            special_aspect(expr).filter(|aspect| *aspect != Aspect::Changes || role == Role::Subject);
+        if let Some(aspect) = aspect.filter(|_| self.expansions == 0) {
             self.watched.aspect = aspect;
         }
         if let Expr::Binary(binary) = expr {
-            self.add(&binary.left, role, outer);
-            return self.add(&binary.right, role.max(role_of_right(binary)), outer);
+            let (left, right) = directions_of_operands(binary, direction);
+            self.add(&binary.left, role, left, outer);
+            return self.add(&binary.right, role.max(role_of_right(binary)), right, outer);
         }
+        let is_negated = matches!(expr, Expr::Unary(unary) if unary.negative);
+        let direction = if is_negated { direction.reversed() } else { direction };
         for child in query::children(expr) {
-            self.add(child, role, outer);
+            self.add(child, role, direction, outer);
         }
     }
 
-    fn add_selector(&mut self, selector: &Selector, role: Role, outer: &[Matcher]) {
+    fn add_selector(&mut self, selector: &Selector, role: Role, direction: Direction, outer: &[Matcher]) {
         let Some(name) = name_of(selector).filter(|name| *name != UP) else { return };
         let own = selector.matchers.iter().filter(|matcher| matcher.name != METRIC_NAME);
         let matchers: Vec<_> = own.chain(outer).cloned().collect();
         for recorded in self.recordings.get(name).into_iter().flatten() {
             if self.expansions < EXPANSIONS_MAX {
                 self.expansions += 1;
-                self.add(recorded, role, &matchers);
+                self.add(recorded, role, direction, &matchers);
             }
         }
-        self.watched.reads.push(Read { metric: common_name(name), matchers, role });
+        self.watched.reads.push(Read { metric: common_name(name), matchers, role, direction });
     }
 }
 
 fn name_of(selector: &Selector) -> Option<&str> {
     let is_name = |matcher: &&Matcher| matcher.name == METRIC_NAME && matcher.op == MatchOp::Equal;
     selector.matchers.iter().find(is_name).map(|matcher| matcher.value.as_str())
+}
+
+/// The directions of the left and the right operand, if the rule fires for the `outer` values of the result.
+fn directions_of_operands(binary: &Binary, outer: Direction) -> (Direction, Direction) {
+    let is_with_zero = matches!(&binary.right, Expr::Number(number) if number.value == 0.0);
+    let left = match binary.op {
+        // Within another comparison, `x > 0` only removes zeros.
+        BinaryOp::Greater if is_with_zero && outer != Direction::Unknown => outer,
+        BinaryOp::Greater | BinaryOp::GreaterEqual => Direction::High,
+        BinaryOp::Less | BinaryOp::LessEqual => Direction::Low,
+        BinaryOp::Equal if is_with_zero => Direction::Low,
+        _ => outer,
+    };
+    let is_reversed = binary.op.is_comparison() || matches!(binary.op, BinaryOp::Sub | BinaryOp::Div);
+    (left, if is_reversed { left.reversed() } else { left })
 }
 
 fn role_of_right(binary: &Binary) -> Role {
@@ -168,7 +234,7 @@ fn role_of_right(binary: &Binary) -> Role {
     }
 }
 
-/// The aspect of `absent(x)`, `resets(x[1h])`, and expressions of the form `x offset 1h unless x`.
+/// The aspect of `absent(x)`, `resets(x[1h])`, `changes(x[1h])`, and expressions of the form `x offset 1h unless x`.
 fn special_aspect(expr: &Expr) -> Option<Aspect> {
     let names = |side: &Expr| {
         let mut names = BTreeSet::new();
@@ -180,6 +246,7 @@ fn special_aspect(expr: &Expr) -> Option<Aspect> {
     match expr {
         Expr::Call(call) => match call.function.signature().name {
             "absent" | "absent_over_time" => Some(Aspect::Absence),
+            "changes" => Some(Aspect::Changes),
             "resets" => Some(Aspect::Resets),
             _ => None,
         },

@@ -56,6 +56,7 @@ fn uncovered_alerts(
     names: &StoredNames,
     existing: &ExistingRules<'_>,
 ) -> RuleGroup {
+    let mut covered = Vec::new();
     let alerts = integration.alerts.iter().filter(|alert| match existing.state(integration, alert) {
         AlertState::Offered | AlertState::EnabledBySetting(_) => true,
         AlertState::Enabled(_) => false,
@@ -63,9 +64,18 @@ fn uncovered_alerts(
             if existing.rule_of_setting(integration, alert).is_some() {
                 tracing::warn!(%tenant, alert = alert.name, rule = other.alert, "an alert of integrations.enable_alerts ends, because a new rule watches the same metrics; enable it in the UI to keep both");
             }
+            covered.push((alert.name.clone(), other.alert.clone()));
             false
         }
     });
-    let rules = alerts.map(|alert| rule(alert, None, names)).collect();
+    let rules: Vec<_> = alerts.map(|alert| rule(alert, None, names)).collect();
+    // This runs every 30 seconds, so the alerts that are left out are logged only when their group begins.
+    let has_group =
+        integration.alerts.iter().any(|alert| existing.rule_of_setting(integration, alert).is_some());
+    if !has_group && !rules.is_empty() {
+        for (alert, covering) in covered {
+            tracing::info!(%tenant, %alert, rule = %covering, "integrations.enable_alerts leaves out an alert, because a rule watches the same metrics; enable it in the UI to have both");
+        }
+    }
     RuleGroup { name: integration.name.clone(), rules, ..RuleGroup::default() }
 }
