@@ -167,7 +167,7 @@ fn a_rule_about_the_opposite_problem_covers_nothing() {
         "redis RedisDown true count(redis_up == 0) > 0",
         "redis RedisDown true count(redis_up == 1) < 2",
         "redis RedisConnectionsNearLimit false redis_connected_clients < 5",
-        "redis RedisConnectionsNearLimit true 100 < redis_connected_clients",
+        "redis RedisConnectionsNearLimit true redis_connected_clients > 100",
         "mysql MySQLConnectionsNearLimit false mysql_global_status_threads_connected == 0",
         "postgresql PostgreSQLConnectionsNearLimit false sum(pg_stat_activity_count) < 5",
         "postgresql PostgreSQLConnectionsNearLimit true sum(pg_stat_activity_count) > 90",
