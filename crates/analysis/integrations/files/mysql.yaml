@@ -233,15 +233,17 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: late, master_host: db}
             exp_annotations: {summary: MySQL at late is 10m 0s behind db., description: *behind}
-  - name: An exporter that stays down keeps the alert firing after a day
+  - name: An earlier alert identifies an exporter that is down, until it answers or is removed
     interval: 1m
     input_series:
-      - {series: 'mysql_up{job="db", instance="lost"}', values: 1 stale}
-      - {series: 'up{job="db", instance="lost"}', values: 1 0x1450 1x10}
+      - {series: 'ALERTS{alertname="MySQLDown", alertstate="firing", job="db", instance="lost"}', values: 1 stale}
+      - {series: 'ALERTS{alertname="MySQLDown", alertstate="firing", job="db", instance="removed"}', values: 1 stale}
+      - {series: 'up{job="db", instance="lost"}', values: 0 0 0 0 1}
+      - {series: 'up{job="db", instance="removed"}', values: 0 0 0 stale}
     alert_rule_test:
-      - eval_time: 24h8m
+      - eval_time: 3m
         alertname: MySQLDown
         exp_alerts:
           - exp_labels: {severity: critical, job: db, instance: lost}
             exp_annotations: {summary: MySQL at lost is unreachable., description: *down}
-      - {eval_time: 24h13m, alertname: MySQLDown, exp_alerts: []}
+      - {eval_time: 4m, alertname: MySQLDown, exp_alerts: []}

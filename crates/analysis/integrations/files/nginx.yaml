@@ -116,15 +116,17 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: full}
             exp_annotations: {summary: nginx at full drops 25% of new connections., description: *drops}
-  - name: An exporter that stays down keeps the alert firing after a day
+  - name: An earlier alert identifies an exporter that is down, until it answers or is removed
     interval: 1m
     input_series:
-      - {series: 'nginx_up{job="db", instance="lost"}', values: 1 stale}
-      - {series: 'up{job="db", instance="lost"}', values: 1 0x1450 1x10}
+      - {series: 'ALERTS{alertname="NginxDown", alertstate="firing", job="db", instance="lost"}', values: 1 stale}
+      - {series: 'ALERTS{alertname="NginxDown", alertstate="firing", job="db", instance="removed"}', values: 1 stale}
+      - {series: 'up{job="db", instance="lost"}', values: 0 0 0 0 1}
+      - {series: 'up{job="db", instance="removed"}', values: 0 0 0 stale}
     alert_rule_test:
-      - eval_time: 24h8m
+      - eval_time: 3m
         alertname: NginxDown
         exp_alerts:
           - exp_labels: {severity: critical, job: db, instance: lost}
             exp_annotations: {summary: nginx at lost is unreachable., description: *down}
-      - {eval_time: 24h13m, alertname: NginxDown, exp_alerts: []}
+      - {eval_time: 4m, alertname: NginxDown, exp_alerts: []}

@@ -232,18 +232,20 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: stuck}
             exp_annotations: {summary: PostgreSQL at stuck cannot archive its WAL., description: *archiving}
-  - name: An exporter that stays down keeps the alert firing after a day
+  - name: An earlier alert identifies an exporter that is down, until it answers or is removed
     interval: 1m
     input_series:
-      - {series: 'pg_up{job="db", instance="lost"}', values: 1 stale}
-      - {series: 'up{job="db", instance="lost"}', values: 1 0x1450 1x10}
+      - {series: 'ALERTS{alertname="PostgreSQLDown", alertstate="firing", job="db", instance="lost"}', values: 1 stale}
+      - {series: 'ALERTS{alertname="PostgreSQLDown", alertstate="firing", job="db", instance="removed"}', values: 1 stale}
+      - {series: 'up{job="db", instance="lost"}', values: 0 0 0 0 1}
+      - {series: 'up{job="db", instance="removed"}', values: 0 0 0 stale}
     alert_rule_test:
-      - eval_time: 24h8m
+      - eval_time: 3m
         alertname: PostgreSQLDown
         exp_alerts:
           - exp_labels: {severity: critical, job: db, instance: lost}
             exp_annotations: {summary: PostgreSQL at lost is unreachable., description: *down}
-      - {eval_time: 24h13m, alertname: PostgreSQLDown, exp_alerts: []}
+      - {eval_time: 4m, alertname: PostgreSQLDown, exp_alerts: []}
   - name: Connections that are reserved for superusers do not count as free
     interval: 1m
     input_series:

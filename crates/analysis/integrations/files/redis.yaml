@@ -233,18 +233,20 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: lost, master_host: cache}
             exp_annotations: {summary: The Redis replica at lost is not connected to its primary cache., description: *replica}
-  - name: An exporter that stays down keeps the alert firing after a day
+  - name: An earlier alert identifies an exporter that is down, until it answers or is removed
     interval: 1m
     input_series:
-      - {series: 'redis_up{job="db", instance="lost"}', values: 1 stale}
-      - {series: 'up{job="db", instance="lost"}', values: 1 0x1450 1x10}
+      - {series: 'ALERTS{alertname="RedisDown", alertstate="firing", job="db", instance="lost"}', values: 1 stale}
+      - {series: 'ALERTS{alertname="RedisDown", alertstate="firing", job="db", instance="removed"}', values: 1 stale}
+      - {series: 'up{job="db", instance="lost"}', values: 0 0 0 0 1}
+      - {series: 'up{job="db", instance="removed"}', values: 0 0 0 stale}
     alert_rule_test:
-      - eval_time: 24h8m
+      - eval_time: 3m
         alertname: RedisDown
         exp_alerts:
           - exp_labels: {severity: critical, job: db, instance: lost}
             exp_annotations: {summary: Redis at lost is unreachable., description: *down}
-      - {eval_time: 24h13m, alertname: RedisDown, exp_alerts: []}
+      - {eval_time: 4m, alertname: RedisDown, exp_alerts: []}
   - name: Full memory fires with an eviction policy if writes are rejected
     interval: 1m
     input_series:
