@@ -129,9 +129,6 @@ impl QueryWatch {
                 (selector::all_of(language, query)?, check.now_ns + SILENCE_NS_MIN);
             self.selectors.resize_with(selectors.len(), Default::default);
             for (selector, watches) in selectors.iter().zip(&mut self.selectors) {
-                if selector.selects_alerts() {
-                    continue;
-                }
                 // A rule that waits for a rare error is blind as well if its label, its metric or its stream is gone.
                 let forms = [
                     (Some(selector.clone()), Proof::Silence),

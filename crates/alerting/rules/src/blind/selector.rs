@@ -155,11 +155,6 @@ impl Selector {
         is_counter.then(|| (Language::PromQl, format!("count({self} > {self} offset 1m)")))
     }
 
-    /// Whether it selects the series of alerts, which end whenever a problem does.
-    pub fn selects_alerts(&self) -> bool {
-        self.metric_name().is_some_and(|name| name.starts_with("ALERTS"))
-    }
-
     fn metric_name(&self) -> Option<&str> {
         let mut matchers = self.conditions.iter().filter_map(|condition| condition.matcher.as_ref());
         let named = matchers.find(|matcher| matcher.name == METRIC_NAME && matcher.op == MatchOp::Equal)?;

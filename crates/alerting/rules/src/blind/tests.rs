@@ -211,10 +211,3 @@ async fn an_exporter_that_reports_its_target_as_down_makes_no_rule_blind() {
         assert_eq!(watch(&store, "waiting > 5", 20..21).await.len(), count, "{health}");
     }
 }
-
-#[tokio::test]
-async fn an_alert_that_ends_makes_no_rule_on_alerts_blind() {
-    let store = cart(false, AFTER.end).await;
-    write(&store, r#"ALERTS{alertname="Other",job="cart"}"#, BEFORE).await;
-    assert_eq!(watch(&store, r#"ALERTS{alertname="Rule"}"#, 20..21).await, []);
-}
