@@ -14,7 +14,7 @@ const BEFORE: Range<i64> = -1500..0;
 const AFTER: Range<i64> = 0..60;
 
 /// Writes a row at each of `minutes`: `SELECTOR` is a sample, `SELECTOR TEXT` a line, and `SERVICE;NAME;KEY;VALUE` a span. A
-/// metric counts up unless its row has `rare`, which makes it 1, or `zero`.
+/// metric counts up from 0 at minute 0, but it is 1 if it is `up` or its row has `rare`, and 0 if its row has `zero`.
 pub(crate) async fn write(store: &MemoryStore, row: &str, minutes: impl IntoIterator<Item = i64>) {
     let (mut span, mut origin) = (Span::default(), Origin::default());
     let (selector, text) = row.split_once("} ").map_or((row.to_owned(), ""), |(a, b)| (format!("{a}}}"), b));
@@ -34,7 +34,7 @@ pub(crate) async fn write(store: &MemoryStore, row: &str, minutes: impl IntoIter
             (span.trace_id, span.span_id, span.start_ns) = (i128::from(ts_ns).to_be_bytes(), [1; 8], ts_ns);
             span.encode_body(&mut body);
         } else if signal == Signal::Sample {
-            let value = if row.contains("rare") { 1.0 } else { minute as f64 };
+            let value = if row.contains("rare") || row.starts_with("up{") { 1.0 } else { minute as f64 };
             body = model::sample::float_body(if row.contains("zero") { 0.0 } else { value }).to_vec();
         }
         batch.add_row(RowRef { ts_ns, body: &body, metadata: span.metadata().as_ref() });
