@@ -217,6 +217,7 @@ fn directions_of_operands(binary: &Binary, outer: Direction) -> (Direction, Dire
         BinaryOp::Greater | BinaryOp::GreaterEqual => Direction::High,
         BinaryOp::Less | BinaryOp::LessEqual => Direction::Low,
         BinaryOp::Equal if is_with_zero => Direction::Low,
+        BinaryOp::NotEqual => Direction::Unknown,
         _ => outer,
     };
     let is_reversed = binary.op.is_comparison() || matches!(binary.op, BinaryOp::Sub | BinaryOp::Div);

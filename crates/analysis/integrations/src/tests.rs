@@ -166,6 +166,7 @@ fn a_rule_about_the_opposite_problem_covers_nothing() {
         "redis RedisDown false changes(redis_up[1h]) > 6",
         "redis RedisDown true count(redis_up == 0) > 0",
         "redis RedisDown true count(redis_up == 1) < 2",
+        "redis RedisDown true count(redis_up != 1) > 0",
         "redis RedisConnectionsNearLimit false redis_connected_clients < 5",
         "redis RedisConnectionsNearLimit true redis_connected_clients > 100",
         "mysql MySQLConnectionsNearLimit false mysql_global_status_threads_connected == 0",
