@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-422c2f4c4744";
+pub const VERSION: &str = "v-5673754db3ca";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[

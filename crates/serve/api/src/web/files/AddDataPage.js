@@ -1,1 +1,1 @@
-import{Rn as e,Sn as t,Xn as n,wn as r}from"./app.js";import i from"./AddData.js";var a=r(`<div class="page svelte-13jd5av"><!></div>`);function o(r){var o=a(),s=e(o);i(s,{}),n(o),t(r,o)}export{o as default};
+import{Cn as e,Tn as t,Zn as n,zn as r}from"./app.js";import i from"./AddData.js";var a=t(`<div class="page svelte-13jd5av"><!></div>`);function o(t){var o=a(),s=r(o);i(s,{}),n(o),e(t,o)}export{o as default};
