@@ -19,7 +19,7 @@ impl Logs {
         self.import("p.yaml", "p.yaml", format!("positions:\n  {}: \"{position}\"\n", key.display()));
     }
 
-    /// Imports a storage in which the Collector has read `first line of a\n`.
+    /// Imports a storage in which the Collector has read `first line of b\n`.
     fn import_collector(&mut self, name: &str) {
         let storage: &[u8] = include_bytes!("../../../import/golden/file_storage.db.zst");
         self.import("storage", &format!("storage/{name}"), zstd::decode_all(storage).unwrap());
@@ -35,7 +35,7 @@ impl Logs {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_receiver_with_stored_positions_skips_no_file() {
     let mut logs = Logs::new();
-    logs.append("a.log", "first line of a\n");
+    logs.append("a.log", "first line of b\n");
     logs.import_collector("receiver_filelog_test");
     logs.append("b.log", "new file\n");
     logs.append("a.log", "gap\n");
@@ -47,7 +47,7 @@ async fn a_receiver_with_stored_positions_skips_no_file() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_storage_in_a_folder_of_alloy_is_followed_into_a_rotated_file() {
     let mut logs = Logs::new();
-    logs.append("a.log.1", "first line of a\ngap\n");
+    logs.append("a.log.1", "first line of b\ngap\n");
     logs.import_collector("otelcol.storage.file.default/receiver_filelog_test");
     logs.append("a.log", "new\n");
     logs.start("*.log");
