@@ -18,8 +18,6 @@ pub struct Availability {
     failed: [AtomicBool; 2],
     /// Whether a listing has got status 404, and no request has succeeded since.
     is_bucket_missing: AtomicBool,
-    /// Number of attempts of probes that have failed in a row.
-    pub rejected_probes: AtomicU64,
     gauge: Gauge,
 }
 
@@ -38,7 +36,6 @@ impl Availability {
             answers: AtomicU64::new(0),
             failed: Default::default(),
             is_bucket_missing: AtomicBool::new(false),
-            rejected_probes: AtomicU64::new(0),
             gauge,
         }
     }

@@ -7,7 +7,6 @@ use base::{Error, ErrorKind, Result};
 use futures_util::TryStreamExt as _;
 use futures_util::future::BoxFuture;
 use object_store::path::Path;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -15,12 +14,9 @@ use tokio::time::timeout;
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// Timeout of a probe.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
-/// Empty folder that a probe lists. Unlike a read, a listing tells a missing bucket from a missing object. The folder is next to
-/// the catalogues, because stores throttle by prefix.
-const PROBE_FOLDER: &str = "catalogue/probe";
-/// Number of rejected probes in a row that begin an outage even while other requests succeed. A store that throttles only a
-/// share of the requests hardly ever reaches it.
-const REJECTED_PROBES_MAX: u64 = 8;
+/// Empty folder that a probe lists. Unlike a read, a listing tells a missing bucket from a missing object. The folder has a prefix of
+/// its own, because stores throttle by prefix, and one throttled prefix must not end the reads of all others.
+const PROBE_FOLDER: &str = "probe";
 
 impl Bucket {
     /// Cause for which the bucket does not answer, as far as [`Bucket::unless_away`] has found out.
@@ -81,17 +77,7 @@ impl Bucket {
     fn send_probe(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
             let folder = Path::from(format!("{}/{PROBE_FOLDER}", self.inner.root));
-            let rejected = &self.inner.requests.availability.rejected_probes;
-            let list = || async {
-                let mut listing = self.inner.backend.list(&folder, None);
-                let listed = listing.try_next().await.map(drop);
-                if listed.is_ok() {
-                    rejected.store(0, Ordering::Relaxed);
-                } else {
-                    rejected.fetch_add(1, Ordering::Relaxed);
-                }
-                listed
-            };
+            let list = || async { self.inner.backend.list(&folder, None).try_next().await.map(drop) };
             self.inner.requests.execute(Request::new(Operation::Iter, folder.as_ref(), 0), list).await
         })
     }
@@ -100,14 +86,9 @@ impl Bucket {
         Box::pin(async move {
             let availability = &self.inner.requests.availability;
             let answers = availability.answers();
-            let rejected = || availability.rejected_probes.load(Ordering::Relaxed);
-            let rejected_before = rejected();
             let error = match timeout(PROBE_TIMEOUT, self.send_probe()).await {
                 Ok(Err(error)) if error.kind() == ErrorKind::Unavailable => error,
                 Ok(_) => return Ok(()),
-                Err(_) if rejected() >= REJECTED_PROBES_MAX.max(rejected_before + 1) => Error::unavailable(
-                    format!("{}: requests for the catalogue are throttled", self.address()),
-                ),
                 // Other responses have arrived meanwhile, so the bucket works. Large responses can saturate a slow connection.
                 Err(_) if availability.answers() != answers => return Ok(()),
                 Err(_) => {

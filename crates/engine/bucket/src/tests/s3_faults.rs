@@ -115,20 +115,15 @@ async fn a_missing_bucket_is_an_outage_if_the_disk_has_used_it() {
 }
 
 #[tokio::test]
-async fn reads_stop_waiting_for_a_throttled_catalogue_while_other_requests_succeed() {
+async fn a_throttled_catalogue_does_not_end_a_slow_read() {
     let (server, bucket) = start().await;
     server.refuse("GET /trefoil-test?list-type=2&prefix=catalogue", 503, "SlowDown", usize::MAX);
-    let reads = (0..8).map(|_| bucket.unless_away(bucket.list("catalogue/logs")));
-    let other_requests = async {
-        for _ in 0..40 {
-            bucket.list("rules").await.unwrap();
-            tokio::time::sleep(Duration::from_millis(300)).await;
-        }
+    let slow_read = async {
+        tokio::time::sleep(Duration::from_millis(3500)).await;
+        Ok(())
     };
-    tokio::select! {
-        results = futures_util::future::join_all(reads) => assert!(results.iter().all(Result::is_err)),
-        () = other_requests => panic!("the reads still wait"),
-    }
+    bucket.unless_away(Box::pin(slow_read)).await.unwrap();
+    assert_eq!(bucket.outage(), None);
 }
 
 #[tokio::test]
