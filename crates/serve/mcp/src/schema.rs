@@ -36,14 +36,15 @@ pub fn labels(description: &str) -> Value {
     described(json!({"type": "object", "additionalProperties": {"type": "string"}}), description)
 }
 
-/// An object with exactly these fields. Those whose name ends with `?` may be missing.
+/// An object with these fields. A field whose name ends with `?` may be missing. Other fields are allowed, because a client may
+/// validate the answers of a newer server with this schema.
 pub fn object<'a>(fields: impl IntoIterator<Item = (&'a str, Value)>) -> Value {
     let (mut properties, mut required) = (Map::new(), Vec::new());
     for (name, schema) in fields {
         required.extend((!name.ends_with('?')).then_some(name));
         properties.insert(name.trim_end_matches('?').to_owned(), schema);
     }
-    json!({"type": "object", "properties": properties, "required": required, "additionalProperties": false})
+    json!({"type": "object", "properties": properties, "required": required})
 }
 
 fn described(mut schema: Value, description: &str) -> Value {

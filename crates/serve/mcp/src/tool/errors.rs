@@ -50,7 +50,7 @@ pub fn schema() -> Value {
         ("count", integer("")),
         ("firstSeen", text("")),
         ("lastSeen", text("")),
-        ("isNew?", boolean("Whether it began in the range.")),
+        ("isNew?", boolean("Whether it began in the range; false if the service has no earlier data.")),
         ("query?", text("Finds its occurrences, with the tool ask.")),
         ("language?", text("Language of the query.")),
         ("traceId?", text("An example, for the tool trace.")),
