@@ -13,7 +13,7 @@ use crate::args::ImportOptions;
 use crate::terminal::{Colors, ProgressBar, count_text, time_text};
 use anyhow::{Result, anyhow, bail};
 use base::unit::MS_NS;
-use destination::{Destination, KeptSamples, Unstored};
+use destination::{Destination, KeptSamples, UnstoredSamples};
 use futures_util::{StreamExt as _, stream};
 use metricfile::Source;
 use model::Labels;
@@ -137,7 +137,7 @@ async fn send_all(
                 bail!("stopped; the same command resumes the import");
             }
         };
-        let Unstored { rejected, deleted, error } = unstored;
+        let UnstoredSamples { rejected, deleted, error } = unstored;
         summary.samples += batch.samples.saturating_sub(rejected).saturating_sub(deleted);
         summary.rejected_samples += rejected;
         summary.deleted_samples += deleted;
@@ -162,7 +162,7 @@ async fn push(
     destination: &Destination,
     batch: Batch,
     restores_deleted: bool,
-) -> Result<(Batch, Unstored)> {
+) -> Result<(Batch, UnstoredSamples)> {
     let unstored = destination.push(client, &batch.body, batch.samples, restores_deleted).await?;
     Ok((batch, unstored))
 }

@@ -98,9 +98,9 @@ impl Destination {
         body: &[u8],
         samples: u64,
         restores_deleted: bool,
-    ) -> Result<Unstored> {
+    ) -> Result<UnstoredSamples> {
         if body.is_empty() {
-            return Ok(Unstored::default());
+            return Ok(UnstoredSamples::default());
         }
         if !self.uses_live_path {
             let path = if restores_deleted { format!("{PATH}?deleted=restore") } else { PATH.to_owned() };
@@ -114,11 +114,11 @@ impl Destination {
             warn_of_live_path(client);
         }
         let Some(reason) = push_body(client, LIVE_PATH, body, true, true).await? else {
-            return Ok(Unstored::default());
+            return Ok(UnstoredSamples::default());
         };
         let error =
             format!("{reason} (the whole request counts as rejected, but its valid samples may be stored)");
-        Ok(Unstored { rejected: samples, deleted: 0, error: Some(error) })
+        Ok(UnstoredSamples { rejected: samples, deleted: 0, error: Some(error) })
     }
 
     /// Returns the samples that the server's retention keeps.
@@ -163,7 +163,7 @@ impl KeptSamples {
 
 /// The samples of a request that the server has not stored.
 #[derive(Debug, Default, Deserialize, PartialEq)]
-pub struct Unstored {
+pub struct UnstoredSamples {
     /// Number of rejected samples.
     pub rejected: u64,
     /// Number of samples that delete requests match.
@@ -173,11 +173,15 @@ pub struct Unstored {
 }
 
 /// Adds up the responses to the parts of a request with `samples` samples. If a part fails as a whole, all count as rejected.
-fn add_up(responses: &[(u16, String)], samples: u64) -> Unstored {
-    let mut total = Unstored::default();
+fn add_up(responses: &[(u16, String)], samples: u64) -> UnstoredSamples {
+    let mut total = UnstoredSamples::default();
     for (status, text) in responses {
-        let Some(part) = serde_json::from_str::<Unstored>(text).ok().filter(|_| *status == 200) else {
-            return Unstored { rejected: samples, deleted: 0, error: Some(refusal(*status, text, PATH)) };
+        let Some(part) = serde_json::from_str::<UnstoredSamples>(text).ok().filter(|_| *status == 200) else {
+            return UnstoredSamples {
+                rejected: samples,
+                deleted: 0,
+                error: Some(refusal(*status, text, PATH)),
+            };
         };
         total.rejected = total.rejected.saturating_add(part.rejected);
         total.deleted = total.deleted.saturating_add(part.deleted);

@@ -27,9 +27,9 @@ fn selectors_and_pins_keep_samples_beyond_the_default_period() {
 fn only_the_rejected_part_of_a_request_counts_as_rejected() {
     let partly = (200, r#"{"rejected":2,"deleted":1,"error":"too new"}"#.to_owned());
     let stored = (200, r#"{"rejected":0,"deleted":3,"error":null}"#.to_owned());
-    let expected = Unstored { rejected: 2, deleted: 4, error: Some("too new".to_owned()) };
+    let expected = UnstoredSamples { rejected: 2, deleted: 4, error: Some("too new".to_owned()) };
     assert_eq!(add_up(&[partly, stored.clone()], 10), expected);
-    let expected = Unstored { rejected: 10, deleted: 0, error: Some("forbidden".to_owned()) };
+    let expected = UnstoredSamples { rejected: 10, deleted: 0, error: Some("forbidden".to_owned()) };
     assert_eq!(add_up(&[stored, (403, "forbidden".to_owned())], 10), expected);
 }
 
@@ -56,7 +56,7 @@ async fn live_pushes(other: (u16, &'static str), live_status: u16) -> Result<usi
         ConnectionOptions { addr, token: Some("test".to_owned()), ..ConnectionOptions::default() };
     let client = Client::new(&connection).unwrap();
     let destination = Destination::ask(&client, "").await?;
-    assert_eq!(destination.push(&client, b"samples", 1, false).await?, Unstored::default());
+    assert_eq!(destination.push(&client, b"samples", 1, false).await?, UnstoredSamples::default());
     Ok(std::iter::from_fn(|| received.try_recv().ok()).filter(|body| body.starts_with(b"samples")).count())
 }
 
