@@ -23,9 +23,10 @@ use parking_lot::Mutex;
 use policy::Policy;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use tenant_state::collection::{Collection, Record, UpdateContent};
 use tenant_state::{Documents, Erasure, Holder, Turn};
+use tokio::sync::watch;
 
 /// Groups of all tenants.
 pub struct RuleStore {
@@ -34,7 +35,7 @@ pub struct RuleStore {
     /// Whether groups may read the data of other tenants.
     allows_source_tenants: bool,
     /// Whether all documents were read once.
-    is_read: AtomicBool,
+    is_read: watch::Sender<bool>,
     /// Its kind is [`tenant_state::StateKind::RuleGroups`].
     tenants: Mutex<BTreeMap<(Tenant, Origin), Arc<TenantRules>>>,
 }
@@ -66,7 +67,7 @@ impl RuleStore {
             documents,
             ruler,
             allows_source_tenants,
-            is_read: AtomicBool::new(false),
+            is_read: watch::Sender::new(false),
             tenants: Mutex::default(),
         }
     }
@@ -107,14 +108,14 @@ impl RuleStore {
                 }
             }
             unavailable?;
-            self.is_read.store(true, Ordering::Release);
+            self.is_read.send_replace(true);
             Ok(())
         })
     }
 
     /// Whether the groups of all tenants were read once.
     pub fn is_read(&self) -> bool {
-        self.is_read.load(Ordering::Acquire)
+        *self.is_read.borrow()
     }
 
     /// Groups of `tenant` in the API `origin`: those of `namespace`, or all by namespace.

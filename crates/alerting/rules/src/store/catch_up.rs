@@ -1,4 +1,4 @@
-//! Reading of a tenant's groups for a request, which may follow a change on another node at once.
+//! Reading of a tenant's groups for a request, which may follow the start or a change on another node at once.
 
 use super::RuleStore;
 use crate::group::Origin;
@@ -7,8 +7,19 @@ use std::time::Duration;
 
 /// Time for which a request waits for the bucket.
 const TIMEOUT: Duration = Duration::from_secs(1);
+/// Time for which a request waits for the first read of all groups.
+const FIRST_READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl RuleStore {
+    /// Waits briefly for the first read of all groups, which begins only when the server is ready.
+    pub fn wait_for_first_read(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let mut is_read = self.is_read.subscribe();
+            let read = async { is_read.wait_for(|is_read| *is_read).await.is_ok() };
+            let _ = tokio::time::timeout(FIRST_READ_TIMEOUT, read).await;
+        })
+    }
+
     /// Reads what other processes have changed for `tenant` in the API `origin`. After a failure the known groups stay, and
     /// [`RuleStore::follow`] reports the cause.
     pub fn catch_up<'a>(&'a self, tenant: &'a Tenant, origin: Origin) -> BoxFuture<'a, ()> {

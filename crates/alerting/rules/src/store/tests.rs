@@ -45,6 +45,20 @@ fn with_memory(bucket: &Bucket, limits: Limits, object_bytes: u64) -> (Arc<Ruler
 }
 
 #[tokio::test]
+async fn a_request_right_after_the_start_waits_for_the_first_read() {
+    let (_, store) = rule_store(&Bucket::memory(), Limits::default());
+    let request = async {
+        store.wait_for_first_read().await;
+        store.groups(&Tenant::single(), Origin::PrometheusApi, None).map(drop)
+    };
+    let late_read = async {
+        tokio::task::yield_now().await;
+        store.refresh().await
+    };
+    tokio::try_join!(request, late_read).unwrap();
+}
+
+#[tokio::test]
 async fn a_store_catches_up_with_the_group_of_another_process() {
     let (bucket, tenant, origin) = (Bucket::memory(), Tenant::single(), Origin::PrometheusApi);
     let [(_, writer), (_, reader)] = [(); 2].map(|()| rule_store(&bucket, Limits::default()));

@@ -215,6 +215,7 @@ pub async fn set_group(
 ) -> HttpResult {
     let store = store(&context, "SetRuleGroup")?;
     let (tenant, policy) = writer(&context, &tenants, &namespace, &headers)?;
+    store.wait_for_first_read().await;
     scope.check_changeable(&context, tenant, &namespace, || {
         let group = config::yaml::parse_inferring_types(&body).unwrap_or_default();
         Ok(store.group(tenant, origin, &namespace, group["name"].as_str().unwrap_or_default())?.is_some())
@@ -289,8 +290,10 @@ pub async fn delete_namespace(
     Ok(accepted())
 }
 
-/// Reads the newest groups in a cluster, where a load balancer may have sent the client's previous request to another node.
+/// Waits for the groups after a start. In a cluster it also reads the newest ones, because a load balancer may have sent the client's
+/// previous request to another node.
 async fn catch_up(context: &Context, store: &RuleStore, tenant: &Tenant, origin: Origin) {
+    store.wait_for_first_read().await;
     if !context.cluster().is_alone() {
         store.catch_up(tenant, origin).await;
     }
