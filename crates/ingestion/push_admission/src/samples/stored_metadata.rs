@@ -49,7 +49,7 @@ impl StoredMetricMetadata {
         }
         loop {
             tokio::time::sleep(INTERVAL).await;
-            self.save_changed().await;
+            loaded.extend(self.save_changed().await);
             if let Err(error) = self.load(&mut loaded).await {
                 tracing::debug!(%error, "cannot look for restored metadata of metrics; will try again");
             }
@@ -111,16 +111,25 @@ impl StoredMetricMetadata {
         Ok(())
     }
 
-    async fn save_changed(&self) {
+    /// Stores the metadata that has changed. Returns the versions of those documents, whose content the cache already has.
+    async fn save_changed(&self) -> Versions {
+        let mut saved = Versions::new();
         for tenant in self.state.metric_metadata.take_changed() {
-            if let Err(error) = self.save_tenant(&tenant).await {
-                self.state.metric_metadata.mark_changed(&tenant);
-                tracing::warn!(%error, %tenant, "cannot store the metadata of metrics");
+            match self.save_tenant(&tenant).await {
+                Ok(version) => {
+                    saved.insert(tenant.as_str().to_owned(), version);
+                }
+                Err(error) => {
+                    self.state.metric_metadata.mark_changed(&tenant);
+                    tracing::warn!(%error, %tenant, "cannot store the metadata of metrics");
+                }
             }
         }
+        saved
     }
 
-    async fn save_tenant(&self, tenant: &Tenant) -> Result<()> {
+    /// Returns the version of the document that has the metadata of `tenant`.
+    async fn save_tenant(&self, tenant: &Tenant) -> Result<u64> {
         let edit = |present: Option<Document>| {
             // Other nodes may have stored metadata of further metrics, or the same.
             self.add_stored(tenant, present.as_ref())?;
@@ -130,8 +139,9 @@ impl StoredMetricMetadata {
             });
             let content = serde_json::to_vec(&entries.collect::<BTreeMap<_, _>>())
                 .map_err(|e| Error::bug("metadata cannot be encoded").with_source(e))?;
+            let version = present.as_ref().map_or(0, |present| present.version);
             let is_stored = present.is_some_and(|present| present.content == content);
-            Ok(if is_stored { Edit::Keep(()) } else { Edit::Replace(content, ()) })
+            Ok(if is_stored { Edit::Keep(version) } else { Edit::Replace(content, version + 1) })
         };
         self.documents.update(tenant.as_str(), edit).await
     }

@@ -32,3 +32,16 @@ async fn metadata_survive_a_restart_and_are_shared_by_nodes() {
     other.state.metric_metadata.forget_tenant(&Tenant::single());
     assert_eq!(other.state.metric_metadata.all(&Tenant::single()), []);
 }
+
+#[tokio::test]
+async fn a_save_returns_the_versions_that_need_no_load() {
+    let documents = Documents::in_memory(StateKind::MetricMetadata);
+    for help in ["Hits.", "Hits.", "All hits."] {
+        let node = StoredMetricMetadata::new(Arc::default(), documents.clone());
+        let metrics = MetadataByMetric::from([("hits_total".to_owned(), metadata(help))]);
+        node.state.metric_metadata.put(&Tenant::single(), metrics);
+        let saved = node.save_changed().await;
+        assert_eq!(saved.len(), 1);
+        assert_eq!(saved, documents.versions("").await.unwrap(), "{help}");
+    }
+}
