@@ -44,7 +44,7 @@ impl OldPositions {
     }
 
     /// Selects among the entries for `key`. Alloy keeps those of former components and labels, so the job's own are preferred.
-    /// Of the remaining ones the lowest is used, so that no line is skipped.
+    /// The lowest remaining position is used, so that no line is skipped.
     fn select(&self, key: &Path, job: &str, labels: &[String]) -> Option<&OldPosition> {
         let mut entries: Vec<&OldPosition> = self.by_path.get(key)?.iter().collect();
         prefer(&mut entries, |entry| component_label(&entry.component) == component_label(job));
