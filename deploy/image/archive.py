@@ -59,6 +59,7 @@ def main() -> None:
         "config": {
             "User": "10001:10001",
             "ExposedPorts": {f"{port}/tcp": {} for port in (3100, 4317, 4318, 7946, 9095)},
+            "Env": ["TREFOIL_DEFAULT_CONFIG=/etc/trefoil/trefoil.yaml"],
             "Entrypoint": ["/usr/bin/trefoil"],
             "Cmd": ["-config.file=/etc/trefoil/trefoil.yaml"],
             "Volumes": {"/data": {}},

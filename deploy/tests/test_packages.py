@@ -166,6 +166,7 @@ def test_image(version: str, tmp_path: Path) -> None:
     containerfile = (DEPLOY / "image" / "Containerfile").read_text()
     for name in ("User", "WorkingDir"):
         assert config["config"][name] in containerfile
+    assert config["config"]["Env"] == re.findall(r"^ENV (.*)$", containerfile, re.M)
     ports = re.search(r"^EXPOSE (.*)$", containerfile, re.M)
     assert ports and {f"{port}/tcp" for port in ports[1].split()} == config["config"]["ExposedPorts"].keys()
 

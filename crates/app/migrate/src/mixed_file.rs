@@ -36,7 +36,7 @@ pub struct MixedFile {
 
 impl MixedFile {
     /// Examines a file that was detected as Trefoil's own. `flags` are the pairs that flags of other products stand for.
-    pub(crate) fn of(file: &Value, flags: &[String]) -> Option<Self> {
+    pub fn of(file: &Value, flags: &[String]) -> Option<Self> {
         let mut rest = file.clone();
         let own = product::take_own_sections(&mut rest);
         let names: Vec<_> = own.as_object()?.keys().map(|name| format!("`{name}`")).collect();

@@ -13,10 +13,16 @@ mod tempo;
 mod tempo_remote_write;
 
 pub use mimir::target_warning;
-pub(crate) use prometheus::{lift_limits as lift_prometheus_limits, take_own_sections};
+pub(crate) use prometheus::{
+    has_retention, lift_limits as lift_prometheus_limits, set_retention as set_prometheus_retention,
+    take_own_sections,
+};
 pub(crate) use tempo_remote_write::SPAN_METRICS;
 
-pub use prometheus::{DATA_DIRECTORY as PROMETHEUS_DATA_DIRECTORY, keep_by_size_only, named_file};
+pub use prometheus::{
+    DATA_DIRECTORY as PROMETHEUS_DATA_DIRECTORY, RETENTION as PROMETHEUS_RETENTION,
+    RETENTION_OFF as PROMETHEUS_RETENTION_OFF, named_file,
+};
 
 use crate::aliases;
 use crate::effect::{Effects, KeyEffect, ignored};
@@ -29,6 +35,7 @@ use config::yaml::ToTree;
 use config::{Config, Limits};
 use serde_json::{Map, Value};
 use std::fmt;
+use std::path::PathBuf;
 use std::sync::{LazyLock, OnceLock};
 
 /// Effect of a key that neither Trefoil nor the other product has.
@@ -54,7 +61,8 @@ const CARDINALITY_LIMIT: (&str, KeyEffect) = (
 );
 
 /// Product that a configuration file is written for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Product {
     /// Trefoil itself.
     Trefoil,
@@ -71,7 +79,11 @@ pub enum Product {
 }
 
 impl Product {
-    /// The product that `file` is written for, by keys that no other product has.
+    /// All products.
+    pub const ALL: [Self; 6] =
+        [Self::Trefoil, Self::Loki, Self::Mimir, Self::Tempo, Self::Prometheus, Self::Alertmanager];
+
+    /// The product that the keys of `file` suggest. Trefoil has many keys of the others, so this is a guess.
     pub fn of(file: &Value) -> Self {
         let has = |paths: &[&str]| paths.iter().any(|path| file.pointer(path).is_some());
         if has(&["/schema_config"]) && !has(&["/trefoil"]) {
@@ -104,8 +116,34 @@ impl Product {
 
     /// The product with this name in lower case.
     pub fn named(name: &str) -> Option<Self> {
-        let all = [Self::Trefoil, Self::Loki, Self::Mimir, Self::Tempo, Self::Prometheus, Self::Alertmanager];
-        all.into_iter().find(|product| product.to_string().to_lowercase() == name)
+        Self::ALL.into_iter().find(|product| product.name() == name)
+    }
+
+    /// Its name in `-config.from`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Trefoil => "trefoil",
+            Self::Loki => "loki",
+            Self::Mimir => "mimir",
+            Self::Tempo => "tempo",
+            Self::Prometheus => "prometheus",
+            Self::Alertmanager => "alertmanager",
+        }
+    }
+
+    /// The data directory that `file` names if it is read as a file of this product.
+    pub fn named_directory(self, file: &Value) -> Option<PathBuf> {
+        const KEY: &str = "common.path_prefix";
+        let row = self.table().into_iter().find(|(_, effect)| *effect == crate::effect::used_as(KEY));
+        row.and_then(|(key, _)| tree::text(file, key)).or(tree::text(file, KEY)).map(PathBuf::from)
+    }
+
+    /// The data directory of a file of this product that names none.
+    pub fn default_directory(self) -> PathBuf {
+        match self {
+            Self::Prometheus => PathBuf::from("data").join(PROMETHEUS_DATA_DIRECTORY),
+            _ => config::CommonConfig::default().path_prefix.into(),
+        }
     }
 
     /// Whether the keys of this product are those of Trefoil.
@@ -165,6 +203,24 @@ pub fn translate(product: Product, file: &Value) -> Translation {
     tree::merge(&mut translation.file, own.file);
     translation.effects.extend(own.effects);
     translation
+}
+
+/// A setting of `file` that has an effect if the file is read as that of `meant`, and loses it as that of `read`.
+pub fn lost_key(file: &Value, meant: Product, read: Product) -> Option<String> {
+    let used_keys = |product| -> Vec<String> {
+        let effects = translate(product, file).effects.into_iter();
+        effects
+            .filter(|(_, effect)| matches!(effect, KeyEffect::Used | KeyEffect::UsedAs(_)))
+            .map(|(key, _)| key)
+            .collect()
+    };
+    let kept = used_keys(read);
+    // One table may judge a whole section, and the other one each key in it.
+    let is_within = |key: &str, section: &str| format!("{key}.").starts_with(&format!("{section}."));
+    let is_kept = |key: &String| kept.iter().any(|kept| is_within(kept, key) || is_within(key, kept));
+    let loses_tenants = meant == Product::Loki && tree::at(file, protective::TENANTS).is_none();
+    let default = loses_tenants.then(|| format!("the default of {}", protective::TENANTS));
+    used_keys(meant).into_iter().find(|key| !is_kept(key)).or(default)
 }
 
 /// Like [`translate`], for a file to which the keys in `flags` were added.

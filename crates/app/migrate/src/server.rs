@@ -2,7 +2,6 @@
 
 use crate::effect::{self, KeyEffect, RefusedKey};
 use crate::kind::FileKind;
-use crate::mixed_file::MixedFile;
 use crate::product::{self, Product};
 use crate::{
     access_values, limits, public, read_yaml, review, scraping, storage, tree, variables, web_config,
@@ -26,8 +25,6 @@ pub struct LoadedConfig {
     pub warnings: Vec<String>,
     /// Warnings about settings that have an effect, but probably not the intended one.
     pub notes: Vec<String>,
-    /// Set if the file was detected as Trefoil's own, but may be meant as Prometheus'.
-    pub mixed_file: Option<MixedFile>,
     /// Limits that no source sets, and that follow the memory.
     pub derived_limits: Vec<DerivedLimit>,
     /// The values of such limits while the server has several tenants, which the configuration alone does not tell.
@@ -49,6 +46,8 @@ pub struct Sources<'a> {
     pub file: Option<&'a Path>,
     /// Product that the file is written for; `None` to tell it from the keys.
     pub product: Option<Product>,
+    /// Whether a file of Prometheus without a retention setting keeps metrics forever, instead of for 15 days.
+    pub keeps_metrics: bool,
     /// Whether variables of the environment are replaced in the file.
     pub expand_env: bool,
     /// Pairs `KEY=VALUE` of `--set`.
@@ -65,8 +64,6 @@ pub struct Sources<'a> {
 /// A file that cannot be read or is not YAML, a value of the wrong type, a malformed flag; a [`RefusedKey`].
 pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     let (product, mut file, mut warnings) = read_translated(&sources)?;
-    let is_detected_as_own = sources.product.is_none() && product == Product::Trefoil;
-    let mixed_file = is_detected_as_own.then(|| MixedFile::of(&file, sources.flags)).flatten();
     check_names(sources.set)?;
     let pairs =
         sources.set.iter().chain(sources.flags.iter().filter(|pair| !pair.starts_with(DROP_LABEL_FLAG)));
@@ -76,10 +73,15 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     }
     let mut flags = tree::from_pairs(pairs)?;
     limits::parse_maps(&mut flags)?;
-    if product == Product::Prometheus {
-        product::keep_by_size_only(&mut file, &flags);
-    }
     tree::merge(&mut file, flags.clone());
+    let mut notes = overridden_by_flags(&sources);
+    if product == Product::Prometheus && !product::has_retention(&file) {
+        if sources.keeps_metrics {
+            notes.push(product::PROMETHEUS_RETENTION_OFF.to_owned());
+        } else {
+            product::set_prometheus_retention(&mut file);
+        }
+    }
     if product == Product::Loki {
         // Loki keeps tenants apart unless its file says otherwise.
         tree::set_default(&mut file, "auth_enabled", true.into());
@@ -122,11 +124,10 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     // Passwords protect nothing unless every request needs one or a token.
     config.trefoil.require_token |=
         !config.trefoil.basic_auth_users.is_empty() || config.trefoil.sign_in.is_enabled();
-    let mut notes = overridden_by_flags(&sources);
     if product == Product::Prometheus {
         notes.extend(crate::number_labels::warnings(&config));
     }
-    Ok(LoadedConfig { config, product, warnings, notes, mixed_file, derived_limits, shared_limits })
+    Ok(LoadedConfig { config, product, warnings, notes, derived_limits, shared_limits })
 }
 
 /// Returns a warning for each key of `--set` to which a flag of another product gives a different value. Values may be secrets.
@@ -229,9 +230,6 @@ fn read_translated(sources: &Sources<'_>) -> Result<(Product, Value, Vec<String>
     }
     let mut translation = product::translate(product, &file);
     effect::check(&translation.effects)?;
-    if tree::at(&file, "storage.tsdb.retention.time").is_none() {
-        product::keep_by_size_only(&mut translation.file, &own_sections);
-    }
     tree::merge(&mut translation.file, own_sections);
     Ok((product, translation.file, effect::warnings(&translation.effects)))
 }

@@ -1,10 +1,11 @@
 //! The server's configuration that a command line names.
 
-use crate::{RuntimeLimits, error_text};
+use crate::{Installation, RuntimeLimits, error_text};
 use anyhow::{Context as _, Result, anyhow};
 use auth::Tenancy;
 use config::Config;
 use migrate::{LoadedConfig, Product, Sources};
+use serde_json::Value;
 use std::path::{Path, PathBuf};
 
 /// The file of a server's configuration, and the settings that the command line overrides.
@@ -12,7 +13,7 @@ use std::path::{Path, PathBuf};
 pub struct ConfigSource {
     /// Configuration file; `None` for the defaults.
     pub config_file: Option<PathBuf>,
-    /// Product that the file is written for; `None` to tell it from the keys.
+    /// Product that the file is written for; `None` leaves it to [`Installation::find`].
     pub product: Option<Product>,
     /// Whether environment variables are replaced in the file.
     pub expand_env: bool,
@@ -29,14 +30,44 @@ pub struct ConfigSource {
 }
 
 impl ConfigSource {
-    /// Loads the configuration.
+    /// Finds the installation and loads its configuration.
     ///
     /// # Errors
-    /// The errors of [`migrate::load`], and jobs or servers that cannot be used.
+    /// The errors of [`Installation::find`] and [`Installation::load`].
     pub fn load(&self) -> Result<LoadedConfig> {
+        Installation::find(self.clone())?.load()
+    }
+
+    /// The keys of the file; null without a file.
+    pub(crate) fn read_file(&self) -> Result<Value> {
+        self.config_file.as_ref().map_or(Ok(Value::Null), |path| migrate::read_yaml(path, self.expand_env))
+    }
+
+    /// Whether the file has the name of `product`, as in `prometheus.yml`.
+    pub fn is_named_after(&self, product: Product) -> bool {
+        self.config_file.as_ref().and_then(|path| path.file_stem()).is_some_and(|stem| stem == product.name())
+    }
+
+    /// The data directory that the command line itself names.
+    pub(crate) fn named_directory(&self) -> Option<PathBuf> {
+        let pairs = self.set.iter().chain(&self.loki_flags);
+        let set = pairs.rev().find_map(|pair| pair.strip_prefix("common.path_prefix="));
+        self.data.clone().or(set.map(PathBuf::from))
+    }
+
+    /// The data directory if the file has `keys`, and is read as that of `product`.
+    pub(crate) fn data_directory(&self, product: Product, keys: &Value) -> PathBuf {
+        self.named_directory()
+            .or_else(|| product.named_directory(keys))
+            .unwrap_or_else(|| product.default_directory())
+    }
+
+    /// Loads the file as that of `product`.
+    pub(crate) fn load_as(&self, product: Product, has_default_retention: bool) -> Result<LoadedConfig> {
         let mut loaded = migrate::load(Sources {
             file: self.config_file.as_deref(),
-            product: self.product,
+            product: Some(product),
+            keeps_metrics: !has_default_retention,
             expand_env: self.expand_env,
             set: &self.set,
             flags: &self.loki_flags,
@@ -50,9 +81,6 @@ impl ConfigSource {
         }
         if let Some(data) = &self.data {
             config.common.path_prefix = data.to_string_lossy().into_owned();
-        }
-        if let Some(file) = &loaded.mixed_file {
-            loaded.notes.extend(file.check(Path::new(&config.common.path_prefix))?);
         }
         if let Some(target) = &self.target {
             config.target.clone_from(target);
@@ -82,7 +110,9 @@ impl ConfigSource {
     /// # Errors
     /// The errors of [`ConfigSource::load`], a setting that needs a single tenant, an invalid integration, and an invalid runtime file.
     pub fn verify(&self) -> Result<LoadedConfig> {
-        let mut loaded = self.load()?;
+        let installation = Installation::find(self.clone())?;
+        let mut loaded = installation.load()?;
+        installation.check_unread_file(&loaded.config)?;
         let tenancy = Tenancy::open(&loaded.config);
         tenancy.check_settings(&loaded.config)?;
         if tenancy.has_several() {

@@ -1,7 +1,7 @@
 //! Reloads the configuration after `SIGHUP` or a request to `/-/reload`.
 
-use crate::config_source::ConfigSource;
 use crate::error_text;
+use crate::installation::Installation;
 use api::context::{Access, Core, Lifecycle};
 use auth::Tenancy;
 use auth::audit::{AuditEntry, AuditLog};
@@ -57,7 +57,7 @@ impl ReloadedParts {
 
 /// Reads the configuration again.
 pub struct Reloader {
-    source: ConfigSource,
+    installation: Installation,
     parts: ReloadedParts,
     /// Decides whether `remote_write` may be added.
     tenancy: Tenancy,
@@ -75,12 +75,17 @@ struct ReloadState {
 }
 
 impl Reloader {
-    /// A reloader for a process that runs with the configuration of `core`, which comes from `source`. It waits for `SIGHUP` from now on.
-    pub fn start(source: ConfigSource, core: &Core, parts: ReloadedParts, access: &Access) -> Arc<Self> {
+    /// A reloader for a process that runs with the configuration of `core`, which comes from `installation`. It waits for `SIGHUP` from now on.
+    pub fn start(
+        installation: Installation,
+        core: &Core,
+        parts: ReloadedParts,
+        access: &Access,
+    ) -> Arc<Self> {
         let Core { config, registry, clock, .. } = core;
         let state = ReloadState { config: config.clone(), is_successful: true, time_ns: 0 };
         let reloader = Arc::new(Self {
-            source,
+            installation,
             parts,
             tenancy: access.tenancy.clone(),
             clock: clock.clone(),
@@ -117,7 +122,7 @@ impl Reloader {
     }
 
     fn apply(&self) -> anyhow::Result<()> {
-        let config = self.source.load()?.config;
+        let config = self.installation.load()?.config;
         check_access_unchanged(&self.state.lock().config, &config)?;
         let files = rule_files(&config);
         files.read()?;

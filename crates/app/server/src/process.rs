@@ -1,8 +1,8 @@
 //! Starts and stops all components of a server.
 
 use crate::cluster::ClusterNode;
-use crate::config_source::ConfigSource;
 use crate::confirmed_time::Timekeeper;
+use crate::installation::Installation;
 use crate::process_info::process_info;
 use crate::runtime_limits::RuntimeLimits;
 use crate::services::{self, Foundation, RunningServices};
@@ -16,7 +16,6 @@ use base::metrics::Registry;
 use base::{Clock, Pool};
 use cluster::handoff::Handoff;
 use config::{Config, DerivedLimit};
-use migrate::Product;
 use model::BoxFuture;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -29,10 +28,8 @@ pub struct ServerOptions {
     pub config: Config,
     /// The limits that replace those of `config` while the server has several tenants.
     pub shared_limits: Vec<DerivedLimit>,
-    /// The product for which the configuration file was written.
-    pub product: Product,
-    /// Where a reload reads the configuration again.
-    pub source: ConfigSource,
+    /// The origin of `config`, from which a reload reads it again.
+    pub installation: Installation,
     /// Version and origin of the program.
     pub build: Build,
     /// Level of the process's own log.
@@ -61,20 +58,23 @@ pub fn start(options: ServerOptions) -> BoxFuture<'static, Result<RunningServer>
 }
 
 async fn start_all(options: ServerOptions) -> Result<RunningServer> {
-    let ServerOptions { config, shared_limits, product, source, build, log_level, clock } = options;
+    let ServerOptions { mut config, shared_limits, mut installation, build, log_level, clock } = options;
     let start_ns = clock.now_ns();
-    let config = Arc::new(config);
+    installation.check_unread_file(&config)?;
     let data = create_data_directory(&config)?;
+    installation.claim_new_directory(&config);
     let tenancy = Tenancy::open(&config);
     tenancy.check_settings(&config)?;
-    let runtime_limits = RuntimeLimits::with_tenancy(&config, &shared_limits, tenancy.clone())?;
     let (registry, pool) = (Registry::default(), Pool::new(config.trefoil.threads)?);
     task::count_panics_in(&registry);
     let timekeeper = Timekeeper::open(&data, &clock, &registry);
+    let bucket = open_bucket(&config, &registry, &clock).await?;
+    installation.confirm_retention(&mut config, &bucket).await?;
+    let config = Arc::new(config);
+    let runtime_limits = RuntimeLimits::with_tenancy(&config, &shared_limits, tenancy.clone())?;
     let (watched, period, metrics) =
         (runtime_limits.clone(), config.runtime_config.period.duration(), registry.clone());
     task::spawn_restarting("runtime_config", move || watched.clone().watch(period, metrics.clone()));
-    let bucket = open_bucket(&config, &registry, &clock).await?;
     let release = format!("{} (commit {:.12})", build.version, build.revision);
     let node = ClusterNode::open(&config, &bucket, &registry, release).await?;
     let limits = runtime_limits.by_tenant();
@@ -92,17 +92,19 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     .with_maintenance(node.maintenance())
     .with_copies(node.has_copies());
     let stores = Stores::open(&shared).await?;
+    // The stores lock the directory, so a second server that starts there by mistake leaves the record alone.
+    installation.record(&config);
     node.check_disk(&stores).await;
     let time = node.keep_time(timekeeper, &stores);
     let (cleaned, interval) = (stores.clone(), config.compactor.compaction_interval.duration());
     task::spawn_restarting("cache_cleanup", move || cleaned.clone().clean_caches(interval));
     let watched = stores.clone();
     task::spawn_restarting("disk_space", move || watched.clone().make_room());
-    let process = process_info(&config, product, build, log_level, stores.clone(), start_ns);
+    let process = process_info(&config, installation.product(), build, log_level, stores.clone(), start_ns);
     let flush_on_shutdown = config.ingester.wal.flush_on_shutdown;
     let foundation =
         Foundation { config, clock, registry, pool, bucket, limits, tenancy, node, stores, time };
-    let (context, services, handoff) = services::start(&foundation, pins, process, source).await?;
+    let (context, services, handoff) = services::start(&foundation, pins, process, installation).await?;
     let Foundation { node, stores, .. } = foundation;
     if let Some(audit) = context.access().audit.clone() {
         runtime_limits.note_changes(audit);

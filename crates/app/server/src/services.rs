@@ -1,7 +1,7 @@
 //! Components that work beside the stores: rules, alerts, deletes, scrapes, and metrics from spans.
 
 use crate::cluster::ClusterNode;
-use crate::config_source::ConfigSource;
+use crate::installation::Installation;
 use crate::kafka::Consumers;
 use crate::lifecycle::{self, ReloadedParts, Reloader};
 use crate::ruler::{self, RulerParts};
@@ -107,7 +107,7 @@ pub async fn start(
     foundation: &Foundation,
     pins: Arc<pins::PinStore>,
     process: Process,
-    source: ConfigSource,
+    installation: Installation,
 ) -> Result<(Context, RunningServices, Arc<Handoff>)> {
     let Foundation { config, clock, registry, pool, bucket, limits, tenancy, node, stores, .. } = foundation;
     share_pseudonyms(config)?;
@@ -163,7 +163,7 @@ pub async fn start(
         deletes: Some(deletes.clone()),
         detail: Some(detail),
         pins: Some(pins),
-        lifecycle: Some(Reloader::start(source, &core, reloaded.clone(), &access)),
+        lifecycle: Some(Reloader::start(installation, &core, reloaded.clone(), &access)),
         incidents: Incidents { encoder: Some(incident_viewer::ENCODER), opened: None },
     };
     let context = Context::new(ContextParts { core, access, services, cluster, process: Arc::new(process) });

@@ -4,19 +4,20 @@ mod pipelines;
 mod report;
 mod values;
 
-use crate::args::{CheckOptions, RunOptions};
+use crate::args::CheckOptions;
 use crate::terminal::Colors;
 use alertmanager::tenant::ConfigFiles;
 use anyhow::{Context as _, Result, bail};
 use base::unit::ByteSize;
-use config::Limits;
+use config::{Config, Limits};
 use migrate::agent::{Collector, TranslatedFiles};
 use migrate::chart::Chart;
 use migrate::effect::Effects;
 use migrate::{FileKind, KeyEffect, LoadedConfig, Product, RefusedKey, product};
+use model::Signal;
 use report::{print_attention, print_effects, print_untranslated};
 use serde_json::Value;
-use server::error_text;
+use server::{ConfigSource, Installation, error_text};
 
 /// Runs `trefoil check`.
 pub async fn run(options: &CheckOptions) -> Result<()> {
@@ -144,17 +145,27 @@ fn all_reasons(first: &anyhow::Error, translated: &TranslatedFiles) -> String {
     reasons
 }
 
-fn check_config(options: &CheckOptions, product: Product, file: &Value) -> Result<()> {
-    // The product is passed on only if the server would otherwise detect a different one from the file.
-    let named = Some(product).filter(|product| FileKind::of(file) != FileKind::Server(*product));
-    let run = RunOptions {
+/// The product as whose configuration the file of `source` is checked, and the one that a server in this directory would choose.
+fn products(source: &ConfigSource, suggested: Product) -> Result<(Product, Product)> {
+    let installation = Installation::find(source.clone())?;
+    // A data directory that has never seen the file says nothing about it, because the file may be for another server.
+    let is_known = installation.has_run() || source.is_named_after(Product::Trefoil);
+    Ok((if is_known { installation.product() } else { suggested }, installation.product()))
+}
+
+fn check_config(options: &CheckOptions, suggested: Product, file: &Value) -> Result<()> {
+    let mut source = ConfigSource {
         config_file: Some(options.file.clone()),
-        product: named,
+        product: options.from.as_deref().and_then(Product::named),
         expand_env: options.expand_env,
-        ..RunOptions::default()
+        ..ConfigSource::default()
     };
+    let (product, of_server) = products(&source, suggested)?;
+    if product != of_server {
+        source.product = Some(product);
+    }
     let mut effects = product::translate(product, file).effects;
-    let loaded = run.source().verify();
+    let loaded = source.verify();
     if let Some(refused) = loaded.as_ref().err().and_then(|error| error.downcast_ref::<RefusedKey>()) {
         mark_refused(&mut effects, refused);
     }
@@ -173,7 +184,10 @@ fn check_config(options: &CheckOptions, product: Product, file: &Value) -> Resul
         return Ok(());
     }
     match loaded {
-        Ok(loaded) => print_derived_limits(&loaded),
+        Ok(loaded) => {
+            print_derived_limits(&loaded);
+            print_storage(&loaded.config);
+        }
         Err(error) => {
             println!();
             bail!("the server does not start with this file: {}", error_text::with_causes(&error));
@@ -185,10 +199,16 @@ fn check_config(options: &CheckOptions, product: Product, file: &Value) -> Resul
     } else {
         "The file is valid; run it with:"
     };
-    let from =
-        named.and(options.from.as_ref()).map(|name| format!(" -config.from={name}")).unwrap_or_default();
+    let from = source.product.map(|product| format!(" -config.from={}", product.name())).unwrap_or_default();
     println!("\n{verdict}\ntrefoil -config.file={file}{from}{expand}");
     Ok(())
+}
+
+fn print_storage(config: &Config) {
+    println!("\nData directory: {}", config.common.path_prefix);
+    for signal in Signal::ALL {
+        println!("Retention of {}: {}", signal.name(), server::retention_text(config, signal));
+    }
 }
 
 fn print_derived_limits(loaded: &LoadedConfig) {

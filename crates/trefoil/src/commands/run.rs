@@ -7,9 +7,9 @@ use anyhow::{Result, bail};
 use api::context::Build;
 use base::Clock;
 use base::unit::ByteSize;
+use migrate::LoadedConfig;
 use migrate::agent::Collector;
-use migrate::{LoadedConfig, Product};
-use server::{ConfigSource, ServerOptions, StopSignals};
+use server::{Installation, ServerOptions, StopSignals};
 
 /// Runs the server until it is stopped. With `is_demo` it also follows this host's log files.
 pub async fn run(options: RunOptions, is_demo: bool) -> Result<()> {
@@ -20,7 +20,8 @@ pub async fn run(options: RunOptions, is_demo: bool) -> Result<()> {
         let file = file.display();
         bail!("{file} is a configuration of {collector}; run it with `trefoil agent -config.file={file}`");
     }
-    let loaded = if options.verify_config { options.source().verify() } else { options.source().load() }?;
+    let installation = Installation::find(options.source())?;
+    let loaded = if options.verify_config { options.source().verify() } else { installation.load() }?;
     if options.print_config {
         eprint!("{}", migrate::to_public_yaml(&loaded.config)?);
     }
@@ -34,16 +35,11 @@ pub async fn run(options: RunOptions, is_demo: bool) -> Result<()> {
         println!("config is valid");
         return Ok(());
     }
-    serve(loaded, options.source(), is_demo).await
+    serve(loaded, installation, is_demo).await
 }
 
-async fn serve(loaded: LoadedConfig, mut source: ConfigSource, is_demo: bool) -> Result<()> {
-    let LoadedConfig { mut config, product, warnings, notes, mut derived_limits, mut shared_limits, .. } =
-        loaded;
-    if product == Product::Prometheus {
-        // A section that is added before a reload must not change how the rest of the file is read.
-        source.product = Some(product);
-    }
+async fn serve(loaded: LoadedConfig, installation: Installation, is_demo: bool) -> Result<()> {
+    let LoadedConfig { mut config, warnings, notes, mut derived_limits, mut shared_limits, .. } = loaded;
     if is_demo {
         demo::adjust(&mut config)?;
         // The demo has rates of its own.
@@ -67,8 +63,7 @@ async fn serve(loaded: LoadedConfig, mut source: ConfigSource, is_demo: bool) ->
     let options = ServerOptions {
         config,
         shared_limits,
-        product,
-        source,
+        installation,
         build: build(),
         log_level,
         clock: Clock::System,

@@ -1,7 +1,7 @@
 //! `trefoil token`: creates, lists and revokes tokens, of a running server or in its file. A server takes a change of its file up
 //! within a second.
 
-use crate::args::{CreateTokenOptions, RunOptions, TokenCommand, TokenStoreOptions};
+use crate::args::{CreateTokenOptions, TokenCommand, TokenStoreOptions};
 use crate::commands::client::{Client, refusal};
 use crate::commands::time::parse_duration;
 use crate::terminal::{Colors, print_table};
@@ -14,16 +14,13 @@ use model::Tenant;
 use model::time::rfc3339;
 use reqwest::Method;
 use serde_json::{Value, json};
-use std::path::Path;
+use server::Installation;
 
 /// Path of the API for tokens.
 const PATH: &str = "/trefoil/api/v1/tokens";
 
 /// Index of the permissions in a row of the list.
 const PERMISSIONS_COLUMN: usize = 2;
-
-/// Configuration of the service that packages install.
-const SERVICE_CONFIG: &str = "/etc/trefoil/trefoil.yaml";
 
 /// Runs `trefoil token`.
 pub async fn run(command: TokenCommand) -> Result<()> {
@@ -45,8 +42,7 @@ impl TokenStore {
         if !options.connection.addr.is_empty() {
             return Ok(Self::Server(Box::new(Client::new(&options.connection)?)));
         }
-        let run = with_service_config(options.run.clone(), Path::new(SERVICE_CONFIG));
-        let config = run.source().load()?.config;
+        let config = Installation::find_existing(options.run.source())?.load()?.config;
         let file = TokenFile::new(config.token_file());
         Ok(Self::File(file, Box::new(config)))
     }
@@ -58,19 +54,6 @@ impl TokenStore {
             Self::File(file, _) => file.path().display().to_string(),
         }
     }
-}
-
-/// Makes `options` use `service_config`, the configuration of the service that a package has installed, unless the options or a
-/// data directory in the current folder identify another server.
-fn with_service_config(mut options: RunOptions, service_config: &Path) -> RunOptions {
-    let names_server = options.config_file.is_some() || options.data.is_some() || !options.set.is_empty();
-    let has_data = || Path::new(&Config::default().common.path_prefix).exists();
-    if !names_server && service_config.exists() && !has_data() {
-        options.config_file = Some(service_config.to_owned());
-        // As in the service's command line.
-        options.expand_env = true;
-    }
-    options
 }
 
 /// Prints the secret alone on standard output, so that scripts can read it.
@@ -219,21 +202,4 @@ async fn revoke_at_server(client: &Client, names: &[String]) -> Result<Vec<Strin
         }
     }
     Ok(unknown)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_service_of_a_package_is_found() {
-        let dir = tempfile::tempdir().unwrap();
-        let config = dir.path().join("trefoil.yaml");
-        assert_eq!(with_service_config(RunOptions::default(), &config).config_file, None);
-        std::fs::write(&config, "").unwrap();
-        let found = with_service_config(RunOptions::default(), &config);
-        assert_eq!((found.config_file.as_ref(), found.expand_env), (Some(&config), true));
-        let named = RunOptions { data: Some(dir.path().to_owned()), ..RunOptions::default() };
-        assert_eq!(with_service_config(named, &config).config_file, None);
-    }
 }

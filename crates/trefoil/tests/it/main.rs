@@ -44,6 +44,7 @@ mod incident_file;
 mod influx;
 mod ingest_rule_paths;
 mod ingestion_policies;
+mod installations;
 mod integrations;
 mod joins;
 mod kafka;

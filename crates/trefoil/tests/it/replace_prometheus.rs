@@ -33,7 +33,7 @@ const RULES: &str = "groups: [{name: jobs, rules: [{record: 'job:up:sum', expr: 
 fn prometheus(directory: &Path, port: u16) -> Process {
     let mut command = Command::new("prometheus");
     command
-        .arg(format!("--config.file={}", directory.join("trefoil.yaml").display()))
+        .arg(format!("--config.file={}", directory.join("prometheus.yml").display()))
         .arg(format!("--storage.tsdb.path={}", directory.join("metrics2").display()))
         .arg(format!("--web.listen-address=127.0.0.1:{port}"))
         .stderr(Stdio::null());
@@ -96,6 +96,7 @@ fn is_same(left: &Value, right: &Value) -> bool {
 #[ignore = "needs Prometheus"]
 async fn a_prometheus_is_replaced_in_place() {
     let mut server = Server::unconfigured();
+    server.config_name = Some("prometheus.yml");
     let port = server.http_port;
     server.write_config(&config(port));
     std::fs::write(server.dir().join("rules.yml"), RULES).unwrap();

@@ -284,10 +284,10 @@ impl Reader<'_> {
         }
         let mut flags = tree::from_pairs(&line.pairs)?;
         limits::parse_maps(&mut flags)?;
-        if source.product == Product::Prometheus {
-            product::keep_by_size_only(&mut file, &self.variables.resolved(&flags));
-        }
         tree::merge(&mut file, flags.clone());
+        if source.product == Product::Prometheus && !product::has_retention(&self.variables.resolved(&file)) {
+            product::set_prometheus_retention(&mut file);
+        }
         tree::set_default(&mut file, "auth_enabled", (source.product == Product::Loki).into());
         tree::set_default(&mut file, "server.http_listen_port", self.image.port.into());
         product::keep_higher_limits(source.product, &mut file);

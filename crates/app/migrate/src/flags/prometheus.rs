@@ -94,7 +94,7 @@ pub fn settings(flag: &str, value: &str) -> Option<Vec<(String, String)>> {
 }
 
 /// Whether `pairs`, which flags stand for, have the directory that `--storage.tsdb.path` sets.
-pub(crate) fn has_storage_path(pairs: &[String]) -> bool {
+pub fn has_storage_path(pairs: &[String]) -> bool {
     let directories = pairs.iter().filter_map(|pair| pair.strip_prefix("common.path_prefix="));
     let mut names = directories.filter_map(|directory| directory.rsplit_once('/'));
     names.any(|(_, name)| name == PROMETHEUS_DATA_DIRECTORY)

@@ -15,24 +15,24 @@ fn a_mixed_file_keeps_the_defaults_of_trefoil_and_warns_if_it_resembles_promethe
     let path = flags::prometheus::settings("storage.tsdb.path", "/p").unwrap();
     let path: Vec<_> = path.iter().map(|(key, value)| format!("{key}={value}")).collect();
     let with_key = "{global: {evaluation_interval: 15s}, trefoil: {require_token: false}}";
-    for (text, product, flags, warns) in [
-        (MIXED, None, &[][..], false),
-        (MIXED, None, &path, true),
-        (with_key, None, &[], true),
-        (with_key, Some(Product::Trefoil), &path, false),
-        ("limits_config: {max_line_size: 1KB}", None, &path, false),
+    for (text, flags, warns) in [
+        (MIXED, &[][..], false),
+        (MIXED, &path, true),
+        (with_key, &[], true),
+        ("limits_config: {max_line_size: 1KB}", &path, false),
     ] {
-        let LoadedConfig { config, mixed_file, .. } = load_text(text, product, flags);
+        let config = load_text(text, None, flags).config;
+        let mixed_file = MixedFile::of(&config::yaml::parse(text).unwrap(), flags);
         assert_eq!((config.server.http_listen_port, config.compactor.retention_enabled), (3100, false));
         let warning = mixed_file.and_then(|file| file.check(directory.path()).unwrap());
-        assert_eq!(warning.is_some(), warns, "{text} {product:?} {flags:?}");
+        assert_eq!(warning.is_some(), warns, "{text} {flags:?}");
     }
 }
 
 #[test]
 fn no_empty_store_is_created_above_that_of_a_prometheus_file() {
     let directory = tempfile::tempdir().unwrap();
-    let (data, file) = (directory.path(), load_text(MIXED, None, &[]).mixed_file.unwrap());
+    let (data, file) = (directory.path(), MixedFile::of(&config::yaml::parse(MIXED).unwrap(), &[]).unwrap());
     for name in ["wal", "trefoil/bucket"] {
         std::fs::create_dir_all(data.join(name)).unwrap();
     }

@@ -5,7 +5,7 @@ use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
 use crate::tree::{self, set_default};
 use crate::variables;
 use crate::walk::Table;
-use base::unit::ByteSize;
+use base::unit::{ByteSize, DAY_NS, Period};
 use config::Config;
 use serde_json::Value;
 
@@ -60,7 +60,11 @@ const RETENTION_PERIOD: &str = "limits_config.compactor_blocks_retention_period"
 const RETENTION_SIZE: &str = "compactor.blocks_retention_size";
 
 /// Time for which Prometheus keeps samples if neither time nor size is set.
-const DEFAULT_PERIOD: &str = "15d";
+pub const RETENTION: Period = Period(15 * DAY_NS);
+
+/// The warning that [`RETENTION`] does not apply.
+pub const RETENTION_OFF: &str = "metrics are kept forever, not for Prometheus' default of 15 days, because no setting says that they \
+    may be deleted; set --storage.tsdb.retention.time=15d to delete older ones, or set it to 0 to end this warning";
 
 /// Removes the sections that only Trefoil has from `file`, and returns them.
 pub fn take_own_sections(file: &mut Value) -> Value {
@@ -69,12 +73,14 @@ pub fn take_own_sections(file: &mut Value) -> Value {
     Value::Object(own.filter_map(|name| Some((name.to_owned(), tree::take(file, name)?))).collect())
 }
 
-/// Removes the default of the retention period if `flags`, which are keys of Trefoil, limit only the size.
-pub fn keep_by_size_only(file: &mut Value, flags: &Value) {
-    let is_default = tree::text(file, RETENTION_PERIOD) == Some(DEFAULT_PERIOD);
-    if is_default && has_size(flags, RETENTION_SIZE) && tree::at(flags, RETENTION_PERIOD).is_none() {
-        tree::set(file, RETENTION_PERIOD, "0s".into());
-    }
+/// Whether `file`, which has the keys of Trefoil and of all flags, sets the time or limits the size of metrics.
+pub fn has_retention(file: &Value) -> bool {
+    tree::at(file, RETENTION_PERIOD).is_some() || has_size(file, RETENTION_SIZE)
+}
+
+/// Gives `file` the default retention period.
+pub fn set_retention(file: &mut Value) {
+    tree::set(file, RETENTION_PERIOD, format!("{}d", RETENTION.ns() / DAY_NS).into());
 }
 
 /// Whether there is a limit at `path`. 0 is none.
@@ -97,9 +103,8 @@ pub fn lift_limits(file: &mut Value) {
     }
 }
 
-/// Adds Prometheus' defaults: it has one port, keeps samples for 15 days and has no limits for tenants.
+/// Adds Prometheus' defaults: it has one port and no limits for tenants. The retention period depends on flags; see [`has_retention`].
 pub fn complete(original: &Value, file: &mut Value) {
-    let limits_size = has_size(original, "storage.tsdb.retention.size");
     for (key, value) in [
         ("server.http_listen_port", Value::from(9090)),
         ("server.otlp_http_port", 0.into()),
@@ -108,7 +113,6 @@ pub fn complete(original: &Value, file: &mut Value) {
         ("ruler.prefer_promql", true.into()),
         ("compactor.retention_enabled", true.into()),
         ("trefoil.enable_admin_api", false.into()),
-        (RETENTION_PERIOD, if limits_size { "0s" } else { DEFAULT_PERIOD }.into()),
     ] {
         set_default(file, key, value);
     }

@@ -132,11 +132,11 @@ fn runtime(log: Dispatch) -> tokio::runtime::Runtime {
 }
 
 async fn serve(source: ConfigSource, clock: Clock, stopped: oneshot::Receiver<()>) -> anyhow::Result<()> {
-    let migrate::LoadedConfig { config, shared_limits, product, .. } = source.load()?;
+    let installation = server::Installation::find(source)?;
+    let migrate::LoadedConfig { config, shared_limits, .. } = installation.load()?;
     let api::context::Process { build, log_level, .. } = api::context::Process::default();
     let server =
-        server::start(ServerOptions { config, shared_limits, product, source, build, log_level, clock })
-            .await?;
+        server::start(ServerOptions { config, shared_limits, installation, build, log_level, clock }).await?;
     let signals = StopSignals { stop: stopped.map(drop).boxed(), abort: std::future::pending().boxed() };
     server.run(signals, Box::pin(async {})).await
 }

@@ -18,6 +18,8 @@ pub struct Server {
     pub otlp_grpc_port: u16,
     /// Additional command line arguments.
     pub flags: Vec<String>,
+    /// Name of the configuration file; `None` starts the server without `-config.file`.
+    pub config_name: Option<&'static str>,
     /// Additional environment variables.
     pub environment: Vec<(&'static str, String)>,
     /// Directory of a control group in which it runs.
@@ -33,6 +35,8 @@ pub struct Server {
     dir: tempfile::TempDir,
 }
 
+const CONFIG_NAME: &str = "trefoil.yaml";
+
 enum Running {
     Child(Process),
     InProcess(InProcess),
@@ -47,6 +51,7 @@ impl Server {
             otlp_http_port: 0,
             otlp_grpc_port: 0,
             flags: Vec::new(),
+            config_name: Some(CONFIG_NAME),
             environment: Vec::new(),
             cgroup: None,
             admin: None,
@@ -69,7 +74,7 @@ impl Server {
 
     /// Path of the configuration file.
     pub fn config(&self) -> PathBuf {
-        self.dir().join("trefoil.yaml")
+        self.dir().join(self.config_name.unwrap_or(CONFIG_NAME))
     }
 
     pub fn url(&self) -> String {
@@ -127,7 +132,8 @@ impl Server {
             command.args(["-c", r#"echo $$ >"$0/cgroup.procs" && exec "$@""#]).arg(cgroup).arg(program());
         }
         command
-            .arg(format!("-config.file={}", self.config().display()))
+            .current_dir(self.dir())
+            .args(self.config_name.map(|_| format!("-config.file={}", self.config().display())))
             .args(&self.flags)
             .envs(self.environment.iter().map(|(name, value)| (name, value)))
             .stdout(Stdio::null())

@@ -1,0 +1,121 @@
+//! The file in which a data directory records how it was run, as `docs/format/last-run.md` describes it.
+
+use crate::config_source::ConfigSource;
+use base::Result;
+use base::unit::Period;
+use cluster::checked_json;
+use migrate::Product;
+use serde::{Deserialize, Serialize};
+use std::io::ErrorKind;
+use std::path::Path;
+use std::time::SystemTime;
+
+const FILE: &str = "last-run";
+const MAGIC: &str = "trefoil-last-run";
+
+/// Entries that show that a server has used a directory. `wal` alone does not, because Prometheus and Loki have one, too.
+const SERVER_ENTRIES: [&str; 5] = [FILE, "confirmed-time", "format-version", "wal/metrics", "bucket"];
+
+/// How the last server in a directory was configured.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LastRun {
+    pub product: Product,
+    /// An absolute path. Its links are not resolved, because Kubernetes points them elsewhere at each change.
+    pub config_file: Option<String>,
+    /// 0 means forever.
+    pub metrics_retention_ns: i64,
+}
+
+impl LastRun {
+    pub fn new(source: &ConfigSource, product: Product, metrics_retention: Period) -> Self {
+        Self { product, config_file: absolute_file(source), metrics_retention_ns: metrics_retention.ns() }
+    }
+
+    pub fn had_file_of(&self, source: &ConfigSource) -> bool {
+        self.config_file == absolute_file(source)
+    }
+
+    pub fn write(&self, directory: &Path) -> Result<()> {
+        base::replace_file(&directory.join(FILE), &checked_json::encode(MAGIC, self)?)
+    }
+}
+
+/// Records that no server has run in `directory` yet.
+pub fn mark_as_new(directory: &Path) -> Result<()> {
+    base::replace_file(&directory.join(FILE), &checked_json::encode(MAGIC, &None::<LastRun>)?)
+}
+
+fn absolute_file(source: &ConfigSource) -> Option<String> {
+    let file = source.config_file.as_ref()?;
+    Some(std::path::absolute(file).as_ref().unwrap_or(file).display().to_string())
+}
+
+/// The traces of servers in a directory.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum DirectoryUse {
+    New,
+    /// It has data of 0.1.0 or from a backup, or `damage` says why its record is of no use.
+    Unrecorded {
+        last_used: SystemTime,
+        damage: Option<String>,
+    },
+    Recorded {
+        last_run: LastRun,
+        started: Option<SystemTime>,
+    },
+}
+
+impl DirectoryUse {
+    pub fn of(directory: &Path) -> Self {
+        let times = SERVER_ENTRIES.iter().filter_map(|name| modified(&directory.join(name)));
+        let Some(last_used) = times.max() else { return Self::New };
+        let path = directory.join(FILE);
+        let name = path.display().to_string();
+        let damage = match std::fs::read(&path).map(|bytes| checked_json::decode(MAGIC, &name, &bytes)) {
+            Ok(Ok(Some(last_run))) => return Self::Recorded { last_run, started: modified(&path) },
+            Ok(Ok(None)) => return Self::New,
+            Ok(Err(error)) => Some(error.to_string()),
+            Err(error) if error.kind() == ErrorKind::NotFound => None,
+            Err(error) => Some(format!("cannot read {name}: {error}")),
+        };
+        Self::Unrecorded { last_used, damage }
+    }
+
+    pub fn last_run(&self) -> Option<&LastRun> {
+        match self {
+            Self::Recorded { last_run, .. } => Some(last_run),
+            Self::New | Self::Unrecorded { .. } => None,
+        }
+    }
+}
+
+/// Time of the last change; `None` if the path leads nowhere.
+pub fn modified(path: &Path) -> Option<SystemTime> {
+    path.metadata().and_then(|metadata| metadata.modified()).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const GOLDEN: &str = include_str!("last_run/golden-1");
+
+    #[test]
+    fn the_golden_record_is_written_and_read_and_a_damaged_one_is_reported() {
+        let directory = tempfile::tempdir().unwrap();
+        let (directory, path) = (directory.path(), directory.path().join(FILE));
+        assert_eq!(DirectoryUse::of(directory), DirectoryUse::New);
+        mark_as_new(directory).unwrap();
+        assert_eq!(DirectoryUse::of(directory), DirectoryUse::New);
+        let source =
+            ConfigSource { config_file: Some("/etc/prometheus.yml".into()), ..ConfigSource::default() };
+        let last_run = LastRun::new(&source, Product::Prometheus, Period(15 * base::unit::DAY_NS));
+        last_run.write(directory).unwrap();
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), GOLDEN);
+        assert_eq!(DirectoryUse::of(directory).last_run(), Some(&last_run));
+        for length in 0..GOLDEN.len() {
+            std::fs::write(&path, &GOLDEN[..length]).unwrap();
+            assert!(matches!(DirectoryUse::of(directory), DirectoryUse::Unrecorded { damage: Some(_), .. }));
+        }
+    }
+}

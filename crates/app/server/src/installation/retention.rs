@@ -1,0 +1,118 @@
+//! Decides whether Prometheus' default retention applies. It is the only default that deletes data, so keys that merely resemble
+//! Prometheus' never turn it on.
+
+use super::Installation;
+use super::last_run::{DirectoryUse, modified};
+use crate::config_source::ConfigSource;
+use crate::runtime_limits::RuntimeLimits;
+use anyhow::Result;
+use base::unit::{DAY_NS, Period};
+use bucket::Bucket;
+use config::Config;
+use migrate::Product;
+use migrate::product::PROMETHEUS_RETENTION;
+use model::{PerSignal, Signal};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use tenant_state::{Documents, StateKind};
+
+/// Time for reading the catalogue. Only the first start in a directory does that.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A server with a retention period has deleted a block at the latest this long after it expired.
+const DELETION_DELAY_NS: i64 = DAY_NS;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DefaultRetention {
+    On,
+    Off,
+    /// It applies unless the bucket has metrics that it would have deleted by the last use of the directory, or else by now.
+    Unconfirmed {
+        last_used: Option<SystemTime>,
+    },
+}
+
+impl DefaultRetention {
+    pub fn of(source: &ConfigSource, product: Product, usage: &DirectoryUse) -> Self {
+        if product != Product::Prometheus {
+            return Self::Off;
+        }
+        if source.product.is_some() {
+            return Self::On;
+        }
+        let has_flag = migrate::flags::prometheus::has_storage_path(&source.loki_flags);
+        match *usage {
+            DirectoryUse::Recorded { ref last_run, .. }
+                if (1..=PROMETHEUS_RETENTION.ns()).contains(&last_run.metrics_retention_ns) =>
+            {
+                Self::On
+            }
+            DirectoryUse::New if has_flag || source.is_named_after(product) => {
+                Self::Unconfirmed { last_used: None }
+            }
+            DirectoryUse::Unrecorded { last_used, .. }
+                if has_flag || can_have_run_with_file(source, last_used) =>
+            {
+                Self::Unconfirmed { last_used: Some(last_used) }
+            }
+            _ => Self::Off,
+        }
+    }
+}
+
+/// Only a file of Prometheus leads to its default directory. Any other directory may have been used before the file was written.
+fn can_have_run_with_file(source: &ConfigSource, last_used: SystemTime) -> bool {
+    let file_time = source.config_file.as_deref().and_then(modified);
+    source.named_directory().is_none() || file_time.is_some_and(|time| time <= last_used)
+}
+
+impl Installation {
+    /// Takes an unconfirmed default retention out of `config` if the stored metrics show that it has not applied to them.
+    pub(crate) async fn confirm_retention(&mut self, config: &mut Config, bucket: &Bucket) -> Result<()> {
+        let DefaultRetention::Unconfirmed { last_used } = self.default_retention else { return Ok(()) };
+        let without = self.source.load_as(self.product, false)?.config;
+        if of_metrics(&without) == of_metrics(config) {
+            return Ok(());
+        }
+        let since_epoch = last_used.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
+        let at_ns = since_epoch.map_or_else(|| bucket.clock().now_ns(), |time| time.as_nanos() as i64);
+        let limits = RuntimeLimits::open(config)?.by_tenant();
+        let pins = pins::PinStore::new(Documents::open(bucket, StateKind::Pins));
+        let (parse, at_ns) = (query::parse_row_selector, at_ns - DELETION_DELAY_NS);
+        let expired =
+            store::expired_rows(bucket, Signal::Sample, (config, &limits), parse, Some(&pins), at_ns);
+        let reason = match tokio::time::timeout(CHECK_TIMEOUT, expired).await {
+            Ok(Ok(expired)) if expired.is_empty() => return Ok(()),
+            Ok(Ok(_)) => "the bucket has older metrics".to_owned(),
+            Ok(Err(error)) => format!("the age of the stored metrics is unknown: {error}"),
+            Err(_) => "the bucket does not answer".to_owned(),
+        };
+        tracing::warn!(reason, "{}", migrate::product::PROMETHEUS_RETENTION_OFF);
+        self.default_retention = DefaultRetention::Off;
+        config.limits_config.compactor_blocks_retention_period = of_metrics(&without);
+        Ok(())
+    }
+}
+
+/// The retention period of metrics that is in effect; 0 means forever.
+pub fn of_metrics(config: &Config) -> Period {
+    let period = Signal::Sample.retention_period(&config.limits_config);
+    if config.compactor.retention_enabled { period } else { Period(0) }
+}
+
+/// Says for operators how long the data of `signal` is kept.
+pub fn retention_text(config: &Config, signal: Signal) -> String {
+    let (compactor, limits) = (&config.compactor, &config.limits_config);
+    if !compactor.retention_enabled {
+        return "forever".to_owned();
+    }
+    let period = signal.retention_period(limits);
+    let (size, free) = (PerSignal::from(compactor.retention_sizes())[signal], compactor.retention_free_space);
+    let parts = [
+        Some(if period.ns() > 0 { period.to_string() } else { "forever".to_owned() }),
+        (size.0 > 0).then(|| format!("up to {size}")),
+        (free.0 > 0).then(|| format!("while {free} of the disk are free")),
+        (!signal.stream_retention(limits).is_empty()).then(|| "except as in retention_stream".to_owned()),
+        (!config.runtime_config.file.is_empty()).then(|| "unless the runtime file overrides it".to_owned()),
+    ];
+    parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
+}
