@@ -124,6 +124,9 @@ pub fn combine(sources: &[Source], variables: &Variables, notes: &mut Notes) -> 
         }
         let mut defaults = product::translate(source.product, &tree::empty()).file;
         product::keep_higher_limits(source.product, &mut defaults);
+        if source.product == Product::Prometheus {
+            product::set_prometheus_retention(&mut defaults);
+        }
         merger.add_section("", &settings, source, &defaults);
     }
     let mut merged = merger.merged;
