@@ -1,8 +1,10 @@
 //! Ports, child processes and schemas for the tests, the benchmarks and the development tasks.
 
+mod campaign;
 mod child;
 mod ports;
 pub mod schemas;
 
+pub use campaign::{FULL_CAMPAIGNS_VARIABLE, campaign};
 pub use child::ChildGuard;
 pub use ports::free_ports;

@@ -21,16 +21,17 @@ pub fn run_in(command: &mut Command, folder: &Path) -> Result<(), String> {
 
 /// Builds the server without optimisation and returns its path.
 pub fn build_debug() -> Result<PathBuf, String> {
-    build(&[], "debug")
+    // There are no examples. Asking for them turns on the features of dev-dependencies, so the test build compiles nothing again.
+    build(&["--workspace", "--bin", "trefoil", "--examples"], "debug")
 }
 
 /// Builds the optimised server and returns its path.
 pub fn build_release() -> Result<PathBuf, String> {
-    build(&["--release"], "release")
+    build(&["-p", "trefoil", "--release"], "release")
 }
 
 fn build(options: &[&str], folder: &str) -> Result<PathBuf, String> {
-    run(Command::new("cargo").args(["build", "-p", "trefoil"]).args(options))?;
+    run(Command::new("cargo").arg("build").args(options))?;
     Ok(target_folder().join(folder).join("trefoil"))
 }
 

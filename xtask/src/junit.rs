@@ -1,9 +1,9 @@
-//! Reads the JUnit reports of nextest, pytest and vitest.
+//! Reads the JUnit reports of pytest and vitest.
 
 /// A test that has run.
 #[derive(Debug, PartialEq)]
 pub struct TestCase {
-    /// Its file, or for nextest its program.
+    /// Its file.
     pub class: String,
     pub name: String,
     pub seconds: f64,

@@ -8,6 +8,7 @@ mod ci;
 mod command;
 mod conformance;
 mod crash;
+mod demo;
 mod fuzz;
 mod ignored;
 mod junit;
@@ -24,8 +25,9 @@ mod tidy;
 use std::process::ExitCode;
 
 const USAGE: &str = "\
+cargo x demo [OPTIONS...]     build the program and start its demo
 cargo x tidy                  check imports between crates and modules, names, file sizes and format pages
-cargo x test [PARTS...]       run the Rust tests: all, or those of packages and of trefoil/MODULE; --include-ignored: all that CI runs
+cargo x test [PARTS...]       run the Rust tests: all, or PACKAGE, PACKAGE/MODULE or PACKAGE/MODULE::TEST; --full: campaigns in full length; --include-ignored: all that CI runs
 cargo x check [BASE]          run the steps and tests that the changes since main, or since BASE, can have broken; --plan: only list them
 cargo x ci [STEPS...]         run all steps of continuous integration, or the named ones with those that they need
 cargo x ignored [NEEDS...]    run the ignored tests whose needs come from packages, or those with NEEDS; --list: only count them
@@ -51,6 +53,7 @@ fn main() -> ExitCode {
         None => ("", &[][..]),
     };
     let result = match command {
+        "demo" => demo::run(rest),
         "tidy" => tidy::run(),
         "ci" => ci::run(rest),
         "check" => check::run(rest),

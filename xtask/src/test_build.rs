@@ -22,6 +22,12 @@ impl Program {
     pub fn package_name(&self) -> String {
         self.package.file_name().unwrap_or_default().to_string_lossy().into_owned()
     }
+
+    /// Names of its tests. `options` narrow them.
+    pub fn list_tests(&self, options: &[&str]) -> Result<Vec<String>, String> {
+        let list = command::output(Command::new(&self.path).arg("--list").args(options))?;
+        Ok(list.lines().filter_map(|line| line.strip_suffix(": test")).map(str::to_owned).collect())
+    }
 }
 
 /// Builds all programs and returns them.

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The module of process tests that runs after every change of the program. It starts a server, and runs the commands against it.
 const SMOKE_TESTS: &str = "command_line";
 /// Files that can change the result of every Rust test.
-const WORKSPACE_FILES: &[&str] = &["Cargo.toml", "Cargo.lock", ".cargo/", ".config/"];
+const WORKSPACE_FILES: &[&str] = &["Cargo.toml", "Cargo.lock", ".cargo/"];
 
 /// The parts of the project that the choice depends on.
 pub struct Project {

@@ -13,9 +13,9 @@ use std::time::Instant;
 
 /// Characters of the log's last line that a progress line shows.
 const PROGRESS_CHARACTERS: usize = 120;
-/// Starts of the lines in which nextest, the guides, vitest and the compiler report a failure while they go on. Only the exit status
+/// Starts of the lines in which the Rust tests, the guides, vitest and the compiler report a failure while they go on. Only the exit status
 /// decides the outcome of a step.
-const FAILURE_STARTS: &[&str] = &["FAIL [", "TIMEOUT [", "FALSE ", "× ", "error: could not compile"];
+const FAILURE_STARTS: &[&str] = &["FAIL ", "FALSE ", "× ", "error: could not compile"];
 
 /// A step under `.ci/supervise`, which ends all of its processes when this is dropped.
 pub struct Job {
@@ -109,7 +109,7 @@ impl Job {
 
     fn measured_parts(&self) -> Vec<Timing> {
         let mut parts = times::parse(&self.read("times"));
-        // Cargo asks the compiler for its version, and nextest the programs for their tests.
+        // Cargo asks the compiler for its version.
         parts.retain(|part| !part.name.is_empty());
         parts
     }

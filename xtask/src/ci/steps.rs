@@ -60,7 +60,6 @@ pub const STEPS: &[Step] = &[
     },
     Step { name: "install-servers", command: ".ci/servers install", ..INSTALL },
     Step { name: "install-clients", command: ".ci/clients", ..INSTALL },
-    Step { name: "install-nextest", command: ".ci/tests install", ..INSTALL },
     Step { name: "install-web", command: ".ci/web install", ..INSTALL },
     Step { name: "install-deploy", command: ".ci/deploy install", ..INSTALL },
     Step { name: "install-collectors", command: ".ci/collectors install", ..INSTALL },
@@ -184,7 +183,7 @@ pub const STEPS: &[Step] = &[
         ],
         ..SUITE
     },
-    // Without nextest, tests share a process. This sample has test clocks beside each other, and suites that take turns.
+    // With `cargo test`, tests share a process. This sample has test clocks beside each other, and suites that take turns.
     Step {
         name: "one-process",
         command: "cargo test --workspace --test it -- passing_time::a_clock passing_time::retention alerts::one_rule \
@@ -197,14 +196,7 @@ pub const STEPS: &[Step] = &[
     Step {
         name: "tests",
         command: ".ci/tests",
-        needs: &[
-            "test-programs",
-            "install-servers",
-            "install-clients",
-            "install-nextest",
-            "install-kafka",
-            "install-web",
-        ],
+        needs: &["test-programs", "install-servers", "install-clients", "install-kafka", "install-web"],
         timeout_seconds: 40 * MINUTE,
         ..BUSY_SUITE
     },

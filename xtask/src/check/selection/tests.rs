@@ -71,7 +71,7 @@ fn a_module_of_process_tests_selects_those_that_use_it() {
 
 #[test]
 fn the_workspace_and_a_removed_crate_select_all_tests() {
-    for file in ["Cargo.lock", ".config/nextest.toml", "crates/engine/query/src/lib.rs"] {
+    for file in ["Cargo.lock", ".cargo/config.toml", "crates/engine/query/src/lib.rs"] {
         assert_eq!(
             parts("tests", &["crates/core/base/src/lib.rs", file, "tests/scripts/logql/a"]),
             "all",

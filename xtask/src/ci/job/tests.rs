@@ -73,8 +73,8 @@ fn processes_that_a_step_leaves_behind_are_ended() {
 #[test]
 fn a_failed_test_is_announced_once() {
     let folder = Folder::new("announce");
-    let mut job = folder.start("echo '  PASS [ 1s] a'; echo '  FAIL [ 2s] b'", 600);
+    let mut job = folder.start("echo 'PASS a'; echo 'FAIL b'", 600);
     wait(&mut job);
-    assert_eq!(job.new_failures(), ["step reports: FAIL [ 2s] b"]);
+    assert_eq!(job.new_failures(), ["step reports: FAIL b"]);
     assert!(job.new_failures().is_empty());
 }

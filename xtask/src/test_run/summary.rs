@@ -1,0 +1,107 @@
+//! The progress of a run, and its result.
+
+use super::{FULL, Test};
+use crate::ignored;
+use std::io::{IsTerminal as _, Write as _, stdout};
+use std::time::{Duration, Instant};
+
+/// A terminal redraws one line, and a log gets a new one each time.
+const TERMINAL_INTERVAL: Duration = Duration::from_millis(200);
+const LOG_INTERVAL: Duration = Duration::from_secs(20);
+
+const BAR_COLUMNS: usize = 16;
+/// A line that wraps cannot be redrawn.
+const LINE_COLUMNS: usize = 79;
+const CLEAR_LINE: &str = "\r\x1b[K";
+
+pub struct Summary {
+    total: usize,
+    passed: usize,
+    failed: Vec<Test>,
+    skipped: Vec<Test>,
+    is_full: bool,
+    started: Instant,
+    shown: Instant,
+}
+
+impl Summary {
+    pub fn new(total: usize, skipped: Vec<Test>, is_full: bool) -> Self {
+        println!("Running {total} tests, the slowest first.");
+        let now = Instant::now();
+        Self { total, passed: 0, failed: Vec::new(), skipped, is_full, started: now, shown: now }
+    }
+
+    /// Counts the result of `test`. A failure is printed at once.
+    pub fn add(&mut self, test: &Test, result: Result<(), String>) {
+        match result {
+            Ok(()) => self.passed += 1,
+            Err(output) => {
+                println!("{}FAIL {test}\n{output}\n", clear_line());
+                self.failed.push(test.clone());
+            }
+        }
+    }
+
+    /// `oldest` has run longest among the running tests.
+    pub fn show_progress(&mut self, oldest: &Test) {
+        let is_terminal = stdout().is_terminal();
+        if self.shown.elapsed() < if is_terminal { TERMINAL_INTERVAL } else { LOG_INTERVAL } {
+            return;
+        }
+        self.shown = Instant::now();
+        let (failed, total, seconds) = (self.failed.len(), self.total, self.started.elapsed().as_secs());
+        let done = self.passed + failed;
+        let (bar, clock) =
+            ("=".repeat(done * BAR_COLUMNS / total), format!("{:02}:{:02}", seconds / 60, seconds % 60));
+        let line = format!("{clock} [{bar:BAR_COLUMNS$}] {done}/{total}, {failed} failed: {oldest}");
+        if is_terminal {
+            print!("{CLEAR_LINE}{line:.LINE_COLUMNS$}");
+            let _ = stdout().flush();
+        } else {
+            println!("{line}");
+        }
+    }
+
+    /// Prints the skipped tests and the counts. After a failure, the counts are the end of the error.
+    pub fn finish(self) -> Result<(), String> {
+        print!("{}", clear_line());
+        if !self.skipped.is_empty() {
+            println!(
+                "Skipped; CONTRIBUTING.md says how to run them:\n{}",
+                ignored::count_by_need(&self.skipped)
+            );
+        }
+        let counts =
+            format!("{} passed, {} failed, {} skipped", self.passed, self.failed.len(), self.skipped.len());
+        if self.failed.is_empty() {
+            println!("{counts}");
+            return Ok(());
+        }
+        let option = if self.is_full { format!(" {FULL}") } else { String::new() };
+        let commands: Vec<_> =
+            self.failed.iter().map(|test| format!("  cargo x test{option} {test}")).collect();
+        Err(format!("Failed; these commands repeat them:\n{}\n{counts}", commands.join("\n")))
+    }
+}
+
+fn clear_line() -> &'static str {
+    if stdout().is_terminal() { CLEAR_LINE } else { "" }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failure_ends_with_its_command_and_the_counts() {
+        let mut summary = Summary::new(2, vec![Test::named("wal/c")], true);
+        summary.add(&Test::named("wal/a"), Ok(()));
+        summary.add(&Test::named("wal/b::c"), Err(String::new()));
+        assert!(
+            summary
+                .finish()
+                .unwrap_err()
+                .ends_with("  cargo x test --full wal/b::c\n1 passed, 1 failed, 1 skipped")
+        );
+    }
+}
