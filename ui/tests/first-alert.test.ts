@@ -66,6 +66,7 @@ test('ten clicks lead to an alert on an error log, which arrives once in Slack',
     const answer = await fetch(`${url}/trefoil/api/v1/rules`)
     return ((await answer.json()) as { data: { groups: RuleGroup[] } }).data.groups[0]?.rules[0]
   }
+  expect((await rule())?.annotations?.trefoil_wait_for_cause).toBeUndefined()
   for (let evaluations = 0; evaluations < 2; evaluations += 1) {
     const last = (await rule())?.lastEvaluation
     await expect.poll(async () => (await rule())?.lastEvaluation, PATIENTLY).not.toBe(last)

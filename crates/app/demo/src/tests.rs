@@ -145,9 +145,10 @@ async fn first_messages(rules: &str) -> Vec<Value> {
 }
 
 #[tokio::test]
-async fn the_failure_rings_once_and_names_its_cause() {
+async fn only_the_cause_of_the_failure_is_notified() {
     let messages = first_messages(RULES).await;
-    let [message] = messages.as_slice() else { panic!("{messages:#?}") };
+    let [message, of_logs] = messages.as_slice() else { panic!("{messages:#?}") };
+    assert_eq!(of_logs["commonAnnotations"]["summary"], "payment logs errors", "{of_logs:#?}");
     let alerts = message["alerts"].as_array().unwrap();
     assert_eq!(alerts.len(), 1, "{alerts:#?}");
     let text = |name: &str| alerts[0]["annotations"][name].as_str().unwrap_or_default();

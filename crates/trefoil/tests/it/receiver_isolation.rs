@@ -247,9 +247,8 @@ impl Installation {
             {
                 missing.push(format!("{name} gets no {rule} with {text:?}"));
             }
-            // One alert about a service may wait for the other.
-            if !["ErrorLines", "FailedRequests"].iter().any(|rule| self.on_call.has(*team, rule, "")) {
-                missing.push(format!("on-call is not notified that {name} fails"));
+            if !["ErrorLines", "FailedRequests"].iter().all(|rule| self.on_call.has(*team, rule, "")) {
+                missing.push(format!("on-call lacks an alert about {name}"));
             }
         }
         missing

@@ -52,3 +52,36 @@ fn resolved_alerts_leave_the_group_once_they_are_notified() {
     assert!(due(&mut dispatcher, 300).is_empty());
     assert_eq!((dispatcher.groups_from(None).count(), dispatcher.memory_bytes()), (0, 0));
 }
+
+proptest::proptest! {
+    /// Each outage has its pause before it, its length, its host, and the way in which its alert leaves the group.
+    #[test]
+    fn earlier_outages_do_not_delay_the_first_notification(
+        outages in proptest::collection::vec((0..90_i64, 11..200_i64, 0..2_usize, 0..3_u8), 2..6),
+    ) {
+        let (mut dispatcher, root, mut now) = (dispatcher(), root(), 100);
+        for (pause, length, host, exit) in outages {
+            now += pause;
+            assert!(due(&mut dispatcher, now).is_empty());
+            let outage = Arc::new(alert("A", ["a", "b"][host], now, now + length, now));
+            let id = GroupId::of(&root, &outage.labels);
+            dispatcher.insert(&root, &outage, now * S).unwrap();
+            assert_eq!(dispatcher.next_ns(), Some((now + 10) * S), "only group_wait passes");
+            while !outage.is_resolved(now * S) {
+                now = dispatcher.next_ns().unwrap() / S;
+                assert_eq!(due(&mut dispatcher, now).len(), 1);
+            }
+            match exit {
+                0 => dispatcher.remove_resolved(&id, &[outage], now * S),
+                1 => dispatcher.remove(&root, &outage),
+                _ => {
+                    dispatcher.insert_departed(&root, &id, &outage, now * S).unwrap();
+                    dispatcher.remove(&root, &outage);
+                    assert!(dispatcher.next_ns().is_some(), "receivers wait for the departed alert");
+                    dispatcher.remove_departed(&id, &outage.labels);
+                }
+            }
+        }
+        assert_eq!((dispatcher.next_ns(), dispatcher.memory_bytes()), (None, 0));
+    }
+}

@@ -126,20 +126,24 @@ async fn messages_of_night(waits: bool) -> Vec<Value> {
 }
 
 #[tokio::test]
-async fn a_night_of_200_alerts_from_20_causes_has_20_first_messages() {
+async fn a_night_of_200_alerts_notifies_only_of_the_20_causes() {
     let messages = messages_of_night(true).await;
     let services: BTreeSet<String> =
         names(&messages).iter().filter_map(|name| name.split(' ').nth(1).map(str::to_owned)).collect();
     let causes: BTreeSet<String> = (0..20).map(|cause| format!("database-{cause}")).collect();
     assert_eq!(services, causes);
-    assert_eq!(messages.len(), 20, "{:?}", names(&messages));
-    for message in &messages {
-        let affected = message["alerts"][0]["annotations"]["affected"].as_str().unwrap();
+    assert_eq!(messages.len(), 3 * 20, "{:?}", names(&messages));
+    let lists: Vec<_> = messages
+        .iter()
+        .filter_map(|message| message["alerts"][0]["annotations"]["affected"].as_str())
+        .collect();
+    assert_eq!(lists.len(), 20, "{lists:?}");
+    for affected in lists {
         assert!(
             affected.starts_with("api-") && affected.contains(" fail because of it. Held back: "),
             "{affected}"
         );
-        assert_eq!(affected.matches("Rule").count(), 9, "{affected}");
+        assert_eq!(affected.matches("Rule").count(), 7, "{affected}");
     }
     assert_eq!(messages_of_night(false).await.len(), 200);
 }
@@ -192,18 +196,41 @@ async fn nothing_waits_on_a_guess() {
             vec![posted("Fails", "payment", &[], START - 2 * 3600 * S), shop(&["payment"])],
             vec!["Fails payment", "Fails shop"],
         ),
-        // The most severe of several alerts about one service is notified.
+        // Alerts about one service may have different reasons.
         (
             vec![
                 with_severity(payment(), "warning"),
                 with_severity(posted("Down", "payment", &[], START), "page"),
             ],
-            vec!["Down payment"],
+            vec!["Down payment", "Fails payment"],
         ),
     ] {
         let question = format!("{alerts:?}");
         assert_eq!(told(alerts).await.2, rings, "{question}");
     }
+}
+
+#[tokio::test]
+async fn only_a_notified_alert_of_another_service_holds_an_alert_back() {
+    const SERVICES: [&str; 3] = ["web", "api", "db"];
+    let (mut random, mut held_count) = (Random(7), 0);
+    for _ in 0..12 {
+        let (mut alerts, mut cases) = (Vec::new(), Vec::new());
+        for number in 0..6 {
+            let service = SERVICES[random.below(3) as usize];
+            let causes: Vec<_> = SERVICES.into_iter().filter(|_| random.below(3) == 0).collect();
+            let alert = posted(&format!("Rule{number}"), service, &causes, START - random.below(20) * S);
+            alerts.push(with_severity(alert, ["warning", "critical"][random.below(2) as usize]));
+            cases.push((format!("Rule{number} {service}"), service, causes));
+        }
+        let sent = told(alerts).await.2;
+        for (name, service, causes) in cases.iter().filter(|case| !sent.contains(&case.0)) {
+            let explains = |cause: &&str| cause != service && sent.iter().any(|one| one.ends_with(*cause));
+            assert!(causes.iter().any(explains), "{name} is missing in {sent:?}: {cases:?}");
+            held_count += 1;
+        }
+    }
+    assert!(held_count > 0);
 }
 
 /// An alert whose ruler has identified its service and then its causes, each by a display name and the labels of its place.
@@ -218,26 +245,29 @@ fn placed(name: &str, services: &[(&str, &[(&str, &str)])]) -> PostedAlert {
 }
 
 #[tokio::test]
-async fn alerts_wait_only_for_the_same_service_or_the_one_that_they_call() {
+async fn alerts_wait_only_for_the_service_that_they_call() {
     let (shop, staging, eu) = (("namespace", "shop"), ("namespace", "staging"), ("cluster", "eu"));
     let of_earlier_release = |name: &str, service: &str, because_of: &[&str], place: (&str, &str)| {
         let alert = posted(name, service, because_of, START);
         PostedAlert { labels: Labels::from_pairs(alert.labels.iter().chain([place])), ..alert }
     };
     for (alerts, rings) in [
-        (vec![placed("A", &[("api", &[staging])]), placed("B", &[("api (shop)", &[shop])])], "A B"),
-        (vec![placed("A", &[("api", &[shop])]), placed("B", &[("api (shop)", &[shop])])], "A"),
+        (
+            vec![placed("A", &[("api", &[staging])]), placed("B", &[("web", &[]), ("api (shop)", &[shop])])],
+            "A B",
+        ),
+        (vec![placed("A", &[("api", &[shop])]), placed("B", &[("web", &[]), ("api (shop)", &[shop])])], "A"),
         // A missing part matches unless several services fit.
-        (vec![placed("A", &[("api", &[shop, eu])]), placed("B", &[("api", &[])])], "A"),
+        (vec![placed("A", &[("api", &[shop, eu])]), placed("B", &[("web", &[]), ("api", &[])])], "A"),
         (
             vec![
                 placed("A", &[("api", &[shop])]),
                 placed("B", &[("api", &[staging])]),
-                placed("C", &[("api", &[])]),
+                placed("C", &[("web", &[]), ("api", &[])]),
             ],
             "A B C",
         ),
-        (vec![placed("A", &[("api (shop)", &[shop])]), placed("B", &[("api", &[])])], "A B"),
+        (vec![placed("A", &[("api (shop)", &[shop])]), placed("B", &[("web", &[]), ("api", &[])])], "A B"),
         // The call leads to another namespace, to a namesake of the service with the alert, or to an unknown place.
         (
             vec![
@@ -255,7 +285,10 @@ async fn alerts_wait_only_for_the_same_service_or_the_one_that_they_call() {
         ),
         (vec![placed("A", &[("db", &[staging])]), placed("B", &[("api", &[shop]), ("db", &[])])], "A B"),
         (
-            vec![of_earlier_release("A", "api", &[], staging), of_earlier_release("B", "api", &[], shop)],
+            vec![
+                of_earlier_release("A", "api", &[], staging),
+                of_earlier_release("B", "web", &["api"], shop),
+            ],
             "A B",
         ),
         (vec![placed("A", &[("db", &[shop])]), of_earlier_release("B", "api", &["db"], shop)], "A"),
