@@ -396,3 +396,51 @@ async fn invalid_metrics_queries_have_clear_errors() {
         assert!(answer.text().contains(words), "{parameters}: {}", answer.text());
     }
 }
+
+#[tokio::test]
+async fn every_path_answers_without_the_tempo_prefix_as_with_it() {
+    let context = filled().await;
+    let (start, end) = (format!("start={}", NOW_S - 3600), format!("end={NOW_S}"));
+    let filters = [
+        "q=%7B%7D",
+        "q=",
+        "q=%7B",
+        "tags=name%3Dtick",
+        "minDuration=5ms",
+        "maxDuration=5ms",
+        "spss=1",
+        start.as_str(),
+        end.as_str(),
+    ];
+    let mut paths = vec!["/api/echo".to_owned(), "/api/status/buildinfo".to_owned()];
+    for filter in filters {
+        paths.extend([format!("/api/search?{filter}"), format!("/api/search?limit=1&{filter}&{end}")]);
+    }
+    for api in ["/api", "/api/v2"] {
+        paths.extend([
+            format!("{api}/traces/{ID}"),
+            format!("{api}/search/tags"),
+            format!("{api}/search/tag/name/values"),
+        ]);
+    }
+    paths.extend(
+        ["query", "query_range"].map(|name| format!("/api/metrics/{name}?q=%7B%7D%7Crate()&{start}&{end}")),
+    );
+    for prefix in ["", "/below"] {
+        let router = crate::router::http(&context, prefix);
+        let answer = async |path: String| {
+            let request = Request::get(format!("{prefix}{path}")).body(Body::empty()).unwrap();
+            let response = router.clone().oneshot(request).await.unwrap();
+            (response.status().as_u16(), response.into_body().collect().await.unwrap().to_bytes())
+        };
+        for path in &paths {
+            let expected = answer(format!("/tempo{path}")).await;
+            assert_ne!(expected.0, 404, "{prefix}{path}");
+            assert_eq!(answer(path.clone()).await, expected, "{prefix}{path}");
+        }
+        let dashboards = answer("/api/search".to_owned()).await;
+        for query in ["limit=5", "query=q", "tag=start", "type=dash-db&tags=a", "start=0&query="] {
+            assert_eq!(answer(format!("/api/search?{query}")).await, dashboards, "{query}");
+        }
+    }
+}
