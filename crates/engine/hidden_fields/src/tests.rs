@@ -2,6 +2,7 @@
 
 mod data;
 mod engines;
+mod paths;
 mod renamings;
 mod selections;
 

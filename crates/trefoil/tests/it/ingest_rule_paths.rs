@@ -1,6 +1,6 @@
 //! Ingest rules from files hold on every way into a server, and in a cluster.
 
-use crate::harness::{Server, http_client, now_ns, program, wait_for};
+use crate::harness::{Random, Server, http_client, now_ns, program, wait_for};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
@@ -330,4 +330,50 @@ async fn a_push_that_is_repeated_at_another_node_is_stored_once() {
     assert_eq!(push(&nodes[1], "a").await, first);
     write_rules(1.0);
     wait_for("the new rate", async || push(&nodes[2], "a").await.len() == 400).await;
+}
+
+/// A document with [`EMAIL`] at `path`, within objects, arrays and strings of JSON.
+fn nested_document(random: &mut Random, path: &str) -> Value {
+    let (first, rest) = path.split_once('.').unwrap();
+    let mut document = json!({"message": "booked", "app": "shop"});
+    document[first] = rest.rsplit('.').fold(json!(EMAIL), |inner, key| {
+        let object = json!({key: inner, "room": 7});
+        match random.below(3) {
+            0 => object,
+            1 => json!([object]),
+            _ => json!(object.to_string()),
+        }
+    });
+    document
+}
+
+#[tokio::test]
+async fn a_mask_finds_its_path_in_the_documents_of_every_protocol() {
+    let fields = ["guests.email", "cc.recipient", "order.items.buyer.mail", "message.sender"];
+    let rule =
+        json!({"name": "paths", "signal": "logs", "selector": "{}", "action": "mask", "fields": fields});
+    let mut server = Server::with_limits(&format!("ingest_rules: [{rule}]"));
+    server.start().await;
+    let (mut random, mut sent) = (Random(5), 0);
+    for (number, field) in fields.repeat(6).into_iter().enumerate() {
+        let mut document = nested_document(&mut random, field);
+        document["number"] = number.into();
+        let values = json!([[now_ns().to_string(), document.to_string()]]);
+        let streams = json!({"streams": [{"stream": {"app": "shop"}, "values": values}]});
+        for (path, body) in [
+            ("/loki/api/v1/push", streams.to_string()),
+            ("/jsonline", format!("{document}\n")),
+            ("/elasticsearch/shop/_bulk", format!("{{\"create\":{{}}}}\n{document}\n")),
+            ("/services/collector/event", json!({"event": document}).to_string()),
+        ] {
+            let (status, text) =
+                post(&server, path, &[("content-type", "application/json")], body.into()).await;
+            assert!(status < 300, "{path}: {status} {text}");
+            sent += 1;
+        }
+    }
+    let end = (now_ns() + 60_000_000_000).to_string();
+    let params = [("query", r#"{service_name=~".+"}"#), ("limit", "1000"), ("end", end.as_str())];
+    let stored = server.get("/loki/api/v1/query_range", &params).await["result"].to_string();
+    assert_eq!((stored.matches(EMAIL).count(), stored.matches("***").count()), (0, sent), "{stored}");
 }
