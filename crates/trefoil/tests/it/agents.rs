@@ -134,3 +134,43 @@ fn the_agent_warns_if_its_configuration_overrides_the_data_flag() {
     }
     assert!(!log(&["--data=/chosen"]).contains("--data"));
 }
+
+#[test]
+fn no_argument_sends_a_configuration_as_a_log() {
+    let promtail = "clients: [{url: 'http://127.0.0.1:9', bearer_token: hush}]\n";
+    for (name, text, is_log) in [
+        ("promtail.yaml", promtail, false),
+        ("promtail.conf", promtail, false),
+        ("broken.yml", "clients: [{bearer_token: hush\n", false),
+        ("jobs.json", r#"{"scrape_configs": [{"job_name": "hush"}]}"#, false),
+        ("otel.yaml", "service: {pipelines: {logs: {exporters: [hush]}}}\n", false),
+        ("config.alloy", "loki.write \"hush\" {}\n", false),
+        // Promtail keeps this file among the logs.
+        ("positions.yaml", "positions: {/var/log/clients/hush: '1'}\n", true),
+        ("events.yaml", "---\nevent: hush\n---\nevent: b\n", true),
+        ("app.log", "{\"client\": \"hush\", \"clients\": 3}\n", true),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::create_dir(folder.path().join("etc")).unwrap();
+        let file = format!("etc/{name}");
+        std::fs::write(folder.path().join(&file), text).unwrap();
+        for path in [file.as_str(), "etc", "{etc,var}/*"] {
+            let done = trefoil(&["agent", "--dry-run", path]).current_dir(&folder).output().unwrap();
+            let (out, err) = (String::from_utf8_lossy(&done.stdout), String::from_utf8_lossy(&done.stderr));
+            assert_eq!(
+                (done.status.success(), out.contains("hush")),
+                (is_log, is_log),
+                "{name} as {path}: {err}"
+            );
+            assert!(is_log || (err.contains(name) && err.contains("--config.file")), "{err}");
+        }
+    }
+}
+
+#[test]
+fn the_agent_warns_of_a_path_without_logs() {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("app.log"), "a\n").unwrap();
+    let log = run(trefoil(&["agent", "--dry-run", "app.log", "typo.log"]).current_dir(&folder)).err;
+    assert!(log.contains("typo.log") && log.matches("no log file matches").count() == 1, "{log}");
+}
