@@ -248,3 +248,14 @@ async fn a_cut_chain_of_failures_keeps_its_deepest_spans() {
     .await;
     assert_eq!(column(&answer["spans"], "name"), json!(["c", "d"]));
 }
+
+/// `trefoil mcp` gives clients its own schemas with the answers of a server that may be newer.
+#[test]
+fn the_schemas_of_answers_allow_new_fields_and_values() {
+    for tool in &TOOLS {
+        let schema = tool.output_schema().to_string();
+        for restriction in [r#"Properties":false"#, r#""enum":"#, r#""const":"#] {
+            assert!(!schema.contains(restriction), "{} has {restriction}", tool.name);
+        }
+    }
+}
