@@ -136,6 +136,12 @@ impl Queues {
         group.next_ns = next_ns;
     }
 
+    fn remove(&mut self, group: &AlertGroup) {
+        if let Some(queue) = self.0.get_mut(&group.id.receiver) {
+            queue.remove(&(group.next_ns, group.id.clone()));
+        }
+    }
+
     /// Time at which the next group of each receiver is due.
     fn next_times_ns(&self) -> impl Iterator<Item = i64> {
         self.0.values().filter_map(|queue| Some(queue.first()?.0))
@@ -265,6 +271,7 @@ impl Dispatcher {
         {
             group.alerts_bytes -= alert.memory_bytes();
             self.charge.shrink(MEMBER_BYTES);
+            self.remove_if_empty(id);
         }
     }
 
@@ -341,25 +348,14 @@ impl Dispatcher {
         count_max: usize,
         admit: &mut dyn FnMut(&str, u64) -> bool,
     ) -> (Vec<DueGroup>, bool) {
-        let (mut due, mut count) = (Vec::new(), 0);
+        let mut due = Vec::new();
         for (receiver, queue) in &mut self.queues.0 {
-            while count < count_max
+            while due.len() < count_max
                 && let Some((_, id)) = queue.first().filter(|(next_ns, _)| *next_ns <= now_ns).cloned()
+                && let Some(group) = self.groups.get_mut(&id)
+                && admit(receiver, group.alerts_bytes)
             {
-                let group = self
-                    .groups
-                    .get_mut(&id)
-                    .filter(|group| !group.alerts.is_empty() || !group.departed.is_empty());
-                if group.as_ref().is_some_and(|group| !admit(receiver, group.alerts_bytes)) {
-                    break;
-                }
                 queue.pop_first();
-                count += 1;
-                let Some(group) = group else {
-                    self.groups.remove(&id);
-                    self.charge.shrink(id.memory_bytes());
-                    continue;
-                };
                 group.next_ns = now_ns.saturating_add(group.route.group_interval.ns());
                 group.has_been_notified = true;
                 let alerts = group.alerts.values().cloned().collect();
@@ -369,7 +365,8 @@ impl Dispatcher {
             }
         }
         self.queues.0.retain(|_, queue| !queue.is_empty());
-        (due, count == count_max)
+        let is_full = due.len() == count_max;
+        (due, is_full)
     }
 
     /// Removes the alerts of a group that were resolved at `now_ns` and whose receivers know it. Alerts that fire again since
@@ -393,6 +390,18 @@ impl Dispatcher {
             group.alerts.remove(&alert.labels);
             group.alerts_bytes -= alert.memory_bytes();
             self.charge.shrink(MEMBER_BYTES);
+            self.remove_if_empty(id);
+        }
+    }
+
+    /// A group ends with its last alert. Otherwise the next alert would wait for `group_interval` instead of `group_wait`, and
+    /// could end before anybody is notified.
+    fn remove_if_empty(&mut self, id: &GroupId) {
+        if self.groups.get(id).is_some_and(|group| group.alerts.is_empty() && group.departed.is_empty())
+            && let Some(group) = self.groups.remove(id)
+        {
+            self.queues.remove(&group);
+            self.charge.shrink(id.memory_bytes());
         }
     }
 
