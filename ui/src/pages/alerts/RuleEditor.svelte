@@ -59,7 +59,7 @@
     summary: oldSummary = draft?.summary ?? '',
     description: oldDescription = '',
     runbook_url: oldRunbook = '',
-    [WAIT_FOR_CAUSE]: oldWaits = before ? '' : 'true',
+    [WAIT_FOR_CAUSE]: oldWaits = '',
     ...otherAnnotations
   } = before?.annotations ?? {}
   // svelte-ignore state_referenced_locally

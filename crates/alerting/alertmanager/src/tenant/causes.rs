@@ -223,8 +223,7 @@ impl Waiting {
         };
         let causes = |candidate: &Candidate<'_>| -> Vec<usize> {
             // The farthest service comes first: it is the cause of the others.
-            let services = candidate.because_of.iter().rev().chain([&candidate.service]);
-            let alerts = services.flat_map(&alerts_of);
+            let alerts = candidate.because_of.iter().rev().flat_map(&alerts_of);
             let is_cause =
                 |at: &usize| candidates.get(*at).is_some_and(|other| candidate.can_wait_for(other, &shared));
             if candidate.waits { alerts.filter(is_cause).collect() } else { Vec::new() }
@@ -251,8 +250,7 @@ impl Waiting {
     /// Text for the message about `cause` with the alerts that wait for it; `None` without any.
     fn affected(&self, cause: &Alert) -> Option<String> {
         let alerts = self.affected.get(&cause.labels)?;
-        let services: BTreeSet<_> =
-            alerts.iter().map(|alert| service(alert)).filter(|other| *other != service(cause)).collect();
+        let services: BTreeSet<_> = alerts.iter().map(|alert| service(alert)).collect();
         let mut names: Vec<_> = alerts.iter().map(|alert| name(&alert.labels, service(alert))).collect();
         let more = names.len().saturating_sub(NAMES_MAX);
         names.truncate(NAMES_MAX);
@@ -261,11 +259,11 @@ impl Waiting {
         }
         let services: Vec<_> = services.into_iter().take(NAMES_MAX).collect();
         let because = match services.as_slice() {
-            [] => String::new(),
+            [] => return None,
             [one] => format!("{one} fails because of it. "),
             [first @ .., last] => format!("{} and {last} fail because of it. ", first.join(", ")),
         };
-        (!names.is_empty()).then(|| format!("{because}Held back: {}", names.join(", ")))
+        Some(format!("{because}Held back: {}", names.join(", ")))
     }
 }
 
@@ -284,8 +282,7 @@ impl Candidate<'_> {
         (Reverse(severity(&self.alert.labels)), self.alert.starts_ns, &self.alert.labels)
     }
 
-    /// Whether this alert may wait for `other`, which is either a possible cause or an alert about the same service that ranks
-    /// first.
+    /// Whether this alert may wait for `other`, which is about a service that makes it fail.
     fn can_wait_for(&self, other: &Self, shared: &SharedNames<'_>) -> bool {
         let (own, cause) = (self.alert, other.alert);
         let is_near = cause.starts_ns >= own.starts_ns - NEAR_NS && cause.ends_ns >= own.starts_ns;
@@ -294,12 +291,12 @@ impl Candidate<'_> {
                 (Some(own), Some(cause)) => own <= cause,
                 _ => false,
             };
-        let is_cause = if shared.are_same(&self.service, &other.service) {
-            other.order() < self.order()
-        } else {
-            // In a circle of calls nobody is the cause.
-            !other.because_of.iter().any(|cause| shared.are_same(cause, &self.service))
-        };
+        // In a circle of calls nobody is the cause, also if a service calls itself.
+        let is_cause = !other
+            .because_of
+            .iter()
+            .chain([&other.service])
+            .any(|service| shared.are_same(service, &self.service));
         is_near && is_as_severe && is_cause && cause.policy().permits(Signal::Sample, own.labels.as_ref())
     }
 }
