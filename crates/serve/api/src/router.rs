@@ -16,6 +16,7 @@ mod log_pushes;
 mod methods;
 mod parameters;
 mod pushgateway;
+mod shared_search;
 mod sign_in;
 mod table;
 
@@ -367,7 +368,7 @@ fn jaeger_trace() -> Table {
     Table::new().route("/api/traces/{id}", get(jaeger::trace)).admit(AnyPolicy)
 }
 
-/// Tempo's search, only below `/tempo`: `/api/search` is a path of Grafana. It waits in the query queue.
+/// Tempo's search. Without `/tempo` it is reached through [`shared_search`]. It waits in the query queue.
 fn tempo_search() -> Table {
     Table::new().route("/api/search", get(tempo::search::search)).admit(AnyPolicy)
 }
@@ -666,14 +667,18 @@ fn ruler_endpoints(context: &Context, queue: &QueryQueue) -> Table {
 fn tables(context: &Context) -> (Table, Table) {
     let queue = QueryQueue::new(context);
     let of_role = |role, table: Table| table.map(|router| on_role(context.cluster(), role, router));
+    let traces: Router =
+        of_role(Role::Querier, queued(tempo_search(), &queue)).into_router().with_state(context.clone());
+    let grafana = grafana_endpoints()
+        .map(|router| on_fit_node(context.cluster(), router))
+        .map(|router| router.route_layer(from_fn_with_state(traces, shared_search::divert_traces)));
     let endpoints = of_role(Role::Distributor, event_endpoints().merge(ingest_rule_endpoints()))
         .merge(of_role(Role::Querier, query_endpoints(context, &queue)))
         .merge(of_role(Role::Ruler, ruler_endpoints(context, &queue)))
         .merge(log_pushes::endpoints(context))
         .merge(pushgateway::endpoints(context))
-        .merge(
-            web_endpoints().merge(grafana_endpoints()).map(|router| on_fit_node(context.cluster(), router)),
-        )
+        .merge(web_endpoints().map(|router| on_fit_node(context.cluster(), router)))
+        .merge(grafana)
         .merge(sign_in::endpoints())
         .merge(ring_endpoints())
         .merge(admin_endpoints());
