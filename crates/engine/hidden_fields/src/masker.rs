@@ -92,25 +92,27 @@ impl Masker {
         self.signal == Signal::Line && self.rules.iter().any(|rule| !rule.fields.is_empty())
     }
 
-    /// Whether the log line with `metadata` was sent as the value of a hidden field.
-    pub fn hides_line(&self, metadata: LabelsRef<'_>) -> bool {
-        self.may_hide_lines()
-            && renaming::recorded(metadata)
-                .any(|renaming| renaming.stored == LINE && hides_field(&self.rules, renaming.sent.as_bytes()))
+    /// Name of the field whose value became the log line with `metadata`; empty if there is none, or if no rule names a field.
+    pub fn line_field<'m>(&self, metadata: LabelsRef<'m>) -> &'m str {
+        if !self.may_hide_lines() {
+            return "";
+        }
+        renaming::recorded(metadata)
+            .find(|renaming| renaming.stored == LINE)
+            .map_or("", |renaming| renaming.sent)
     }
 
     pub fn body(&self, row: RowRef<'_>) -> Result<Option<Vec<u8>>> {
-        if !row.body.is_empty() && self.hides_line(row.metadata) {
-            Ok(Some(replacement(&self.rules, row.body).as_bytes().to_vec()))
-        } else {
-            self.body_alone(row.body)
-        }
+        self.body_of(self.line_field(row.metadata), row.body)
     }
 
-    /// Like [`Masker::body`], for a row for which [`Masker::hides_line`] is false.
-    pub fn body_alone(&self, body: &[u8]) -> Result<Option<Vec<u8>>> {
+    /// Like [`Masker::body`], for a row whose [`Masker::line_field`] is `field`.
+    pub fn body_of(&self, field: &str, body: &[u8]) -> Result<Option<Vec<u8>>> {
         match self.signal {
-            Signal::Line => Ok(text::mask(&self.rules, body)),
+            Signal::Line if !body.is_empty() && hides_field(&self.rules, field.as_bytes()) => {
+                Ok(Some(replacement(&self.rules, body).as_bytes().to_vec()))
+            }
+            Signal::Line => Ok(text::mask_below(&self.rules, field, body)),
             Signal::Sample => Ok(None),
             Signal::Span => spans::mask_body(&self.rules, body),
         }

@@ -13,6 +13,7 @@ use crate::value_kind::ValueKind;
 use escapes::DecodedText;
 use model::go_regex::GoRegex;
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -27,6 +28,9 @@ const ESCAPE: u8 = 8;
 
 /// Length up to which a look at each byte costs less than starting the searches.
 const SHORT_TEXT_BYTES: usize = 48;
+
+/// Paths of the strings of JSON whose members only the next layer can read, by the start of their contents.
+type StringPaths = BTreeMap<usize, Vec<u8>>;
 
 /// A part of a text that is replaced by the mask.
 struct Edit {
@@ -51,10 +55,21 @@ impl Edit {
 
 /// The masked text; `None` if it has nothing to hide.
 pub fn mask(rules: &Rules, text: &[u8]) -> Option<Vec<u8>> {
+    mask_below(rules, "", text)
+}
+
+/// Whether `value` begins like an object or array. The paths of its fields then continue the path of the value, because protocols
+/// and loggers turn any part of a document into a string. Other values, such as `name:80` in `host`, have no members.
+pub fn has_members(value: &[u8]) -> bool {
+    matches!(value.trim_ascii_start(), [b'{' | b'[', ..])
+}
+
+/// Like [`mask`], for the value of the field `parent`, which is not hidden as a whole.
+pub fn mask_below(rules: &Rules, parent: &str, text: &[u8]) -> Option<Vec<u8>> {
     if rules.is_empty() {
         return None;
     }
-    let mut edits = find(rules, text, 0);
+    let mut edits = find(rules, parent.as_bytes(), text, 0);
     if edits.is_empty() {
         return None;
     }
@@ -97,7 +112,11 @@ pub fn is_clean(rules: &Rules, text: &[u8]) -> bool {
 
 /// Like [`mask`], for UTF-8.
 pub fn mask_str(rules: &Rules, text: &str) -> Option<String> {
-    mask(rules, text.as_bytes()).map(|masked| String::from_utf8(masked).unwrap_or_else(|_| MASK.to_owned()))
+    mask(rules, text.as_bytes()).map(into_string)
+}
+
+fn into_string(masked: Vec<u8>) -> String {
+    String::from_utf8(masked).unwrap_or_else(|_| MASK.to_owned())
 }
 
 /// Like [`mask`], for the value of the field `name`. An empty value stays, because it means the same as a missing label.
@@ -105,7 +124,7 @@ pub fn mask_field(rules: &Rules, name: &str, value: &str) -> Option<String> {
     if !value.is_empty() && hides_field(rules, name.as_bytes()) {
         Some(replacement(rules, value.as_bytes()).into_owned())
     } else {
-        mask_str(rules, value)
+        mask_below(rules, name, value.as_bytes()).map(into_string)
     }
 }
 
@@ -144,8 +163,15 @@ fn byte_classes(text: &[u8]) -> u8 {
     if text.len() > SHORT_TEXT_BYTES { u8::MAX } else { text.iter().fold(0, |all, byte| all | class(byte)) }
 }
 
-/// Edits for `text`, in any order. None is empty.
-fn find(rules: &Rules, text: &[u8], layer: usize) -> Vec<Edit> {
+/// Whether `text`, whose paths continue `parent`, is worth a search for fields.
+fn may_have_field_below(rules: &Rules, parent: &[u8], text: &[u8]) -> bool {
+    may_have_field(rules, text) || (!parent.is_empty() && may_have_field(rules, parent))
+}
+
+/// Edits for `text`, which is the value at the path `parent`, in any order. None is empty.
+fn find(rules: &Rules, parent: &[u8], text: &[u8], layer: usize) -> Vec<Edit> {
+    let parent: &[u8] = if has_members(text) { parent } else { &[] };
+    let mut paths = StringPaths::new();
     let classes = byte_classes(text);
     // Addresses lie within strings of JSON. Other matches may take numbers or structure.
     let (mut addresses, mut matches) = (Vec::new(), Vec::new());
@@ -160,26 +186,26 @@ fn find(rules: &Rules, text: &[u8], layer: usize) -> Vec<Edit> {
         }
     }
     let mut edits: Vec<Edit> = matches.into_iter().map(Edit::plain).collect();
-    let has_fields = classes & SEPARATOR != 0 && may_have_field(rules, text);
+    let has_fields = classes & SEPARATOR != 0 && may_have_field_below(rules, parent, text);
     if (has_fields || !edits.is_empty()) && json::is_valid(text) {
         merge(&mut edits);
         edits = json::within_values(text, &edits);
         if has_fields {
-            json::find_fields(rules, text, &mut edits);
+            paths = json::find_fields(rules, parent, text, &mut edits);
         }
     } else if has_fields {
-        edits.extend(pairs::find(rules, text));
+        edits.extend(pairs::find(rules, parent, text));
     }
     edits.extend(addresses.into_iter().map(Edit::plain));
     edits.retain(|edit| !edit.place.is_empty());
     if classes & ESCAPE != 0 {
-        find_escaped(rules, text, layer, &mut edits);
+        find_escaped(rules, &paths, text, layer, &mut edits);
     }
     edits
 }
 
 /// Adds the edits of the next layer, and widens `edits` so that none takes half an escape.
-fn find_escaped(rules: &Rules, text: &[u8], layer: usize, edits: &mut Vec<Edit>) {
+fn find_escaped(rules: &Rules, paths: &StringPaths, text: &[u8], layer: usize, edits: &mut Vec<Edit>) {
     let (own, mut escapes) = (edits.len(), Vec::new());
     let mut search = |part: Range<usize>, decoded: DecodedText| {
         if own > 0 {
@@ -188,7 +214,8 @@ fn find_escaped(rules: &Rules, text: &[u8], layer: usize, edits: &mut Vec<Edit>)
         if layer == LAYERS_MAX {
             return edits.push(Edit::plain(part));
         }
-        let found = find(rules, &decoded.text, layer + 1);
+        let parent = paths.get(&part.start).map(Vec::as_slice).unwrap_or_default();
+        let found = find(rules, parent, &decoded.text, layer + 1);
         edits.extend(found.into_iter().map(|edit| decoded.source_edit(&edit).shifted(part.start)));
     };
     if let Some(decoded) = DecodedText::without_colours(text) {

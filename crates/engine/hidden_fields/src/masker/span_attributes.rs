@@ -69,7 +69,7 @@ impl<'a> AttributeMasker<'a> {
         let may_change = self.is_hidden
             || text_type == TextType::Encoded
             || hides_copy(rules, self.name, text)
-            || text::mask(rules, text.as_bytes()).is_some();
+            || text::mask_below(rules, self.name, text.as_bytes()).is_some();
         let change = || self.masker.value_change(self.name, text_type, text, &String::new);
         match may_change.then(change).flatten() {
             None => Some((text_type, text.into())),

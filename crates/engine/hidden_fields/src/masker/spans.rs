@@ -71,9 +71,13 @@ impl<'a> SpanEditor<'a> {
             return;
         }
         match value {
-            Value::String(text) => self.text(text),
+            Value::String(text) => {
+                if let Some(masked) = text::mask_field(self.rules, path, text) {
+                    *text = self.replacement(&masked);
+                }
+            }
             Value::Bytes(bytes) => {
-                if let Some(masked) = text::mask(self.rules, bytes) {
+                if let Some(masked) = text::mask_below(self.rules, path, bytes) {
                     *bytes = [masked, self.replacement("").into_bytes()].concat();
                 }
             }

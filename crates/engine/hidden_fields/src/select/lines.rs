@@ -1,7 +1,7 @@
 //! Shortcuts for log lines. Most runs have nothing to hide, which one search over all their lines proves.
 
 use super::plan::ReadPlan;
-use crate::rule::Rules;
+use crate::rule::{Rules, may_have_field};
 use crate::text;
 use base::Result;
 use model::{NumberBodies, ReducedBodies, ReducedRows, RowColumns, RowRef, Run, RunRows, Signal};
@@ -83,8 +83,10 @@ pub fn needed(row: RowRef<'_>, only_filters: bool) -> RowRef<'_> {
 
 /// Whether no body needs a mask. Only patterns and card numbers depend on the digits of a field that is a whole number.
 fn are_clean_numbers(rules: &Rules, bodies: &NumberBodies) -> bool {
+    // A path may begin at the field that became the line, which only the metadata name.
+    let is_clean = |line: &[u8]| !may_have_field(rules, line) && text::mask(rules, line).is_none();
     bodies.templates.len() <= TEMPLATES_MAX
         && rules.iter().all(|rule| rule.patterns.is_empty())
         && bodies.numbers.iter().all(|number| *number < CARD_NUMBER_MIN)
-        && bodies.templates.iter().all(|template| text::mask(rules, &template.with(1)).is_none())
+        && bodies.templates.iter().all(|template| is_clean(&template.with(1)))
 }

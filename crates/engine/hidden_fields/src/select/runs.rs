@@ -3,7 +3,6 @@
 use super::lines::{CleanParts, needed};
 use super::plan::ReadPlan;
 use super::span_runs::{self, SpanMasking};
-use crate::MASK;
 use base::pool::check_cancelled;
 use base::{Error, Lease, Pool, Result};
 use bytes::Bytes;
@@ -171,11 +170,7 @@ impl ReadPlan {
             if !clean.metadata && stored.metadata != stored_metadata {
                 (stored_metadata, metadata) = (stored.metadata, self.masker.metadata(stored.metadata));
             }
-            let body = match clean {
-                CleanParts::ALL => None,
-                CleanParts { metadata: true, .. } => self.masker.body_alone(stored.body)?,
-                CleanParts { metadata: false, .. } => self.masker.body(stored)?,
-            };
+            let body = if clean == CleanParts::ALL { None } else { self.masker.body(stored)? };
             let row = RowRef {
                 ts_ns: stored.ts_ns,
                 body: body.as_deref().unwrap_or(stored.body),
@@ -229,12 +224,14 @@ impl ReadPlan {
             return Err(Error::bug("reduced rows have an unknown form"));
         };
         if self.stored.projection.body {
-            let hides_line = |at: usize| {
-                let Some(end) = metadata_ends.get(at).filter(|_| !clean.metadata) else { return false };
-                let start = at.checked_sub(1).map_or(0, |before| metadata_ends[before]);
-                self.masker.hides_line(LabelsRef::from_canonical(&metadata[start as usize..*end as usize]))
+            let (sets, set_ends) = (&metadata[..], &metadata_ends[..]);
+            let field_at = |at: usize| {
+                let Some(end) = set_ends.get(at) else { return "" };
+                let start = at.checked_sub(1).map_or(0, |before| set_ends[before]);
+                let set = sets.get(start as usize..*end as usize).unwrap_or_default();
+                self.masker.line_field(LabelsRef::from_canonical(set))
             };
-            mask_column(bytes, ends, lease, hides_line, |body| self.masker.body_alone(body))?;
+            mask_column(bytes, ends, lease, field_at, |field, body| self.masker.body_of(field, body))?;
         } else if self.wanted.signal != Signal::Sample {
             // The stored lengths include those of hidden values.
             ends.fill(0);
@@ -246,8 +243,8 @@ impl ReadPlan {
             metadata,
             metadata_ends,
             lease,
-            |_| false,
-            |labels| {
+            |_| "",
+            |_, labels| {
                 Ok(self
                     .masker
                     .metadata(LabelsRef::from_canonical(labels))
@@ -278,26 +275,26 @@ fn without_foreign_contents(rows: RunRows) -> RunRows {
     }
 }
 
-/// Masks the texts that end at `ends` in `bytes`, and the whole of those at the positions that `is_hidden` chooses. They are copied
+/// Masks the texts that end at `ends` in `bytes`, each as the value of the field that `field_at` names. They are copied
 /// only if one of them changes.
-fn mask_column(
+fn mask_column<'f>(
     bytes: &mut Bytes,
     ends: &mut [u32],
     lease: &mut Lease,
-    is_hidden: impl Fn(usize) -> bool,
-    mask: impl Fn(&[u8]) -> Result<Option<Vec<u8>>>,
+    field_at: impl Fn(usize) -> &'f str,
+    mask: impl Fn(&str, &[u8]) -> Result<Option<Vec<u8>>>,
 ) -> Result<()> {
     let (mut copy, mut start) = (None::<Vec<u8>>, 0);
-    let (mut last, mut masked) = (&bytes[..0], None);
+    let (mut last, mut masked) = (("", &bytes[..0]), None);
     for (at, end) in ends.iter_mut().enumerate() {
         let place = std::mem::replace(&mut start, *end as usize)..*end as usize;
         let stored = &bytes[place.clone()];
-        if stored != last {
+        let field = field_at(at);
+        if (field, stored) != last {
             check_cancelled()?;
-            (last, masked) = (stored, mask(stored)?);
+            (last, masked) = ((field, stored), mask(field, stored)?);
         }
-        let masked =
-            if !stored.is_empty() && is_hidden(at) { Some(MASK.as_bytes()) } else { masked.as_deref() };
+        let masked = masked.as_deref();
         if copy.is_none() && masked.is_some() {
             lease.grow(bytes.len() as u64)?;
             copy = Some(bytes[..place.start].to_vec());

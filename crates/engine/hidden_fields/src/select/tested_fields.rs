@@ -17,7 +17,9 @@ pub fn stored_tests(masker: &Masker, field: &TestedField) -> Option<TestedField>
     let has_patterns = rules.iter().any(|rule| !rule.patterns.is_empty());
     let outcome = move |value: &str| {
         // A pattern may begin at the colon in front of a number of JSON, and an escape may be decoded with the text around it.
+        // Members may be hidden by a path that begins outside the value.
         let is_visible = !value.contains(['%', '&'])
+            && !text::has_members(value.as_bytes())
             && text::mask(&rules, value.as_bytes()).is_none()
             && !(has_patterns && text::mask(&rules, format!(":{value}").as_bytes()).is_some());
         is_visible.then(|| visible_outcome(value)).flatten()

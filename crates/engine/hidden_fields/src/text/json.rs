@@ -1,8 +1,8 @@
 //! Edits for valid JSON, which leave it valid.
 
-use super::Edit;
 use super::pairs::{self, FieldPath};
-use crate::rule::{Rules, may_have_field};
+use super::{Edit, StringPaths, has_members, may_have_field_below};
+use crate::rule::Rules;
 use crate::value_kind::skip;
 use serde::de::IgnoredAny;
 use std::ops::Range;
@@ -71,9 +71,10 @@ pub fn within_values(json: &[u8], mut edits: &[Edit]) -> Vec<Edit> {
     fitted
 }
 
-/// Adds edits for the hidden fields of `json`, and for the pairs in its strings.
-pub fn find_fields(rules: &Rules, json: &[u8], edits: &mut Vec<Edit>) {
-    let (mut path, mut at, mut is_hidden) = (FieldPath::default(), 0, false);
+/// Adds edits for the hidden fields of `json`, which is the value at `parent`, and for the pairs in its strings.
+pub fn find_fields(rules: &Rules, parent: &[u8], json: &[u8], edits: &mut Vec<Edit>) -> StringPaths {
+    let mut paths = StringPaths::new();
+    let (mut path, mut at, mut is_hidden) = (FieldPath::below(parent), 0, false);
     while let Some(token) = next_token(json, at) {
         at = token.end;
         let content = token.start + 1..token.end - 1;
@@ -88,18 +89,22 @@ pub fn find_fields(rules: &Rules, json: &[u8], edits: &mut Vec<Edit>) {
             (b'}' | b']', false) => path.leave(),
             (b'"', false) => {
                 let string = &json[content.clone()];
-                if json[at..].trim_ascii_start().starts_with(b":") {
-                    is_hidden = path.set_key(string).is_hidden(rules);
+                let is_key = json[at..].trim_ascii_start().starts_with(b":");
+                is_hidden = is_key && path.set_key(string).is_hidden(rules);
+                if memchr::memchr3(b':', b'=', b'>', string).is_none() {
+                    continue;
                 }
+                let parent: &[u8] = if !is_key && has_members(string) { path.end() } else { &[] };
                 // A string with backslashes is searched in the next layer.
-                let has_separator = memchr::memchr3(b':', b'=', b'>', string).is_some();
-                if has_separator && may_have_field(rules, string) && !string.contains(&b'\\') {
-                    edits.extend(
-                        pairs::find(rules, string).into_iter().map(|edit| edit.shifted(content.start)),
-                    );
+                if string.contains(&b'\\') {
+                    paths.extend((!parent.is_empty()).then(|| (content.start, parent.to_vec())));
+                } else if may_have_field_below(rules, parent, string) {
+                    let found = pairs::find(rules, parent, string);
+                    edits.extend(found.into_iter().map(|edit| edit.shifted(content.start)));
                 }
             }
             _ => {}
         }
     }
+    paths
 }

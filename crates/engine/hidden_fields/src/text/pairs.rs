@@ -14,16 +14,26 @@ use crate::value_kind::{skip, skip_back};
 const PASSES_MAX: usize = 64;
 
 /// Keys from the outermost object to the current field.
-#[derive(Default)]
 pub struct FieldPath {
     keys: Vec<u8>,
+    /// Length of the keys that lead to the text itself.
+    root_len: usize,
     /// Length of `keys` at the start of each open object or array.
     parents: Vec<usize>,
 }
 
 impl FieldPath {
+    pub fn below(parent: &[u8]) -> Self {
+        Self { keys: parent.to_vec(), root_len: parent.len(), parents: Vec::new() }
+    }
+
+    /// The part of the path in which the name of a deeper field can begin.
+    pub fn end(&self) -> &[u8] {
+        &self.keys[self.keys.len().saturating_sub(2 * NAME_BYTES_MAX)..]
+    }
+
     fn parent_len(&self) -> usize {
-        self.parents.last().copied().unwrap_or(0)
+        self.parents.last().copied().unwrap_or(self.root_len)
     }
 
     pub fn enter(&mut self) {
@@ -75,9 +85,9 @@ struct Pair<'t> {
     value_start: usize,
 }
 
-/// Edits for the values of the hidden fields in `text`.
-pub fn find(rules: &Rules, text: &[u8]) -> Vec<Edit> {
-    let (mut edits, mut path, mut block_ends) = (Vec::new(), FieldPath::default(), Vec::new());
+/// Edits for the values of the hidden fields in `text`, whose paths continue `parent`.
+pub fn find(rules: &Rules, parent: &[u8], text: &[u8]) -> Vec<Edit> {
+    let (mut edits, mut path, mut block_ends) = (Vec::new(), FieldPath::below(parent), Vec::new());
     let (mut quotes, mut searched_bytes) = (QuoteState::default(), 0);
     for at in memchr::memchr3_iter(b':', b'=', b'>', text) {
         let Some(pair) = (if text[at] == b'>' { element(text, at) } else { pair(text, at) }) else {
