@@ -58,6 +58,27 @@ pub struct ConfigSource {
 }
 
 impl ConfigSource {
+    /// Checks the files that `paths` name now, and warns of each path without any.
+    ///
+    /// # Errors
+    /// An invalid pattern, and a configuration among the files.
+    pub fn check_paths(&self) -> Result<()> {
+        for path in self.paths.iter().filter(|path| *path != "-") {
+            let files = agent::dry_run::files_at(&absolute(path))?;
+            if files.is_empty() {
+                tracing::warn!(%path, "no log file matches this path yet; check its spelling");
+            }
+            if let Some(file) = files.iter().find(|file| migrate::agent::is_configuration(file)) {
+                anyhow::bail!(
+                    "the argument {path:?} would send the configuration {file} as a log, with its credentials; \
+                     run it with --config.file={file}, or name only logs, as in 'DIRECTORY/*.log'",
+                    file = file.display()
+                );
+            }
+        }
+        Ok(())
+    }
+
     /// Programs that `file`, which was loaded from this source, may run.
     pub fn programs(&self, file: &AgentFile) -> Programs {
         self.programs_of(self.is_copy || file.has_remote_parts)

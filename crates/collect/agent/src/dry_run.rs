@@ -4,10 +4,11 @@ use crate::entry::Entry;
 use crate::graph::{Graph, as_lines};
 use crate::source::file::{FileLabels, Targets, read_records};
 use crate::stage::{Flush, Pipeline, StageContext};
-use agent_config::{AgentConfig, LogSourceConfig};
+use agent_config::{AgentConfig, LogSourceConfig, StaticLogsConfig};
 use base::{Clock, Error, Result};
 use logfile::LogText;
 use model::Labels;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
@@ -24,6 +25,17 @@ pub fn run(config: &AgentConfig, visit: &mut dyn FnMut(Entry)) -> Result<()> {
         run_job(job, &graph, visit)?;
     }
     Ok(())
+}
+
+/// The files that the agent would tail now for `path`, which is a file, a directory or a pattern.
+///
+/// # Errors
+/// An invalid pattern.
+pub fn files_at(path: &str) -> Result<Vec<PathBuf>> {
+    let mut group = StaticLogsConfig::default();
+    group.labels.0.insert("__path__".to_owned(), path.to_owned());
+    let job = LogSourceConfig { static_configs: vec![group], ..LogSourceConfig::default() };
+    Ok(Targets::new(&job)?.find().into_keys().collect())
 }
 
 fn is_present(path: &std::path::Path) -> bool {

@@ -43,6 +43,7 @@ pub fn reject_unknown_command(paths: &[String]) -> Result<()> {
 pub async fn run(options: AgentRunOptions) -> Result<()> {
     let mut source = options.source();
     let (log_level, _) = server_log::start("info", false);
+    source.check_paths()?;
     let remote = RemoteConfig::new(&mut source)?;
     if let Some(remote) = &remote {
         remote.start().await;
