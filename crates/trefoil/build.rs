@@ -1,4 +1,4 @@
-//! Passes the git revision, its branch, the compiler version and the names of the project's crates to the program. Reads git's
+//! Passes the git revision, its branch, the compiler version, the profile and the names of the project's crates to the program. Reads git's
 //! files directly, so that a build does not need git.
 
 use std::fs;
@@ -12,6 +12,7 @@ fn main() {
     println!("cargo::rustc-env=TREFOIL_REVISION={revision}");
     println!("cargo::rustc-env=TREFOIL_BRANCH={branch}");
     println!("cargo::rustc-env=TREFOIL_COMPILER={}", compiler_version().unwrap_or_default());
+    println!("cargo::rustc-env=TREFOIL_PROFILE={}", std::env::var("PROFILE").unwrap_or_default());
     println!("cargo::rustc-env=TREFOIL_CRATES={}", own_crates().join(","));
 }
 

@@ -26,7 +26,7 @@ def commands(markdown: str) -> Iterator[str]:
                         break
             if command.strip():
                 # The debug program behaves like an optimised one.
-                yield command.strip().replace("cargo run --profile quick -- ", "trefoil ")
+                yield command.strip().replace("cargo x demo", "trefoil demo")
             command = ""
         if command:
             raise ValueError(f"a quote is not closed in: {command}")

@@ -32,6 +32,12 @@ const DEMO_QUERIES: &[&str] = &[
 /// Address that commands use by default.
 const DEFAULT_URL: &str = "http://127.0.0.1:3100";
 
+/// The warning of a program whose profile does not inherit from `release`.
+pub fn build_warning() -> Option<&'static str> {
+    (env!("TREFOIL_PROFILE") != "release")
+        .then_some("not optimised; for production, run `cargo install --locked --path crates/trefoil`")
+}
+
 impl Greeting {
     /// The greeting of `server`, whose data directory is `data`.
     pub fn new(server: &api::Server, data: &Path) -> Self {
@@ -84,6 +90,7 @@ impl Greeting {
         ];
         lines.extend(self.other_ports.iter().map(|(name, address)| format!("  {name:<11} {address}")));
         lines.push(format!("  data        {}", self.data.display()));
+        lines.extend(build_warning().map(|warning| format!("  build       {}", colors.warning(warning))));
         let queries: &[&str] = match &self.followed_files {
             Some(files) => {
                 lines.push(format!("  logs        {}", files_text(files)));

@@ -67,6 +67,9 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
         tracing::warn!(%error, "server.log_level is not used");
     }
     report(&effects);
+    if let Some(warning) = crate::greeting::build_warning() {
+        tracing::info!("this build is {warning}");
+    }
     if !config.processors.is_empty() || config.scrape_configs.iter().any(|job| job.receiver.is_some()) {
         crate::allocator::keep_freed_memory_briefly();
     }
