@@ -5,7 +5,7 @@ use crate::connector::Connector;
 use crate::firewall::Firewall;
 use crate::oauth::TokenSource;
 use crate::texts::{reason, secret};
-use base::{Error, Result};
+use base::{Error, OpaqueArc, Result};
 use config::Secret;
 use config::client::{AuthorizationConfig, BasicAuthConfig, ClientOptions};
 use futures_util::future::BoxFuture;
@@ -17,11 +17,11 @@ use std::time::Duration;
 /// HTTP client that adds credentials to its requests. Cheap to clone.
 #[derive(Clone)]
 pub struct HttpClient {
-    connector: Arc<Connector>,
+    connector: OpaqueArc<Connector>,
     options: Arc<ClientOptions>,
-    tokens: Option<Arc<TokenSource>>,
+    tokens: Option<OpaqueArc<TokenSource>>,
     /// Identity for requests to a cloud.
-    identity: Option<Identity>,
+    identity: Option<OpaqueArc<Identity>>,
 }
 
 impl HttpClient {
@@ -62,14 +62,14 @@ impl HttpClient {
         // Older keys count as their newer forms.
         let options = options.client_options();
         let tokens = options.oauth2.as_ref().map(|config| TokenSource::behind(firewall, config));
-        let tokens = tokens.transpose()?.map(Arc::new);
-        Ok(Self { connector: Arc::new(connector), options: Arc::new(options), tokens, identity: None })
+        let tokens = tokens.transpose()?.map(OpaqueArc::new);
+        Ok(Self { connector: OpaqueArc::new(connector), options: Arc::new(options), tokens, identity: None })
     }
 
     /// The same client with requests that prove `identity` to a cloud, if there is one.
     #[must_use]
     pub fn with_identity(self, identity: impl Into<Option<Identity>>) -> Self {
-        Self { identity: identity.into(), ..self }
+        Self { identity: identity.into().map(OpaqueArc::new), ..self }
     }
 
     /// The same client with other credentials.
@@ -87,7 +87,7 @@ impl HttpClient {
 
     /// Identity for requests to a cloud.
     pub fn identity(&self) -> Option<&Identity> {
-        self.identity.as_ref()
+        self.identity.as_deref()
     }
 
     /// A request without a body. [`HttpClient::send`] adds the credentials.

@@ -19,7 +19,7 @@ pub use memory::Charge;
 
 use base::metrics::{Metric, Registry};
 use base::unit::MINUTE_NS;
-use base::{Clock, Error, ErrorKind, Result, TokenBucket};
+use base::{Clock, Error, ErrorKind, OpaqueArc, Result, TokenBucket};
 use memory::Ledger;
 use model::{Limits, Tenant, TenantLimits};
 use parking_lot::Mutex;
@@ -50,7 +50,7 @@ pub enum Action {
 
 /// The limits of all tenants, and what they use. Clones share everything.
 #[derive(Clone)]
-pub struct Quotas(Arc<Inner>);
+pub struct Quotas(OpaqueArc<Inner>);
 
 struct Inner {
     limits: TenantLimits,
@@ -64,7 +64,7 @@ impl Quotas {
     /// Quotas under which the objects of all tenants take at most `memory_bytes`.
     pub fn new(limits: TenantLimits, memory_bytes: u64, clock: Clock, registry: Registry) -> Self {
         let ledger = Mutex::new(Ledger::new(memory_bytes, &registry));
-        Self(Arc::new(Inner { limits, clock, registry, ledger, rates: Mutex::default() }))
+        Self(OpaqueArc::new(Inner { limits, clock, registry, ledger, rates: Mutex::default() }))
     }
 
     /// Quotas with the same `limits` for every tenant and no limit on memory, for commands and tests.

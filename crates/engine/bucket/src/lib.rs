@@ -52,7 +52,7 @@ pub use write_failures::WriteFailure;
 
 use backend::Backend;
 use base::metrics::Registry;
-use base::{Clock, Error, ErrorKind, Result};
+use base::{Clock, Error, ErrorKind, OpaqueArc, Result};
 use bytes::Bytes;
 use changes::Changes;
 use config::Config;
@@ -77,7 +77,7 @@ use std::time::Duration;
 /// Storage of objects, or the part of it below a prefix. Clones share one connection.
 #[derive(Clone, Debug)]
 pub struct Bucket {
-    inner: Arc<Inner>,
+    inner: OpaqueArc<Inner>,
     /// Prefix of every name: empty, or ends with `/`.
     prefix: Arc<str>,
 }
@@ -201,7 +201,7 @@ impl Bucket {
     /// The same with injected faults.
     #[must_use]
     pub fn reconnect_with(&self, faults: &FaultInjectionConfig) -> Self {
-        Self { inner: Arc::new(self.reconnected(faults)), prefix: self.prefix.clone() }
+        Self { inner: OpaqueArc::new(self.reconnected(faults)), prefix: self.prefix.clone() }
     }
 
     fn reconnected(&self, faults: &FaultInjectionConfig) -> Inner {
@@ -216,7 +216,7 @@ impl Bucket {
     }
 
     fn new(inner: Inner) -> Self {
-        Self { inner: Arc::new(inner), prefix: Arc::from("") }
+        Self { inner: OpaqueArc::new(inner), prefix: Arc::from("") }
     }
 
     /// The part of this bucket whose names begin with `prefix` and a `/`.
@@ -225,7 +225,7 @@ impl Bucket {
     /// [`ErrorKind::Invalid`] when `prefix` cannot be part of a name.
     pub fn with_prefix(&self, prefix: &str) -> Result<Self> {
         let path = self.path(prefix)?;
-        Ok(Self { inner: Arc::clone(&self.inner), prefix: Arc::from(format!("{path}/")) })
+        Ok(Self { inner: self.inner.clone(), prefix: Arc::from(format!("{path}/")) })
     }
 
     /// Name of the backend in messages, such as `s3 bucket logs`.

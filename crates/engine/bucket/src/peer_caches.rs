@@ -5,7 +5,7 @@ use crate::disk_cache::DiskCache;
 use crate::metrics::BucketMetrics;
 use crate::{Bucket, Inner};
 use base::metrics::Registry;
-use base::{Error, Result};
+use base::{Error, OpaqueArc, Result};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use object_store::path::Path;
@@ -46,7 +46,7 @@ impl Bucket {
         let metrics = BucketMetrics::new(&Registry::default());
         let cache = Some(DiskCache::open(directory, 1 << 30, self.address(), metrics)?);
         let inner = Inner { cache, ..self.reconnected(&config::storage::FaultInjectionConfig::default()) };
-        Ok(Self { inner: Arc::new(inner), prefix: self.prefix.clone() })
+        Ok(Self { inner: OpaqueArc::new(inner), prefix: self.prefix.clone() })
     }
 
     /// Reads ranges like [`Bucket::get_ranges_counted`], but waits only as long as [`Bucket::unless_away`], and then reads the caches

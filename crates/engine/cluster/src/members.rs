@@ -8,6 +8,7 @@ use crate::peer_clocks::{ClockReadings, PeerClock};
 use crate::reach::{Reach, Reaches};
 use crate::view::{View, ViewReceiver};
 use base::Clock;
+use base::OpaqueArc;
 use base::unit::SECOND_NS;
 use parking_lot::{Mutex, MutexGuard};
 use rand::seq::SliceRandom as _;
@@ -21,7 +22,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 ///
 /// A process without a cluster has one, too, with itself as the only member. Then nothing here costs time.
 #[derive(Clone)]
-pub struct Members(Arc<Inner>);
+pub struct Members(OpaqueArc<Inner>);
 
 struct Inner {
     clock: SteadyClock,
@@ -67,7 +68,7 @@ impl Members {
         let membership = Membership::new(own, now_ns);
         let view = watch::Sender::new(Arc::new(View::new(&membership, now_ns)));
         let offset_ns = clock.offset_ns();
-        Self(Arc::new(Inner {
+        Self(OpaqueArc::new(Inner {
             clock,
             membership: Mutex::new(membership),
             view,

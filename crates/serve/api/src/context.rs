@@ -18,7 +18,7 @@ use crate::slow_queries::SlowQueries;
 use base::budget::Refusal;
 use base::metrics::Registry;
 use base::unit::MS_NS;
-use base::{ByteBudget, Clock, ErrorKind, Pool};
+use base::{ByteBudget, Clock, ErrorKind, OpaqueArc, Pool};
 use config::Config;
 use fleet::agents::AgentRegistry;
 use fleet::targets::TargetRegistry;
@@ -136,7 +136,7 @@ pub(crate) struct Reports {
 
 /// The server as handlers see it. Clones share everything.
 #[derive(Clone)]
-pub struct Context(Arc<Inner>);
+pub struct Context(OpaqueArc<Inner>);
 
 /// The parts, and the state that only handlers use.
 struct Inner {
@@ -145,7 +145,7 @@ struct Inner {
     push_memory: ByteBudget,
     repeats: RepeatTracker,
     agents: Arc<AgentRegistry>,
-    targets: TargetRegistry,
+    targets: Arc<TargetRegistry>,
     slow_queries: Arc<SlowQueries>,
     request_resources: RequestResourcesByTenant,
     reports: Reports,
@@ -154,11 +154,14 @@ struct Inner {
 impl Context {
     /// Makes the context of a server.
     pub fn new(parts: ContextParts) -> Self {
-        Self(Arc::new(Inner {
+        Self(OpaqueArc::new(Inner {
             stores: parts.core.stores.clone().map(GuardedStore::from),
             push_memory: ByteBudget::new("push", parts.core.config.memory_plan().push_bytes),
             repeats: RepeatTracker::new(parts.core.clock.now_ns(), rand::random()),
-            targets: TargetRegistry::new(parts.core.quotas.clone(), parts.core.clock.now_ns() / MS_NS),
+            targets: Arc::new(TargetRegistry::new(
+                parts.core.quotas.clone(),
+                parts.core.clock.now_ns() / MS_NS,
+            )),
             agents: match &parts.services.own_changes {
                 Some(changes) => changes.agents.clone(),
                 None => Arc::new(AgentRegistry::new(parts.core.quotas.clone())),
