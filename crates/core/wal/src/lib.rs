@@ -31,7 +31,7 @@ pub use reader::Reader;
 pub use replay::{Damage, Progress, Record, Replay};
 pub use segment::Position;
 
-use base::{Error, OpaqueArc, Result};
+use base::{Error, Result};
 use bytes::Bytes;
 use directory::Directory;
 use futures_util::future::BoxFuture;
@@ -45,7 +45,7 @@ use writer::Writer;
 /// A log that is open for appending. Clones share one log. When the last clone is dropped, queued records are
 /// written and the WAL is closed.
 #[derive(Clone, Debug)]
-pub struct Wal(OpaqueArc<Inner>);
+pub struct Wal(Arc<Inner>);
 
 #[derive(Debug)]
 struct Inner {
@@ -115,7 +115,7 @@ impl Wal {
             #[cfg(test)]
             faults,
         };
-        Ok((Self(OpaqueArc::new(inner)), replay))
+        Ok((Self(Arc::new(inner)), replay))
     }
 
     /// Appends `payload`. The record is as durable as [`Options::sync`] promises when the future returns its

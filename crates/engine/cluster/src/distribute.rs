@@ -22,7 +22,7 @@ use crate::ring::{Token, token};
 use crate::suspects::Suspects;
 use crate::transport::{MESSAGE_BYTES_MAX, Request, Transport};
 use crate::view::{View, ViewReceiver};
-use base::{Error, ErrorKind, OpaqueArc, Pool, Result};
+use base::{Error, ErrorKind, Pool, Result};
 use bucket::formats::StoredFormat;
 use futures_util::future::{Either, join_all, select};
 use model::{Ack, Append, Batch, BoxFuture, RejectedStream};
@@ -46,7 +46,7 @@ const APPEND_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Appends to the ingesters of a cluster. Clones share their state.
 #[derive(Clone)]
-pub struct Distributor(OpaqueArc<Inner>);
+pub struct Distributor(Arc<Inner>);
 
 struct Inner {
     local: Option<Arc<dyn Append>>,
@@ -98,7 +98,7 @@ impl Distributor {
         pool: Pool,
     ) -> Self {
         let (retry_budget, widths) = (RetryBudget::default(), Widths::default());
-        Self(OpaqueArc::new(Inner { local, transport, view, suspects, pool, retry_budget, widths }))
+        Self(Arc::new(Inner { local, transport, view, suspects, pool, retry_budget, widths }))
     }
 }
 

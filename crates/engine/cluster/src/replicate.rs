@@ -18,7 +18,7 @@ use crate::suspects::Suspects;
 use crate::transport::{Request, Service, Transport};
 use crate::view::{View, ViewReceiver};
 use base::metrics::{Gauge, Metric, Registry};
-use base::{ByteBudget, Error, OpaqueArc, Result};
+use base::{ByteBudget, Error, Result};
 use bucket::formats::StoredFormat;
 use bytes::Bytes;
 use futures_util::StreamExt as _;
@@ -57,7 +57,7 @@ static INCOMPLETE: Metric = Metric::gauge(
 
 /// Sends records to followers. Clones share their state.
 #[derive(Clone)]
-pub struct Replicator(OpaqueArc<Inner>);
+pub struct Replicator(Arc<Inner>);
 
 struct Inner {
     transport: Arc<dyn Transport>,
@@ -109,7 +109,7 @@ impl Replicator {
         announcements: Announcements,
         registry: &Registry,
     ) -> Self {
-        Self(OpaqueArc::new(Inner {
+        Self(Arc::new(Inner {
             transport,
             view: members.watch(),
             members,

@@ -13,7 +13,7 @@ use crate::resources::SharedResources;
 use crate::retention_rules::RetentionSchedule;
 use crate::sync_points::SyncPoints;
 use crate::tenant::TenantState;
-use base::{Error, ErrorKind, OpaqueArc, Result};
+use base::{Error, ErrorKind, Result};
 use hashbrown::HashMap;
 use model::{BoxFuture, Peers, Replicate, SeparationTimes, Signal, Tenant};
 use parking_lot::{Mutex, RwLock};
@@ -68,7 +68,7 @@ pub struct Engine {
     /// Signal of the stored rows.
     pub signal: Signal,
     /// Resources of all stores of the process, with the share of this one in the memory budget for heads.
-    shared: OpaqueArc<SharedResources>,
+    shared: SharedResources,
     /// Metrics of the store.
     pub metrics: Metrics,
     /// Bytes at which the rows of a tenant are written to a block.
@@ -197,10 +197,7 @@ impl Engine {
             phase: watch::Sender::new(Phase::Opening),
             tenants: RwLock::default(),
             last_position: Mutex::new(Position { segment: 0, sequence: 0 }),
-            shared: OpaqueArc::new(SharedResources {
-                head_budget: shared.head_budget.for_signal(signal),
-                ..shared
-            }),
+            shared: SharedResources { head_budget: shared.head_budget.for_signal(signal), ..shared },
             signal,
             metrics,
             wal,
