@@ -20,8 +20,11 @@ use server::{DataLocation, single_server, start_flush};
 use std::sync::Arc;
 use std::time::Duration;
 
-fn rounds(default: u32) -> u32 {
-    std::env::var("TREFOIL_CRASH_ROUNDS").ok().and_then(|text| text.parse().ok()).unwrap_or(default)
+fn rounds(full: u32) -> u32 {
+    std::env::var("TREFOIL_CRASH_ROUNDS")
+        .ok()
+        .and_then(|text| text.parse().ok())
+        .unwrap_or(testkit::campaign(full.div_ceil(4), full))
 }
 
 /// Seed of the random kills. It is printed, so that a failed run can be repeated with `TREFOIL_CRASH_SEED`.

@@ -1,6 +1,7 @@
 //! The life cycle of stored data, compared with a model after each step of a random history.
 //!
 //! `TREFOIL_LIFE_CYCLE_SEED` chooses another history. Each has all kinds of steps, and lasts long enough for every rewrite.
+//! The cluster gets such a history only from `cargo x test --full`, and otherwise a short one.
 
 mod answers;
 mod bounds;
@@ -41,13 +42,14 @@ const SEQUENCES: [(&[Step], usize); 15] = [
     (&[RestoreInPlace], 1),
 ];
 
-async fn live(node_count: usize, default_seed: u64) {
+async fn live(node_count: usize, default_seed: u64, is_whole: bool) {
     let seed = std::env::var("TREFOIL_LIFE_CYCLE_SEED").map_or(default_seed, |text| text.parse().unwrap());
     let mut random = Random(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
     let mut sequences: Vec<&[Step]> =
         SEQUENCES.iter().flat_map(|(steps, count)| vec![*steps; *count]).collect();
     random.shuffle(&mut sequences);
-    let steps = [&[Push, BackUp], &sequences.concat()[..], &[BackUp, RestoreOnNewHost]].concat();
+    let sequences = if is_whole { sequences.concat() } else { MISTAKE.to_vec() };
+    let steps = [&[Push, BackUp], &sequences[..], &[BackUp, RestoreOnNewHost]].concat();
 
     let mut history = History::new(Deployment::start(TestClock::start(), node_count).await, random);
     for (number, step) in steps.into_iter().enumerate() {
@@ -57,15 +59,15 @@ async fn live(node_count: usize, default_seed: u64) {
     let unseen = history.unseen_effects();
     println!("seed {seed} agrees with the model, and has no {unseen:?}");
     // Pins and deletions can leave nothing to rewrite in another history.
-    assert!(unseen.is_empty() || seed != default_seed, "the history has no {unseen:?}");
+    assert!(unseen.is_empty() || seed != default_seed || !is_whole, "the history has no {unseen:?}");
 }
 
 #[tokio::test]
 async fn one_server_agrees_with_the_model() {
-    live(1, 1).await;
+    live(1, 1, true).await;
 }
 
 #[tokio::test]
 async fn three_nodes_agree_with_the_model() {
-    live(3, 2).await;
+    live(3, 2, testkit::campaign(false, true)).await;
 }

@@ -110,7 +110,12 @@ fn run(kinds: &[History], broken: Broken, seeds: Range<u64>) -> Option<String> {
 /// The seeds that the environment asks for.
 fn seeds() -> Range<u64> {
     let first = setting("TREFOIL_SIMULATION_FIRST", 0);
-    first..first + setting("TREFOIL_SIMULATION_SEEDS", if first > 0 { 1 } else { SEEDS })
+    first
+        ..first
+            + setting(
+                "TREFOIL_SIMULATION_SEEDS",
+                if first > 0 { 1 } else { testkit::campaign(History::WITH_ROWS.len() as u64, SEEDS) },
+            )
 }
 
 #[test]

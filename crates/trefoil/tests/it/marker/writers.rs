@@ -221,7 +221,7 @@ async fn twenty_clients_of_one_server_write_each_kind_at_once() {
     let (_clock, bucket) = (TestClock::start(), tempfile::tempdir().unwrap());
     let [mut server] = nodes(["a"], bucket.path());
     server.start().await;
-    write_all_kinds(&[&server], 3).await;
+    write_all_kinds(&[&server], testkit::campaign(1, 3)).await;
 }
 
 #[tokio::test]
