@@ -142,7 +142,7 @@ impl Product {
     pub fn default_directory(self) -> PathBuf {
         match self {
             Self::Prometheus => PathBuf::from("data").join(PROMETHEUS_DATA_DIRECTORY),
-            _ => config::CommonConfig::default().path_prefix.into(),
+            _ => Config::default().common.path_prefix.into(),
         }
     }
 

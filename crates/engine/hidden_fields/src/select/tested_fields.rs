@@ -18,11 +18,11 @@ pub fn stored_tests(masker: &Masker, field: &TestedField) -> Option<TestedField>
     let outcome = move |value: &str| {
         // A pattern may begin at the colon in front of a number of JSON, and an escape may be decoded with the text around it.
         // Members may be hidden by a path that begins outside the value.
-        let is_visible = !value.contains(['%', '&'])
-            && !text::has_members(value.as_bytes())
-            && text::mask(&rules, value.as_bytes()).is_none()
-            && !(has_patterns && text::mask(&rules, format!(":{value}").as_bytes()).is_some());
-        is_visible.then(|| visible_outcome(value)).flatten()
+        let may_be_hidden = value.contains(['%', '&'])
+            || text::has_members(value.as_bytes())
+            || text::mask(&rules, value.as_bytes()).is_some()
+            || has_patterns && text::mask(&rules, format!(":{value}").as_bytes()).is_some();
+        if may_be_hidden { None } else { visible_outcome(value) }
     };
     let rules_hash = digest(&SHA256, format!("{:?}", masker.rules).as_bytes());
     Some(TestedField {
