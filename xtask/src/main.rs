@@ -14,6 +14,7 @@ mod ignored;
 mod junit;
 mod kafka;
 mod monitoring;
+mod needs;
 mod packages;
 mod signals;
 mod simulate;

@@ -10,7 +10,7 @@ mod summary;
 
 pub use process::Test;
 
-use crate::ignored::Need;
+use crate::needs::Need;
 use crate::{packages, test_build};
 use parts::Parts;
 use summary::Summary;

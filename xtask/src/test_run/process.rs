@@ -1,7 +1,7 @@
 //! One test, and the process that runs it.
 
 use super::{PROGRAM, TIMES_VARIABLE};
-use crate::ignored::{self, Need};
+use crate::needs::{self, Need};
 use crate::test_build::{NO_METADATA_SERVICE, Program};
 use crate::{command, source};
 use std::ffi::OsString;
@@ -33,7 +33,7 @@ pub struct Test {
 impl Test {
     /// Asks `program` for its tests.
     pub fn all_of(program: &Program) -> Result<Vec<Self>, String> {
-        let needs = ignored::needs_of(program)?;
+        let needs = needs::of_program(program)?;
         let test = |name: String| Self {
             package: program.package_name(),
             need: needs.get(&name).copied(),

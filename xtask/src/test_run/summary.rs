@@ -1,7 +1,7 @@
 //! The progress of a run, and its result.
 
 use super::{FULL, Test};
-use crate::ignored;
+use crate::needs;
 use std::io::{IsTerminal as _, Write as _, stdout};
 use std::time::{Duration, Instant};
 
@@ -68,7 +68,7 @@ impl Summary {
         if !self.skipped.is_empty() {
             println!(
                 "Skipped; CONTRIBUTING.md says how to run them:\n{}",
-                ignored::count_by_need(&self.skipped)
+                needs::count(self.skipped.iter().filter_map(|test| test.need))
             );
         }
         let counts =

@@ -213,7 +213,7 @@ impl Installation {
         let mut server_keys = earlier.server.changed_keys(&config.server).into_iter();
         let changes = [
             ("ports", server_keys.any(|key| key.ends_with("_port"))),
-            ("tenants", earlier.auth_enabled != config.auth_enabled),
+            ("tenants", earlier.has_default_tenant() != config.has_default_tenant()),
             (
                 "storage",
                 earlier.common.storage != config.common.storage

@@ -67,9 +67,6 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
         tracing::warn!(%error, "server.log_level is not used");
     }
     report(&effects);
-    if let Some(warning) = crate::greeting::build_warning() {
-        tracing::info!("this build is {warning}");
-    }
     if !config.processors.is_empty() || config.scrape_configs.iter().any(|job| job.receiver.is_some()) {
         crate::allocator::keep_freed_memory_briefly();
     }
@@ -97,10 +94,7 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
     }
     // Before the log says that the agent runs: without a handler, SIGHUP would end it.
     let hangup = signal(SignalKind::hangup()).ok();
-    let status = agent.status();
-    for client in &status.clients {
-        tracing::info!(server = base::masked::urls(&client.url), "sending");
-    }
+    log_start(&agent);
     tokio::select! {
         () = server::stop_signal() => {}
         () = reload_on_request(&agent, &source, remote.as_ref(), reloads, hangup) => {}
@@ -113,6 +107,15 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
     task::check()?;
     // A blocked read of standard input would keep the process alive.
     std::process::exit(0)
+}
+
+fn log_start(agent: &Agent) {
+    if let Some(warning) = crate::greeting::build_warning() {
+        tracing::info!("this build is {warning}");
+    }
+    for client in &agent.status().clients {
+        tracing::info!(server = base::masked::urls(&client.url), "sending");
+    }
 }
 
 fn print_dry_run(file: &AgentFile) -> Result<()> {

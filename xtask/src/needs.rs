@@ -1,0 +1,109 @@
+//! The needs of ignored tests. Each has `#[ignore = "needs X"]`, where X is a row of [`NEEDS`]. The reasons come from the test programs
+//! themselves, and an unknown reason fails, so no test can be overlooked.
+
+use crate::command;
+use crate::test_build::Program;
+use std::collections::BTreeMap;
+use std::process::Command;
+
+/// When the tests with a need run.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum When {
+    /// Packages provide it; `.ci/servers` and `.ci/clients` install them.
+    Always,
+    AsRoot,
+    /// Root gives up its right to read every file.
+    WithFilePermissions,
+    /// Only when the need is named: it is an outside test set, a program built from source, or much time.
+    ByHand,
+}
+
+const NEEDS: &[(&str, When)] = &[
+    ("an S3 server", When::Always),
+    ("Azurite", When::Always),
+    ("Prometheus", When::Always),
+    ("Alertmanager", When::Always),
+    ("etcd", When::Always),
+    ("slapd", When::Always),
+    ("kcat", When::Always),
+    ("Apache Kafka", When::Always),
+    ("git", When::Always),
+    ("the Python clients", When::Always),
+    ("the Node clients", When::Always),
+    ("Chromium and the packages of the UI", When::Always),
+    ("nftables and user namespaces", When::Always),
+    ("MinIO, nftables and user namespaces", When::Always),
+    ("a file system with creation times", When::Always),
+    ("root", When::AsRoot),
+    ("a user who cannot read every file", When::WithFilePermissions),
+    ("the shared test data", When::ByHand),
+    ("public calendars", When::ByHand),
+    ("Loki's test scripts", When::ByHand),
+    ("Prometheus' test scripts", When::ByHand),
+    ("a Kubernetes API server", When::ByHand),
+    ("a control group of 1 GB", When::ByHand),
+    ("an optimised program in TREFOIL_BINARY", When::ByHand),
+    ("the program of a new release", When::ByHand),
+    ("the programs of earlier releases", When::ByHand),
+    ("three nodes of Apache Kafka", When::ByHand),
+    ("a long run: cargo x kafka", When::ByHand),
+    ("a long run: cargo x chaos --replace", When::ByHand),
+];
+
+/// A row of [`NEEDS`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Need(usize);
+
+impl Need {
+    pub fn find(name: &str) -> Result<Self, String> {
+        NEEDS.iter().position(|(known, _)| *known == name).map(Self).ok_or_else(|| {
+            let known: Vec<&str> = NEEDS.iter().map(|(known, _)| *known).collect();
+            format!("unknown need {name:?}; NEEDS in xtask/src/needs.rs has {known:?}")
+        })
+    }
+
+    pub fn is_provided_in_ci(self) -> bool {
+        match NEEDS[self.0].1 {
+            When::Always | When::WithFilePermissions => true,
+            When::AsRoot => command::is_root(),
+            When::ByHand => false,
+        }
+    }
+
+    pub fn is_file_permissions(self) -> bool {
+        NEEDS[self.0].1 == When::WithFilePermissions
+    }
+}
+
+/// A line for each distinct one of `needs`, with its count.
+pub fn count(needs: impl Iterator<Item = Need>) -> String {
+    let mut counts = BTreeMap::<Need, usize>::new();
+    for need in needs {
+        *counts.entry(need).or_default() += 1;
+    }
+    let lines: Vec<_> =
+        counts.iter().map(|(need, count)| format!("{count:>5}  needs {}", NEEDS[need.0].0)).collect();
+    lines.join("\n")
+}
+
+/// The needs of the ignored tests of `program`, by their names.
+pub fn of_program(program: &Program) -> Result<BTreeMap<String, Need>, String> {
+    let names = program.list_tests(&["--ignored"])?;
+    if names.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    // The list has no reasons, but a run that ignores the tests prints them.
+    let report =
+        command::output(Command::new(&program.path).args(["--color=never", "--exact"]).args(&names))?;
+    names.into_iter().map(|name| need_in(&report, &name).map(|need| (name, need))).collect()
+}
+
+fn need_in(report: &str, test: &str) -> Result<Need, String> {
+    let start = format!("test {test} ... ignored, needs ");
+    let need = report.lines().find_map(|line| line.strip_prefix(&start));
+    let need = need.ok_or_else(|| format!("{test}: the reason of #[ignore] must begin with \"needs \""))?;
+    Need::find(need).map_err(|error| format!("{test}: {error}"))
+}
+
+#[cfg(test)]
+mod tests;
