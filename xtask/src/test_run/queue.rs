@@ -59,6 +59,7 @@ mod tests {
         for cores in 1..=8 {
             let loads = [Load::TwoCores, Load::Core, Load::BusyServer, Load::Server, Load::Unit];
             let mut waiting: Vec<_> = loads.iter().flat_map(|load| [(*load, ()); 40]).collect();
+            waiting.extend([(Load::Unit, ()); 500]);
             let (mut running, mut most_tests) = (Vec::new(), 0);
             while !waiting.is_empty() {
                 while let Some(index) = next_to_start(&waiting, &running, cores) {

@@ -288,6 +288,8 @@ fn check_and_config_explain_a_file() {
              ingestion_burst_size_mb              64\n\
              ingestion_rate_limit_bytes           32000000\n\
              ingestion_burst_size_bytes           64000000\n\
+             \nData directory: ./data\n\
+             Retention of logs: forever\nRetention of metrics: forever\nRetention of traces: forever\n\
              \nThe server starts, but ignores the unknown keys above; correct or remove them. Run it with:\n\
              trefoil -config.file={path} -config.expand-env=true\n"
         )

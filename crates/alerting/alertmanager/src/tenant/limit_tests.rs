@@ -61,6 +61,11 @@ fn charged(alertmanager: &Alertmanager, kind: ObjectKind) -> u64 {
 async fn pass(alertmanager: &Alertmanager, time_ns: i64) {
     alertmanager.shared.environment.clock.advance(time_ns);
     alertmanager.shared.has_changed.notify_one();
+    // Ended alerts outlive their groups, so `settle` alone does not wait for their removal.
+    let now_ns = alertmanager.shared.environment.clock.now_ns();
+    while alertmanager.shared.state.lock().has_ended_alerts(now_ns) {
+        tokio::time::sleep(std::time::Duration::from_millis(1)).await;
+    }
     settle(alertmanager).await;
 }
 
