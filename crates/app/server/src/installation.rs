@@ -4,6 +4,7 @@
 //! The keys of a file only suggest a product, and the product decides the default ports, directory and retention. So a data directory
 //! records how it was run, and that record wins over the keys.
 
+mod directory;
 mod last_run;
 mod retention;
 
@@ -12,6 +13,7 @@ pub use retention::retention_text;
 use crate::config_source::ConfigSource;
 use anyhow::{Result, bail};
 use config::Config;
+use directory::{Candidates, Directory};
 use last_run::{DirectoryUse, LastRun};
 use migrate::{FileKind, LoadedConfig, MixedFile, Product};
 use model::Signal;
@@ -54,24 +56,11 @@ enum Basis {
     Keys,
 }
 
-/// A possible data directory.
-#[derive(Clone, Debug)]
-struct Directory {
-    path: PathBuf,
-    usage: DirectoryUse,
-}
-
-impl Directory {
-    fn at(path: PathBuf) -> Self {
-        Self { usage: DirectoryUse::of(&path), path }
-    }
-}
-
 impl Installation {
     /// Finds the installation of `source`. Changes nothing on the disk.
     ///
     /// # Errors
-    /// A file that cannot be read, or is no configuration of a server.
+    /// A file that cannot be read, that is no configuration of a server, or whose product only the operator knows.
     pub fn find(mut source: ConfigSource) -> Result<Self> {
         let names_file = source.config_file.is_some();
         source.config_file = source.config_file.or_else(default_file);
@@ -86,28 +75,23 @@ impl Installation {
             },
         };
 
-        // The first candidate is the directory that 0.1.0 uses with this command line.
-        let mut candidates = directories_of_file(&source, suggested, &keys);
-        let without_file = source.data_directory(Product::Trefoil, &Value::Null);
-        let may_have_run_without_file =
-            is_default_file && (!names_file || candidates[0].path != without_file);
-        if may_have_run_without_file {
-            candidates
-                .insert(if names_file { candidates.len() } else { 0 }, Directory::at(without_file.clone()));
+        let mut candidates = Candidates::of_file(&source, suggested, &keys);
+        if is_default_file && source.named_directory().is_none() {
+            candidates.add_those_of_image(names_file);
         }
-        candidates.retain(|candidate| candidate.usage != DirectoryUse::New);
-        let used = choose_directory(&candidates, &source);
+        let used = candidates.choose(&source);
+        let (product, basis) = choose_product(&source, suggested, &keys, used)?;
+        let of_file = source.data_directory(product, &keys);
+        let directory = used.cloned().unwrap_or_else(|| Directory::at(of_file.clone()));
+        let unread_directories = candidates.others(&directory);
 
-        let (product, basis) = choose_product(&source, suggested, &keys, used);
-        let directory = used.cloned().unwrap_or_else(|| Directory::at(source.data_directory(product, &keys)));
-        let mut unread_directories: Vec<_> =
-            candidates.into_iter().map(|other| other.path).filter(|other| *other != directory.path).collect();
-        unread_directories.dedup();
-        let has_run_without_file = may_have_run_without_file
-            && directory.path == without_file
-            && matches!(directory.usage, DirectoryUse::Unrecorded { .. });
+        let without_file = Directory::at(source.data_directory(Product::Trefoil, &Value::Null));
+        let has_run_without_file = is_default_file
+            && (!names_file || directory.path != of_file)
+            && directory.usage.last_run().is_none()
+            && matches!(without_file.usage, DirectoryUse::Unrecorded { .. });
         let default_retention = DefaultRetention::of(&source, product, &directory.usage);
-        if directory.path != source.data_directory(product, &keys) {
+        if directory.path != of_file {
             source.data = Some(directory.path.clone());
         }
         Ok(Self {
@@ -121,7 +105,7 @@ impl Installation {
         })
     }
 
-    /// Like [`Installation::find`], for a command that needs a server that exists. If neither `source` nor the working directory has
+    /// Like [`Installation::find`], for `trefoil token`, which needs a server that exists. If neither `source` nor the working directory has
     /// one, it is the service of a package.
     ///
     /// # Errors
@@ -135,9 +119,10 @@ impl Installation {
         self.product
     }
 
-    /// Whether the last run in the data directory had this file.
-    pub fn has_run(&self) -> bool {
-        self.directory.usage.last_run().is_some_and(|last| last.had_file_of(&self.source))
+    /// The data directory, if its last run decides the product although it had another file.
+    pub fn directory_of_other_file(&self) -> Option<&Path> {
+        let had_file = self.directory.usage.last_run().is_some_and(|last| last.had_file_of(&self.source));
+        (self.basis == Basis::LastRun && !had_file).then_some(&self.directory.path)
     }
 
     /// Reads the file again and loads the configuration.
@@ -195,7 +180,7 @@ impl Installation {
                 if self.source.config_file.is_none() =>
             {
                 notes.push(format!(
-                    "{path} was last used with -config.file={file}, whose settings do not apply now"
+                    "{path} was used with -config.file={file}, whose settings do not apply now; delete {path}/last-run if that is intended"
                 ));
             }
             _ => {}
@@ -203,7 +188,7 @@ impl Installation {
         notes
     }
 
-    /// Rejects a default file that 0.1.0 has not read, if it would move the ports or the data, or change the retention.
+    /// Rejects a default file that 0.1.0 has not read, if it would move the addresses or the data, or change the retention.
     pub(crate) fn check_unread_file(&self, config: &Config) -> Result<()> {
         let Some(file) = self.source.config_file.as_ref().filter(|_| self.has_run_without_file) else {
             return Ok(());
@@ -212,11 +197,15 @@ impl Installation {
         let earlier = source.load_as(Product::Trefoil, false)?.config;
         let mut server_keys = earlier.server.changed_keys(&config.server).into_iter();
         let changes = [
-            ("ports", server_keys.any(|key| key.ends_with("_port"))),
+            (
+                "addresses",
+                server_keys.any(|key| ["_port", "_address", "_prefix"].iter().any(|end| key.ends_with(end))),
+            ),
             ("tenants", earlier.has_default_tenant() != config.has_default_tenant()),
             (
                 "storage",
-                earlier.common.storage != config.common.storage
+                earlier.common.path_prefix != config.common.path_prefix
+                    || earlier.common.storage != config.common.storage
                     || earlier.ingester.wal != config.ingester.wal,
             ),
             (
@@ -227,7 +216,7 @@ impl Installation {
             ),
         ];
         let Some((setting, _)) = changes.iter().find(|(_, is_changed)| *is_changed) else { return Ok(()) };
-        let (file, directory) = (file.display(), std::path::absolute(&self.directory.path)?);
+        let (file, directory) = (file.display(), std::path::absolute(&earlier.common.path_prefix)?);
         bail!(
             "the server in {0} has run without {file}, which would change its {setting}. To apply the file, add `-config.file={file} \
              --data {0}`. To run without it, set {DEFAULT_FILE_VARIABLE} to an empty value",
@@ -246,7 +235,7 @@ impl Installation {
 
     /// Logs how the server runs, and records it in the data directory.
     pub(crate) fn record(&self, config: &Config) {
-        let last_run = LastRun::new(&self.source, self.product, retention::of_metrics(config));
+        let mut last_run = LastRun::new(&self.source, self.product, retention::of_metrics(config));
         let [logs_retention, metrics_retention, traces_retention] =
             Signal::ALL.map(|signal| retention_text(config, signal));
         let path = &PathBuf::from(&config.common.path_prefix);
@@ -259,6 +248,10 @@ impl Installation {
             traces_retention,
             "configuration loaded"
         );
+        // A start without a file says nothing about how the earlier file is read.
+        if let Some(earlier) = self.directory.usage.last_run().filter(|_| last_run.config_file.is_none()) {
+            last_run = LastRun { metrics_retention_ns: last_run.metrics_retention_ns, ..earlier.clone() };
+        }
         // A server must start on a full disk, because its retention makes room there.
         if let Err(error) = last_run.write(path) {
             tracing::warn!(%error, "{NOT_RECORDED}");
@@ -287,57 +280,43 @@ fn with_service_file(
     source
 }
 
-/// The directories that the file with `keys` may mean, beginning with that of the `suggested` product.
-fn directories_of_file(source: &ConfigSource, suggested: Product, keys: &Value) -> Vec<Directory> {
-    let mut directories = vec![Directory::at(source.data_directory(suggested, keys))];
-    if source.product.is_some() || source.config_file.is_none() {
-        return directories;
-    }
-    let names_directory = suggested.named_directory(keys).is_some();
-    for product in Product::ALL.into_iter().filter(|product| *product != suggested) {
-        if names_directory && product.named_directory(keys).is_none() {
-            continue;
-        }
-        let other = Directory::at(source.data_directory(product, keys));
-        let had_this_file = other.usage.last_run().is_some_and(|last| last.had_file_of(source));
-        // Any file may be the first one of a server that has run without a file.
-        if had_this_file || product == Product::Trefoil {
-            directories.push(other);
-        }
-    }
-    directories
-}
-
-/// Chooses the directory that was last run with the file of `source`, or else the first one.
-fn choose_directory<'a>(used: &'a [Directory], source: &ConfigSource) -> Option<&'a Directory> {
-    let starts = used.iter().filter_map(|directory| match &directory.usage {
-        DirectoryUse::Recorded { last_run, started } if last_run.had_file_of(source) => {
-            Some((started, directory))
-        }
-        _ => None,
-    });
-    starts.max_by_key(|(started, _)| *started).map(|(_, directory)| directory).or(used.first())
-}
-
 /// `used` is the data directory, unless that is new.
 fn choose_product(
     source: &ConfigSource,
     suggested: Product,
     keys: &Value,
     used: Option<&Directory>,
-) -> (Product, Basis) {
+) -> Result<(Product, Basis)> {
     if source.product.is_some() || source.config_file.is_none() {
-        return (suggested, Basis::CommandLine);
+        return Ok((suggested, Basis::CommandLine));
     }
     let has_own_name = source.is_named_after(Product::Trefoil);
-    match used.map(|used| (&used.path, used.usage.last_run())) {
-        Some((_, Some(last))) if last.had_file_of(source) || !has_own_name => (last.product, Basis::LastRun),
-        // 0.1.0 leaves no record. It follows the keys, so it can have used another directory only without this file.
-        Some((path, None)) if *path == source.data_directory(suggested, keys) => (suggested, Basis::Keys),
-        Some((_, None)) => (Product::Trefoil, Basis::LastRun),
-        _ if has_own_name => (Product::Trefoil, Basis::FileName),
-        _ => (suggested, Basis::Keys),
-    }
+    let of_file = if has_own_name { (Product::Trefoil, Basis::FileName) } else { (suggested, Basis::Keys) };
+    let Some(Directory { path, usage }) = used else { return Ok(of_file) };
+    Ok(match usage {
+        DirectoryUse::Recorded { last_run, .. } if last_run.had_file_of(source) || !has_own_name => {
+            (last_run.product, Basis::LastRun)
+        }
+        // 0.1.0 and a restore follow the keys, so they can have used another directory only without this file.
+        _ if !has_own_name && *path != source.data_directory(suggested, keys) => {
+            (Product::Trefoil, Basis::LastRun)
+        }
+        DirectoryUse::Unrecorded { started, .. } if *path == source.data_directory(suggested, keys) => {
+            if has_own_name
+                && suggested == Product::Prometheus
+                && !retention::has_run_as_prometheus(source, *started)
+            {
+                bail!(
+                    "the file has changed since the last start in {}, so it is unknown whether that server has read it as \
+                     Prometheus'. Add -config.from=trefoil for port 3100 without a retention, or -config.from=prometheus for port 9090 \
+                     and a retention of 15 days",
+                    path.display()
+                );
+            }
+            (suggested, Basis::Keys)
+        }
+        _ => of_file,
+    })
 }
 
 #[cfg(test)]

@@ -15,6 +15,9 @@ pub struct CheckOptions {
     /// Chart or product that the file is written for, such as `loki-stack` or `tempo`, if its keys do not tell
     #[arg(long, value_name = "NAME")]
     pub from: Option<String>,
+    /// Data directory of the server, if its command line names one
+    #[arg(long, value_name = "DIR")]
+    pub data: Option<PathBuf>,
     /// Key of the chart to read in the values of an umbrella chart, such as `mimir`
     #[arg(long, value_name = "KEY")]
     pub part: Option<String>,

@@ -31,7 +31,7 @@ pub async fn backup(options: BackupOptions) -> Result<()> {
 }
 
 async fn add_state(options: &BackupOptions, tenant: Option<&Tenant>) -> Result<()> {
-    let config = server::Installation::find_existing(options.run.source())?.load()?.config;
+    let config = options.run.source().load()?.config;
     let storage = Bucket::open(&config, &Registry::default())?;
     storage.guard_mount(&config);
     storage.check_mount().await.context("nothing was copied")?;

@@ -145,12 +145,19 @@ fn all_reasons(first: &anyhow::Error, translated: &TranslatedFiles) -> String {
     reasons
 }
 
-/// The product as whose configuration the file of `source` is checked, and the one that a server in this directory would choose.
-fn products(source: &ConfigSource, suggested: Product) -> Result<(Product, Product)> {
+/// Returns the product as whose configuration the file is checked. If the file cannot be meant for the server in the working directory,
+/// `source` gets a new directory.
+fn choose_product(source: &mut ConfigSource, suggested: Product) -> Result<Product> {
     let installation = Installation::find(source.clone())?;
-    // A data directory that has never seen the file says nothing about it, because the file may be for another server.
-    let is_known = installation.has_run() || source.is_named_after(Product::Trefoil);
-    Ok((if is_known { installation.product() } else { suggested }, installation.product()))
+    let product = installation.product();
+    let other =
+        installation.directory_of_other_file().filter(|_| source.data.is_none() && product != suggested);
+    let Some(other) = other.filter(|_| source.is_named_after(suggested) || installation.load().is_err())
+    else {
+        return Ok(product);
+    };
+    source.data = Some(other.with_file_name(format!("data-{}", suggested.name())));
+    Ok(suggested)
 }
 
 fn check_config(options: &CheckOptions, suggested: Product, file: &Value) -> Result<()> {
@@ -158,12 +165,10 @@ fn check_config(options: &CheckOptions, suggested: Product, file: &Value) -> Res
         config_file: Some(options.file.clone()),
         product: options.from.as_deref().and_then(Product::named),
         expand_env: options.expand_env,
+        data: options.data.clone(),
         ..ConfigSource::default()
     };
-    let (product, of_server) = products(&source, suggested)?;
-    if product != of_server {
-        source.product = Some(product);
-    }
+    let product = choose_product(&mut source, suggested)?;
     let mut effects = product::translate(product, file).effects;
     let loaded = source.verify();
     if let Some(refused) = loaded.as_ref().err().and_then(|error| error.downcast_ref::<RefusedKey>()) {
@@ -200,7 +205,8 @@ fn check_config(options: &CheckOptions, suggested: Product, file: &Value) -> Res
         "The file is valid; run it with:"
     };
     let from = source.product.map(|product| format!(" -config.from={}", product.name())).unwrap_or_default();
-    println!("\n{verdict}\ntrefoil -config.file={file}{from}{expand}");
+    let data = source.data.map(|data| format!(" --data {}", data.display())).unwrap_or_default();
+    println!("\n{verdict}\ntrefoil -config.file={file}{from}{data}{expand}");
     Ok(())
 }
 

@@ -67,10 +67,7 @@ impl BlockSource {
             let size_bytes = file.metadata().with_context(message)?.len();
             return Ok(Self { name, size_bytes, location: Location::File(file) });
         }
-        let bucket = Bucket::open(
-            &server::Installation::find_existing(options.run.source())?.load()?.config,
-            &Registry::default(),
-        )?;
+        let bucket = Bucket::open(&options.run.source().load()?.config, &Registry::default())?;
         let size = bucket.size(&name).await;
         let size_bytes = size.with_context(|| {
             format!("{name} is neither a local file nor an object in {}", bucket.address())

@@ -15,7 +15,7 @@ pub async fn run(options: RetentionOptions) -> Result<()> {
     if !options.dry_run {
         bail!("the server applies retention by itself; --dry-run shows which data it will delete");
     }
-    let config = server::Installation::find_existing(options.run.source())?.load()?.config;
+    let config = options.run.source().load()?.config;
     let bucket = Bucket::open(&config, &Registry::default())?;
     let limits = RuntimeLimits::open(&config)?.by_tenant();
     let (parse_selector, now_ns) = (query::parse_row_selector, Clock::System.now_ns());

@@ -92,7 +92,7 @@ async fn a_directory_without_a_record_keeps_its_retention_unless_it_has_older_me
         server.write_config(SCRAPING);
         server.flags.push("--data=data".to_owned());
         server.start().await;
-        let push = http_client().post(format!("{}/api/v2/write", server.url()));
+        let push = http_client().post(format!("{}/influx/api/v2/write?bucket=shop", server.url()));
         let point = format!("orders value=1 {}", now_ns() - age_days * DAY_NS);
         assert_eq!(push.body(point).send().await.unwrap().status(), 204);
         server.flush().await;
@@ -109,6 +109,48 @@ async fn a_directory_without_a_record_keeps_its_retention_unless_it_has_older_me
         }
         let found = defaults(&server);
         assert_eq!((found.port, found.deletes_metrics), (9090.into(), retention == "15d"));
+    }
+}
+
+#[tokio::test]
+async fn a_first_file_at_an_upgrade_is_not_guessed_and_a_start_without_it_forgets_nothing() {
+    let mut server = server();
+    server.flags.push("--data=data".to_owned());
+    run_once(&mut server).await;
+    forget_last_run(&server, "data");
+    server.config_name = Some("trefoil.yaml");
+    server.write_config(SCRAPING);
+    assert!(server.refusal().await.contains("-config.from=trefoil"));
+    server.flags.push("-config.from=prometheus".to_owned());
+    run_once(&mut server).await;
+    server.flags.pop();
+    server.config_name = None;
+    run_once(&mut server).await;
+    server.config_name = Some("trefoil.yaml");
+    assert_eq!(defaults(&server).port, 9090);
+}
+
+#[tokio::test]
+async fn a_restored_server_and_the_command_that_check_prints_keep_the_defaults() {
+    for name in NAMES {
+        let mut server = server();
+        server.config_name = Some(name);
+        server.write_config(SCRAPING);
+        server.flags.push("--data=data".to_owned());
+        run_once(&mut server).await;
+        let (before, file) = (defaults(&server), format!("-config.file={name}"));
+        let directory = server.dir().to_owned();
+        let command = |args: &[&str]| {
+            run(Command::new(program()).args(args).arg("--data=data").current_dir(&directory)).out
+        };
+        assert!(command(&["check", name]).ends_with(&format!("trefoil {file} --data data\n")));
+        server.start().await;
+        server.flush().await;
+        server.terminate().await;
+        command(&["backup", "copy", &file]);
+        fs::remove_dir_all(server.data()).unwrap();
+        command(&["restore", "copy", &file]);
+        assert_eq!((run_once(&mut server).await, defaults(&server)), (1, before), "{name}");
     }
 }
 
@@ -158,12 +200,14 @@ async fn arguments_of_a_container_keep_its_data_and_its_file() {
             server.config_name = name;
             assert_eq!(run_once(&mut server).await, lines);
         }
+        // A mounted file need not name the directory.
+        server.config_name = Some("trefoil.yaml");
+        server.write_config(SCRAPING);
+        assert_eq!(run_once(&mut server).await, 4);
+        server.config_name = None;
         as_in_the_image(&mut server, "trefoil: {require_token: true}");
         let mut create = Command::new(program());
-        create
-            .args(["token", "create", "--admin"])
-            .envs(server.environment.clone())
-            .current_dir(server.dir());
+        create.args(["token", "create", "--read"]).envs(server.environment.clone()).current_dir(server.dir());
         let token = run(&mut create).out;
         server.start().await;
         let labels = || http_client().get(format!("{}/loki/api/v1/labels", server.url()));

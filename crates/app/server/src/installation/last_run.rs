@@ -16,6 +16,9 @@ const MAGIC: &str = "trefoil-last-run";
 /// Entries that show that a server has used a directory. `wal` alone does not, because Prometheus and Loki have one, too.
 const SERVER_ENTRIES: [&str; 5] = [FILE, "confirmed-time", "format-version", "wal/metrics", "bucket"];
 
+/// Files that 0.1.0 writes at each start. The first one may be configured to lie elsewhere.
+const START_FILES: [&str; 2] = ["wal/metrics/LOCK", "format-version"];
+
 /// How the last server in a directory was configured.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastRun {
@@ -54,8 +57,11 @@ fn absolute_file(source: &ConfigSource) -> Option<String> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DirectoryUse {
     New,
-    /// It has data of 0.1.0 or from a backup, or `damage` says why its record is of no use.
+    /// It has data from a backup, and no server has run in it.
+    Restored,
+    /// 0.1.0 has run in it, or `damage` says why its record is of no use.
     Unrecorded {
+        started: SystemTime,
         last_used: SystemTime,
         damage: Option<String>,
     },
@@ -78,13 +84,14 @@ impl DirectoryUse {
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             Err(error) => Some(format!("cannot read {name}: {error}")),
         };
-        Self::Unrecorded { last_used, damage }
+        let started = START_FILES.iter().chain([&FILE]).find_map(|name| modified(&directory.join(name)));
+        started.map_or(Self::Restored, |started| Self::Unrecorded { started, last_used, damage })
     }
 
     pub fn last_run(&self) -> Option<&LastRun> {
         match self {
             Self::Recorded { last_run, .. } => Some(last_run),
-            Self::New | Self::Unrecorded { .. } => None,
+            Self::New | Self::Restored | Self::Unrecorded { .. } => None,
         }
     }
 }

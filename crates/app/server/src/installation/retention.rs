@@ -10,6 +10,7 @@ use base::unit::{DAY_NS, Period};
 use bucket::Bucket;
 use config::Config;
 use migrate::Product;
+use migrate::flags::prometheus::has_storage_path;
 use migrate::product::PROMETHEUS_RETENTION;
 use model::{PerSignal, Signal};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -39,18 +40,21 @@ impl DefaultRetention {
         if source.product.is_some() {
             return Self::On;
         }
-        let has_flag = migrate::flags::prometheus::has_storage_path(&source.loki_flags);
+        let has_its_name = source.is_named_after(product);
         match *usage {
             DirectoryUse::Recorded { ref last_run, .. }
                 if (1..=PROMETHEUS_RETENTION.ns()).contains(&last_run.metrics_retention_ns) =>
             {
                 Self::On
             }
-            DirectoryUse::New if has_flag || source.is_named_after(product) => {
+            DirectoryUse::New | DirectoryUse::Restored
+                if has_storage_path(&source.loki_flags) || has_its_name =>
+            {
                 Self::Unconfirmed { last_used: None }
             }
-            DirectoryUse::Unrecorded { last_used, .. }
-                if has_flag || can_have_run_with_file(source, last_used) =>
+            // People edit and reload a `prometheus.yml` while its server runs.
+            DirectoryUse::Unrecorded { started, last_used, .. }
+                if has_run_as_prometheus(source, if has_its_name { last_used } else { started }) =>
             {
                 Self::Unconfirmed { last_used: Some(last_used) }
             }
@@ -59,10 +63,12 @@ impl DefaultRetention {
     }
 }
 
-/// Only a file of Prometheus leads to its default directory. Any other directory may have been used before the file was written.
-fn can_have_run_with_file(source: &ConfigSource, last_used: SystemTime) -> bool {
-    let file_time = source.config_file.as_deref().and_then(modified);
-    source.named_directory().is_none() || file_time.is_some_and(|time| time <= last_used)
+/// Whether 0.1.0 has read the file, whose keys fit Prometheus, by `time`. Only such a file leads to Prometheus' directory; any other
+/// directory may have been used before the file was written.
+pub fn has_run_as_prometheus(source: &ConfigSource, time: SystemTime) -> bool {
+    let has_its_directory = source.named_directory().is_none() || has_storage_path(&source.loki_flags);
+    has_its_directory
+        || source.config_file.as_deref().and_then(modified).is_some_and(|changed| changed <= time)
 }
 
 impl Installation {
@@ -81,7 +87,12 @@ impl Installation {
         let expired =
             store::expired_rows(bucket, Signal::Sample, (config, &limits), parse, Some(&pins), at_ns);
         let reason = match tokio::time::timeout(CHECK_TIMEOUT, expired).await {
-            Ok(Ok(expired)) if expired.is_empty() => return Ok(()),
+            Ok(Ok(expired)) if expired.is_empty() => {
+                tracing::warn!(
+                    "metrics are deleted after 15 days, as in Prometheus; --storage.tsdb.retention.time sets another period"
+                );
+                return Ok(());
+            }
             Ok(Ok(_)) => "the bucket has older metrics".to_owned(),
             Ok(Err(error)) => format!("the age of the stored metrics is unknown: {error}"),
             Err(_) => "the bucket does not answer".to_owned(),
@@ -108,7 +119,11 @@ pub fn retention_text(config: &Config, signal: Signal) -> String {
     let period = signal.retention_period(limits);
     let (size, free) = (PerSignal::from(compactor.retention_sizes())[signal], compactor.retention_free_space);
     let parts = [
-        Some(if period.ns() > 0 { period.to_string() } else { "forever".to_owned() }),
+        Some(match period.ns() {
+            0 => "forever".to_owned(),
+            ns if ns % DAY_NS == 0 => format!("{}d", ns / DAY_NS),
+            _ => period.to_string(),
+        }),
         (size.0 > 0).then(|| format!("up to {size}")),
         (free.0 > 0).then(|| format!("while {free} of the disk are free")),
         (!signal.stream_retention(limits).is_empty()).then(|| "except as in retention_stream".to_owned()),

@@ -1,0 +1,85 @@
+//! Chooses among the data directories that a command line may mean.
+
+use super::last_run::DirectoryUse;
+use crate::config_source::ConfigSource;
+use migrate::Product;
+use serde_json::Value;
+use std::path::PathBuf;
+
+#[derive(Clone, Debug)]
+pub struct Directory {
+    pub path: PathBuf,
+    pub usage: DirectoryUse,
+}
+
+impl Directory {
+    pub fn at(path: PathBuf) -> Self {
+        Self { usage: DirectoryUse::of(&path), path }
+    }
+
+    fn has_data(&self) -> bool {
+        self.usage != DirectoryUse::New
+    }
+}
+
+/// The directories that a command line may mean. The first is the one that 0.1.0 uses.
+pub struct Candidates {
+    directories: Vec<Directory>,
+    /// Whether the operator has chosen the first one, so that the others are only reported.
+    is_first_named: bool,
+}
+
+impl Candidates {
+    /// The directories that the file with `keys` has as a file of the `suggested` product, and of others.
+    pub fn of_file(source: &ConfigSource, suggested: Product, keys: &Value) -> Self {
+        let mut directories = vec![Directory::at(source.data_directory(suggested, keys))];
+        let names_directory = suggested.named_directory(keys).is_some();
+        for product in Product::ALL {
+            let path = source.data_directory(product, keys);
+            let is_listed = directories.iter().any(|listed| listed.path == path);
+            if is_listed || names_directory && product.named_directory(keys).is_none() {
+                continue;
+            }
+            let other = Directory::at(path);
+            // Any file may be the first one of a server that has run without a file.
+            if product == Product::Trefoil
+                || other.usage.last_run().is_some_and(|last| last.had_file_of(source))
+            {
+                directories.push(other);
+            }
+        }
+        Self { directories, is_first_named: source.product.is_some() || source.config_file.is_none() }
+    }
+
+    /// Adds the places of a container. The image's file names the working directory, `/data`. Without that setting, the default is
+    /// `/data/data`, where 0.1.0 also stores the data of a command line that does not name the file.
+    pub fn add_those_of_image(&mut self, names_file: bool) {
+        let Ok(outer) = std::env::current_dir() else { return };
+        let (inner, of_file) = (Directory::at(Product::Trefoil.default_directory()), &self.directories[0]);
+        if of_file.path == outer {
+            self.is_first_named = names_file && of_file.has_data();
+            self.directories.insert(usize::from(names_file), inner);
+        } else if self.directories.iter().any(|listed| listed.path == inner.path) {
+            self.directories.push(Directory::at(outer));
+        }
+    }
+
+    /// The directory that was last run with the file of `source`, or else the first one with data.
+    pub fn choose(&self, source: &ConfigSource) -> Option<&Directory> {
+        let eligible = if self.is_first_named { &self.directories[..1] } else { &self.directories };
+        let starts = eligible.iter().filter_map(|directory| match &directory.usage {
+            DirectoryUse::Recorded { last_run, started } if last_run.had_file_of(source) => {
+                Some((started, directory))
+            }
+            _ => None,
+        });
+        let latest = starts.max_by_key(|(started, _)| *started).map(|(_, directory)| directory);
+        latest.or_else(|| eligible.iter().find(|directory| directory.has_data()))
+    }
+
+    /// The directories beside `chosen` that have data.
+    pub fn others(&self, chosen: &Directory) -> Vec<PathBuf> {
+        let others = self.directories.iter().filter(|other| other.has_data() && other.path != chosen.path);
+        others.map(|other| other.path.clone()).collect()
+    }
+}
