@@ -207,7 +207,10 @@ async fn arguments_of_a_container_keep_its_data_and_its_file() {
         server.config_name = None;
         as_in_the_image(&mut server, "trefoil: {require_token: true}");
         let mut create = Command::new(program());
-        create.args(["token", "create", "--read"]).envs(server.environment.clone()).current_dir(server.dir());
+        create
+            .args(["token", "create", "--read", "--tenant=fake"])
+            .envs(server.environment.clone())
+            .current_dir(server.dir());
         let token = run(&mut create).out;
         server.start().await;
         let labels = || http_client().get(format!("{}/loki/api/v1/labels", server.url()));

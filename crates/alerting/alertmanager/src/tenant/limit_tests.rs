@@ -61,11 +61,6 @@ fn charged(alertmanager: &Alertmanager, kind: ObjectKind) -> u64 {
 async fn pass(alertmanager: &Alertmanager, time_ns: i64) {
     alertmanager.shared.environment.clock.advance(time_ns);
     alertmanager.shared.has_changed.notify_one();
-    // Ended alerts outlive their groups, so `settle` alone does not wait for their removal.
-    let now_ns = alertmanager.shared.environment.clock.now_ns();
-    while alertmanager.shared.state.lock().has_ended_alerts(now_ns) {
-        tokio::time::sleep(std::time::Duration::from_millis(1)).await;
-    }
     settle(alertmanager).await;
 }
 
@@ -115,6 +110,9 @@ async fn each_limit_rejects_new_alerts_but_no_update_and_no_end() {
         for _ in 0..3 {
             pass(&alertmanager, 3600 * S).await;
         }
+        // No group is left to be due, so `pass` has not waited for the round that removes the ended alerts.
+        alertmanager.shared.notify_due().await;
+        settle(&alertmanager).await;
         assert_eq!(charged(&alertmanager, ObjectKind::Alert), 0, "{setting}");
     }
 }
