@@ -290,6 +290,10 @@ fn choose_product(
     if source.product.is_some() || source.config_file.is_none() {
         return Ok((suggested, Basis::CommandLine));
     }
+    // No server runs with such a file, so no directory says anything about it.
+    if suggested.refusal().is_some() {
+        return Ok((suggested, Basis::Keys));
+    }
     let has_own_name = source.is_named_after(Product::Trefoil);
     let of_file = if has_own_name { (Product::Trefoil, Basis::FileName) } else { (suggested, Basis::Keys) };
     let Some(Directory { path, usage }) = used else { return Ok(of_file) };
