@@ -107,7 +107,10 @@ class Trial:
 
         def has_started() -> bool:
             # The first nodes of a cluster become ready only when there are enough of them.
-            is_ready = node in ("1", "2") or (fetch(port, "/ready") != "" and "Trefoil " in server.log.read_text())
+            ports = ["3101", "3102", port] if node == "3" else [port]
+            is_ready = node in ("1", "2") or (
+                all(fetch(each, "/ready") for each in ports) and "Trefoil " in server.log.read_text()
+            )
             return is_ready and (not command.startswith("trefoil demo") or has_shop())
 
         seconds = DEMO_SECONDS if command.startswith("trefoil demo") else COMMAND_SECONDS
