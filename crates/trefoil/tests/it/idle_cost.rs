@@ -14,6 +14,10 @@ const RARE_WORK_DOLLARS: f64 = 0.14;
 /// Listings of the first search for orphans and key indexes, ten minutes after the start. They belong to the rare work.
 const FIRST_MAINTENANCE: [(&str, u32); 3] = [("data/", 3), ("data/keys", 3), ("data/catalogue", 6)];
 
+/// The work after a push takes up to four rounds of a minute: the metadata of its metric is saved, the change mark is read, and the other
+/// nodes compare their local copies twice.
+const CLUSTER_SETTLING: Duration = Duration::from_secs(5 * 60);
+
 /// Shorter than a pause that nodes notice, and a third of their shortest interval.
 const CLUSTER_STEP: Duration = Duration::from_millis(3334);
 
@@ -162,7 +166,7 @@ async fn cluster_bill(duration: Duration) -> f64 {
     for node in &nodes {
         operator(node).post_json("/flush", Value::Null).await;
     }
-    let mut requests = idle_requests(&clock, &store, [7 * MINUTE / 2, duration, CLUSTER_STEP]).await;
+    let mut requests = idle_requests(&clock, &store, [CLUSTER_SETTLING, duration, CLUSTER_STEP]).await;
     for (folder, listings) in FIRST_MAINTENANCE {
         let key = ("LIST".to_owned(), folder.to_owned());
         requests.entry(key).and_modify(|count| *count = count.saturating_sub(listings));
