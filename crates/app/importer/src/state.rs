@@ -37,7 +37,7 @@ struct Writer {
 
 impl State {
     pub fn open(directory: &Path, name: &str, again: bool) -> Result<Self> {
-        std::fs::create_dir_all(directory).map_err(|error| failed(directory, error))?;
+        base::file::create_directory(directory).map_err(|error| failed(directory, error))?;
         let (path, mut bytes) = (directory.join(name), Vec::new());
         if !again && path.exists() {
             let read =

@@ -19,7 +19,7 @@ const BUCKET_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Creates the data directory, and returns its path.
 pub fn create_data_directory(config: &Config) -> Result<PathBuf> {
     let data = PathBuf::from(&config.common.path_prefix);
-    std::fs::create_dir_all(&data)
+    base::file::create_directory(&data)
         .with_context(|| format!("cannot create the data directory {}", data.display()))?;
     Ok(data)
 }

@@ -1,4 +1,4 @@
-//! Files that are replaced in one step.
+//! Changes of files and directories that survive a power failure.
 
 use crate::{Error, Result};
 use std::fs::{self, File, OpenOptions, Permissions};
@@ -22,6 +22,24 @@ pub fn replace_file(path: &Path, content: &[u8]) -> Result<()> {
 /// Errors of [`replace_file`].
 pub fn replace_file_with_mode(path: &Path, content: &[u8], mode: u32) -> Result<()> {
     replace(path, content, Some(Permissions::from_mode(mode)))
+}
+
+/// Creates the directory `path` and its missing parents. Unlike after [`fs::create_dir_all`], a power failure cannot remove them
+/// together with the files that were synced there.
+///
+/// # Errors
+/// Errors of the file system.
+pub fn create_directory(path: &Path) -> io::Result<()> {
+    if path.as_os_str().is_empty() || path.is_dir() {
+        return Ok(());
+    }
+    path.parent().filter(|parent| !parent.exists()).map_or(Ok(()), create_directory)?;
+    fs::create_dir_all(path)?;
+    match sync_directory_of(path) {
+        // A parent that the process may write but not read cannot be synced.
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(()),
+        synced => synced,
+    }
 }
 
 fn replace(path: &Path, content: &[u8], permissions: Option<Permissions>) -> Result<()> {
@@ -56,7 +74,7 @@ fn write(draft: &Path, content: &[u8], permissions: Option<Permissions>) -> io::
     file.sync_all()
 }
 
-/// Without this sync, a power failure could bring back the old file.
+/// Without this sync, a power failure could undo the change of the entry `path`.
 fn sync_directory_of(path: &Path) -> io::Result<()> {
     let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty());
     File::open(directory.unwrap_or(Path::new(".")))?.sync_all()

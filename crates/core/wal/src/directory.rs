@@ -67,7 +67,7 @@ impl Directory {
         let failed = |what: &str, e: io::Error| {
             Error::unavailable(format!("{what} wal directory {}", path.display())).with_source(e)
         };
-        create_dir_durably(path).map_err(|e| failed("cannot create", e))?;
+        base::file::create_directory(path).map_err(|e| failed("cannot create", e))?;
         let is_new = !path.join(LOCK_FILE).exists();
         let lock = open_lock_file(path).map_err(|e| failed("cannot write to", e))?;
         lock_with_retries(&lock).map_err(|e| match e {
@@ -141,7 +141,7 @@ impl Directory {
     /// # Errors
     /// Errors of the file system.
     pub fn accept_losses(&self) -> io::Result<bool> {
-        create_dir_durably(&self.path)?;
+        base::file::create_directory(&self.path)?;
         let lock = open_lock_file(&self.path)?;
         // Locking fails if this is still the file that the WAL has locked.
         if lock.try_lock().is_ok() {
@@ -360,19 +360,6 @@ fn assumed_inventory(sizes: &BTreeMap<u64, u64>) -> Inventory {
     let last = sizes.last_key_value().map_or(0, |(segment, _)| *segment);
     let was_emptied = sizes.len() == 1 && sizes.values().all(|bytes| *bytes == HEADER_BYTES as u64);
     Inventory::new(if was_emptied { last.saturating_add(1) } else { 1 }, last, sizes)
-}
-
-/// Creates `path` and its missing parents, and syncs the parent of each new directory.
-fn create_dir_durably(path: &Path) -> io::Result<()> {
-    if path.is_dir() {
-        return Ok(());
-    }
-    let parent = path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    create_dir_durably(parent)?;
-    match fs::create_dir(path) {
-        Err(e) if e.kind() != io::ErrorKind::AlreadyExists => Err(e),
-        _ => sync_directory(parent),
-    }
 }
 
 fn sync_directory(path: &Path) -> io::Result<()> {

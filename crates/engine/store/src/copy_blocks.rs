@@ -254,7 +254,7 @@ impl BlockCopy {
 /// # Errors
 /// [`ErrorKind::Unavailable`] if the folder cannot be created.
 pub fn folder_bucket(folder: &Path) -> Result<Bucket> {
-    std::fs::create_dir_all(folder).map_err(|e| {
+    base::file::create_directory(folder).map_err(|e| {
         Error::unavailable(format!("cannot create the folder {}", folder.display())).with_source(e)
     })?;
     let mut config = Config::default();

@@ -4,7 +4,7 @@
 use crate::writer_name;
 use base::file::replace_file;
 use base::{Error, Result};
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ pub fn replace(wal_directory: &Path) -> Arc<str> {
 
 fn load_or_create(wal_directory: &Path, is_new: bool) -> Arc<str> {
     let dir = wal_directory.join(FOLDER);
-    let id = match fs::create_dir_all(&dir) {
+    let id = match base::file::create_directory(&dir) {
         Ok(()) => writer_name::load_or_create(&dir, is_new).map_err(|error| error.to_string()),
         Err(error) => Err(error.to_string()),
     };
@@ -59,7 +59,7 @@ pub fn has_history(wal_directory: &Path) -> bool {
 /// [`base::ErrorKind::Unavailable`] when the disk is full or fails.
 pub fn write_history(wal_directory: &Path, id: &str, history: &[u8]) -> Result<()> {
     let dir = wal_directory.join(FOLDER);
-    fs::create_dir_all(&dir).and_then(|()| writer_name::restore(&dir, id)).map_err(|error| {
+    base::file::create_directory(&dir).and_then(|()| writer_name::restore(&dir, id)).map_err(|error| {
         Error::unavailable(format!("cannot write to {}", dir.display())).with_source(error)
     })?;
     replace_file(&dir.join(HISTORY_FILE), history)
@@ -78,7 +78,7 @@ mod tests {
         assert_ne!(second, first);
         assert_eq!(of(directory.path()), second);
         assert_ne!(of(&directory.path().join("other")), second);
-        fs::remove_dir_all(directory.path().join(FOLDER)).unwrap();
+        std::fs::remove_dir_all(directory.path().join(FOLDER)).unwrap();
         write_history(directory.path(), &second, b"history").unwrap();
         assert_eq!((of(directory.path()), read_history(directory.path())), (second, b"history".to_vec()));
     }

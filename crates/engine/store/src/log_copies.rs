@@ -329,7 +329,7 @@ impl OpenCopyLog {
 /// [`base::ErrorKind::Unavailable`] when the disk is full or fails.
 pub fn keep_aside(copy: &LogCopy, damage: &Error, dir: &Path) -> Result<()> {
     let file = dir.join(format!("{}-{}-{}", copy.log, copy.segment, copy.sequence));
-    std::fs::create_dir_all(dir)
+    base::file::create_directory(dir)
         .map_err(|error| Error::unavailable(format!("cannot create {}", dir.display())).with_source(error))?;
     replace_file(&file, &copy.encode())?;
     tracing::error!(

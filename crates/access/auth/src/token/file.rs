@@ -109,7 +109,7 @@ impl TokenFile {
             Some(parent) if !parent.as_os_str().is_empty() => parent,
             _ => Path::new("."),
         };
-        std::fs::create_dir_all(directory).map_err(|e| self.failed("create", e))?;
+        base::file::create_directory(directory).map_err(|e| self.failed("create", e))?;
         // Programs that change the file wait for each other. The lock is on the directory, because the file is replaced.
         let lock = File::open(directory).map_err(|e| self.failed("lock", e))?;
         lock.lock().map_err(|e| self.failed("lock", e))?;

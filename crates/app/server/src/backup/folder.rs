@@ -81,7 +81,7 @@ impl Folder {
     pub async fn lock(&self) -> Result<File> {
         let path = self.path.join(STATES).join(LOCK);
         let failure = || format!("cannot lock {}", path.display());
-        fs::create_dir_all(self.path.join(STATES)).with_context(failure)?;
+        base::file::create_directory(&self.path.join(STATES)).with_context(failure)?;
         let file = File::options().create(true).append(true).open(&path).with_context(failure)?;
         loop {
             match file.try_lock() {

@@ -12,7 +12,7 @@ fn failed(action: &str, path: &Path) -> Error {
 
 /// Opens the directory `path`, and creates it if there is none.
 pub fn open_at(path: &Path) -> Result<Backend> {
-    std::fs::create_dir_all(path).map_err(|e| failed("create", path).with_source(e))?;
+    base::file::create_directory(path).map_err(|e| failed("create", path).with_source(e))?;
     open_existing(path)
 }
 
