@@ -7,8 +7,6 @@ use std::path::PathBuf;
 use std::process::Command;
 
 const USAGE: &str = "\
-cargo x chaos [OPTIONS]: nodes fail and come back
-  --every SECONDS  least time between the beginnings of two faults
 cargo x chaos --replace [OPTIONS]: nodes and disks go for good, as soon as the cluster calls itself healthy
   --reckless       at random times, whatever the cluster says
 cargo x chaos --outages [OPTIONS]: volumes lose content, objects expire, the bucket or a role is down, clocks step; checks alerts, too
@@ -28,7 +26,6 @@ const EVALUATION_SECONDS: u64 = 8;
 struct Options {
     nodes: u64,
     minutes: u64,
-    every: u64,
     is_replacing: bool,
     is_reckless: bool,
     has_outages: bool,
@@ -54,7 +51,6 @@ impl Options {
                     match name.as_str() {
                         "--nodes" => options.nodes = number()?,
                         "--minutes" => options.minutes = number()?,
-                        "--every" => options.every = number()?,
                         "--seed" => options.seed = Some(number()?),
                         "--faults" => options.faults = Some(value.clone()),
                         "--program" => options.program = Some(value.into()),
@@ -70,11 +66,8 @@ impl Options {
         if options.is_reckless && !options.is_replacing {
             return Err(format!("--reckless is a form of --replace\n{USAGE}"));
         }
-        if options.is_replacing && options.every > 0 {
-            return Err(format!("--replace does not wait for --every\n{USAGE}"));
-        }
-        if options.has_outages && (options.is_replacing || options.every > 0) {
-            return Err(format!("--outages goes with neither --replace nor --every\n{USAGE}"));
+        if options.has_outages == options.is_replacing {
+            return Err(format!("choose either --replace or --outages\n{USAGE}"));
         }
         if (options.faults.is_some() || options.old_program.is_some()) && !options.has_outages {
             return Err(format!("--faults and --old-program are options of --outages\n{USAGE}"));
@@ -85,12 +78,9 @@ impl Options {
     /// Name of the test, and the variable with its duration.
     fn test(&self) -> (&'static str, &'static str) {
         if self.has_outages {
-            return ("chaos::data_and_alerts_survive_outages", "TREFOIL_CHAOS_OUTAGE_SECONDS");
-        }
-        if self.is_replacing {
-            ("chaos::a_cluster_survives_nodes_that_go_for_good", "TREFOIL_CHAOS_REPLACE_SECONDS")
+            ("chaos::data_and_alerts_survive_outages", "TREFOIL_CHAOS_OUTAGE_SECONDS")
         } else {
-            ("chaos::a_cluster_survives_random_faults", "TREFOIL_CHAOS_SECONDS")
+            ("chaos::a_cluster_survives_nodes_that_go_for_good", "TREFOIL_CHAOS_REPLACE_SECONDS")
         }
     }
 }
@@ -111,7 +101,6 @@ pub fn run(args: &[String]) -> Result<(), String> {
         .env("TREFOIL_BINARY", program)
         .env("TREFOIL_CHAOS_NODES", options.nodes.to_string())
         .env(duration, (options.minutes * 60).to_string())
-        .env("TREFOIL_CHAOS_INTERVAL_SECONDS", options.every.to_string())
         .env("TREFOIL_CHAOS_FAULTS", options.faults.as_deref().unwrap_or("all"))
         .env("TREFOIL_CHAOS_EVALUATION_SECONDS", EVALUATION_SECONDS.to_string())
         .env("TREFOIL_CHAOS_RECKLESS", u8::from(options.is_reckless).to_string());

@@ -21,18 +21,21 @@ pub fn run_in(command: &mut Command, folder: &Path) -> Result<(), String> {
 
 /// Builds the server without optimisation and returns its path.
 pub fn build_debug() -> Result<PathBuf, String> {
+    Ok(build_debug_programs(&["trefoil"])?.join("trefoil"))
+}
+
+/// Builds the programs with `names` as the tests need them, and returns their folder.
+pub fn build_debug_programs(names: &[&str]) -> Result<PathBuf, String> {
+    let programs = names.iter().flat_map(|name| ["--bin", name]);
     // There are no examples. Asking for them turns on the features of dev-dependencies, so the test build compiles nothing again.
-    build(&["--workspace", "--bin", "trefoil", "--examples"], "debug")
+    run(Command::new("cargo").args(["build", "--workspace", "--examples"]).args(programs))?;
+    Ok(target_folder().join("debug"))
 }
 
 /// Builds the optimised server and returns its path.
 pub fn build_release() -> Result<PathBuf, String> {
-    build(&["-p", "trefoil", "--release"], "release")
-}
-
-fn build(options: &[&str], folder: &str) -> Result<PathBuf, String> {
-    run(Command::new("cargo").arg("build").args(options))?;
-    Ok(target_folder().join(folder).join("trefoil"))
+    run(Command::new("cargo").args(["build", "-p", "trefoil", "--release"]))?;
+    Ok(target_folder().join("release/trefoil"))
 }
 
 /// Folder in which cargo builds.

@@ -35,8 +35,8 @@ cargo x ignored [NEEDS...]    run the ignored tests whose needs come from packag
 cargo x conformance [ARGS...] compare responses with recorded ones of Loki, if they are available; --cluster: of five processes
 cargo x crash [ROUNDS]        kill the release binary under load and check that it loses no acknowledged rows
 cargo x agent [ROUNDS] [LINES] let an agent and its server fail while a log is rotated, and check that each line arrives once
-cargo x chaos [OPTIONS...]    let nodes of a cluster fail under load: --nodes 5 --minutes 20 --seed 7; --replace: go for good; --outages: over MinIO, with alerts
-cargo x simulate [SEEDS]      run random histories of clusters in simulated time
+cargo x chaos [OPTIONS...]    let nodes of a cluster fail under load; --replace: they go for good; --outages: over MinIO, with alerts
+cargo x simulate [COUNT]      run random histories of whole servers in simulated time; --help lists the options
 cargo x canary [MINUTES]      write and read lines while the debug binary flushes, merges blocks and is killed
 cargo x kafka [MINUTES]       send rows through Kafka while all programs are killed in turn; compare with the direct way
 cargo x fuzz [SECONDS] [TARGETS...] run fuzz targets, two side by side, 120 seconds each, and report what they find

@@ -1,16 +1,12 @@
-//! `cargo x simulate [SEEDS]`: runs random histories of clusters in simulated time.
+//! `cargo x simulate [OPTIONS...]`: runs random histories of whole servers in simulated time.
 
 use crate::command;
+use std::os::unix::process::CommandExt as _;
 use std::process::Command;
 
-/// Default number of histories.
-const SEEDS: &str = "100000";
-
-/// Runs the histories. The first of `args` is their number.
+/// Replaces this process by the simulator, which gets `args`.
 pub fn run(args: &[String]) -> Result<(), String> {
-    let seeds = args.first().map_or(SEEDS, String::as_str);
-    let mut test = Command::new("cargo");
-    test.args(["test", "--release", "-p", "cluster", "--test", "it"]);
-    test.args(["--", "--include-ignored", "simulation::", "invariants::"]);
-    command::run(test.env("TREFOIL_SIMULATION_SEEDS", seeds))
+    let simulator = command::build_debug_programs(&["trefoil", "simulation"])?.join("simulation");
+    let error = Command::new(&simulator).args(args).exec();
+    Err(format!("{} cannot be started: {error}", simulator.display()))
 }

@@ -192,6 +192,13 @@ pub const STEPS: &[Step] = &[
         paths: &["crates/trefoil/tests/it/harness", "crates/trefoil/tests/it/suite.rs"],
         ..SUITE
     },
+    Step {
+        name: "simulation",
+        command: "$TARGET/debug/simulation 7 --first 2 --keep-going --trefoil $PROGRAM",
+        needs: &["program", "test-programs"],
+        paths: &["testkit/simulation/"],
+        ..BUSY_SUITE
+    },
     // `cargo x check` finds the paths of these tests in the manifests and sources.
     Step {
         name: "tests",

@@ -400,13 +400,11 @@ impl World {
     }
 }
 
-/// Number of histories without `TREFOIL_SIMULATION_SEEDS`.
 const SEEDS: u64 = 4000;
 
 #[test]
 fn no_acknowledged_row_is_lost_or_missed() {
-    let seeds = std::env::var("TREFOIL_SIMULATION_SEEDS").ok().and_then(|text| text.parse().ok());
-    for seed in 0..seeds.unwrap_or(SEEDS) {
+    for seed in 0..SEEDS {
         let missed = World::new(Broken::Nothing, seed).run();
         assert!(missed.is_empty(), "seed {seed}: rows {missed:?} are missing");
     }

@@ -1,6 +1,5 @@
 //! Nodes that share a bucket and reach each other in memory.
 
-use crate::real_time::RealTime;
 use base::metrics::Registry;
 use base::unit::{ByteSize, SECOND_NS};
 use base::{ByteBudget, Clock, Pool};
@@ -38,7 +37,6 @@ pub struct Cluster {
     /// Value of `query_range.cache_results` for the nodes that start next.
     pub caches_results: bool,
     pub nodes: Vec<Machine>,
-    _real_time: RealTime,
 }
 
 pub struct Machine {
@@ -92,7 +90,6 @@ impl Cluster {
             copies,
             caches_results: true,
             nodes: names.iter().map(node).collect(),
-            _real_time: RealTime::begin(),
         };
         cluster.notice(&[]);
         for number in 0..count {

@@ -1,8 +1,8 @@
 //! Rolling upgrades with rollbacks, in which the format version is raised at any moment. They run the real gossip, as the histories
 //! of unfit nodes do. Both releases are this code; the chaos test has a real earlier one.
 
+use super::Random;
 use super::gossiping::{Gossiping, TICK, address};
-use super::world::Random;
 use base::Clock;
 use base::metrics::Registry;
 use bucket::Bucket;

@@ -1,7 +1,7 @@
 //! Nodes that are alive but cannot do their work, and roles that stop. These histories have no rows, and run the real gossip instead.
 
+use super::Random;
 use super::gossiping::{Gossiping, TICK, address};
-use super::world::Random;
 use base::Clock;
 use base::unit::{DAY_NS, MINUTE_NS};
 use bucket::{Bucket, Connection};

@@ -1,0 +1,126 @@
+//! The configuration files of a node. They are in JSON, which is YAML.
+
+use crate::bucket;
+use crate::history::{History, Host, NodeId, Second, Service, Settings};
+use crate::network::{BUCKET_PORT, RECEIVERS_PORT, TARGETS_PORT, address_of};
+use serde_json::{Value, json};
+
+/// The folder that a power cut hits.
+pub const DISK: &str = "disk";
+pub const HTTP_PORT: u16 = 3100;
+pub const SCRAPE_INTERVAL_S: Second = 15;
+
+pub const OPERATOR_TOKEN: &str = "trefoil_operator";
+const OPERATOR_TOKEN_SHA256: &str = "aeb6245e430b2d1e8943121e397d007d20ec75e62698e0d1985b6f502a4c7788";
+
+/// The tenant of scrapes and of the rule file.
+pub const DEFAULT_TENANT: &str = "fake";
+/// The tenant of pushes and of objects from the API.
+pub const TEAM_TENANT: &str = "team";
+/// The tenant that has more streams than its limit allows.
+pub const LIMITED_TENANT: &str = "limited";
+
+pub fn tenant_of(service: Service) -> &'static str {
+    if service.is_scraped() { DEFAULT_TENANT } else { TEAM_TENANT }
+}
+
+pub fn files(history: &History, node: NodeId) -> Vec<(&'static str, Value)> {
+    let settings = &history.settings;
+    let token = json!({
+        "name": "operator", "tenant": DEFAULT_TENANT, "tenants": [DEFAULT_TENANT, TEAM_TENANT, LIMITED_TENANT], "created": "2030-01-01T00:00:00Z", "sha256": OPERATOR_TOKEN_SHA256,
+        "permissions": {"read": true, "write": true, "admin": true},
+    });
+    let mut files = vec![
+        ("trefoil.yaml", server(history, node)),
+        ("routes.yaml", routes(settings)),
+        ("tokens.json", json!({"version": 2, "tokens": [token]})),
+        (
+            "limits.yaml",
+            json!({"overrides": {LIMITED_TENANT: {"max_global_streams_per_user": settings.streams_max}}}),
+        ),
+    ];
+    if history.node(node).has_rule_file {
+        let scraped = Service::ALL.into_iter().filter(|service| service.is_scraped());
+        files.push((
+            "rules/services.yaml",
+            json!({"groups": Value::from_iter(scraped.map(|it| rule_group(settings, it)))}),
+        ));
+    }
+    files
+}
+
+fn server(history: &History, id: NodeId) -> Value {
+    let (settings, node) = (&history.settings, history.node(id));
+    let mut config = json!({
+        "auth_enabled": true,
+        "server": {"http_listen_address": address_of(Host::Node(id)), "http_listen_port": HTTP_PORT},
+        "common": {"path_prefix": format!("{DISK}/data")},
+        "ingester": {"max_chunk_age": period(settings.chunk_age_s)},
+        "compactor": {
+            "compaction_interval": period(settings.compaction_interval_s),
+            "retention_delete_delay": period(2 * settings.compaction_interval_s),
+            "dense_encoding_after": period(3 * settings.compaction_interval_s),
+        },
+        "ruler": {"evaluation_interval": period(settings.evaluation_interval_s), "resend_delay": period(settings.evaluation_interval_s)},
+        "rule_files": ["rules/*.yaml"],
+        "alertmanager": {"fallback_config_file": "routes.yaml"},
+        "runtime_config": {"file": "limits.yaml"},
+        "trefoil": {
+            "require_token": true, "token_file": "tokens.json", "flush_bytes": settings.flush_bytes, "cache_size": settings.cache_bytes,
+        },
+    });
+    if settings.has_object_store {
+        config["common"]["storage"]["s3"] = json!({
+            "endpoint": format!("http://127.0.0.1:{BUCKET_PORT}"), "bucketnames": bucket::NAME, "region": "us-east-1",
+            "s3forcepathstyle": true, "access_key_id": "key", "secret_access_key": "secret",
+        });
+    }
+    if history.is_cluster() {
+        let roles: Vec<String> = node.roles.iter().map(|role| format!("{role:?}").to_lowercase()).collect();
+        config["target"] = if roles.is_empty() { "gateway".into() } else { roles.join(",").into() };
+        config["common"]["instance_addr"] = json!(address_of(Host::Node(id)));
+        let members = history.node_ids().map(|member| format!("{}:7946", address_of(Host::Node(member))));
+        config["memberlist"]["join_members"] = members.collect();
+    }
+    if settings.has_cluster_secret {
+        config["trefoil"]["cluster_secret"] = "the secret of a simulated cluster".into();
+    }
+    if node.scrapes {
+        config["scrape_configs"] = json!([{
+            "job_name": "services", "scrape_interval": period(SCRAPE_INTERVAL_S),
+            "static_configs": [{"targets": [format!("targets.localhost:{TARGETS_PORT}")]}],
+        }]);
+    }
+    config
+}
+
+/// One rule fires for each broken replica. The other never may, because the service always reports.
+pub fn rule_group(settings: &Settings, service: Service) -> Value {
+    let name = if settings.shares_alert_name { "Broken".to_owned() } else { format!("{service:?}Broken") };
+    let series = format!("broken{{service=\"{service:?}\"}}");
+    let rules = json!([
+        {"alert": name, "expr": format!("{series} == 1"), "for": period(settings.for_s)},
+        // The rule may be evaluated once before the first scrape.
+        {"alert": format!("{service:?}Absent"), "expr": format!("absent({series})"), "for": "45s"},
+    ]);
+    json!({"name": format!("{service:?}"), "rules": rules})
+}
+
+/// The name of a receiver is its index.
+fn routes(settings: &Settings) -> Value {
+    let receiver = |index: usize| json!({"name": index.to_string(), "webhook_configs": [{"url": format!("http://127.0.0.1:{RECEIVERS_PORT}/")}]});
+    let route = |(index, interval_s): (usize, &Second)| json!({"receiver": index.to_string(), "group_interval": period(*interval_s), "continue": true});
+    json!({
+        "route": {
+            "receiver": "0",
+            "group_by": ["alertname", if settings.groups_by_replica { "replica" } else { "service" }],
+            "group_wait": period(settings.group_wait_s),
+            "routes": Value::from_iter(settings.group_intervals_s.iter().enumerate().map(route)),
+        },
+        "receivers": Value::from_iter((0..settings.group_intervals_s.len()).map(receiver)),
+    })
+}
+
+fn period(seconds: Second) -> String {
+    format!("{seconds}s")
+}

@@ -1,0 +1,241 @@
+//! Draws a history from a seed. Each seed uses only a few kinds of faults, so that one kind neither hides nor excuses all others.
+
+use super::{
+    END, FAULTS_END, Fault, FaultKind, History, Host, Incident, Link, LinkFault, MINUTE, Node, NodeFault,
+    NodeId, Replica, Role, Second, Settings, Stop, WARM_UP, Workload,
+};
+use fastrand::Rng;
+
+#[derive(Clone, Copy, PartialEq)]
+enum Family {
+    Terminate,
+    Kill,
+    PowerCut,
+    Pause,
+    Reload,
+    Sleep,
+    FullDisk,
+    SlowDisk,
+    ReceiversDown,
+    LinkTo(Host),
+    Throttle,
+    LostObjects,
+    PeerLink,
+    WrongClock,
+    Replace,
+    RestoreSnapshot,
+}
+
+/// Faults that must change no result.
+const INTERRUPTIONS: [Family; 5] =
+    [Family::Terminate, Family::Kill, Family::PowerCut, Family::Pause, Family::Reload];
+const OF_ANY_SERVER: [Family; 7] = [
+    Family::PowerCut,
+    Family::Sleep,
+    Family::FullDisk,
+    Family::SlowDisk,
+    Family::ReceiversDown,
+    Family::LinkTo(Host::Receivers),
+    Family::LinkTo(Host::Targets),
+];
+const OF_OBJECT_STORES: [Family; 3] = [Family::LinkTo(Host::Bucket), Family::Throttle, Family::LostObjects];
+const OF_CLUSTERS: [Family; 6] = [
+    Family::PeerLink,
+    Family::PeerLink,
+    Family::PeerLink,
+    Family::WrongClock,
+    Family::Replace,
+    Family::RestoreSnapshot,
+];
+
+impl History {
+    pub fn generate(seed: u64) -> Self {
+        let random = &mut Rng::with_seed(seed);
+        let nodes = nodes(random);
+        let settings = settings(random, nodes.len() > 1);
+        let mut workloads = vec![Workload::Lines, Workload::Samples, Workload::Spans, Workload::Objects];
+        workloads.extend(chance(random, 15).then_some(Workload::Comparison));
+        let mut history =
+            Self { seed, nodes, settings, workloads, incidents: incidents(random), faults: Vec::new() };
+        let families = history.families(random);
+        for _ in 0..pick(random, &[1, 2, 3, 5, 8]) {
+            let family = pick(random, &families);
+            history.add_fault(random, family);
+        }
+        history.faults.sort_by_key(|fault| fault.time.start);
+        history
+    }
+
+    fn families(&self, random: &mut Rng) -> Vec<Family> {
+        let mut families = INTERRUPTIONS.to_vec();
+        if !self.workloads.contains(&Workload::Comparison) {
+            families.extend(OF_ANY_SERVER);
+            families.extend(OF_OBJECT_STORES.iter().filter(|_| self.settings.has_object_store));
+            families.extend(OF_CLUSTERS.iter().filter(|_| self.is_cluster()));
+        }
+        random.shuffle(&mut families);
+        families.truncate(random.usize(1..=4));
+        families
+    }
+
+    fn add_fault(&mut self, random: &mut Rng, family: Family) {
+        let length_s = match family {
+            Family::Reload | Family::Sleep | Family::LostObjects => 1,
+            _ if self.workloads.contains(&Workload::Comparison) => random.u32(2..30),
+            _ if INTERRUPTIONS.contains(&family) => pick(random, &[1, 3, 8, 20, 60, 200]) * random.u32(1..=3),
+            _ => pick(random, &[5, 30, 100, 240]) * random.u32(2..=3),
+        };
+        let mut start = random.u32(WARM_UP..=FAULTS_END - length_s);
+        // Many bugs need a second fault during the first one, or during the recovery from it.
+        if let Some(previous) = self.faults.last().filter(|_| chance(random, 30)) {
+            start = (previous.time.end + random.u32(0..30) - 15).clamp(WARM_UP, FAULTS_END - length_s);
+        }
+        let (time, kind) = (start..start + length_s, self.fault_kind(random, family, start));
+        let is_wrong_clock =
+            |kind: &FaultKind| matches!(kind, FaultKind::Node(_, NodeFault::WrongClock { .. }));
+        // With several wrong clocks, no node can know which are right.
+        if is_wrong_clock(&kind) && self.faults_during(time.clone()).any(|other| is_wrong_clock(&other.kind))
+        {
+            return;
+        }
+        let hits_all_nodes = [Family::PowerCut, Family::Terminate, Family::LinkTo(Host::Bucket)]
+            .contains(&family)
+            && chance(random, 30);
+        let kinds = match kind {
+            FaultKind::Node(_, fault) if hits_all_nodes => {
+                self.node_ids().map(|id| FaultKind::Node(id, fault)).collect()
+            }
+            _ => vec![kind],
+        };
+        self.faults.extend(kinds.into_iter().map(|kind| Fault { time: time.clone(), kind }));
+    }
+
+    fn fault_kind(&self, random: &mut Rng, family: Family, start: Second) -> FaultKind {
+        let node_count = self.nodes.len() as u8;
+        let node = NodeId(random.u8(..node_count));
+        let peer = NodeId((node.0 + random.u8(1..node_count.max(2))) % node_count);
+        let fault = match family {
+            Family::Sleep => return FaultKind::Sleep { minutes: pick(random, &[2, 30, 480]) },
+            Family::ReceiversDown => return FaultKind::ReceiversDown,
+            Family::Throttle => {
+                let prefix =
+                    pick(random, &["", "catalogue/", "cluster/", "team/", "alerts/", "rules/"]).to_owned();
+                return FaultKind::Throttle { prefix, percent: pick(random, &[20, 60, 100]) };
+            }
+            Family::LostObjects => {
+                return FaultKind::LostObjects {
+                    prefix: pick(random, &["catalogue/", "cluster/", "rules/", "alerts/"]).to_owned(),
+                };
+            }
+            Family::Terminate => NodeFault::Down(Stop::Terminate),
+            Family::Kill => NodeFault::Down(Stop::Kill { after_syncs: random.u8(..12) }),
+            Family::PowerCut => NodeFault::Down(Stop::PowerCut { after_syncs: random.u8(..12) }),
+            Family::Pause => NodeFault::Down(Stop::Pause),
+            Family::Replace => NodeFault::Down(Stop::Replace { has_new_name: random.bool() }),
+            Family::RestoreSnapshot => NodeFault::Down(Stop::RestoreSnapshot {
+                of: pick(random, &[node, node, peer]),
+                taken_at: random.u32(WARM_UP / 2..start),
+            }),
+            Family::Reload => NodeFault::Reload,
+            Family::WrongClock => {
+                NodeFault::WrongClock { ahead_s: pick(random, &[-86_400, -600, -45, 45, 600, 86_400]) }
+            }
+            Family::FullDisk => NodeFault::FullDisk { free_bytes: random.u32(..4000) },
+            Family::SlowDisk => NodeFault::SlowDisk { sync_ms: pick(random, &[100, 800, 3000]) },
+            Family::LinkTo(host) => NodeFault::Link(Link::To(host), link_fault(random)),
+            Family::PeerLink => {
+                let link =
+                    pick(random, &[Link::FromPeers, Link::ToPeers, Link::Peers, Link::To(Host::Node(peer))]);
+                NodeFault::Link(link, link_fault(random))
+            }
+        };
+        FaultKind::Node(node, fault)
+    }
+}
+
+fn link_fault(random: &mut Rng) -> LinkFault {
+    let (ms, percent) = (pick(random, &[100, 700, 3000]), pick(random, &[5, 30, 100]));
+    pick(
+        random,
+        &[
+            LinkFault::Drop,
+            LinkFault::Drop,
+            LinkFault::DropReplies,
+            LinkFault::Delay { ms },
+            LinkFault::Reset { percent },
+        ],
+    )
+}
+
+fn nodes(random: &mut Rng) -> Vec<Node> {
+    // A cluster costs so much more than one server that these few still take most of the time.
+    let count = if chance(random, 27) { pick(random, &[3, 3, 3, 3, 4, 5]) } else { 1 };
+    let (role_percent, rule_file_percent) =
+        (pick(random, &[100, 100, 60]), pick(random, &[100, 100, 100, 100, 60]));
+    let scrape_percent = pick(random, &[0, 0, 0, 100]);
+    let node = |_| Node {
+        roles: Role::ALL.into_iter().filter(|_| chance(random, role_percent)).collect(),
+        has_rule_file: chance(random, rule_file_percent),
+        scrapes: chance(random, scrape_percent),
+        clock_ahead_ms: random.i32(-500..500),
+        cores: pick(random, &[1, 1, 1, 1, 2]),
+        timer_slack_ms: pick(random, &[50, 200, 200, 200]),
+    };
+    let mut nodes: Vec<Node> = (0..count).map(node).collect();
+    // Every kind of work needs at least one node.
+    for role in Role::ALL {
+        let node = &mut nodes[random.usize(..count)];
+        if !node.roles.contains(&role) {
+            node.roles.push(role);
+        }
+        node.has_rule_file |= role == Role::Ruler;
+        node.scrapes |= role == Role::Distributor;
+    }
+    nodes.iter_mut().for_each(|node| node.scrapes &= node.roles.contains(&Role::Distributor));
+    nodes
+}
+
+fn settings(random: &mut Rng, is_cluster: bool) -> Settings {
+    let has_default_timers = chance(random, 65);
+    let (evaluation_interval_s, group_wait_s, group_interval_s) =
+        if has_default_timers { (MINUTE, 30, 5 * MINUTE) } else { (20, 5, 30) };
+    let mut group_intervals_s = vec![group_interval_s];
+    group_intervals_s.extend(chance(random, 25).then_some(pick(random, &[MINUTE, 10 * MINUTE])));
+    Settings {
+        has_object_store: is_cluster || chance(random, 35),
+        has_cluster_secret: is_cluster && chance(random, 20),
+        flush_bytes: pick(random, &[20_000, 100_000, 100_000_000]),
+        cache_bytes: pick(random, &[50_000, 1_000_000_000, 1_000_000_000]),
+        chunk_age_s: pick(random, &[MINUTE, 4 * MINUTE, 120 * MINUTE]),
+        compaction_interval_s: pick(random, &[2 * MINUTE, 10 * MINUTE]),
+        streams_max: random.u32(3..8),
+        evaluation_interval_s,
+        for_s: pick(random, &[0, MINUTE]),
+        group_wait_s,
+        group_intervals_s,
+        groups_by_replica: random.bool(),
+        shares_alert_name: chance(random, 15),
+    }
+}
+
+fn incidents(random: &mut Rng) -> Vec<Incident> {
+    let mut incidents = Vec::new();
+    for replica in Replica::all() {
+        let latest_start = pick(random, &[2 * MINUTE, 6 * MINUTE, 12 * MINUTE, 2 * END]);
+        let mut start = random.u32(WARM_UP..latest_start);
+        while start < FAULTS_END {
+            let end = start + pick(random, &[20, 3 * MINUTE, 4 * MINUTE, 9 * MINUTE, 10 * END]);
+            incidents.push(Incident { replica, time: start..end });
+            start = end + pick(random, &[MINUTE, 5 * MINUTE, END, END]);
+        }
+    }
+    incidents
+}
+
+fn pick<T: Copy>(random: &mut Rng, choices: &[T]) -> T {
+    choices[random.usize(..choices.len())]
+}
+
+fn chance(random: &mut Rng, percent: u8) -> bool {
+    random.u8(..100) < percent
+}

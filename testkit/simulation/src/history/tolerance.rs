@@ -1,0 +1,86 @@
+//! The faults that an installation must work through. Under others it may wait, but must never be wrong.
+
+use super::{Fault, FaultKind, History, Host, Link, MINUTE, Node, NodeFault, NodeId, Role, Second, Stop};
+use std::ops::Range;
+
+/// Time after the start or the end of a fault in which work moves between nodes, and senders catch up.
+const SETTLING_S: Second = 3 * MINUTE;
+
+impl History {
+    /// Whether the installation must work during all of `time`. That is so if no fault has begun or ended recently, and the lasting
+    /// ones hit only the object store, or only one node whose work others can do. The work at hand needs a node for which
+    /// `is_needed` holds.
+    pub fn must_work(&self, time: Range<Second>, is_needed: impl Fn(&Node) -> bool) -> bool {
+        let time = time.start.saturating_sub(SETTLING_S)..time.end;
+        let faults = self.faults_during(time.clone());
+        let mut faults = faults.filter(|fault| !matches!(fault.kind, FaultKind::Node(_, NodeFault::Reload)));
+        let is_lasting = |fault: &Fault| fault.time.start <= time.start && time.end < fault.time.end;
+        if !faults.clone().all(is_lasting) || self.may_have_lost_data(time.end) {
+            return false;
+        }
+        match faults.next().map(|fault| &fault.kind) {
+            None => true,
+            Some(FaultKind::Node(node, _)) => {
+                faults.all(|other| other.node() == Some(*node)) && self.can_spare(*node, is_needed)
+            }
+            // Rules over recent rows do without the object store if those rows are in the cache.
+            Some(FaultKind::Throttle { .. }) => {
+                self.settings.cache_bytes > 1_000_000
+                    && self.faults_during(0..time.end).all(|other| other.node().is_none())
+                    && faults.next().is_none()
+            }
+            Some(_) => false,
+        }
+    }
+
+    /// Whether no fault has been active recently.
+    pub fn is_calm(&self, time: Second) -> bool {
+        self.faults_during(time.saturating_sub(SETTLING_S)..time).next().is_none()
+    }
+
+    fn can_spare(&self, node: NodeId, is_needed: impl Fn(&Node) -> bool) -> bool {
+        let others = self.node_ids().filter(|other| *other != node).map(|other| self.node(other));
+        let count = |role| others.clone().filter(|other| other.roles.contains(&role)).count();
+        let has_spare = |role: &Role| count(*role) >= if *role == Role::Ingester { 2 } else { 1 };
+        self.node(node).roles.iter().all(has_spare) && others.clone().any(is_needed)
+    }
+
+    pub fn may_have_lost_data(&self, time: Second) -> bool {
+        self.risky_losses().any(|loss| loss.time.start <= time)
+    }
+
+    /// The faults that destroy the content of a disk while other disks may lack copies of it.
+    pub fn risky_losses(&self) -> impl Iterator<Item = &Fault> {
+        self.faults.iter().filter(|fault| fault.loses_disk()).filter(move |loss| {
+            let mut nearby = self.faults_during(loss.time.start.saturating_sub(SETTLING_S)..loss.time.start);
+            let has_unsafe_copies = |other: &Fault| other.node() != loss.node();
+            self.count(Role::Ingester) < 2 || nearby.any(has_unsafe_copies)
+        })
+    }
+
+    /// The first time at which the targets may be out of reach of all scrapers. To a server they are down then, whatever they report.
+    pub fn targets_unreachable_from(&self) -> Option<Second> {
+        let hits_all_scrapers = |cut: &&Fault| {
+            let is_hit = |id| self.faults_during(cut.time.clone()).any(|fault| fault.node() == Some(id));
+            matches!(cut.kind, FaultKind::Node(id, NodeFault::Link(Link::To(Host::Targets), _)) if self.node(id).scrapes)
+                && self.node_ids().filter(|id| self.node(*id).scrapes).all(is_hit)
+        };
+        self.faults.iter().find(hits_all_scrapers).map(|cut| cut.time.start)
+    }
+}
+
+impl Fault {
+    pub fn node(&self) -> Option<NodeId> {
+        match self.kind {
+            FaultKind::Node(node, _) => Some(node),
+            _ => None,
+        }
+    }
+
+    pub fn loses_disk(&self) -> bool {
+        matches!(
+            self.kind,
+            FaultKind::Node(_, NodeFault::Down(Stop::Replace { .. } | Stop::RestoreSnapshot { .. }))
+        )
+    }
+}

@@ -1,0 +1,226 @@
+//! Runs random histories of whole servers in simulated time. `docs/design/simulation.md` has the design.
+//!
+//! | modules | contain |
+//! |---|---|
+//! | `history`, `reduce` | the plan of a run, how a seed draws it, and how a failing one is made smaller |
+//! | `run`, `world`, `system` | one run, with its time and its trace |
+//! | `node`, `disk`, `configuration` | the host of each server |
+//! | `network`, `http`, `bucket` | the surroundings of the hosts |
+//! | `checks`, `client`, `pushes` | senders, readers and receivers, and the laws that they check |
+//! | `known_issues` | the violations that are expected |
+
+mod bucket;
+mod checks;
+mod client;
+mod configuration;
+mod disk;
+mod history;
+mod http;
+mod known_issues;
+mod network;
+mod node;
+mod pushes;
+mod reduce;
+mod run;
+mod system;
+mod world;
+
+use anyhow::{Context as _, Result};
+use clap::Parser;
+use history::History;
+use node::Programs;
+use run::Outcome;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc;
+use world::Violation;
+
+/// Runs random histories of whole servers in simulated time, and fails if a check does.
+#[derive(Parser)]
+#[command(name = "cargo x simulate", bin_name = "cargo x simulate")]
+struct Options {
+    /// Number of histories.
+    #[arg(default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..))]
+    count: u64,
+    /// Seed of the first history.
+    #[arg(long, default_value_t = 0, value_name = "SEED")]
+    first: u64,
+    /// Run one history, and print its events and the logs of its servers.
+    #[arg(long, value_name = "SEED_OR_FILE", conflicts_with_all = ["count", "first"])]
+    replay: Option<String>,
+    /// Count the violations of known issues as failures.
+    #[arg(long)]
+    strict: bool,
+    /// Run all histories, and reduce none. Otherwise the first failure ends the run, and is reduced.
+    #[arg(long)]
+    keep_going: bool,
+    /// The server's program, such as a release build [default: the debug build].
+    #[arg(long, value_name = "PATH")]
+    trefoil: Option<PathBuf>,
+    /// Number of histories that run side by side [default: one for each core].
+    #[arg(long)]
+    jobs: Option<std::num::NonZero<usize>>,
+}
+
+struct Campaign {
+    options: Options,
+    programs: Programs,
+    /// The folder in which cargo has built this program.
+    folder: PathBuf,
+}
+
+fn main() -> ExitCode {
+    match Campaign::new(Options::parse()).and_then(|campaign| campaign.run()) {
+        Ok(true) => ExitCode::SUCCESS,
+        Ok(false) => ExitCode::FAILURE,
+        Err(error) => {
+            eprintln!("error: {error:#}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+impl Campaign {
+    fn new(options: Options) -> Result<Self> {
+        let folder = std::env::current_exe()?.with_file_name("");
+        let find =
+            |path: &Path| path.canonicalize().with_context(|| format!("cannot find {}", path.display()));
+        let server = find(options.trefoil.as_ref().unwrap_or(&folder.join("trefoil")))?;
+        let programs = Programs { server, shim: find(&folder.join("deps/libsimulation_shim.so"))? };
+        Ok(Self { options, programs, folder })
+    }
+
+    /// Returns whether all histories have passed.
+    fn run(&self) -> Result<bool> {
+        if let Some(source) = &self.options.replay {
+            return self.replay(source);
+        }
+        let failures = self.run_seeds()?;
+        if let Some((history, violation)) = failures.first().filter(|_| !self.options.keep_going) {
+            self.reduce(history.clone(), violation)?;
+        }
+        Ok(failures.is_empty())
+    }
+
+    fn replay(&self, source: &str) -> Result<bool> {
+        let read = || anyhow::Ok(serde_json::from_slice(&std::fs::read(source)?)?);
+        let history = source.parse().map(History::generate).or_else(|_| read());
+        let history =
+            history.with_context(|| format!("{source} is neither a seed nor the file of a history"))?;
+        print!("{history}");
+        system::prepare_thread(std::process::id() as usize % 256)?;
+        let outcome = run::run(&history, &self.programs, true)?;
+        self.print(&history, &outcome);
+        Ok(self.failures(&history, &outcome).next().is_none())
+    }
+
+    /// Prints the outcomes in the order of their seeds, and returns the first failure of each history.
+    fn run_seeds(&self) -> Result<Vec<(History, Violation)>> {
+        let seeds = self.options.first..self.options.first.saturating_add(self.options.count);
+        let (next_seed, (sender, receiver)) = (AtomicU64::new(seeds.start), mpsc::channel());
+        let work = |index, sender: mpsc::Sender<_>| {
+            let prepared = system::prepare_thread(std::process::id() as usize % 256 + index);
+            let mut error = prepared.err();
+            while let Some(seed) =
+                Some(next_seed.fetch_add(1, Ordering::Relaxed)).filter(|seed| seeds.contains(seed))
+            {
+                let outcome = error
+                    .take()
+                    .map_or_else(|| run::run(&History::generate(seed), &self.programs, false), Err);
+                if sender.send((seed, outcome)).is_err() {
+                    return;
+                }
+            }
+        };
+        std::thread::scope(|scope| {
+            let job_count = self.options.jobs.map_or_else(std::thread::available_parallelism, Ok)?.get();
+            for (index, sender) in vec![sender; job_count].into_iter().enumerate() {
+                scope.spawn(move || work(index, sender));
+            }
+            self.collect(seeds.clone(), receiver)
+        })
+    }
+
+    fn collect(
+        &self,
+        seeds: std::ops::Range<u64>,
+        receiver: mpsc::Receiver<(u64, Result<Outcome>)>,
+    ) -> Result<Vec<(History, Violation)>> {
+        let (mut early, mut failures) = (BTreeMap::new(), Vec::new());
+        let (mut passed_count, mut expected_count, mut simulated_hours) = (0, 0, 0.0);
+        for seed in seeds {
+            let outcome = loop {
+                match early.remove(&seed) {
+                    Some(outcome) => break Result::with_context(outcome, || format!("seed {seed}"))?,
+                    None => early.extend([receiver.recv()?]),
+                }
+            };
+            let history = History::generate(seed);
+            self.print(&history, &outcome);
+            simulated_hours += f64::from(outcome.simulated_s) / 3600.0;
+            let failure = self.failures(&history, &outcome).next().cloned();
+            match failure {
+                Some(failure) => failures.push((history, failure)),
+                None if outcome.violations.is_empty() => passed_count += 1,
+                None => expected_count += 1,
+            }
+            if !failures.is_empty() && !self.options.keep_going {
+                break;
+            }
+        }
+        println!(
+            "{passed_count} passed, {expected_count} met only known issues, {} failed, in {simulated_hours:.1} simulated hours",
+            failures.len()
+        );
+        Ok(failures)
+    }
+
+    /// Prints the first violation of each check and cause.
+    fn print(&self, history: &History, outcome: &Outcome) {
+        println!("seed {} trace {:016x}", history.seed, outcome.digest);
+        let mut printed = BTreeSet::new();
+        for violation @ Violation { check, time, text } in &outcome.violations {
+            let issue = self.known_issue(history, violation);
+            if printed.insert((*check, issue)) {
+                let verdict =
+                    issue.map_or("FAILED".to_owned(), |issue| format!("expected failure ({issue})"));
+                println!("  {verdict}: {check:?} at {time} s: {text}");
+            }
+        }
+    }
+
+    fn known_issue(&self, history: &History, violation: &Violation) -> Option<&'static str> {
+        known_issues::explain(history, violation).filter(|_| !self.options.strict)
+    }
+
+    fn failures<'a>(&self, history: &History, outcome: &'a Outcome) -> impl Iterator<Item = &'a Violation> {
+        outcome.violations.iter().filter(|violation| self.known_issue(history, violation).is_none())
+    }
+
+    fn reduce(&self, history: History, violation: &Violation) -> Result<()> {
+        system::prepare_thread(std::process::id() as usize % 256)?;
+        eprint!("Reducing seed {} ", history.seed);
+        let reduced = reduce::reduce(history, |part| {
+            eprint!(".");
+            let outcome = run::run(part, &self.programs, false)?;
+            Ok(self.failures(part, &outcome).any(|failure| failure.check == violation.check))
+        })?;
+        let file = self.folder.join(format!("history-{}.json", reduced.seed));
+        std::fs::write(&file, serde_json::to_vec_pretty(&reduced)?)?;
+        let program = self
+            .options
+            .trefoil
+            .as_ref()
+            .map(|path| format!(" --trefoil {}", path.display()))
+            .unwrap_or_default();
+        let strict = if self.options.strict { " --strict" } else { "" };
+        println!("\n{:?} needs only this:\n{reduced}", violation.check);
+        println!(
+            "To see it with the servers' logs: cargo x simulate --replay {}{program}{strict}",
+            file.display()
+        );
+        Ok(())
+    }
+}

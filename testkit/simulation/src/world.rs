@@ -1,0 +1,148 @@
+//! The state that all parts of a run share: its history, its time, and the trace of its events.
+
+use crate::history::{History, Host, NodeId, Second};
+use simulation_protocol::Packet;
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
+use std::rc::Rc;
+use std::time::Duration;
+use tokio::time::Instant;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+/// Every history begins at 2030-01-01 23:50 UTC, so that it crosses midnight.
+pub const START_SINCE_UNIX_EPOCH: Duration = Duration::from_secs(1_893_541_800);
+
+/// Takes the packets of one direction of a connection.
+pub type Sink = Box<dyn Fn(Packet)>;
+
+/// Takes a connection from a host to a port, with the sink for its replies.
+pub type Listener = Rc<dyn Fn(Host, u16, Sink) -> Sink>;
+
+pub struct World {
+    pub history: History,
+    /// Whether events and the logs of the servers are printed.
+    pub is_verbose: bool,
+    pub listeners: RefCell<BTreeMap<Host, Listener>>,
+    /// The nodes whose hosts neither send nor receive packets.
+    pub powered_off: RefCell<BTreeSet<NodeId>>,
+    /// Whether a disk was lost that may have had the only copy of some rows.
+    pub may_have_lost_rows: Cell<bool>,
+    pub violations: RefCell<Vec<Violation>>,
+    /// Results that interruptions must not change.
+    pub results: RefCell<BTreeMap<Check, String>>,
+    pub digest: Cell<u64>,
+    start: Instant,
+}
+
+/// The ways in which a history fails.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Check {
+    /// A server panics, crashes, never waits, or does not start.
+    Crash,
+    /// An answer without a warning lacks an acknowledged row, or any answer has a row twice or one that was never sent.
+    WrongRows,
+    /// A push or a query fails although the installation must work.
+    Unavailable,
+    MissedPage,
+    FalsePage,
+    FalseResolution,
+    MissedResolution,
+    SilencedPage,
+    /// A target's samples are stored more often than its interval allows.
+    ExtraScrapes,
+    /// An acknowledged creation or deletion of a silence, rule, dashboard or token is undone.
+    LostChange,
+    /// A warning or a freeze outlasts the faults.
+    NoRecovery,
+    DifferentDeltaSum,
+    DifferentSpanCount,
+    DifferentPushedValue,
+    DifferentAdmissions,
+    DifferentPages,
+}
+
+#[derive(Clone, Debug)]
+pub struct Violation {
+    pub check: Check,
+    pub time: Second,
+    pub text: String,
+}
+
+impl World {
+    pub fn new(history: History, is_verbose: bool) -> Rc<Self> {
+        Rc::new(Self {
+            history,
+            is_verbose,
+            listeners: RefCell::default(),
+            powered_off: RefCell::default(),
+            may_have_lost_rows: Cell::new(false),
+            violations: RefCell::default(),
+            results: RefCell::default(),
+            digest: Cell::new(0),
+            start: Instant::now(),
+        })
+    }
+
+    pub fn elapsed(&self) -> Duration {
+        self.start.elapsed()
+    }
+
+    pub fn now(&self) -> Second {
+        self.elapsed().as_secs() as Second
+    }
+
+    pub fn instant(&self, time: Second) -> Instant {
+        self.start + seconds(time)
+    }
+
+    pub async fn sleep_until(&self, time: Second) {
+        tokio::time::sleep_until(self.instant(time)).await;
+    }
+
+    /// The reading of a correct wall clock at `time`.
+    pub fn unix_time(&self, time: Second) -> Duration {
+        START_SINCE_UNIX_EPOCH + seconds(time + self.history.slept_s(time))
+    }
+
+    /// Each user has random numbers of its own, so that the removal of one event from a history changes few others.
+    pub fn random(&self, user: impl Display) -> fastrand::Rng {
+        let name = format!("{user} {:?}", self.elapsed());
+        fastrand::Rng::with_seed(xxh3_64_with_seed(name.as_bytes(), self.history.seed))
+    }
+
+    /// Adds an event and its time to the digest.
+    pub fn trace(&self, event: &[u8]) {
+        self.digest.set(xxh3_64_with_seed(event, self.digest.get() ^ self.elapsed().as_millis() as u64));
+    }
+
+    /// Traces an event, and prints it in a replay.
+    pub fn log(&self, event: impl Display) {
+        let event = event.to_string();
+        self.trace(event.as_bytes());
+        self.print(event);
+    }
+
+    pub fn print(&self, line: impl Display) {
+        if self.is_verbose {
+            println!("{:8.3} {line}", self.elapsed().as_secs_f64());
+        }
+    }
+
+    pub fn fail(&self, check: Check, text: String) {
+        self.fail_at(self.now(), check, text);
+    }
+
+    pub fn fail_at(&self, time: Second, check: Check, text: String) {
+        self.print(format_args!("VIOLATION {check:?} at {time} s: {text}"));
+        self.violations.borrow_mut().push(Violation { check, time, text });
+    }
+}
+
+pub fn seconds(count: Second) -> Duration {
+    Duration::from_secs(count.into())
+}
+
+pub fn milliseconds(count: u32) -> Duration {
+    Duration::from_millis(count.into())
+}
