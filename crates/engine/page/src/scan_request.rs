@@ -23,6 +23,8 @@ pub struct ScanRequest {
     testers: Arc<[FieldTester]>,
     /// Number of rows that are enough, and the end of time to which they are nearest.
     row_limit: Option<(Direction, usize)>,
+    /// Whether the row limit must not divide the rows of one stream and time.
+    keeps_ties: bool,
     prepared: Arc<PreparedPredicates>,
     /// Rows that are left out, if the request is for one page.
     hidden: Option<Arc<HiddenRows>>,
@@ -53,6 +55,7 @@ impl ScanRequest {
             reduction: None,
             testers: Arc::default(),
             row_limit: None,
+            keeps_ties: false,
             prepared: Arc::new(PreparedPredicates::new(conditions, filter_probes)),
             hidden: None,
         }
@@ -124,6 +127,13 @@ impl ScanRequest {
         Self { projection, reduction: None, ..self.clone() }
     }
 
+    /// The same request for rows that are merged with those of another source. Duplicates are found by all columns, and they keep the
+    /// place of their first arrival only if no row of their time is left out.
+    #[must_use]
+    pub fn for_merging(&self) -> Self {
+        Self { keeps_ties: true, ..self.with_projection(Projection::ALL) }
+    }
+
     /// Direction and number of the row limit.
     pub(crate) fn row_limit(&self) -> Option<(Direction, usize)> {
         self.row_limit
@@ -131,7 +141,7 @@ impl ScanRequest {
 
     /// Positions within the row limit, if `rows` rows of a run match.
     pub(crate) fn limit_rows(&self, rows: usize) -> Range<usize> {
-        match self.row_limit {
+        match self.row_limit.filter(|_| !self.keeps_ties) {
             Some((Direction::Backward, limit)) => rows.saturating_sub(limit)..rows,
             Some((Direction::Forward, limit)) => 0..rows.min(limit),
             None => 0..rows,

@@ -129,7 +129,7 @@ impl Scan {
             let is_limited = plan.is_limited;
             let parallel_tasks_max = engine.pool.threads().saturating_mul(2).clamp(4, TASKS_MAX);
             let mut scan = Self {
-                full_request: plan.request.with_projection(Projection::ALL),
+                full_request: plan.request.for_merging(),
                 merger: RunMerger::new(plan.order, before.returned),
                 plan,
                 source_keys: Vec::new(),

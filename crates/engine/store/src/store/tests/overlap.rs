@@ -133,3 +133,14 @@ proptest! {
         });
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_row_limit_keeps_the_order_of_repeated_rows_of_one_time() {
+    let setup = TestSetup::new();
+    let (store, rows) = (setup.open().await, [(NOW_NS, "first"), (NOW_NS, "last")]);
+    push(&store, "a", &rows).await;
+    store.flush(None).await.unwrap();
+    push(&store, "a", &rows).await;
+    let newest = Selection { row_limit: Some(1), ..selection(Direction::Backward) };
+    assert_eq!(rows_of(&runs(&store, newest).await).pop().unwrap().2, "last{}");
+}
