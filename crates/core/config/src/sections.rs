@@ -274,7 +274,8 @@ settings! {
     pub struct QueryRangeConfig {
         /// Round start and end of metric range queries to multiples of the step.
         align_queries_with_step: bool = true,
-        /// Keep results of parts of queries in memory, so that a repeated query does not compute them again.
+        /// Cache the outcomes of LogQL field filters, and in a cluster with several queriers the line counts of large blocks.
+        /// Whole results are not cached.
         cache_results: bool = true,
         /// Accepted for compatibility and without effect, as `limits_config.shard_aggregations`.
         shard_aggregations: String = String::new(),

@@ -1,13 +1,10 @@
 //! Detection of the fields in lines: structured metadata, labels that the query's pipeline parsed, and fields
-//! that `json` or `logfmt` would parse. Each comes with a guess of its type and an estimate of the number of
-//! its values.
-
-mod cardinality;
+//! that `json` or `logfmt` would parse. Each comes with a guess of its type and the number of its values.
 
 use super::reserved_labels::{ERROR_DETAILS_LABEL, ERROR_LABEL};
 use super::run::pipeline::{Pipeline, PipelineOutput, Scratch, StreamPipeline, json_path_of_label};
 use base::Result;
-use cardinality::CardinalitySketch;
+use hashbrown::HashSet;
 use indexmap::IndexMap;
 use logql_syntax::ast::Stage;
 use model::{LabelsRef, ResultLine, ResultStream, RowRef};
@@ -93,7 +90,7 @@ pub struct Field {
     pub label: String,
     /// Type of the last value.
     pub field_type: FieldType,
-    /// Estimated number of distinct values.
+    /// Number of distinct values.
     pub cardinality: u64,
     /// Parsers that find the field; none for structured metadata.
     pub parsers: Vec<Parser>,
@@ -149,7 +146,8 @@ pub fn is_uuid(value: &str) -> bool {
 #[derive(Default)]
 struct FieldStats {
     field_type: Option<FieldType>,
-    values: CardinalitySketch,
+    /// Hashes of the values.
+    values: HashSet<u64>,
     parsers: Vec<Parser>,
     json_path: Vec<String>,
 }
@@ -157,7 +155,7 @@ struct FieldStats {
 impl FieldStats {
     fn add(&mut self, name: &str, value: &str, parser: Option<Parser>, line: &[u8]) {
         self.field_type = Some(FieldType::detect(value));
-        self.values.add(value.as_bytes());
+        self.values.insert(xxhash_rust::xxh3::xxh3_64(value.as_bytes()));
         let Some(parser) = parser else { return };
         if !self.parsers.contains(&parser) {
             self.parsers.push(parser);
@@ -174,7 +172,7 @@ impl FieldStats {
         Field {
             label,
             field_type: self.field_type.unwrap_or(FieldType::String),
-            cardinality: self.values.count(),
+            cardinality: self.values.len() as u64,
             parsers: self.parsers,
             json_path: self.json_path,
         }

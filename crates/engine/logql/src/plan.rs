@@ -50,11 +50,11 @@ pub struct MetricPlan {
 pub struct Leaf {
     /// The range aggregation as it is written.
     pub range: RangeAggregation,
-    /// Grouping of its series: its own, or that of the vector aggregation around it. `None` keeps all labels.
+    /// Labels that the pipeline gives to samples: by the grouping of the range aggregation, or as in Loki by that of a `sum` around it.
+    /// `None` keeps all labels. Parsers stop when they have these labels, so this also decides which lines have errors.
     pub grouping: Option<Grouping>,
-    /// Whether the grouping is that of the vector aggregation around it. Such a grouping also applies to
-    /// lines with a preserved error, which otherwise keep all their labels.
-    pub has_outer_grouping: bool,
+    /// Grouping of the vector aggregation that the leaf has taken over. It applies to the samples after the pipeline.
+    pub outer_grouping: Option<Grouping>,
     /// Windows of the subqueries around the leaf, the outermost first.
     pub subqueries: Vec<SubqueryWindow>,
 }
@@ -182,7 +182,7 @@ impl Planner {
         match expr {
             MetricExpr::Literal(number) => Ok(Node::Scalar(*number)),
             MetricExpr::VectorFn(number) => Ok(Node::Vector(*number)),
-            MetricExpr::Range(range) => Ok(self.leaf(range, range.grouping.clone(), false)),
+            MetricExpr::Range(range) => Ok(self.leaf(range, range.grouping.clone(), None)),
             MetricExpr::Vector(vector) => self.aggregate(vector),
             MetricExpr::LabelReplace(replace) => {
                 check_vector(&replace.inner)?;
@@ -217,14 +217,14 @@ impl Planner {
         &mut self,
         range: &RangeAggregation,
         grouping: Option<Grouping>,
-        has_outer_grouping: bool,
+        outer_grouping: Option<Grouping>,
     ) -> Node {
         // `absent_over_time` needs to know only whether there is any line, so a single group is enough.
         let is_absent = range.op == RangeOp::AbsentOverTime;
         let grouping = if is_absent { Some(Grouping::default()) } else { grouping };
-        let has_outer_grouping = has_outer_grouping || is_absent;
+        let outer_grouping = if is_absent { grouping.clone() } else { outer_grouping };
         let leaf =
-            Leaf { range: range.clone(), grouping, has_outer_grouping, subqueries: self.subqueries.clone() };
+            Leaf { range: range.clone(), grouping, outer_grouping, subqueries: self.subqueries.clone() };
         let existing = self.leaves.iter().position(|existing| *existing == leaf);
         Node::Leaf(existing.unwrap_or_else(|| {
             self.leaves.push(leaf);
@@ -239,7 +239,8 @@ impl Planner {
         if let MetricExpr::Range(range) = &*vector.inner
             && merges_into_groups(vector.op, range)
         {
-            return Ok(self.leaf(range, Some(vector.grouping.clone().unwrap_or_default()), true));
+            let outer = vector.grouping.clone().unwrap_or_default();
+            return Ok(self.leaf(range, (vector.op == VectorOp::Sum).then(|| outer.clone()), Some(outer)));
         }
         Ok(Node::Aggregate {
             op: vector.op,

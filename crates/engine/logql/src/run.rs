@@ -19,6 +19,7 @@ mod range_aggregation;
 mod request;
 mod result_stages;
 mod root;
+mod row_order;
 mod scan;
 mod series_limit;
 mod split_pipeline;
@@ -29,6 +30,7 @@ pub use engine::LogEngine;
 pub use patterns::{PatternOutcome, PatternQuery};
 pub use predicate::compile_predicate;
 pub use request::{Cursor, InstantQuery, PartialResults, QueryOutcome, RangeQuery};
+pub use row_order::stream_rank;
 pub use scan::LineScan;
 pub use series_limit::ExcessSeries;
 

@@ -5,6 +5,7 @@ pub mod capture;
 mod check;
 mod lexer;
 mod literal;
+pub mod loki_differences;
 mod parser;
 mod precedence;
 pub mod predicate;

@@ -138,7 +138,7 @@ impl Stage {
             },
             Self::LabelFormat(formats) => StageProperties {
                 name: "label_format",
-                input: Input::Text,
+                input: if formats.iter().all(is_rename) { Input::Labels } else { Input::Text },
                 text: TextEffect::Unchanged,
                 labels: if formats.iter().any(is_rename) { LabelEffect::Removed } else { LabelEffect::Set },
                 can_drop_lines: false,

@@ -11,7 +11,6 @@
 mod aggregation;
 mod annotations;
 mod answer;
-mod batch_size;
 mod batches;
 mod binary;
 mod call;

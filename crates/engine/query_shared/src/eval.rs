@@ -2,6 +2,7 @@
 
 pub mod accumulator;
 pub mod aggregate;
+pub mod batches;
 pub mod binary;
 pub mod counter;
 pub mod join;
@@ -9,6 +10,7 @@ pub mod kahan;
 pub mod label_replace;
 pub mod operand_memory;
 pub mod partial_aggregate;
+pub mod plateau;
 pub mod quantile;
 pub mod series;
 pub mod sliding_window;

@@ -9,8 +9,7 @@
 //! traces that overlap the time range, but whose matching spans lie outside of it. Metrics ([`SpanMetricsRequest`])
 //! read complete traces only if the query depends on relations between spans.
 //!
-//! The spans of a trace are searched within [`TRACE_MARGIN_NS`] of the time range of the query. If some seem to be missing,
-//! they are searched within [`LONG_TRACE_MARGIN_NS`], and farther as long as that finds more or costs little.
+//! A trace is read by its id, whatever the time range of the query. The key indexes of the store know its blocks.
 //!
 //! A span may be sent several times, for example when it begins and when it ends. Only the last version counts.
 
@@ -19,7 +18,6 @@ mod fetch;
 mod join;
 mod metrics;
 mod needed_columns;
-mod overlapping;
 pub mod pipeline;
 mod run_filter;
 mod scan;
@@ -38,7 +36,7 @@ pub use search::{EarlyResults, SearchOutcome, SearchRequest};
 pub use tags::{TagScope, TagsRequest};
 pub use trace_part::TracePart;
 
-use base::unit::{DAY_NS, HOUR_NS};
+use base::unit::HOUR_NS;
 use base::{ByteBudget, Lease, Pool, Result};
 use fetch::SpanFetcher;
 use indexmap::IndexMap;
@@ -52,11 +50,11 @@ use query_shared::join::Joins;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Distance in nanoseconds from the time range of a query within which the spans of its traces are searched.
-pub const TRACE_MARGIN_NS: i64 = HOUR_NS;
+/// Distance from a time range within which a span counts as near it.
+const NEAR_NS: i64 = HOUR_NS;
 
-/// Further distance within which the spans of a trace are searched if some seem to be missing.
-pub const LONG_TRACE_MARGIN_NS: i64 = DAY_NS;
+/// Default of [`TraceEngine::with_lookups_max`]. Key indexes take up to 4,096 ids at once.
+const LOOKUPS_MAX: usize = 4096;
 
 /// Query engine of TraceQL. Clones share the store and the compute pool.
 #[derive(Clone)]
@@ -65,6 +63,7 @@ pub struct TraceEngine {
     pool: Pool,
     memory: Option<ByteBudget>,
     joins: Joins,
+    lookups_max: usize,
 }
 
 /// Statistics of one query.
@@ -114,7 +113,7 @@ pub struct TraceOutcome {
 impl TraceEngine {
     /// Creates an engine that reads from `select` and computes on `pool`.
     pub fn new(select: Arc<dyn Select>, pool: Pool) -> Self {
-        Self { select, pool, memory: None, joins: Joins::default() }
+        Self { select, pool, memory: None, joins: Joins::default(), lookups_max: LOOKUPS_MAX }
     }
 
     /// Lets the queries of the engine join others.
@@ -129,8 +128,13 @@ impl TraceEngine {
         Self { memory: Some(memory), ..self }
     }
 
-    /// Reads the spans of a trace, of all `tenants`. If the time of any of its spans is known to be in `near`, only the
-    /// times around it are searched.
+    /// Sets the most traces that are looked up together in all stored times, so that tests can exceed it with few traces.
+    #[must_use]
+    pub fn with_lookups_max(self, lookups_max: usize) -> Self {
+        Self { lookups_max, ..self }
+    }
+
+    /// Reads the spans of a trace, of all `tenants`. With `near`, a trace that lies more than an hour from that range is not found.
     ///
     /// # Errors
     /// Errors of the store. A trace that exceeds `max_query_memory` is returned partially, without an error.
@@ -159,10 +163,13 @@ impl TraceEngine {
     ) -> BoxFuture<'a, Result<TraceOutcome>> {
         Box::pin(async move {
             let fetcher = self.fetcher(tenants, limits);
-            let range = near.map_or(TimeRange::ALL, with_margin);
+            let range = near.map_or(TimeRange::ALL, surroundings);
             let batch = fetcher.traces(&[id], range, &NeededColumns::all()).await?;
             let (partial, held_bytes) = (batch.partial.clone(), batch.held_bytes());
             let evaluate = move |_, spans: &[OriginSpan<'_>]| {
+                if !overlaps(spans, range) {
+                    return Default::default();
+                }
                 let marks = part.as_ref().map_or_else(|| vec![true; spans.len()], |part| part.marks(spans));
                 (groups(spans, &marks, span_ids), marks.iter().filter(|is_kept| !**is_kept).count())
             };
@@ -181,20 +188,22 @@ impl TraceEngine {
             pool: &self.pool,
             limits,
             tenants,
+            lookups_max: self.lookups_max,
             budget: memory(self.memory.as_ref(), limits),
             scan_stats: self.joins.scan_stats(),
         }
     }
 }
 
-/// Extends `range` by [`TRACE_MARGIN_NS`] at both ends.
-fn with_margin(range: TimeRange) -> TimeRange {
-    extended(range, TRACE_MARGIN_NS)
+/// The times in `range` or near it.
+fn surroundings(range: TimeRange) -> TimeRange {
+    TimeRange::new(range.start_ns.saturating_sub(NEAR_NS), range.end_ns.saturating_add(NEAR_NS))
 }
 
-/// Extends `range` by `margin_ns` at both ends.
-fn extended(range: TimeRange, margin_ns: i64) -> TimeRange {
-    TimeRange::new(range.start_ns.saturating_sub(margin_ns), range.end_ns.saturating_add(margin_ns))
+/// Whether a trace begins before the end of `range`, and ends after its start.
+fn overlaps(spans: &[OriginSpan<'_>], range: TimeRange) -> bool {
+    spans.iter().any(|one| one.span.start_ns() < range.end_ns)
+        && spans.iter().any(|one| one.span.start_ns().max(one.span.end_ns()) >= range.start_ns)
 }
 
 /// The marked spans of a trace by origin. Spans are sorted by time, and origins by their first span.

@@ -35,6 +35,18 @@ pub struct Prefilter {
     pub span_condition: Option<Arc<FieldExpr>>,
 }
 
+impl Prefilter {
+    /// Whether key indexes can tell which blocks have spans that pass.
+    pub fn is_indexed(&self) -> bool {
+        let is_exact = |matcher: &Matcher| matcher.op != MatchOp::Regex && !matcher.matches_empty();
+        self.matchers.iter().any(is_exact)
+            || self.predicates.iter().any(|predicate| match predicate {
+                Predicate::Metadata(matcher) => is_exact(matcher),
+                other => matches!(other, Predicate::Key(_)),
+            })
+    }
+}
+
 /// Condition that storage can check.
 #[derive(Clone, Debug, PartialEq)]
 enum StorageCondition {
@@ -45,41 +57,55 @@ enum StorageCondition {
 /// Conditions that must all hold. An empty conjunction always holds.
 type Conjunction = Vec<StorageCondition>;
 
-/// Returns the prefilters of a pipeline. They come from its first stage, as later stages only remove spans. If storage
-/// can check nothing, there is one prefilter that every span passes.
+/// Part that the spans of a filter have in a match.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Role {
+    /// They may be in the result, as those of `B` in `A > B`.
+    Returned,
+    /// They may contribute to it, as those of both operands.
+    Involved,
+    /// No trace matches without one, unlike in `A || B`.
+    Required,
+}
+
+/// Returns prefilters of which each span that `pipeline` selects passes one. If storage can check nothing, there is one prefilter that
+/// every span passes.
 pub fn pipeline_prefilters(pipeline: &Pipeline) -> Vec<Prefilter> {
+    any_of(of_pipeline(pipeline, Role::Returned))
+}
+
+/// Like [`pipeline_prefilters`], for the spans of all operands that contribute to a match.
+pub fn operand_prefilters(pipeline: &Pipeline) -> Vec<Prefilter> {
+    any_of(of_pipeline(pipeline, Role::Involved))
+}
+
+/// Returns the prefilters of each operand without which no trace matches.
+pub fn required_prefilters(pipeline: &Pipeline) -> Vec<Vec<Prefilter>> {
+    of_pipeline(pipeline, Role::Required)
+}
+
+/// Prefilters of each filter with `role`. They come from the first stage, as later stages only remove spans.
+fn of_pipeline(pipeline: &Pipeline, role: Role) -> Vec<Vec<Prefilter>> {
     match pipeline.stages.first() {
-        Some(Stage::Spansets(expr)) => spanset_prefilters(expr),
-        _ => vec![Prefilter::default()],
+        Some(Stage::Spansets(expr)) => of_spansets(expr, role),
+        _ => vec![vec![Prefilter::default()]],
     }
 }
 
-fn spanset_prefilters(expr: &SpansetExpr) -> Vec<Prefilter> {
+fn of_spansets(expr: &SpansetExpr, role: Role) -> Vec<Vec<Prefilter>> {
     match expr {
-        SpansetExpr::Filter(filter) => filter_prefilters(filter),
-        SpansetExpr::Pipeline(pipeline) => pipeline_prefilters(pipeline),
+        SpansetExpr::Filter(filter) => vec![filter_prefilters(filter)],
+        SpansetExpr::Pipeline(pipeline) => of_pipeline(pipeline, role),
         SpansetExpr::Binary(binary) => {
             let SpansetBinary { op, left, right } = &**binary;
-            match op {
-                SpansetOp::Or => limit_count([spanset_prefilters(left), spanset_prefilters(right)].concat()),
-                SpansetOp::Structural(_, Form::Negated) => spanset_prefilters(right),
-                // A trace needs spans of both sides, so the prefilters of one side suffice.
-                SpansetOp::And | SpansetOp::Structural(_, Form::Plain | Form::Union) => {
-                    let (left, right) = (spanset_prefilters(left), spanset_prefilters(right));
-                    if selectivity(&right) > selectivity(&left) { right } else { left }
-                }
+            match (op, role) {
+                (SpansetOp::Or, Role::Required) => Vec::new(),
+                (SpansetOp::Structural(_, Form::Negated), _)
+                | (SpansetOp::Structural(_, Form::Plain), Role::Returned) => of_spansets(right, role),
+                _ => [left, right].into_iter().flat_map(|side| of_spansets(side, role)).collect(),
             }
         }
     }
-}
-
-/// Rough measure of how few spans pass: the number of conditions of the weakest prefilter.
-fn selectivity(prefilters: &[Prefilter]) -> usize {
-    let conditions = |prefilter: &Prefilter| {
-        2 * (prefilter.matchers.len() + prefilter.predicates.len())
-            + usize::from(prefilter.span_condition.is_some())
-    };
-    prefilters.iter().map(conditions).min().unwrap_or(0)
 }
 
 /// Returns the prefilters of one filter in braces.
@@ -98,8 +124,13 @@ pub fn filter_prefilters(filter: &FieldExpr) -> Vec<Prefilter> {
     conjunctions(filter).into_iter().map(prefilter).collect()
 }
 
-fn limit_count(prefilters: Vec<Prefilter>) -> Vec<Prefilter> {
-    if prefilters.len() > PREFILTERS_MAX { vec![Prefilter::default()] } else { prefilters }
+fn any_of(filters: Vec<Vec<Prefilter>>) -> Vec<Prefilter> {
+    let all = filters.concat();
+    if all.len() > PREFILTERS_MAX || all.contains(&Prefilter::default()) {
+        vec![Prefilter::default()]
+    } else {
+        all
+    }
 }
 
 /// Returns `expr` as alternatives (disjunctive normal form), reduced to what storage can check. If `expr` holds for a

@@ -16,6 +16,7 @@ use migrate::effect::Effects;
 use migrate::{FileKind, KeyEffect, LoadedConfig, Product, RefusedKey, product};
 use model::Signal;
 use report::{print_attention, print_effects, print_untranslated};
+use rules::source::RuleFiles;
 use serde_json::Value;
 use server::{ConfigSource, Installation, error_text};
 
@@ -192,6 +193,7 @@ fn check_config(options: &CheckOptions, suggested: Product, file: &Value) -> Res
         Ok(loaded) => {
             print_derived_limits(&loaded);
             print_storage(&loaded.config);
+            check_rule_filters(&loaded.config);
         }
         Err(error) => {
             println!();
@@ -208,6 +210,14 @@ fn check_config(options: &CheckOptions, suggested: Product, file: &Value) -> Res
     let data = source.data.map(|data| format!(" --data {}", data.display())).unwrap_or_default();
     println!("\n{verdict}\ntrefoil -config.file={file}{from}{data}{expand}");
     Ok(())
+}
+
+fn check_rule_filters(config: &Config) {
+    let files = RuleFiles { patterns: config.rule_files.clone(), tenant_directory: config.rule_directory() };
+    match files.read() {
+        Ok(groups) => groups.iter().for_each(|(_, group)| super::rules::print_loki_differences(group)),
+        Err(error) => println!("The filters of the rules were not checked: {error}"),
+    }
 }
 
 fn print_storage(config: &Config) {

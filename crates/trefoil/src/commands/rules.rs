@@ -15,7 +15,7 @@ use base::unit::MINUTE_NS;
 use model::{LabelsBuilder, Tenant};
 use query::promql::run::MetricSeries;
 use rules::expression::{Ambiguous, Expression, Syntax};
-use rules::file::{RuleFile, parse_file};
+use rules::file::{RuleFile, RuleGroup, parse_file};
 use rules::group::{Group, GroupDefaults, GroupKey, Origin, ParsedRule};
 use rules::history::alert_periods;
 use serde_json::Value;
@@ -43,6 +43,7 @@ fn check(files: &[PathBuf]) -> Result<()> {
             Ok(file) => {
                 let rules: Vec<_> = file.groups.iter().flat_map(|group| &group.rules).collect();
                 println!("  {}: {} rules found", Colors::stdout().success("SUCCESS"), rules.len());
+                file.groups.iter().for_each(print_loki_differences);
                 let mut known = BTreeSet::new();
                 for rule in rules {
                     if !known.insert((rule.name(), &rule.labels)) {
@@ -65,6 +66,16 @@ fn check(files: &[PathBuf]) -> Result<()> {
         bail!("{invalid} of {} files are invalid", files.len());
     }
     Ok(())
+}
+
+/// Names the filters in `group` that select other lines than in Loki.
+pub fn print_loki_differences(group: &RuleGroup) {
+    for rule in &group.rules {
+        for (filter, difference) in query::logql::parse::loki_differences::find(&rule.expr) {
+            let mark = Colors::stdout().warning("differs from Loki");
+            println!("  {mark}: {filter} in the rule {}: {}", rule.name(), difference.advice());
+        }
+    }
 }
 
 fn load(path: &Path) -> Result<Result<RuleFile, Vec<rules::file::RuleError>>> {

@@ -487,3 +487,16 @@ async fn query_says_what_its_result_leaves_out() {
     assert_eq!(code, Some(0), "{err}");
     assert!(err.contains("evaluated every 3h with a window of 1m"), "{err}");
 }
+
+#[test]
+fn checks_name_the_filters_that_differ_from_loki() {
+    let dir = tempfile::tempdir().unwrap();
+    let rules =
+        "groups: [{name: g, rules: [{alert: Done, expr: 'rate({a=`b`} | json | msg=~`done.*` [1m]) > 0'}]}]";
+    std::fs::write(dir.path().join("rules.yaml"), rules).unwrap();
+    std::fs::write(dir.path().join("trefoil.yaml"), "rule_files: [rules.yaml]").unwrap();
+    for args in [&["rules", "check", "rules.yaml"][..], &["check", "trefoil.yaml"]] {
+        let printed = run(trefoil(args).current_dir(dir.path())).out;
+        assert!(printed.contains(r#"| msg=~"done.*" in the rule Done"#), "{printed}");
+    }
+}

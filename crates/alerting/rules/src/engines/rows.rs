@@ -139,6 +139,7 @@ impl Engines {
                 duration_ns: 0..=i64::MAX,
                 limit: SLOWEST_OF,
                 spans_per_spanset: 1,
+                completeness: Completeness::REQUIRED,
             };
             let search = async { Ok(engines.traces.search(&request, &limits).await?.traces) };
             let mut traces = with_timeout(&limits, search).await?;

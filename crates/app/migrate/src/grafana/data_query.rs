@@ -83,6 +83,9 @@ impl DataQuery {
         if text(model, "expr").contains("__rate_interval") && seconds(model, "interval")?.is_none() {
             notes.push(ASSUMED_SCRAPE_INTERVAL);
         }
+        if is_loki {
+            notes.extend(logql_syntax::loki_differences::find(&query).iter().map(|(_, kind)| kind.advice()));
+        }
         let (mut promql, names) = match (is_loki, logql_syntax::parse(&query)) {
             (true, Ok(LogExpr::Metric(expr))) => (format!("logql({query})"), label_names::of_logql(&expr)),
             (true, Ok(_)) => {

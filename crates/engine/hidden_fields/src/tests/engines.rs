@@ -67,6 +67,7 @@ async fn traces(store: &Arc<dyn Select>, text: &str) -> String {
                 duration_ns: 0..=i64::MAX,
                 limit: 50,
                 spans_per_spanset: 10,
+                completeness: model::Completeness::REQUIRED,
             };
             format!("{:?}", engine.search(&request, &limits).await.unwrap().traces)
         }

@@ -1,8 +1,6 @@
 use super::*;
 use bytes::Bytes;
 use model::Labels;
-use proptest::prelude::*;
-use std::collections::HashSet;
 
 fn stream(labels: &[(&str, &str)], lines: &[&str]) -> ResultStream {
     let line = |text: &&str| ResultLine {
@@ -87,16 +85,9 @@ fn uuids_are_recognised() {
     }
 }
 
-proptest! {
-    /// Up to 1024 values are counted exactly, more within 20 %.
-    #[test]
-    fn distinct_values_are_counted(values in proptest::collection::vec(0u32..20_000, 0..6000)) {
-        let mut distinct = CardinalitySketch::default();
-        for value in &values {
-            distinct.add(&value.to_le_bytes());
-        }
-        let exact = values.iter().collect::<HashSet<_>>().len() as f64;
-        let error = (distinct.count() as f64 - exact).abs();
-        prop_assert!(if exact < 1024.0 { error == 0.0 } else { error < exact / 5.0 }, "{} {}", distinct.count(), exact);
-    }
+#[test]
+fn thousands_of_values_are_counted_exactly() {
+    let lines = Vec::from_iter((0..4000).map(|at| format!("n={}", at % 3000)));
+    let lines = Vec::from_iter(lines.iter().map(String::as_str));
+    assert_eq!(fields(&[stream(&[], &lines)], 10).unwrap().pop().unwrap().cardinality, 3000);
 }

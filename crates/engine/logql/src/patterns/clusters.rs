@@ -107,17 +107,21 @@ fn excerpt(line: &[u8]) -> Cow<'_, str> {
 }
 
 fn members_by_pattern(texts: &[Cow<'_, str>]) -> BTreeMap<String, Vec<usize>> {
-    let mut leaves = HashMap::<(usize, Option<&str>), Vec<Template<'_>>>::new();
+    let mut leaves = HashMap::<(usize, Option<&str>), Vec<usize>>::new();
     for (at, text) in texts.iter().enumerate() {
         let tokens = tokens::split(text);
         if let Some(first) = tokens.first() {
-            add(leaves.entry((tokens.len(), first.word)).or_default(), tokens, at);
+            leaves.entry((tokens.len(), first.word)).or_default().push(at);
         }
     }
+    // A template takes many times the memory of its line, so only those of one leaf exist at a time.
+    let templates = leaves.into_values().flat_map(|members| {
+        let mut leaf = Vec::new();
+        members.into_iter().for_each(|at| add(&mut leaf, tokens::split(&texts[at]), at));
+        leaf
+    });
     let mut patterns = BTreeMap::<String, Vec<usize>>::new();
-    for Template { tokens, members, .. } in
-        leaves.into_values().flatten().flat_map(|one| one.by_message(texts))
-    {
+    for Template { tokens, members, .. } in templates.flat_map(|one| one.by_message(texts)) {
         let lines = members.iter().map(|at| &*texts[*at]).collect();
         patterns.entry(filter::matching_all(&tokens::join(&tokens), lines)).or_default().extend(members);
     }

@@ -24,7 +24,7 @@ const MEMORY_DIVISOR: u64 = 4;
 pub(super) struct Attempt {
     /// Length of the time slices; [`i64::MAX`] for the whole range at once.
     pub slice_ns: i64,
-    is_last: bool,
+    pub is_last: bool,
 }
 
 impl Attempt {

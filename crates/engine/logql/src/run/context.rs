@@ -34,6 +34,8 @@ pub(super) struct QueryContext<'a> {
     pub joins: &'a Joins,
     pub limits: &'a Limits,
     pub series_limit: SeriesLimit,
+    /// See [`LogEngine::with_row_order`].
+    pub has_row_order: bool,
     pub tenants: &'a [Tenant],
     pub partial: Option<PartialResults>,
     /// Reasons why the answer is partial.
@@ -70,6 +72,7 @@ impl<'a> QueryContext<'a> {
             joins: &engine.joins,
             limits,
             series_limit: SeriesLimit { max_series: limits.max_query_series, excess: engine.excess_series },
+            has_row_order: engine.has_row_order,
             tenants,
             partial,
             warnings: Mutex::default(),

@@ -15,12 +15,20 @@ pub struct LogEngine {
     memory: Option<ByteBudget>,
     pub(super) joins: Joins,
     pub(super) excess_series: ExcessSeries,
+    pub(super) has_row_order: bool,
 }
 
 impl LogEngine {
     /// Creates an engine that reads from `select` and computes on `pool`.
     pub fn new(select: Arc<dyn Select>, pool: Pool) -> Self {
-        Self { select, pool, memory: None, joins: Joins::default(), excess_series: ExcessSeries::Reject }
+        Self {
+            select,
+            pool,
+            memory: None,
+            joins: Joins::default(),
+            excess_series: ExcessSeries::Reject,
+            has_row_order: false,
+        }
     }
 
     /// Lets the queries of the engine join others.
@@ -39,6 +47,13 @@ impl LogEngine {
     #[must_use]
     pub fn with_excess_series(self, excess_series: ExcessSeries) -> Self {
         Self { excess_series, ..self }
+    }
+
+    /// Lists the lines of an answer by time, stream and arrival, whichever direction has chosen them. A label set can then occur
+    /// several times.
+    #[must_use]
+    pub fn with_row_order(self) -> Self {
+        Self { has_row_order: true, ..self }
     }
 
     /// Memory for a query with `limits`.

@@ -38,25 +38,10 @@ pub(super) trait RunSink: Send + Sync + 'static {
 
 /// A run with the labels of its stream.
 pub(super) struct FetchedRun {
-    /// Position of the tenant in [`QueryContext::tenants`].
-    pub tenant: usize,
     /// Labels of the stream in this query.
     pub labels: Labels,
     /// Rows of the stream.
     pub run: Run,
-}
-
-impl FetchedRun {
-    /// Rank among streams that have a line at the same time. It is the order of Prometheus' label hashes, so
-    /// that a limit cuts between the same streams as in Loki.
-    pub fn stream_rank(&self) -> (u64, usize) {
-        let mut bytes = Vec::with_capacity(self.labels.bytes().len());
-        for text in self.labels.iter().flat_map(|(name, value)| [name, value]) {
-            bytes.extend_from_slice(text.as_bytes());
-            bytes.push(0xff);
-        }
-        (xxhash_rust::xxh64::xxh64(&bytes, 0), self.tenant)
-    }
 }
 
 impl QueryContext<'_> {
@@ -201,8 +186,8 @@ struct RunFetcher<'g, 'q, S> {
     context: &'g QueryContext<'q>,
     sink: Arc<S>,
     bounds: Bounds,
-    /// Tenant of each selection, with its position in [`QueryContext::tenants`].
-    tenants: Vec<(usize, Tenant)>,
+    /// Tenant of each selection.
+    tenants: Vec<Tenant>,
     /// Bytes that the query had scanned before these selections.
     earlier_bytes: u64,
     /// Number of splits that Loki makes of their time range.
@@ -215,9 +200,7 @@ struct RunFetcher<'g, 'q, S> {
 
 impl<'g, 'q, S: RunSink> RunFetcher<'g, 'q, S> {
     fn new(context: &'g QueryContext<'q>, selections: &[Selection], sink: Arc<S>) -> Self {
-        let position =
-            |tenant: &Tenant| context.tenants.iter().position(|known| known == tenant).unwrap_or(0);
-        let tenants = selections.iter().map(|s| (position(&s.tenant), s.tenant.clone())).collect();
+        let tenants = selections.iter().map(|selection| selection.tenant.clone()).collect();
         let direction = selections.first().map_or(Direction::Forward, |selection| selection.direction);
         let limit_hint = selections.first().and_then(|selection| selection.limit_hint);
         Self {
@@ -296,12 +279,12 @@ impl<'g, 'q, S: RunSink> RunFetcher<'g, 'q, S> {
                 context.budget.lease(bytes)?
             }
         };
-        let Some((tenant, tenant_id)) = self.tenants.get(selection) else {
+        let Some(tenant) = self.tenants.get(selection) else {
             return Err(Error::bug("a run of an unknown selection"));
         };
-        let labels = context.stream_labels(tenant_id, &run.stream);
+        let labels = context.stream_labels(tenant, &run.stream);
         let work = self.sink.work(&run.rows);
-        job.add(FetchedRun { tenant: *tenant, labels, run }, lease, work);
+        job.add(FetchedRun { labels, run }, lease, work);
         Ok(())
     }
 

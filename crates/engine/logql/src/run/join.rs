@@ -27,7 +27,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 const FIRST_LINES: usize = 16;
 
 /// Whether `log` compares its lines with the values of other queries.
-pub(super) fn has_joins(log: &LogExpr) -> bool {
+fn has_joins(log: &LogExpr) -> bool {
     log.stages.iter().any(|stage| matches!(stage, Stage::Join(_)))
 }
 
@@ -100,16 +100,6 @@ impl QueryContext<'_> {
             }
         }
         Ok(Cow::Owned(joined))
-    }
-
-    /// Evaluates the joined queries of `leaf`, as [`QueryContext::joined`] does.
-    pub async fn joined_leaf<'l>(&self, leaf: &'l Leaf, range: TimeRange) -> Result<Cow<'l, Leaf>> {
-        let Cow::Owned(log) = self.joined(&leaf.range.log, range).await? else {
-            return Ok(Cow::Borrowed(leaf));
-        };
-        let mut leaf = leaf.clone();
-        leaf.range.log = log;
-        Ok(Cow::Owned(leaf))
     }
 
     /// Whether trace ids have to be searched in the texts of the lines that come out of the first `stage_count` stages.
@@ -238,7 +228,7 @@ impl RunSink for LineKeys {
     fn consume(&self, runs: &[FetchedRun]) -> Result<()> {
         let (mut scratch, mut values, mut ends) = (Scratch::default(), String::new(), Vec::new());
         let mut ids = Vec::new();
-        for FetchedRun { labels, run, .. } in runs {
+        for FetchedRun { labels, run } in runs {
             check_cancelled()?;
             let (pipeline, rows) = (self.pipeline.for_stream(labels), run.rows.as_ref());
             let mut is_seen = vec![false; rows.shared_contents()];

@@ -55,6 +55,10 @@ pub(super) async fn evaluate(
         lines.append(&mut part_lines);
     }
     let next_cursor = request.cursor.and_then(|cursor| cursor.take_page(&mut lines, limit));
+    if context.has_row_order {
+        lines.sort_by_key(CandidateLine::place);
+        return Ok((group_neighbors(lines), next_cursor));
+    }
     // With `categorize`, the labels of `sort by` need not be among those of a stream, so grouping would lose the order.
     if result_stages.has_sort() && request.categorize {
         return Ok((group_neighbors(lines), next_cursor));

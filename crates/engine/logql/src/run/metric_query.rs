@@ -1,26 +1,23 @@
 //! Metric queries: the leaves of the plan read rows, and its root combines their series.
 //!
-//! No operator combines different steps. So an attempt in time slices evaluates the whole plan for a batch of steps at a time, and
-//! keeps only the results. The series of operands and the values of quantiles are then those of one batch.
+//! No operator combines different steps. So if the memory does not suffice for all steps, the whole plan is evaluated for one
+//! [batch](query_shared::eval::batches) of them at a time, and only the results are kept.
 
 use super::context::QueryContext;
-use super::join::has_joins;
 use super::root::RootEvaluator;
 use super::series_limit::{ExcessSeries, SeriesLimit};
 use super::{limits, range_aggregation, subquery};
 use crate::plan::{MetricPlan, Node};
 use base::{Error, Lease, Result};
 use model::{Labels, TimeRange};
-use query_shared::engine::time_slices;
+use query_shared::eval::batches::{BatchBytes, StepBatches, has_room};
 use query_shared::eval::binary::Operand;
 use query_shared::eval::operand_memory::OperandMemory;
+use query_shared::eval::plateau::PlateauSeries;
 use query_shared::eval::series::StepSeries;
 use query_shared::eval::window::Steps;
+use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::ops::Range;
-
-/// A batch is at least this many times as long as the overlap of successive windows, which two batches read.
-const OVERLAPS_PER_BATCH_MIN: i64 = 4;
 
 /// Longest time range that a leaf of `plan` reads for `steps`.
 pub(super) fn read_range(plan: &MetricPlan, steps: &Steps) -> TimeRange {
@@ -38,21 +35,34 @@ pub(super) async fn evaluate(
     steps: Steps,
     is_instant: bool,
 ) -> Result<Operand> {
+    if let Node::Scalar(number) = plan.root {
+        return Ok(Operand::Scalar(number));
+    }
     subquery::check_steps(plan, &steps)?;
-    for leaf in &plan.leaves {
-        context.check_bytes_to_read(&leaf.range.log.matchers, leaf.windows(&steps).time_range()).await?;
+    let mut plan = plan.clone();
+    for leaf in &mut plan.leaves {
+        let range = leaf.windows(&steps).time_range();
+        context.check_bytes_to_read(&leaf.range.log.matchers, range).await?;
+        // All batches compare with the values of the whole time range.
+        leaf.range.log = context.joined(&leaf.range.log, range).await?.into_owned();
     }
-    let batches = step_batches(plan, &steps, context.attempt.slice_ns);
-    if batches.len() <= 1 {
-        return evaluate_batch(context, plan, steps, is_instant).await;
-    }
+    let window_ns = read_range(&plan, &Steps::instant(steps.start_ns)).length_ns();
+    let overlap_ns = window_ns.saturating_sub(steps.step_ns).max(0);
+    let mut batches =
+        StepBatches::new(steps, context.attempt.slice_ns, overlap_ns, context.budget.limit_bytes());
     let mut results = BatchResults::new(context.series_limit, context.budget.lease(0)?);
-    for batch in batches {
-        let of_batch =
-            Steps { start_ns: steps.ts_ns(batch.start), end_ns: steps.ts_ns(batch.end - 1), ..steps };
-        match evaluate_batch(context, plan, of_batch, is_instant).await? {
-            Operand::Vector(series) => results.add(series, batch.start)?,
-            scalar @ Operand::Scalar(_) => return Ok(scalar),
+    loop {
+        let may_reduce = context.attempt.is_last && has_room(&context.budget);
+        let (series, bytes) = match evaluate_batch(context, &plan, batches.current(), is_instant).await {
+            Err(error) if may_reduce && limits::may_lack_memory(&error) && batches.reduce(false) => continue,
+            batch => batch?,
+        };
+        if batches.current() == steps {
+            return Ok(Operand::Vector(series));
+        }
+        results.add(series, batches.done)?;
+        if !batches.advance(bytes) {
+            break;
         }
     }
     let mut series = results.into_series();
@@ -62,32 +72,14 @@ pub(super) async fn evaluate(
     Ok(Operand::Vector(series))
 }
 
-/// Divides the numbers of `steps` into batches of about `slice_ns`. None is empty, unless there are no steps.
-fn step_batches(plan: &MetricPlan, steps: &Steps, slice_ns: i64) -> Vec<Range<u32>> {
-    let count = steps.count();
-    // A join compares with the values of the whole time range.
-    if count <= 1 || plan.leaves.iter().any(|leaf| has_joins(&leaf.range.log)) {
-        return std::iter::once(0..count).collect();
-    }
-    let window_ns = read_range(plan, &Steps::instant(steps.start_ns)).length_ns();
-    let overlap_ns = window_ns.saturating_sub(steps.step_ns);
-    let batch_ns = slice_ns.max(overlap_ns.saturating_mul(OVERLAPS_PER_BATCH_MIN));
-    // A window ends with its step, so a step at the end of a slice belongs to that slice.
-    let times = TimeRange::new(steps.start_ns.saturating_sub(1), steps.end_ns);
-    let steps_until = |end_ns| Steps { end_ns, ..*steps }.count();
-    let slices = time_slices(times, batch_ns).into_iter();
-    let batches = slices.map(|slice| steps_until(slice.start_ns)..steps_until(slice.end_ns));
-    batches.filter(|batch| !batch.is_empty()).collect()
-}
-
 /// Evaluates the leaves and then the root at all `steps` together.
 async fn evaluate_batch(
     context: &QueryContext<'_>,
     plan: &MetricPlan,
     steps: Steps,
     is_instant: bool,
-) -> Result<Operand> {
-    let (mut leaves, mut leases) = (Vec::new(), Vec::new());
+) -> Result<(Vec<StepSeries>, BatchBytes)> {
+    let (mut leaves, mut leases, mut leaf_bytes) = (Vec::new(), Vec::new(), 0);
     let limit = context.series_limit;
     // Operators need all series of their operands.
     let leaf_limit = if matches!(plan.root, Node::Leaf(_)) { limit } else { SeriesLimit::default() };
@@ -95,27 +87,31 @@ async fn evaluate_batch(
         // Loki drops labels without a value where it merges the parts of a split range.
         let drops_empty_labels = is_instant && limits::splits_range(context.limits, plan, leaf);
         let evaluation = range_aggregation::evaluate(context, leaf, &steps, drops_empty_labels, leaf_limit);
-        let (series, lease) = evaluation.await?;
+        let range_aggregation::LeafSeries { series, lease, row_bytes } = evaluation.await?;
+        leaf_bytes += row_bytes + lease.bytes();
         leaves.push(series);
         leases.push(lease);
     }
     let memory = OperandMemory::new(context.budget.lease(0)?);
-    let evaluator = RootEvaluator { leaves, memory };
+    let mut evaluator = RootEvaluator { leaves, memory, decoded_bytes: Cell::new(0) };
     let (root, is_ordered) = (plan.root.clone(), is_instant && plan.is_sorted);
     let result = context.pool.run(move || {
-        let mut operand = evaluator.evaluate(&root, &steps)?;
-        let warning = match &mut operand {
-            Operand::Vector(series) => limit.apply(series, is_ordered)?,
-            Operand::Scalar(_) => None,
+        let mut series = match root {
+            Node::Leaf(at) => evaluator.leaves.swap_remove(at),
+            root => evaluator.evaluate(&root, &steps)?.into_owned(),
         };
+        let warning = limit.apply(&mut series, is_ordered)?;
+        evaluator.memory.reserve(series.iter().map(PlateauSeries::decoded_bytes).sum())?;
+        let series = series.iter().map(PlateauSeries::decode).collect();
         drop(leases);
-        Ok::<_, Error>((operand, warning))
+        Ok::<_, Error>((series, warning, evaluator.decoded_bytes.get()))
     });
-    let (operand, warning) = result.await??;
+    let (series, warning, decoded_bytes) = result.await??;
     if let Some(warning) = warning {
         context.warn(warning);
     }
-    Ok(operand)
+    // A series may be a single line, so the labels grow with the batch as the points do.
+    Ok((series, BatchBytes { labels: 0, points: leaf_bytes + decoded_bytes }))
 }
 
 /// Points of the batches so far, by series.

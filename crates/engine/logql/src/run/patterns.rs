@@ -60,6 +60,9 @@ impl LogEngine {
                 ));
             }
             let step_ns = (query.step_ns / SECOND_NS).max(STEP_SECONDS_MIN) * SECOND_NS;
+            // Each line may have its own pattern, of about its length.
+            let _lease =
+                context.budget.lease(sample.lines.iter().map(|line| line.text.len() as u64).sum())?;
             let mut patterns = self.pool.run(move || count(&sample.lines, step_ns)).await??;
             if patterns.len() > PATTERNS_MAX {
                 warnings.push(format!(

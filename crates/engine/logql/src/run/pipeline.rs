@@ -131,6 +131,14 @@ impl Pipeline {
         self.compiled.requirements.reduction.as_ref()
     }
 
+    /// Takes over the reduction of `grouped`, which has the same stages, for a caller that applies that grouping itself. It has no
+    /// effect once the pipeline was cloned.
+    pub(super) fn reduce_like(&mut self, grouped: &Self) {
+        if let Some(compiled) = Arc::get_mut(&mut self.compiled) {
+            compiled.requirements.reduction = grouped.reduction().cloned();
+        }
+    }
+
     /// Reduced rows that are enough to find lines that cannot pass. `None` if the pipeline returns samples or
     /// has no filter on fields of the text.
     pub fn prefilter_reduction(&self) -> Option<&Reduction> {

@@ -172,7 +172,7 @@ struct Prefilter {
 impl RunSink for Prefilter {
     fn consume(&self, runs: &[FetchedRun]) -> Result<()> {
         let mut cache = self.caches.lock().pop().unwrap_or_default();
-        for FetchedRun { labels, run, .. } in runs {
+        for FetchedRun { labels, run } in runs {
             self.count_surplus(run.rows.ts_ns());
             let group = cache.groups.group_of(&self.pipeline, self.used_labels.as_deref(), labels);
             self.add(self.passing_ranks(&mut cache, group, run.rows.as_ref()))?;

@@ -18,13 +18,23 @@ use model::{Labels, LabelsBuilder, MatchOp, Matcher, Reduction};
 use parking_lot::Mutex;
 use partial_series::PartialSeries;
 use query_shared::eval::accumulator::{AccumulatorKind, SeriesAccumulators};
-use query_shared::eval::series::StepSeries;
+use query_shared::eval::plateau::{PlateauSeries, push_plateau};
 use query_shared::eval::window::{Steps, Windows};
 use query_shared::eval::window_function::WindowFunction;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Evaluates `leaf` in a query with `steps`. Returns its series and the lease on their memory. With `drops_empty_labels`,
+/// Result of a leaf.
+pub(super) struct LeafSeries {
+    /// In the order of the hashes of their labels. So sums are rounded in the same way each time, at a fraction of the cost of sorting
+    /// labels.
+    pub series: Vec<PlateauSeries>,
+    pub lease: Lease,
+    /// Memory that the accumulated rows took.
+    pub row_bytes: u64,
+}
+
+/// Evaluates `leaf`, whose joins are evaluated, in a query with `steps`. With `drops_empty_labels`,
 /// labels without a value are missing in the series. `limit` is the limit on series if those of `leaf` are the
 /// answer. Series that a truncated answer cannot have are dropped early.
 ///
@@ -36,17 +46,20 @@ pub(super) async fn evaluate(
     steps: &Steps,
     drops_empty_labels: bool,
     limit: SeriesLimit,
-) -> Result<(Vec<StepSeries>, Lease)> {
+) -> Result<LeafSeries> {
     let range = &leaf.range;
     let windows = leaf.windows(steps);
     let function = WindowFunction::new(range.op, range.parameter, range.range_ns);
     let (matchers, time_range) = (&range.log.matchers, windows.time_range());
-    let leaf = &*context.joined_leaf(leaf, time_range).await?;
     let absent_labels = (range.op == RangeOp::AbsentOverTime).then(|| absent_labels(matchers));
     let Some(stages) = context.ignore_error_without_streams(compile(leaf), matchers, time_range).await?
     else {
         let series = absent_labels.map(|labels| absent_series(&[], labels, windows.count()));
-        return Ok((series.into_iter().collect(), context.budget.lease(0)?));
+        return Ok(LeafSeries {
+            series: Vec::from_iter(series),
+            lease: context.budget.lease(0)?,
+            row_bytes: 0,
+        });
     };
     let aggregate = async |(matchers, stages): &(Vec<Matcher>, SplitPipeline), reduces: bool, merged| {
         let pipeline = &stages.pipeline;
@@ -57,10 +70,11 @@ pub(super) async fn evaluate(
             ignores_bodies: reduction.is_some() && !pipeline.projection().body,
             pane_sum: PaneSum::for_aggregation(range, &stages.pushdown.remaining_stages),
             grouping: leaf.grouping.clone(),
-            has_outer_grouping: leaf.has_outer_grouping,
+            outer_grouping: leaf.outer_grouping.clone(),
             drops_empty_labels,
             windows,
             accumulator_kind: function.accumulator_kind(),
+            depends_on_order: function.depends_on_order(),
             row_weight: RowWeight::for_aggregation(range).unwrap_or(RowWeight::Multiply),
             limit,
             cost: context.cost.clone(),
@@ -145,8 +159,15 @@ impl RowWeight {
 /// Errors of [`SplitPipeline::compile`].
 pub(super) fn compile(leaf: &Leaf) -> Result<SplitPipeline> {
     let value = sample_value(leaf.range.op, leaf.range.unwrap.as_ref());
-    let output = PipelineOutput::Samples { value, grouping: leaf.grouping.as_ref() };
-    SplitPipeline::compile(&leaf.range.log.stages, output)
+    let compile = |grouping| {
+        SplitPipeline::compile(&leaf.range.log.stages, PipelineOutput::Samples { value, grouping })
+    };
+    let mut stages = compile(leaf.grouping.as_ref())?;
+    if let (None, Some(outer)) = (&leaf.grouping, &leaf.outer_grouping) {
+        // A store leaves out fields only of well-formed lines, so the parsers still meet all errors.
+        stages.pipeline.reduce_like(&compile(Some(outer))?.pipeline);
+    }
+    Ok(stages)
 }
 
 fn sample_value(op: RangeOp, unwrap: Option<&Unwrap>) -> SampleValue<'_> {
@@ -179,11 +200,12 @@ struct RangeAggregator {
     /// Set if whole runs can be summed without the pipeline.
     pane_sum: Option<PaneSum>,
     grouping: Option<Grouping>,
-    /// Whether `grouping` is that of the vector aggregation around the leaf ([`Leaf::has_outer_grouping`]).
-    has_outer_grouping: bool,
+    /// See [`Leaf::outer_grouping`].
+    outer_grouping: Option<Grouping>,
     drops_empty_labels: bool,
     windows: Windows,
     accumulator_kind: AccumulatorKind,
+    depends_on_order: bool,
     row_weight: RowWeight,
     limit: SeriesLimit,
     cost: Arc<QueryCost>,
@@ -236,8 +258,8 @@ impl RunSink for RangeAggregator {
             None => PartialSeries::new(self.budget.lease(0)?),
         };
         let mut lines_passed = 0;
-        for FetchedRun { labels, run, .. } in runs {
-            let group = partial.group_of(self, labels);
+        for FetchedRun { labels, run } in runs {
+            let group = partial.begin_stream(self, labels);
             let pane_sum =
                 self.pane_sum.filter(|_| is_one_series(labels, run.rows.as_ref(), self.grouping.as_ref()));
             lines_passed += match pane_sum {
@@ -307,17 +329,16 @@ impl MergedSeries {
         windows: &Windows,
         absent_labels: Option<Labels>,
         budget: &ByteBudget,
-    ) -> Result<(Vec<StepSeries>, Lease)> {
+    ) -> Result<LeafSeries> {
         if let Some(error) = self.error {
             return Err(error.into_error());
         }
-        let list_bytes = self.series.series_count() * size_of::<StepSeries>();
-        let mut lease = budget.lease(list_bytes as u64)?;
+        let (mut lease, row_bytes) = (budget.lease(0)?, self.series.held_bytes());
         let mut all = Vec::with_capacity(self.series.series_count());
         self.series.try_for_each(|labels, accumulator| {
-            let points = function.evaluate(accumulator, windows);
+            let points = function.plateaus(accumulator, windows);
             if !points.is_empty() {
-                let series = StepSeries::new(labels, points);
+                let series = PlateauSeries::new(labels, points);
                 lease.grow(series.held_bytes())?;
                 all.push(series);
             }
@@ -326,20 +347,22 @@ impl MergedSeries {
         if let Some(labels) = absent_labels {
             all = vec![absent_series(&all, labels, windows.count())];
         }
-        // The map returns its entries in any order, and answers must not depend on it.
-        all.sort_by(|a, b| a.labels.cmp(&b.labels));
-        Ok((all, lease))
+        all.sort_by_cached_key(|one| xxhash_rust::xxh3::xxh3_64(one.labels.bytes()));
+        Ok(LeafSeries { series: all, lease, row_bytes })
     }
 }
 
 /// Series that is 1 at each step at which none of `series` has a point.
-fn absent_series(series: &[StepSeries], labels: Labels, count: u32) -> StepSeries {
+fn absent_series(series: &[PlateauSeries], labels: Labels, count: u32) -> PlateauSeries {
     let mut is_present = vec![false; count as usize];
-    for (step, _) in series.iter().flat_map(|series| &series.points) {
-        if let Some(is_present) = is_present.get_mut(*step as usize) {
+    for (step, _) in series.iter().flat_map(PlateauSeries::steps) {
+        if let Some(is_present) = is_present.get_mut(step as usize) {
             *is_present = true;
         }
     }
-    let steps = (0..count).zip(is_present).filter(|(_, is_present)| !is_present);
-    StepSeries::new(labels, steps.map(|(step, _)| (step, 1.0)).collect())
+    let mut plateaus = Vec::new();
+    for (step, _) in (0..count).zip(is_present).filter(|(_, is_present)| !is_present) {
+        push_plateau(&mut plateaus, step..step + 1, 1.0);
+    }
+    PlateauSeries::new(labels, plateaus)
 }

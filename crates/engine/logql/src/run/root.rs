@@ -1,21 +1,31 @@
-//! Evaluation of the root of a metric plan: vector aggregations, operators and functions over the series of
-//! the leaves.
+//! Evaluation of the root of a metric plan: vector aggregations, operators and functions over the series of the leaves.
+//!
+//! Series stay in [run-length encoding](query_shared::eval::plateau). Only an operator between two vectors needs a point for each step.
 
 use super::subquery;
 use crate::plan::Node;
 use base::pool::check_cancelled;
 use base::{Error, Result};
-use query_shared::eval::aggregate::aggregate;
-use query_shared::eval::binary::{Operand, binary};
-use query_shared::eval::operand_memory::{OperandMemory, operand_bytes};
-use query_shared::eval::series::StepSeries;
+use logql_syntax::ast::VectorOp;
+use model::Labels;
+use query_shared::eval::aggregate::{aggregate, working_bytes};
+use query_shared::eval::binary::{Operand, binary, combine};
+use query_shared::eval::operand_memory::{GROUPING_BYTES, OperandMemory};
+use query_shared::eval::plateau::{Plateau, PlateauSeries};
 use query_shared::eval::window::Steps;
+use std::borrow::Cow;
+use std::cell::Cell;
+
+/// Series of a node. Those of a leaf are borrowed, and not sorted.
+type Vector<'l> = Cow<'l, [PlateauSeries]>;
 
 /// Evaluates the nodes of a metric plan.
 pub(super) struct RootEvaluator {
     /// Series of each leaf of the plan.
-    pub leaves: Vec<Vec<StepSeries>>,
+    pub leaves: Vec<Vec<PlateauSeries>>,
     pub memory: OperandMemory,
+    /// Memory that operands with a point for each step have taken.
+    pub decoded_bytes: Cell<u64>,
 }
 
 impl RootEvaluator {
@@ -23,49 +33,99 @@ impl RootEvaluator {
     ///
     /// # Errors
     /// Errors of operators; results that do not fit into the memory of the query.
-    pub fn evaluate(&self, node: &Node, steps: &Steps) -> Result<Operand> {
+    pub fn evaluate(&self, node: &Node, steps: &Steps) -> Result<Vector<'_>> {
         check_cancelled()?;
         self.memory.evaluate(
             || self.evaluate_node(node, steps),
             |result| match result {
-                Operand::Scalar(_) => 0,
-                Operand::Vector(series) => operand_bytes(series),
+                Cow::Borrowed(_) => 0,
+                Cow::Owned(series) => series.iter().map(PlateauSeries::held_bytes).sum(),
             },
         )
     }
 
-    fn evaluate_node(&self, node: &Node, steps: &Steps) -> Result<Operand> {
-        match node {
-            Node::Scalar(number) => Ok(Operand::Scalar(*number)),
-            Node::Vector(number) => Ok(Operand::Vector(vec![StepSeries::constant(*number, steps.count())])),
+    fn evaluate_node(&self, node: &Node, steps: &Steps) -> Result<Vector<'_>> {
+        Ok(Cow::Owned(match node {
+            Node::Scalar(value) | Node::Vector(value) => {
+                let plateau = (steps.count() > 0).then(|| (0, Plateau { end: steps.count(), value: *value }));
+                vec![PlateauSeries::new(Labels::default(), Vec::from_iter(plateau))]
+            }
             Node::Leaf(at) => {
-                let series = self.leaves.get(*at).ok_or_else(|| Error::bug("a plan without its leaf"))?;
-                Ok(Operand::Vector(series.clone()))
+                return self
+                    .leaves
+                    .get(*at)
+                    .map(Cow::from)
+                    .ok_or_else(|| Error::bug("a plan without its leaf"));
             }
-            Node::Aggregate { op, k, grouping, inner } => Ok(Operand::Vector(aggregate(
-                *op,
-                *k,
-                grouping.as_ref(),
-                self.evaluate_vector(inner, steps)?,
-            ))),
-            Node::LabelReplace { replacer, inner } => {
-                Ok(Operand::Vector(replacer.apply(self.evaluate_vector(inner, steps)?)?))
+            Node::Aggregate { op, k, grouping, inner } => {
+                let inner = self.evaluate(inner, steps)?;
+                self.memory.reserve(working_bytes(*k, &inner, steps.count()))?;
+                let series = aggregate(*op, *k, grouping.as_ref(), &inner);
+                let has_order =
+                    matches!(op, VectorOp::Sort | VectorOp::SortDesc) || matches!(inner, Cow::Owned(_));
+                if has_order { series } else { sorted(series) }
             }
+            Node::LabelReplace { replacer, inner } => replacer.apply(self.ordered(inner, steps)?)?,
             Node::Subquery { op, parameter, window, inner } => {
-                let inner = self.evaluate_vector(inner, &window.inner_steps(steps))?;
-                Ok(Operand::Vector(subquery::evaluate((*op, *parameter), window, steps, inner)?))
+                let inner = self.ordered(inner, &window.inner_steps(steps))?;
+                subquery::evaluate((*op, *parameter), window, steps, inner, &self.memory)?
             }
-            Node::Binary { op, return_bool, matching, left, right } => {
-                let (left, right) = (self.evaluate(left, steps)?, self.evaluate(right, steps)?);
-                binary(*op, *return_bool, matching.as_ref(), left, right)
+            Node::Binary { op, return_bool, matching, left, right } => match (&**left, &**right) {
+                (vector, Node::Scalar(b)) => {
+                    self.mapped(vector, steps, |a| combine(*op, *return_bool, a, *b, a))?
+                }
+                (Node::Scalar(a), vector) => {
+                    self.mapped(vector, steps, |b| combine(*op, *return_bool, *a, b, b))?
+                }
+                _ => {
+                    let (left, right) = (self.decoded(left, steps)?, self.decoded(right, steps)?);
+                    match binary(*op, *return_bool, matching.as_ref(), left, right)? {
+                        Operand::Vector(series) => series.into_iter().map(PlateauSeries::encode).collect(),
+                        Operand::Scalar(_) => return Err(Error::bug("two vectors have given a number")),
+                    }
+                }
+            },
+        }))
+    }
+
+    /// The series of `node` in the order that the query gives them, which is that of their labels for a leaf.
+    fn ordered(&self, node: &Node, steps: &Steps) -> Result<Vec<PlateauSeries>> {
+        match self.evaluate(node, steps)? {
+            Cow::Owned(series) => Ok(series),
+            Cow::Borrowed(series) => {
+                self.memory.reserve(series.iter().map(PlateauSeries::held_bytes).sum())?;
+                Ok(sorted(series.to_vec()))
             }
         }
     }
 
-    fn evaluate_vector(&self, node: &Node, steps: &Steps) -> Result<Vec<StepSeries>> {
-        match self.evaluate(node, steps)? {
-            Operand::Vector(series) => Ok(series),
-            Operand::Scalar(_) => Err(Error::bug("a number where a vector is needed")),
-        }
+    /// Replaces every value of `node` by the result of `map`, and removes those for which it returns `None`.
+    fn mapped(
+        &self,
+        node: &Node,
+        steps: &Steps,
+        map: impl Fn(f64) -> Option<f64>,
+    ) -> Result<Vec<PlateauSeries>> {
+        let mut series = self.ordered(node, steps)?;
+        series.retain_mut(|one| {
+            one.points
+                .retain_mut(|(_, plateau)| map(plateau.value).inspect(|new| plateau.value = *new).is_some());
+            !one.points.is_empty()
+        });
+        Ok(series)
     }
+
+    /// The series of `node` with a point for each step. Their memory, and as much for the result of their operator, is leased first.
+    fn decoded(&self, node: &Node, steps: &Steps) -> Result<Operand> {
+        let series = self.ordered(node, steps)?;
+        let bytes = series.iter().map(|one| 2 * one.decoded_bytes() + GROUPING_BYTES).sum();
+        self.memory.reserve(bytes)?;
+        self.decoded_bytes.set(self.decoded_bytes.get() + bytes);
+        Ok(Operand::Vector(series.iter().map(PlateauSeries::decode).collect()))
+    }
+}
+
+fn sorted(mut series: Vec<PlateauSeries>) -> Vec<PlateauSeries> {
+    series.sort_unstable_by(|a, b| a.labels.cmp(&b.labels));
+    series
 }

@@ -35,7 +35,7 @@ impl SeriesLimit {
     ///
     /// # Errors
     /// [`base::ErrorKind::Limit`].
-    pub fn apply(self, answer: &mut Vec<StepSeries>, is_ordered: bool) -> Result<Option<String>> {
+    pub fn apply<V>(self, answer: &mut Vec<StepSeries<V>>, is_ordered: bool) -> Result<Option<String>> {
         // Several series can have the same labels, and become one in the response.
         let mut seen = HashSet::new();
         let mut label_sets: Vec<&Labels> =

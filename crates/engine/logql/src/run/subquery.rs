@@ -5,7 +5,8 @@ use base::pool::check_cancelled;
 use base::{Error, Result};
 use logql_syntax::ast::{RangeOp, SubqueryWindow};
 use query_shared::eval::accumulator::WeightedSample;
-use query_shared::eval::series::StepSeries;
+use query_shared::eval::operand_memory::OperandMemory;
+use query_shared::eval::plateau::PlateauSeries;
 use query_shared::eval::window::{Steps, Windows};
 use query_shared::eval::window_function::WindowFunction;
 
@@ -41,30 +42,32 @@ fn check_node(node: &Node, steps: &Steps) -> Result<()> {
 /// Evaluates `op` at `steps` over `inner`, whose points lie at the inner steps of `window`.
 ///
 /// # Errors
-/// The query was cancelled.
+/// The query was cancelled, or the result exceeds its `memory`.
 pub(super) fn evaluate(
     (op, parameter): (RangeOp, Option<f64>),
     window: &SubqueryWindow,
     steps: &Steps,
-    inner: Vec<StepSeries>,
-) -> Result<Vec<StepSeries>> {
+    inner: Vec<PlateauSeries>,
+    memory: &OperandMemory,
+) -> Result<Vec<PlateauSeries>> {
     let inner_steps = window.inner_steps(steps);
     let windows = Windows::new(steps, window.range_ns, window.offset_ns);
     let function = WindowFunction::new(op, parameter, window.range_ns);
     let kind = function.accumulator_kind();
     let mut all = Vec::new();
-    for StepSeries { labels, points, .. } in inner {
+    for one in inner {
         check_cancelled()?;
         let mut accumulator = kind.new_accumulator();
-        for (step, value) in points {
+        for (step, value) in one.steps() {
             let ts_ns = inner_steps.ts_ns(step);
             let Some(pane) = windows.pane(ts_ns) else { continue };
             let value = if op == RangeOp::CountOverTime { 1.0 } else { value };
-            accumulator.update(kind, pane, WeightedSample { ts_ns, value, count: 1 });
+            accumulator.update(kind, pane, WeightedSample { ts_ns, stream_rank: 0, value, count: 1 });
         }
-        let points = function.evaluate(accumulator, &windows);
+        let points = function.plateaus(accumulator, &windows);
         if !points.is_empty() {
-            all.push(StepSeries::new(labels, points));
+            memory.reserve(size_of_val(points.as_slice()) as u64)?;
+            all.push(PlateauSeries::new(one.labels, points));
         }
     }
     Ok(all)

@@ -115,7 +115,7 @@ impl RunSink for TableSink {
         let used_labels = self.pipeline.reduction().and_then(|reduction| reduction.names.as_deref());
         let (mut streams, mut batch) = (StreamGroups::default(), LineBatch::default());
         let mut scratch = Scratch::default();
-        for FetchedRun { labels, run, .. } in runs {
+        for FetchedRun { labels, run } in runs {
             let stream = streams.group_of(&self.pipeline, used_labels, labels);
             let pipeline =
                 streams.pipeline(stream).ok_or_else(|| Error::bug("a stream without a pipeline"))?;

@@ -156,7 +156,7 @@ impl Evaluator<'_> {
             _ => std::cmp::Ordering::Equal,
         };
         let k = |step: u32| parameter.get(step as usize).map_or(0, |k| *k as usize);
-        let selected = top_k(k, grouping, series, order);
+        let selected = top_k(k, grouping, &series, order);
         if !self.query.instant || aggregation.op == AggregateOp::Limitk {
             return Ok(selected);
         }

@@ -117,5 +117,7 @@ fn name_of(operation: HistogramOperation) -> &'static str {
 fn insert(annotations: &mut BTreeSet<String>, message: String) {
     if annotations.len() < ANNOTATIONS_MAX {
         annotations.insert(message);
+    } else if !annotations.contains(&message) {
+        annotations.insert(format!("only the first {ANNOTATIONS_MAX} annotations of this kind are listed"));
     }
 }

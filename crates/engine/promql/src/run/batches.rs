@@ -5,7 +5,6 @@
 //! selectors are evaluated for one shard of their series after the other.
 
 use super::annotations::Annotations;
-use super::batch_size::{BatchBytes, BatchSize, is_long};
 use super::evaluator::{Evaluator, Operand};
 use super::fetch::{SHORT_JOB_SAMPLES, SeriesFetcher, SeriesShard};
 use super::fetched_data::{FetchedData, ShardedResult};
@@ -16,9 +15,11 @@ use super::subquery::SubquerySink;
 use crate::plan::{Evaluation, RangeCalls, SubqueryScan, plan_expr};
 use crate::query::MetricQuery;
 use base::budget::Refusal;
+use base::unit::DAY_NS;
 use base::{Error, ErrorKind, Result};
 use model::BoxFuture;
 use promql_syntax::ast::Expr;
+use query_shared::eval::batches::{BatchBytes, StepBatches, has_room};
 use query_shared::eval::operand_memory::OperandMemory;
 use query_shared::eval::window::Steps;
 use std::sync::Arc;
@@ -26,6 +27,9 @@ use std::time::{Duration, Instant};
 
 /// Samples times steps that are evaluated without another thread. A function may look at each sample in each step.
 const SHORT_JOB_SAMPLE_STEPS: u64 = 100_000;
+
+/// Time that the first batch covers. Most queries are shorter, and are evaluated at once.
+const FIRST_BATCH_NS: i64 = 2 * DAY_NS;
 
 /// Part of its memory in which a long query is first tried as a whole. That decodes each run once, although imported runs may cover
 /// weeks.
@@ -83,32 +87,30 @@ impl QueryRun<'_> {
         mut sink: S,
     ) -> BoxFuture<'s, Result<(S, SampleCounts), Failure>> {
         Box::pin(async move {
-            let (all, mut counts, mut done) = (evaluation.steps, SampleCounts::default(), 0);
+            let (all, mut counts) = (evaluation.steps, SampleCounts::default());
             let plan = plan_expr(evaluation, &self.query, RangeCalls::Scanned).map_err(Failure::Final)?;
             let window_ns = plan.longest_window_ns();
-            if is_long(&all, window_ns)
+            if all.end_ns.saturating_sub(all.start_ns).saturating_add(window_ns) > FIRST_BATCH_NS
                 && let Some(batch) = self.try_at_once(evaluation).await?
             {
                 return Ok((self.add(sink, batch.value, all).await?, batch.counts));
             }
-            let mut size = BatchSize::new(&all, window_ns, self.fetcher.budget.limit_bytes());
+            let mut batches =
+                StepBatches::new(all, FIRST_BATCH_NS, window_ns, self.fetcher.budget.limit_bytes());
             loop {
-                let steps = part_of(&all, done, size.steps);
+                let steps = batches.current();
                 let part = Evaluation { steps, ..evaluation.clone() };
-                // Smaller batches cannot free what the results of earlier ones hold, and would only postpone the error.
-                let has_room = self.fetcher.budget.used_bytes() <= self.fetcher.budget.limit_bytes() / 4 * 3;
-                let batch = match self.batch(&part, SeriesShard::ALL, size.shards).await {
+                let has_room = has_room(&self.fetcher.budget);
+                let batch = match self.batch(&part, SeriesShard::ALL, batches.shards).await {
                     Ok(batch) => batch,
-                    Err(failure) if has_room && self.reduce(&mut size, &part, &failure) => continue,
+                    Err(failure) if has_room && self.reduce(&mut batches, &part, &failure) => continue,
                     Err(Failure::Final(error)) => return Err(Failure::Final(error)),
                     // The expression around a subquery may still fit with fewer steps.
                     Err(failure) => return Err(Failure::OfResults(failure.into())),
                 };
-                size.adapt(batch.bytes);
                 counts.append(batch.counts);
                 sink = self.add(sink, batch.value, steps).await?;
-                done += steps.count();
-                if done >= all.count() {
+                if !batches.advance(batch.bytes) {
                     return Ok((sink, counts));
                 }
             }
@@ -140,16 +142,15 @@ impl QueryRun<'_> {
         error.kind() == ErrorKind::Limit && self.fetcher.series.check().is_ok()
     }
 
-    /// Makes `size` smaller after `part` has failed. Returns false if that cannot help.
-    fn reduce(&self, size: &mut BatchSize, part: &Evaluation, failure: &Failure) -> bool {
-        let steps = part.steps.count();
+    /// Makes `batches` smaller after `part` has failed. Returns false if that cannot help.
+    fn reduce(&self, batches: &mut StepBatches, part: &Evaluation, failure: &Failure) -> bool {
         if !self.lacks_memory(failure) {
             return false;
         }
         let can_shard = matches!(failure, Failure::OfSamples(_))
             && plan_expr(part, &self.query, RangeCalls::Sharded)
                 .is_ok_and(|plan| !plan.sharded_calls.is_empty());
-        size.shorten_to_window(steps) || can_shard && size.add_shards() || size.shorten(steps)
+        batches.reduce(can_shard)
     }
 
     /// Evaluates an expression over the series of `shard`. Its functions of range selectors are evaluated in `shards`.
@@ -239,13 +240,6 @@ impl QueryRun<'_> {
         self.compute_time += time;
         result
     }
-}
-
-/// At most `count` of `all` steps, beginning with the step `first`.
-fn part_of(all: &Steps, first: u32, count: u32) -> Steps {
-    let end = first.saturating_add(count);
-    let end_ns = if end >= all.count() { all.end_ns } else { all.ts_ns(end - 1) };
-    Steps { start_ns: all.ts_ns(first), end_ns, step_ns: all.step_ns }
 }
 
 /// Whether an expression is a selector, or a function or an aggregation of one. The time for it depends on the number of samples and

@@ -180,6 +180,8 @@ fn only_needed_fields_are_read() {
     let (reduced, complete) = bytes_read(&logfmt, longest);
     assert_eq!(reduced, (0..200).map(|n| format!("level=info took={n}ms").len() as u64).sum::<u64>());
     assert!(reduced * 3 < complete);
+    let outer = r#"max by (level) (max_over_time({app="x"} | logfmt | unwrap duration(took) [1s]))"#;
+    assert_eq!(bytes_read(&logfmt, outer).0, reduced);
     // These queries need all fields or the text itself.
     for query in [
         r#"sum(count_over_time({app="x"} | logfmt [1s])) without (ts, took)"#,
@@ -498,7 +500,7 @@ fn service_name() -> impl Strategy<Value = &'static str> {
 fn service_query() -> impl Strategy<Value = String> {
     let group = prop_oneof![3 => Just(""), 2 => service_name(), 1 => Just("__error__"), 1 => Just("pod, c")];
     let range = prop::sample::select(vec!["1s", "20ns", "30ns"]);
-    (service_filter(), service_name(), group, range, 0u8..7).prop_map(|(log, name, group, range, kind)| {
+    (service_filter(), service_name(), group, range, 0u8..9).prop_map(|(log, name, group, range, kind)| {
         match kind {
             0 => format!("sum by ({group}) (sum_over_time({log} | unwrap {name} [{range}]))"),
             1 => {
@@ -506,6 +508,8 @@ fn service_query() -> impl Strategy<Value = String> {
             }
             2 => format!("max_over_time({log} | unwrap {name} | b > 99 [{range}]) by ({group})"),
             3 => format!("quantile_over_time(0.5, {log} | unwrap {name} [{range}]) by ({group})"),
+            4 => format!("max by ({group}) (max_over_time({log} | unwrap {name} [{range}]))"),
+            5 => format!("min by ({group}) (min_over_time({log} | unwrap {name} | __error__=`` [{range}]))"),
             _ => format!("sum by ({group}) (count_over_time({log} [{range}]))"),
         }
     })

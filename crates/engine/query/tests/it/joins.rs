@@ -218,6 +218,7 @@ async fn trace_ids(stores: &Stores, query: &str) -> BTreeSet<u128> {
         duration_ns: 0..=i64::MAX,
         limit: 100,
         spans_per_spanset: 1,
+        completeness: model::Completeness::REQUIRED,
     };
     let outcome = stores.traces().search(&request, &Limits::default()).await.unwrap();
     outcome.traces.iter().map(|trace| u128::from_be_bytes(trace.id)).collect()

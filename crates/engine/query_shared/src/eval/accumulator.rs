@@ -30,7 +30,7 @@ pub enum AccumulatorKind {
 pub enum Accumulator {
     /// Partial aggregates, ascending by pane.
     Aggregates(Vec<(u64, PartialAggregate)>),
-    /// Samples in any order.
+    /// Samples. Those of one time and stream are in the order of their arrival.
     Samples(Vec<WeightedSample>),
     /// Occurrences of each value by pane.
     ValueCounts(PaneValueCounts),
@@ -41,6 +41,8 @@ pub enum Accumulator {
 pub struct WeightedSample {
     /// Unix nanoseconds.
     pub ts_ns: i64,
+    /// Order among the streams with rows at this time; 0 if the function does not depend on the order.
+    pub stream_rank: u64,
     /// Value of each row.
     pub value: f64,
     /// Number of rows, at least one.
@@ -65,7 +67,7 @@ impl Accumulator {
     pub fn update(&mut self, kind: AccumulatorKind, pane: u64, sample: WeightedSample) {
         match (self, kind) {
             (Self::Aggregates(panes), AccumulatorKind::Aggregates(kind)) => {
-                update_pane(panes, pane, kind.of_sample(sample.ts_ns, sample.value));
+                update_pane(panes, pane, kind.of_row((sample.ts_ns, sample.stream_rank), sample.value));
             }
             (Self::Samples(samples), _) => samples.push(sample),
             (Self::ValueCounts(panes), _) => panes.add(pane, sample.value, sample.count.into()),
@@ -166,6 +168,11 @@ impl SeriesAccumulators {
         self.series.len()
     }
 
+    /// Bytes held.
+    pub fn held_bytes(&self) -> u64 {
+        self.lease.bytes()
+    }
+
     /// Adds rows of the series `labels`.
     ///
     /// # Errors
@@ -224,17 +231,16 @@ impl SeriesAccumulators {
         std::mem::replace(self, Self::new(empty))
     }
 
-    /// Calls `each` with every series, in any order. The lease is returned after the last series.
+    /// Calls `each` with every series, in any order. The lease shrinks as they are passed on.
     ///
     /// # Errors
     /// The first error of `each`; [`base::ErrorKind::Cancelled`].
     pub fn try_for_each(self, mut each: impl FnMut(Labels, Accumulator) -> Result<()>) -> Result<()> {
-        let Self { series, lease } = self;
-        let result = series.into_iter().try_for_each(|(labels, accumulator)| {
+        let Self { series, mut lease } = self;
+        series.into_iter().try_for_each(|(labels, accumulator)| {
             check_cancelled()?;
+            lease.shrink((labels.bytes().len() + SERIES_BYTES) as u64);
             each(labels, accumulator)
-        });
-        drop(lease);
-        result
+        })
     }
 }

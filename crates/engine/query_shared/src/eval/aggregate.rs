@@ -1,6 +1,9 @@
 //! Aggregation over the series of a vector, such as `sum by (app)`: at each step, separately for each group.
 
+mod step_tree;
+
 use super::partial_aggregate::{AggregateKind, PartialAggregate};
+use super::plateau::{PlateauSeries, push_plateau};
 use super::series::StepSeries;
 use crate::operators::{Grouping, VectorOp};
 use base::pool::is_cancelled;
@@ -8,41 +11,51 @@ use hashbrown::HashTable;
 use model::{Labels, LabelsRef};
 use std::cmp::Ordering;
 use std::hash::BuildHasher as _;
+use step_tree::StepTree;
 
 /// Evaluates `op by (…) (series)`. `k` is the parameter of `topk`, `bottomk` and `approx_topk`.
 pub fn aggregate(
     op: VectorOp,
     k: usize,
     grouping: Option<&Grouping>,
-    series: Vec<StepSeries>,
-) -> Vec<StepSeries> {
+    series: &[PlateauSeries],
+) -> Vec<PlateauSeries> {
     match op {
-        VectorOp::Sort => sort(series, |a, b| a.total_cmp(&b)),
-        VectorOp::SortDesc => sort(series, |a, b| b.total_cmp(&a)),
+        VectorOp::Sort => sort(series.to_vec(), |a, b| a.total_cmp(&b)),
+        VectorOp::SortDesc => sort(series.to_vec(), |a, b| b.total_cmp(&a)),
         // `approx_topk` is exact here: all series are in memory, so a sketch would save nothing.
-        VectorOp::Topk | VectorOp::ApproxTopk => {
-            top_k(|_| k, grouping, series, |a, b| nan_last(*a, *b, |a, b| b.total_cmp(&a)))
-        }
-        VectorOp::Bottomk => top_k(|_| k, grouping, series, |a, b| nan_last(*a, *b, |a, b| a.total_cmp(&b))),
-        VectorOp::Sum => aggregate_numbers(AggregateKind::Sum, PartialAggregate::value, grouping, &series),
-        VectorOp::Avg => aggregate_numbers(AggregateKind::Mean, PartialAggregate::value, grouping, &series),
-        VectorOp::Max => aggregate_numbers(AggregateKind::Max, PartialAggregate::value, grouping, &series),
-        VectorOp::Min => aggregate_numbers(AggregateKind::Min, PartialAggregate::value, grouping, &series),
+        VectorOp::Topk | VectorOp::ApproxTopk => top_k_plateaus(k, grouping, series, |a, b| b.total_cmp(&a)),
+        VectorOp::Bottomk => top_k_plateaus(k, grouping, series, |a, b| a.total_cmp(&b)),
+        VectorOp::Sum => aggregate_numbers(AggregateKind::Sum, PartialAggregate::value, grouping, series),
+        VectorOp::Avg => aggregate_numbers(AggregateKind::Mean, PartialAggregate::value, grouping, series),
+        VectorOp::Max => aggregate_numbers(AggregateKind::Max, PartialAggregate::value, grouping, series),
+        VectorOp::Min => aggregate_numbers(AggregateKind::Min, PartialAggregate::value, grouping, series),
         VectorOp::Stddev => {
             let deviation = |aggregate: &PartialAggregate| aggregate.variance().sqrt();
-            aggregate_numbers(AggregateKind::Moments, deviation, grouping, &series)
+            aggregate_numbers(AggregateKind::Moments, deviation, grouping, series)
         }
         VectorOp::Stdvar => {
-            aggregate_numbers(AggregateKind::Moments, PartialAggregate::variance, grouping, &series)
+            aggregate_numbers(AggregateKind::Moments, PartialAggregate::variance, grouping, series)
         }
         VectorOp::Count => {
             let count = |aggregate: &PartialAggregate| match aggregate {
                 PartialAggregate::Mean { count, .. } => *count,
                 _ => f64::NAN,
             };
-            aggregate_numbers(AggregateKind::Mean, count, grouping, &series)
+            aggregate_numbers(AggregateKind::Mean, count, grouping, series)
         }
     }
+}
+
+/// Like [`aggregate`], for series that have a point for each step.
+pub fn aggregate_points(
+    op: VectorOp,
+    k: usize,
+    grouping: Option<&Grouping>,
+    series: Vec<StepSeries>,
+) -> Vec<StepSeries> {
+    let encoded = Vec::from_iter(series.into_iter().map(PlateauSeries::encode));
+    aggregate(op, k, grouping, &encoded).iter().map(PlateauSeries::decode).collect()
 }
 
 /// Labels of the group that a series with `labels` belongs to. Without grouping all series form one group without
@@ -154,20 +167,25 @@ pub fn aggregate_groups<V, S, W>(
     aggregated.collect()
 }
 
+/// Folds the plateaus of each series into its group, so neither time nor memory grows with series times steps.
 fn aggregate_numbers(
     kind: AggregateKind,
     value: impl Fn(&PartialAggregate) -> f64,
     grouping: Option<&Grouping>,
-    series: &[StepSeries],
-) -> Vec<StepSeries> {
-    let update = |state: &mut Option<PartialAggregate>, _: u32, number: &f64| {
-        let sample = kind.of_sample(0, *number);
-        match state {
-            Some(aggregate) => aggregate.merge(&sample),
-            None => *state = Some(sample),
+    series: &[PlateauSeries],
+) -> Vec<PlateauSeries> {
+    let ends = series.iter().filter_map(|one| one.points.last()).map(|(_, plateau)| plateau.end);
+    let mut tree = StepTree::new(ends.max().unwrap_or(0));
+    let groups = groups(grouping, series).into_iter().take_while(|_| !is_cancelled());
+    let aggregated = groups.map(|(labels, members)| {
+        for (first, plateau) in members.iter().flat_map(|at| &series[*at].points) {
+            tree.add(*first..plateau.end, &kind.of_value(plateau.value));
         }
-    };
-    aggregate_groups(grouping, series, update, |_, aggregate| Some(value(&aggregate)))
+        let mut plateaus = Vec::new();
+        tree.drain(&mut |steps, aggregate| push_plateau(&mut plateaus, steps, value(aggregate)));
+        PlateauSeries::new(labels, plateaus)
+    });
+    aggregated.collect()
 }
 
 /// Compares numbers with `order`, except that NaN comes after all others.
@@ -175,82 +193,102 @@ pub fn nan_last(a: f64, b: f64, order: impl Fn(f64, f64) -> Ordering) -> Orderin
     a.is_nan().cmp(&b.is_nan()).then_with(|| order(a, b))
 }
 
-/// Largest `k` for which the first values of a step are kept in a sorted list, which takes less time than sorting all.
-const SMALL_K: usize = 64;
+/// The first values of one step so far, each with the position of its series.
+struct Ranking<T> {
+    values: Vec<(T, usize)>,
+    /// Last value that stayed when `values` were cut. A new value must come before it.
+    bound: Option<T>,
+}
 
-/// Keeps the first `k` values of the series `members` in `order`, separately at each step.
-fn select_few<V>(
-    k: &impl Fn(u32) -> usize,
-    members: &[usize],
-    series: &mut [StepSeries<V>],
-    order: &impl Fn(&V, &V) -> Ordering,
-) {
-    // The first values of each step, with the positions of their series.
-    let mut selected: Vec<Vec<(V, usize)>> = Vec::new();
-    for at in members {
-        let Some(one) = series.get_mut(*at) else { continue };
-        for (step, value) in one.points.drain(..) {
-            if selected.len() <= step as usize {
-                selected.resize_with(step as usize + 1, Vec::new);
-            }
-            let Some(first) = selected.get_mut(step as usize) else { continue };
-            let k = k(step);
-            if first.len() < k || first.last().is_some_and(|last| order(&value, &last.0).is_lt()) {
-                // A new value goes behind equal values, because these belong to earlier series.
-                let place = first.partition_point(|other| order(&other.0, &value).is_le());
-                first.insert(place, (value, *at));
-                first.truncate(k);
-            }
-        }
-    }
-    for (step, first) in (0u32..).zip(selected) {
-        for (value, at) in first {
-            if let Some(one) = series.get_mut(at) {
-                one.points.push((step, value));
-            }
+impl<T: Copy> Ranking<T> {
+    /// Keeps the first `k` values. Of equal values, those that were added first stay.
+    fn cut(&mut self, k: usize, order: impl Fn(T, T) -> Ordering) {
+        if self.values.len() > k {
+            self.values.sort_by(|a, b| order(a.0, b.0));
+            self.values.truncate(k);
+            self.bound = self.values.last().map(|(value, _)| *value);
         }
     }
 }
 
-/// Keeps the first `k` values of each group in `order`, separately at each step. Of equal values those of earlier
-/// series come first.
-pub fn top_k<V>(
+/// Keeps the first `k` values of each group in `order`, separately at each step. `values` lists the steps of a series, and `keep` appends
+/// one to its result. Labels decide between equal values, because the order of `series` depends on the steps of a batch.
+fn select_first<'s, V, T: Copy, I: Iterator<Item = (u32, T)>>(
     k: impl Fn(u32) -> usize,
     grouping: Option<&Grouping>,
-    mut series: Vec<StepSeries<V>>,
-    order: impl Fn(&V, &V) -> Ordering,
+    series: &'s [StepSeries<V>],
+    values: impl Fn(&'s StepSeries<V>) -> I,
+    order: impl Fn(T, T) -> Ordering,
+    keep: impl Fn(&mut Vec<(u32, V)>, u32, T),
 ) -> Vec<StepSeries<V>> {
-    for (_, members) in groups(grouping, &series) {
-        let steps = || members.iter().filter_map(|at| series.get(*at)).flat_map(|one| &one.points);
-        if steps().all(|(step, _)| k(*step) <= SMALL_K) {
-            select_few(&k, &members, &mut series, &order);
-            continue;
+    let mut kept = Vec::from_iter(series.iter().map(|_| Vec::new()));
+    let mut rankings: Vec<Ranking<T>> = Vec::new();
+    for (_, mut members) in groups(grouping, series) {
+        members.sort_by_key(|at| &series[*at].labels);
+        for at in members.into_iter().take_while(|_| !is_cancelled()) {
+            values(&series[at]).for_each(|(step, value)| {
+                if rankings.len() <= step as usize {
+                    rankings.resize_with(step as usize + 1, || Ranking { values: Vec::new(), bound: None });
+                }
+                let ranking = &mut rankings[step as usize];
+                if ranking.bound.is_none_or(|bound| order(value, bound).is_lt()) {
+                    ranking.values.push((value, at));
+                    if ranking.values.len() / 2 >= k(step) {
+                        ranking.cut(k(step), &order);
+                    }
+                }
+            });
         }
-        let mut points: Vec<(u32, V, usize)> = Vec::new();
-        for at in members {
-            if let Some(one) = series.get_mut(at) {
-                points.extend(one.points.drain(..).map(|(step, value)| (step, value, at)));
-            }
-        }
-        points.sort_by(|a, b| a.0.cmp(&b.0).then_with(|| order(&a.1, &b.1)).then(a.2.cmp(&b.2)));
-        let (mut step, mut rank) = (u32::MAX, 0);
-        for (at_step, value, at) in points {
-            rank = if at_step == step { rank + 1 } else { 1 };
-            step = at_step;
-            if rank <= k(step)
-                && let Some(one) = series.get_mut(at)
-            {
-                one.points.push((at_step, value));
-            }
+        for (step, ranking) in (0..).zip(&mut rankings).filter(|(_, ranking)| !ranking.values.is_empty()) {
+            ranking.cut(k(step), &order);
+            ranking.bound = None;
+            ranking.values.drain(..).for_each(|(value, at)| keep(&mut kept[at], step, value));
         }
     }
-    series.retain(|one| !one.points.is_empty());
-    series
+    let selected = series.iter().zip(kept).filter(|(_, points)| !points.is_empty());
+    selected
+        .map(|(one, points)| StepSeries { labels: one.labels.clone(), points, drops_name: one.drops_name })
+        .collect()
+}
+
+/// Keeps the first `k` values of each group in `order`, separately at each step. Labels decide between equal values.
+pub fn top_k<V: Clone>(
+    k: impl Fn(u32) -> usize,
+    grouping: Option<&Grouping>,
+    series: &[StepSeries<V>],
+    order: impl Fn(&V, &V) -> Ordering,
+) -> Vec<StepSeries<V>> {
+    let keep = |points: &mut Vec<_>, step, value: &V| points.push((step, value.clone()));
+    select_first(
+        k,
+        grouping,
+        series,
+        |one| one.points.iter().map(|(step, value)| (*step, value)),
+        order,
+        keep,
+    )
+}
+
+fn top_k_plateaus(
+    k: usize,
+    grouping: Option<&Grouping>,
+    series: &[PlateauSeries],
+    order: impl Fn(f64, f64) -> Ordering,
+) -> Vec<PlateauSeries> {
+    let keep = |plateaus: &mut Vec<_>, step, value| push_plateau(plateaus, step..step + 1, value);
+    select_first(|_| k, grouping, series, PlateauSeries::steps, |a, b| nan_last(a, b, &order), keep)
+}
+
+/// Bytes that [`aggregate`] needs for `step_count` steps, besides its operand and its result.
+pub fn working_bytes(k: usize, series: &[PlateauSeries], step_count: u32) -> u64 {
+    let ranked = k.saturating_mul(2 * size_of::<(f64, usize)>()).saturating_mul(step_count as usize) as u64;
+    let all = if k == 0 { 0 } else { series.iter().map(PlateauSeries::decoded_bytes).sum() };
+    ranked.min(all) + size_of_val(series) as u64
 }
 
 /// Sorts series by their value at the first step. Only instant queries, which have a single step, can be sorted.
-fn sort(mut series: Vec<StepSeries>, order: impl Fn(f64, f64) -> Ordering) -> Vec<StepSeries> {
-    let value = |one: &StepSeries| one.points.first().map_or(f64::NAN, |point| point.1);
+fn sort(mut series: Vec<PlateauSeries>, order: impl Fn(f64, f64) -> Ordering) -> Vec<PlateauSeries> {
+    let value = |one: &PlateauSeries| one.points.first().map_or(f64::NAN, |point| point.1.value);
     series.sort_by(|a, b| nan_last(value(a), value(b), &order).then_with(|| a.labels.cmp(&b.labels)));
     series
 }

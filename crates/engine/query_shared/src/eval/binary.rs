@@ -85,7 +85,7 @@ fn compare(op: BinaryOp, a: f64, b: f64) -> Option<bool> {
 
 /// Evaluates `a op b` for one point of a vector. A comparison without `bool` is a filter: it returns `vector_value` if
 /// it holds and `None` if not.
-fn combine(op: BinaryOp, return_bool: bool, a: f64, b: f64, vector_value: f64) -> Option<f64> {
+pub fn combine(op: BinaryOp, return_bool: bool, a: f64, b: f64, vector_value: f64) -> Option<f64> {
     match compare(op, a, b) {
         None => arithmetic(op, a, b),
         Some(holds) if return_bool => Some(f64::from(u8::from(holds))),

@@ -6,7 +6,7 @@ use std::cell::RefCell;
 
 /// Bytes that an operator needs for each series of an operand besides a result of the same size: it groups series by their
 /// labels.
-const GROUPING_BYTES: u64 = 160;
+pub const GROUPING_BYTES: u64 = 160;
 
 /// Lease on the results that a query holds at the moment.
 pub struct OperandMemory(RefCell<Lease>);

@@ -39,16 +39,25 @@ pub enum PartialAggregate {
     Max(f64),
     /// Smallest value; NaN only if all values are NaN.
     Min(f64),
-    /// Time and value of the oldest row; the smallest value if several rows have this time.
-    First(i64, f64),
-    /// Time and value of the newest row; the largest value if several rows have this time.
-    Last(i64, f64),
+    /// Place and value of the first row.
+    First(RowPlace, f64),
+    /// Place and value of the last row.
+    Last(RowPlace, f64),
 }
 
+/// Time of a row in Unix nanoseconds, and the rank of its stream. Rows of one place must be added in the order of their arrival.
+pub type RowPlace = (i64, u64);
+
 impl AggregateKind {
+    /// Creates the partial aggregate of a value whose place does not matter.
+    #[inline]
+    pub fn of_value(self, value: f64) -> PartialAggregate {
+        self.of_row((0, 0), value)
+    }
+
     /// Creates the partial aggregate of a single row.
     #[inline]
-    pub fn of_sample(self, ts_ns: i64, value: f64) -> PartialAggregate {
+    pub fn of_row(self, place: RowPlace, value: f64) -> PartialAggregate {
         match self {
             Self::Sum => PartialAggregate::Sum(value),
             Self::Mean => PartialAggregate::Mean { sum: value, count: 1.0 },
@@ -58,8 +67,8 @@ impl AggregateKind {
             }
             Self::Max => PartialAggregate::Max(value),
             Self::Min => PartialAggregate::Min(value),
-            Self::First => PartialAggregate::First(ts_ns, value),
-            Self::Last => PartialAggregate::Last(ts_ns, value),
+            Self::First => PartialAggregate::First(place, value),
+            Self::Last => PartialAggregate::Last(place, value),
         }
     }
 }
@@ -96,12 +105,12 @@ impl PartialAggregate {
             (Self::Max(a), Self::Max(b)) => *a = max_ignoring_nan(*a, *b),
             (Self::Min(a), Self::Min(b)) => *a = min_ignoring_nan(*a, *b),
             (Self::First(t, v), Self::First(u, w)) => {
-                if (*u, w.total_cmp(v)) < (*t, std::cmp::Ordering::Equal) {
+                if *u < *t {
                     (*t, *v) = (*u, *w);
                 }
             }
             (Self::Last(t, v), Self::Last(u, w)) => {
-                if (*u, w.total_cmp(v)) > (*t, std::cmp::Ordering::Equal) {
+                if *u >= *t {
                     (*t, *v) = (*u, *w);
                 }
             }

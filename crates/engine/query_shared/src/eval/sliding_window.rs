@@ -6,6 +6,7 @@
 
 use super::partial_aggregate::PartialAggregate;
 use super::window::Windows;
+use std::ops::Range;
 
 /// Merges `new` into `panes`. Both are ascending by pane.
 pub fn merge_panes(panes: &mut Vec<(u64, PartialAggregate)>, new: &[(u64, PartialAggregate)]) {
@@ -38,25 +39,21 @@ pub fn merge_panes(panes: &mut Vec<(u64, PartialAggregate)>, new: &[(u64, Partia
     panes.extend(new);
 }
 
-/// Calls `emit` with the step and the aggregate of every window that has rows, in time order.
+/// Calls `emit` with the steps and the aggregate of all windows that have rows, in time order.
 pub fn for_each_window(
     panes: &[(u64, PartialAggregate)],
     windows: &Windows,
-    mut emit: impl FnMut(u32, PartialAggregate),
+    mut emit: impl FnMut(Range<u32>, PartialAggregate),
 ) {
     // The window is `panes[low..high]`. `front` holds the aggregates of all suffixes of `panes[low..middle]`, the
     // longest on top; `back` is the aggregate of `panes[middle..high]`.
     let (mut low, mut middle, mut high) = (0, 0, 0);
     let mut front: Vec<PartialAggregate> = Vec::new();
     let mut back: Option<PartialAggregate> = None;
-    let mut step = panes.first().map_or(windows.count(), |(pane, _)| windows.steps(*pane).start);
-    while step < windows.count() {
-        let window = windows.panes(step);
-        while let Some((_, aggregate)) = panes.get(high).filter(|(pane, _)| *pane < window.end) {
-            merge_into(&mut back, aggregate);
-            high += 1;
-        }
-        while low < high && panes.get(low).is_some_and(|(pane, _)| *pane < window.start) {
+    for (steps, window) in windows.slide(panes) {
+        panes[high..window.end].iter().for_each(|(_, aggregate)| merge_into(&mut back, aggregate));
+        high = window.end;
+        while low < window.start {
             if low == middle {
                 aggregate_suffixes(panes.get(low..high).unwrap_or_default(), &mut front);
                 back = None;
@@ -70,17 +67,13 @@ pub fn for_each_window(
             merge_into(&mut total, back);
         }
         if let Some(aggregate) = total {
-            emit(step, aggregate);
-            step += 1;
-        } else {
-            // Windows before the next pane are empty.
-            let Some((pane, _)) = panes.get(high) else { return };
-            step = windows.steps(*pane).start.max(step + 1);
+            emit(steps, aggregate);
         }
     }
 }
 
-fn merge_into(total: &mut Option<PartialAggregate>, part: &PartialAggregate) {
+#[inline]
+pub(super) fn merge_into(total: &mut Option<PartialAggregate>, part: &PartialAggregate) {
     match total {
         Some(aggregate) => aggregate.merge(part),
         None => *total = Some(*part),

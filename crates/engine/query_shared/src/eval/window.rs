@@ -171,6 +171,29 @@ impl Windows {
         let clamp = |step: u64| u32::try_from(step).map_or(self.count, |step| step.min(self.count));
         clamp(first)..clamp(last + 1)
     }
+
+    /// Slides the windows over `panes`, which ascend. Returns the consecutive steps whose windows have the same of these panes, and the
+    /// positions of these. Empty windows are left out.
+    pub fn slide<T>(&self, panes: &[(u64, T)]) -> impl Iterator<Item = (Range<u32>, Range<usize>)> {
+        let (mut step, mut low, mut high) = (0, 0, 0);
+        std::iter::from_fn(move || {
+            while step < self.count {
+                let (first, window) = (step, self.panes(step));
+                while panes.get(high).is_some_and(|(pane, _)| *pane < window.end) {
+                    high += 1;
+                }
+                while panes.get(low)?.0 < window.start {
+                    low += 1;
+                }
+                let entering = panes.get(high).map_or(self.count, |(pane, _)| self.steps(*pane).start);
+                step = entering.min(self.steps(panes[low].0).end).max(first + 1);
+                if low < high {
+                    return Some((first..step, low..high));
+                }
+            }
+            None
+        })
+    }
 }
 
 /// Greatest common divisor of positive numbers.

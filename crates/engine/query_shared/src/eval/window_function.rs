@@ -1,13 +1,16 @@
 //! Functions over windows, such as `rate` and `quantile_over_time`: which accumulator they need, and their values.
 
-use super::accumulator::{Accumulator, AccumulatorKind, WeightedSample};
+use super::accumulator::{Accumulator, AccumulatorKind, PaneValueCounts, WeightedSample};
 use super::counter;
 use super::partial_aggregate::{AggregateKind, PartialAggregate};
+use super::plateau::{Plateau, push_plateau};
 use super::quantile::weighted_quantile;
 use super::sliding_window::for_each_window;
 use super::window::Windows;
 use crate::operators::RangeOp;
 use base::pool::is_cancelled;
+use hashbrown::HashMap;
+use std::ops::Range;
 
 /// Function with its parameter, over windows of one length.
 #[derive(Clone, Copy, Debug)]
@@ -45,45 +48,64 @@ impl WindowFunction {
         }
     }
 
+    /// Whether the value depends on the order of the rows.
+    pub fn depends_on_order(&self) -> bool {
+        matches!(self.op, RangeOp::FirstOverTime | RangeOp::LastOverTime | RangeOp::RateCounter)
+    }
+
     /// Computes the value at every step whose window has rows. Ends early if the query was cancelled.
     pub fn evaluate(&self, accumulator: Accumulator, windows: &Windows) -> Vec<(u32, f64)> {
         let mut points = Vec::new();
+        self.for_each_value(accumulator, windows, |steps, value| {
+            points.extend(steps.map(|step| (step, value)))
+        });
+        points
+    }
+
+    /// Like [`WindowFunction::evaluate`], with one point for consecutive steps of equal value.
+    pub fn plateaus(&self, accumulator: Accumulator, windows: &Windows) -> Vec<(u32, Plateau)> {
+        // There may be millions of series with a single row.
+        let mut plateaus = Vec::with_capacity(1);
+        self.for_each_value(accumulator, windows, |steps, value| push_plateau(&mut plateaus, steps, value));
+        plateaus.shrink_to_fit();
+        plateaus
+    }
+
+    fn for_each_value(
+        &self,
+        accumulator: Accumulator,
+        windows: &Windows,
+        mut emit: impl FnMut(Range<u32>, f64),
+    ) {
         match accumulator {
             Accumulator::Aggregates(panes) => {
-                let emit = |step, aggregate| points.push((step, self.aggregate_value(&aggregate)));
-                for_each_window(&panes, windows, emit);
+                for_each_window(&panes, windows, |steps, aggregate| {
+                    emit(steps, self.aggregate_value(&aggregate))
+                });
             }
             Accumulator::Samples(mut samples) => {
-                samples.sort_by(|a, b| a.ts_ns.cmp(&b.ts_ns).then(a.value.total_cmp(&b.value)));
+                samples.sort_by_key(|sample| (sample.ts_ns, sample.stream_rank));
                 let (mut low, mut high) = (0, 0);
                 for step in (0..windows.count()).take_while(|_| !is_cancelled()) {
                     let (before, end) = windows.bounds(step);
                     low += count_until(&samples, low, before);
                     high += count_until(&samples, high, end);
                     if let Some(window) = samples.get(low..high).filter(|window| !window.is_empty()) {
-                        points.push((step, counter_rate(window, (before, end))));
+                        emit(step..step + 1, counter_rate(window, (before, end)));
                     }
                 }
+            }
+            Accumulator::ValueCounts(panes) if self.op == RangeOp::CountDistinctOverTime => {
+                count_distinct(&panes, windows, emit);
             }
             Accumulator::ValueCounts(panes) => {
                 let mut values = Vec::new();
-                let mut step = 0;
-                while step < windows.count() && !is_cancelled() {
-                    let window = windows.panes(step);
-                    let positions = panes.position(window.start)..panes.position(window.end);
-                    if positions.is_empty() {
-                        // Windows before the next pane are empty.
-                        let Some(pane) = panes.pane(positions.start) else { break };
-                        step = windows.steps(pane).start.max(step + 1);
-                        continue;
-                    }
-                    panes.copy_to(positions, &mut values);
-                    points.push((step, self.distribution_value(&mut values)));
-                    step += 1;
+                for (steps, window) in panes.slide(windows).take_while(|_| !is_cancelled()) {
+                    panes.copy_to(window, &mut values);
+                    emit(steps, weighted_quantile(self.parameter, &mut values));
                 }
             }
         }
-        points
     }
 
     fn aggregate_value(&self, aggregate: &PartialAggregate) -> f64 {
@@ -94,15 +116,22 @@ impl WindowFunction {
             _ => aggregate.value(),
         }
     }
+}
 
-    /// Distinct count or quantile of `values`, which are pairs of a value and its number of occurrences.
-    fn distribution_value(&self, values: &mut Vec<(f64, u64)>) -> f64 {
-        if self.op == RangeOp::CountDistinctOverTime {
-            values.sort_unstable_by(|a, b| a.0.total_cmp(&b.0));
-            values.dedup_by(|a, b| a.0 == b.0);
-            return values.len() as f64;
+/// Counts the distinct values of each window. Each pane is visited when it enters and when it leaves.
+fn count_distinct(panes: &PaneValueCounts, windows: &Windows, mut emit: impl FnMut(Range<u32>, f64)) {
+    // The sum turns -0 into 0.
+    let key = |value: f64| (value + 0.0).to_bits();
+    let (mut counts, mut values, mut last) = (HashMap::<u64, u64>::new(), Vec::new(), 0..0);
+    for (steps, window) in panes.slide(windows).take_while(|_| !is_cancelled()) {
+        panes.copy_to(last.end..window.end, &mut values);
+        values.iter().for_each(|(value, _)| *counts.entry(key(*value)).or_default() += 1);
+        panes.copy_to(last.start..window.start, &mut values);
+        for (value, _) in &values {
+            counts.entry(key(*value)).and_replace_entry_with(|_, count| (count > 1).then(|| count - 1));
         }
-        weighted_quantile(self.parameter, values)
+        emit(steps, counts.len() as f64);
+        last = window;
     }
 }
 

@@ -27,17 +27,18 @@ const FIRST_SLICE_NS: i64 = 15 * MINUTE_NS;
 /// Factor by which each slice is longer than the one before. Each slice with candidates costs a read of their traces.
 const SLICE_GROWTH: i64 = 4;
 
+/// A time range, with the prefilters of which a span in it must pass one.
+pub(super) type Pass = (TimeRange, Vec<Prefilter>);
+
 /// Iterator over candidates, which reads spans only as far as necessary.
 pub(super) struct Candidates<'a> {
     fetcher: &'a SpanFetcher<'a>,
-    /// Filter for the spans of each prefilter; `None` if all pass.
+    /// Filter for the spans of each prefilter of the current pass; `None` if all pass.
     filters: Vec<Option<Arc<RunFilter>>>,
-    prefilters: Vec<Prefilter>,
-    columns: NeededColumns,
     limit_hint: Option<usize>,
-    /// Parts of the time range that were not begun yet, newest first.
-    slices: VecDeque<TimeRange>,
-    /// Remaining spans of the current slice; `None` between slices.
+    /// Passes that were not begun yet.
+    passes: VecDeque<Pass>,
+    /// Remaining spans of the current pass; `None` between passes.
     runs: Option<PrefilteredRuns>,
     queue: CandidateQueue,
     /// Lease on the memory of `queue`; `None` before the first run.
@@ -45,38 +46,22 @@ pub(super) struct Candidates<'a> {
 }
 
 impl<'a> Candidates<'a> {
-    /// Selects traces with a span in `range` that passes any of `prefilters`. `limit_hint` is the number of traces
-    /// after which the caller will probably stop.
-    pub fn new(
-        fetcher: &'a SpanFetcher<'a>,
-        prefilters: &[Prefilter],
-        range: TimeRange,
-        limit_hint: Option<usize>,
-    ) -> Self {
-        let conditions = prefilters.iter().map(|prefilter| prefilter.span_condition.as_deref());
-        let fields: Vec<_> = conditions.clone().flatten().flat_map(|condition| condition.fields()).collect();
-        let filters =
-            conditions.map(|condition| condition.map(|condition| Arc::new(RunFilter::new(condition))));
+    /// Selects the traces of one pass after the other, each trace once. `limit_hint` is the number of traces after which the caller
+    /// will probably stop.
+    pub fn new(fetcher: &'a SpanFetcher<'a>, passes: Vec<Pass>, limit_hint: Option<usize>) -> Self {
+        let passes = passes.into_iter().filter(|(range, _)| range.start_ns < range.end_ns).collect();
         Self {
             fetcher,
-            filters: filters.collect(),
-            prefilters: prefilters.to_vec(),
-            columns: NeededColumns::of_any_span(&fields),
+            filters: Vec::new(),
             limit_hint,
-            slices: VecDeque::from([range]),
+            passes,
             runs: None,
             queue: CandidateQueue::default(),
             lease: None,
         }
     }
 
-    /// Searches the time range in growing slices, and ends a batch with its slice. So the first of a few candidates are returned long
-    /// before the whole range was read. The candidates and their order stay the same.
-    pub fn in_slices(self) -> Self {
-        Self { slices: self.slices.iter().copied().flat_map(growing_slices).collect(), ..self }
-    }
-
-    /// Returns the next candidates, newest first: `count` of them, or fewer at the end of a slice. None at the end.
+    /// Returns the next candidates, newest first: `count` of them, or fewer at the end of a pass. None at the end.
     ///
     /// # Errors
     /// Errors of the store; [`base::ErrorKind::Limit`] if the memory of the query does not suffice for the candidates.
@@ -86,7 +71,7 @@ impl<'a> Candidates<'a> {
             loop {
                 let Some(runs) = &self.runs else {
                     self.queue.pop_into(&mut batch, None, count);
-                    if !batch.is_empty() || !self.begin_slice() {
+                    if !batch.is_empty() || !self.begin_pass() {
                         return Ok(batch);
                     }
                     continue;
@@ -102,12 +87,15 @@ impl<'a> Candidates<'a> {
         })
     }
 
-    /// Selects the spans of the next slice. Returns false if there is none.
-    fn begin_slice(&mut self) -> bool {
-        let select =
-            |slice| self.fetcher.prefiltered_runs(&self.prefilters, slice, &self.columns, self.limit_hint);
-        self.runs = self.slices.pop_front().map(select);
-        self.runs.is_some()
+    /// Selects the spans of the next pass. Returns false if there is none.
+    fn begin_pass(&mut self) -> bool {
+        let Some((range, prefilters)) = self.passes.pop_front() else { return false };
+        let conditions = prefilters.iter().map(|prefilter| prefilter.span_condition.as_deref());
+        let fields: Vec<_> = conditions.clone().flatten().flat_map(|condition| condition.fields()).collect();
+        self.filters = conditions.map(|condition| condition.map(RunFilter::new).map(Arc::new)).collect();
+        let columns = NeededColumns::of_any_span(&fields);
+        self.runs = Some(self.fetcher.prefiltered_runs(&prefilters, range, &columns, self.limit_hint));
+        true
     }
 
     async fn read_runs(&mut self) -> Result<()> {
@@ -143,19 +131,15 @@ impl<'a> Candidates<'a> {
         }
     }
 
-    /// Whether a trace was found so far.
-    pub fn contains(&self, id: &TraceId) -> bool {
-        self.queue.newest_ns.contains_key(id)
-    }
-
     /// Number of candidates found so far.
     pub fn count(&self) -> u64 {
         self.queue.newest_ns.len() as u64
     }
 }
 
-/// Divides `range` into slices, newest first.
-fn growing_slices(range: TimeRange) -> Vec<TimeRange> {
+/// Divides `range` into slices, newest first. With a pass for each, the first of a few candidates are returned long before the
+/// whole range was read. The candidates and their order stay the same.
+pub(super) fn growing_slices(range: TimeRange) -> Vec<TimeRange> {
     let (mut slices, mut end_ns, mut length_ns) = (Vec::new(), range.end_ns, FIRST_SLICE_NS);
     while end_ns > range.start_ns {
         let start_ns = end_ns.saturating_sub(length_ns).max(range.start_ns);

@@ -2,8 +2,7 @@
 
 use super::needed_columns::NeededColumns;
 use super::trace_batch::{FoundRuns, TraceBatch};
-use super::{LONG_TRACE_MARGIN_NS, TraceQueryStats, extended};
-use base::unit::DAY_NS;
+use super::{TraceQueryStats, surroundings};
 use base::{ByteBudget, Error, ErrorKind, Lease, Pool, Result};
 use futures_util::stream::SelectAll;
 use futures_util::{FutureExt as _, StreamExt as _};
@@ -17,15 +16,6 @@ use model::{
 use std::pin::Pin;
 use std::sync::Arc;
 use traceql_syntax::prefilter::Prefilter;
-
-/// Most traces of a batch whose spans are searched farther from the time range of the query.
-const LONG_TRACES_MAX: usize = 256;
-
-/// Blocks that may be searched without a result for the missing spans of long traces before the search ends.
-const FEW_BLOCKS: u64 = 32;
-
-/// Distance from the time range of the query beyond which the search ends when it finds nothing.
-const FAR_MARGIN_NS: i64 = 60 * DAY_NS;
 
 /// Spans that are filtered in one job, about.
 pub(super) const JOB_SPANS: usize = 1 << 16;
@@ -42,6 +32,8 @@ pub(super) struct SpanFetcher<'a> {
     pub pool: &'a Pool,
     pub limits: &'a Limits,
     pub tenants: &'a [Tenant],
+    /// See [`super::TraceEngine::with_lookups_max`].
+    pub lookups_max: usize,
     pub budget: ByteBudget,
     pub scan_stats: Arc<ScanStats>,
 }
@@ -193,8 +185,10 @@ impl SpanFetcher<'_> {
         Ok(Some((*index % runs.prefilter_count.max(1), SpanRun { spans, stream, origin })))
     }
 
-    /// Reads the spans of the traces `ids`, which have spans in `range`. Traces that seem to be longer are searched within
-    /// [`LONG_TRACE_MARGIN_NS`] of it, and farther as long as that finds more spans or concerns few blocks.
+    /// Reads all spans of the traces `ids`, which have spans in `range`.
+    ///
+    /// More ids than key indexes take would make the store read its whole history. So of these, only the traces that lack a parent
+    /// or reach before `range` are looked up in the past. The others have their root, with which a trace begins.
     ///
     /// # Errors
     /// Errors of the store; [`ErrorKind::Limit`] if several traces exceed the memory of the query. A single trace that does
@@ -207,29 +201,24 @@ impl SpanFetcher<'_> {
     ) -> BoxFuture<'a, Result<TraceBatch>> {
         Box::pin(async move {
             let mut found = FoundRuns::default();
-            self.read_traces(ids, range, columns, &mut found).await?;
-            let mut batch = self.batch(ids, found).await?;
-            let (mut searched, mut margin_ns) = (range, LONG_TRACE_MARGIN_NS);
-            loop {
-                let longer = extended(range, margin_ns);
-                let incomplete = batch.incomplete_traces(searched);
-                let is_done = incomplete.is_empty() || incomplete.len() > LONG_TRACES_MAX;
-                if is_done || longer == searched || batch.partial.is_some() {
-                    return Ok(batch);
-                }
-                let (mut more, blocks) = (FoundRuns::default(), self.stats().blocks);
-                let before = TimeRange::new(longer.start_ns, searched.start_ns);
-                let after = TimeRange::new(searched.end_ns, longer.end_ns);
-                for part in [before, after].into_iter().filter(|part| part.start_ns < part.end_ns) {
-                    self.read_traces(&incomplete, part, columns, &mut more).await?;
-                }
-                if !more.runs.is_empty() || more.partial.is_some() {
-                    batch = self.batch(ids, batch.into_runs_with(more)).await?;
-                } else if self.stats().blocks - blocks > FEW_BLOCKS || margin_ns > FAR_MARGIN_NS {
-                    // Parents that nobody sent are common.
-                    return Ok(batch);
-                }
-                (searched, margin_ns) = (longer, margin_ns.saturating_mul(8));
+            if ids.len() <= self.lookups_max {
+                self.read_traces(ids, TimeRange::ALL, columns, &mut found).await?;
+                return self.batch(ids, found).await;
+            }
+            // The clock of a child may be behind that of its root.
+            let border_ns = surroundings(range).start_ns;
+            self.read_traces(ids, TimeRange { start_ns: border_ns, ..TimeRange::ALL }, columns, &mut found)
+                .await?;
+            let (batch, mut older) = (self.batch(ids, found).await?, FoundRuns::default());
+            for ids in batch.traces_begun_before(range.start_ns).chunks(self.lookups_max) {
+                self.read_traces(ids, TimeRange { end_ns: border_ns, ..TimeRange::ALL }, columns, &mut older)
+                    .await?;
+            }
+            match older.partial {
+                // The caller divides the batch.
+                Some(reason) => Err(Error::limit(reason)),
+                None if older.runs.is_empty() => Ok(batch),
+                None => self.batch(ids, batch.into_runs_with(older)).await,
             }
         })
     }

@@ -1,17 +1,18 @@
 //! TraceQL on both sides of a join: spans that are tested, and spans whose fields are the values to compare with.
 
 use super::TraceEngine;
-use super::fetch::{PrefilteredRun, SpanFetcher};
+use super::fetch::{SpanFetcher, SpanRun};
+use super::metrics::{SpanSink, is_local_pipeline, local_condition, read_last_versions};
 use super::needed_columns::NeededColumns;
 use super::pipeline::Trace;
-use super::run_filter::RunFilter;
 use super::trace_reader::TraceReader;
 use base::{ByteBudget, Error, Result};
+use model::span::TraceId;
 use model::{BoxFuture, Estimate, Limits, Predicate, Selection, Signal, SpanRef, Tenant, TimeRange};
 use query_shared::join::{Join, JoinScope, Keys, KeysBuilder};
 use std::sync::Arc;
 use traceql_syntax::ast::{Field, FieldExpr, FirstStage, MetricsAggregate, Pipeline, SpansetExpr, Stage};
-use traceql_syntax::prefilter::{is_span_local, pipeline_prefilters};
+use traceql_syntax::prefilter::{operand_prefilters, pipeline_prefilters};
 
 /// A join with the field that it tests.
 type FieldJoin<'p> = (&'p Field, &'p mut Join);
@@ -72,23 +73,18 @@ impl TraceEngine {
         Box::pin(async move {
             let fetcher = self.fetcher(scope.tenants, scope.limits);
             self.join(&fetcher, &mut pipeline, range).await?;
-            let (prefilters, columns) =
-                (pipeline_prefilters(&pipeline), NeededColumns::of(&pipeline.fields()));
-            if let [Stage::Spansets(SpansetExpr::Filter(filter))] = pipeline.stages.as_slice()
-                && is_span_local(filter)
-            {
-                let filter = Arc::new(RunFilter::new(filter));
-                let mut all = fetcher.prefiltered_runs(&prefilters, range, &columns, None);
-                loop {
-                    let (runs, filter) = (fetcher.next_runs(&mut all).await?, filter.clone());
-                    if runs.is_empty() {
-                        break;
-                    }
-                    keys = self.pool.run(move || add_traces(keys, &runs, &filter)).await??;
+            let columns = NeededColumns::of(&pipeline.fields());
+            if is_local_pipeline(&pipeline) {
+                let (condition, sink) = (local_condition(&pipeline), Arc::new(TraceIds));
+                let add = |ids: Vec<TraceId>| ids.into_iter().try_for_each(|id| keys.insert_id(id));
+                if let Some(reason) =
+                    read_last_versions(&fetcher, (&condition, &columns), range, sink, add).await?
+                {
+                    return Err(Error::limit(reason));
                 }
             } else {
-                let pipeline = Arc::new(pipeline);
-                let mut reader = TraceReader::new(&fetcher, &prefilters, range, columns, None);
+                let (passes, pipeline) = (vec![(range, operand_prefilters(&pipeline))], Arc::new(pipeline));
+                let mut reader = TraceReader::open(&fetcher, &pipeline, passes, columns, None).await?;
                 while let Some(batch) = reader.next_batch(usize::MAX).await? {
                     if let Some(reason) = &batch.partial {
                         return Err(Error::limit(reason.clone()));
@@ -148,15 +144,19 @@ pub fn explained_joins(pipeline: &Pipeline) -> Result<Vec<(String, bool)>> {
     Ok((0..).map_while(explain).collect())
 }
 
-/// Adds the traces of the spans that pass `filter`.
-fn add_traces(mut keys: KeysBuilder, runs: &[PrefilteredRun], filter: &RunFilter) -> Result<KeysBuilder> {
-    let mut tester = filter.tester();
-    for PrefilteredRun { run, .. } in runs {
-        for row in tester.rows(run) {
-            keys.insert_id(SpanRef::new(&run.spans.columns, row as usize).trace_id())?;
-        }
+/// Collects the trace ids of spans.
+struct TraceIds;
+
+impl SpanSink for TraceIds {
+    type Part = Vec<TraceId>;
+
+    fn new_part(&self) -> Vec<TraceId> {
+        Vec::new()
     }
-    Ok(keys)
+
+    fn add_run(&self, run: &SpanRun, rows: impl Iterator<Item = usize>, out: &mut Vec<TraceId>) {
+        out.extend(rows.map(|row| SpanRef::new(&run.spans.columns, row).trace_id()));
+    }
 }
 
 fn pipeline_joins<'p>(pipeline: &'p mut Pipeline, joins: &mut Vec<FieldJoin<'p>>) {

@@ -23,15 +23,16 @@ mod collector;
 mod compare;
 mod exemplars;
 mod expression;
+mod last_versions;
 mod newer_versions;
 mod partial_series;
 mod rounding;
 mod span_aggregate;
 mod version_finder;
 
-pub(super) use accumulate::version_prefilters;
+pub(super) use last_versions::{SpanSink, read_last_versions, version_prefilters};
 pub use span_aggregate::NIL;
-pub(super) use span_aggregate::{is_local_pipeline, local_condition, selects_only_prefiltered};
+pub(super) use span_aggregate::{is_local_pipeline, local_condition};
 
 use super::{TraceEngine, TraceQueryStats};
 use accumulate::{Aggregate, ResultOptions};

@@ -1,10 +1,10 @@
 //! Queries for callers that read all matching spans themselves, such as exports. The same spans match as in a metrics query.
 
-use super::metrics::{is_local_pipeline, local_condition, selects_only_prefiltered, version_prefilters};
+use super::TraceEngine;
+use super::metrics::{is_local_pipeline, local_condition, version_prefilters};
 use super::needed_columns::NeededColumns;
 use super::pipeline::{OriginSpan, Trace};
 use super::trace_reader::TraceReader;
-use super::{TraceEngine, with_margin};
 use base::{Error, ErrorKind, Lease, Result};
 use hashbrown::HashSet;
 use model::filter::TimeSet;
@@ -98,10 +98,9 @@ impl SpanScan {
 
     async fn evaluate_traces(&self, range: TimeRange) -> Result<SpanMatches> {
         let fetcher = self.engine.fetcher(&self.tenants, &self.limits);
-        let searched = if selects_only_prefiltered(&self.pipeline) { range } else { with_margin(range) };
-        let prefilters = prefilter::pipeline_prefilters(&self.pipeline);
+        let passes = vec![(range, prefilter::pipeline_prefilters(&self.pipeline))];
         let columns = NeededColumns::of(&self.pipeline.fields());
-        let mut reader = TraceReader::new(&fetcher, &prefilters, searched, columns, None);
+        let mut reader = TraceReader::open(&fetcher, &self.pipeline, passes, columns, None).await?;
         let mut keys: HashSet<SpanKey> = HashSet::new();
         let mut lease = fetcher.budget.lease(0)?;
         while let Some(batch) = reader.next_batch(usize::MAX).await? {

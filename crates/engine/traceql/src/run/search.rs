@@ -1,16 +1,17 @@
 //! Search for traces: evaluates the query on candidates until enough of them match.
 
+use super::candidates::{Pass, growing_slices};
 use super::fetch::SpanFetcher;
 use super::needed_columns::NeededColumns;
 use super::pipeline::{FieldUses, OriginSpan, Spanset, Trace, Value};
 use super::trace_reader::TraceReader;
-use super::{TraceEngine, TraceQueryStats, root_service_name, service_name};
+use super::{TraceEngine, TraceQueryStats, overlaps, root_service_name, service_name, surroundings};
 use base::unit::go_duration_text;
-use base::{Lease, Result};
+use base::{Error, Lease, Result};
 use model::attribute;
 use model::span::TraceId;
 use model::trace::{ServiceCounts, SpanMatch, SpansetMatch, TraceMatch};
-use model::{BoxFuture, Limits, Tenant, TimeRange};
+use model::{BoxFuture, Completeness, Limits, Tenant, TimeRange};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -25,8 +26,7 @@ pub struct SearchRequest {
     pub tenants: Vec<Tenant>,
     /// Query. A trace matches if the pipeline returns a spanset.
     pub pipeline: Pipeline,
-    /// Time range that a trace must overlap. Of its spans one that passes the first filter must start within it, or at most
-    /// [`TRACE_MARGIN_NS`](super::TRACE_MARGIN_NS) before or after.
+    /// Time range that a trace must overlap. A span that passes one of the filters must start in it, or within an hour of it.
     pub range: TimeRange,
     /// Allowed durations of the trace in nanoseconds.
     pub duration_ns: RangeInclusive<i64>,
@@ -34,6 +34,8 @@ pub struct SearchRequest {
     pub limit: usize,
     /// Most spans of each spanset in the result.
     pub spans_per_spanset: usize,
+    /// Receives the reason if a trace is too large to be evaluated as a whole.
+    pub completeness: Completeness,
 }
 
 /// Result of a search.
@@ -52,7 +54,7 @@ pub type EarlyResults<'a> = dyn Fn(SearchOutcome) -> BoxFuture<'a, Result<()>> +
 
 impl TraceEngine {
     /// Searches for traces. If more traces match than the request allows, the result has those with the newest spans in the time
-    /// range that pass the first filter. So it depends only on the stored data.
+    /// range that pass a filter whose spans are returned. So it depends only on the stored data.
     ///
     /// # Errors
     /// Errors of the store; [`base::ErrorKind::Limit`] beyond `max_query_memory`.
@@ -79,23 +81,28 @@ impl TraceEngine {
             let fetcher = self.fetcher(&request.tenants, limits);
             let mut request = request.clone();
             self.join(&fetcher, &mut request.pipeline, request.range).await?;
-            let prefilters = prefilter::pipeline_prefilters(&request.pipeline);
-            let columns = NeededColumns::of(&request.pipeline.fields());
-            let reader = TraceReader::new(&fetcher, &prefilters, request.range, columns, Some(request.limit))
-                .with_overlapping(prefilters.clone());
-            let mut reader = if early.is_some() { reader.in_slices() } else { reader };
+            let (passes, columns) =
+                (request.passes(early.is_some()), NeededColumns::of(&request.pipeline.fields()));
+            let mut reader =
+                TraceReader::open(&fetcher, &request.pipeline, passes, columns, Some(request.limit)).await?;
             let listed: Arc<[Field]> =
                 request.pipeline.fields().into_iter().filter(is_listed_field).collect();
             let request = Arc::new(request);
             let (mut part, mut matched, mut evaluated) = (SearchOutcome::empty(&fetcher)?, 0, 0);
+            let mut since_match = 0;
             while matched < request.limit {
                 if let Some(early) = early.filter(|_| !part.traces.is_empty()) {
                     let found = std::mem::replace(&mut part, SearchOutcome::empty(&fetcher)?);
                     early(found.finish(&fetcher, evaluated, reader.candidate_count())).await?;
                 }
-                let count = probable_need(request.limit, matched, evaluated);
+                let count = probable_need(request.limit, matched, evaluated).max(since_match);
                 let Some(batch) = reader.next_batch(count).await? else { break };
+                if let Some(reason) = &batch.partial {
+                    let reason = format!("a trace was searched only in part: {reason}");
+                    request.completeness.report_missing(reason.clone()).map_err(|_| Error::limit(reason))?;
+                }
                 evaluated += batch.len();
+                since_match += batch.len();
                 let found = {
                     let (request, listed) = (request.clone(), listed.clone());
                     batch
@@ -105,13 +112,30 @@ impl TraceEngine {
                 for found in found.into_iter().flatten().take(request.limit - matched) {
                     part.memory.grow(match_bytes(&found))?;
                     part.traces.push(found);
-                    matched += 1;
+                    (matched, since_match) = (matched + 1, 0);
                 }
             }
             let candidates =
                 if matched >= request.limit { evaluated as u64 } else { reader.candidate_count() };
             Ok(part.finish(&fetcher, evaluated, candidates))
         })
+    }
+}
+
+impl SearchRequest {
+    /// First come the traces in which a returned span may start in the range. Then come those with a span of any operand in or near it,
+    /// such as a job that began before.
+    fn passes(&self, is_sliced: bool) -> Vec<Pass> {
+        let (returned, involved) =
+            (prefilter::pipeline_prefilters(&self.pipeline), prefilter::operand_prefilters(&self.pipeline));
+        let (range, near) = (self.range, surroundings(self.range));
+        let first = if is_sliced { growing_slices(range) } else { vec![range] };
+        let later = (involved != returned).then_some(range).into_iter().chain([
+            TimeRange::new(near.start_ns, range.start_ns),
+            TimeRange::new(range.end_ns, near.end_ns),
+        ]);
+        let first = first.into_iter().map(|range| (range, returned.clone()));
+        first.chain(later.map(|range| (range, involved.clone()))).collect()
     }
 }
 
@@ -164,7 +188,7 @@ fn match_trace(
     fields: &[Field],
 ) -> Option<TraceMatch> {
     let trace = Trace::new(spans);
-    if !request.duration_ns.contains(&trace.duration_ns()) {
+    if !request.duration_ns.contains(&trace.duration_ns()) || !overlaps(spans, request.range) {
         return None;
     }
     let spansets = trace.run(&request.pipeline);

@@ -92,6 +92,7 @@ fn search_request(query: &str) -> SearchRequest {
         duration_ns: 0..=i64::MAX,
         limit: 20,
         spans_per_spanset: 3,
+        completeness: model::Completeness::REQUIRED,
     }
 }
 
@@ -164,23 +165,18 @@ async fn a_span_that_was_sent_again_is_one_span() {
 }
 
 #[tokio::test]
-async fn a_trace_of_many_hours_is_one_trace() {
+async fn a_rare_operand_of_any_age_confines_the_traces_that_are_read() {
     let store = MemoryStore::new();
-    let mut build = span(1, 1, 0, 0, &[]);
-    build.duration_ns = 20 * 60 * MINUTE_NS;
-    let steps = [0, 7 * 60, 19 * 60].map(|minute| span(1, minute as u8 + 2, 1, minute, &[]));
-    push(&store, &Tenant::single(), &[group("ci", [vec![build], steps.to_vec()].concat())]).await;
-    for minute in [0, 7 * 60, 19 * 60] {
-        let start_ns = BASE_NS + minute * MINUTE_NS;
-        let range = TimeRange::new(start_ns - MINUTE_NS, start_ns + MINUTE_NS);
-        let request = SearchRequest { range, ..search_request("{ traceDuration > 19h } >> {}") };
-        let found = engine(&store).search(&request, &Limits::default()).await.unwrap();
-        let [trace] = found.traces.as_slice() else { panic!("{found:?}") };
-        assert_eq!((trace.root_name.as_deref(), trace.services[0].1.spans), (Some("op1"), 4));
-        let by_id =
-            engine(&store).trace_by_id(&tenants(), [1; 16], Some(range), &Limits::default()).await.unwrap();
-        assert_eq!(by_id.groups[0].spans.len(), 4);
-    }
+    let mut spans: Vec<Span> = (1..=100).map(|trace| span(trace, 2, 1, 0, &[])).collect();
+    spans.push(span(7, 1, 0, -200_000, &[("order", text("x"))]));
+    push(&store, &Tenant::single(), &[group("ci", spans)]).await;
+    let (range, limits) = (TimeRange::new(BASE_NS, BASE_NS + 1), Limits::default());
+    let request =
+        SearchRequest { range, ..search_request(r#"{ resource.service.name = "ci" } << { .order = "x" }"#) };
+    let found = engine(&store).search(&request, &limits).await.unwrap();
+    assert_eq!((ids(&found.traces), found.stats.traces), (vec![7], 1));
+    let by_id = engine(&store).trace_by_id(&tenants(), [7; 16], Some(range), &limits).await.unwrap();
+    assert_eq!(by_id.groups[0].spans.len(), 2);
 }
 
 #[tokio::test]
@@ -234,6 +230,11 @@ async fn a_trace_that_exceeds_the_memory_limit_is_partial() {
     let outcome = engine(&store).trace_by_id(&tenants(), [1; 16], None, &limits).await.unwrap();
     assert_eq!(outcome.groups.len(), 1);
     assert!(outcome.partial.unwrap().starts_with("query memory limit exceeded"), "names the limit");
+    let partial = model::PartialResponse::default();
+    let query = r#"{ resource.service.name = "a" } | select(.a)"#;
+    let request = SearchRequest { completeness: partial.completeness(), ..search_request(query) };
+    engine(&store).search(&request, &limits).await.unwrap();
+    assert!(partial.reasons()[0].starts_with("a trace was searched only in part"));
 }
 
 #[tokio::test]
@@ -300,7 +301,11 @@ async fn a_search_with_a_limit_returns_the_newest_traces() {
             .await
             .unwrap();
         assert_eq!(ids(&found.traces), [3, 13, 23, 33, 43]);
-        assert_eq!((found.stats.traces, found.stats.candidates), (5, 5));
+        assert_eq!(
+            (found.stats.traces, found.stats.candidates),
+            (50, 50),
+            "the others may overlap the range"
+        );
         let duration_ns = 2_000_000..=i64::MAX;
         let long = SearchRequest { duration_ns, ..search_request("{}") };
         assert!(engine(&store).search(&long, &Limits::default()).await.unwrap().traces.is_empty());

@@ -8,7 +8,7 @@ use base::{Lease, Pool, Result};
 use futures_util::future::try_join_all;
 use hashbrown::{HashMap, HashSet};
 use model::span::{SpanId, TraceId};
-use model::{SpanColumns, SpanRef, TimeRange};
+use model::{SpanColumns, SpanRef};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -116,16 +116,15 @@ impl TraceBatch {
         })
     }
 
-    /// Traces that probably have spans outside of `searched`, the times in which they were searched: the parent of a span
-    /// is missing, or a span ends later. Needs parents and durations.
-    pub fn incomplete_traces(&self, searched: TimeRange) -> Vec<TraceId> {
+    /// Traces in which the parent of a span is missing, or a span starts before `start_ns`.
+    pub fn traces_begun_before(&self, start_ns: i64) -> Vec<TraceId> {
         let mut ids = HashSet::new();
         let is_incomplete = |trace: &&TraceSpans| {
             ids.clear();
             ids.extend(self.spans_of(trace).map(|span| span.span.id()));
             self.spans_of(trace).any(|OriginSpan { span, .. }| {
                 let parent = span.parent_id();
-                parent != [0; 8] && !ids.contains(&parent) || span.end_ns() > searched.end_ns
+                parent != [0; 8] && !ids.contains(&parent) || span.start_ns() < start_ns
             })
         };
         self.traces.iter().filter(is_incomplete).map(|trace| trace.id).collect()

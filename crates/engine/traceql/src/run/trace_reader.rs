@@ -4,18 +4,16 @@
 //! that has to look at all traces goes over the spans of its time range only a few times. A batch that exceeds the memory of the
 //! query is divided.
 
-use super::candidates::Candidates;
+use super::candidates::{Candidates, Pass};
 use super::fetch::SpanFetcher;
 use super::needed_columns::NeededColumns;
-use super::overlapping::{nearby_traces, overlapping_traces};
 use super::trace_batch::TraceBatch;
-use super::with_margin;
 use base::{ErrorKind, Result};
-use model::BoxFuture;
-use model::TimeRange;
 use model::span::TraceId;
+use model::{BoxFuture, Predicate, TimeRange};
 use std::collections::VecDeque;
-use traceql_syntax::prefilter::Prefilter;
+use traceql_syntax::ast::Pipeline;
+use traceql_syntax::prefilter::{Prefilter, required_prefilters};
 
 /// Fewest traces of a batch.
 const BATCH_LEN_MIN: usize = 8;
@@ -26,52 +24,51 @@ const BATCH_LEN_MAX: usize = 1 << 20;
 /// Number of parts into which a batch is divided that exceeds the memory.
 const DIVISION: usize = 8;
 
+/// Most stored traces with the spans of an operand that counts as rare.
+const RARE_TRACES_MAX: usize = 64;
+
 /// Iterator over the complete traces of candidates.
 pub(super) struct TraceReader<'a> {
     fetcher: &'a SpanFetcher<'a>,
     candidates: Candidates<'a>,
     columns: NeededColumns,
-    /// Time range of the query.
+    /// Time range of all passes.
     range: TimeRange,
     /// Most traces of a batch for which the memory suffices, as far as known.
     batch_len_max: usize,
     /// Candidates that a batch had no memory for.
     postponed: VecDeque<TraceId>,
-    /// Prefilters for traces that overlap the time range; `None` if they are not wanted, or were found already.
-    overlapping: Option<Vec<Prefilter>>,
 }
 
 impl<'a> TraceReader<'a> {
-    /// Creates a reader of the traces with a span in `range` that passes any of `prefilters`. `limit_hint` is the
-    /// number of traces after which the caller will probably stop.
-    pub fn new(
+    /// Creates a reader of the traces that `passes` find for `pipeline`. `limit_hint` is the number of traces after which the caller will
+    /// probably stop.
+    ///
+    /// # Errors
+    /// Errors of the store.
+    pub async fn open(
         fetcher: &'a SpanFetcher<'a>,
-        prefilters: &[Prefilter],
-        range: TimeRange,
+        pipeline: &Pipeline,
+        mut passes: Vec<Pass>,
         columns: NeededColumns,
         limit_hint: Option<usize>,
-    ) -> Self {
-        let candidates = Candidates::new(fetcher, prefilters, range, limit_hint);
-        let columns = columns.with_relations();
-        let (batch_len_max, postponed) = (BATCH_LEN_MAX, VecDeque::new());
-        Self { fetcher, candidates, columns, range, batch_len_max, postponed, overlapping: None }
-    }
-
-    /// Returns also the traces that overlap the time range, and whose spans that pass any of `prefilters` start near it. They come
-    /// after the others.
-    pub fn with_overlapping(self, prefilters: Vec<Prefilter>) -> Self {
-        Self { overlapping: Some(prefilters), ..self }
-    }
-
-    /// Returns traces early, in more batches. See [`Candidates::in_slices`].
-    pub fn in_slices(self) -> Self {
-        Self { candidates: self.candidates.in_slices(), ..self }
-    }
-
-    async fn find_overlapping(&mut self, prefilters: &[Prefilter]) -> Result<Vec<TraceId>> {
-        let mut nearby = nearby_traces(self.fetcher, prefilters, self.range).await?;
-        nearby.retain(|id| !self.candidates.contains(id));
-        overlapping_traces(self.fetcher, nearby, self.range).await
+    ) -> Result<Self> {
+        if let Some(rare) = rare_traces(fetcher, pipeline).await? {
+            let prefilters = passes.iter_mut().flat_map(|(_, prefilters)| prefilters);
+            prefilters.for_each(|prefilter| prefilter.predicates.push(rare.clone()));
+        }
+        let both =
+            |a: TimeRange, b: TimeRange| TimeRange::new(a.start_ns.min(b.start_ns), a.end_ns.max(b.end_ns));
+        let range = passes.iter().map(|(range, _)| *range).reduce(both).unwrap_or(TimeRange::ALL);
+        let (candidates, columns) = (Candidates::new(fetcher, passes, limit_hint), columns.with_relations());
+        Ok(Self {
+            fetcher,
+            candidates,
+            columns,
+            range,
+            batch_len_max: BATCH_LEN_MAX,
+            postponed: VecDeque::new(),
+        })
     }
 
     /// Number of candidates found so far.
@@ -90,22 +87,11 @@ impl<'a> TraceReader<'a> {
             if ids.is_empty() {
                 ids = self.candidates.next_batch(count).await?;
             }
-            if ids.is_empty()
-                && let Some(prefilters) = self.overlapping.take()
-            {
-                match self.find_overlapping(&prefilters).await {
-                    Ok(found) => self.postponed.extend(found),
-                    // The traces that were returned so far form a partial answer.
-                    Err(error) if error.kind() == ErrorKind::Limit => {}
-                    Err(error) => return Err(error),
-                }
-                ids = self.postponed.drain(..count.min(self.postponed.len())).collect();
-            }
             if ids.is_empty() {
                 return Ok(None);
             }
             loop {
-                match self.fetcher.traces(&ids, with_margin(self.range), &self.columns).await {
+                match self.fetcher.traces(&ids, self.range, &self.columns).await {
                     Err(error) if error.kind() == ErrorKind::Limit && ids.len() > 1 => {
                         let rest = ids.split_off(ids.len().div_ceil(DIVISION));
                         self.batch_len_max = ids.len();
@@ -120,4 +106,25 @@ impl<'a> TraceReader<'a> {
             }
         })
     }
+}
+
+/// The traces to which a rare operand confines `pipeline`, so that `{ .order = "7" } >> {}` does not read every trace. The spans of
+/// that operand may lie at any time, so only operands that key indexes can find are tried.
+async fn rare_traces(fetcher: &SpanFetcher<'_>, pipeline: &Pipeline) -> Result<Option<Predicate>> {
+    let mut operands = required_prefilters(pipeline);
+    if operands.len() < 2 {
+        return Ok(None);
+    }
+    operands.retain(|prefilters| prefilters.iter().all(Prefilter::is_indexed));
+    for mut prefilters in operands {
+        // With conditions that no index knows, the search could go through the whole history.
+        prefilters.iter_mut().for_each(|prefilter| prefilter.span_condition = None);
+        let mut candidates =
+            Candidates::new(fetcher, vec![(TimeRange::ALL, prefilters)], Some(RARE_TRACES_MAX));
+        let ids = candidates.next_batch(RARE_TRACES_MAX + 1).await?;
+        if ids.len() <= RARE_TRACES_MAX {
+            return Ok(Some(Predicate::Keys(ids.into_iter().collect())));
+        }
+    }
+    Ok(None)
 }

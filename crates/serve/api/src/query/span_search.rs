@@ -132,6 +132,7 @@ impl SpanSearch {
             duration_ns: i64::MIN..=i64::MAX,
             limit: limit.min(LIMIT_MAX + 1),
             spans_per_spanset: 1,
+            completeness: request.missing.completeness(),
         };
         let mut traces = engine(request).search(&search, &request.limits()).await?.traces;
         if traces.len() > LIMIT_MAX {

@@ -197,6 +197,43 @@ async fn a_tail_sends_lines_in_the_order_of_their_time() {
     assert_eq!(texts, ["x1", "x2", "x3", "x4", "x5"]);
 }
 
+#[tokio::test]
+async fn tails_and_contexts_order_the_lines_of_one_time_as_lists_do() {
+    let (running, query) = (plain().await, "query=%7Bapp%3D~%22.%2B%22%7D%7Clogfmt");
+    let mut live = running.tail(&format!("/loki/api/v1/tail?{query}")).await;
+    assert!(matches!(live.0.next().await.unwrap().unwrap(), Message::Ping(_)));
+    let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
+    for app in ["a", "b", "c", "d"] {
+        let texts = [5, 9, 2].map(|number| format!("n={app}{number}"));
+        let rows = texts.iter().map(|text| RowRef {
+            ts_ns: START_NS,
+            body: text.as_bytes(),
+            metadata: LabelsRef::EMPTY,
+        });
+        batch.add_rows(Labels::from_pairs([("app", app)]).as_ref(), rows);
+    }
+    running.store.append(batch.build()).await.unwrap();
+    let lines = |json: String| Vec::from_iter(json.split("\"n=").skip(1).map(|rest| rest[..2].to_owned()));
+    let get = async |path: String| {
+        // Without their labels, the lines are in one list.
+        let request = format!("GET /loki/api/v1/{path}&{query}%7Ckeep%20x HTTP/1.0\r\n\r\n");
+        lines(String::from_utf8(running.raw(&request).await).unwrap())
+    };
+    let listed = get("query_range?direction=forward".to_owned()).await;
+    assert_eq!(listed.len(), 12);
+    assert_eq!(get(format!("context?before=12&time={}", START_NS + 1)).await, listed);
+    assert_eq!(lines(live.frame().await.to_string()), listed);
+    let mut past = running.tail(&format!("/loki/api/v1/tail?{query}")).await;
+    assert_eq!(lines(past.frame().await.to_string()), listed);
+}
+
+#[tokio::test]
+async fn an_empty_alternative_gets_a_warning() {
+    let request = format!("GET /loki/api/v1/query_range?{QUERY}%20or%20%22%22 HTTP/1.0\r\n\r\n");
+    let response = String::from_utf8(plain().await.raw(&request).await).unwrap();
+    assert!(response.contains("an empty alternative of a line filter matches every line"), "{response}");
+}
+
 /// A store without lines whose ingesters are down: its past may lack lines, and its subscriptions have a gap.
 struct UnreachableStore;
 

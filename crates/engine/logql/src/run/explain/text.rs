@@ -122,8 +122,7 @@ fn label_filter(
 
 /// A leaf with its grouping.
 pub fn leaf(leaf: &Leaf) -> String {
-    let grouping = leaf.grouping.as_ref().filter(|_| leaf.has_outer_grouping);
-    match grouping {
+    match &leaf.outer_grouping {
         Some(grouping) if grouping.labels.is_empty() && !grouping.without => {
             format!("{}, all in one", leaf.range)
         }

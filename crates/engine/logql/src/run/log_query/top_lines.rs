@@ -5,6 +5,7 @@ use crate::run::context::QueryCost;
 use crate::run::fetch::{FetchedRun, RunSink};
 use crate::run::pipeline::{Pipeline, ProcessedLine, Scratch};
 use crate::run::result_stages::{ResultStages, SortValue};
+use crate::run::stream_rank;
 use base::pool::is_cancelled;
 use base::{ByteBudget, Lease, Result};
 use bytes::Bytes;
@@ -24,7 +25,7 @@ pub(super) struct CandidateLine {
     distinct_key: Box<[u8]>,
     pub ts_ns: i64,
     /// Order of streams at equal times.
-    stream_rank: (u64, usize),
+    stream_rank: u64,
     /// Position in the run. All rows of one stream and time are in one run, so this orders them.
     row: usize,
     direction: Direction,
@@ -34,6 +35,11 @@ pub(super) struct CandidateLine {
 }
 
 impl CandidateLine {
+    /// Key for the [order of lines](crate::run::row_order).
+    pub fn place(&self) -> (i64, u64, usize) {
+        (self.ts_ns, self.stream_rank, self.row)
+    }
+
     fn held_bytes(&self) -> u64 {
         let labels = [&self.labels, &self.result.metadata, &self.result.parsed];
         let labels: usize = labels.iter().map(|labels| labels.bytes().len()).sum();
@@ -180,7 +186,7 @@ impl TopLines {
     }
 
     fn consume_run(&self, run: &FetchedRun) -> Result<()> {
-        let (rows, stream_rank) = (run.run.rows.as_ref(), run.stream_rank());
+        let (rows, stream_rank) = (run.run.rows.as_ref(), stream_rank(run.labels.as_ref()));
         let pipeline = self.pipeline.for_stream(&run.labels);
         let (mut scratch, mut label_cache) = (Scratch::default(), LabelCache::default());
         let mut lines = Vec::new();

@@ -4,31 +4,36 @@ use super::{PipelineError, RangeAggregator};
 use crate::run::memo::{Memo, StreamGroups};
 use crate::run::pane_sums::PaneSum;
 use crate::run::pipeline::{Scratch, StreamPipeline, TemplateResult};
+use crate::run::stream_rank;
 use base::pool::is_cancelled;
 use base::{Error, Lease, Result};
-use hashbrown::HashMap;
+use hashbrown::HashTable;
 use model::{Labels, LabelsRef, NumberBodies, RowsRef, RunRows};
 use query_shared::eval::accumulator::{Accumulator, AccumulatorKind, WeightedSample};
 use query_shared::eval::aggregate::group_labels;
+use std::hash::BuildHasher as _;
 
 /// Most label sets that a thread keeps for its next job.
 const LABEL_SETS_MAX: usize = 16_384;
 
-/// Bytes that the allocations of a series take besides its labels: two label sets and the first pane.
-const SERIES_BYTES: u64 = 112;
+/// Bytes that the allocations of a series take besides its labels: the header of the label set and the first pane.
+const SERIES_BYTES: u64 = 80;
 
 /// Change of the memory from which the lease is adjusted.
 const LEASE_STEP_BYTES: u64 = 64 << 10;
 
 /// Samples of some runs, by series. Everything but the samples is kept for later runs.
 pub(super) struct PartialSeries {
-    /// Positions in `series` by canonical label bytes: those of samples and those of the series itself.
-    positions: HashMap<Box<[u8]>, usize, foldhash::fast::RandomState>,
+    /// Positions in `series`, each with the hash of its labels.
+    positions: HashTable<(u64, usize)>,
+    hasher: foldhash::fast::RandomState,
     series: Vec<(Labels, Accumulator)>,
     /// Positions of the series that have samples, with repeats.
     filled: Vec<usize>,
     pub error: Option<PipelineError>,
     groups: StreamGroups,
+    /// Rank of the stream whose rows are being added.
+    stream_rank: u64,
     /// Series of each stream group for rows whose metadata does not matter.
     group_series: Vec<Option<usize>>,
     memo: Memo<SampleResult>,
@@ -67,11 +72,13 @@ impl PartialSeries {
     /// Creates the state of a thread. `lease` grows with it.
     pub fn new(lease: Lease) -> Self {
         Self {
-            positions: HashMap::default(),
+            positions: HashTable::new(),
+            hasher: foldhash::fast::RandomState::default(),
             series: Vec::new(),
             filled: Vec::new(),
             error: None,
             groups: StreamGroups::default(),
+            stream_rank: 0,
             group_series: Vec::new(),
             memo: Memo::default(),
             template_memo: Memo::default(),
@@ -120,6 +127,10 @@ impl PartialSeries {
 
     /// Takes the samples out, by series.
     pub fn take_series(&mut self, kind: AccumulatorKind) -> impl Iterator<Item = (Labels, Accumulator)> {
+        if !self.is_reusable() {
+            // The labels and samples move to the caller, which leases them.
+            self.lease.shrink(self.allocated_bytes);
+        }
         self.filled.sort_unstable();
         self.filled.dedup();
         let series = &mut self.series;
@@ -134,8 +145,11 @@ impl PartialSeries {
         self.positions.len() + self.groups.count() <= LABEL_SETS_MAX
     }
 
-    /// Group of a stream with these labels.
-    pub fn group_of(&mut self, aggregator: &RangeAggregator, labels: &Labels) -> usize {
+    /// Prepares for the rows of a stream with these labels, and returns its group.
+    pub fn begin_stream(&mut self, aggregator: &RangeAggregator, labels: &Labels) -> usize {
+        if aggregator.depends_on_order {
+            self.stream_rank = stream_rank(labels.as_ref());
+        }
         self.groups.group_of(&aggregator.pipeline, aggregator.used_labels.as_deref(), labels)
     }
 
@@ -187,7 +201,12 @@ impl PartialSeries {
             passed += u64::from(count) * u64::from(!matches!(result, SampleResult::Dropped));
             if let SampleResult::Sample { series, value } = result {
                 last_series = series;
-                self.add_sample(aggregator, series, pane, WeightedSample { ts_ns: *ts_ns, value, count });
+                self.add_sample(
+                    aggregator,
+                    series,
+                    pane,
+                    WeightedSample { ts_ns: *ts_ns, stream_rank: self.stream_rank, value, count },
+                );
             }
         }
         passed
@@ -269,7 +288,7 @@ impl PartialSeries {
                 aggregator,
                 series,
                 pane,
-                WeightedSample { ts_ns: *ts_ns, value: *number as f64, count },
+                WeightedSample { ts_ns: *ts_ns, stream_rank: self.stream_rank, value: *number as f64, count },
             );
         }
         passed
@@ -325,7 +344,7 @@ impl PartialSeries {
                 accumulator.update(
                     aggregator.accumulator_kind,
                     pane,
-                    WeightedSample { ts_ns: *ts_ns, value: sum, count: 1 },
+                    WeightedSample { ts_ns: *ts_ns, stream_rank: self.stream_rank, value: sum, count: 1 },
                 );
             }
         });
@@ -341,31 +360,28 @@ impl PartialSeries {
 
     /// Position of the series for samples with these labels; adds the series if it is new.
     fn series_position(&mut self, aggregator: &RangeAggregator, labels: LabelsRef<'_>) -> usize {
-        if let Some(at) = self.positions.get(labels.bytes()) {
+        let hash = self.hasher.hash_one(labels.bytes());
+        let is_same = |(other, at): &(u64, usize)| *other == hash && self.series[*at].0.as_ref() == labels;
+        if let Some((_, at)) = self.positions.find(hash, is_same) {
             return *at;
         }
-        let series_labels = match aggregator.grouping.as_ref().filter(|_| aggregator.has_outer_grouping) {
+        let mut series_labels = match &aggregator.outer_grouping {
             Some(grouping) => group_labels(labels, Some(grouping)),
             None => labels.to_owned(),
         };
-        let series_labels = if aggregator.drops_empty_labels {
-            Labels::from_pairs(series_labels.iter().filter(|(_, value)| !value.is_empty()))
-        } else {
-            series_labels
-        };
-        let existing = self.positions.get(series_labels.bytes()).copied();
-        let at = existing.unwrap_or_else(|| {
-            self.allocated_bytes += 2 * series_labels.bytes().len() as u64 + SERIES_BYTES;
-            self.positions.insert(series_labels.bytes().into(), self.series.len());
-            self.series.push((series_labels, aggregator.accumulator_kind.new_accumulator()));
-            self.series.len() - 1
-        });
-        self.allocated_bytes += labels.bytes().len() as u64;
-        self.positions.insert(labels.bytes().into(), at);
-        // Adjusting after every 256 label sets keeps the unleased memory near one step of the lease.
-        if self.positions.len().is_multiple_of(256) {
+        if aggregator.drops_empty_labels {
+            series_labels = series_labels.as_ref().filtered(|_, value| !value.is_empty());
+        }
+        if series_labels.bytes().len() < labels.bytes().len() {
+            return self.series_position(aggregator, series_labels.as_ref());
+        }
+        self.allocated_bytes += labels.bytes().len() as u64 + SERIES_BYTES;
+        self.positions.insert_unique(hash, (hash, self.series.len()), |(hash, _)| *hash);
+        self.series.push((series_labels, aggregator.accumulator_kind.new_accumulator()));
+        // Adjusting after every 256 series keeps the unleased memory near one step of the lease.
+        if self.series.len().is_multiple_of(256) {
             self.adjust_lease();
         }
-        at
+        self.series.len() - 1
     }
 }

@@ -106,7 +106,7 @@ fn the_memory_of_a_truncated_aggregation_does_not_grow_with_its_series() {
     // In descending order each series displaces another.
     for path in (10_000..20_000).rev() {
         let mut rows = kind.new_accumulator();
-        rows.update(kind, 0, WeightedSample { ts_ns: 0, value: 1.0, count: 1 });
+        rows.update(kind, 0, WeightedSample { ts_ns: 0, stream_rank: 0, value: 1.0, count: 1 });
         truncation
             .merge(&mut series, Labels::from_pairs([("path", path.to_string().as_str())]), rows)
             .unwrap();

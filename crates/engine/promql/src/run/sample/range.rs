@@ -45,7 +45,7 @@ pub fn min(values: &[f64]) -> f64 {
 
 /// Population variance.
 pub fn variance(values: &[f64]) -> f64 {
-    let mut aggregates = values.iter().map(|value| AggregateKind::Moments.of_sample(0, *value));
+    let mut aggregates = values.iter().map(|value| AggregateKind::Moments.of_value(*value));
     let Some(mut total) = aggregates.next() else { return f64::NAN };
     aggregates.for_each(|aggregate| total.merge(&aggregate));
     total.variance()

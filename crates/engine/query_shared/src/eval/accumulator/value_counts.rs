@@ -3,6 +3,9 @@
 //! Milliseconds, sizes and status codes are mostly small integers. A table indexed by the integer counts them in 8
 //! bytes each. Other values are stored in a list, in which equal values are merged from time to time.
 
+use crate::eval::window::Windows;
+use std::ops::Range;
+
 /// Integers below this limit may be counted in a table.
 const TABLE_LEN_MAX: usize = 1 << 16;
 /// A table grows only to this many entries for each value that moves into it.
@@ -135,9 +138,9 @@ impl PaneValueCounts {
         }
     }
 
-    /// Position of the first pane that is not before `pane`.
-    pub fn position(&self, pane: u64) -> usize {
-        self.panes.partition_point(|(known, _)| *known < pane)
+    /// See [`Windows::slide`].
+    pub fn slide(&self, windows: &Windows) -> impl Iterator<Item = (Range<u32>, Range<usize>)> {
+        windows.slide(&self.panes)
     }
 
     /// Pane at `position`.
@@ -147,7 +150,7 @@ impl PaneValueCounts {
 
     /// Replaces `out` by the values of the panes at `positions` with their occurrences. A value may have several
     /// entries.
-    pub fn copy_to(&self, positions: std::ops::Range<usize>, out: &mut Vec<(f64, u64)>) {
+    pub fn copy_to(&self, positions: Range<usize>, out: &mut Vec<(f64, u64)>) {
         out.clear();
         self.panes.get(positions).unwrap_or(&[]).iter().for_each(|(_, values)| values.append_to(out));
     }

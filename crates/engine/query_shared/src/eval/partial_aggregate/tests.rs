@@ -3,7 +3,7 @@ use super::*;
 #[test]
 fn infinities_and_nan_follow_prometheus() {
     let value = |kind: AggregateKind, values: &[f64]| {
-        let mut aggregates = values.iter().map(|value| kind.of_sample(0, *value));
+        let mut aggregates = values.iter().map(|value| kind.of_value(*value));
         let mut total = aggregates.next().unwrap();
         aggregates.for_each(|aggregate| total.merge(&aggregate));
         total.value()
@@ -19,7 +19,7 @@ fn infinities_and_nan_follow_prometheus() {
 #[test]
 fn the_variance_of_values_that_are_not_finite_is_nan() {
     let variance = |values: &[f64]| {
-        let mut aggregates = values.iter().map(|value| AggregateKind::Moments.of_sample(0, *value));
+        let mut aggregates = values.iter().map(|value| AggregateKind::Moments.of_value(*value));
         let mut total = aggregates.next().unwrap();
         aggregates.for_each(|aggregate| total.merge(&aggregate));
         total.variance()

@@ -6,7 +6,9 @@ const SECOND: i64 = 1_000_000_000;
 
 /// Samples at 5s, 10s, … 40s with the values 1, 2, … 8.
 fn samples() -> Vec<WeightedSample> {
-    (1..=8).map(|n| WeightedSample { ts_ns: n * 5 * SECOND, value: n as f64, count: 1 }).collect()
+    (1..=8)
+        .map(|n| WeightedSample { ts_ns: n * 5 * SECOND, stream_rank: 0, value: n as f64, count: 1 })
+        .collect()
 }
 
 fn evaluate(op: RangeOp, parameter: Option<f64>) -> Vec<f64> {
@@ -28,7 +30,7 @@ fn evaluate(op: RangeOp, parameter: Option<f64>) -> Vec<f64> {
             let mut panes = Vec::new();
             for WeightedSample { ts_ns, value, .. } in samples() {
                 if let Some(pane) = windows.pane(ts_ns) {
-                    merge_panes(&mut panes, &[(pane, kind.of_sample(ts_ns, value))]);
+                    merge_panes(&mut panes, &[(pane, kind.of_row((ts_ns, 0), value))]);
                 }
             }
             Accumulator::Aggregates(panes)

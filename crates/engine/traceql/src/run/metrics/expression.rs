@@ -4,7 +4,7 @@
 use base::{Error, Result};
 use hashbrown::HashSet;
 use model::{Labels, LabelsBuilder};
-use query_shared::eval::aggregate::aggregate;
+use query_shared::eval::aggregate::aggregate_points;
 use query_shared::eval::binary::{Operand, binary};
 use query_shared::eval::series::{METRIC_NAME, StepSeries};
 use query_shared::operators::{BinaryOp, VectorOp};
@@ -82,7 +82,7 @@ fn second_stage(operand: Operand, stage: &SecondStage) -> Result<Operand> {
     };
     let k = usize::try_from(k).unwrap_or(0);
     Ok(match operand {
-        Operand::Vector(series) => Operand::Vector(aggregate(op, k, None, series)),
+        Operand::Vector(series) => Operand::Vector(aggregate_points(op, k, None, series)),
         number @ Operand::Scalar(_) => number,
     })
 }

@@ -37,18 +37,27 @@ pub struct NewerVersions {
     forgetting_len: usize,
     hasher: DefaultHashBuilder,
     lease: Lease,
+    /// Whether spans were not searched, or were forgotten early.
+    pub has_gaps: bool,
 }
 
 impl NewerVersions {
     /// No spans yet. `lease` grows with them.
     pub fn new(lease: Lease) -> Self {
-        Self { spans: HashTable::new(), forgetting_len: 0, hasher: DefaultHashBuilder::default(), lease }
+        Self {
+            spans: HashTable::new(),
+            forgetting_len: 0,
+            hasher: DefaultHashBuilder::default(),
+            lease,
+            has_gaps: false,
+        }
     }
 
     /// Rows of `run` of which a newer version was read. Remembers the others.
     pub fn replaced(&mut self, run: &SpanRun) -> HashSet<usize> {
         let mut replaced = HashSet::new();
         if run.spans.len() > SEARCHED_SPANS_MAX {
+            self.has_gaps = true;
             return replaced;
         }
         for span in run.spans.spans().rev() {
@@ -67,7 +76,7 @@ impl NewerVersions {
         let held_bytes = self.spans.len() as u64 * SPAN_BYTES;
         // Counting such a span twice is better than no answer.
         if held_bytes > HELD_BYTES_MAX || self.lease.resize(held_bytes).is_err() {
-            (self.spans, self.forgetting_len) = (HashTable::new(), 0);
+            (self.spans, self.forgetting_len, self.has_gaps) = (HashTable::new(), 0, true);
             self.lease.shrink(self.lease.bytes());
         }
         replaced

@@ -208,7 +208,12 @@ impl PartialSeries {
     ) {
         if let Some(SeriesPart { accumulator, spans, .. }) = self.series.get_mut(number as usize) {
             *spans = spans.saturating_add(1);
-            let sample = WeightedSample { ts_ns: span.span.start_ns(), value, count: rounded(weight, span) };
+            let sample = WeightedSample {
+                ts_ns: span.span.start_ns(),
+                stream_rank: 0,
+                value,
+                count: rounded(weight, span),
+            };
             accumulator.update_weighted(kind, pane, sample, weight);
             self.add_exemplar(number, span, exemplar_value);
         }
@@ -220,7 +225,8 @@ impl PartialSeries {
             && let Some(SeriesPart { accumulator, spans, .. }) = self.series.get_mut(number as usize)
         {
             *spans = spans.saturating_add(group.spans);
-            let sample = WeightedSample { ts_ns: group.end_ns, value: group.weight, count: 1 };
+            let sample =
+                WeightedSample { ts_ns: group.end_ns, stream_rank: 0, value: group.weight, count: 1 };
             accumulator.update(kind, pane, sample);
         }
     }

@@ -346,7 +346,7 @@ pub fn is_local_pipeline(pipeline: &Pipeline) -> bool {
     };
     pipeline.stages.iter().filter(filters_items).count() <= 1
         && pipeline.stages.iter().all(|stage| match stage {
-            Stage::Spansets(expr) => are_all_filters(expr, &is_span_local),
+            Stage::Spansets(expr) => are_local_filters(expr),
             Stage::By(expr) => is_span_local(expr),
             Stage::Coalesce | Stage::Select(_) => true,
             Stage::Scalar(_) => false,
@@ -376,22 +376,14 @@ fn any_filter(expr: &SpansetExpr) -> FieldExpr {
     }
 }
 
-/// Whether every span that `pipeline` selects passes a prefilter itself. Otherwise only another span of its trace may pass.
-pub fn selects_only_prefiltered(pipeline: &Pipeline) -> bool {
-    match pipeline.stages.first() {
-        Some(Stage::Spansets(expr)) => are_all_filters(expr, &|_| true),
-        _ => true,
-    }
-}
-
-/// Whether `expr` consists only of filters joined by `||`, and `predicate` holds for each.
-fn are_all_filters(expr: &SpansetExpr, predicate: &dyn Fn(&FieldExpr) -> bool) -> bool {
+/// Whether `expr` consists only of filters joined by `||`, each of which depends on a single span.
+fn are_local_filters(expr: &SpansetExpr) -> bool {
     match expr {
-        SpansetExpr::Filter(filter) => predicate(filter),
+        SpansetExpr::Filter(filter) => is_span_local(filter),
         SpansetExpr::Pipeline(_) => false,
         SpansetExpr::Binary(binary) => {
             let SpansetBinary { op, left, right } = &**binary;
-            *op == SpansetOp::Or && are_all_filters(left, predicate) && are_all_filters(right, predicate)
+            *op == SpansetOp::Or && are_local_filters(left) && are_local_filters(right)
         }
     }
 }

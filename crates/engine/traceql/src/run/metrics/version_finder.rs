@@ -40,6 +40,8 @@ pub(super) struct VersionFinder {
     /// Present until `table` takes over.
     recent: Option<RecentRuns>,
     table: NewerVersions,
+    /// Whether any span was found in a version with another start.
+    has_moved_spans: bool,
 }
 
 impl VersionFinder {
@@ -53,11 +55,24 @@ impl VersionFinder {
             held_bytes_max: HELD_BYTES_MAX.min(budget.limit_bytes() / HELD_BYTES_PARTS),
             lease: budget.lease(0)?,
         };
-        Ok(Self { recent: Some(recent), table: NewerVersions::new(budget.lease(0)?) })
+        Ok(Self { recent: Some(recent), table: NewerVersions::new(budget.lease(0)?), has_moved_spans: false })
     }
 
     /// Finds the versions in `run`, which takes `held_bytes` of memory, and remembers its other spans.
     pub fn find(&mut self, run: &SpanRun, held_bytes: u64) -> RunVersions {
+        let versions = self.search(run, held_bytes);
+        self.has_moved_spans |= !versions.replaced.is_empty();
+        versions
+    }
+
+    /// Reason why versions were probably missed: a client moves the starts of its spans, and not all spans were compared.
+    pub fn uncertainty(&self) -> Option<String> {
+        let reason = "some spans were sent again with another start, and may count twice, because there are too many to compare; \
+                      select fewer spans";
+        (self.has_moved_spans && self.table.has_gaps).then(|| reason.to_owned())
+    }
+
+    fn search(&mut self, run: &SpanRun, held_bytes: u64) -> RunVersions {
         if run.spans.range.len() <= SEARCHED_SPANS_MAX {
             if let Some(versions) = self.recent.as_mut().and_then(|recent| recent.add(run, held_bytes)) {
                 return versions;

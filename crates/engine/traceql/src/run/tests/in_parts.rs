@@ -1,6 +1,7 @@
 //! Searches that pass on their results early.
 
 use super::*;
+use base::unit::DAY_NS;
 use std::sync::Mutex;
 
 /// The early parts of a search over the two days before [`BASE_NS`], then its rest, and the result of the ordinary search.

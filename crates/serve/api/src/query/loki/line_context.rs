@@ -2,7 +2,7 @@
 
 use crate::error::{HttpError, HttpResult};
 use crate::query::QueryRequest;
-use crate::query::loki::query::{range_query_in, response, run_range};
+use crate::query::loki::query::{range_query_in, response, run_in_row_order};
 use base::unit::HOUR_NS;
 use model::{Direction, Labels, QueryResult, ResultLine, ResultStream, TimeRange};
 use query::logql::run::{QueryOutcome, RangeQuery};
@@ -38,7 +38,7 @@ pub async fn context(request: QueryRequest) -> HttpResult {
         if limit > 0 {
             let query = range_query_in(&request, range, limit)?;
             let query = RangeQuery { direction, cursor: None, ..query };
-            outcomes.push(run_range(&request, query).await?);
+            outcomes.push(run_in_row_order(&request, query).await?);
         }
     }
     let Some(outcome) = merge(outcomes)? else {
@@ -67,11 +67,8 @@ fn merge(outcomes: Vec<QueryOutcome>) -> HttpResult<Option<QueryOutcome>> {
         warnings.append(&mut outcome.warnings);
         last = Some(outcome);
     }
-    let sorted = |(labels, mut lines): (Labels, Vec<ResultLine>)| {
-        lines.sort_by_key(|line| line.ts_ns);
-        ResultStream { labels, lines }
-    };
-    let mut streams: Vec<ResultStream> = lines_by_labels.into_iter().map(sorted).collect();
+    let mut streams: Vec<ResultStream> =
+        lines_by_labels.into_iter().map(|(labels, lines)| ResultStream { labels, lines }).collect();
     streams.sort_by_cached_key(|stream| stream.labels.to_string());
     Ok(last.map(|outcome| QueryOutcome { answer: QueryResult::Streams(streams), warnings, ..outcome }))
 }

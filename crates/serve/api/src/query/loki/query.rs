@@ -6,6 +6,7 @@ use crate::query::loki::query_log::{LoggedQuery, QueryLogRecord, response_stats}
 use crate::query::trefoil::detail;
 use crate::query::{QueryRequest, json_response};
 use model::TimeRange;
+use query::logql::parse::loki_differences;
 use query::logql::run::{InstantQuery, LogEngine, QueryOutcome, RangeQuery};
 use wire::response::result::ResponseMetadata;
 
@@ -88,6 +89,19 @@ pub async fn run_instant(request: &QueryRequest, query: InstantQuery) -> HttpRes
 
 /// Runs `query` and writes its record to the query log.
 pub async fn run_range(request: &QueryRequest, query: RangeQuery) -> HttpResult<QueryOutcome> {
+    run_range_on(engine(request), request, query).await
+}
+
+/// Like [`run_range`], with the lines in the order of [`LogEngine::with_row_order`].
+pub async fn run_in_row_order(request: &QueryRequest, query: RangeQuery) -> HttpResult<QueryOutcome> {
+    run_range_on(engine(request).with_row_order(), request, query).await
+}
+
+async fn run_range_on(
+    engine: LogEngine,
+    request: &QueryRequest,
+    query: RangeQuery,
+) -> HttpResult<QueryOutcome> {
     let logged = LoggedQuery {
         query: query.query.clone(),
         range_type: "range",
@@ -96,9 +110,7 @@ pub async fn run_range(request: &QueryRequest, query: RangeQuery) -> HttpResult<
         limit: query.limit,
     };
     let record = QueryLogRecord::start(request, logged);
-    record
-        .finish(engine(request).range(query, &request.limits()).await)
-        .map(|outcome| shown(request, outcome))
+    record.finish(engine.range(query, &request.limits()).await).map(|outcome| shown(request, outcome))
 }
 
 /// Removes the statistics from which a reader with hidden fields could infer whether a hidden field contains the text of a
@@ -109,6 +121,13 @@ fn shown(request: &QueryRequest, mut outcome: QueryOutcome) -> QueryOutcome {
         (stats.peak_memory_bytes, stats.compute_seconds, stats.exec_seconds) = (0, 0.0, 0.0);
     }
     outcome
+}
+
+/// Warnings about line filters with an empty alternative, which an empty variable of a dashboard leaves.
+fn empty_alternatives(request: &QueryRequest) -> Vec<String> {
+    let mut found = loki_differences::find(request.params.get("query"));
+    found.retain(|(_, difference)| *difference == loki_differences::Difference::EmptyAlternative);
+    found.iter().map(|(filter, difference)| format!("{filter}: {}", difference.advice())).collect()
 }
 
 /// Query engine over the store of log lines.
@@ -125,7 +144,7 @@ pub async fn response(request: &QueryRequest, outcome: QueryOutcome, categorize:
     let stats = response_stats(&outcome.stats, request.resources.queue_time);
     let metadata = ResponseMetadata {
         is_categorized: categorize,
-        warnings: [outcome.warnings, request.missing.tell()].concat(),
+        warnings: [outcome.warnings, empty_alternatives(request), request.missing.tell()].concat(),
         cursor: outcome.next_cursor.map(pagination::cursor_text),
         columns: outcome.columns,
         stats,

@@ -12,7 +12,7 @@ pub use limiter::TailLimiter;
 
 use crate::error::{HttpError, HttpResult};
 use crate::query::QueryRequest;
-use crate::query::loki::query::run_range;
+use crate::query::loki::query::run_in_row_order;
 use crate::shutdown::ShutdownSignal;
 use crate::token_watch::TokenWatch;
 use axum::Extension;
@@ -164,7 +164,7 @@ async fn start_session(
     let filter = TailFilter::new(matchers, &stages, categorize)?;
     let policy = request.tenants.policy(&query.tenant);
     let subscription = request.context.stores().logs.follow(&query.tenant, policy, &request.resources.pool);
-    let history = run_range(request, query.history).await?;
+    let history = run_in_row_order(request, query.history).await?;
     let QueryResult::Streams(streams) = history.answer else {
         return Err(HttpError::bad_request("only log selector is supported"));
     };
@@ -180,21 +180,19 @@ async fn start_session(
         delay: query.delay,
         duration_max: request.context.config().querier.tail_max_duration.duration(),
     };
-    Ok(TailSession::new(config, oldest_first(streams), request.missing.tell()))
+    Ok(TailSession::new(config, single_lines(streams), request.missing.tell()))
 }
 
 fn is_grafana(request: &QueryRequest) -> bool {
     request.headers.get(header::USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"Grafana/"))
 }
 
-fn oldest_first(streams: Vec<ResultStream>) -> Vec<TailLine> {
+fn single_lines(streams: Vec<ResultStream>) -> Vec<TailLine> {
     let lines = streams.into_iter().flat_map(|stream| {
         let labels = stream.labels;
-        stream.lines.into_iter().rev().map(move |line| TailLine { labels: labels.clone(), line })
+        stream.lines.into_iter().map(move |line| TailLine { labels: labels.clone(), line })
     });
-    let mut lines: Vec<_> = lines.collect();
-    lines.sort_by_key(|line| line.line.ts_ns);
-    lines
+    lines.collect()
 }
 
 async fn close(socket: &mut WebSocket, reason: &str) {

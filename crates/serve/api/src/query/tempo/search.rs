@@ -27,6 +27,7 @@ pub async fn search(early: Option<Extension<EarlyReplies>>, request: QueryReques
         duration_ns: min_ns.unwrap_or(i64::MIN)..=max_ns.unwrap_or(i64::MAX),
         limit,
         spans_per_spanset,
+        completeness: request.missing.completeness(),
     };
     let has_sent = AtomicBool::new(false);
     let send = early.as_ref().map(|Extension(replies)| {

@@ -37,7 +37,7 @@ proptest! {
         }
         let mut found = Vec::new();
         for (at, (pane, values)) in expected.iter().enumerate() {
-            prop_assert_eq!((counts.position(*pane), counts.pane(at)), (at, Some(*pane)));
+            prop_assert_eq!(counts.pane(at), Some(*pane));
             counts.copy_to(at..at + 1, &mut found);
             prop_assert_eq!(sums(&found), sums(values));
             prop_assert!(found.len() <= values.len());

@@ -62,6 +62,16 @@ async fn versions_of_a_span_in_two_slices_count_once() {
 }
 
 #[tokio::test]
+async fn versions_among_too_many_spans_are_reported() {
+    let store = store_with_calls((2..3000).map(|at| MIDNIGHT_NS + at * SECOND_NS)).await;
+    let count = async || engine(&store).metrics(over_days("{} | rate()", 1), &Limits::default()).await;
+    assert!(count().await.is_ok());
+    let versions = [1, 2].map(|at| Span { start_ns: MIDNIGHT_NS + at, ..span(1, 1, 0, 0, &[]) });
+    push(&store, &Tenant::single(), &[group("moving", versions.into())]).await;
+    assert!(count().await.unwrap_err().message().contains("may count twice"));
+}
+
+#[tokio::test]
 async fn ten_times_the_range_takes_at_most_twice_the_memory() {
     let store = store_with_calls((1..10 * 240).map(|at| MIDNIGHT_NS + at * 6 * MINUTE_NS)).await;
     for query in ["{} | rate() by(rootName)", r#"{ name = "op1" } >> { name = "op2" } | rate()"#] {

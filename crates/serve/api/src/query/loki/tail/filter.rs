@@ -4,6 +4,7 @@ use base::Result;
 use model::{Batch, Labels, LabelsRef, Matcher, OwnStream, ResultLine};
 use query::logql::parse::ast::Stage;
 use query::logql::run::pipeline::{Pipeline, PipelineOutput, Scratch};
+use query::logql::run::stream_rank;
 use wire::response::tail::TailLine;
 
 /// Selector and pipeline of a tail; cheap to clone.
@@ -38,8 +39,8 @@ impl TailFilter {
         self.matchers.iter().all(|matcher| matcher.matches_labels(labels))
     }
 
-    /// Lines of `batch` that match, oldest first.
-    pub fn lines(&self, batch: &Batch) -> Vec<TailLine> {
+    /// Lines of `batch` that match, each with the rank of its stream, by time, stream and arrival.
+    pub fn lines(&self, batch: &Batch) -> Vec<(u64, TailLine)> {
         let mut scratch = Scratch::default();
         let mut lines = Vec::new();
         for stream in batch.streams() {
@@ -47,6 +48,7 @@ impl TailFilter {
                 continue;
             }
             let pipeline = self.pipeline.for_stream(&stream.labels.to_owned());
+            let rank = stream_rank(stream.labels);
             for line in stream.rows() {
                 let Some(mut processed) = pipeline.line(&mut scratch, line) else { continue };
                 let text = bytes::Bytes::copy_from_slice(processed.text());
@@ -58,11 +60,11 @@ impl TailFilter {
                     (processed.labels().to_owned(), Labels::default(), Labels::default())
                 };
                 let line = ResultLine { ts_ns: line.ts_ns, text, metadata, parsed };
-                lines.push(TailLine { labels, line });
+                lines.push((rank, TailLine { labels, line }));
             }
         }
         // A batch is ordered by stream.
-        lines.sort_by_key(|line| line.line.ts_ns);
+        lines.sort_by_key(|(rank, line)| (line.line.ts_ns, *rank));
         lines
     }
 }

@@ -72,8 +72,9 @@ pub struct SessionConfig {
 /// An open tail.
 pub struct TailSession {
     config: SessionConfig,
-    /// Lines to send, oldest first, each with the time from which it may be sent. These times ascend, too.
-    queue: VecDeque<(Instant, TailLine)>,
+    /// Lines to send, by time, stream and arrival. Each has the time from which it may be sent, and the rank of its stream. These
+    /// times ascend, too.
+    queue: VecDeque<(Instant, u64, TailLine)>,
     /// Lines that were dropped and not yet reported to the client.
     dropped: Vec<DroppedLine>,
     /// Reasons why lines may be missing that were not yet sent.
@@ -91,7 +92,8 @@ impl TailSession {
         let hashes = history.iter().map(|line| hash(&hasher, line)).collect();
         let (queue, dropped) = (VecDeque::new(), Vec::new());
         let mut session = Self { config, queue, dropped, warnings, history: hashes, hasher };
-        history.into_iter().for_each(|line| session.push(now, line));
+        // Equal ranks keep the order that the history has.
+        history.into_iter().for_each(|line| session.push(now, 0, line));
         session
     }
 
@@ -109,7 +111,7 @@ impl TailSession {
             let due = if self.has_reports() {
                 Some(Instant::now())
             } else {
-                self.queue.front().map(|(due, _)| *due)
+                self.queue.front().map(|(due, ..)| *due)
             };
             tokio::select! {
                 event = self.config.subscription.next() => self.receive(event).await?,
@@ -153,30 +155,32 @@ impl TailSession {
         let lines = self.config.pool.run(move || filter.lines(&batch));
         let lines = lines.await?;
         let due = Instant::now() + self.config.delay;
-        for line in lines {
+        for (rank, line) in lines {
             if !self.history.is_empty() && self.history.contains(&hash(&self.hasher, &line)) {
                 continue;
             }
-            self.push(due, line);
+            self.push(due, rank, line);
         }
         Ok(())
     }
 
     /// Adds a line to the queue, before those that are newer. If it does not fit, the oldest lines are dropped.
-    fn push(&mut self, due: Instant, line: TailLine) {
+    fn push(&mut self, due: Instant, rank: u64, line: TailLine) {
         while self.queue.len() >= QUEUED_LINES_MAX
             || self.config.queue_memory.grow(held_bytes(&line)).is_err()
         {
-            let Some((_, oldest)) = self.queue.pop_front() else {
+            let Some((.., oldest)) = self.queue.pop_front() else {
                 return self.report_dropped(DroppedLine { ts_ns: line.line.ts_ns, labels: line.labels });
             };
             self.config.queue_memory.shrink(held_bytes(&oldest));
             self.report_dropped(DroppedLine { ts_ns: oldest.line.ts_ns, labels: oldest.labels });
         }
-        let place = self.queue.partition_point(|(_, waiting)| waiting.line.ts_ns <= line.line.ts_ns);
+        let place = self
+            .queue
+            .partition_point(|(_, other, waiting)| (waiting.line.ts_ns, *other) <= (line.line.ts_ns, rank));
         // A late line must not hold back the newer ones behind it.
-        let due = self.queue.get(place).map_or(due, |(next_due, _)| due.min(*next_due));
-        self.queue.insert(place, (due, line));
+        let due = self.queue.get(place).map_or(due, |(next_due, ..)| due.min(*next_due));
+        self.queue.insert(place, (due, rank, line));
     }
 
     /// Reports a dropped line in the next frame.
@@ -203,11 +207,11 @@ impl TailSession {
     /// Sends a frame with the lines that are due, and with all reports.
     async fn send_due_lines(&mut self, socket: &mut WebSocket) -> Result<(), axum::Error> {
         let now = Instant::now();
-        let count = self.queue.iter().take(FRAME_LINES_MAX).take_while(|(due, _)| *due <= now).count();
+        let count = self.queue.iter().take(FRAME_LINES_MAX).take_while(|(due, ..)| *due <= now).count();
         if count == 0 && !self.has_reports() {
             return Ok(());
         }
-        let mut lines: Vec<TailLine> = self.queue.drain(..count).map(|(_, line)| line).collect();
+        let mut lines: Vec<TailLine> = self.queue.drain(..count).map(|(.., line)| line).collect();
         self.config.queue_memory.shrink(lines.iter().map(held_bytes).sum());
         let (mut dropped, warnings) = (std::mem::take(&mut self.dropped), std::mem::take(&mut self.warnings));
         for warning in &warnings {

@@ -72,6 +72,7 @@ pub async fn count(
             duration_ns: i64::MIN..=i64::MAX,
             limit: part.limit,
             spans_per_spanset: SPANS_PER_TRACE,
+            completeness: request.missing.completeness(),
         };
         let outcome = engine.search(&search, &limits).await?;
         for trace in &outcome.traces {

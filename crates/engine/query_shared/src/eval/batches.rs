@@ -1,13 +1,11 @@
-//! Chooses how many steps are evaluated together, and into how many shards series are divided.
+//! Divides the steps of a LogQL or PromQL query into batches, and chooses into how many shards series are divided.
 //!
 //! A batch reads the windows of its steps, and selects its series anew. Small batches therefore repeat work, and large ones take
 //! memory. The size of a batch is derived from the memory that the previous batch has used.
 
-use base::unit::DAY_NS;
-use query_shared::eval::window::Steps;
+use super::window::Steps;
+use base::ByteBudget;
 
-/// Time that the first batch covers. Most queries are shorter, and are evaluated at once.
-const FIRST_BATCH_NS: i64 = 2 * DAY_NS;
 /// Windows that the first batch covers at least, so that little is read twice.
 const FIRST_BATCH_WINDOWS: i64 = 4;
 /// Part of a query's memory that the samples and points of a batch should take.
@@ -22,25 +20,29 @@ const DIVISOR: u32 = 4;
 /// the error of its memory limit at once, instead of a timeout.
 const READS_MAX: u64 = 64;
 
-/// Whether `steps` with their longest window cover more than a first batch.
-pub(super) fn is_long(steps: &Steps, window_ns: i64) -> bool {
-    steps.end_ns.saturating_sub(steps.start_ns).saturating_add(window_ns) > FIRST_BATCH_NS
+/// Whether it is worth reducing a batch that begins now. Smaller batches cannot free what the results of earlier ones hold, and would
+/// only postpone the error.
+pub fn has_room(budget: &ByteBudget) -> bool {
+    budget.used_bytes() <= budget.limit_bytes() / 4 * 3
 }
 
 /// Memory that a batch has held.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct BatchBytes {
+pub struct BatchBytes {
     /// Series without their samples. A smaller batch would have nearly the same.
     pub labels: u64,
     /// Samples and intermediate results.
     pub points: u64,
 }
 
-/// Size of the next batch.
+/// The batches that remain.
 #[derive(Debug)]
-pub(super) struct BatchSize {
-    /// Number of steps, at least one.
-    pub steps: u32,
+pub struct StepBatches {
+    all: Steps,
+    /// Number of steps that were evaluated.
+    pub done: u32,
+    /// Number of steps of a batch, at least one.
+    steps: u32,
     /// Number of shards in which functions of range selectors are evaluated.
     pub shards: u32,
     /// Steps within the longest window. A batch with fewer holds nearly as many samples.
@@ -50,13 +52,15 @@ pub(super) struct BatchSize {
     target_bytes: u64,
 }
 
-impl BatchSize {
-    /// Size of the first batch of a query that may take `limit_bytes`.
-    pub fn new(all: &Steps, longest_window_ns: i64, limit_bytes: u64) -> Self {
+impl StepBatches {
+    /// Batches of a query that may take `limit_bytes`. The first one covers at least `first_ns`.
+    pub fn new(all: Steps, first_ns: i64, longest_window_ns: i64, limit_bytes: u64) -> Self {
         let steps_in =
             |length_ns: i64| u32::try_from((length_ns / all.step_ns).saturating_add(1)).unwrap_or(u32::MAX);
         Self {
-            steps: steps_in(FIRST_BATCH_NS.max(longest_window_ns.saturating_mul(FIRST_BATCH_WINDOWS))),
+            all,
+            done: 0,
+            steps: steps_in(first_ns.max(longest_window_ns.saturating_mul(FIRST_BATCH_WINDOWS))),
             shards: 1,
             window_steps: steps_in(longest_window_ns).min(all.count()).max(1),
             steps_max: u32::MAX,
@@ -64,22 +68,37 @@ impl BatchSize {
         }
     }
 
-    /// Adapts the size to a batch that has held `bytes`.
-    pub fn adapt(&mut self, bytes: BatchBytes) {
+    /// Steps of the next batch.
+    pub fn current(&self) -> Steps {
+        let end = self.done.saturating_add(self.steps);
+        let end_ns = if end >= self.all.count() { self.all.end_ns } else { self.all.ts_ns(end - 1) };
+        Steps { start_ns: self.all.ts_ns(self.done), end_ns, ..self.all }
+    }
+
+    /// Ends the current batch, which has held `bytes`, and adapts the size. Returns false after the last one.
+    pub fn advance(&mut self, bytes: BatchBytes) -> bool {
+        self.done += self.current().count();
         let (steps, held_bytes) = (u64::from(self.steps), (bytes.labels + bytes.points).max(1));
         let fitting = (steps * (bytes.labels + self.target_bytes).min(u64::from(u32::MAX)) / held_bytes)
             .min(steps * GROWTH_MAX);
         self.steps = u32::try_from(fitting).unwrap_or(u32::MAX).max(self.window_steps).min(self.steps_max);
+        self.done < self.all.count()
+    }
+
+    /// Makes the current batch smaller after it did not fit. Returns false if that is not possible.
+    pub fn reduce(&mut self, can_shard: bool) -> bool {
+        let steps = self.current().count();
+        self.shorten_to_window(steps) || can_shard && self.add_shards() || self.shorten(steps)
     }
 
     /// Reduces the size after a batch of `steps` did not fit, but not below the steps of one window. Returns false if the batch
     /// was no longer than a window.
-    pub fn shorten_to_window(&mut self, steps: u32) -> bool {
+    fn shorten_to_window(&mut self, steps: u32) -> bool {
         steps > self.window_steps && self.limit_steps((steps / DIVISOR).max(self.window_steps))
     }
 
     /// Chooses fewer steps than the `steps` that did not fit. Returns false if there cannot be fewer.
-    pub fn shorten(&mut self, steps: u32) -> bool {
+    fn shorten(&mut self, steps: u32) -> bool {
         let fewer = (steps / DIVISOR).max(1);
         steps > 1 && self.reads(fewer, self.shards) <= READS_MAX && self.limit_steps(fewer)
     }
@@ -95,7 +114,7 @@ impl BatchSize {
     }
 
     /// Chooses more shards. Returns false if there are enough.
-    pub fn add_shards(&mut self) -> bool {
+    fn add_shards(&mut self) -> bool {
         let can_add = self.reads(self.steps, self.shards * DIVISOR) <= READS_MAX;
         self.shards *= if can_add { DIVISOR } else { 1 };
         can_add

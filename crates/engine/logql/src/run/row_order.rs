@@ -1,0 +1,16 @@
+//! The order of log lines in lists, functions and the live tail: by time, then by the rank of their stream, then by arrival.
+//!
+//! A store returns all lines of one stream and time in one run, in the order of their arrival.
+
+use model::LabelsRef;
+
+/// Rank among the streams that have a line at the same time. It is Prometheus' hash of the labels, so that a limit cuts between the
+/// same streams as in Loki.
+pub fn stream_rank(labels: LabelsRef<'_>) -> u64 {
+    let mut bytes = Vec::with_capacity(labels.bytes().len());
+    for text in labels.iter().flat_map(|(name, value)| [name, value]) {
+        bytes.extend_from_slice(text.as_bytes());
+        bytes.push(0xff);
+    }
+    xxhash_rust::xxh64::xxh64(&bytes, 0)
+}
