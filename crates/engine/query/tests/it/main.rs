@@ -7,6 +7,7 @@ mod conformance;
 mod fields;
 mod joins;
 mod label_pushdown;
+mod laws;
 mod loki_scripts;
 mod naive;
 mod page_store;
