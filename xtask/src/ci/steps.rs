@@ -194,7 +194,7 @@ pub const STEPS: &[Step] = &[
     },
     Step {
         name: "simulation",
-        command: "$TARGET/debug/simulation 7 --first 2 --keep-going --trefoil $PROGRAM",
+        command: "$TARGET/debug/simulation 11 --first 22 --keep-going --trefoil $PROGRAM",
         needs: &["program", "test-programs"],
         paths: &["testkit/simulation/"],
         ..BUSY_SUITE

@@ -3,7 +3,7 @@
 use std::process::Command;
 
 /// A single server with power cuts.
-const SEED: &str = "8";
+const SEED: &str = "31";
 
 #[test]
 #[cfg_attr(not(all(target_os = "linux", target_env = "gnu")), ignore = "needs Linux with glibc")]

@@ -90,12 +90,6 @@ impl ClusterClient {
         self.next.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Starts to write all rows in memory to blocks.
-    pub fn start_flush(&self) {
-        let url = format!("{}/flush", self.url());
-        tokio::spawn(async move { client().post(url).send().await });
-    }
-
     /// Writes all rows in memory to blocks.
     pub async fn flush(&self) {
         let started = Instant::now();

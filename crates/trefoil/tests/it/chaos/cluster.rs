@@ -3,13 +3,10 @@
 use super::client::ClusterClient;
 use super::node::{Node, SharedSettings};
 use super::{clock, network};
-use rustix::fs::{CWD, RenameFlags, renameat_with};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
-/// Time until copies that were lost with a disk are in blocks: followers wait ten minutes for the writer of a log.
-const DISK_RECOVERY: Duration = Duration::from_secs(15 * 60);
 /// Longest wait for a complete answer from any node. The host may be busy.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(300);
 const PAUSE: Duration = Duration::from_millis(100);
@@ -21,8 +18,7 @@ pub struct Cluster {
     pub shared: SharedSettings,
     /// All nodes behind one name, as a load balancer shows them.
     pub server: ClusterClient,
-    disk_lost: Option<Instant>,
-    dir: TempDir,
+    _dir: TempDir,
 }
 
 impl Cluster {
@@ -42,16 +38,7 @@ impl Cluster {
         };
         let nodes: Vec<Node> = (0..count).map(node).collect();
         let server = ClusterClient::new(nodes.iter().map(|node| node.url()).collect(), ANSWER_TIMEOUT);
-        // In the place of the bucket while that is away.
-        std::fs::write(dir.path().join("nothing"), "").unwrap();
-        Self { nodes, shared, server, disk_lost: None, dir }
-    }
-
-    /// Takes the bucket away from all nodes, so that every request to it fails, or gives it back.
-    pub fn swap_bucket(&self) {
-        let [bucket, nothing] = ["bucket", "nothing"].map(|name| self.dir.path().join(name));
-        // In one step: in an empty bucket, nodes would begin anew.
-        renameat_with(CWD, bucket, CWD, nothing, RenameFlags::EXCHANGE).unwrap();
+        Self { nodes, shared, server, _dir: dir }
     }
 
     /// Numbers of the nodes that have a process.
@@ -62,17 +49,6 @@ impl Cluster {
     /// Leads requests to the nodes that have a process.
     pub fn update_server(&self) {
         self.server.set_urls(self.running().iter().map(|node| self.nodes[*node].url()).collect());
-    }
-
-    /// Whether all rows survive the loss of another disk.
-    pub fn can_lose_disk(&self) -> bool {
-        self.disk_lost.is_none_or(|lost| lost.elapsed() >= DISK_RECOVERY)
-    }
-
-    /// Deletes all that a node has stored.
-    pub fn lose_disk(&mut self, node: usize) {
-        self.nodes[node].lose_disk();
-        self.disk_lost = Some(Instant::now());
     }
 
     /// Waits until every running node sees all others as active.

@@ -1,7 +1,6 @@
 //! The network between the nodes: a bridge, and for each node a namespace with one address.
 
-use std::io::Write as _;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 const NETWORK: &str = "10.99.0";
 
@@ -38,26 +37,6 @@ pub fn create(nodes: usize) {
     }
 }
 
-/// Drops packets that `node` gets from `others`, and those that it sends to them unless `only_incoming`.
-pub fn cut(node: usize, others: &[usize], only_incoming: bool) {
-    let addresses: Vec<String> = others.iter().map(|other| address(*other)).collect();
-    let addresses = addresses.join(", ");
-    let mut rules = format!(
-        "table inet chaos {{ chain in {{ type filter hook input priority 0; ip saddr {{ {addresses} }} drop; }}; }}\n"
-    );
-    if !only_incoming {
-        rules += &format!(
-            "table inet chaos {{ chain out {{ type filter hook output priority 0; ip daddr {{ {addresses} }} drop; }}; }}\n"
-        );
-    }
-    nft(node, &rules);
-}
-
-/// Repairs all connections of `node`.
-pub fn repair(node: usize) {
-    nft(node, "delete table inet chaos\n");
-}
-
 /// Refuses the connections of `node`, or without one of all nodes, to `port` of [`host_address`]. With `hangs`, they are accepted, but
 /// no request arrives.
 pub fn block_host_port(node: Option<usize>, port: u16, hangs: bool) {
@@ -80,14 +59,6 @@ pub fn unblock_host() {
 pub fn plug(node: usize, is_connected: bool) {
     let state = if is_connected { "up" } else { "down" };
     ip(&["-netns", &namespace(node), "link", "set", "eth0", state]);
-}
-
-fn nft(node: usize, rules: &str) {
-    let mut command = Command::new("ip");
-    command.args(["netns", "exec", &namespace(node), "nft", "-f", "-"]).stdin(Stdio::piped());
-    let mut child = command.spawn().unwrap();
-    child.stdin.take().unwrap().write_all(rules.as_bytes()).unwrap();
-    assert!(child.wait().unwrap().success(), "nft refuses {rules}");
 }
 
 fn ip(args: &[&str]) {

@@ -7,7 +7,7 @@ use super::network::{address, namespace, run};
 use crate::harness::{Process, program};
 use rustix::process::Signal;
 use serde_json::{Value, json};
-use std::io::{ErrorKind, Write as _};
+use std::io::ErrorKind;
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -238,19 +238,6 @@ impl Node {
         if let Some(clock) = &self.clock {
             clock.jump(offset_s);
         }
-    }
-
-    /// Writes to the disk until it is full.
-    pub fn fill_disk(&self) {
-        let mut file = std::fs::File::create(self.disk().join("ballast")).unwrap();
-        let block = vec![7u8; 1 << 20];
-        while file.write_all(&block).is_ok() {}
-        while file.write_all(&block[..512]).is_ok() {}
-    }
-
-    /// Removes what [`Node::fill_disk`] has written.
-    pub fn empty_disk(&self) {
-        std::fs::remove_file(self.disk().join("ballast")).unwrap();
     }
 
     /// Prints the end of the node's log, and keeps a copy of the whole.
