@@ -150,7 +150,7 @@ impl Client {
             if !answer.status.is_server_error() || now >= RECOVERY_END {
                 return answer;
             }
-            if now > start + DELIVERY_MAX_S && history.must_work(now - DELIVERY_MAX_S..now, |_| true) {
+            if now > start + DELIVERY_MAX_S && history.must_serve(now - DELIVERY_MAX_S..now) {
                 self.world
                     .fail(Check::Unavailable, format!("{} fails since {start} s; {answer}", request.path));
             }

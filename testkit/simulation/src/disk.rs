@@ -1,8 +1,8 @@
-//! What survives a power cut. A server works on real files, and each of its syncs copies the content of one file, or the entries of
+//! The durable part of a disk. A server works on real files, and each of its syncs copies the content of one file, or the entries of
 //! one directory. As in POSIX, nothing else is durable, however long ago it was written.
 
 use fastrand::Rng;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, btree_map};
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -19,14 +19,24 @@ type Entries = BTreeMap<OsString, InodeNumber>;
 pub struct Disk {
     root: PathBuf,
     inodes: BTreeMap<InodeNumber, Inode>,
+    sync_count: u64,
 }
 
 struct Inode {
     /// Keeps the number in use, and the content readable after a removal.
     handle: File,
-    synced_bytes: Vec<u8>,
-    synced_entries: Entries,
+    synced: Content,
 }
+
+#[derive(Default)]
+struct Content {
+    /// Grows with each sync that begins, because syncs may overtake each other.
+    version: u64,
+    bytes: Vec<u8>,
+    entries: Entries,
+}
+
+pub struct PendingSync(InodeNumber, Content);
 
 /// The content of a file or directory.
 #[derive(Clone, Debug)]
@@ -49,7 +59,7 @@ impl Disk {
         if root.exists() {
             fs::remove_dir_all(root)?;
         }
-        let mut disk = Self { root: root.to_owned(), inodes: BTreeMap::new() };
+        let mut disk = Self { root: root.to_owned(), inodes: BTreeMap::new(), sync_count: 0 };
         disk.write(root, image)?;
         Ok(disk)
     }
@@ -69,15 +79,32 @@ impl Disk {
         self.sync(path)
     }
 
-    pub fn sync(&mut self, path: &Path) -> io::Result<()> {
+    fn sync(&mut self, path: &Path) -> io::Result<()> {
+        let sync = self.begin_sync(path)?;
+        self.end_sync(sync);
+        Ok(())
+    }
+
+    pub fn begin_sync(&mut self, path: &Path) -> io::Result<PendingSync> {
         let metadata = path.metadata()?;
         let number = InodeNumber(metadata.ino());
+        self.keep_open(number, path)?;
+        self.sync_count += 1;
+        let mut content = Content { version: self.sync_count, ..Content::default() };
         if metadata.is_dir() {
-            self.inode(number, path)?.synced_entries = self.list(path)?;
+            content.entries = self.list(path)?;
         } else {
-            self.inode(number, path)?.synced_bytes = fs::read(path)?;
+            content.bytes = fs::read(path)?;
         }
-        Ok(())
+        Ok(PendingSync(number, content))
+    }
+
+    pub fn end_sync(&mut self, PendingSync(number, content): PendingSync) {
+        if let Some(inode) =
+            self.inodes.get_mut(&number).filter(|inode| inode.synced.version < content.version)
+        {
+            inode.synced = content;
+        }
     }
 
     /// The content of the disk after a power cut at this moment.
@@ -90,9 +117,9 @@ impl Disk {
         let (path, metadata) =
             (PathBuf::from(format!("/dev/fd/{}", inode.handle.as_raw_fd())), inode.handle.metadata()?);
         if !metadata.is_dir() {
-            return Ok(Image::File(luck.bytes(&inode.synced_bytes, &fs::read(path)?), metadata.modified()?));
+            return Ok(Image::File(luck.bytes(&inode.synced.bytes, &fs::read(path)?), metadata.modified()?));
         }
-        let (synced, current) = (inode.synced_entries.clone(), self.list(&path)?);
+        let (synced, current) = (inode.synced.entries.clone(), self.list(&path)?);
         let mut entries = BTreeMap::new();
         for name in synced.keys().chain(current.keys()).collect::<BTreeSet<_>>() {
             if let Some(number) = luck.entry(synced.get(name).copied(), current.get(name).copied()) {
@@ -106,22 +133,17 @@ impl Disk {
         let mut entries = Entries::new();
         for entry in fs::read_dir(directory)? {
             let entry = entry?;
-            self.inode(InodeNumber(entry.ino()), &entry.path())?;
+            self.keep_open(InodeNumber(entry.ino()), &entry.path())?;
             entries.insert(entry.file_name(), InodeNumber(entry.ino()));
         }
         Ok(entries)
     }
 
-    fn inode(&mut self, number: InodeNumber, path: &Path) -> io::Result<&mut Inode> {
-        use std::collections::btree_map::Entry;
-        Ok(match self.inodes.entry(number) {
-            Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(new) => new.insert(Inode {
-                handle: File::open(path)?,
-                synced_bytes: Vec::new(),
-                synced_entries: Entries::new(),
-            }),
-        })
+    fn keep_open(&mut self, number: InodeNumber, path: &Path) -> io::Result<()> {
+        if let btree_map::Entry::Vacant(new) = self.inodes.entry(number) {
+            new.insert(Inode { handle: File::open(path)?, synced: Content::default() });
+        }
+        Ok(())
     }
 }
 
@@ -161,5 +183,6 @@ impl Luck {
     }
 }
 
-#[cfg(all(test, target_os = "linux"))]
+#[cfg(test)]
+#[cfg(target_os = "linux")]
 mod tests;

@@ -203,7 +203,7 @@ pub enum Stop {
 /// The connections of a node that a fault hits.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Link {
-    /// Those that other nodes have opened, as behind a firewall.
+    /// Connections that other nodes have opened, as behind a firewall.
     FromPeers,
     ToPeers,
     Peers,

@@ -4,6 +4,9 @@ use crate::history::{FaultKind, History, Host, Link, LinkFault, MINUTE, NodeFaul
 use crate::world::Check::{self, *};
 use crate::world::Violation;
 
+/// Time after a fault within which the messages that it has caused arrive: the longest group interval.
+const AFTERMATH_S: Second = 10 * MINUTE;
+
 struct KnownIssue {
     name: &'static str,
     checks: &'static [Check],
@@ -35,22 +38,20 @@ const KNOWN_ISSUES: &[KnownIssue] = &[
     KnownIssue {
         name: "a node that is partly cut off keeps its alerts",
         checks: &[MissedPage, FalseResolution, FalsePage, MissedResolution],
-        applies: |case| case.had(is_between_peers),
+        applies: |case| case.had_within(AFTERMATH_S, is_between_peers),
     },
     KnownIssue {
         name: "a node without its receiver keeps its tenants",
         checks: &[MissedPage, MissedResolution],
         applies: |case| {
             case.history.is_cluster()
-                && case.had(|it| matches!(it, NodeFault::Link(Link::To(Host::Receivers), _)))
+                && case.had_within(0, |it| matches!(it, NodeFault::Link(Link::To(Host::Receivers), _)))
         },
     },
     KnownIssue {
         name: "alerts expire during a sleep or a pause",
         checks: &[FalseResolution, FalsePage],
-        applies: |case| {
-            case.history.slept_s(case.violation.time) > 0 || case.had(|it| it == NodeFault::Down(Stop::Pause))
-        },
+        applies: |case| case.history.slept_s(case.violation.time) > 0 || case.had_long_pause(),
     },
     KnownIssue {
         name: "a restart ends the alerts of rules with the same name",
@@ -131,6 +132,14 @@ impl Case<'_> {
         let mut faults =
             self.history.faults_during(self.violation.time.saturating_sub(age_max_s)..self.violation.time);
         faults.any(|fault| matches!(fault.kind, FaultKind::Node(_, fault) if is_wanted(fault)))
+    }
+
+    fn had_long_pause(&self) -> bool {
+        let faults = self.history.faults_during(0..self.violation.time);
+        let pauses =
+            faults.filter(|fault| matches!(fault.kind, FaultKind::Node(_, NodeFault::Down(Stop::Pause))));
+        let paused_s: Second = pauses.map(|pause| pause.time.end - pause.time.start).sum();
+        paused_s > 2 * self.history.settings.evaluation_interval_s
     }
 
     fn had_restart(&self) -> bool {

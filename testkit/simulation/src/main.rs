@@ -33,8 +33,7 @@ use run::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::mpsc;
+use std::sync::{Mutex, mpsc};
 use world::Violation;
 
 /// Runs random histories of whole servers in simulated time, and fails if a check does.
@@ -47,6 +46,9 @@ struct Options {
     /// Seed of the first history.
     #[arg(long, default_value_t = 0, value_name = "SEED")]
     first: u64,
+    /// Run these seeds, separated by commas.
+    #[arg(long, value_delimiter = ',', conflicts_with_all = ["count", "first", "replay"])]
+    seeds: Vec<u64>,
     /// Run one history, and print its events and the logs of its servers.
     #[arg(long, value_name = "SEED_OR_FILE", conflicts_with_all = ["count", "first"])]
     replay: Option<String>,
@@ -110,49 +112,53 @@ impl Campaign {
         let history =
             history.with_context(|| format!("{source} is neither a seed nor the file of a history"))?;
         print!("{history}");
-        system::prepare_thread(std::process::id() as usize % 256)?;
+        system::prepare_thread(0)?;
         let outcome = run::run(&history, &self.programs, true)?;
         self.print(&history, &outcome);
         Ok(self.failures(&history, &outcome).next().is_none())
     }
 
-    /// Prints the outcomes in the order of their seeds, and returns the first failure of each history.
+    fn seeds(&self) -> Box<dyn Iterator<Item = u64> + Send + '_> {
+        let Options { seeds, first, count, .. } = &self.options;
+        if seeds.is_empty() {
+            Box::new(*first..first.saturating_add(*count))
+        } else {
+            Box::new(seeds.iter().copied())
+        }
+    }
+
+    /// Returns the first failure of each history.
     fn run_seeds(&self) -> Result<Vec<(History, Violation)>> {
-        let seeds = self.options.first..self.options.first.saturating_add(self.options.count);
-        let (next_seed, (sender, receiver)) = (AtomicU64::new(seeds.start), mpsc::channel());
-        let work = |index, sender: mpsc::Sender<_>| {
-            let prepared = system::prepare_thread(std::process::id() as usize % 256 + index);
-            let mut error = prepared.err();
-            while let Some(seed) =
-                Some(next_seed.fetch_add(1, Ordering::Relaxed)).filter(|seed| seeds.contains(seed))
-            {
-                let outcome = error
-                    .take()
-                    .map_or_else(|| run::run(&History::generate(seed), &self.programs, false), Err);
-                if sender.send((seed, outcome)).is_err() {
+        let (seeds, (sender, receiver)) = (Mutex::new(self.seeds().enumerate()), mpsc::channel());
+        let next_seed = || seeds.lock().ok()?.next();
+        let work = |job, sender: mpsc::Sender<_>| {
+            while let Some((position, seed)) = next_seed() {
+                let outcome = system::prepare_thread(job)
+                    .and_then(|()| run::run(&History::generate(seed), &self.programs, false));
+                if sender.send((position, outcome)).is_err() {
                     return;
                 }
             }
         };
         std::thread::scope(|scope| {
             let job_count = self.options.jobs.map_or_else(std::thread::available_parallelism, Ok)?.get();
-            for (index, sender) in vec![sender; job_count].into_iter().enumerate() {
-                scope.spawn(move || work(index, sender));
+            for (job, sender) in vec![sender; job_count].into_iter().enumerate() {
+                scope.spawn(move || work(job, sender));
             }
-            self.collect(seeds.clone(), receiver)
+            self.collect(receiver)
         })
     }
 
+    /// Prints the outcomes in the order of their seeds.
     fn collect(
         &self,
-        seeds: std::ops::Range<u64>,
-        receiver: mpsc::Receiver<(u64, Result<Outcome>)>,
+        receiver: mpsc::Receiver<(usize, Result<Outcome>)>,
     ) -> Result<Vec<(History, Violation)>> {
         let (mut early, mut failures) = (BTreeMap::new(), Vec::new());
         let (mut passed_count, mut expected_count, mut simulated_hours) = (0, 0, 0.0);
-        for seed in seeds {
+        for (position, seed) in self.seeds().enumerate() {
             let outcome = loop {
-                match early.remove(&seed) {
+                match early.remove(&position) {
                     Some(outcome) => break Result::with_context(outcome, || format!("seed {seed}"))?,
                     None => early.extend([receiver.recv()?]),
                 }
@@ -200,7 +206,7 @@ impl Campaign {
     }
 
     fn reduce(&self, history: History, violation: &Violation) -> Result<()> {
-        system::prepare_thread(std::process::id() as usize % 256)?;
+        system::prepare_thread(0)?;
         eprint!("Reducing seed {} ", history.seed);
         let reduced = reduce::reduce(history, |part| {
             eprint!(".");

@@ -2,13 +2,13 @@
 
 mod process;
 
-use crate::disk::{Disk, Image, Luck};
+use crate::disk::{Disk, Image, Luck, PendingSync};
 use crate::history::{Host, NodeFault, NodeId, Second, Stop};
 use crate::world::{Check, START_SINCE_UNIX_EPOCH, World, milliseconds, seconds};
 use crate::{configuration, network};
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 use process::{LOG_FILE, PROGRAM_LINK, Process, SHIM_LINK};
-use simulation_protocol::{Clocks, DISK_BYTES, Input, Machine, SYSTEM_FOLDER};
+use simulation_protocol::{Clocks, DISK_BYTES, Input, Machine, SYSTEM_FOLDER, SyncId, SyncStep};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -51,6 +51,7 @@ pub struct Node {
     free_bytes: u64,
     /// The second of the last turn.
     last_turn: Second,
+    pending_syncs: BTreeMap<SyncId, PendingSync>,
     syncs_until_kill: Option<u8>,
     random: fastrand::Rng,
     log: File,
@@ -79,6 +80,7 @@ impl Node {
             snapshot_times: snapshot_times.collect(),
             free_bytes: DISK_BYTES,
             last_turn: 0,
+            pending_syncs: BTreeMap::new(),
             syncs_until_kill: None,
             random: world.random(id),
             log: File::open(directory.path().join(LOG_FILE))?,
@@ -212,19 +214,27 @@ impl Node {
         let Ok(syncs) = syncs else {
             let status = process.kill()?;
             self.world.log(format_args!("{} has ended with {status}", self.id));
-            if status.signal().is_some_and(|signal| ![libc::SIGTERM, libc::SIGHUP].contains(&signal)) {
-                self.world
-                    .fail(Check::Crash, format!("{} has crashed or did not end its turn: {status}", self.id));
+            let has_crashed =
+                status.signal().is_some_and(|signal| ![libc::SIGTERM, libc::SIGHUP].contains(&signal));
+            // During a fault, a server may refuse to start.
+            if has_crashed || self.world.history.is_calm(self.world.now()) {
+                self.world.fail(Check::Crash, format!("{} has ended or hangs: {status}", self.id));
             }
             return Ok(());
         };
-        for path in syncs {
-            match &mut self.syncs_until_kill {
-                Some(0) => return Ok(()),
-                Some(count) => *count -= 1,
-                None => {}
+        for step in syncs {
+            match step {
+                SyncStep::Begin { sync, descriptor } => {
+                    self.pending_syncs.insert(sync, self.disk.begin_sync(&process.path_of(descriptor))?);
+                }
+                SyncStep::End(_) if self.syncs_until_kill == Some(0) => return Ok(()),
+                SyncStep::End(sync) => {
+                    self.syncs_until_kill = self.syncs_until_kill.map(|count| count - 1);
+                    self.disk.end_sync(
+                        self.pending_syncs.remove(&sync).context("a sync ends that has not begun")?,
+                    );
+                }
             }
-            self.disk.sync(&path)?;
         }
         self.process = Some(process);
         Ok(())

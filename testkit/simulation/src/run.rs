@@ -21,6 +21,11 @@ pub fn run(history: &History, programs: &Programs, is_verbose: bool) -> Result<O
     if history.workloads.contains(&Workload::Comparison) {
         let (twin, twin_s) = simulate(History { faults: Vec::new(), ..history.clone() }, programs, false)?;
         simulated_s += twin_s;
+        let mark = |violation: Violation| Violation {
+            text: format!("{} (without the faults)", violation.text),
+            ..violation
+        };
+        violations.extend(twin.violations.take().into_iter().map(mark));
         for ((check, result), expected) in
             world.results.take().into_iter().zip(twin.results.take().into_values())
         {

@@ -14,6 +14,8 @@ pub fn prepare_thread(index: usize) -> Result<()> {
     setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;
     // Turns change hands much faster within one core, and if a woken thread does not preempt the one that is about to wait.
     let (allowed, mut own) = (sched_getaffinity(None)?, CpuSet::new());
+    // Simulators that run side by side should not all begin at the first core.
+    let index = index + std::process::id() as usize % CpuSet::MAX_CPU;
     own.set((0..CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core)).cycle().nth(index).unwrap_or(0));
     sched_setaffinity(None, &own)?;
     unsafe { libc::sched_setscheduler(0, libc::SCHED_BATCH, &libc::sched_param { sched_priority: 0 }) };

@@ -38,7 +38,7 @@ pub struct World {
 /// The ways in which a history fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Check {
-    /// A server panics, crashes, never waits, or does not start.
+    /// A server panics, crashes, never waits, or ends without a fault.
     Crash,
     /// An answer without a warning lacks an acknowledged row, or any answer has a row twice or one that was never sent.
     WrongRows,

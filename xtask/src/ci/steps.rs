@@ -192,9 +192,10 @@ pub const STEPS: &[Step] = &[
         paths: &["crates/trefoil/tests/it/harness", "crates/trefoil/tests/it/suite.rs"],
         ..SUITE
     },
+    // These seeds have many kinds of faults for their cost. The first two are clusters.
     Step {
         name: "simulation",
-        command: "$TARGET/debug/simulation 11 --first 22 --keep-going --trefoil $PROGRAM",
+        command: "$TARGET/debug/simulation --seeds 8,32,12,20,22,23,25,28,49 --keep-going --trefoil $PROGRAM",
         needs: &["program", "test-programs"],
         paths: &["testkit/simulation/"],
         ..BUSY_SUITE

@@ -22,8 +22,6 @@ use std::time::Duration;
 
 /// Longest time that a push may wait for its acknowledgement, with all repetitions. The host may be busy.
 const LONGEST_WAIT: Duration = Duration::from_secs(10);
-/// Longest time from the end of a fault until all nodes are members again.
-const RECOVERY: Duration = Duration::from_secs(90);
 
 /// Setting from the environment.
 fn setting(name: &str, default: u64) -> u64 {

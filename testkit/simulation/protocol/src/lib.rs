@@ -67,22 +67,27 @@ pub struct Report {
     /// The monotonic time at which the first waiting thread times out.
     pub wake_at: Option<Duration>,
     pub outputs: Vec<Output>,
+    pub syncs: Vec<SyncStep>,
 }
 
-/// An action of a process that the simulator carries out.
+/// An action of a process on the network.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Output {
-    Connect {
-        socket: SocketId,
-        to: SocketAddrV4,
-    },
+    Connect { socket: SocketId, to: SocketAddrV4 },
     Packet(SocketId, Packet),
     Close(SocketId),
-    /// The file or directory with this descriptor becomes durable. The descriptor stays open until the next turn.
-    Sync {
-        descriptor: i32,
-    },
 }
+
+/// At its end, a sync makes durable what the file or directory held at its beginning. Its caller goes on in the next turn.
+#[derive(Debug, Serialize, Deserialize)]
+pub enum SyncStep {
+    Begin { sync: SyncId, descriptor: i32 },
+    End(SyncId),
+}
+
+/// Identifies a sync within one process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct SyncId(pub u64);
 
 /// Identifies a connection within one process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

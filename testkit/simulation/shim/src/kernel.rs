@@ -2,7 +2,9 @@
 
 use crate::sockets::Sockets;
 use crate::threads::{Threads, Wait};
-use simulation_protocol::{Clocks, DISK_BYTES, Input, Machine, Output, Report, Turn, receive, send};
+use simulation_protocol::{
+    Clocks, DISK_BYTES, Input, Machine, Report, SyncId, SyncStep, Turn, receive, send,
+};
 use std::collections::BTreeSet;
 use std::io::{self, BufReader, Read, Write};
 use std::os::fd::RawFd;
@@ -21,10 +23,10 @@ pub struct Kernel {
     pub sockets: Sockets,
     /// Descriptors of the files that are open for writing.
     pub files: BTreeSet<RawFd>,
-    /// Descriptors whose syncs end with this turn.
-    pub syncs: Vec<RawFd>,
+    pub syncs: Vec<SyncStep>,
+    sync_count: u64,
     pub free_bytes: u64,
-    pub sync_latency: Duration,
+    sync_latency: Duration,
     /// Whether a descriptor that is not simulated, such as an eventfd, may have become readable.
     pub has_real_events: bool,
     /// The clocks at the start of the turn.
@@ -63,6 +65,7 @@ impl Kernel {
             sockets: Sockets::default(),
             files: BTreeSet::new(),
             syncs: Vec::new(),
+            sync_count: 0,
             free_bytes: DISK_BYTES,
             sync_latency: Duration::ZERO,
             has_real_events: false,
@@ -97,10 +100,18 @@ impl Kernel {
     }
 
     fn report(&mut self, wake_at: Option<Duration>) {
-        let mut outputs = std::mem::take(&mut self.sockets.outputs);
-        let wake_at = if self.syncs.is_empty() { wake_at } else { Some(self.now) };
-        outputs.extend(self.syncs.drain(..).map(|descriptor| Output::Sync { descriptor }));
-        or_exit(send(self.simulator.get_mut(), &Report { wake_at, outputs }));
+        let (outputs, syncs) = (std::mem::take(&mut self.sockets.outputs), std::mem::take(&mut self.syncs));
+        let has_ended_sync = syncs.iter().any(|step| matches!(step, SyncStep::End(_)));
+        let wake_at = if has_ended_sync { Some(self.now) } else { wake_at };
+        or_exit(send(self.simulator.get_mut(), &Report { wake_at, outputs, syncs }));
+    }
+
+    /// Returns the sync and its latency.
+    pub fn begin_sync(&mut self, descriptor: RawFd) -> (SyncId, Duration) {
+        self.sync_count += 1;
+        let sync = SyncId(self.sync_count);
+        self.syncs.push(SyncStep::Begin { sync, descriptor });
+        (sync, self.sync_latency)
     }
 
     /// Wakes the thread that waits in `epoll_wait`, if there may be an event for it.

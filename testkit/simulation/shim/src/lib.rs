@@ -5,7 +5,7 @@
 //! |---|---|
 //! | `calls` | the replaced functions, which translate between C and the other modules |
 //! | `kernel` | the state of the process, and its turns |
-//! | `threads` | the scheduler, which lets one thread run at a time |
+//! | `threads`, `scheduler` | the waiting threads, of which one runs at a time |
 //! | `sockets` | TCP sockets in memory |
 //!
 //! The standard library of this crate also calls the replaced functions. So code that holds the kernel must do its I/O through
@@ -30,6 +30,7 @@ macro_rules! real {
 
 mod calls;
 mod kernel;
+mod scheduler;
 mod sockets;
 mod threads;
 

@@ -1,6 +1,5 @@
-//! The scheduler. A thread runs until it waits, and then the seed chooses one of those that can run. If there is none, the turn ends.
+//! The threads of the process, and the events that they wait for.
 
-use crate::kernel::{end_turn, kernel};
 use std::time::Duration;
 
 /// The number of a thread. Unlike a `pthread_t`, it is never used again.
@@ -34,7 +33,7 @@ pub struct Threads {
     current: ThreadId,
     newest: ThreadId,
     /// A thread that has passed its turn on for the last time, and that the C library may still be cleaning up.
-    exiting: Option<libc::pthread_t>,
+    pub exiting: Option<libc::pthread_t>,
     random: fastrand::Rng,
 }
 
@@ -47,7 +46,7 @@ impl Threads {
         threads
     }
 
-    /// Adds a thread, which must [pass](Gate::pass) its gate before it does anything else.
+    /// Adds a thread, which must wait at its gate before it does anything else.
     pub fn add(&mut self) -> (ThreadId, Gate) {
         self.newest.0 += 1;
         let (id, gate) = (self.newest, Gate::new());
@@ -73,57 +72,34 @@ impl Threads {
         self.alive.iter().filter_map(|thread| thread.deadline).min()
     }
 
+    /// Returns the gate of the current thread.
+    pub fn begin_wait(&mut self, event: Wait, deadline: Option<Duration>) -> Gate {
+        let thread = self.current();
+        (thread.wait, thread.deadline) = (Some(event), deadline);
+        thread.gate
+    }
+
+    /// Returns whether the event of the current thread has happened.
+    pub fn end_wait(&mut self) -> bool {
+        self.current().wait.take().is_none()
+    }
+
+    pub fn remove_current(&mut self) {
+        self.alive.retain(|thread| thread.id != self.current);
+        self.wake(Wait::Exit(self.current), usize::MAX);
+        self.exiting = Some(unsafe { libc::pthread_self() });
+    }
+
     fn current(&mut self) -> &mut Thread {
         self.alive.iter_mut().find(|thread| thread.id == self.current).expect("the running thread is alive")
     }
 
-    fn choose(&mut self, now: Duration) -> Option<Gate> {
+    pub fn choose(&mut self, now: Duration) -> Option<Gate> {
         let can_run = |thread: &&Thread| thread.wait.is_none() || thread.deadline.is_some_and(|at| at <= now);
         let candidates: Vec<&Thread> = self.alive.iter().filter(can_run).collect();
         let chosen = self.random.choice(candidates)?;
         self.current = chosen.id;
         Some(chosen.gate)
-    }
-}
-
-/// Lets other threads run until `event` or the monotonic time `deadline`. Returns whether the event has happened.
-pub fn wait(event: Wait, deadline: Option<Duration>) -> bool {
-    let own_gate = {
-        let mut kernel = kernel();
-        let thread = kernel.threads.current();
-        (thread.wait, thread.deadline) = (Some(event), deadline);
-        thread.gate
-    };
-    start_next_thread();
-    own_gate.pass();
-    kernel().threads.current().wait.take().is_none()
-}
-
-pub fn sleep(duration: Duration) {
-    let deadline = kernel().now + duration;
-    wait(Wait::Deadline, Some(deadline));
-}
-
-/// Removes the calling thread, which must not run code of the server afterwards.
-pub fn exit() {
-    {
-        let threads = &mut kernel().threads;
-        let id = threads.current;
-        threads.alive.retain(|thread| thread.id != id);
-        threads.wake(Wait::Exit(id), usize::MAX);
-        threads.exiting = Some(unsafe { libc::pthread_self() });
-    }
-    start_next_thread();
-}
-
-fn start_next_thread() {
-    loop {
-        let now = kernel().now;
-        let chosen = kernel().threads.choose(now);
-        match chosen {
-            Some(gate) => return gate.open(),
-            None => end_turn(),
-        }
     }
 }
 
@@ -141,17 +117,11 @@ impl Gate {
         Self(semaphore)
     }
 
-    fn open(self) {
+    pub fn open(self) {
         unsafe { libc::sem_post(self.0) };
     }
 
-    /// Returns when the calling thread is the only one that runs.
     pub fn pass(self) {
         while unsafe { libc::sem_wait(self.0) } != 0 {}
-        // Otherwise a race would decide whether the next thread reuses that stack, and hashers take their seeds from addresses.
-        let exiting = kernel().threads.exiting.take();
-        if let Some(thread) = exiting {
-            let _: libc::c_int = unsafe { real!(pthread_join(thread, std::ptr::null_mut::<usize>())) };
-        }
     }
 }

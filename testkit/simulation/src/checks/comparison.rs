@@ -33,6 +33,9 @@ pub async fn run(world: &Rc<World>) {
     let spans = team.deliver(&Request::samples(world, "traces_spanmetrics_calls_total")).await;
     let pushed =
         team.deliver(&Request::get("/prometheus/api/v1/query").with("query", "sum(batch_rows)")).await;
+    if let Some(answer) = [&deltas, &spans, &pushed].into_iter().find(|answer| !answer.is_complete()) {
+        world.fail(Check::Unavailable, format!("cannot read a sum; {answer}"));
+    }
     world.results.borrow_mut().extend([
         (Check::DifferentDeltaSum, total(&deltas).to_string()),
         (Check::DifferentSpanCount, total(&spans).to_string()),

@@ -63,6 +63,9 @@ impl Receivers {
                 .log(format_args!("receiver {receiver}: {name} {replica} is {status}, from {sender:?}"));
             let service = Service::ALL.into_iter().find(|known| format!("{known:?}") == service);
             match (service, Replica::all().find(|known| known.to_string() == replica)) {
+                (_, Some(replica)) if replica.number == Replica::SILENCED => {
+                    self.world.fail(Check::SilencedPage, format!("{replica} is silenced"));
+                }
                 (Some(service), _) if !self.is_visible(service, now) => {}
                 (_, Some(replica)) => self.note(receiver, replica, status == "firing"),
                 // The server's own alerts may report faults.
@@ -78,9 +81,6 @@ impl Receivers {
     /// Messages may be late or repeated, and may skip incidents. But a receiver never sees more changes than there have been.
     fn note(&self, receiver: ReceiverIndex, replica: Replica, is_firing: bool) {
         let now = self.world.now();
-        if replica.number == Replica::SILENCED {
-            return self.world.fail(Check::SilencedPage, format!("{replica} is silenced"));
-        }
         if self.knows_firing(receiver, replica, now) == is_firing {
             return;
         }
@@ -88,6 +88,12 @@ impl Receivers {
         let changes = changes.entry((receiver, replica)).or_default();
         changes.push(now);
         let history = &self.world.history;
+        let has_held_long_enough =
+            history.incidents_of(replica).any(|it| it.start + history.settings.for_s <= now);
+        // Sleeps and wrong clocks shorten the wait.
+        if !has_held_long_enough && history.is_calm(now) {
+            self.world.fail(Check::FalsePage, format!("{replica} fires before the end of its rule's `for`"));
+        }
         let true_count = history
             .incidents_of(replica)
             .flat_map(|it| [it.start, it.end])
@@ -156,9 +162,9 @@ impl Receivers {
     fn must_page(&self, service: Service, time: Range<Second>) -> bool {
         let (history, is_pushed) = (&self.world.history, !service.is_scraped());
         self.is_visible(service, time.end)
-            && history.must_work(time.clone(), |node| is_pushed || node.scrapes)
+            && history.must_page(time.clone(), |node| is_pushed || node.scrapes)
             && history
-                .must_work(time, |node| is_pushed || node.has_rule_file && node.roles.contains(&Role::Ruler))
+                .must_page(time, |node| is_pushed || node.has_rule_file && node.roles.contains(&Role::Ruler))
     }
 
     fn is_visible(&self, service: Service, time: Second) -> bool {

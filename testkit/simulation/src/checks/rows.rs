@@ -62,7 +62,7 @@ async fn write(world: &Rc<World>, signal: Signal, ledger: &RefCell<Ledger>) {
         let answer = client.deliver(&request).await;
         if answer.is_complete() {
             ledger.borrow_mut().acknowledged.extend(rows);
-        } else if world.history.must_work(time..world.now(), |_| true) {
+        } else if world.history.must_serve(time..world.now()) {
             world.fail(Check::Unavailable, format!("{signal:?} are rejected; {answer}"));
         }
     }
@@ -91,7 +91,7 @@ impl Reader<'_> {
             let is_spared = history
                 .faults_at(time)
                 .all(|fault| matches!(fault, FaultKind::Node(other, _) if *other != node));
-            if !answer.is_complete() && is_spared && history.must_work(time..world.now(), |_| true) {
+            if !answer.is_complete() && is_spared && history.must_serve(time..world.now()) {
                 world.fail(Check::Unavailable, format!("a query of {:?} fails; {answer}", self.signal));
             }
         }

@@ -66,6 +66,9 @@ pub async fn check_scrapes(world: &Rc<World>) {
     // A fault may shift the schedule when it begins and when it ends.
     let count_max = (END / SCRAPE_INTERVAL_S) as usize + 2 * (world.history.faults.len() + 1);
     let count = answer.values().concat().len();
+    if count == 0 && !world.may_have_lost_rows.get() {
+        world.fail(Check::Unavailable, format!("the target has no scrapes; {answer}"));
+    }
     if count > count_max {
         world.fail(Check::ExtraScrapes, format!("the target has {count} scrapes, and may have {count_max}"));
     }

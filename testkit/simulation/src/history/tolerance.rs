@@ -3,15 +3,25 @@
 use super::{Fault, FaultKind, History, Host, Link, MINUTE, Node, NodeFault, NodeId, Role, Second, Stop};
 use std::ops::Range;
 
+/// Time after the start or the end of a fault in which requests may fail.
+const FAILOVER_S: Second = MINUTE;
 /// Time after the start or the end of a fault in which work moves between nodes, and senders catch up.
 const SETTLING_S: Second = 3 * MINUTE;
 
 impl History {
-    /// Whether the installation must work during all of `time`. That is so if no fault has begun or ended recently, and the lasting
-    /// ones hit only the object store, or only one node whose work others can do. The work at hand needs a node for which
-    /// `is_needed` holds.
-    pub fn must_work(&self, time: Range<Second>, is_needed: impl Fn(&Node) -> bool) -> bool {
-        let time = time.start.saturating_sub(SETTLING_S)..time.end;
+    /// Whether pushes and queries must succeed during all of `time`.
+    pub fn must_serve(&self, time: Range<Second>) -> bool {
+        self.tolerates(time.start.saturating_sub(FAILOVER_S)..time.end, |_| true)
+    }
+
+    /// Whether pages must arrive during all of `time`, if they need a node for which `is_needed` holds.
+    pub fn must_page(&self, time: Range<Second>, is_needed: impl Fn(&Node) -> bool) -> bool {
+        self.tolerates(time.start.saturating_sub(SETTLING_S)..time.end, is_needed)
+    }
+
+    /// Whether no fault begins or ends in `time`, and the lasting ones hit only the object store, or only one node whose work others
+    /// can do.
+    fn tolerates(&self, time: Range<Second>, is_needed: impl Fn(&Node) -> bool) -> bool {
         let faults = self.faults_during(time.clone());
         let mut faults = faults.filter(|fault| !matches!(fault.kind, FaultKind::Node(_, NodeFault::Reload)));
         let is_lasting = |fault: &Fault| fault.time.start <= time.start && time.end < fault.time.end;

@@ -4,7 +4,9 @@ use crate::history::{Host, NodeId};
 use crate::network;
 use crate::world::{Sink, World};
 use anyhow::Context as _;
-use simulation_protocol::{Clocks, Input, Machine, Output, Packet, Report, SocketId, Turn, receive, send};
+use simulation_protocol::{
+    Clocks, Input, Machine, Output, Packet, Report, SocketId, SyncStep, Turn, receive, send,
+};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -100,12 +102,12 @@ impl Process {
         })
     }
 
-    /// Lets the process run until it waits, and sends its packets. Returns the paths that it syncs, or an error if it has ended.
-    pub fn take_turn(&mut self, clocks: Clocks, sync_latency: Duration) -> io::Result<Vec<PathBuf>> {
+    /// Lets the process run until it waits, and sends its packets. Returns an error if it has ended.
+    pub fn take_turn(&mut self, clocks: Clocks, sync_latency: Duration) -> io::Result<Vec<SyncStep>> {
         send(self.shim.get_mut(), &Turn { clocks, sync_latency, inputs: self.inbox.inputs.take() })?;
-        let Report { wake_at, outputs } = receive(&mut self.shim)?;
+        let Report { wake_at, outputs, syncs } = receive(&mut self.shim)?;
         self.wake_at = wake_at;
-        let (mut peers, mut syncs) = (self.inbox.peers.borrow_mut(), Vec::new());
+        let mut peers = self.inbox.peers.borrow_mut();
         for output in outputs {
             match output {
                 Output::Connect { socket, to } => {
@@ -120,12 +122,13 @@ impl Process {
                     peers[&socket](Packet::Finish);
                     peers.remove(&socket);
                 }
-                Output::Sync { descriptor } => {
-                    syncs.push(format!("/proc/{}/fd/{descriptor}", self.child.id()).into())
-                }
             }
         }
         Ok(syncs)
+    }
+
+    pub fn path_of(&self, descriptor: i32) -> PathBuf {
+        format!("/proc/{}/fd/{descriptor}", self.child.id()).into()
     }
 
     /// Has no effect on a process that has already closed its socket.

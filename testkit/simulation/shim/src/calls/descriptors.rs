@@ -2,7 +2,8 @@
 
 use super::{fail, files};
 use crate::kernel::kernel;
-use crate::threads::{self, Wait};
+use crate::scheduler;
+use crate::threads::Wait;
 use libc::{c_int, epoll_event};
 use simulation_protocol::Packet;
 use std::io::IoSlice;
@@ -105,6 +106,7 @@ unsafe extern "C" fn epoll_wait(
         let mut count: c_int = 0;
         if std::mem::take(&mut kernel.has_real_events) {
             count = unsafe { real!(epoll_wait(epoll, events, capacity, 0)) };
+            assert!(count >= 0, "epoll_wait has failed");
         }
         while count < capacity
             && let Some(event) = kernel.sockets.next_event()
@@ -113,7 +115,7 @@ unsafe extern "C" fn epoll_wait(
             count += 1;
         }
         drop(kernel);
-        if count > 0 || !threads::wait(Wait::Events, deadline) {
+        if count > 0 || !scheduler::wait(Wait::Events, deadline) {
             return count;
         }
     }

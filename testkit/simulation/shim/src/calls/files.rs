@@ -2,9 +2,10 @@
 
 use super::{fail, to_timespec};
 use crate::kernel::{Kernel, kernel};
-use crate::threads::{self, Wait};
+use crate::scheduler;
+use crate::threads::Wait;
 use libc::{DIR, c_char, c_int, dirent64};
-use simulation_protocol::{DISK_BYTES, SYSTEM_FOLDER};
+use simulation_protocol::{DISK_BYTES, SYSTEM_FOLDER, SyncStep};
 use std::collections::BTreeMap;
 use std::ffi::CStr;
 use std::os::fd::RawFd;
@@ -59,10 +60,10 @@ fn set_times(kernel: &mut Kernel, descriptor: RawFd) {
 
 #[unsafe(no_mangle)]
 extern "C" fn fsync(descriptor: RawFd) -> c_int {
-    let latency = kernel().sync_latency;
-    threads::sleep(latency);
-    kernel().syncs.push(descriptor);
-    threads::wait(Wait::Turn, None);
+    let (sync, latency) = kernel().begin_sync(descriptor);
+    scheduler::sleep(latency);
+    kernel().syncs.push(SyncStep::End(sync));
+    scheduler::wait(Wait::Turn, None);
     0
 }
 

@@ -3,7 +3,8 @@
 use super::host::getrandom;
 use super::{fail, to_duration};
 use crate::kernel::kernel;
-use crate::threads::{self, Gate, ThreadId, Wait};
+use crate::scheduler;
+use crate::threads::{Gate, ThreadId, Wait};
 use libc::{c_int, c_long, c_void, timespec};
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -46,7 +47,7 @@ unsafe extern "C" fn pthread_create(
 #[unsafe(no_mangle)]
 extern "C" fn pthread_join(handle: libc::pthread_t, _result: *mut c_void) -> c_int {
     if kernel().threads.is_alive(ThreadId(handle)) {
-        threads::wait(Wait::Exit(ThreadId(handle)), None);
+        scheduler::wait(Wait::Exit(ThreadId(handle)), None);
     }
     0
 }
@@ -59,7 +60,7 @@ extern "C" fn pthread_detach(_handle: libc::pthread_t) -> c_int {
 
 unsafe extern "C" fn run_thread(start: *mut c_void) -> *mut c_void {
     let start = unsafe { Box::from_raw(start.cast::<Start>()) };
-    start.gate.pass();
+    scheduler::wait_until_chosen(start.gate);
     unsafe { libc::pthread_setspecific(*EXIT_KEY, std::ptr::without_provenance(1)) };
     unsafe { (start.main)(start.argument) }
 }
@@ -69,19 +70,19 @@ unsafe extern "C" fn exit_in_last_round(round: *mut c_void) {
     if round.addr() < DESTRUCTOR_ROUNDS {
         unsafe { libc::pthread_setspecific(*EXIT_KEY, round.wrapping_byte_add(1)) };
     } else {
-        threads::exit();
+        scheduler::exit();
     }
 }
 
 #[unsafe(no_mangle)]
 extern "C" fn sched_yield() -> c_int {
-    threads::sleep(Duration::ZERO);
+    scheduler::sleep(Duration::ZERO);
     0
 }
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn nanosleep(duration: *const timespec, _rest: *mut timespec) -> c_int {
-    threads::sleep(to_duration(unsafe { &*duration }));
+    scheduler::sleep(to_duration(unsafe { &*duration }));
     0
 }
 
@@ -93,7 +94,7 @@ unsafe extern "C" fn clock_nanosleep(
     _rest: *mut timespec,
 ) -> c_int {
     let start = if flags == libc::TIMER_ABSTIME { kernel().read_clock(clock) } else { Duration::ZERO };
-    threads::sleep(to_duration(unsafe { &*time }).saturating_sub(start));
+    scheduler::sleep(to_duration(unsafe { &*time }).saturating_sub(start));
     0
 }
 
@@ -126,5 +127,5 @@ unsafe fn futex(address: usize, operation: c_int, value: u32, timeout: *const ti
         return fail(libc::EAGAIN);
     }
     let deadline = unsafe { timeout.as_ref() }.map(|timeout| timeout_start + to_duration(timeout));
-    if threads::wait(event, deadline) { 0 } else { fail(libc::ETIMEDOUT) }
+    if scheduler::wait(event, deadline) { 0 } else { fail(libc::ETIMEDOUT) }
 }
