@@ -163,8 +163,8 @@ impl Alert {
             true if older.is_resolved(self.updated_ns) => self.ends_ns.max(older.ends_ns),
             true => self.ends_ns,
             // If the sender of the older message gave an explicit end, the later end wins. An end that came from the timeout is
-            // replaced.
-            false if !older.has_timeout => self.ends_ns.max(older.ends_ns),
+            // replaced. A rule replaces any end, because its resolution lies in the future if the clock of its node is ahead.
+            false if !older.has_timeout && self.provenance.is_none() => self.ends_ns.max(older.ends_ns),
             false => self.ends_ns,
         };
         Self { starts_ns, ends_ns, ..self }

@@ -42,6 +42,14 @@ fn a_late_resolution_from_a_rule_does_not_end_the_next_occurrence() {
 }
 
 #[test]
+fn a_rule_whose_clock_is_ahead_ends_its_alert() {
+    let (firing, ended) = (alert("A", "h", 10, 250, 10), alert("A", "h", 10, 71, 70));
+    let provenance = Some(Provenance::opaque(Policy::unrestricted()).into());
+    assert_eq!(Alert { provenance, ..ended.clone() }.following(&firing).ends_ns, ended.ends_ns);
+    assert_eq!(ended.following(&firing).ends_ns, firing.ends_ns, "for other senders the later end counts");
+}
+
+#[test]
 fn fingerprints_are_those_of_prometheus() {
     assert_eq!(fingerprint(&Labels::default()), 0xcbf2_9ce4_8422_2325);
     let labels = Labels::from_pairs([("a", "b")]);
