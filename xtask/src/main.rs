@@ -28,7 +28,7 @@ use std::process::ExitCode;
 const USAGE: &str = "\
 cargo x demo [OPTIONS...]     build the program and start its demo
 cargo x tidy                  check imports between crates and modules, names, file sizes and format pages
-cargo x test [PARTS...]       run the Rust tests: all, or PACKAGE, PACKAGE/MODULE or PACKAGE/MODULE::TEST; --full: campaigns in full length; --include-ignored: all that CI runs
+cargo x test [PARTS...]       run the Rust tests: all, or PACKAGE, PACKAGE/MODULE or PACKAGE/MODULE::TEST; --help lists the options
 cargo x check [BASE]          run the steps and tests that the changes since main, or since BASE, can have broken; --plan: only list them
 cargo x ci [STEPS...]         run all steps of continuous integration, or the named ones with those that they need
 cargo x ignored [NEEDS...]    run the ignored tests whose needs come from packages, or those with NEEDS; --list: only count them
@@ -72,6 +72,10 @@ fn main() -> ExitCode {
         "simulate" => simulate::run(rest),
         "bench" => bench::run(rest),
         "rules" => bench::run_program("rules", rest),
+        "--help" => {
+            print!("{USAGE}");
+            Ok(())
+        }
         _ => Err(USAGE.to_owned()),
     };
     match result {

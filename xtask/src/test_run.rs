@@ -26,14 +26,32 @@ pub const PROCESS_TESTS: &str = "crates/trefoil/tests/it/";
 const FULL: &str = "--full";
 /// Also runs the ignored tests whose needs come from packages, as continuous integration does.
 const INCLUDE_IGNORED: &str = "--include-ignored";
+const LIST: &str = "--list";
+
+const USAGE: &str = "\
+cargo x test [OPTIONS] [PARTS...]: runs all tests, or each PACKAGE, PACKAGE/MODULE or PACKAGE/MODULE::TEST
+  --list             only print their names
+  --full             give campaigns their full length
+  --include-ignored  also run the tests that need other programs, as CI does";
 
 /// Runs all tests, or the parts in `args`.
 pub fn run(args: &[String]) -> Result<(), String> {
     let (options, parts): (Vec<&str>, Vec<&str>) =
-        args.iter().map(String::as_str).partition(|arg| [FULL, INCLUDE_IGNORED].contains(arg));
+        args.iter().map(String::as_str).partition(|arg| arg.starts_with('-'));
+    if options.contains(&"--help") {
+        println!("{USAGE}");
+        return Ok(());
+    }
+    if let Some(unknown) = options.iter().find(|option| ![FULL, INCLUDE_IGNORED, LIST].contains(option)) {
+        return Err(format!("unknown option {unknown}\n{USAGE}"));
+    }
     let parts = Parts::parse(&parts, &packages::all())?;
     let mut tests = all_tests(|package| parts.has_package(package))?;
     parts.keep_chosen(&mut tests)?;
+    if options.contains(&LIST) {
+        tests.iter().for_each(|test| println!("{}/{}", test.package, test.name));
+        return Ok(());
+    }
     let is_provided = |need: Need| options.contains(&INCLUDE_IGNORED) && need.is_provided_in_ci();
     let (chosen, skipped) =
         tests.into_iter().partition(|test| test.need.is_none_or(is_provided) || parts.names(test));

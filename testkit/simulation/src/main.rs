@@ -115,7 +115,9 @@ impl Campaign {
         system::prepare_thread(0)?;
         let outcome = run::run(&history, &self.programs, true)?;
         self.print(&history, &outcome);
-        Ok(self.failures(&history, &outcome).next().is_none())
+        let has_passed = self.failures(&history, &outcome).next().is_none();
+        println!("{}", if has_passed { "passed" } else { "failed" });
+        Ok(has_passed)
     }
 
     fn seeds(&self) -> Box<dyn Iterator<Item = u64> + Send + '_> {
