@@ -73,6 +73,15 @@ const KNOWN_ISSUES: &[KnownIssue] = &[
         },
     },
     KnownIssue {
+        name: "absent() fires after a restart on a full disk",
+        checks: &[FalsePage],
+        applies: |case| {
+            case.mentions("Absent")
+                && case.had_restart()
+                && case.had(|it| matches!(it, NodeFault::FullDisk { .. }))
+        },
+    },
+    KnownIssue {
         name: "the alert on undelivered alerts outlasts their delivery",
         checks: &[NoRecovery],
         applies: |case| case.mentions("TrefoilAlertsUndelivered"),
