@@ -546,3 +546,23 @@ proptest! {
         }
     }
 }
+
+#[tokio::test]
+async fn a_trace_of_many_hours_is_one_trace() {
+    let store = MemoryStore::new();
+    let mut build = span(1, 1, 0, 0, &[]);
+    build.duration_ns = 20 * 60 * MINUTE_NS;
+    let steps = [0, 7 * 60, 19 * 60].map(|minute| span(1, minute as u8 + 2, 1, minute, &[]));
+    push(&store, &Tenant::single(), &[group("ci", [vec![build], steps.to_vec()].concat())]).await;
+    for minute in [0, 7 * 60, 19 * 60] {
+        let start_ns = BASE_NS + minute * MINUTE_NS;
+        let range = TimeRange::new(start_ns - MINUTE_NS, start_ns + MINUTE_NS);
+        let request = SearchRequest { range, ..search_request("{ traceDuration > 19h } >> {}") };
+        let found = engine(&store).search(&request, &Limits::default()).await.unwrap();
+        let [trace] = found.traces.as_slice() else { panic!("{found:?}") };
+        assert_eq!((trace.root_name.as_deref(), trace.services[0].1.spans), (Some("op1"), 4));
+        let by_id =
+            engine(&store).trace_by_id(&tenants(), [1; 16], Some(range), &Limits::default()).await.unwrap();
+        assert_eq!(by_id.groups[0].spans.len(), 4);
+    }
+}
