@@ -62,8 +62,19 @@ impl History {
             let family = pick(random, &families);
             history.add_fault(random, family);
         }
+        if history.is_cluster() && !history.workloads.contains(&Workload::Comparison) && chance(random, 35) {
+            history.faults = vec![history.lasting_link_fault(random)];
+        }
         history.faults.sort_by_key(|fault| fault.time.start);
         history
+    }
+
+    /// Pages are due only when a fault has lasted for minutes without any other, which a mix of faults rarely leaves time for.
+    fn lasting_link_fault(&self, random: &mut Rng) -> Fault {
+        let (peers, receivers) = (Family::PeerLink, Family::LinkTo(Host::Receivers));
+        let family = pick(random, &[peers, peers, peers, receivers, receivers, Family::LinkTo(Host::Bucket)]);
+        let start = random.u32(WARM_UP..3 * MINUTE);
+        Fault { time: start..FAULTS_END, kind: self.fault_kind(random, family, start) }
     }
 
     fn families(&self, random: &mut Rng) -> Vec<Family> {
