@@ -8,18 +8,20 @@ mod selector;
 mod similarity;
 
 use crate::engines::{Engines, Scope};
-use crate::service::{FailureTimes, Service, deployments, place_of_matchers};
 use base::Result;
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS};
 use model::labels::GoQuoted;
 use model::time::rfc3339;
-use model::{BoxFuture, TimeRange};
+use model::{BoxFuture, Matcher, TimeRange};
 use pauses::{PAUSE_NS_MAX, Pauses};
 use query::join::Language;
 use reader::Reader;
 use renaming::Change;
 use selector::Selector;
 use serde::{Deserialize, Serialize};
+
+/// Annotation of an alerting rule that notifies of each blind selector, also without a new name. Alerts do not have it.
+pub const NOTIFY_IF_BLIND: &str = "trefoil_notify_if_blind";
 
 /// Shortest silence of a blind selector.
 const SILENCE_NS_MIN: i64 = 3 * MINUTE_NS;
@@ -41,6 +43,9 @@ pub struct BlindSelector {
     pub since_ns: i64,
     /// Sentences for people, with the deployment and the new name.
     pub summary: String,
+    /// Whether a similar name has replaced the one that it asks for. Otherwise the silence may be the end of an error.
+    #[serde(default)]
+    pub has_new_name: bool,
 }
 
 impl BlindSelector {
@@ -50,11 +55,25 @@ impl BlindSelector {
     }
 }
 
+/// Source of the versions that services run.
+pub trait Deployments: Send + Sync {
+    /// The version that `service`, in the place that `matchers` demand, began to run around the start of `range`.
+    fn deployed_version<'a>(
+        &'a self,
+        engines: &'a Engines,
+        scope: &'a Scope,
+        service: &'a str,
+        matchers: &'a [Matcher],
+        range: TimeRange,
+    ) -> BoxFuture<'a, Result<Option<String>>>;
+}
+
 /// Stores and settings for a check.
 #[derive(Clone, Copy)]
 pub struct Check<'a> {
     pub engines: &'a Engines,
     pub scope: &'a Scope,
+    pub deployments: Option<&'a dyn Deployments>,
     pub now_ns: i64,
     /// Name of the alert that the query belongs to; empty for other queries.
     pub alert: &'a str,
@@ -219,11 +238,17 @@ async fn examine(selector: &Selector, proof: Proof, last_ns: i64, check: Check<'
         // The service is down, and may come back with other names.
         return Ok(Verdict::TooShort(silence_ns + silence_ns / 2));
     };
-    let times = FailureTimes { since_ns: last_ns, until_ns: check.now_ns };
-    let place = place_of_matchers(&selector.matchers());
-    let sender = Service::at(check.engines, check.scope, &service, &place, check.now_ns).await?;
-    let deployment = deployments::near(check.engines, check.scope, &sender, times).await?;
-    if !renaming.as_ref().is_some_and(|renaming| renaming.is_similar) {
+    let silence = TimeRange::new(last_ns, check.now_ns);
+    let deployment = match check.deployments {
+        Some(deployments) => {
+            deployments
+                .deployed_version(check.engines, check.scope, &service, &selector.matchers(), silence)
+                .await?
+        }
+        None => None,
+    };
+    let has_new_name = renaming.as_ref().is_some_and(|renaming| renaming.is_similar);
+    if !has_new_name {
         if proof == Proof::SimilarName {
             return Ok(Verdict::Harmless);
         }
@@ -244,11 +269,11 @@ async fn examine(selector: &Selector, proof: Proof, last_ns: i64, check: Check<'
         }
     }
     let time = rfc3339(last_ns / MINUTE_NS * MINUTE_NS);
-    let since = deployment.map_or(time.clone(), |change| format!("{service} {} ({time})", change.version));
+    let since = deployment.map_or(time.clone(), |version| format!("{service} {version} ({time})"));
     let cause = renaming.map_or(format!("{service} still sends other data"), |renaming| renaming.text);
     let selector = renaming::shortened(&selector.to_string());
     let summary = format!("Since {since}, {selector} matches nothing; {cause}.");
-    Ok(Verdict::Blind(BlindSelector { selector, since_ns: last_ns, summary }))
+    Ok(Verdict::Blind(BlindSelector { selector, since_ns: last_ns, summary, has_new_name }))
 }
 
 /// Whether `alert` was active shortly before `last_ns`. If so, the matches were the problem that the alert reported, and the
@@ -261,6 +286,3 @@ async fn was_alerting(reader: Reader<'_>, alert: &str, last_ns: i64) -> Result<b
     let range = TimeRange::new(last_ns - PAUSE_NS_MAX, last_ns - MINUTE_NS);
     Ok(!reader.active_times_ns(&(Language::PromQl, query), range).await?.is_empty())
 }
-
-#[cfg(test)]
-pub(crate) mod tests;

@@ -1,7 +1,5 @@
 //! Query engines of the three languages, behind one interface for rules.
 
-mod narrowed;
-mod readers;
 mod rows;
 mod silent;
 
@@ -52,12 +50,6 @@ pub struct Engines {
     limits: TenantLimits,
     pool: Pool,
     clock: Clock,
-    /// States of errors; `None` if all are unresolved.
-    marks: Option<error_groups::MarkStore>,
-    /// The integrations of the server, with those of the operator.
-    integrations: integrations::Catalog,
-    /// The changes of the server that explain missing data.
-    changes: Option<diagnosis_reader::own_changes::ChangeLookup>,
     /// Age up to which a sample is the value of its series.
     lookback_ns: i64,
     /// Memory for all queries of the server; `None` if each has `max_query_memory` for itself.
@@ -103,9 +95,6 @@ impl Engines {
             limits,
             pool,
             clock,
-            marks: None,
-            integrations: integrations::Catalog::default(),
-            changes: None,
             lookback_ns: LOOKBACK_NS,
             memory: None,
             policy: Policy::unrestricted(),
@@ -114,18 +103,10 @@ impl Engines {
     }
 
     /// The engines that read only what `policy` permits, also in joins, evidence and the diagnosis.
-    pub(crate) fn restricted(&self, policy: Policy) -> Self {
+    #[must_use]
+    pub fn restricted(&self, policy: Policy) -> Self {
         let stores = self.stores.as_ref().map(|store| policy.restrict(store.clone(), self.pool.clone()));
-        Self {
-            marks: self.marks.as_ref().map(|marks| marks.of_team(policy.selectors_id())),
-            integrations: self.integrations.clone(),
-            changes: self.changes.clone(),
-            lookback_ns: self.lookback_ns,
-            memory: self.memory.clone(),
-            policy,
-            recorder: self.recorder.clone(),
-            ..Self::new(stores, self.limits.clone(), self.pool.clone(), self.clock.clone())
-        }
+        Self { policy, ..self.with_stores(stores) }
     }
 
     /// Sets the recorder for the expressions of rules.
@@ -140,7 +121,9 @@ impl Engines {
         self.with_stores(self.stores.as_ref().map(|store| recorder(store.clone(), &self.policy)))
     }
 
-    fn with_stores(&self, stores: PerSignal<Arc<dyn Select>>) -> Self {
+    /// The same engines over other stores.
+    #[must_use]
+    pub fn with_stores(&self, stores: PerSignal<Arc<dyn Select>>) -> Self {
         let joined = query::join::Stores::new(stores.clone(), self.pool.clone(), self.clock.clone());
         Self {
             stores,
@@ -151,7 +134,19 @@ impl Engines {
         }
     }
 
-    pub(crate) fn policy(&self) -> &Policy {
+    pub fn stores(&self) -> &PerSignal<Arc<dyn Select>> {
+        &self.stores
+    }
+
+    pub fn pool(&self) -> &Pool {
+        &self.pool
+    }
+
+    pub fn clock(&self) -> &Clock {
+        &self.clock
+    }
+
+    pub fn policy(&self) -> &Policy {
         &self.policy
     }
 
@@ -179,6 +174,11 @@ impl Engines {
             _ => (all.limit_bytes(), TOO_LARGE_FOR_SERVER),
         };
         Some(all.part("rule's query", bytes, refusal))
+    }
+
+    /// The memory for one read of the stores.
+    pub fn budget(&self, limits: &Limits) -> ByteBudget {
+        self.memory_part(limits).unwrap_or_else(|| ByteBudget::new("rule's query", limits.max_query_memory.0))
     }
 
     /// The engines for one evaluation.
@@ -345,7 +345,7 @@ impl Engines {
     }
 
     /// Limits of the tenants that are read, each with its strictest value.
-    fn limits(&self, scope: &Scope) -> Arc<Limits> {
+    pub fn limits(&self, scope: &Scope) -> Arc<Limits> {
         let all = scope.tenants.iter().map(|tenant| self.limits_of(tenant));
         all.reduce(|strictest, other| Arc::new(strictest.combined(&other))).unwrap_or_default()
     }
@@ -405,7 +405,10 @@ impl Engines {
     }
 }
 
-async fn with_timeout<T>(limits: &Limits, evaluation: impl Future<Output = Result<T>>) -> Result<T> {
+pub(crate) async fn with_timeout<T>(
+    limits: &Limits,
+    evaluation: impl Future<Output = Result<T>>,
+) -> Result<T> {
     let timeout = limits.query_timeout;
     if timeout.is_zero() {
         return evaluation.await;

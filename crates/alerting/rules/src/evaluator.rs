@@ -18,6 +18,7 @@ pub use freeze::GROUP_FROZEN;
 pub use sending::{AlertSink, AlertSource};
 
 use crate::alert::{Alert, AlertTracker};
+use crate::analysis::Analysis;
 use crate::engines::{Engines, Scope};
 use crate::expand::{External, METRIC_NAME, ResultSample};
 use crate::group::{Group, GroupStatus, ParsedRule, RuleStatus};
@@ -96,6 +97,8 @@ pub struct Environment {
     pub registry: Registry,
     /// Number of lines or traces that an alert carries.
     pub evidence: usize,
+    /// Source of evidence, causes and new errors.
+    pub analysis: Option<Arc<dyn Analysis>>,
     /// Sources in Trefoil itself that deliver nothing.
     pub stops: Stops,
 }
@@ -133,7 +136,6 @@ pub struct GroupEvaluator {
 }
 
 /// State of a rule between evaluations.
-#[derive(Debug)]
 struct RuleState {
     alerts: AlertTracker,
     /// Series that the newest evaluation wrote.
@@ -611,10 +613,7 @@ impl GroupEvaluator {
             );
         }
         if let Some(errors) = &state.new_errors {
-            expanded
-                .texts
-                .iter_mut()
-                .for_each(|alert| errors.annotate(alert, &self.environment.external.url));
+            expanded.texts.iter_mut().for_each(|alert| errors.annotate(alert));
         }
         let found = expanded.texts.into_iter().zip(values).collect();
         let count = match silence {

@@ -37,7 +37,7 @@ pub struct EvidenceReference {
 
 impl EvidenceReference {
     /// The trace ids in `annotations`.
-    pub(crate) fn cited_traces<'a>(annotations: impl Iterator<Item = &'a (String, String)>) -> Vec<String> {
+    pub fn cited_traces<'a>(annotations: impl Iterator<Item = &'a (String, String)>) -> Vec<String> {
         let words = annotations.flat_map(|(_, text)| text.split(|c: char| !c.is_ascii_alphanumeric()));
         let ids = words.filter(|word| word.len() == 32 && trace_id::is_id(word));
         let mut seen = BTreeSet::new();

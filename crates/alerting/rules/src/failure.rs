@@ -1,10 +1,7 @@
 //! Alerts that say that a service fails. The Alertmanager uses them to notify once about one cause.
 
-use crate::expression::{Expression, Syntax};
-use crate::sources::sources;
 use model::Labels;
-use model::service::ServiceId;
-use query::promql::parse::ast::METRIC_NAME;
+use model::service::{NAME_LABELS, ServiceId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -13,15 +10,11 @@ use std::collections::BTreeMap;
 /// keep it; alerts do not have it.
 pub const WAIT_FOR_CAUSE: &str = "trefoil_wait_for_cause";
 
-/// Metrics that say whether something answers.
-const ABSENCE_METRICS: [&str; 2] = ["up", "probe_success"];
-
-/// Parts of expressions that select failures.
-const FAILURE_WORDS: [&str; 9] =
-    ["error", "fail", "fatal", "critical", "exception", "panic", "5xx", "\"5", "500"];
-
-/// Parts of expressions that count requests.
-const REQUEST_WORDS: [&str; 6] = ["request", "response", "call", "http", "rpc", "span"];
+/// Labels of alerts that name a service, the surest first. An alert may come from TraceQL, or be about a container.
+pub fn name_labels() -> impl Iterator<Item = &'static str> {
+    let sure = NAME_LABELS.into_iter().filter(|label| *label != "job");
+    sure.chain(["resource_service_name", "container", "job"])
+}
 
 /// A service that fails, as an alert says.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,7 +32,7 @@ pub struct ServiceFailure {
 
 impl ServiceFailure {
     /// Records the service behind `display_name`.
-    pub(crate) fn identify(&mut self, display_name: &str, service: &ServiceId) {
+    pub fn identify(&mut self, display_name: &str, service: &ServiceId) {
         let place = service.place.parts().map(|(part, value)| (part.name(), value));
         let labels = Labels::from_pairs(place.chain([("service_name", service.name.as_str())]));
         self.identities.insert(display_name.to_owned(), labels);
@@ -57,63 +50,5 @@ impl ServiceFailure {
     pub(crate) fn bytes(&self) -> usize {
         let identities = self.identities.iter().map(|(name, labels)| name.len() + labels.bytes().len() + 64);
         self.because_of.iter().map(|name| name.len() + 32).chain(identities).sum()
-    }
-}
-
-/// Statement of the alerts of an expression about their service.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Statement {
-    /// Its requests fail, or its lines report errors: others may be the cause.
-    Fails,
-    /// It does not answer. Nobody else is the cause, but others may fail because of it.
-    IsAway,
-    /// Anything else, such as a full disk. It is no cause, and has none.
-    Other,
-}
-
-impl Statement {
-    /// Finds it for the alerts of `expression`. A wrong `Other` only means that more people are notified.
-    pub fn of(expression: &Expression) -> Self {
-        // Its name has the word "error", but it does not say that requests fail.
-        if expression.new_error_matchers().is_some() {
-            return Self::Other;
-        }
-        let text = expression.text.to_lowercase();
-        let has = |words: &[&str]| words.iter().any(|word| text.contains(word));
-        let is_promql = matches!(expression.syntax, Syntax::PromQl(_));
-        if has(&FAILURE_WORDS) && (!is_promql || has(&REQUEST_WORDS)) {
-            return Self::Fails;
-        }
-        let matchers: Vec<_> = sources(expression).into_iter().flat_map(|source| source.matchers).collect();
-        let reads = |name: &&str| matchers.iter().any(|one| one.name == METRIC_NAME && one.matches(name));
-        if is_promql && ABSENCE_METRICS.iter().any(reads) { Self::IsAway } else { Self::Other }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::expression::Ambiguous;
-
-    #[test]
-    fn only_failures_have_a_cause() {
-        for (text, statement) in [
-            (
-                "sum by (service) (rate(traces_spanmetrics_calls_total{status_code=\"STATUS_CODE_ERROR\"}[5m])) > 1",
-                Statement::Fails,
-            ),
-            ("rate(http_requests_total{status=~\"5..\"}[5m]) > 1", Statement::Fails),
-            ("sum by (app) (rate({app=~\".+\"} |= \"error\" [5m])) > 1", Statement::Fails),
-            ("{ status = error } | rate() by (resource.service.name) > 1", Statement::Fails),
-            ("trefoil_new_errors{service=\"http-gateway\"}", Statement::Other),
-            ("up == 0", Statement::IsAway),
-            ("rate(http_requests_total[5m]) < 1", Statement::Other),
-            ("node_disk_errors_total > 1", Statement::Other),
-            ("node_filesystem_avail_bytes < 1", Statement::Other),
-            ("sum(rate({app=\"shop\"}[5m])) < 1", Statement::Other),
-        ] {
-            let expression = Expression::parse(text, Ambiguous::LogQl).unwrap();
-            assert_eq!(Statement::of(&expression), statement, "{text}");
-        }
     }
 }

@@ -1,10 +1,10 @@
 //! Groups of rules that are evaluated, with their newest results.
 
 use crate::alert::{Alert, AlertTiming};
-use crate::blind::BlindSelector;
+use crate::blind::{BlindSelector, NOTIFY_IF_BLIND};
 use crate::expand::{AlertTemplates, METRIC_NAME};
 use crate::expression::{Ambiguous, Expression};
-use crate::failure::{Statement, WAIT_FOR_CAUSE};
+use crate::failure::WAIT_FOR_CAUSE;
 use crate::file::{Rule, RuleGroup, separate_by_owner};
 use base::Result;
 use model::{Labels, LabelsBuilder, Limits, Tenant};
@@ -75,6 +75,16 @@ pub struct GroupKey {
     pub name: String,
 }
 
+/// Namespace of the groups that the setting of this name enables.
+pub const SETTING_NAMESPACE: &str = "integrations.enable_alerts";
+
+impl GroupKey {
+    /// Whether the group comes from `integrations.enable_alerts`.
+    pub fn is_of_integration_setting(&self) -> bool {
+        self.origin == Origin::File && self.namespace == SETTING_NAMESPACE
+    }
+}
+
 /// Namespace and name, as in metrics of Prometheus.
 impl fmt::Display for GroupKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -123,8 +133,8 @@ pub struct ParsedRule {
     pub is_paused: bool,
     /// Whether its alerts notify only if they outlive the alert of their cause.
     pub waits_for_cause: bool,
-    /// Statement of its alerts about their service.
-    pub statement: Statement,
+    /// Whether a blind selector notifies even if no new name was found.
+    pub notifies_if_blind: bool,
     /// The policy of the rule, and the texts of its alerts that other readers may see.
     pub provenance: Arc<Provenance>,
 }
@@ -342,6 +352,7 @@ impl ParsedRule {
         let is_set = |name: &str| rule.annotations.get(name).is_some_and(|value| value == "true");
         let mut annotations = definition.annotations.clone();
         annotations.remove(WAIT_FOR_CAUSE);
+        annotations.remove(NOTIFY_IF_BLIND);
         let templates = if rule.is_alert() {
             let templates = AlertTemplates::parse(&definition.alert, &definition.labels, &annotations)?;
             Some(Arc::new(templates.confined_to(group.policy())))
@@ -354,7 +365,7 @@ impl ParsedRule {
         Ok(Self {
             id: rule_id(&definition, &group.policy()),
             provenance: Arc::new(provenance(&definition, group.policy())),
-            statement: Statement::of(&expression),
+            notifies_if_blind: is_set(NOTIFY_IF_BLIND),
             expression,
             templates,
             timing: AlertTiming { hold_ns: rule.hold.ns(), keep_firing_ns },

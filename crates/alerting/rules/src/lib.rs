@@ -5,18 +5,17 @@
 //! [`evaluator::AlertSink`].
 
 pub mod alert;
+pub mod analysis;
 pub mod blind;
 pub mod engines;
 pub mod evaluator;
-pub mod evidence;
-mod evidence_reference;
+pub mod evidence_reference;
 pub mod expand;
 pub mod expression;
 pub mod failure;
 pub mod file;
 pub mod group;
 pub mod history;
-pub mod integration_alerts;
 mod metrics;
 pub mod noise;
 pub mod notifier;
@@ -28,11 +27,10 @@ mod regex_size;
 mod replay;
 pub mod ruler;
 mod schedule;
-pub mod service;
 pub mod shares;
 pub mod sli;
 pub mod source;
-mod sources;
+pub mod sources;
 pub mod store;
 pub mod unit_test;
 

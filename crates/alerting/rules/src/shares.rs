@@ -2,7 +2,6 @@
 
 use crate::file::GroupDraft;
 use crate::records::Records;
-use crate::service::cause::DiagnosisCache;
 use base::Result;
 use model::Tenant;
 use parking_lot::Mutex;
@@ -50,7 +49,6 @@ pub(crate) struct TenantShare {
     pub metric_groups: Mutex<HashMap<String, usize>>,
     /// Metrics that its rules record.
     pub records: Records,
-    pub diagnosis: DiagnosisCache,
 }
 
 impl Shares {
@@ -87,7 +85,6 @@ impl Shares {
             alerts: Arc::default(),
             metric_groups: Mutex::default(),
             records: Records::default(),
-            diagnosis: DiagnosisCache::default(),
         };
         tenants.entry(tenant.clone()).or_insert_with(|| Arc::new(new())).clone()
     }

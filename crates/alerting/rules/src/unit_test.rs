@@ -5,16 +5,16 @@ mod compare;
 mod file;
 mod fixture;
 
+use crate::analysis::Analysis;
 use crate::file::{RuleGroup, parse_file};
-use crate::integration_alerts::default_group;
 use base::unit::Period;
 use base::{Error, Pool, Result};
 use file::{TestCase, TestFile};
 use fixture::Fixture;
-use integrations::Integration;
 use model::BoxFuture;
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::Arc;
 
 /// Runs the tests in the file `path` whose names pass `is_chosen`, and returns the failures, each with several lines of text.
 ///
@@ -24,8 +24,9 @@ pub fn run<'a>(
     path: &'a Path,
     is_chosen: impl Fn(&str) -> bool + Send + Sync + 'a,
     pool: &'a Pool,
+    analysis: Option<Arc<dyn Analysis>>,
 ) -> BoxFuture<'a, Result<Vec<String>>> {
-    run_chosen(path, Box::new(is_chosen), pool)
+    run_chosen(path, Box::new(is_chosen), pool, analysis)
 }
 
 type Filter<'a> = Box<dyn Fn(&str) -> bool + Send + Sync + 'a>;
@@ -34,40 +35,40 @@ fn run_chosen<'a>(
     path: &'a Path,
     is_chosen: Filter<'a>,
     pool: &'a Pool,
+    analysis: Option<Arc<dyn Analysis>>,
 ) -> BoxFuture<'a, Result<Vec<String>>> {
     Box::pin(async move {
         let text = base::text_file::read(path)
             .map_err(|error| Error::invalid(format!("cannot read {}", path.display())).with_source(error))?;
         let file = file::parse(&text)?;
         let groups = load_groups(&file, path.parent().unwrap_or(Path::new("")))?;
-        run_cases(&file, &groups, is_chosen, pool).await
+        run_cases(&file, &groups, is_chosen, pool, analysis).await
     })
 }
 
-/// Runs the tests of `integration` on its alerts with their default thresholds, and returns the failures.
+/// Runs `tests` on the alerts of `group`, and returns the failures.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for a malformed test or alert.
-pub fn run_integration<'a>(
-    integration: &'a Integration,
+pub fn run_on_group<'a>(
+    group: RuleGroup,
+    tests: &'a [serde_json::Value],
     pool: &'a Pool,
 ) -> BoxFuture<'a, Result<Vec<String>>> {
     Box::pin(async move {
         let mut file = file::parse("{}")?;
-        for (at, test) in integration.tests.iter().enumerate() {
+        for (at, test) in tests.iter().enumerate() {
             let invalid = |problem: String| Error::invalid(format!("tests[{at}]: {problem}"));
             let case: TestCase =
                 config::yaml::read(test.clone()).map_err(|error| invalid(error.to_string()))?;
             let mut names = case.alert_rule_test.iter().map(|test| &test.alertname);
             // A test that expects no alerts would pass with any name.
-            if let Some(name) =
-                names.find(|name| !integration.alerts.iter().any(|alert| alert.name == **name))
-            {
+            if let Some(name) = names.find(|name| !group.rules.iter().any(|rule| rule.alert == **name)) {
                 return Err(invalid(format!("there is no alert {name:?}; correct alertname")));
             }
             file.tests.push(case);
         }
-        run_cases(&file, &[default_group(integration)?], Box::new(|_| true), pool).await
+        run_cases(&file, &[group], Box::new(|_| true), pool, None).await
     })
 }
 
@@ -76,11 +77,12 @@ async fn run_cases(
     groups: &[RuleGroup],
     is_chosen: Filter<'_>,
     pool: &Pool,
+    analysis: Option<Arc<dyn Analysis>>,
 ) -> Result<Vec<String>> {
     let mut failures = Vec::new();
     for case in file.tests.iter().filter(|case| is_chosen(&case.name)) {
         let name = if case.name.is_empty() { String::new() } else { format!("    name: {},\n", case.name) };
-        let found = run_case(file, case, groups, pool).await?;
+        let found = run_case(file, case, groups, pool, analysis.clone()).await?;
         failures.extend(found.into_iter().map(|failure| format!("{name}{failure}")));
     }
     Ok(failures)
@@ -113,8 +115,9 @@ async fn run_case(
     case: &TestCase,
     groups: &[RuleGroup],
     pool: &Pool,
+    analysis: Option<Arc<dyn Analysis>>,
 ) -> Result<Vec<String>> {
-    let mut fixture = Fixture::new(file, case, groups, pool).await?;
+    let mut fixture = Fixture::new(file, case, groups, pool, analysis).await?;
     let interval_ns = file.evaluation_interval.ns().max(1_000_000);
     let alert_times: BTreeSet<Period> = case.alert_rule_test.iter().map(|test| test.eval_time).collect();
     let times = alert_times.iter().copied().chain(case.promql_expr_test.iter().map(|test| test.eval_time));

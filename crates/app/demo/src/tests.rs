@@ -111,6 +111,7 @@ async fn first_messages(rules: &str) -> Vec<Value> {
         outage_tolerance_ns: HOUR_NS,
         registry: Registry::default(),
         evidence: 3,
+        analysis: Some(Arc::new(alert_analysis::Analyzer::default())),
         stops: Default::default(),
     };
     let key = GroupKey {

@@ -1,12 +1,12 @@
 //! The integrations of a server, and the alerts that its configuration enables.
 
 use crate::stores::Stores;
+use alert_analysis::integration_alerts::{apply_setting, default_group};
 use anyhow::{Context as _, Result};
 use config::Config;
 use integrations::Catalog;
 use model::Tenant;
 use rules::Ruler;
-use rules::integration_alerts::{apply_setting, default_group};
 use rules::store::RuleStore;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -33,24 +33,24 @@ pub fn open_catalog(config: &Config) -> Result<Catalog> {
 }
 
 /// Keeps the groups of `integrations.enable_alerts` up to date. Never returns.
-pub async fn follow(ruler: Arc<Ruler>, store: Option<Arc<RuleStore>>, stores: Stores) {
+pub async fn follow(ruler: Arc<Ruler>, catalog: Catalog, store: Option<Arc<RuleStore>>, stores: Stores) {
     tokio::time::sleep(FIRST_DELAY).await;
     loop {
         // Before the stored rules are read, it is not known which alerts they cover.
         if store.as_ref().is_none_or(|store| store.is_read()) {
-            apply_to_all(&ruler, &stores).await;
+            apply_to_all(&ruler, &catalog, &stores).await;
         }
         tokio::time::sleep(INTERVAL).await;
     }
 }
 
 /// All nodes must derive the same groups, so the tenants are those that all of them know.
-async fn apply_to_all(ruler: &Arc<Ruler>, stores: &Stores) {
+async fn apply_to_all(ruler: &Arc<Ruler>, catalog: &Catalog, stores: &Stores) {
     let mut tenants = BTreeSet::from_iter(stores.shared().metrics.tenants_with_blocks());
     tenants.extend(ruler.tenants().into_iter().chain([Tenant::single()]));
     let mut failures = Vec::new();
     for tenant in tenants {
-        failures.extend(apply_setting(ruler, &tenant).await.err().map(|error| (tenant, error)));
+        failures.extend(apply_setting(ruler, catalog, &tenant).await.err().map(|error| (tenant, error)));
     }
     if let Some((tenant, error)) = failures.first() {
         let tenants = failures.len();

@@ -7,6 +7,7 @@ use crate::integration_alerts;
 use crate::kubernetes::ClusterObjects;
 use crate::remote_write;
 use crate::stores::Stores;
+use alert_analysis::Analyzer;
 use alertmanager::AlertmanagerService;
 use anyhow::{Context as _, Result};
 use api::context::{RuleServices, SignalStore};
@@ -72,6 +73,8 @@ pub struct RulerParts<'a> {
     pub pins: &'a Arc<pins::PinService>,
     /// States of errors, for the alerts about new ones.
     pub marks: &'a error_groups::MarkStore,
+    /// The built-in integrations, and those of the operator.
+    pub integrations: &'a integrations::Catalog,
     /// Records what rules read, unless that is turned off.
     pub recorder: Option<&'a Arc<usage::Recorder>>,
     /// Sources whose stop freezes rules.
@@ -110,17 +113,17 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
         others: None,
     };
     let (stores, store) = (parts.stores.clone(), services.store.clone());
-    let objects = parts.objects.cloned();
+    let (objects, catalog) = (parts.objects.cloned(), parts.integrations.clone());
     task::spawn("ruler_start", async move {
         wait_until_ready(&stores).await;
         let _ = tokio::time::timeout(ERASURE_WAIT, ruler.wait_for_earlier_erasures()).await;
         if let Some(objects) = objects {
             task::spawn("kubernetes_rules", objects.follow_rules(ruler.clone()));
         }
-        if ruler.engines().integrations().enables_any_alerts() {
+        if catalog.enables_any_alerts() {
             let (ruler, store, stores) = (ruler.clone(), store.clone(), stores.clone());
             task::spawn_restarting("integration_alerts", move || {
-                integration_alerts::follow(ruler.clone(), store.clone(), stores.clone())
+                integration_alerts::follow(ruler.clone(), catalog.clone(), store.clone(), stores.clone())
             });
         }
         if let Some(store) = store {
@@ -168,12 +171,10 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
         engines = engines
             .with_recorder(Arc::new(move |store, policy| recorder.wrap(store, usage::Reader::Rule, policy)));
     }
+    let analyzer = Analyzer::new(parts.marks.clone(), parts.integrations.clone(), parts.own_changes.lookup());
     Ok(Environment {
         engines: engines
             .with_memory(parts.query_memory.clone())
-            .with_marks(parts.marks.clone())
-            .with_integrations(integration_alerts::open_catalog(parts.config)?)
-            .with_changes(Some(parts.own_changes.lookup()))
             .with_lookback(parts.config.querier.lookback_delta.ns()),
         append,
         logs: Some(parts.by_signal.logs.append.clone()),
@@ -187,6 +188,7 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
         outage_tolerance_ns: ruler.for_outage_tolerance.ns(),
         registry: parts.registry.clone(),
         evidence: ruler.alert_evidence,
+        analysis: Some(Arc::new(analyzer)),
         stops: parts.stops.clone(),
     })
 }

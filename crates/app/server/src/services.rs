@@ -134,7 +134,7 @@ pub async fn start(
     let span_metrics = span_metrics(node, &core);
     let (alertmanager, rules) =
         start_alerting(foundation, &core, &shared, &span_metrics, objects.as_ref(), watched_rule_files)?;
-    let SharedWithRuler { detail, pins, marks, usage, own_changes, ingest_rules, tenant_rules } = shared;
+    let SharedWithRuler { detail, pins, marks, usage, own_changes, ingest_rules, tenant_rules, .. } = shared;
     let disks = crate::disk_warnings::start(&core, tenancy, node, stores, &alertmanager, &rules)?;
     let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks, foundation.time.clone(), disks));
     let access = open_access(foundation, &core)?;
@@ -147,7 +147,7 @@ pub async fn start(
     let reloaded = ReloadedParts { scraper: scraper.clone(), forwarder, rule_files };
     let services = Services {
         dashboards: Some(open_dashboards(foundation, &core, objects.as_ref())?),
-        integrations: rules.ruler.engines().integrations().clone(),
+        integrations: shared.integrations,
         marks: Some(marks),
         error_cache: Some(crate::error_cache::start(&core, stores, &deletes)),
         usage: Some(usage.clone()),
@@ -179,6 +179,7 @@ struct SharedWithRuler {
     detail: Arc<DetailRequests>,
     pins: Arc<pins::PinService>,
     marks: MarkStore,
+    integrations: integrations::Catalog,
     usage: Arc<UsageService>,
     own_changes: Arc<OwnChanges>,
     ingest_rules: Arc<ingest_rule_store::IngestRuleStore>,
@@ -220,6 +221,7 @@ impl SharedWithRuler {
             detail,
             pins: crate::pinning::start(core, pins, node.maintenance()),
             marks,
+            integrations: crate::integration_alerts::open_catalog(&foundation.config)?,
             usage: crate::usage_records::start(core, stores, bucket, deletes, node.maintenance())?,
         })
     }
@@ -247,7 +249,7 @@ fn keep_documents(bucket: &Bucket) {
 fn start_alerting(
     foundation: &Foundation,
     core: &Core,
-    SharedWithRuler { detail, pins, marks, usage, own_changes, .. }: &SharedWithRuler,
+    SharedWithRuler { detail, pins, marks, usage, own_changes, integrations, .. }: &SharedWithRuler,
     span_metrics: &Arc<SpanMetrics>,
     objects: Option<&kubernetes::ClusterObjects>,
     files: watch::Receiver<RuleFiles>,
@@ -278,6 +280,7 @@ fn start_alerting(
         detail,
         pins,
         marks,
+        integrations,
         recorder: usage.recorder(),
         stops: node.sources().stops(),
         own_changes,

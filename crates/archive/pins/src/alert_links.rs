@@ -1,6 +1,8 @@
 //! The links in the message of an alert, and the data that they open.
 
 use crate::pin::{Pin, Subjects};
+use alert_analysis::evidence::{EVIDENCE, EVIDENCE_URL};
+use alert_analysis::service::{Mention, name_in_label};
 use base::unit::{DAY_NS, MS_NS};
 use model::Labels;
 use model::service::ServiceId;
@@ -8,11 +10,9 @@ use policy::Policy;
 use query::logql::parse::ast::Expr;
 use query::shared::join::trace_id;
 use rules::alert::AlertMessage;
-use rules::evidence::{EVIDENCE, EVIDENCE_URL};
 use rules::expand::{ALERT_NAME, application_page};
 use rules::expression::Ambiguous;
-use rules::failure::ServiceFailure;
-use rules::service::{Mention, name_in_label, name_labels};
+use rules::failure::{ServiceFailure, name_labels};
 use template::strings::url_decode;
 
 /// Longest time before an alert that its link adds to the pin.

@@ -77,7 +77,7 @@ fn remaining(subjects: &Subjects, values: &dyn DeletedValues) -> Subjects {
         if covers_query(values, query) { stream_selectors(query) } else { vec![query.clone()] }
     };
     let logs = subjects.logs.iter().flat_map(without_filters).collect();
-    let name_labels = Vec::from_iter(rules::service::name_labels());
+    let name_labels = Vec::from_iter(rules::failure::name_labels());
     Subjects {
         services: without(&subjects.services, &|name| covers_value(&name_labels, name)),
         logs: without(&logs, &|query| covers_query(values, query)),

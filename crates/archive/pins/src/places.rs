@@ -4,12 +4,14 @@
 use crate::pin::{Pin, SUBJECTS_MAX, Subjects};
 use crate::selections::{is_visible, name_matcher, named_streams};
 use crate::service::PinService;
+use alert_analysis::service::name_in_label;
+use alert_analysis::service::namesakes::{
+    Namesakes, PlaceFilter, Sightings, place_labels, split_display_name,
+};
 use base::Result;
 use base::unit::MS_NS;
 use model::service::Place;
 use model::{Labels, Signal, StreamQuery, Tenant, TimeRange};
-use rules::service::name_in_label;
-use rules::service::namesakes::{Namesakes, PlaceFilter, Sightings, place_labels, split_display_name};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The labels for the place that the streams of one name have, by their signal and the label with the name.

@@ -84,7 +84,7 @@ pub fn is_visible(pin: &Pin, label: &str, value: &str) -> bool {
 /// The labels that name a service in the streams of each signal, and at the ends of an edge of the service graph.
 pub fn named_streams() -> impl Iterator<Item = (&'static str, Signal)> {
     let shared =
-        rules::service::name_labels().flat_map(|label| [(label, Signal::Line), (label, Signal::Sample)]);
+        rules::failure::name_labels().flat_map(|label| [(label, Signal::Line), (label, Signal::Sample)]);
     shared.chain([
         ("client", Signal::Sample),
         ("server", Signal::Sample),

@@ -29,7 +29,7 @@ pub async fn run(IntegrationsCommand::Check(options): IntegrationsCommand) -> Re
 /// Returns what the file has.
 async fn check(path: &Path, pool: &Pool) -> Result<String> {
     let integration = Integration::read(path)?;
-    let failures = rules::unit_test::run_integration(&integration, pool).await?;
+    let failures = alert_analysis::integration_alerts::run_tests(&integration, pool).await?;
     if !failures.is_empty() {
         bail!(failures.join("\n"));
     }

@@ -88,7 +88,8 @@ async fn test(options: &RulesTestOptions) -> Result<()> {
     let is_chosen = |name: &str| options.run.as_ref().is_none_or(|pattern| pattern.is_match(name));
     for path in &options.files {
         println!("Unit Testing:  {}", path.display());
-        let failures = rules::unit_test::run(path, is_chosen, &pool).await?;
+        let analysis = std::sync::Arc::new(alert_analysis::Analyzer::default());
+        let failures = rules::unit_test::run(path, is_chosen, &pool, Some(analysis)).await?;
         if failures.is_empty() {
             println!("  {}", Colors::stdout().success("SUCCESS"));
         } else {

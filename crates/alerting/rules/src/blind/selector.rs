@@ -27,12 +27,13 @@ pub(super) const SPAN_SERVICE: &str = "resource.service.name";
 
 /// Fields that name a service, the surest first.
 pub(super) fn service_fields() -> impl Iterator<Item = &'static str> {
-    [SPAN_SERVICE].into_iter().chain(crate::service::name_labels())
+    [SPAN_SERVICE].into_iter().chain(crate::failure::name_labels())
 }
 
 /// Labels of metrics that say where a process runs.
 fn location_fields() -> impl Iterator<Item = &'static str> {
-    crate::service::namesakes::place_label_names().chain(["instance", "pod", "node", "host"])
+    let of_places = model::service::PlacePart::ALL.into_iter().flat_map(|part| part.labels().iter().copied());
+    of_places.chain(["instance", "pod", "node", "host"])
 }
 
 #[derive(Clone, Debug, PartialEq)]

@@ -2,7 +2,7 @@
 
 use super::{Engines, Scope, with_timeout};
 use crate::sources::Source;
-use base::{ByteBudget, Result};
+use base::Result;
 use futures_util::StreamExt as _;
 use model::{Projection, Selection, Stream, StreamQuery, Tenant, TimeRange};
 use std::collections::HashSet;
@@ -22,8 +22,7 @@ impl Engines {
         expected: &[TimeRange],
     ) -> Result<Vec<Arc<Stream>>> {
         let (limits, store) = (self.limits(scope), &self.stores[source.signal]);
-        let own = || ByteBudget::new("rule's query", limits.max_query_memory.0);
-        let budget = self.memory_part(&limits).unwrap_or_else(own);
+        let budget = self.budget(&limits);
         let search = async {
             let query = StreamQuery {
                 matchers: source.matchers.clone(),

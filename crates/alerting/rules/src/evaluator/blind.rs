@@ -3,7 +3,7 @@
 use super::sending::AlertSource;
 use super::{GroupEvaluator, RULE_GROUP};
 use crate::alert::{AlertTiming, AlertTracker, Resending};
-use crate::blind::{BlindSelector, Check, QueryWatch};
+use crate::blind::{BlindSelector, Check, Deployments, QueryWatch};
 use crate::expand::{ALERT_NAME, AlertTexts};
 use crate::group::Group;
 use model::Labels;
@@ -96,7 +96,11 @@ impl GroupEvaluator {
         if let Some(running) = &mut self.blind.running
             && let Ok(watches) = tokio::time::timeout(wait, running).await
         {
-            (self.blind.running, self.blind.watches) = (None, watches.unwrap_or_default());
+            self.blind.running = None;
+            // After a panic, which the job has logged, the earlier results stay.
+            if let Ok(watches) = watches {
+                self.blind.watches = watches;
+            }
             self.blind.has_results = true;
             self.group.set_blind(self.blind.watches.iter().map(|watch| watch.query.blind()));
         }
@@ -149,8 +153,14 @@ impl GroupEvaluator {
                 }
                 let _permits = environment.shares.blind_check(&share).await;
                 let (engines, quotes_lines) = (&environment.engines, environment.evidence > 0);
-                let check =
-                    Check { engines, scope: &scope, now_ns, alert: &rule.definition.alert, quotes_lines };
+                let check = Check {
+                    engines,
+                    deployments: environment.analysis.as_deref().map(|all| all as &dyn Deployments),
+                    scope: &scope,
+                    now_ns,
+                    alert: &rule.definition.alert,
+                    quotes_lines,
+                };
                 let result =
                     watch.query.update(rule.expression.language(), &rule.expression.text, check).await;
                 watch.error = result.err().map(|error| error.to_string());
@@ -159,11 +169,13 @@ impl GroupEvaluator {
         }))
     }
 
-    /// One alert for each name of a blind rule.
+    /// One alert for each name of a blind rule that notifies.
     fn blind_alerts(&self) -> Vec<(AlertTexts, f64)> {
         let mut by_name = BTreeMap::new();
         for (at, rule) in self.group.rules.iter().enumerate() {
-            let summaries: Vec<_> = self.blind.of_rule(at).into_iter().map(|blind| blind.summary).collect();
+            let notifies = |blind: &BlindSelector| blind.has_new_name || rule.notifies_if_blind;
+            let summaries: Vec<_> =
+                self.blind.of_rule(at).into_iter().filter(notifies).map(|blind| blind.summary).collect();
             if !summaries.is_empty() {
                 by_name.entry(rule.definition.name()).or_insert(summaries);
             }

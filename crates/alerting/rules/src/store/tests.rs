@@ -36,6 +36,7 @@ fn with_memory(bucket: &Bucket, limits: Limits, object_bytes: u64) -> (Arc<Ruler
         outage_tolerance_ns: 1,
         registry: base::metrics::Registry::default(),
         evidence: 0,
+        analysis: None,
         stops: Default::default(),
     };
     let ruler = Arc::new(Ruler::new(environment, GroupDefaults::every(base::unit::HOUR_NS)));

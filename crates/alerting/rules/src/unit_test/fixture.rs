@@ -2,6 +2,7 @@
 
 use super::file::{TestCase, TestFile};
 use crate::alert::{Alert, AlertMessage, AlertState};
+use crate::analysis::Analysis;
 use crate::engines::{Engines, Scope};
 use crate::evaluator::{AlertSink, Environment, GroupEvaluator};
 use crate::expand::{External, ResultSample};
@@ -42,7 +43,13 @@ impl Fixture {
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for malformed series.
-    pub async fn new(file: &TestFile, case: &TestCase, groups: &[RuleGroup], pool: &Pool) -> Result<Self> {
+    pub async fn new(
+        file: &TestFile,
+        case: &TestCase,
+        groups: &[RuleGroup],
+        pool: &Pool,
+        analysis: Option<Arc<dyn Analysis>>,
+    ) -> Result<Self> {
         let store = Arc::new(MemoryStore::new());
         let interval_ns = case.interval.unwrap_or(file.evaluation_interval).ns();
         load_series(&store, case, interval_ns).await?;
@@ -67,6 +74,7 @@ impl Fixture {
             outage_tolerance_ns: 0,
             registry: Registry::default(),
             evidence: 0,
+            analysis,
             stops: Default::default(),
         });
         let ambiguous = if case.input_streams.is_empty() { Ambiguous::PromQl } else { Ambiguous::LogQl };

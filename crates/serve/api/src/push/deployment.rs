@@ -5,13 +5,13 @@ use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::push::{BodyFormat, MessageFormat, body, store};
 use crate::tenant::Tenants;
+use alert_analysis::service::deployments::{EVENT, EVENT_LABEL, VERSION_LABEL};
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::response::IntoResponse as _;
 use base::unit::MS_NS;
 use http::StatusCode;
 use model::Signal;
-use rules::service::deployments::{EVENT, EVENT_LABEL, VERSION_LABEL};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 

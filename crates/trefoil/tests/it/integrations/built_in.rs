@@ -13,7 +13,7 @@ async fn each_alert_fires_in_a_test_of_its_file() {
     let (catalog, pool) = (Catalog::built_in().unwrap(), base::Pool::inline());
     let mut failures = Vec::new();
     for integration in catalog.iter() {
-        let mut found = rules::unit_test::run_integration(integration, &pool).await.unwrap();
+        let mut found = alert_analysis::integration_alerts::run_tests(integration, &pool).await.unwrap();
         for alert in &integration.alerts {
             let mut checks =
                 integration.tests.iter().flat_map(|test| test["alert_rule_test"].as_array()).flatten();

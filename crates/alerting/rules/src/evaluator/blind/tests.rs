@@ -1,17 +1,31 @@
 use crate::alert::AlertMessage;
-use crate::blind::tests::{RELEASE_NS, write};
 use crate::evaluator::GroupEvaluator;
 use crate::evaluator::tests::Fixture;
+use crate::recorder::Recorder;
 use crate::schedule::Schedule;
 use base::unit::MINUTE_NS;
-use model::Limits;
+use model::{Labels, Limits, Tenant};
+use std::sync::Arc;
 
 const GROUP: &str = "{name: g, rules: [{alert: Full, expr: queue_len > 1000}]}";
 
-async fn with_renaming(fixture: Fixture) -> Fixture {
-    write(&fixture.store, r#"queue_len{job="cart"}"#, -1500..0).await;
-    write(&fixture.store, r#"queue_length{job="cart"}"#, 0..60).await;
+/// Time of the release, which is minute 0.
+const RELEASE_NS: i64 = 29_000_000 * MINUTE_NS;
+
+/// A service that sends `queue_len` until the release, and the metric `successor` after it.
+async fn with_successor(fixture: Fixture, successor: &str) -> Fixture {
+    let mut recorder = Recorder::new(Arc::new(fixture.store.clone()), Tenant::single());
+    for minute in -1500..60 {
+        let name = if minute < 0 { "queue_len" } else { successor };
+        let labels = Labels::from_pairs([("__name__", name), ("job", "cart")]);
+        recorder.add(labels, RELEASE_NS + minute * MINUTE_NS, &1.0.into());
+    }
+    recorder.flush(0).await.unwrap();
     fixture
+}
+
+async fn with_renaming(fixture: Fixture) -> Fixture {
+    with_successor(fixture, "queue_length").await
 }
 
 /// Gives the group its turn at `minute` after the release, waits for its check, and returns the messages.
@@ -53,4 +67,15 @@ async fn the_checks_can_be_turned_off() {
     let limits = Limits { ruler_blind_rule_detection_enabled: false, ..Limits::default() };
     let fixture = with_renaming(Fixture::limited(limits, 1 << 30)).await;
     assert!(turn(&fixture, &mut fixture.evaluator(GROUP, None), 4).await.is_empty());
+}
+
+#[tokio::test]
+async fn without_a_new_name_a_rule_is_shown_and_notifies_only_on_request() {
+    let fixture = with_successor(Fixture::new(), "threads").await;
+    let asking = GROUP.replace("1000", "1000, annotations: {trefoil_notify_if_blind: 'true'}");
+    for (group, messages) in [(GROUP, 0), (&asking, 1)] {
+        let mut evaluator = fixture.evaluator(group, None);
+        assert_eq!(turn(&fixture, &mut evaluator, 30).await.len(), messages, "{group}");
+        assert_eq!(evaluator.group.status().rules[0].blind.len(), 1, "{group}");
+    }
 }

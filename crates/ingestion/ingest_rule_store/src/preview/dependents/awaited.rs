@@ -40,7 +40,7 @@ const PLACE_LABELS: [&str; 10] = [
 fn names_source(label: &str) -> bool {
     label == METRIC_NAME
         || PLACE_LABELS.contains(&label)
-        || rules::service::name_labels().any(|name| name == label)
+        || rules::failure::name_labels().any(|name| name == label)
 }
 
 /// Returns the labels of streams that `selector` may match in the future. `has_streams` tells whether it matches any of the trial.

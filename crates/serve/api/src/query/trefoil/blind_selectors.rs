@@ -22,7 +22,15 @@ pub async fn list(request: QueryRequest) -> HttpResult {
     let (engines, scope) =
         (engines(&request), Scope { tenants: request.tenants.all().to_vec(), window_ns: MINUTE_NS });
     let mut watch = QueryWatch::default();
-    let check = Check { engines: &engines, scope: &scope, now_ns, alert: "", quotes_lines: true };
+    let analyzer = alert_analysis::Analyzer::default();
+    let check = Check {
+        deployments: Some(&analyzer),
+        engines: &engines,
+        scope: &scope,
+        now_ns,
+        alert: "",
+        quotes_lines: true,
+    };
     watch.update(language, request.params.get("query"), check).await?;
     request.missing.require_none()?;
     let blind: Vec<_> = watch.blind().iter().map(BlindSelector::to_json).collect();

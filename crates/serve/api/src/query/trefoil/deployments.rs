@@ -6,14 +6,14 @@ use super::notes::Notes;
 use crate::error::HttpResult;
 use crate::query::loki::query::{range_query_in, run_range};
 use crate::query::{QueryRequest, json_text};
+use alert_analysis::service::deployments::{EVENT, EVENT_LABEL, SOURCES, VERSION_LABEL};
+use alert_analysis::service::namesakes::{Services, Sightings, split_display_name};
+use alert_analysis::service::versions::{PAUSE_NS, VersionChange, VersionHistory};
 use base::unit::{DAY_NS, HOUR_NS, MS_NS};
 use diagnosis::own_changes::{OwnChange, OwnChangeKind};
 use model::service::{self, Place, ServiceId};
 use model::{Direction, Labels, MatchOp, Matcher, QueryResult, TimeRange};
 use query::logql::run::RangeQuery;
-use rules::service::deployments::{EVENT, EVENT_LABEL, SOURCES, VERSION_LABEL};
-use rules::service::namesakes::{Services, Sightings, split_display_name};
-use rules::service::versions::{PAUSE_NS, VersionChange, VersionHistory};
 use serde::Serialize;
 use std::collections::{BTreeMap, HashMap};
 

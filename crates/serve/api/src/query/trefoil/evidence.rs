@@ -4,14 +4,14 @@
 use super::{errors, findings};
 use crate::error::{HttpError, HttpResult};
 use crate::query::{QueryRequest, json_text};
+use alert_analysis::evidence::{EvidenceReader, PastAlert};
+use alert_analysis::service::message::Message;
+use alert_analysis::service::versions::VersionChange;
+use alert_analysis::service::{FailureTimes, Service, deployments, message};
 use base::unit::{HOUR_NS, MS_NS};
 use model::service::{Place, PlacePart};
 use model::{PerSignal, TimeRange};
 use rules::engines::{Engines, Scope};
-use rules::evidence::{EvidenceReader, PastAlert};
-use rules::service::message::Message;
-use rules::service::versions::VersionChange;
-use rules::service::{FailureTimes, Service, deployments, message};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -124,8 +124,6 @@ pub(super) fn engines(request: &QueryRequest) -> Engines {
     let stores = PerSignal::new(|signal| request.store(signal));
     Engines::new(stores, context.limits().clone(), resources.pool.clone(), context.clock().clone())
         .with_memory(resources.memory.clone())
-        .with_integrations(context.services().integrations.clone())
-        .with_changes(super::findings::change_lookup(request))
 }
 
 fn message_json(Message { text, query, share, before }: Message) -> Value {

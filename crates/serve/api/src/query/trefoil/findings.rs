@@ -137,7 +137,7 @@ pub(super) fn past_part(request: &QueryRequest, range: TimeRange) -> HttpResult<
 }
 
 /// The changes of the server, as the caller may learn of them.
-pub(super) fn change_lookup(request: &QueryRequest) -> Option<ChangeLookup> {
+fn change_lookup(request: &QueryRequest) -> Option<ChangeLookup> {
     let (changes, tenants) = (request.context.services().own_changes.clone()?, request.tenants.clone());
     Some(Arc::new(move |tenant: &Tenant, is_restricted| {
         changes.of_tenant(tenant, is_restricted || !tenants.policy(tenant).is_unrestricted())

@@ -155,6 +155,7 @@ fn rule_services(context: &Context, outage: &Arc<Outage>) -> RuleServices {
         outage_tolerance_ns: HOUR_NS,
         registry: context.registry().clone(),
         evidence: 0,
+        analysis: None,
         stops: Default::default(),
     };
     let ruler = Arc::new(rules::Ruler::new(environment, GroupDefaults::every(HOUR_NS)));

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 /// The ids of the restored alerts, by the id and the beginning of the news that they are about.
 #[derive(Debug)]
-pub(super) struct Takeover(BTreeMap<(String, i64), String>);
+pub(crate) struct Takeover(BTreeMap<(String, i64), String>);
 
 impl Takeover {
     /// `found` is the result of the first evaluation, and `alerts` has the labels and the beginning of each restored alert.

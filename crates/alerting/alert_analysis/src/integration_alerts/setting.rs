@@ -2,44 +2,41 @@
 //! nothing is stored and they end with the setting.
 
 use super::{AlertState, ExistingRules, rule};
-use crate::file::RuleGroup;
-use crate::group::{GroupKey, Origin};
-use crate::ruler::Ruler;
 use base::Result;
-use integrations::{Integration, StoredNames};
-use model::Tenant;
+use integrations::{Catalog, Integration, Recogniser, StoredNames};
+use model::{Completeness, Tenant};
 use policy::Policy;
+use rules::file::RuleGroup;
+use rules::group::{GroupKey, Origin, SETTING_NAMESPACE};
+use rules::ruler::Ruler;
 use std::sync::Arc;
-
-/// Namespace of these groups.
-pub const SETTING_NAMESPACE: &str = "integrations.enable_alerts";
-
-impl GroupKey {
-    /// Whether the group comes from `integrations.enable_alerts`.
-    pub fn is_of_integration_setting(&self) -> bool {
-        self.origin == Origin::File && self.namespace == SETTING_NAMESPACE
-    }
-}
 
 /// Gives `ruler` the enabled alerts of the integrations that `tenant` has metrics of, except those that its other rules cover.
 ///
 /// # Errors
 /// Errors of the store, also if data may be missing. The groups then stay as they are.
-pub async fn apply_setting(ruler: &Arc<Ruler>, tenant: &Tenant) -> Result<()> {
-    let (catalog, recogniser) = (ruler.engines().integrations(), ruler.engines().recogniser(tenant));
+pub async fn apply_setting(ruler: &Arc<Ruler>, catalog: &Catalog, tenant: &Tenant) -> Result<()> {
+    let (engines, limits) = (ruler.engines(), ruler.engines().limits_of(tenant));
+    let recogniser = Recogniser {
+        store: engines.stores().metrics.clone(),
+        tenant: tenant.clone(),
+        memory: engines.budget(&limits),
+        limits,
+        now_ns: engines.clock().now_ns(),
+        completeness: Completeness::REQUIRED,
+    };
     let mut enabled = Vec::new();
     for integration in recogniser.recognised(catalog).await? {
         if catalog.enables_alerts_of(integration) && !integration.alerts.is_empty() {
             enabled.push((integration.name.clone(), recogniser.stored_names(integration).await?));
         }
     }
-    let (ruler, tenant) = (ruler.clone(), tenant.clone());
+    let (ruler, catalog, tenant) = (ruler.clone(), catalog.clone(), tenant.clone());
     task::run_blocking(move || {
         let (groups, policy) = (ruler.groups(&tenant), Policy::unrestricted());
         let existing = ExistingRules::new(&groups, &policy);
         let wanted = enabled.into_iter().filter_map(|(name, names)| {
-            let group =
-                uncovered_alerts(&tenant, ruler.engines().integrations().get(&name)?, &names, &existing);
+            let group = uncovered_alerts(&tenant, catalog.get(&name)?, &names, &existing);
             let namespace = SETTING_NAMESPACE.to_owned();
             let key = GroupKey { tenant: tenant.clone(), origin: Origin::File, namespace, name };
             (!group.rules.is_empty()).then_some((key, group))

@@ -1,16 +1,18 @@
 //! The findings of the diagnosis about the service of an alert.
 
-use super::Service;
 use super::graph::ServiceGraph;
 use super::namesakes::Services;
-use crate::engines::{Engines, Scope};
+use super::{Service, found};
+use crate::Analyzer;
 use base::unit::{MINUTE_NS, SECOND_NS};
 use diagnosis::report::{Confidence, Finding, Kind, Section, State};
 use model::service::ServiceId;
 use model::{Tenant, TimeRange};
 use policy::Policy;
+use rules::analysis::Evaluation;
+use std::collections::BTreeMap;
 use std::sync::Arc;
-use tenant_state::{KnownErasures, Reading};
+use tenant_state::Reading;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout_at};
 
@@ -31,9 +33,9 @@ pub struct OngoingFindings {
     services: Arc<Services>,
 }
 
-/// The newest diagnosis of a tenant's rules. Its lock lets only one run at a time.
+/// The newest diagnosis of each tenant's rules, of the kind [`tenant_state::StateKind::RuleAlerts`]. Its lock lets only one run at a time.
 #[derive(Debug, Default)]
-pub(crate) struct DiagnosisCache(Mutex<Option<CachedDiagnosis>>);
+pub(crate) struct DiagnosisCache(parking_lot::Mutex<BTreeMap<Tenant, Arc<Mutex<Option<CachedDiagnosis>>>>>);
 
 #[derive(Debug)]
 struct CachedDiagnosis {
@@ -45,18 +47,28 @@ struct CachedDiagnosis {
 }
 
 impl DiagnosisCache {
-    /// The findings at `time_ns`. There are none if the diagnosis fails, or does not end before `deadline`.
-    pub async fn findings(
+    /// Returns the entry of `tenant`, and drops those that are too old to be shared at `time_ns`.
+    fn entry(&self, tenant: &Tenant, time_ns: i64) -> Arc<Mutex<Option<CachedDiagnosis>>> {
+        let is_recent = |known: &CachedDiagnosis| time_ns - known.time_ns <= SHARED_NS;
+        let mut entries = self.0.lock();
+        entries.retain(|_, entry| {
+            Arc::get_mut(entry).is_none_or(|unused| unused.get_mut().as_ref().is_some_and(is_recent))
+        });
+        entries.entry(tenant.clone()).or_default().clone()
+    }
+}
+
+impl Analyzer {
+    /// The findings for `evaluation`. There are none if the diagnosis fails, or does not end before `deadline`.
+    pub(crate) async fn ongoing_findings(
         &self,
-        engines: &Engines,
-        erasures: &KnownErasures,
-        scope: &Scope,
-        time_ns: i64,
+        evaluation: &Evaluation,
         deadline: Instant,
     ) -> OngoingFindings {
-        let (Ok(mut cached), Some((tenant, others))) =
-            (timeout_at(deadline, self.0.lock()).await, scope.tenants.split_first())
-        else {
+        let (Evaluation { engines, erasures, scope, group, .. }, time_ns) = (evaluation, evaluation.data_ns);
+        let entry = self.diagnoses.entry(&group.key.tenant, time_ns);
+        let cached = found("diagnosis", timeout_at(deadline, async { Ok(Some(entry.lock().await)) }).await);
+        let (Some(mut cached), Some((tenant, others))) = (cached, scope.tenants.split_first()) else {
             return OngoingFindings::default();
         };
         if let Some(known) = &*cached
@@ -69,17 +81,11 @@ impl DiagnosisCache {
         }
         let reading = erasures.begin_reading(tenant, others.to_vec(), time_ns);
         let range = TimeRange::new(time_ns - RANGE_NS, time_ns);
-        let findings = match timeout_at(deadline, engines.diagnose(scope, range)).await {
-            Ok(Ok(diagnosis)) => OngoingFindings::new(diagnosis.report.findings, diagnosis.services),
-            Ok(Err(error)) => {
-                tracing::warn!(%error, "cannot diagnose for new alerts");
-                OngoingFindings::default()
-            }
-            Err(_) => {
-                tracing::warn!("the diagnosis for new alerts takes too long");
-                OngoingFindings::default()
-            }
+        let search = async {
+            let diagnosis = self.diagnose(engines, scope, range).await?;
+            Ok(OngoingFindings::new(diagnosis.report.findings, diagnosis.services))
         };
+        let findings = found("diagnosis", timeout_at(deadline, search).await);
         *cached = Some(CachedDiagnosis {
             tenants: scope.tenants.clone(),
             policy: engines.policy().clone(),

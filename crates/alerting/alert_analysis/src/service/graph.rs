@@ -2,11 +2,11 @@
 
 use super::identity::sightings;
 use super::namesakes::{Services, edge_end, place_label_names};
-use crate::engines::{Engines, Scope};
-use crate::expression::{Ambiguous, Expression};
 use base::Result;
 use model::BoxFuture;
 use model::service::ServiceId;
+use rules::engines::{Engines, Scope};
+use rules::expression::{Ambiguous, Expression};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Minutes that are looked at.

@@ -1,13 +1,13 @@
 //! The most frequent message in the errors of a service, and its frequency before.
 
-use crate::engines::{Engines, Scope};
-use crate::expression::{Expression, Syntax};
 use base::Result;
 use base::unit::SECOND_NS;
 use exceptions::{ErrorAttributes, Exception, PLACEHOLDER, pattern_of};
 use model::labels::GoQuoted;
 use model::{BoxFuture, Labels, ResultStream, TimeRange};
 use query::logql::patterns;
+use rules::engines::{Engines, Scope};
+use rules::expression::{Expression, Syntax};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 

@@ -1,10 +1,10 @@
 //! Engines that read only some streams, for readers that take no selector.
 
-use super::Engines;
 use base::Result;
 use model::{
     BoxFuture, Estimate, Matcher, PerSignal, RunStream, Select, Selection, StreamQuery, StreamStats,
 };
+use rules::engines::Engines;
 use std::sync::Arc;
 
 /// The view of a store that adds `matchers` to every read.
@@ -30,12 +30,10 @@ impl Select for NarrowedSelect {
     }
 }
 
-impl Engines {
-    /// The engines that read only the streams that pass the `matchers` of their signal.
-    pub(crate) fn narrowed(&self, matchers: &PerSignal<Vec<Matcher>>) -> Self {
-        self.with_stores(PerSignal::new(|signal| -> Arc<dyn Select> {
-            let (store, matchers) = (self.stores[signal].clone(), matchers[signal].clone());
-            if matchers.is_empty() { store } else { Arc::new(NarrowedSelect { store, matchers }) }
-        }))
-    }
+/// The engines that read only the streams that pass the `matchers` of their signal.
+pub(crate) fn narrowed(engines: &Engines, matchers: &PerSignal<Vec<Matcher>>) -> Engines {
+    engines.with_stores(PerSignal::new(|signal| -> Arc<dyn Select> {
+        let (store, matchers) = (engines.stores()[signal].clone(), matchers[signal].clone());
+        if matchers.is_empty() { store } else { Arc::new(NarrowedSelect { store, matchers }) }
+    }))
 }

@@ -9,9 +9,9 @@ pub mod message;
 
 pub use diagnosis_reader::{namesakes, versions};
 pub(crate) use identity::place_of_matchers;
-pub use identity::{Mention, Service, name_in_label, name_labels};
+pub use identity::{Mention, Service, name_in_label};
 
-use crate::engines::{Engines, Scope};
+use crate::Analyzer;
 use base::Result;
 use base::unit::MINUTE_NS;
 use cause::OngoingFindings;
@@ -21,6 +21,7 @@ use graph::ServiceGraph;
 use message::Message;
 use model::trace::TraceMatch;
 use model::{BoxFuture, TimeRange};
+use rules::engines::{Engines, Scope};
 use template::strings::url_encode;
 use tokio::time::{Instant, timeout_at};
 use versions::VersionChange;
@@ -81,6 +82,7 @@ pub struct Findings {
 impl Findings {
     /// Looks for the rows of the service at the same time, until `deadline`. It finds nothing for several services.
     pub fn find<'a>(
+        analyzer: &'a Analyzer,
         engines: &'a Engines,
         scope: &'a Scope,
         service: &'a Service,
@@ -96,19 +98,20 @@ impl Findings {
                     deadline,
                     message::most_frequent(engines, scope, &service.lines, times.during(), times.before())
                 ),
-                timeout_at(deadline, grown_exception(engines, scope, service, times)),
+                timeout_at(deadline, grown_exception(analyzer, engines, scope, service, times)),
                 timeout_at(deadline, deployments::near(engines, scope, service, times)),
                 timeout_at(deadline, worst_trace(engines, scope, service, times.during())),
             );
-            let message = found(message);
+            let message = found("message", message);
             let is_quoted =
                 |kind: &str| message.as_ref().is_some_and(|message| message.text.starts_with(kind));
-            let exception = found(exception).filter(|exception| !is_quoted(exception.short_kind()));
+            let exception =
+                found("exception", exception).filter(|exception| !is_quoted(exception.short_kind()));
             Self {
                 exception: exception.map(|exception| exception.title()),
                 message,
-                deployment: found(deployment),
-                trace: found(trace),
+                deployment: found("deployment", deployment),
+                trace: found("trace", trace),
                 ..Self::default()
             }
         })
@@ -126,7 +129,7 @@ impl Findings {
             return Self::default();
         }
         let deployment = timeout_at(deadline, deployments::near(engines, scope, service, times)).await;
-        Self { deployment: found(deployment), ..Self::default() }
+        Self { deployment: found("deployment", deployment), ..Self::default() }
     }
 
     /// Adds what `diagnosis` and `graph` say about `service`.
@@ -201,10 +204,12 @@ impl Findings {
     }
 }
 
-/// The result of a search that ended in time.
-fn found<T>(search: Result<Result<Option<T>>, tokio::time::error::Elapsed>) -> Option<T> {
-    let search = search.ok()?;
-    search.inspect_err(|error| tracing::debug!(%error, "no evidence for an alert")).ok().flatten()
+/// The result of a search that has succeeded in time, or else an empty one.
+pub(crate) fn found<T: Default>(part: &str, search: Result<Result<T>, tokio::time::error::Elapsed>) -> T {
+    let search = search.unwrap_or_else(|_| Err(base::Error::unavailable("the search takes too long")));
+    search
+        .inspect_err(|error| tracing::warn!(%error, part, "a part of an alert's evidence is missing"))
+        .unwrap_or_default()
 }
 
 /// `38 %`, with a digit behind the point below 10 %.
@@ -235,18 +240,19 @@ fn failed_requests(service: &Service) -> String {
 
 /// The most frequent exception of those that are more frequent than before the failure, and that users do not ignore.
 async fn grown_exception(
+    analyzer: &Analyzer,
     engines: &Engines,
     scope: &Scope,
     service: &Service,
     times: FailureTimes,
 ) -> Result<Option<Exception>> {
     let (engines, name) = (service.engines(engines)?, &service.id.name);
-    let mut groups = engines.errors(scope, name, times.during()).await?.errors;
+    let mut groups = analyzer.errors(&engines, scope, name, times.during()).await?.errors;
     groups.retain(|group| !group.kind.is_empty() && group.state != State::Ignored);
     if groups.is_empty() {
         return Ok(None);
     }
-    let earlier = engines.errors(scope, name, times.before()).await?.errors;
+    let earlier = analyzer.errors(&engines, scope, name, times.before()).await?.errors;
     let length_ratio = times.during().length_ns() as f64 / times.before().length_ns() as f64;
     groups.retain(|group| {
         let before = earlier.iter().find(|one| one.aliases.contains(&group.id)).map_or(0, |one| one.count);

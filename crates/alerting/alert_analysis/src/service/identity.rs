@@ -1,13 +1,14 @@
 //! Finds the service that an alert is about, and the queries that select only its rows.
 
-use crate::engines::{Engines, Scope};
-use crate::expression::Expression;
-use crate::sources::{Source, sources};
 use base::Result;
 use base::unit::HOUR_NS;
 use diagnosis_reader::namesakes::{Namesakes, PlaceFilter, Services, Sightings, any_of};
-use model::service::{NAME_LABELS, Place, PlacePart, ServiceId, is_named};
+use model::service::{Place, PlacePart, ServiceId, is_named};
 use model::{BoxFuture, Labels, MatchOp, Matcher, PerSignal, Signal, TimeRange};
+use rules::engines::{Engines, Scope};
+use rules::expression::Expression;
+use rules::failure::name_labels;
+use rules::sources::{Source, sources};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -21,12 +22,6 @@ const NAMED_STREAMS: [(Signal, &str); 2] =
 
 /// Label that stands for the service of an alert that names none.
 const NAMESPACE: &str = "namespace";
-
-/// Labels of alerts that name a service, the surest first. An alert may come from TraceQL, or be about a container.
-pub fn name_labels() -> impl Iterator<Item = &'static str> {
-    let sure = NAME_LABELS.into_iter().filter(|label| *label != "job");
-    sure.chain(["resource_service_name", "container", "job"])
-}
 
 /// The name of the service in a label. The job of OpenTelemetry's metrics begins with the namespace.
 pub fn name_in_label<'a>(label: &str, value: &'a str) -> &'a str {
@@ -198,7 +193,7 @@ impl Service {
     /// The engines that read only its own streams among those with its name.
     pub(super) fn engines(&self, engines: &Engines) -> Result<Engines> {
         let (logs, traces) = (self.filters.logs.matchers()?, self.filters.traces.matchers()?);
-        Ok(engines.narrowed(&PerSignal { logs, metrics: Vec::new(), traces }))
+        Ok(crate::narrowed::narrowed(engines, &PerSignal { logs, metrics: Vec::new(), traces }))
     }
 
     /// Returns its display name among `others`, which were found in other rows; `None` if it cannot be distinguished there from

@@ -1,6 +1,6 @@
 use super::*;
-use crate::group::{Group, GroupKey, Origin};
 use model::Tenant;
+use rules::group::{Group, GroupKey, Origin};
 
 fn question(expr: &str, labels: &[(&str, &str)]) -> Option<String> {
     let rule = serde_json::json!({"alert": "A", "expr": expr, "labels": {"severity": "page"}});
@@ -13,8 +13,8 @@ fn question(expr: &str, labels: &[(&str, &str)]) -> Option<String> {
     };
     let group = Group::new(
         key,
-        crate::file::parse_group(&group).unwrap(),
-        crate::group::GroupDefaults::every(SECOND_NS),
+        rules::file::parse_group(&group).unwrap(),
+        rules::group::GroupDefaults::every(SECOND_NS),
     )
     .unwrap();
     let labels = labels.iter().copied().chain([("alertname", "A"), ("severity", "page")]);

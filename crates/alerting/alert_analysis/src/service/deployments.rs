@@ -3,11 +3,11 @@
 use super::namesakes::Services;
 use super::versions::{VersionChange, VersionHistory};
 use super::{FailureTimes, Service};
-use crate::engines::{Engines, Scope};
 use base::Result;
 use base::unit::{HOUR_NS, MINUTE_NS};
 use model::service::Place;
 use model::{BoxFuture, MatchOp, Matcher, TimeRange};
+use rules::engines::{Engines, Scope};
 
 pub use diagnosis_reader::version_labels::{EVENT, EVENT_LABEL, SOURCES, VERSION_LABEL};
 

@@ -2,15 +2,16 @@
 //! masks and retention.
 
 use super::{Question, annotations};
-use crate::engines::{Engines, Scope};
-use crate::evidence_reference::EvidenceReference;
-use crate::expression::{Ambiguous, Expression};
+use crate::Analyzer;
 use crate::service::cause::OngoingFindings;
 use crate::service::graph::ServiceGraph;
 use crate::service::{FailureTimes, Findings, Mention, Service};
 use base::{Error, Result};
 use exceptions::Exception;
 use model::{BoxFuture, Labels, Tenant, TimeRange};
+use rules::engines::{Engines, Scope};
+use rules::evidence_reference::EvidenceReference;
+use rules::expression::{Ambiguous, Expression};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use template::strings::url_encode;
@@ -19,17 +20,6 @@ use tokio::time::Instant;
 
 /// Largest time or duration in a reference. Windows are added to them without a check.
 const TIME_NS_MAX: i64 = i64::MAX / 2;
-
-impl EvidenceReference {
-    fn expression(&self) -> Result<Option<Expression>> {
-        (!self.query.is_empty()).then(|| Expression::parse(&self.query, Ambiguous::LogQl)).transpose()
-    }
-
-    fn question(&self, expression: &Expression, labels: &Labels) -> Option<Question> {
-        let by = Labels::from_pairs(labels.iter().filter(|(name, _)| self.by.iter().any(|one| one == name)));
-        Question::of_expression(expression, &by, self.interval_ns)
-    }
-}
 
 /// A line of the alert history.
 #[derive(Debug, Deserialize)]
@@ -88,10 +78,16 @@ impl PastAlert {
             let engines = &reader.engines.restricted(reference.policy.clone());
             let times = FailureTimes::of_alert(reference.start_ns, reference.end_ns);
             let mut rows = (String::new(), String::new());
-            let expression = reference.expression()?;
+            let expression = (!reference.query.is_empty())
+                .then(|| Expression::parse(&reference.query, Ambiguous::LogQl))
+                .transpose()?;
             let mention = Mention::new(&labels, expression.as_ref());
             let service = Service::find(engines, scope, &mention, reference.end_ns).await?;
-            let question = expression.and_then(|expression| reference.question(&expression, &labels));
+            let by = Labels::from_pairs(
+                labels.iter().filter(|(name, _)| reference.by.iter().any(|one| one == name)),
+            );
+            let question =
+                expression.as_ref().and_then(|one| Question::of_expression(one, &by, reference.interval_ns));
             if let Some(question) = question {
                 let start_ns = reference.start_ns.saturating_sub(question.window_ns);
                 let range = TimeRange::new(start_ns, reference.end_ns + 1);
@@ -101,7 +97,10 @@ impl PastAlert {
             let mut about_service = (String::new(), String::new());
             if let Some(service) = service {
                 let found = if let Some(id) = labels.get("error_id") {
-                    let errors = engines.errors(scope, &service.id.name, times.during()).await?.errors;
+                    let errors = Analyzer::default()
+                        .errors(engines, scope, &service.id.name, times.during())
+                        .await?
+                        .errors;
                     let group = errors.into_iter().find(|group| group.aliases.contains(id));
                     if let Some(title) = group.map(title_of) {
                         texts.values_mut().for_each(|text| *text = text.replace(NOT_STORED, &title));
@@ -115,7 +114,8 @@ impl PastAlert {
                     }
                     Findings::find_deployment(engines, scope, &service, times, reader.deadline).await
                 } else {
-                    Findings::find(engines, scope, &service, times, reader.deadline).await
+                    Findings::find(&Analyzer::default(), engines, scope, &service, times, reader.deadline)
+                        .await
                 };
                 let graph = ServiceGraph::read(engines, scope, reference.end_ns).await?;
                 let found = found.with_causes(&service, &OngoingFindings::default(), &graph);

@@ -52,7 +52,7 @@ async fn what_is_not_found_in_time_is_missing() {
     let times = FailureTimes { since_ns: NOW_NS - 60 * S, until_ns: NOW_NS };
     let service = Service::named("cart");
     let over = Instant::now() - Duration::from_secs(1);
-    let findings = Findings::find(&engines, &scope, &service, times, over).await;
+    let findings = Findings::find(&Analyzer::default(), &engines, &scope, &service, times, over).await;
     assert_eq!(findings.text(&service, "http://trefoil"), "");
     let url = findings.url(&service, times, "http://trefoil");
     assert!(
@@ -128,7 +128,7 @@ async fn a_missing_part_of_the_place_matches_where_that_is_unambiguous() {
     let find = async |labels: &str, query: &str| {
         let labels = Labels::from_pairs(labels.split(' ').map(|pair| pair.split_once('=').unwrap()));
         let expression =
-            crate::expression::Expression::parse(query, crate::expression::Ambiguous::PromQl).unwrap();
+            rules::expression::Expression::parse(query, rules::expression::Ambiguous::PromQl).unwrap();
         Service::find(&engines, &scope, &Mention::new(&labels, Some(&expression)), NOW_NS).await.unwrap()
     };
     for (labels, query, lines, spans) in [

@@ -1,21 +1,26 @@
-use super::*;
-use crate::expression::{Ambiguous, Expression};
+//! Tests of `rules::blind` together with the deployments that this crate finds for it.
+
+use crate::Analyzer;
+use base::unit::MINUTE_NS;
 use base::{Clock, Pool};
 use model::attribute::Value;
 use model::memory_store::MemoryStore;
 use model::span::{Origin, Span};
 use model::{Append as _, BatchBuilder, Labels, Limits, PerSignal, RowRef, Select, Signal, Tenant};
+use rules::blind::{Check, QueryWatch};
+use rules::engines::{Engines, Scope};
+use rules::expression::{Ambiguous, Expression};
 use std::ops::Range;
 use std::sync::Arc;
 
 /// Time of the release, which is minute 0.
-pub(crate) const RELEASE_NS: i64 = 29_000_000 * MINUTE_NS;
+const RELEASE_NS: i64 = 29_000_000 * MINUTE_NS;
 const BEFORE: Range<i64> = -1500..0;
 const AFTER: Range<i64> = 0..60;
 
 /// Writes a row at each of `minutes`: `SELECTOR` is a sample, `SELECTOR TEXT` a line, and `SERVICE;NAME;KEY;VALUE` a span. A
 /// metric counts up from 0 at minute 0, but it is 1 if it is `up` or its row has `rare`, and 0 if its row has `zero`.
-pub(crate) async fn write(store: &MemoryStore, row: &str, minutes: impl IntoIterator<Item = i64>) {
+async fn write(store: &MemoryStore, row: &str, minutes: impl IntoIterator<Item = i64>) {
     let (mut span, mut origin) = (Span::default(), Origin::default());
     let (selector, text) = row.split_once("} ").map_or((row.to_owned(), ""), |(a, b)| (format!("{a}}}"), b));
     let (signal, labels) = if let [service, name, key, value] = row.split(';').collect::<Vec<_>>()[..] {
@@ -67,7 +72,14 @@ async fn watch(store: &MemoryStore, query: &str, minutes: Range<i64>) -> Vec<(i6
     for minute in minutes {
         let now_ns = RELEASE_NS + minute * MINUTE_NS + 1;
         if watch.is_due(now_ns) {
-            let check = Check { engines: &engines, scope: &scope, now_ns, alert: "Rule", quotes_lines: true };
+            let check = Check {
+                deployments: Some(&Analyzer::default()),
+                engines: &engines,
+                scope: &scope,
+                now_ns,
+                alert: "Rule",
+                quotes_lines: true,
+            };
             watch.update(language, query, check).await.unwrap_or_else(|error| panic!("{query}: {error}"));
         }
         found.extend(watch.blind().into_iter().map(|blind| (minute, blind.summary)));

@@ -2,13 +2,8 @@
 
 mod past_alert;
 
-pub use crate::evidence_reference::EvidenceReference;
 pub use past_alert::{EvidenceReader, PastAlert};
 
-use crate::engines::{Engines, Scope};
-use crate::expand::ALERT_NAME;
-use crate::expression::{Expression, Syntax, plain_name};
-use crate::group::ParsedRule;
 use base::Result;
 use base::unit::SECOND_NS;
 use model::labels::GoQuoted;
@@ -16,6 +11,10 @@ use model::trace::TraceMatch;
 use model::{BoxFuture, Labels, ResultStream, TimeRange};
 use query::logql::parse::ast::{Expr as LogExpr, MetricExpr, RangeAggregation};
 use query::traceql::parse::ast::{Field, FirstStage, Intrinsic, MetricsAggregate, MetricsExpr};
+use rules::engines::{Engines, Scope};
+use rules::expand::ALERT_NAME;
+use rules::expression::{Expression, Syntax, plain_name};
+use rules::group::ParsedRule;
 use template::strings::url_encode;
 
 /// Annotation with the lines or traces.

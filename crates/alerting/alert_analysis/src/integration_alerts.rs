@@ -2,17 +2,17 @@
 
 mod setting;
 
-pub use setting::{SETTING_NAMESPACE, apply_setting};
+pub use setting::apply_setting;
 
-use crate::expression::Syntax;
-use crate::file::{Rule, RuleGroup, parse_group, to_yaml};
-use crate::group::{Group, GroupKey, Origin, ParsedRule};
 use base::Result;
 use integrations::coverage::{Recordings, WatchedMetrics};
 use integrations::file::Alert;
 use integrations::{Integration, StoredNames};
 use model::Tenant;
 use policy::Policy;
+use rules::expression::Syntax;
+use rules::file::{Rule, RuleGroup, parse_group, to_yaml};
+use rules::group::{Group, GroupKey, Origin, ParsedRule};
 use std::sync::Arc;
 
 /// Namespace of the alerts that clients have enabled.
@@ -42,6 +42,14 @@ pub fn default_group(integration: &Integration) -> Result<RuleGroup> {
     let rules = integration.alerts.iter().map(|alert| rule(alert, None, &StoredNames::default())).collect();
     let group = RuleGroup { name: integration.name.clone(), rules, ..RuleGroup::default() };
     if group.rules.is_empty() { Ok(group) } else { parse_group(&to_yaml(&group)?) }
+}
+
+/// Runs the tests of `integration` on its alerts with their default thresholds, and returns the failures.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for a malformed test or alert.
+pub async fn run_tests(integration: &Integration, pool: &base::Pool) -> Result<Vec<String>> {
+    rules::unit_test::run_on_group(default_group(integration)?, &integration.tests, pool).await
 }
 
 /// The stored group with the alerts of `integration` that callers with `policy` enable. Each team has its own, because a group reads

@@ -1,0 +1,191 @@
+//! Finds the evidence of alerts that begin to fire, and the services that make theirs fail.
+
+use crate::Analyzer;
+use crate::evidence::{self, Question};
+use crate::service::cause::OngoingFindings;
+use crate::service::graph::ServiceGraph;
+use crate::service::{FailureTimes, Findings, Mention, Service, found};
+use crate::statement::Statement;
+use futures_util::future::join_all;
+use model::{Labels, TimeRange};
+use rules::analysis::{Evaluation, Explanation, NewAlert};
+use rules::evidence_reference::EvidenceReference;
+use rules::expression::Syntax;
+use rules::failure::ServiceFailure;
+use rules::group::ParsedRule;
+use std::collections::BTreeMap;
+use tokio::time::{Instant, timeout_at};
+
+/// Most alerts of an evaluation that get evidence. When more begin at once, a few suffice.
+const ALERTS_MAX: usize = 10;
+
+/// An alert that is being explained.
+struct Case<'a> {
+    evaluation: &'a Evaluation,
+    alert: &'a NewAlert,
+    rule: &'a ParsedRule,
+    service: Option<Service>,
+}
+
+/// The facts about an alert, apart from the diagnosis.
+struct Evidence {
+    about_service: Findings,
+    /// The rows that its expression has counted, or its new error, with a link.
+    rows: (String, String),
+}
+
+pub(crate) async fn explain(
+    analyzer: &Analyzer,
+    evaluation: &Evaluation,
+    alerts: &[NewAlert],
+    deadline: Instant,
+) -> Vec<Explanation> {
+    let Evaluation { engines, scope, group, data_ns, .. } = evaluation;
+    let mut cases = Vec::from_iter(alerts.iter().map(|alert| Case {
+        evaluation,
+        alert,
+        rule: &group.rules[alert.rule],
+        service: None,
+    }));
+    let halftime = deadline - deadline.duration_since(Instant::now()) / 2;
+    let (graph, services) = tokio::join!(
+        timeout_at(halftime, ServiceGraph::read(engines, scope, *data_ns)),
+        timeout_at(halftime, find_services(&mut cases)),
+    );
+    let (graph, ()) = (found("calls", graph), found("service", services));
+    let wanted = if evaluation.evidence_rows > 0 { ALERTS_MAX } else { 0 };
+    let searches = join_all(cases.iter().take(wanted).map(|case| case.evidence(analyzer, deadline)));
+    let needs_diagnosis = cases.iter().any(|case| {
+        case.single_service().is_some()
+            && (wanted > 0 || Statement::of(&case.rule.expression) == Statement::Fails)
+    });
+    let diagnosis = async {
+        if needs_diagnosis {
+            analyzer.ongoing_findings(evaluation, deadline).await
+        } else {
+            OngoingFindings::default()
+        }
+    };
+    let (evidence, diagnosis) = tokio::join!(searches, diagnosis);
+    let mut evidence = evidence.into_iter();
+    let explanations = cases.iter().map(|case| {
+        let texts = evidence.next().map(|one| case.annotations(one, &diagnosis, &graph)).unwrap_or_default();
+        let causes = case.single_service().map(|service| diagnosis.named_causes(service, &graph));
+        Explanation {
+            reference: (!texts.is_empty()).then(|| case.reference(&texts)),
+            evidence: texts,
+            failure: case.failure(&diagnosis, &graph),
+            causes: causes.unwrap_or_default(),
+        }
+    });
+    explanations.collect()
+}
+
+async fn find_services(cases: &mut [Case<'_>]) -> base::Result<()> {
+    let mut known: BTreeMap<Mention, Option<Service>> = BTreeMap::new();
+    for case in cases {
+        let Evaluation { engines, scope, data_ns, .. } = case.evaluation;
+        let mention = Mention::new(&case.alert.labels, Some(&case.rule.expression));
+        if !known.contains_key(&mention) {
+            // A search that never waits does not notice its timeout.
+            tokio::task::yield_now().await;
+            known.insert(mention.clone(), Service::find(engines, scope, &mention, *data_ns).await?);
+        }
+        case.service = known.get(&mention).cloned().flatten();
+    }
+    Ok(())
+}
+
+impl Case<'_> {
+    /// Returns the service of the alert; `None` if its labels fit several services.
+    fn single_service(&self) -> Option<&Service> {
+        self.service.as_ref().filter(|service| service.is_single)
+    }
+
+    fn times(&self) -> FailureTimes {
+        FailureTimes::of_alert(self.alert.active_ns, self.evaluation.data_ns)
+    }
+
+    /// The form in which the history stores the evidence in `texts`.
+    fn reference(&self, texts: &[(String, String)]) -> EvidenceReference {
+        let group = &self.evaluation.group;
+        let is_federated = group.source_tenants.iter().any(|source| *source != group.key.tenant);
+        let (query, by) = match self.rule.expression.syntax {
+            Syntax::PromQl(_) => (String::new(), Labels::default()),
+            _ => (self.rule.expression.text.clone(), Question::result_labels(self.rule, &self.alert.labels)),
+        };
+        EvidenceReference {
+            query,
+            by: by.iter().map(|(name, _)| name.to_owned()).collect(),
+            start_ns: self.alert.active_ns,
+            end_ns: self.evaluation.data_ns,
+            interval_ns: self.evaluation.scope.window_ns,
+            trace_ids: EvidenceReference::cited_traces(texts.iter()),
+            tenants: if is_federated { group.source_tenants.clone() } else { Vec::new() },
+            policy: group.definition.policy(),
+        }
+    }
+
+    /// The failure of the service that the alert is about, if it says so.
+    fn failure(&self, diagnosis: &OngoingFindings, graph: &ServiceGraph) -> Option<ServiceFailure> {
+        let (rule, service) = (self.rule, self.single_service()?);
+        let (because_of, waits_for_cause) = match Statement::of(&rule.expression) {
+            Statement::Fails => (diagnosis.causes_of(service, graph), rule.waits_for_cause),
+            Statement::IsAway => (Vec::new(), false),
+            Statement::Other => return None,
+        };
+        let mut failure =
+            ServiceFailure { service: service.display_name.clone(), waits_for_cause, ..Default::default() };
+        for name in &because_of {
+            failure.identify(name, &graph.services().identity(name));
+        }
+        failure.identify(&service.display_name, &service.id);
+        Some(ServiceFailure { because_of, ..failure })
+    }
+
+    /// Searches what is known about the alert until `deadline`.
+    async fn evidence(&self, analyzer: &Analyzer, deadline: Instant) -> Evidence {
+        let (Evaluation { engines, scope, .. }, times) = (self.evaluation, self.times());
+        let about_service = async {
+            match (&self.service, &self.alert.error) {
+                (None, _) => Findings::default(),
+                // The service's most frequent errors and its worst trace may belong to other errors.
+                (Some(service), Some(_)) => {
+                    Findings::find_deployment(engines, scope, service, times, deadline).await
+                }
+                (Some(service), None) => {
+                    Findings::find(analyzer, engines, scope, service, times, deadline).await
+                }
+            }
+        };
+        let (rows, about_service) = tokio::join!(timeout_at(deadline, self.rows()), about_service);
+        Evidence { about_service, rows: found("rows", rows) }
+    }
+
+    fn annotations(
+        &self,
+        evidence: Evidence,
+        diagnosis: &OngoingFindings,
+        graph: &ServiceGraph,
+    ) -> Vec<(String, String)> {
+        let url = &self.evaluation.external_url;
+        let about_service = self.service.as_ref().map(|service| {
+            let found = evidence.about_service.with_causes(service, diagnosis, graph);
+            (found.text(service, url), found.url(service, self.times(), url))
+        });
+        evidence::annotations(about_service.unwrap_or_default(), evidence.rows)
+    }
+
+    async fn rows(&self) -> base::Result<(String, String)> {
+        if let Some(error) = &self.alert.error {
+            return Ok((error.evidence.clone(), error.url.clone()));
+        }
+        let Evaluation { engines, scope, data_ns, external_url, evidence_rows, .. } = self.evaluation;
+        let Some(question) = Question::new(self.rule, &self.alert.labels, scope.window_ns) else {
+            return Ok(Default::default());
+        };
+        let range = TimeRange::new(self.alert.active_ns - question.window_ns, data_ns.saturating_add(1));
+        let text = question.answer(engines, scope, range, *evidence_rows).await?;
+        Ok((text, question.url(external_url, range.start_ns, range.end_ns)))
+    }
+}

@@ -1,0 +1,95 @@
+//! The interface through which evidence, causes and new errors reach the evaluator. It has no access to the states of alerts or to
+//! receivers, and the evaluator calls it in tasks of their own.
+
+use crate::blind::Deployments;
+use crate::engines::{Engines, Scope};
+use crate::evidence_reference::EvidenceReference;
+use crate::failure::ServiceFailure;
+use crate::group::Group;
+use base::Result;
+use model::service::ServiceId;
+use model::{BoxFuture, Labels, Matcher};
+use std::sync::Arc;
+use tenant_state::KnownErasures;
+use tokio::time::Instant;
+
+/// Label with the id of a new error.
+pub const ERROR_ID: &str = "error_id";
+
+/// Source of all facts about alerts that do not come from their expressions.
+pub trait Analysis: Deployments {
+    /// Returns one explanation for each of `alerts`, with the parts that are found before `deadline`.
+    fn explain<'a>(
+        &'a self,
+        evaluation: &'a Evaluation,
+        alerts: &'a [NewAlert],
+        deadline: Instant,
+    ) -> BoxFuture<'a, Vec<Explanation>>;
+
+    /// Creates the state of one rule about new errors.
+    fn watch_errors(&self) -> Arc<dyn ErrorWatch>;
+}
+
+/// The search of one rule for new errors.
+pub trait ErrorWatch: Send + Sync {
+    /// Returns the errors that `matchers` select. `alerts` has the labels and the start of the rule's active alerts.
+    fn search<'a>(
+        &'a self,
+        evaluation: &'a Evaluation,
+        matchers: &'a [Matcher],
+        alerts: &'a [(Labels, i64)],
+    ) -> BoxFuture<'a, Result<NewErrorList>>;
+}
+
+/// One evaluation of a group.
+pub struct Evaluation {
+    pub group: Arc<Group>,
+    /// Engines with the policy of the group.
+    pub engines: Engines,
+    pub scope: Scope,
+    /// Time of the data that it reads.
+    pub data_ns: i64,
+    pub erasures: Arc<KnownErasures>,
+    pub external_url: String,
+    /// Number of lines or traces that an alert carries; 0 turns evidence off.
+    pub evidence_rows: usize,
+}
+
+/// An alert that begins to fire.
+pub struct NewAlert {
+    /// Position of its rule in the group.
+    pub rule: usize,
+    pub labels: Labels,
+    /// Time of the data in which its expression began to hold.
+    pub active_ns: i64,
+    /// The new error that it is about.
+    pub error: Option<NewError>,
+}
+
+/// The fields of an [`Alert`](crate::alert::Alert) that the analysis fills.
+#[derive(Default)]
+pub struct Explanation {
+    pub evidence: Vec<(String, String)>,
+    pub reference: Option<EvidenceReference>,
+    pub failure: Option<ServiceFailure>,
+    pub causes: Vec<ServiceId>,
+}
+
+/// The result of a rule about new errors.
+#[derive(Debug, Default)]
+pub struct NewErrorList {
+    pub errors: Vec<NewError>,
+    /// Says what the search has left out.
+    pub warning: Option<String>,
+}
+
+/// An error that is new or has returned.
+#[derive(Clone, Debug)]
+pub struct NewError {
+    /// Labels of its series, with [`ERROR_ID`].
+    pub labels: Labels,
+    pub title: String,
+    pub summary: String,
+    pub evidence: String,
+    pub url: String,
+}
