@@ -95,3 +95,18 @@ test('a silence repeats each night of chosen days', async () => {
   expect(await silences()).toEqual([])
   expectNoErrors(page)
 })
+
+test('a link to the form of the Prometheus Alertmanager opens a new silence', async () => {
+  const { url } = await startServer()
+  const matchers = 'instance="db:9100", alertname="Disk full"'
+  const filter = encodeURIComponent(`{${matchers}, }`)
+  for (const path of ['/alertmanager/', '/']) {
+    const page = await openPage(`${url}${path}#/silences/new?filter=${filter}&comment=from+${path.length}`)
+    const dialog = page.getByRole('dialog', { name: 'New silence' })
+    expect(await dialog.getByLabel('Matchers').inputValue()).toBe(matchers)
+    await dialog.getByRole('button', { name: 'Save' }).click()
+    await dialog.waitFor({ state: 'hidden' })
+    await page.getByRole('cell', { name: `from ${path.length}`, exact: true }).waitFor()
+    expectNoErrors(page)
+  }
+})

@@ -19,9 +19,10 @@ export interface OfferedAlert {
   title: string
   severity: string
   threshold: Threshold | null
+  /** `covered` means that the enabled rule has another expression than the integration. */
   state: 'offered' | 'enabled' | 'covered'
-  /** The user's rule that already watches the same thing. */
-  coveredBy: string | null
+  /** A rule of the user that may report the same problem. */
+  similarRule: string | null
   rule: RuleDefinition
 }
 

@@ -199,11 +199,18 @@ function followLink(event: MouseEvent): void {
 export function startRouting(): void {
   addEventListener('popstate', readAddress)
   document.addEventListener('click', followLink)
+  // Templates for the Prometheus Alertmanager link to its form for silences.
+  const silenceLink = /^#\/silences\/new(\?.*)?$/.exec(location.hash)
   if (!location.pathname.startsWith(`${serverPath}ui/`)) {
     // A relative address of the icon would change its meaning with the page's.
     const icon = document.querySelector<HTMLLinkElement>('link[rel=icon]')
     if (icon) icon.setAttribute('href', icon.href)
     show(address('home', route.params), true)
+  }
+  if (silenceLink) {
+    const params = new URLSearchParams(silenceLink[1])
+    const form = { silence: params.get('filter') || '{}', comment: params.get('comment') }
+    show(href('alerts', { view: 'silences', ...form }), true)
   }
   lastParams.set(route.page, route.params)
 }

@@ -39,10 +39,10 @@
     {#if !dashboard}<b>Alerts for your metrics</b>{/if}
     {#each shown as { name, title, alerts } (name)}
       {@const count = alerts.filter(({ state }) => state === 'enabled').length}
-      {@const covered = alerts.filter(({ state }) => state === 'covered').length}
+      {@const edited = alerts.filter(({ state }) => state === 'covered').length}
       <button class="button" onclick={() => (openedName = name)}>
         <Icon name="alerts" size={14} />{dashboard ? 'Alerts' : title}
-        <span class="dim">{count} of {alerts.length} on{covered > 0 ? `, ${covered} covered` : ''}</span>
+        <span class="dim">{count} of {alerts.length} on{edited > 0 ? `, ${edited} edited` : ''}</span>
       </button>
     {/each}
   </div>

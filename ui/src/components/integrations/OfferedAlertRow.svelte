@@ -22,10 +22,9 @@
   }
   let { integration, alert, threshold, isChanged, canChange, isBusy, setThreshold, enable, disable }: Props = $props()
 
-  const isCovered = $derived(alert.state === 'covered')
-  const isEdited = $derived(alert.coveredBy === alert.name)
+  const isEdited = $derived(alert.state === 'covered')
   /** The list of alerts is read again after each change, which must not repeat all replays. */
-  const replayed = $derived(isCovered ? null : threshold)
+  const replayed = $derived(isEdited ? null : threshold)
   const past = ask((signal) => {
     const value = replayed
     return value === null ? undefined : untrack(() => replayAlert(integration, alert, value, signal))
@@ -41,7 +40,7 @@
     </span>
     {#if alert.state === 'enabled'}<span class="on">✓ enabled</span>{/if}
   </div>
-  {#if alert.threshold && !isCovered}
+  {#if alert.threshold && !isEdited}
     {@const own = alert.threshold}
     <label class="row">
       {own.title}
@@ -57,9 +56,9 @@
       <span class="unit">{suffixOf(own)}</span>
     </label>
   {/if}
-  {#if canChange && isCovered}
+  {#if canChange && isEdited}
     <div class="row switch">
-      <button class="button quiet" disabled={isBusy} onclick={enable}>{isEdited ? 'Reset' : 'Enable anyway'}</button>
+      <button class="button quiet" disabled={isBusy} onclick={enable}>Reset</button>
     </div>
   {:else if canChange}
     <div class="row switch">
@@ -74,8 +73,8 @@
     </div>
   {/if}
   <div class="past">
+    {#if alert.similarRule}<p class="dim">Your rule {alert.similarRule} may report the same problem.</p>{/if}
     {#if isEdited}<span class="dim">Your rule of this name has another expression than the integration.</span>
-    {:else if isCovered}<span class="dim">Your rule {alert.coveredBy} already covers this.</span>
     {:else if threshold === null}<span class="level-warn">Enter a threshold.</span>
     {:else if past.loading}<span class="dim">Replaying the last {REPLAY_DAYS} days …</span>
     {:else if past.error}<span class="level-error">The replay failed: {past.error.message}</span>

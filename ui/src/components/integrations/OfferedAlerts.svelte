@@ -36,8 +36,8 @@
 
   const canChange = $derived(session.can('rules', RULE_NAMESPACE))
   const config = ask((signal) => (canChange && session.readsAllData ? fetchManagerConfig(signal) : undefined))
-  const uncovered = $derived(integration.alerts.filter(({ state }) => state !== 'covered'))
-  const hasOffers = $derived(uncovered.some(({ state }) => state === 'offered'))
+  const unedited = $derived(integration.alerts.filter(({ state }) => state !== 'covered'))
+  const hasOffers = $derived(unedited.some(({ state }) => state === 'offered'))
 
   const thresholdOf = ({ name, threshold }: OfferedAlert) =>
     typed[name] === undefined ? threshold?.value : typed[name]
@@ -58,8 +58,8 @@
       return { name: alert.name, threshold }
     })
     await receiverChoice?.store()
-    const isOverruled = alerts.some(({ state }) => state === 'covered')
-    await enableAlerts(integration.name, choices, receiver, isOverruled)
+    const isReset = alerts.some(({ state }) => state === 'covered')
+    await enableAlerts(integration.name, choices, receiver, isReset)
   }
 
   const save = (alerts: OfferedAlert[]) => change(() => enable(alerts), 'Saved. Rules are evaluated within a minute.')
@@ -97,8 +97,8 @@
       {#if saving.error}<p class="gap level-error" role="alert">{saving.error}</p>
       {:else}<p class="gap" role="status">{result}</p>{/if}
       <button class="button quiet" onclick={close}>Close</button>
-      {#if canChange && uncovered.length > 0}
-        <button class="button primary" disabled={saving.isRunning} onclick={() => save(uncovered)}>
+      {#if canChange && unedited.length > 0}
+        <button class="button primary" disabled={saving.isRunning} onclick={() => save(unedited)}>
           {hasOffers ? 'Enable all' : 'Save all'}
         </button>
       {/if}

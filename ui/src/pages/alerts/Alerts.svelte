@@ -161,11 +161,13 @@
     {/each}
   {/if}
 </div>
-{#if edited}
+{#if edited || (route.get('silence') && session.can('silences'))}
   <SilenceEditor
-    silence={edited.silence}
+    silence={edited?.silence}
+    draft={{ filter: route.get('silence'), comment: route.get('comment') }}
     close={(saved) => {
       edited = undefined
+      go({ silence: null, comment: null }, { replace: true })
       if (saved) silences.again()
     }}
   />

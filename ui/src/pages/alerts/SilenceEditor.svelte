@@ -12,14 +12,16 @@
   interface Props {
     /** The silence to change; a new one is made without it. */
     silence: Silence | undefined
+    /** The values of a new silence, from a link. The filter has matchers in braces. */
+    draft: { filter: string; comment: string }
     close: (saved: boolean) => void
   }
-  let { silence, close }: Props = $props()
+  let { silence, draft, close }: Props = $props()
 
   // svelte-ignore state_referenced_locally
-  let text = $state(matchersText(silence?.matchers ?? []))
+  let text = $state(silence ? matchersText(silence.matchers) : draft.filter.replace(/^\s*\{|[\s,]*\}\s*$/g, ''))
   // svelte-ignore state_referenced_locally
-  let comment = $state(silence?.comment ?? '')
+  let comment = $state(silence?.comment ?? draft.comment)
   /** Hours from now; 0 keeps the present end. */
   // svelte-ignore state_referenced_locally
   let hours = $state(silence ? 0 : 2)

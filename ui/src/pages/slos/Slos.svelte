@@ -1,6 +1,6 @@
 <!-- Service level objectives with their error budgets, and a line for a new one. With a name, the page of that SLO. -->
 <script lang="ts">
-  import { deleteGroup, fetchRules, saveGroup, type RuleGroup, WAIT_FOR_CAUSE } from '../../api/alerts'
+  import { deleteGroup, fetchRules, saveGroup, type RuleGroup } from '../../api/alerts'
   import { asApiError } from '../../api/client'
   import { fetchMetricLabelValues } from '../../api/prometheus'
   import { query as ask } from '../../api/query.svelte'
@@ -69,8 +69,7 @@
       !confirm(`No service named ${service}${within} has answered requests in the last hour. Add the SLO anyway?`)
     )
       return
-    const own = latency ? { latency } : { annotations: { [WAIT_FOR_CAUSE]: 'true' } }
-    const group = { name, slos: [{ service, target, ...own }] }
+    const group = { name, slos: [{ service, target, ...(latency && { latency }) }] }
     await attempt(saveGroup('prometheus', namespace, group), 'Saved. The error budget appears within a minute.')
   }
 
