@@ -70,8 +70,8 @@ pub enum AlertState<'a> {
     Enabled(&'a Rule),
     /// `integrations.enable_alerts` has enabled it, as this rule.
     EnabledBySetting(&'a Rule),
-    /// This other rule watches the same thing.
-    Covered(&'a Rule),
+    /// A client has enabled it as this rule, which now has another expression than the integration.
+    Edited(&'a Rule),
 }
 
 /// The rules of a tenant that watch all data of one policy.
@@ -83,7 +83,7 @@ pub struct ExistingRules<'a> {
 }
 
 impl<'a> ExistingRules<'a> {
-    /// Reads the expressions of `groups`, which takes long for many rules. A team's group covers nothing for those who see more.
+    /// Reads the expressions of `groups`, which takes long for many rules. A team's group does not count for those who see more.
     pub fn new(groups: &'a [Arc<Group>], policy: &'a Policy) -> Self {
         let watches_all = |group: &&Arc<Group>| {
             let owner = group.definition.policy();
@@ -114,7 +114,6 @@ impl<'a> ExistingRules<'a> {
     }
 
     pub fn state(&self, integration: &Integration, alert: &Alert) -> AlertState<'a> {
-        // Alerts of integrations are written not to double each other, so only the same one counts among them.
         let is_own = |(key, rule): &&(&GroupKey, &Rule)| {
             rule.alert == alert.name && **key == group_key(&key.tenant, integration, self.policy)
         };
@@ -123,16 +122,17 @@ impl<'a> ExistingRules<'a> {
             return if alert.has_expression(&rule.expr) {
                 AlertState::Enabled(rule)
             } else {
-                AlertState::Covered(rule)
+                AlertState::Edited(rule)
             };
         }
-        let watched = WatchedMetrics::by_alert(alert);
-        let covers =
-            |(rule, other): &&(&Rule, WatchedMetrics)| rule.alert == alert.name || watched.overlaps(other);
-        if let Some((rule, _)) = self.of_users.iter().find(covers) {
-            return AlertState::Covered(rule);
-        }
         self.rule_of_setting(integration, alert).map_or(AlertState::Offered, AlertState::EnabledBySetting)
+    }
+
+    /// A rule of the user with the name of `alert`, or about the same metric. It is shown as a suggestion, and decides nothing.
+    pub fn similar_rule(&self, alert: &Alert) -> Option<&'a Rule> {
+        let watched = WatchedMetrics::by_alert(alert);
+        let mut rules = self.of_users.iter();
+        rules.find(|(rule, other)| rule.alert == alert.name || watched.overlaps(other)).map(|(rule, _)| *rule)
     }
 
     /// The rule with which `integrations.enable_alerts` has enabled `alert`.

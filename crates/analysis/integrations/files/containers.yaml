@@ -114,7 +114,7 @@ alerts:
       ) > $threshold
     threshold: {title: Share of the limit above, default: 0.9, unit: percentunit}
     for: 10m
-    covered_by: ['container_memory_working_set_bytes > 0', 'container_memory_usage_bytes > 0']
+    covered_by: ['container_memory_working_set_bytes', 'container_memory_usage_bytes']
     severity: warning
     summary: >-
       {{ if $labels.pod }}{{ $labels.container }} in {{ $labels.namespace }}/{{ $labels.pod }}{{ else }}{{ $labels.name }} on {{ $labels.instance }}{{ end }}
@@ -129,7 +129,7 @@ alerts:
       ) > $threshold
     threshold: {title: Throttled share of periods above, default: 0.75, unit: percentunit}
     for: 15m
-    covered_by: ['container_cpu_cfs_throttled_seconds_total > 0']
+    covered_by: ['container_cpu_cfs_throttled_seconds_total']
     severity: warning
     summary: >-
       {{ if $labels.pod }}{{ $labels.container }} in {{ $labels.namespace }}/{{ $labels.pod }}{{ else }}{{ $labels.name }} on {{ $labels.instance }}{{ end }}

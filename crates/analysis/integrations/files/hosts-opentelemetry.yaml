@@ -113,7 +113,7 @@ alerts:
         / sum without (state) (system_filesystem_usage_bytes{state=~"used|free"}) > $threshold
     threshold: {title: Usage above, default: 0.9, unit: percentunit}
     for: 1m
-    covered_by: ['system_filesystem_utilization_ratio > 0']
+    covered_by: ['system_filesystem_utilization_ratio']
     severity: warning
     summary: '{{ $labels.mountpoint }} on {{ or $labels.host_name $labels.instance "a host" }} is {{ $value | humanizePercentage }} full.'
     description: &disk Writes fail when it is full. Find what grows with du -x, and remove it or enlarge the disk.
@@ -134,7 +134,7 @@ alerts:
         / sum without (state) (system_memory_usage_bytes{state!~"slab.*"}) > $threshold
     threshold: {title: Usage above, default: 0.95, unit: percentunit}
     for: 5m
-    covered_by: ['system_memory_utilization_ratio > 0']
+    covered_by: ['system_memory_utilization_ratio']
     severity: warning
     summary: '{{ or $labels.host_name $labels.instance "A host" }} uses {{ $value | humanizePercentage }} of its memory.'
     description: &memory The kernel will swap or kill a process. Find the largest processes with ps aux --sort=-rss.
@@ -145,7 +145,7 @@ alerts:
         / sum without (cpu, state) (rate(system_cpu_time_seconds_total[5m])) > $threshold
     threshold: {title: Usage above, default: 0.95, unit: percentunit}
     for: 15m
-    covered_by: ['system_cpu_utilization_ratio > 0']
+    covered_by: ['system_cpu_utilization_ratio']
     severity: warning
     summary: '{{ or $labels.host_name $labels.instance "A host" }} uses {{ $value | humanizePercentage }} of its CPU.'
     description: &cpu Everything on this host waits for the CPU. Find the busiest processes with top.

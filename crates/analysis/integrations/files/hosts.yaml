@@ -103,7 +103,7 @@ alerts:
         unless node_filesystem_readonly == 1
     threshold: {title: Usage above, default: 0.9, unit: percentunit}
     for: 1m
-    covered_by: ['node_filesystem_avail_bytes < 1']
+    covered_by: ['node_filesystem_avail_bytes']
     severity: warning
     summary: '{{ $labels.mountpoint }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full.'
     description: &disk Writes fail when it is full. Find what grows with du -x, and remove it or enlarge the disk.
@@ -120,7 +120,7 @@ alerts:
     expr: 1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes > $threshold
     threshold: {title: Usage above, default: 0.95, unit: percentunit}
     for: 5m
-    covered_by: ['node_memory_MemFree_bytes < 1']
+    covered_by: ['node_memory_MemFree_bytes']
     severity: warning
     summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory.'
     description: &memory The kernel will swap or kill a process. Find the largest processes with ps aux --sort=-rss.

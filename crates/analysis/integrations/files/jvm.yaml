@@ -132,7 +132,7 @@ alerts:
       ) > $threshold
     threshold: {title: Used share of the old generation above, default: 0.9, unit: percentunit}
     for: 10m
-    covered_by: ['jvm_memory_used_bytes{area="heap"} > 0']
+    covered_by: ['jvm_memory_used_bytes{area="heap"}']
     severity: warning
     summary: 'The old generation of {{ $labels.job }} {{ $labels.instance }} is {{ $value | humanizePercentage }} full after garbage collection.'
     description: &heap An OutOfMemoryError is near. Take a heap dump with jcmd PID GC.heap_dump before you restart it, or raise -Xmx.

@@ -134,7 +134,7 @@ alerts:
     expr: |
       max by (cluster, namespace, container) (round(increase(kube_pod_container_status_restarts_total[30m]))) > $threshold
     threshold: {title: Restarts of one pod in 30 minutes above, default: 3}
-    covered_by: ['kube_pod_container_status_waiting_reason{reason="CrashLoopBackOff"} > 0']
+    covered_by: ['kube_pod_container_status_waiting_reason{reason="CrashLoopBackOff"}']
     severity: warning
     summary: 'The container {{ $labels.container }} in {{ $labels.namespace }} has restarted {{ $value }} times in 30 minutes.'
     description: &crashes The page Pods shows whether it ran out of memory, its exit code, and its last log lines before each restart.
@@ -145,7 +145,7 @@ alerts:
         kube_pod_status_unschedulable == 1 unless on (cluster, namespace, pod) kube_pod_status_reason{reason="SchedulingGated"} == 1
       ))
     for: 15m
-    covered_by: ['kube_pod_status_phase{phase="Pending"} > 0']
+    covered_by: ['kube_pod_status_phase{phase="Pending"}']
     severity: warning
     summary: 'No node can take {{ $value }} of the pods in {{ $labels.namespace }}.'
     description: &pending The events of the pod say what each node lacks. Lower its requests, or add nodes.
@@ -159,7 +159,7 @@ alerts:
             < on (cluster, namespace, cronjob) group_left () max by (cluster, namespace, cronjob) (kube_cronjob_status_last_successful_time)
         )
     for: 1m
-    covered_by: ['kube_job_status_failed > 0']
+    covered_by: ['kube_job_status_failed']
     severity: warning
     summary: 'The job {{ $labels.namespace }}/{{ $labels.job_name }} has failed.'
     description: &job Read the logs of its pods. This alert ends when the job is deleted, or when its CronJob succeeds.

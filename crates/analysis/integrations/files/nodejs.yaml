@@ -79,7 +79,7 @@ alerts:
     expr: nodejs_eventloop_lag_max_seconds > $threshold
     threshold: {title: Longest block above, default: 1, unit: s}
     for: 5m
-    covered_by: ['nodejs_eventloop_lag_seconds > 0', 'nodejs_eventloop_lag_p99_seconds > 0']
+    covered_by: ['nodejs_eventloop_lag_seconds', 'nodejs_eventloop_lag_p99_seconds']
     severity: warning
     summary: 'The event loop of {{ $labels.job }} {{ $labels.instance }} is blocked for up to {{ $value | humanizeDuration }} at a time.'
     description: &blocked All its requests wait meanwhile. Look for synchronous calls and large JSON documents in a CPU profile, and for CPU throttling.

@@ -176,7 +176,7 @@ impl Problems {
             );
         }
         for (at, selector) in alert.covered_by.iter().enumerate() {
-            // A selector may be followed by `> 0` or `< 1`, which says whether its high or its low values are the problem.
+            // Files for earlier releases may have these suffixes, which have no effect.
             let plain = selector.strip_suffix(" > 0").or(selector.strip_suffix(" < 1")).unwrap_or(selector);
             self.selector(&format!("{place}: covered_by[{at}]"), plain);
         }

@@ -103,8 +103,7 @@ pub struct Alert {
     pub summary: String,
     #[serde(default)]
     pub description: String,
-    /// Series selectors of other metrics that measure the same thing. A user's rule on one of them covers this alert too.
-    /// The suffix ` > 0` or ` < 1` limits that to rules about high or low values.
+    /// Series selectors of other metrics that measure the same thing. A user's rule on one of them is similar to this alert.
     #[serde(default)]
     pub covered_by: Vec<String>,
 }

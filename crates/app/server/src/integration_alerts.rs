@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Time between two looks for new metrics and rules. It is shorter than the default interval of rules, so that an alert ends before
-/// the rule that covers it can fire.
+/// the stored rule that replaces it can fire.
 const INTERVAL: Duration = Duration::from_secs(30);
 
 /// Time before the first look, in which rule files, objects and stored rules are read.
@@ -36,7 +36,7 @@ pub fn open_catalog(config: &Config) -> Result<Catalog> {
 pub async fn follow(ruler: Arc<Ruler>, catalog: Catalog, store: Option<Arc<RuleStore>>, stores: Stores) {
     tokio::time::sleep(FIRST_DELAY).await;
     loop {
-        // Before the stored rules are read, it is not known which alerts they cover.
+        // Before the stored rules are read, it is not known which alerts they replace.
         if store.as_ref().is_none_or(|store| store.is_read()) {
             apply_to_all(&ruler, &catalog, &stores).await;
         }

@@ -85,12 +85,14 @@ async fn dashboards(client: &Client) -> Value {
     get(client, "/trefoil/api/v1/documents/dashboard").await["documents"].take()
 }
 
-/// The state of each alert, or the rule that covers it.
+/// The state of each alert, with the similar rule.
 async fn states(client: &Client) -> Value {
     let list = get(client, "/trefoil/api/v1/integrations").await;
     let queue = items(&list["integrations"]).find(|integration| integration["name"] == "queue").unwrap();
-    let state =
-        |alert: &Value| alert[if alert["state"] == "covered" { "coveredBy" } else { "state" }].clone();
+    let state = |alert: &Value| {
+        Vec::from_iter(["state", "similarRule"].into_iter().filter_map(|key| alert[key].as_str()))
+            .join(" like ")
+    };
     items(&queue["alerts"]).map(state).collect()
 }
 
@@ -153,7 +155,7 @@ async fn a_dashboard_appears_for_those_who_see_its_metrics_and_stays_for_a_week(
 }
 
 #[tokio::test]
-async fn alerts_become_rules_of_their_owner_unless_a_rule_covers_them() {
+async fn alerts_become_rules_of_their_owner() {
     let clock = TestClock::start();
     let mut server = server_with(QUEUE, "");
     server.start().await;
@@ -199,21 +201,24 @@ async fn alerts_become_rules_of_their_owner_unless_a_rule_covers_them() {
     }
     assert!(rules(&member).await.is_empty());
     save_rule(&member, "Unreachable", "min(queue_up) < 1").await;
-    assert_eq!(states(&member).await, json!(["offered", "Unreachable"]));
+    assert_eq!(states(&member).await, json!(["offered", "offered like Unreachable"]));
     assert_eq!(
         states(&shop).await,
         json!(["offered", "offered"]),
         "a team does not learn the names of other rules"
     );
-    assert_eq!(enable(&member, down).await, 409);
+    assert_eq!(enable(&member, down.clone()).await, 204);
+    let edited = json!({"name": "queue", "rules": [{"alert": "QueueDown", "expr": "queue_up < 0.5"}]});
+    assert_eq!(status(&member, Method::POST, "/prometheus/config/v1/rules/integrations", edited).await, 202);
+    assert_eq!(enable(&member, down).await, 409, "an edited expression is not overwritten");
     assert_eq!(enable(&member, json!({"alerts": [{"name": "QueueDown"}], "evenIfCovered": true})).await, 204);
-    assert_eq!(states(&member).await, json!(["offered", "enabled"]));
+    assert_eq!(states(&member).await, json!(["offered", "enabled like Unreachable"]));
     assert_eq!(enable(&member, json!({"alerts": [{"name": "QueueDown", "threshold": 1}]})).await, 400);
     assert_eq!(enable(&member, json!({"alerts": [{"name": "Other"}]})).await, 404);
 }
 
 #[tokio::test]
-async fn the_setting_enables_the_alerts_that_no_rule_covers() {
+async fn the_setting_enables_alerts_also_beside_similar_rules() {
     let clock = TestClock::start();
     let mut server = server_with(QUEUE, "enable_alerts: [all]");
     server.start().await;
@@ -230,9 +235,10 @@ async fn the_setting_enables_the_alerts_that_no_rule_covers() {
     save_rule(&member, "Unreachable", "queue_up != 1").await;
     let lower = json!({"alerts": [{"name": "QueueFull", "threshold": 0.8}]});
     assert_eq!(status(&member, Method::PUT, ALERTS, lower).await, 204);
-    let expected = ["QueueFull firing", "Unreachable inactive"].map(str::to_owned).to_vec();
+    let expected =
+        ["QueueDown inactive", "QueueFull firing", "Unreachable inactive"].map(str::to_owned).to_vec();
     clock.advance(MINUTE).await;
-    wait_for_value("only the stored rules", expected, async || rules(&member).await).await;
+    wait_for_value("each alert once", expected, async || rules(&member).await).await;
 }
 
 #[tokio::test]

@@ -11,7 +11,7 @@ use rules::group::{GroupKey, Origin, SETTING_NAMESPACE};
 use rules::ruler::Ruler;
 use std::sync::Arc;
 
-/// Gives `ruler` the enabled alerts of the integrations that `tenant` has metrics of, except those that its other rules cover.
+/// Gives `ruler` the enabled alerts of the integrations that `tenant` has metrics of, except those that a client has stored.
 ///
 /// # Errors
 /// Errors of the store, also if data may be missing. The groups then stay as they are.
@@ -36,7 +36,7 @@ pub async fn apply_setting(ruler: &Arc<Ruler>, catalog: &Catalog, tenant: &Tenan
         let (groups, policy) = (ruler.groups(&tenant), Policy::unrestricted());
         let existing = ExistingRules::new(&groups, &policy);
         let wanted = enabled.into_iter().filter_map(|(name, names)| {
-            let group = uncovered_alerts(&tenant, catalog.get(&name)?, &names, &existing);
+            let group = group_of_setting(&tenant, catalog.get(&name)?, &names, &existing);
             let namespace = SETTING_NAMESPACE.to_owned();
             let key = GroupKey { tenant: tenant.clone(), origin: Origin::File, namespace, name };
             (!group.rules.is_empty()).then_some((key, group))
@@ -47,32 +47,22 @@ pub async fn apply_setting(ruler: &Arc<Ruler>, catalog: &Catalog, tenant: &Tenan
     Ok(())
 }
 
-fn uncovered_alerts(
+fn group_of_setting(
     tenant: &Tenant,
     integration: &Integration,
     names: &StoredNames,
     existing: &ExistingRules<'_>,
 ) -> RuleGroup {
-    let mut covered = Vec::new();
     let alerts = integration.alerts.iter().filter(|alert| match existing.state(integration, alert) {
-        AlertState::Offered | AlertState::EnabledBySetting(_) => true,
-        AlertState::Enabled(_) => false,
-        AlertState::Covered(other) => {
-            if existing.rule_of_setting(integration, alert).is_some() {
-                tracing::warn!(%tenant, alert = alert.name, rule = other.alert, "an alert of integrations.enable_alerts ends, because a new rule watches the same metrics; enable it in the UI to keep both");
-            }
-            covered.push((alert.name.clone(), other.alert.clone()));
-            false
-        }
-    });
-    let rules: Vec<_> = alerts.map(|alert| rule(alert, None, names)).collect();
-    // This runs every 30 seconds, so the alerts that are left out are logged only when their group begins.
-    let has_group =
-        integration.alerts.iter().any(|alert| existing.rule_of_setting(integration, alert).is_some());
-    if !has_group && !rules.is_empty() {
-        for (alert, covering) in covered {
-            tracing::info!(%tenant, %alert, rule = %covering, "integrations.enable_alerts leaves out an alert, because a rule watches the same metrics; enable it in the UI to have both");
-        }
-    }
+AlertState::Enabled(_) | AlertState::Edited(_) => false,
+AlertState::EnabledBySetting(_) => true,
+AlertState::Offered => {
+if let Some(similar) = existing.similar_rule(alert) {
+                tracing::warn!(%tenant, alert = alert.name, rule = similar.alert, "integrations.enable_alerts enables an alert that is similar to a rule; silence one of them if both report the same problem");
+}
+true
+}
+});
+    let rules = alerts.map(|alert| rule(alert, None, names)).collect();
     RuleGroup { name: integration.name.clone(), rules, ..RuleGroup::default() }
 }

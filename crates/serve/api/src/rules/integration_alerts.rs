@@ -37,7 +37,7 @@ struct EnableRequest {
     alerts: Vec<ChosenAlert>,
     /// `None` keeps the label of an enabled alert, and an empty name removes it.
     receiver: Option<String>,
-    /// Enables an alert even if another rule seems to cover it. That detection is a guess, which a person can overrule.
+    /// Replaces the expression of an enabled alert even if it was edited.
     #[serde(default)]
     even_if_covered: bool,
 }
@@ -95,7 +95,7 @@ pub async fn preview(
     check_threshold(&alert, threshold)?;
     let names = stored_names(&context, &tenants, &integration).await?;
     let describe = move |existing: &ExistingRules<'_>| {
-        Ok(describe_alert(&alert, &existing.state(&integration, &alert), threshold, &names))
+        Ok(describe_alert(&integration, &alert, existing, threshold, &names))
     };
     json_of(&with_existing(&context, &tenants, policy_of(&tenants)?, describe).await?)
 }
@@ -129,9 +129,7 @@ pub async fn enable(
     }
     let (own_integration, own_chosen) = (integration.clone(), chosen.clone());
     let check = move |existing: &ExistingRules<'_>| {
-        own_chosen
-            .iter()
-            .try_for_each(|(alert, _)| check_uncovered(alert, &existing.state(&own_integration, alert)))
+        own_chosen.iter().try_for_each(|(alert, _)| check_unedited(&existing.state(&own_integration, alert)))
     };
     if !request.even_if_covered {
         with_existing(&context, &tenants, &policy, check).await?;
@@ -242,11 +240,11 @@ fn check_threshold(alert: &Alert, threshold: Option<f64>) -> HttpResult<()> {
     }
 }
 
-fn check_uncovered(alert: &Alert, state: &AlertState<'_>) -> HttpResult<()> {
-    let AlertState::Covered(other) = state else { return Ok(()) };
+fn check_unedited(state: &AlertState<'_>) -> HttpResult<()> {
+    let AlertState::Edited(rule) = state else { return Ok(()) };
     let text = format!(
-        "the rule {} already watches what the alert {} would watch; change or delete that rule, or set evenIfCovered",
-        other.alert, alert.name
+        "the enabled rule {} has another expression than the integration; set evenIfCovered to replace it",
+        rule.alert
     );
     Err(HttpError::new(StatusCode::CONFLICT, text))
 }
@@ -318,9 +316,10 @@ fn describe_integration(
     existing: &ExistingRules<'_>,
 ) -> Value {
     let written = StoredNames::default();
-    let alerts = integration.alerts.iter().map(|alert| {
-        describe_alert(alert, &existing.state(integration, alert), None, names.unwrap_or(&written))
-    });
+    let alerts = integration
+        .alerts
+        .iter()
+        .map(|alert| describe_alert(integration, alert, existing, None, names.unwrap_or(&written)));
     json!({
         "name": integration.name,
         "title": integration.title,
@@ -333,15 +332,16 @@ fn describe_integration(
 
 /// Without a `threshold`, that of the enabled rule or else the default applies.
 fn describe_alert(
+    integration: &Integration,
     alert: &Alert,
-    state: &AlertState<'_>,
+    existing: &ExistingRules<'_>,
     threshold: Option<f64>,
     names: &StoredNames,
 ) -> Value {
-    let (state, enabled, covered_by) = match *state {
+    let (state, enabled, covered_by) = match existing.state(integration, alert) {
         AlertState::Offered => ("offered", None, None),
         AlertState::Enabled(rule) | AlertState::EnabledBySetting(rule) => ("enabled", Some(rule), None),
-        AlertState::Covered(rule) => ("covered", None, Some(&rule.alert)),
+        AlertState::Edited(rule) => ("covered", None, Some(&rule.alert)),
     };
     let value = threshold.or_else(|| alert.threshold_in(&enabled?.expr));
     let rule = adjusted(alert, enabled, threshold, names);
@@ -357,6 +357,7 @@ fn describe_alert(
         })),
         "state": state,
         "coveredBy": covered_by,
+        "similarRule": existing.similar_rule(alert).map(|rule| &rule.alert),
         "rule": {
             "alert": rule.alert,
             "expr": rule.expr,
