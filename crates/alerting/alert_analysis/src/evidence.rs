@@ -4,11 +4,12 @@ mod past_alert;
 
 pub use past_alert::{EvidenceReader, PastAlert};
 
+use crate::service::shared_labels::SharedLabels;
 use base::Result;
 use base::unit::SECOND_NS;
 use model::labels::GoQuoted;
 use model::trace::TraceMatch;
-use model::{BoxFuture, Labels, ResultStream, TimeRange};
+use model::{BoxFuture, Labels, Matcher, PerSignal, ResultStream, TimeRange};
 use query::logql::parse::ast::{Expr as LogExpr, MetricExpr, RangeAggregation};
 use query::traceql::parse::ast::{Field, FirstStage, Intrinsic, MetricsAggregate, MetricsExpr};
 use rules::engines::{Engines, Scope};
@@ -35,6 +36,10 @@ pub struct Question {
     pub query: String,
     /// Time before the alert within which its rows lie.
     pub window_ns: i64,
+    /// Matchers of the streams of its lines.
+    streams: Vec<Matcher>,
+    /// The labels that the rule adds to its results. The query does not test them.
+    rule_labels: SharedLabels,
 }
 
 /// Kind of the rows behind an alert.
@@ -50,7 +55,7 @@ impl Question {
     /// The evidence query for an alert of `rule` with `labels`. TraceQL metrics cover `interval_ns`. `None`
     /// for rules on metrics.
     pub fn new(rule: &ParsedRule, labels: &Labels, interval_ns: i64) -> Option<Self> {
-        Self::of_expression(&rule.expression, &Self::result_labels(rule, labels), interval_ns)
+        Self::of_expression(&rule.expression, &Self::result_labels(rule, labels), labels, interval_ns)
     }
 
     /// The `labels` of an alert of `rule` that come from the result of its expression.
@@ -63,9 +68,16 @@ impl Question {
         Labels::from_pairs(labels.iter().filter(is_result))
     }
 
-    /// The query for the rows behind the result of `expression` with `labels`.
-    fn of_expression(expression: &Expression, labels: &Labels, interval_ns: i64) -> Option<Self> {
+    /// The query for the rows behind the result of `expression` with `labels`, whose alert has the labels `all`.
+    fn of_expression(
+        expression: &Expression,
+        labels: &Labels,
+        all: &Labels,
+        interval_ns: i64,
+    ) -> Option<Self> {
         let Expression { text, syntax } = expression;
+        let added = Labels::from_pairs(all.iter().filter(|(name, _)| labels.get(name).is_none()));
+        let rule_labels = SharedLabels::new(&added, None);
         match syntax {
             Syntax::PromQl(_) => None,
             Syntax::LogQl => {
@@ -73,7 +85,13 @@ impl Question {
                 let range = first_range(&expr)?;
                 let filters = labels.iter().map(|(name, value)| format!(" | {name}={}", GoQuoted(value)));
                 let query = format!("{}{}", range.log, filters.collect::<String>());
-                Some(Self { subject: Subject::Lines, query, window_ns: range.range_ns })
+                Some(Self {
+                    subject: Subject::Lines,
+                    query,
+                    window_ns: range.range_ns,
+                    streams: range.log.matchers.clone(),
+                    rule_labels,
+                })
             }
             Syntax::TraceQl(expr) => {
                 let aggregate = first_aggregate(expr)?;
@@ -83,7 +101,13 @@ impl Question {
                 } else {
                     format!("{} | {{ {} }}", aggregate.spans, conditions.join(" && "))
                 };
-                Some(Self { subject: Subject::Traces, query, window_ns: interval_ns })
+                Some(Self {
+                    subject: Subject::Traces,
+                    query,
+                    window_ns: interval_ns,
+                    streams: Vec::new(),
+                    rule_labels,
+                })
             }
         }
     }
@@ -100,14 +124,25 @@ impl Question {
         count: usize,
     ) -> BoxFuture<'a, Result<String>> {
         Box::pin(async move {
-            Ok(match self.subject {
-                Subject::Lines => {
-                    lines_text(&engines.newest_lines(scope, &self.query, range, count).await?, count)
-                }
-                Subject::Traces => {
-                    traces_text(&engines.slowest_traces(scope, &self.query, range).await?, count)
-                }
-            })
+            let streams = PerSignal { logs: self.streams.clone(), metrics: Vec::new(), traces: Vec::new() };
+            let narrowing = self.rule_labels.narrowing(engines, scope, &streams, range).await?;
+            let text = self.read(&narrowing.engines(engines), scope, range, count).await?;
+            let may_have_others = text.is_empty() && self.rule_labels != SharedLabels::default();
+            if may_have_others && !self.read(engines, scope, range, 1).await?.is_empty() {
+                return Ok(
+                    "the matching data is left out, because it contradicts a label of the rule".to_owned()
+                );
+            }
+            Ok(text)
+        })
+    }
+
+    async fn read(&self, engines: &Engines, scope: &Scope, range: TimeRange, count: usize) -> Result<String> {
+        Ok(match self.subject {
+            Subject::Lines => {
+                lines_text(&engines.newest_lines(scope, &self.query, range, count).await?, count)
+            }
+            Subject::Traces => traces_text(&engines.slowest_traces(scope, &self.query, range).await?, count),
         })
     }
 

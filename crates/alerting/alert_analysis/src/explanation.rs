@@ -4,9 +4,12 @@ use crate::Analyzer;
 use crate::evidence::{self, Question};
 use crate::service::cause::OngoingFindings;
 use crate::service::graph::ServiceGraph;
-use crate::service::{FailureTimes, Findings, Mention, Service, found};
+use crate::service::shared_labels::SharedLabels;
+use crate::service::{FailureTimes, Findings, Mention, Service, Subject, found};
 use crate::statement::Statement;
+use futures_util::FutureExt as _;
 use futures_util::future::join_all;
+use model::service::ServiceId;
 use model::{Labels, TimeRange};
 use rules::analysis::{Evaluation, Explanation, NewAlert};
 use rules::evidence_reference::EvidenceReference;
@@ -25,13 +28,6 @@ struct Case<'a> {
     alert: &'a NewAlert,
     rule: &'a ParsedRule,
     service: Option<Service>,
-}
-
-/// The facts about an alert, apart from the diagnosis.
-struct Evidence {
-    about_service: Findings,
-    /// The rows that its expression has counted, or its new error, with a link.
-    rows: (String, String),
 }
 
 pub(crate) async fn explain(
@@ -54,7 +50,6 @@ pub(crate) async fn explain(
     );
     let (graph, ()) = (found("calls", graph), found("service", services));
     let wanted = if evaluation.evidence_rows > 0 { ALERTS_MAX } else { 0 };
-    let searches = join_all(cases.iter().take(wanted).map(|case| case.evidence(analyzer, deadline)));
     let needs_diagnosis = cases.iter().any(|case| {
         case.single_service().is_some()
             && (wanted > 0 || Statement::of(&case.rule.expression) == Statement::Fails)
@@ -66,10 +61,13 @@ pub(crate) async fn explain(
             OngoingFindings::default()
         }
     };
-    let (evidence, diagnosis) = tokio::join!(searches, diagnosis);
-    let mut evidence = evidence.into_iter();
+    let diagnosis = diagnosis.boxed().shared();
+    let searches =
+        cases.iter().take(wanted).map(|case| case.evidence(analyzer, diagnosis.clone(), &graph, deadline));
+    let mut evidence = join_all(searches).await.into_iter();
+    let diagnosis = diagnosis.await;
     let explanations = cases.iter().map(|case| {
-        let texts = evidence.next().map(|one| case.annotations(one, &diagnosis, &graph)).unwrap_or_default();
+        let texts = evidence.next().unwrap_or_default();
         let causes = case.single_service().map(|service| diagnosis.named_causes(service, &graph));
         Explanation {
             reference: (!texts.is_empty()).then(|| case.reference(&texts)),
@@ -143,39 +141,43 @@ impl Case<'_> {
         Some(ServiceFailure { because_of, ..failure })
     }
 
-    /// Searches what is known about the alert until `deadline`.
-    async fn evidence(&self, analyzer: &Analyzer, deadline: Instant) -> Evidence {
-        let (Evaluation { engines, scope, .. }, times) = (self.evaluation, self.times());
+    /// The annotations with the facts that are found until `deadline`.
+    async fn evidence(
+        &self,
+        analyzer: &Analyzer,
+        diagnosis: impl Future<Output = OngoingFindings>,
+        graph: &ServiceGraph,
+        deadline: Instant,
+    ) -> Vec<(String, String)> {
+        let Evaluation { engines, scope, external_url, .. } = self.evaluation;
         let about_service = async {
-            match (&self.service, &self.alert.error) {
-                (None, _) => Findings::default(),
-                // The service's most frequent errors and its worst trace may belong to other errors.
-                (Some(service), Some(_)) => {
-                    Findings::find_deployment(engines, scope, service, times, deadline).await
-                }
-                (Some(service), None) => {
-                    Findings::find(analyzer, engines, scope, service, times, deadline).await
-                }
+            let (service, times) = (self.service.as_ref()?, self.times());
+            let labels = &SharedLabels::new(&self.alert.labels, Some(&self.rule.expression));
+            let subject = Subject { service, labels, times, is_new_error: self.alert.error.is_some() };
+            let (findings, diagnosis) =
+                tokio::join!(Findings::find(analyzer, engines, scope, subject, deadline), diagnosis);
+            let mut findings = findings.with_causes(service, &diagnosis, graph);
+            if let Some(cause) = diagnosis.quoted_cause(service).filter(|_| findings.diagnosis.is_some())
+                && !found("cause", timeout_at(deadline, self.may_quote(&cause, labels)).await)
+            {
+                findings.diagnosis =
+                    Some(format!("{} may be affected by {}", service.display_name, cause.name));
             }
+            Some((findings.text(service, external_url), findings.url(service, times, external_url)))
         };
         let (rows, about_service) = tokio::join!(timeout_at(deadline, self.rows()), about_service);
-        Evidence { about_service, rows: found("rows", rows) }
+        evidence::annotations(about_service.unwrap_or_default(), found("rows", rows))
     }
 
-    fn annotations(
-        &self,
-        evidence: Evidence,
-        diagnosis: &OngoingFindings,
-        graph: &ServiceGraph,
-    ) -> Vec<(String, String)> {
-        let url = &self.evaluation.external_url;
-        let about_service = self.service.as_ref().map(|service| {
-            let found = evidence.about_service.with_causes(service, diagnosis, graph);
-            (found.text(service, url), found.url(service, self.times(), url))
-        });
-        evidence::annotations(about_service.unwrap_or_default(), evidence.rows)
+    /// Whether all data of the service `cause` agrees with the `labels` of the alert.
+    async fn may_quote(&self, cause: &ServiceId, labels: &SharedLabels) -> base::Result<bool> {
+        let (Evaluation { engines, scope, data_ns, .. }, range) = (self.evaluation, self.times().recent());
+        let cause = Service::at(engines, scope, &cause.name, &cause.place, *data_ns).await?;
+        let narrowing = labels.narrowing(engines, scope, &cause.streams()?, range).await?;
+        Ok(narrowing.contradicted_label(engines, scope, &cause, range).await?.is_none())
     }
 
+    /// The rows that the expression has counted, or the new error, with a link.
     async fn rows(&self) -> base::Result<(String, String)> {
         if let Some(error) = &self.alert.error {
             return Ok((error.evidence.clone(), error.url.clone()));

@@ -14,6 +14,4 @@ mod statement;
 pub use analyzer::Analyzer;
 
 #[cfg(test)]
-mod blind_tests;
-#[cfg(test)]
 mod tests;

@@ -2,7 +2,8 @@
 
 use base::Result;
 use model::{
-    BoxFuture, Estimate, Matcher, PerSignal, RunStream, Select, Selection, StreamQuery, StreamStats,
+    BoxFuture, Estimate, Matcher, PerSignal, Predicate, RunStream, Select, Selection, Signal, StreamQuery,
+    StreamStats,
 };
 use rules::engines::Engines;
 use std::sync::Arc;
@@ -11,11 +12,14 @@ use std::sync::Arc;
 struct NarrowedSelect {
     store: Arc<dyn Select>,
     matchers: Vec<Matcher>,
+    /// Conditions on the structured metadata of log lines.
+    metadata: Vec<Matcher>,
 }
 
 impl Select for NarrowedSelect {
     fn select(&self, mut selection: Selection) -> RunStream {
         selection.matchers.extend_from_slice(&self.matchers);
+        selection.predicates.extend(self.metadata.iter().cloned().map(Predicate::Metadata));
         self.store.select(selection)
     }
 
@@ -30,10 +34,19 @@ impl Select for NarrowedSelect {
     }
 }
 
-/// The engines that read only the streams that pass the `matchers` of their signal.
-pub(crate) fn narrowed(engines: &Engines, matchers: &PerSignal<Vec<Matcher>>) -> Engines {
+/// The engines that read only the streams that pass the `matchers` of their signal, and only the lines that pass `metadata`.
+pub(crate) fn narrowed(
+    engines: &Engines,
+    matchers: &PerSignal<Vec<Matcher>>,
+    metadata: &[Matcher],
+) -> Engines {
     engines.with_stores(PerSignal::new(|signal| -> Arc<dyn Select> {
         let (store, matchers) = (engines.stores()[signal].clone(), matchers[signal].clone());
-        if matchers.is_empty() { store } else { Arc::new(NarrowedSelect { store, matchers }) }
+        let metadata = if signal == Signal::Line { metadata.to_vec() } else { Vec::new() };
+        if matchers.is_empty() && metadata.is_empty() {
+            store
+        } else {
+            Arc::new(NarrowedSelect { store, matchers, metadata })
+        }
     }))
 }

@@ -6,6 +6,7 @@ pub mod deployments;
 pub mod graph;
 mod identity;
 pub mod message;
+pub(crate) mod shared_labels;
 
 pub use diagnosis_reader::{namesakes, versions};
 pub(crate) use identity::place_of_matchers;
@@ -22,6 +23,7 @@ use message::Message;
 use model::trace::TraceMatch;
 use model::{BoxFuture, TimeRange};
 use rules::engines::{Engines, Scope};
+use shared_labels::SharedLabels;
 use template::strings::url_encode;
 use tokio::time::{Instant, timeout_at};
 use versions::VersionChange;
@@ -54,10 +56,24 @@ impl FailureTimes {
         TimeRange::new(start_ns, self.until_ns.saturating_add(1))
     }
 
+    /// The time that the diagnosis covers. It includes [`Self::during`].
+    pub(crate) fn recent(&self) -> TimeRange {
+        TimeRange::new(self.until_ns - WINDOW_NS, self.until_ns.saturating_add(1))
+    }
+
     /// The time before the failure.
     pub fn before(&self) -> TimeRange {
         TimeRange::new(self.since_ns - WINDOW_NS, self.since_ns)
     }
+}
+
+/// The service of an alert, with the facts of the alert that choose among its data.
+#[derive(Clone, Copy)]
+pub(crate) struct Subject<'a> {
+    pub service: &'a Service,
+    pub labels: &'a SharedLabels,
+    pub times: FailureTimes,
+    pub is_new_error: bool,
 }
 
 /// Findings about a service. What could not be found in time is missing.
@@ -77,59 +93,76 @@ pub struct Findings {
     pub deployment: Option<VersionChange>,
     /// Its slowest failed trace, or its slowest one.
     pub trace: Option<TraceMatch>,
+    /// Whether all its data is known to agree with the alert. The diagnosis and the service graph cannot be narrowed, and need this.
+    pub is_whole: bool,
+    /// A label in which some of its data contradicts the alert, and the stages of LogQL that leave such data out.
+    pub narrowed_by: Option<(String, String)>,
 }
 
 impl Findings {
-    /// Looks for the rows of the service at the same time, until `deadline`. It finds nothing for several services.
-    pub fn find<'a>(
+    /// Looks for the rows of the service that agree with the alert, until `deadline`. It finds nothing for several services.
+    pub(crate) fn find<'a>(
         analyzer: &'a Analyzer,
-        engines: &'a Engines,
+        all: &'a Engines,
         scope: &'a Scope,
-        service: &'a Service,
-        times: FailureTimes,
+        subject: Subject<'a>,
         deadline: Instant,
     ) -> BoxFuture<'a, Self> {
         Box::pin(async move {
+            let Subject { service, labels, times, is_new_error } = subject;
             if !service.is_single {
                 return Self::default();
             }
-            let (message, exception, deployment, trace) = tokio::join!(
-                timeout_at(
-                    deadline,
-                    message::most_frequent(engines, scope, &service.lines, times.during(), times.before())
-                ),
-                timeout_at(deadline, grown_exception(analyzer, engines, scope, service, times)),
+            let narrowing =
+                async { labels.narrowing(all, scope, &service.streams()?, times.recent()).await.map(Some) };
+            let Some(narrowing) = found("labels", timeout_at(deadline, narrowing).await) else {
+                return Self::default();
+            };
+            let engines = &narrowing.engines(all);
+            let of_errors = async {
+                // The service's most frequent errors and its worst trace may belong to other errors than the new one.
+                if is_new_error {
+                    Self::default()
+                } else {
+                    Self::find_errors(analyzer, engines, scope, subject, deadline).await
+                }
+            };
+            let (of_errors, deployment, label) = tokio::join!(
+                of_errors,
                 timeout_at(deadline, deployments::near(engines, scope, service, times)),
-                timeout_at(deadline, worst_trace(engines, scope, service, times.during())),
+                timeout_at(deadline, narrowing.contradicted_label(all, scope, service, times.recent())),
             );
-            let message = found("message", message);
-            let is_quoted =
-                |kind: &str| message.as_ref().is_some_and(|message| message.text.starts_with(kind));
-            let exception =
-                found("exception", exception).filter(|exception| !is_quoted(exception.short_kind()));
             Self {
-                exception: exception.map(|exception| exception.title()),
-                message,
                 deployment: found("deployment", deployment),
-                trace: found("trace", trace),
-                ..Self::default()
+                is_whole: matches!(label, Ok(Ok(None))),
+                narrowed_by: found("labels", label).map(|label| (label, narrowing.stages())),
+                ..of_errors
             }
         })
     }
 
-    /// Looks only for the deployment, until `deadline`.
-    pub async fn find_deployment(
+    async fn find_errors(
+        analyzer: &Analyzer,
         engines: &Engines,
         scope: &Scope,
-        service: &Service,
-        times: FailureTimes,
+        Subject { service, times, .. }: Subject<'_>,
         deadline: Instant,
     ) -> Self {
-        if !service.is_single {
-            return Self::default();
+        let message = message::most_frequent(engines, scope, &service.lines, times.during(), times.before());
+        let (message, exception, trace) = tokio::join!(
+            timeout_at(deadline, message),
+            timeout_at(deadline, grown_exception(analyzer, engines, scope, service, times)),
+            timeout_at(deadline, worst_trace(engines, scope, service, times.during())),
+        );
+        let message = found("message", message);
+        let is_quoted = |kind: &str| message.as_ref().is_some_and(|message| message.text.starts_with(kind));
+        let exception = found("exception", exception).filter(|exception| !is_quoted(exception.short_kind()));
+        Self {
+            exception: exception.map(|exception| exception.title()),
+            message,
+            trace: found("trace", trace),
+            ..Self::default()
         }
-        let deployment = timeout_at(deadline, deployments::near(engines, scope, service, times)).await;
-        Self { deployment: found("deployment", deployment), ..Self::default() }
     }
 
     /// Adds what `diagnosis` and `graph` say about `service`.
@@ -143,9 +176,9 @@ impl Findings {
             // If another service is the cause, an error that this service always has would distract from it.
             message: self.message.filter(|message| because_of.is_empty() || !is_usual(message)),
             // The diagnosis quotes a failed share for a different time range, and two figures would contradict each other.
-            failed_share: failed_share.filter(|_| !diagnosis.has_failed_share(service)),
+            failed_share: failed_share.filter(|_| self.is_whole && !diagnosis.has_failed_share(service)),
             because_of,
-            diagnosis: diagnosis.sentence(service),
+            diagnosis: diagnosis.sentence(service).filter(|_| self.is_whole),
             ..self
         }
     }
@@ -188,15 +221,19 @@ impl Findings {
                 if seconds < 1.0 { format!("{:.0} ms", seconds * 1e3) } else { format!("{seconds:.1} s") };
             lines.push(format!("a {kind} trace of {duration}: {external_url}/ui/traces?id={id}"));
         }
+        if let Some((label, _)) = &self.narrowed_by {
+            lines.push(format!("data of {name} with another value of {label} is left out"));
+        }
         lines.join("\n")
     }
 
     /// Page of the UI below `external_url` that shows the rows: the lines with the message, or else the failed requests.
     pub fn url(&self, service: &Service, times: FailureTimes, external_url: &str) -> String {
+        let stages = self.narrowed_by.as_ref().map_or("", |(_, stages)| stages);
         let (page, query) = match (&self.message, &self.trace) {
-            (Some(message), _) => ("logs", message.query.clone()),
+            (Some(message), _) => ("logs", message.query.clone() + stages),
             (None, Some(_)) => ("traces", failed_requests(service)),
-            (None, None) => ("logs", service.lines.clone()),
+            (None, None) => ("logs", service.lines.clone() + stages),
         };
         let TimeRange { start_ns, end_ns } = times.during();
         let (from, to) = (start_ns / 1_000_000, end_ns / 1_000_000);

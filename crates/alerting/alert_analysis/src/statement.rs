@@ -12,7 +12,7 @@ const FAILURE_WORDS: [&str; 9] =
     ["error", "fail", "fatal", "critical", "exception", "panic", "5xx", "\"5", "500"];
 
 /// Parts of expressions that count requests.
-const REQUEST_WORDS: [&str; 6] = ["request", "response", "call", "http", "rpc", "span"];
+const REQUEST_WORDS: [&str; 7] = ["slo:", "request", "response", "call", "http", "rpc", "span"];
 
 /// Statement of the alerts of an expression about their service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,7 +32,12 @@ impl Statement {
         if expression.new_error_matchers().is_some() {
             return Self::Other;
         }
-        let text = expression.text.to_lowercase();
+        // A threshold such as 1500 is no status code.
+        let text = expression
+            .text
+            .trim_end()
+            .trim_end_matches(|c: char| c.is_ascii_digit() || c == '.')
+            .to_lowercase();
         let has = |words: &[&str]| words.iter().any(|word| text.contains(word));
         let is_promql = matches!(expression.syntax, Syntax::PromQl(_));
         if has(&FAILURE_WORDS) && (!is_promql || has(&REQUEST_WORDS)) {
@@ -60,6 +65,8 @@ mod tests {
             ("sum by (app) (rate({app=~\".+\"} |= \"error\" [5m])) > 1", Statement::Fails),
             ("{ status = error } | rate() by (resource.service.name) > 1", Statement::Fails),
             ("trefoil_new_errors{service=\"http-gateway\"}", Statement::Other),
+            ("max(slo:fast:error_ratio{slo=\"shop\"}) / 0.001 > 14.4", Statement::Fails),
+            ("max_over_time({app=\"shop\"} | logfmt | unwrap ms [5m]) > 1500", Statement::Other),
             ("up == 0", Statement::IsAway),
             ("rate(http_requests_total[5m]) < 1", Statement::Other),
             ("node_disk_errors_total > 1", Statement::Other),

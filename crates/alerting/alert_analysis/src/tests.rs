@@ -1,3 +1,7 @@
+mod blind;
+mod failures;
+mod isolation;
+
 use crate::Analyzer;
 use base::{Clock, Pool};
 use model::memory_store::MemoryStore;
@@ -29,6 +33,7 @@ impl AlertSink for Inbox {
 struct Fixture {
     store: MemoryStore,
     inbox: Arc<Inbox>,
+    limits: Limits,
     analysis: Option<Arc<dyn Analysis>>,
 }
 
@@ -37,6 +42,7 @@ impl Fixture {
         Self {
             store: MemoryStore::new(),
             inbox: Arc::default(),
+            limits: Limits::default(),
             analysis: Some(Arc::new(Analyzer::default())),
         }
     }
@@ -47,7 +53,7 @@ impl Fixture {
             (Pool::new(1).unwrap(), Clock::manual(START * S), Arc::new(self.store.clone()));
         let stores = PerSignal::new(|_| -> Arc<dyn Select> { store.clone() });
         let environment = Environment {
-            engines: Engines::new(stores, Limits::default().fixed(), pool.clone(), clock.clone()),
+            engines: Engines::new(stores, self.limits.clone().fixed(), pool.clone(), clock.clone()),
             append: store,
             logs: None,
             sink: self.inbox.clone(),

@@ -161,3 +161,22 @@ async fn only_the_cause_of_the_failure_is_notified() {
     let messages = first_messages(&RULES.replace("trefoil_wait_for_cause", "note")).await;
     assert!(messages.len() >= 3, "{messages:#?}");
 }
+
+#[tokio::test]
+async fn a_cause_is_quoted_only_if_its_data_agrees_with_the_alert() {
+    let rules = ["service_name", "service_name, service_version"].map(|by| {
+        let expr = format!(
+            r#"sum by ({by}) (rate({{service_name="checkout"}} | detected_level="error" [2m])) > 0.1"#
+        );
+        serde_json::json!({"alert": "Errors", "expr": expr, "for": "1m"})
+    });
+    let messages = first_messages(&serde_json::json!({"name": "shop", "rules": rules}).to_string()).await;
+    let alerts = Vec::from_iter(messages.iter().flat_map(|message| message["alerts"].as_array().unwrap()));
+    assert_eq!(alerts.len(), 2, "{messages:#?}");
+    for alert in alerts {
+        // The two services have different versions.
+        let end = if alert["labels"]["service_version"].is_null() { ':' } else { '\n' };
+        let evidence = alert["annotations"]["evidence"].as_str().unwrap();
+        assert!(evidence.contains(&format!("affected by payment{end}")), "{evidence}");
+    }
+}

@@ -329,7 +329,8 @@ async fn results_stay_inside_the_policy_and_texts_of_wider_rules_stay_outside() 
         {"alert": "Addressed", "expr": format!("sum({LINES})"), "annotations": texts, "labels": {"namespace": "shop"}},
     ]);
     admin.save(202, group("platform", rules)).await;
-    assert!(admin.alert("Addressed").await["annotations"]["evidence"].to_string().contains("in the bank"));
+    let evidence = admin.alert("Addressed").await["annotations"]["evidence"].to_string();
+    assert!(evidence.contains("in the shop") && !evidence.contains("in the bank"), "{evidence}");
     for (name, texts, value) in [
         ("ByTeam", json!({"plain": "Look", "own": "2"}), "2e+00"),
         ("Addressed", json!({"plain": "Look"}), "NaN"),

@@ -5,10 +5,12 @@ use super::{Question, annotations};
 use crate::Analyzer;
 use crate::service::cause::OngoingFindings;
 use crate::service::graph::ServiceGraph;
-use crate::service::{FailureTimes, Findings, Mention, Service};
+use crate::service::shared_labels::SharedLabels;
+use crate::service::{FailureTimes, Findings, Mention, Service, Subject};
 use base::{Error, Result};
 use exceptions::Exception;
 use model::{BoxFuture, Labels, Tenant, TimeRange};
+use rules::analysis::ERROR_ID;
 use rules::engines::{Engines, Scope};
 use rules::evidence_reference::EvidenceReference;
 use rules::expression::{Ambiguous, Expression};
@@ -86,8 +88,9 @@ impl PastAlert {
             let by = Labels::from_pairs(
                 labels.iter().filter(|(name, _)| reference.by.iter().any(|one| one == name)),
             );
-            let question =
-                expression.as_ref().and_then(|one| Question::of_expression(one, &by, reference.interval_ns));
+            let question = expression
+                .as_ref()
+                .and_then(|one| Question::of_expression(one, &by, &labels, reference.interval_ns));
             if let Some(question) = question {
                 let start_ns = reference.start_ns.saturating_sub(question.window_ns);
                 let range = TimeRange::new(start_ns, reference.end_ns + 1);
@@ -96,11 +99,10 @@ impl PastAlert {
             }
             let mut about_service = (String::new(), String::new());
             if let Some(service) = service {
-                let found = if let Some(id) = labels.get("error_id") {
-                    let errors = Analyzer::default()
-                        .errors(engines, scope, &service.id.name, times.during())
-                        .await?
-                        .errors;
+                let analyzer = Analyzer::default();
+                if let Some(id) = labels.get(ERROR_ID) {
+                    let errors =
+                        analyzer.errors(engines, scope, &service.id.name, times.during()).await?.errors;
                     let group = errors.into_iter().find(|group| group.aliases.contains(id));
                     if let Some(title) = group.map(title_of) {
                         texts.values_mut().for_each(|text| *text = text.replace(NOT_STORED, &title));
@@ -112,11 +114,11 @@ impl PastAlert {
                         rows = (text, texts.get("error_url").cloned().unwrap_or_default());
                         texts.insert(ERROR_TITLE.to_owned(), title);
                     }
-                    Findings::find_deployment(engines, scope, &service, times, reader.deadline).await
-                } else {
-                    Findings::find(&Analyzer::default(), engines, scope, &service, times, reader.deadline)
-                        .await
-                };
+                }
+                let (shared, is_new_error) =
+                    (SharedLabels::new(&labels, expression.as_ref()), labels.get(ERROR_ID).is_some());
+                let subject = Subject { service: &service, labels: &shared, times, is_new_error };
+                let found = Findings::find(&analyzer, engines, scope, subject, reader.deadline).await;
                 let graph = ServiceGraph::read(engines, scope, reference.end_ns).await?;
                 let found = found.with_causes(&service, &OngoingFindings::default(), &graph);
                 about_service = (found.text(&service, ""), found.url(&service, times, ""));

@@ -4,7 +4,7 @@ use super::graph::ServiceGraph;
 use super::namesakes::Services;
 use super::{Service, found};
 use crate::Analyzer;
-use base::unit::{MINUTE_NS, SECOND_NS};
+use base::unit::SECOND_NS;
 use diagnosis::report::{Confidence, Finding, Kind, Section, State};
 use model::service::ServiceId;
 use model::{Tenant, TimeRange};
@@ -17,7 +17,7 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout_at};
 
 /// Time before an alert that is diagnosed. The reader adds a baseline before it.
-const RANGE_NS: i64 = 15 * MINUTE_NS;
+const RANGE_NS: i64 = super::WINDOW_NS;
 
 /// Longest time between two evaluations that share a diagnosis.
 const SHARED_NS: i64 = 5 * SECOND_NS;
@@ -131,14 +131,19 @@ impl OngoingFindings {
         })
     }
 
+    /// The other service whose finding [`Self::sentence`] quotes.
+    pub fn quoted_cause(&self, service: &Service) -> Option<ServiceId> {
+        let (finding, own) = self.first_about(service)?;
+        (finding.service != own && !finding.service.is_empty())
+            .then(|| self.services.identity(&finding.service))
+    }
+
     /// Returns the services that the evidence about `service` names as causes: the cause in [`Self::sentence`], and the results
     /// of [`Self::causes_of`].
     pub fn named_causes(&self, service: &Service, graph: &ServiceGraph) -> Vec<ServiceId> {
         let of_graph =
             self.causes_of(service, graph).into_iter().map(|name| graph.services().identity(&name));
-        let finding =
-            self.first_about(service).filter(|(one, own)| one.service != *own && !one.service.is_empty());
-        of_graph.chain(finding.map(|(one, _)| self.services.identity(&one.service))).collect()
+        of_graph.chain(self.quoted_cause(service)).collect()
     }
 
     /// Whether [`Self::sentence`] is about the failed requests of `service` itself.

@@ -17,8 +17,8 @@ const KNOWN_NS: i64 = HOUR_NS;
 
 /// Labels that name the service of lines and of spans.
 const LINES_LABEL: &str = "service_name";
-const NAMED_STREAMS: [(Signal, &str); 2] =
-    [(Signal::Line, LINES_LABEL), (Signal::Span, "resource.service.name")];
+const SPANS_LABEL: &str = "resource.service.name";
+const NAMED_STREAMS: [(Signal, &str); 2] = [(Signal::Line, LINES_LABEL), (Signal::Span, SPANS_LABEL)];
 
 /// Label that stands for the service of an alert that names none.
 const NAMESPACE: &str = "namespace";
@@ -190,10 +190,17 @@ impl Service {
         self.namesakes.missing_parts(&self.id.place)
     }
 
+    /// The matchers for its streams of logs and spans.
+    pub(crate) fn streams(&self) -> Result<PerSignal<Vec<Matcher>>> {
+        let mut traces = self.filters.traces.matchers()?;
+        traces.push(Matcher::new(SPANS_LABEL, MatchOp::Equal, &self.id.name)?);
+        Ok(PerSignal { logs: query::promql::parse_selector(&self.lines)?, metrics: Vec::new(), traces })
+    }
+
     /// The engines that read only its own streams among those with its name.
     pub(super) fn engines(&self, engines: &Engines) -> Result<Engines> {
         let (logs, traces) = (self.filters.logs.matchers()?, self.filters.traces.matchers()?);
-        Ok(crate::narrowed::narrowed(engines, &PerSignal { logs, metrics: Vec::new(), traces }))
+        Ok(crate::narrowed::narrowed(engines, &PerSignal { logs, metrics: Vec::new(), traces }, &[]))
     }
 
     /// Returns its display name among `others`, which were found in other rows; `None` if it cannot be distinguished there from

@@ -52,7 +52,14 @@ async fn what_is_not_found_in_time_is_missing() {
     let times = FailureTimes { since_ns: NOW_NS - 60 * S, until_ns: NOW_NS };
     let service = Service::named("cart");
     let over = Instant::now() - Duration::from_secs(1);
-    let findings = Findings::find(&Analyzer::default(), &engines, &scope, &service, times, over).await;
+    let findings = Findings::find(
+        &Analyzer::default(),
+        &engines,
+        &scope,
+        Subject { service: &service, labels: &SharedLabels::default(), times, is_new_error: false },
+        over,
+    )
+    .await;
     assert_eq!(findings.text(&service, "http://trefoil"), "");
     let url = findings.url(&service, times, "http://trefoil");
     assert!(
@@ -76,6 +83,8 @@ fn a_usual_message_is_left_out_if_another_service_is_the_cause() {
 fn findings_are_sentences() {
     let service = Service::named("payment");
     let findings = Findings {
+        is_whole: true,
+        narrowed_by: None,
         failed_share: Some(0.683),
         because_of: vec!["bank".to_owned()],
         diagnosis: Some("payment is affected by bank: bank is down.".to_owned()),
