@@ -8,8 +8,7 @@ settings! {
         /// Directory with further integrations as `.yaml` files, which is read at the start. A file replaces the built-in integration of
         /// its name.
         directory: String = String::new(),
-        /// Integrations whose alerts are evaluated for each tenant that has their metrics, such as `[hosts, redis]`, or `[all]`. An alert
-        /// is left out if a rule of the tenant watches the same thing.
+        /// Integrations whose alerts are evaluated for each tenant that has their metrics, such as `[hosts, redis]`, or `[all]`.
         enable_alerts: Vec<String> = Vec::new(),
     }
 }
