@@ -77,6 +77,7 @@ fn any_request_for_logs_or_traces_removes_the_quotes_and_nothing_else() {
         assert_eq!(rewritten(signal, query), expected, "{query}");
     }
     assert_eq!(rewritten(Signal::Sample, r#"{user="8"}"#), originals());
+    assert_eq!(rewritten(Signal::Sample, r#"junk{user="7"}"#), originals());
 }
 
 #[test]

@@ -179,11 +179,6 @@ impl LabelTest {
         self.evaluate(labels, self.naming()).unwrap_or_default()
     }
 
-    /// The same without the labels of sources.
-    pub(super) fn named_subjects<'a>(&self, labels: LabelsRef<'a>) -> Vec<&'a str> {
-        self.evaluate(labels, Naming::Subjects).unwrap_or_default()
-    }
-
     /// Whether `labels` have all values that it asks for, and contradict none of its other conditions.
     pub(super) fn is_confirmed_by(&self, labels: LabelsRef<'_>) -> bool {
         self.evaluate(labels, Naming::Sources).is_some()

@@ -105,13 +105,12 @@ impl NamedValues {
         if is_series && !self.series.iter().all(|matcher| matcher.matches_labels(labels)) {
             return Vec::new();
         }
-        // The name of a metric narrows a request as a filter does. Labels without that name may come from any other data of the source.
+        // A request with the name of a metric is about that metric alone. Labels without a name may come from any other data.
         let names_metric = self.series.iter().any(|one| one.name == METRIC_NAME && !one.matches(UNRELATED));
-        let names = if names_metric && !is_series {
-            self.labels.named_subjects(labels)
-        } else {
-            self.labels.named_labels(labels)
-        };
+        if names_metric && !is_series {
+            return Vec::new();
+        }
+        let names = self.labels.named_labels(labels);
         let filters_apply = self.filters_apply_to(labels);
         let is_filtered = |name: &str, value: &str| {
             filters_apply

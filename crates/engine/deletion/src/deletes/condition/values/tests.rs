@@ -26,11 +26,11 @@ fn a_selector_names_its_values_also_if_other_labels_were_aggregated_away() {
             (r#"{user="7"}"#, "app=shop user=7", "user"),
             (r#"{user="7"}"#, "user=77", ""),
             (r#"{user=~"7|8"}"#, "user=8", "user"),
-            (r#"logins{app="shop", user="7"}"#, "user=7", "user"),
-            (r#"logins{app="shop", user="7"}"#, "app=shop user=7", "user"),
-            (r#"logins{app="shop", user="7"}"#, "app=shop", ""),
-            (r#"logins{app="shop", user="7"}"#, "app=web user=7", ""),
-            (r#"logins{app="shop", user="7"}"#, "app=[deleted] user=7", "user"),
+            (r#"{app="shop", user="7"}"#, "user=7", "user"),
+            (r#"{app="shop", user="7"}"#, "app=shop user=7", "user"),
+            (r#"{app="shop", user="7"}"#, "app=shop", ""),
+            (r#"{app="shop", user="7"}"#, "app=web user=7", ""),
+            (r#"{app="shop", user="7"}"#, "app=[deleted] user=7", "user"),
             (r#"{user="7", plan!="free"}"#, "plan=free user=7", ""),
             (r#"logins{app="shop", user="7"}"#, "__name__=logins user=7", ""),
             (r#"logins{user="7"}"#, "__name__=orders user=7", ""),
@@ -155,4 +155,18 @@ fn a_single_address_is_named_and_a_range_of_addresses_contradicts_no_label() {
             (r#"{app="shop"} | user="7" | addr=ip("10.1.2.1-10.1.2.9")"#, labels, "user"),
         ],
     );
+}
+
+#[test]
+fn a_request_with_the_name_of_a_metric_names_values_only_in_that_metric() {
+    for query in [r#"junk{mountpoint="/data"}"#, r#"{__name__=~"junk|trash", mountpoint=~"/data.*"}"#] {
+        check_labels(
+            Signal::Sample,
+            &[
+                (query, "alertname=DiskFull mountpoint=/data", ""),
+                (query, "__name__=disk_free mountpoint=/data", ""),
+                (query, "__name__=junk mountpoint=/data", "mountpoint"),
+            ],
+        );
+    }
 }
