@@ -35,6 +35,11 @@ impl Operand {
     pub fn is_grouped_by(&self, name: &str) -> bool {
         matches!(&self.labels, LabelNames::Known(names) if names.contains(name))
     }
+
+    /// Whether the series can have the label `name`.
+    pub fn may_have_label(&self, name: &str) -> bool {
+        self.is_grouped_by(name) || matches!(self.labels, LabelNames::OfQuery(_))
+    }
 }
 
 /// The condition that queries of one data source have no data.

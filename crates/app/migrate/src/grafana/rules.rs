@@ -1,6 +1,6 @@
 //! Groups of rules of Grafana in the keys of a rule file.
 
-use super::condition::{NoData, Translator};
+use super::condition::{NoData, Operand, Translator};
 use super::math::Math;
 use super::texts::{interpolate, template};
 use super::{Report, RuleCheck, Variables, list, scalar_text, text};
@@ -105,10 +105,8 @@ fn rules_of(
     notes.extend(translator.has_uncertain_pairs.then_some(UNCERTAIN_PAIRS));
     notes.extend(translator.has_recovery_threshold.then_some(RECOVERY_THRESHOLD));
     notes.extend(translator.notes);
-    if labels.iter().any(|(name, value)| operand.is_grouped_by(name) && !scalar_text(value).contains("{{")) {
-        notes.insert(OVERWRITTEN_LABEL);
-    }
     if !metric.is_empty() {
+        notes.extend(labels.keys().any(|name| operand.is_grouped_by(name)).then_some(OVERWRITTEN_LABEL));
         return if rule["isPaused"] == true {
             Err(Error::invalid("it is paused, which a recording rule cannot be"))
         } else {
@@ -138,6 +136,7 @@ fn rules_of(
         notes.insert(KEEPS_LAST_STATE);
     }
     let mut without_data = alert.clone();
+    keep_overwritten_labels(&mut alert, rule, &operand);
     annotations.retain(|name, _| name == "trefoil_paused" || name == "runbook_url");
     annotations.insert("summary".to_owned(), "The query of this rule has no data".into());
     without_data["annotations"] = annotations.into();
@@ -151,6 +150,19 @@ fn rules_of(
     }
     let of_sources = no_data.into_iter().map(|condition| no_data_rule(without_data.clone(), condition));
     Ok(std::iter::once(alert).chain(of_sources).collect())
+}
+
+/// Copies each label of the series that a label of Grafana's `rule` overwrites to `series_NAME`. Otherwise two series could become
+/// one alert, which fails the whole evaluation. An alert gets no copy of a label that its series lacks.
+fn keep_overwritten_labels(alert: &mut Value, rule: &Value, operand: &Operand) {
+    let names = rule["labels"].as_object().into_iter().flat_map(Map::keys);
+    for name in names.filter(|name| operand.may_have_label(name) && !name.starts_with("__")) {
+        let (labels, copy) = (&mut alert["labels"], format!("series_{name}"));
+        let keeps_value = scalar_text(&labels[name]).replace(' ', "") == format!("{{{{$labels.{name}}}}}");
+        if !keeps_value && labels.get(&copy).is_none() {
+            labels[copy] = format!("{{{{ index $labels {} }}}}", json!(name)).into();
+        }
+    }
 }
 
 /// Completes `rule` with `condition`, and with the labels by which policies route Grafana's alerts on missing data.

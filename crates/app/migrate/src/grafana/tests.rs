@@ -110,7 +110,7 @@ policies:
 muteTimes: [{name: nights, time_intervals: [{weekdays: [sunday]}]}]
 "#,
     );
-    let labels = json!({"level": "1", "grafana_folder": "Ops", "grafana_route": "1"});
+    let labels = json!({"level": "1", "series_level": "{{ index $labels \"level\" }}", "grafana_folder": "Ops", "grafana_route": "1"});
     let rules = &alerting.groups[0]["rules"];
     let summary = json!({"summary": "{{ $labels.host }} has {{ $value }}"});
     assert_eq!(
@@ -252,11 +252,18 @@ fn series_that_differ_only_in_their_metric_name_stay_apart() {
 }
 
 #[test]
-fn the_import_fails_if_a_label_of_a_rule_merges_its_series() {
-    for (labels, fails) in [("mount: any", true), ("mount: '{{ $labels.mount }}'", false), ("team: a", false)]
-    {
-        let report = instant_rule("expr: 'sum by (host, mount) (a)'", labels).report;
-        assert_eq!(report.left_out.concat().contains("overwrites"), fails, "{labels}: {report:?}");
+fn a_label_of_a_rule_does_not_merge_its_series() {
+    for (query, labels, is_copied) in [
+        ("a", "mount: any", true),
+        ("sum by (host, mount) (a)", "mount: any", true),
+        ("sum by (host, mount) (a)", "mount: '{{ $labels.host }}'", true),
+        ("sum by (host, mount) (a)", "mount: '{{ $labels.mount }}'", false),
+        ("sum by (host) (a)", "mount: any", false),
+    ] {
+        let alerting = instant_rule(&format!("expr: '{query}'"), labels);
+        let copy = text(&alerting.groups[0]["rules"][0], "labels.series_mount");
+        assert_eq!(copy == r#"{{ index $labels "mount" }}"#, is_copied, "{query} with {labels}");
+        assert_eq!(alerting.report.left_out, [""; 0]);
     }
 }
 
