@@ -1,6 +1,6 @@
 title: MySQL
 description: MySQL and MariaDB servers, as mysqld_exporter reports them with its default collectors.
-recognised_by: [mysql_up]
+recognised_by: [mysql_up, 'up{instance=~".+:9104"}']
 
 dashboard:
   variables:
@@ -150,6 +150,16 @@ alerts:
     severity: warning
     summary: MySQL at {{ $labels.instance }} is {{ $value | humanizeDuration }} behind {{ $labels.master_host }}.
     description: &behind Queries on the replica return old data. Look for a large transaction on the source, or a lock or slow disk on the replica. A configured delay is not counted.
+  - name: MySQLExporterNeverAnswered
+    title: A MySQL exporter has never answered
+    # Only the exporter's default port, or a job whose other targets are all such exporters, tells what the target is. So this only warns.
+    expr: |-
+      (up{instance=~".+:9104"} == 0 or (up == 0 and on (job) mysql_up unless on (job) (up == 1 unless on (job, instance) mysql_up)))
+      unless on (job, instance) (max_over_time(up[1d]) == 1 or ALERTS{alertname="MySQLDown"})
+    for: 5m
+    severity: warning
+    summary: The target {{ $labels.instance }} has answered no scrape in the last day.
+    description: &silent If it is an exporter of MySQL, no alert watches that server. Check the target's address, and read the error of its scrape.
 
 meanings:
   measures:
@@ -247,3 +257,22 @@ tests:
           - exp_labels: {severity: critical, job: db, instance: lost}
             exp_annotations: {summary: MySQL at lost is unreachable., description: *down}
       - {eval_time: 4m, alertname: MySQLDown, exp_alerts: []}
+  - name: An exporter that has never answered is known by its port or its job
+    interval: 1m
+    input_series:
+      - {series: 'up{job="alone", instance="db:9104"}', values: "0x7"}
+      - {series: 'up{job="alone", instance="lost:9104"}', values: 1 0x6}
+      - {series: 'up{job="db", instance="new"}', values: "0x7"}
+      - {series: 'up{job="db", instance="old"}', values: 1x7}
+      - {series: 'mysql_up{job="db", instance="old"}', values: 1x7}
+      - {series: 'mysql_up{job="pods", instance="db"}', values: 1x7}
+      - {series: 'up{job="pods", instance="web"}', values: 1x7}
+      - {series: 'up{job="pods", instance="unknown"}', values: "0x7"}
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: MySQLExporterNeverAnswered
+        exp_alerts:
+          - exp_labels: {severity: warning, job: alone, instance: 'db:9104'}
+            exp_annotations: {summary: 'The target db:9104 has answered no scrape in the last day.', description: *silent}
+          - exp_labels: {severity: warning, job: db, instance: new}
+            exp_annotations: {summary: The target new has answered no scrape in the last day., description: *silent}

@@ -1,6 +1,6 @@
 title: PostgreSQL
 description: PostgreSQL servers, as postgres_exporter reports them with its default collectors.
-recognised_by: [pg_up]
+recognised_by: [pg_up, 'up{instance=~".+:9187"}']
 
 dashboard:
   variables:
@@ -149,6 +149,23 @@ alerts:
     summary: The replica at {{ $labels.client_addr }} is {{ $value | humanize1024 }}B of WAL behind PostgreSQL at {{ $labels.instance }}.
     description: &behind Queries on the replica return old data. Check its disk, its network, and whether a long query or pg_wal_replay_pause holds up replay.
     covered_by: ['pg_replication_lag_seconds > 0']
+  - name: PostgreSQLReplicaDisconnected
+    title: A PostgreSQL replica is disconnected
+    # Replicas are counted, because a replica can return with another address.
+    expr: |-
+      max_over_time(
+        count without (application_name, client_addr, pid, slot_name, state, server) (
+          pg_stat_replication_pg_wal_lsn_diff{application_name!="pg_basebackup"}
+        )[1d:5m]
+      ) > (
+        count without (application_name, client_addr, pid, slot_name, state, server) (
+          pg_stat_replication_pg_wal_lsn_diff{application_name!="pg_basebackup"}
+        ) or 0 * (pg_up == 1)
+      )
+    for: 10m
+    severity: warning
+    summary: PostgreSQL at {{ $labels.instance }} has fewer replicas than the {{ $value }} that it had in the last day.
+    description: &disconnected A failover to the missing replica would lose data. Read its log. This alert ends after a day, so silence it if you removed the replica.
   - name: PostgreSQLArchivingFails
     title: PostgreSQL cannot archive its WAL
     expr: increase(pg_stat_archiver_failed_count[5m]) > 0 unless increase(pg_stat_archiver_archived_count[5m]) > 0
@@ -156,6 +173,27 @@ alerts:
     severity: warning
     summary: PostgreSQL at {{ $labels.instance }} cannot archive its WAL.
     description: &archiving Backups lack the newest changes, and pg_wal grows until the disk is full. The server's log has the error of archive_command.
+  - name: PostgreSQLWALPilesUp
+    title: PostgreSQL cannot remove its old WAL
+    # If the shell cannot run archive_command, the archiver exits without counting a failure. Only the WAL that waits shows it.
+    expr: |-
+      pg_wal_size_bytes > ignoring (server) (
+        2 * pg_settings_max_wal_size_bytes + pg_settings_wal_keep_size_bytes
+      )
+    for: 15m
+    severity: warning
+    summary: PostgreSQL at {{ $labels.instance }} keeps {{ $value | humanize1024 }}B of WAL, far more than max_wal_size.
+    description: &wal Either archive_command cannot be run, which only the server's log shows, or a slot in pg_replication_slots is not read. The WAL grows until the disk is full.
+  - name: PostgreSQLExporterNeverAnswered
+    title: A PostgreSQL exporter has never answered
+    # Only the exporter's default port, or a job whose other targets are all such exporters, tells what the target is. So this only warns.
+    expr: |-
+      (up{instance=~".+:9187"} == 0 or (up == 0 and on (job) pg_up unless on (job) (up == 1 unless on (job, instance) pg_up)))
+      unless on (job, instance) (max_over_time(up[1d]) == 1 or ALERTS{alertname="PostgreSQLDown"})
+    for: 5m
+    severity: warning
+    summary: The target {{ $labels.instance }} has answered no scrape in the last day.
+    description: &silent If it is an exporter of PostgreSQL, no alert watches that server. Check the target's address, and read the error of its scrape.
 
 meanings:
   measures:
@@ -258,3 +296,52 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: small}
             exp_annotations: {summary: PostgreSQL at small uses 100% of its connections., description: *connections}
+  - name: An exporter that has never answered is known by its port or its job
+    interval: 1m
+    input_series:
+      - {series: 'up{job="alone", instance="db:9187"}', values: "0x7"}
+      - {series: 'up{job="alone", instance="lost:9187"}', values: 1 0x6}
+      - {series: 'up{job="db", instance="new"}', values: "0x7"}
+      - {series: 'up{job="db", instance="old"}', values: 1x7}
+      - {series: 'pg_up{job="db", instance="old"}', values: 1x7}
+      - {series: 'pg_up{job="pods", instance="db"}', values: 1x7}
+      - {series: 'up{job="pods", instance="web"}', values: 1x7}
+      - {series: 'up{job="pods", instance="unknown"}', values: "0x7"}
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: PostgreSQLExporterNeverAnswered
+        exp_alerts:
+          - exp_labels: {severity: warning, job: alone, instance: 'db:9187'}
+            exp_annotations: {summary: 'The target db:9187 has answered no scrape in the last day.', description: *silent}
+          - exp_labels: {severity: warning, job: db, instance: new}
+            exp_annotations: {summary: The target new has answered no scrape in the last day., description: *silent}
+  - name: A replica that stays away fires, and a new address or a finished backup does not
+    interval: 1m
+    input_series:
+      - {series: 'pg_up{instance="lost"}', values: 1x15}
+      - {series: 'pg_stat_replication_pg_wal_lsn_diff{instance="lost", client_addr="192.0.2.1", server="db:5432"}', values: 0 0 stale}
+      - {series: 'pg_up{instance="fine"}', values: 1x15}
+      - {series: 'pg_stat_replication_pg_wal_lsn_diff{instance="fine", client_addr="192.0.2.2"}', values: 0 0 stale}
+      - {series: 'pg_stat_replication_pg_wal_lsn_diff{instance="fine", client_addr="192.0.2.3"}', values: _x4 0x11}
+      - {series: 'pg_stat_replication_pg_wal_lsn_diff{instance="fine", application_name="pg_basebackup"}', values: 0 0 stale}
+    alert_rule_test:
+      - eval_time: 13m
+        alertname: PostgreSQLReplicaDisconnected
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: lost}
+            exp_annotations: {summary: PostgreSQL at lost has fewer replicas than the 1 that it had in the last day., description: *disconnected}
+  - name: WAL that piles up fires, unless wal_keep_size asks for it
+    interval: 1m
+    input_series:
+      - {series: 'pg_wal_size_bytes{instance="stuck"}', values: 3221225472x16}
+      - {series: 'pg_settings_max_wal_size_bytes{instance="stuck", server="db:5432"}', values: 1073741824x16}
+      - {series: 'pg_settings_wal_keep_size_bytes{instance="stuck", server="db:5432"}', values: "0x16"}
+      - {series: 'pg_wal_size_bytes{instance="keeping"}', values: 3221225472x16}
+      - {series: 'pg_settings_max_wal_size_bytes{instance="keeping"}', values: 1073741824x16}
+      - {series: 'pg_settings_wal_keep_size_bytes{instance="keeping"}', values: 2147483648x16}
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: PostgreSQLWALPilesUp
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: stuck}
+            exp_annotations: {summary: 'PostgreSQL at stuck keeps 3GiB of WAL, far more than max_wal_size.', description: *wal}

@@ -1,6 +1,6 @@
 title: Redis
 description: Redis and Valkey, as redis_exporter reports them.
-recognised_by: [redis_up]
+recognised_by: [redis_up, 'up{instance=~".+:9121"}']
 
 dashboard:
   variables:
@@ -146,6 +146,16 @@ alerts:
     severity: warning
     summary: The Redis replica at {{ $labels.instance }} is not connected to its primary {{ $labels.master_host }}.
     description: &replica The replica returns old data, and a failover to it would lose changes. Check that the primary runs, and read the replica's log.
+  - name: RedisExporterNeverAnswered
+    title: A Redis exporter has never answered
+    # Only the exporter's default port, or a job whose other targets are all such exporters, tells what the target is. So this only warns.
+    expr: |-
+      (up{instance=~".+:9121"} == 0 or (up == 0 and on (job) redis_up unless on (job) (up == 1 unless on (job, instance) redis_up)))
+      unless on (job, instance) (max_over_time(up[1d]) == 1 or ALERTS{alertname="RedisDown"})
+    for: 5m
+    severity: warning
+    summary: The target {{ $labels.instance }} has answered no scrape in the last day.
+    description: &silent If it is an exporter of Redis, no alert watches that server. Check the target's address, and read the error of its scrape.
 
 meanings:
   measures:
@@ -260,3 +270,22 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: full}
             exp_annotations: {summary: Redis at full uses 100% of its memory limit., description: *memory}
+  - name: An exporter that has never answered is known by its port or its job
+    interval: 1m
+    input_series:
+      - {series: 'up{job="alone", instance="db:9121"}', values: "0x7"}
+      - {series: 'up{job="alone", instance="lost:9121"}', values: 1 0x6}
+      - {series: 'up{job="db", instance="new"}', values: "0x7"}
+      - {series: 'up{job="db", instance="old"}', values: 1x7}
+      - {series: 'redis_up{job="db", instance="old"}', values: 1x7}
+      - {series: 'redis_up{job="pods", instance="db"}', values: 1x7}
+      - {series: 'up{job="pods", instance="web"}', values: 1x7}
+      - {series: 'up{job="pods", instance="unknown"}', values: "0x7"}
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: RedisExporterNeverAnswered
+        exp_alerts:
+          - exp_labels: {severity: warning, job: alone, instance: 'db:9121'}
+            exp_annotations: {summary: 'The target db:9121 has answered no scrape in the last day.', description: *silent}
+          - exp_labels: {severity: warning, job: db, instance: new}
+            exp_annotations: {summary: The target new has answered no scrape in the last day., description: *silent}
