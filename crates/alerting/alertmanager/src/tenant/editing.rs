@@ -76,6 +76,10 @@ impl Alertmanager {
                 }
                 SecretAccess::Denied => self.shared.prepare(files, Author::Reader, ObjectKind::Preview).await,
             }?;
+            self.shared
+                .state
+                .lock()
+                .check_renamed_schedules(&main, self.shared.environment.clock.now_ns())?;
             Ok(self.shared.with_fragments(main).await)
         })
     }

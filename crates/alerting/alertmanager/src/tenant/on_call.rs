@@ -11,7 +11,7 @@ use base::{Error, ErrorKind, Result};
 use model::{BoxFuture, TimeRange};
 use policy::{HiddenFields, Policy};
 use quota::{Limit, ObjectKind};
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
 pub(super) const OVERRIDES: List<Overrides> =
@@ -120,6 +120,36 @@ impl Overrides {
             .filter(|entry| (entry.starts_ns..entry.ends_ns).contains(&now_ns))
             .cloned()
             .collect()
+    }
+}
+
+impl State {
+    /// Schedules that `setup` lacks although they have overrides or imported shifts after `now_ns`.
+    fn detached_schedules(&self, setup: &Setup, now_ns: i64) -> BTreeSet<&str> {
+        let coming = self.overrides.value.iter().filter(|entry| entry.ends_ns > now_ns);
+        let names = coming.map(|entry| entry.schedule.as_str());
+        names.filter(|name| !setup.config.schedules.contains_key(*name)).collect()
+    }
+
+    /// Rejects a change that both removes a schedule with overrides and adds a schedule, as a renaming does.
+    pub(super) fn check_renamed_schedules(&self, new: &Setup, now_ns: i64) -> Result<()> {
+        let old = &self.setup().config.schedules;
+        let added = new.config.schedules.keys().find(|name| !old.contains_key(*name));
+        let removed = self.detached_schedules(new, now_ns).into_iter().find(|name| old.contains_key(*name));
+        let Some((added, removed)) = added.zip(removed) else { return Ok(()) };
+        Err(Error::invalid(format!(
+            "the overrides and imported shifts of the schedule {removed:?} would not move to {added:?}; add the new schedule \
+             beside the old one, give it the shifts that it needs, and remove the old one in a second change"
+        )))
+    }
+
+    pub(super) fn warn_of_detached_schedules(&self, now_ns: i64) {
+        for schedule in self.detached_schedules(self.setup(), now_ns) {
+            tracing::warn!(
+                tenant = %self.tenant, schedule,
+                "the schedule no longer exists, so its overrides and imported shifts have no effect; if you renamed it, add them again"
+            );
+        }
     }
 }
 
@@ -384,3 +414,6 @@ fn person_in<'a>(title: &str, people: &People<'a>, usual: &[String]) -> Result<&
     };
     Err(Error::invalid(format!("the title of the event {title:?} must name one receiver, {hint}")))
 }
+
+#[cfg(test)]
+mod tests;

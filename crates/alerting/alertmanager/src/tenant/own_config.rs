@@ -99,6 +99,9 @@ impl AlertmanagerState {
             if expected.is_some_and(|expected| expected != version) {
                 return Ok(Some(false));
             }
+            if let Some(new) = value {
+                self.state.lock().check_renamed_schedules(new, self.environment.clock.now_ns())?;
+            }
             if !turn.replace(version, content).await? {
                 return Ok(None);
             }
@@ -121,6 +124,7 @@ impl AlertmanagerState {
             }
             state.own = config;
             state.reconfigure(self.environment.clock.now_ns());
+            state.warn_of_detached_schedules(self.environment.clock.now_ns());
             self.has_changed.notify_one();
         }
     }
