@@ -58,6 +58,7 @@ pub struct TestCase {
 #[serde(deny_unknown_fields)]
 pub struct InputSeries {
     pub series: String,
+    #[serde(default, deserialize_with = "text_or_null")]
     pub values: String,
 }
 
@@ -126,6 +127,10 @@ fn timestamp<'de, D: Deserializer<'de>>(deserializer: D) -> Result<i64, D::Error
         Timestamp::Seconds(seconds) => Ok(seconds.saturating_mul(SECOND_NS)),
         Timestamp::Text(text) => model::time::parse_rfc3339(&text).map_err(D::Error::custom),
     }
+}
+
+fn text_or_null<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    Option::deserialize(deserializer).map(Option::unwrap_or_default)
 }
 
 fn minute() -> Period {

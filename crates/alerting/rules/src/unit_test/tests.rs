@@ -141,3 +141,12 @@ tests:
 ";
     assert_eq!(run_file(file, |_| true).await, [""; 0]);
 }
+
+#[tokio::test]
+async fn a_series_without_values_has_no_samples() {
+    let tests = "
+  - input_series: [{series: a}, {series: b, values: null}, {series: c, values: }, {series: d, values: 0x3}]
+    promql_expr_test: [{expr: a or b or c or d, exp_samples: [{labels: d, value: 0}]}]
+";
+    assert_eq!(run_tests(tests).await, [""; 0]);
+}
