@@ -8,7 +8,7 @@ mod slo;
 
 pub use draft::GroupDraft;
 pub use size::GroupSize;
-pub(crate) use slo::owner::separate_by_owner;
+pub(crate) use slo::owner::{error_budgets, separate_by_owner};
 
 use crate::owner::Owner;
 use base::unit::Period;

@@ -1,7 +1,7 @@
 //! Service level indicators: the expressions that count all requests and the bad ones of an SLO.
 
 use crate::expression::Expression;
-use base::unit::{Period, SECOND_NS};
+use base::unit::Period;
 use model::{MatchOp, Tenant};
 use serde::{Deserialize, Serialize};
 use template::go::quote;
@@ -86,46 +86,70 @@ pub(crate) fn span_rates(service: &str, latency: Option<Period>, range: Period) 
     (format!("({} or {all})", own(REQUESTS)), format!("({} or {bad})", own(BAD_REQUESTS)))
 }
 
-/// Like [`span_rates`], for the selectors of a user's counters.
+/// Like [`span_rates`] over five minutes, for the selectors of a user's counters.
 ///
-/// `rate` ignores the first sample of a series, and libraries create a series with its first error. That sample counts here if
-/// the series is new beside an older one of its target. On a newly scraped or relabelled target, the errors may have any age.
-///
-/// A single old counter also appears as a new series when it is relabelled, or no longer dropped. So the sample does not count if the
-/// series may continue one that has ended, or if the value fits the target's past but not its current traffic.
-pub(crate) fn counter_rates(requests: &str, errors: &str, range: Period) -> (String, String) {
-    let (seconds, range) = (range.ns() / SECOND_NS, range.prometheus_text());
-    let rate = |selector: &str| format!("sum(rate({selector}[{range}]))");
+/// `rate` ignores the first sample of a series, but libraries create a series with its first error. So that sample is added, unless
+/// the series is an old counter that was relabelled, or is scraped for the first time.
+pub(crate) fn counter_rates(requests: &str, errors: &str) -> (String, String) {
+    let rate = |selector: &str| format!("sum(rate({selector}[5m]))");
+    let targets = target_matchers(requests);
+    let first = |selector: &str| {
+        let reported = reported_first_samples(selector, requests, &targets);
+        let estimated = estimated_first_samples(selector, requests);
+        let is_scraped = format!("on (job, instance) scrape_series_added{targets}");
+        format!("(sum(({reported}) or ({estimated} unless {is_scraped})) / 300 or vector(0))")
+    };
+    let all = rate(requests);
+    (format!("{all} + {}", first(requests)), format!("({} or 0 * {all}) + {}", rate(errors), first(errors)))
+}
+
+/// The matchers of `selector` on `job` and `instance`, so that an SLO does not read the reports of all targets.
+fn target_matchers(selector: &str) -> String {
+    // The check of the rules reports an invalid selector.
+    let matchers = query::promql::parse_selector(selector).unwrap_or_default();
+    let of_target = matchers.iter().filter(|one| one.name == "job" || one.name == "instance");
+    format!("{{{}}}", Vec::from_iter(of_target.map(ToString::to_string)).join(", "))
+}
+
+/// First samples of the series that, by the scraper's report, a target has added to its `requests`. A scraper that starts, or whose
+/// relabelling changes, reports all series as added. A change behind the scraper makes more series appear than it reports.
+fn reported_first_samples(selector: &str, requests: &str, targets: &str) -> String {
+    let appeared = |selector: &str| format!("(first_over_time({selector}[5m]) unless {selector} offset 5m)");
+    let (first, first_requests) = (appeared(selector), appeared(requests));
+    // As in `rate`, a series that returns has continued unless its value is lower.
+    let increase = format!("{first} - last_over_time({selector}[{GAP_MAX}] offset 5m) >= 0 or {first}");
+    let added = format!(
+        "sum_over_time(scrape_series_added{targets}[5m]) < scrape_samples_post_metric_relabeling{targets}"
+    );
+    let is_reported =
+        format!("count by (job, instance) ({first} or {first_requests}) <= sum by (job, instance) ({added})");
+    format!("({increase}) and on (job, instance) {requests} offset 5m and on (job, instance) {is_reported}")
+}
+
+/// First samples of pushed series, whose start is not stored. A series must be new beside an older one of its target. It does not
+/// count if it may continue one that has ended, or if its value fits the target's past but not its current traffic.
+fn estimated_first_samples(selector: &str, requests: &str) -> String {
     // The times are compared because a series that ends without a stale marker has a value for five more minutes.
-    let older = format!("max by (job, instance) (timestamp({requests}) and {requests} offset {range})");
+    let older = format!("max by (job, instance) (timestamp({requests}) and {requests} offset 5m)");
     let traffic = format!(
         "clamp_min({SAMPLE_SECONDS_MAX} * sum by (job, instance) (rate({requests}[5m])), {FIRST_VALUE_ALLOWED})"
     );
-    let past = format!("sum by (job, instance) ({requests} offset {range})");
+    let past = format!("sum by (job, instance) ({requests} offset 5m)");
     let of_target = "on (job, instance) group_left ()";
     let unknown = |selector: &str| {
-        format!(
-            "(min_over_time({selector}[{range}]) unless last_over_time({selector}[{GAP_MAX}] offset {range}))"
-        )
+        format!("(min_over_time({selector}[5m]) unless last_over_time({selector}[{GAP_MAX}] offset 5m))")
     };
     let old = |selector: &str| format!("{} > {of_target} {traffic} <= {of_target} {past}", unknown(selector));
-    let first = |selector: &str| {
-        let beside_older = format!("timestamp({selector}) <= {of_target} {older}");
-        let ended = format!("min by (job, instance) ({selector} offset {range} unless {selector})");
-        let renamed = format!("{selector} >= {of_target} {ended}");
-        let mut new = format!("{} and {beside_older} unless {renamed}", unknown(selector));
-        // Few old errors would count without their many old requests if only the large series were left out.
-        new += &format!(" unless on (job, instance) {}", old(requests));
-        if selector != requests {
-            new += &format!(" unless {}", old(selector));
-        }
-        format!("(sum({new}) / {seconds} or vector(0))")
-    };
-    let all = rate(requests);
-    (
-        format!("({all} + {})", first(requests)),
-        format!("(({} or 0 * {all}) + {})", rate(errors), first(errors)),
-    )
+    let beside_older = format!("timestamp({selector}) <= {of_target} {older}");
+    let ended = format!("min by (job, instance) ({selector} offset 5m unless {selector})");
+    let renamed = format!("{selector} >= {of_target} {ended}");
+    let mut new = format!("{} and {beside_older} unless {renamed}", unknown(selector));
+    // Few old errors would count without their many old requests if only the large series were left out.
+    new += &format!(" unless on (job, instance) {}", old(requests));
+    if selector != requests {
+        new += &format!(" unless {}", old(selector));
+    }
+    new
 }
 
 /// A regular expression for the bucket bounds that are at least `number`, a decimal without trailing zeros in its fraction.

@@ -1,11 +1,11 @@
 //! Rule files on this host: those that patterns name, and directories with the files of each tenant.
 
-use crate::file::{RuleGroup, parse_file};
+use crate::file::{RuleGroup, error_budgets, parse_file};
 use crate::group::{GroupKey, Origin};
 use base::{Error, Result};
 use model::Tenant;
 use model::path_pattern::{entries, file_name, matching_files};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use xxhash_rust::xxh3::Xxh3;
@@ -113,7 +113,21 @@ impl RuleTexts {
                 groups.push((key, group));
             }
         }
+        warn_of_shared_budgets(&groups);
         Ok(groups)
+    }
+}
+
+/// Such SLOs still load, because their alerts work and a rejected file would stop all its rules.
+fn warn_of_shared_budgets(groups: &[(GroupKey, RuleGroup)]) {
+    let mut seen = BTreeMap::new();
+    for (group, definition) in groups {
+        for (budget, _) in error_budgets(definition) {
+            let slo = budget.slo;
+            if let Some(other) = seen.insert((&group.tenant, budget), group) {
+                tracing::warn!(slo, %group, %other, "two SLOs share one error budget; give each its own name");
+            }
+        }
     }
 }
 

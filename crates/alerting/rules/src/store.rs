@@ -222,6 +222,9 @@ impl RuleStore {
         let owner = owner(draft.name())?;
         let stored = self.admit(rules, namespace, draft, owner).await?;
         ownership::check(&stored.group, caller)?;
+        if stored.size.slos > 0 {
+            admission::check_slo_names(&stored.group, &self.ruler.groups(&rules.tenant))?;
+        }
         Ok(Arc::new(stored))
     }
 

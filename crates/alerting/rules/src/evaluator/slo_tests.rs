@@ -57,3 +57,12 @@ async fn the_budget_keeps_the_rates_of_earlier_releases_and_of_earlier_group_lab
         assert_eq!(fixture.query("round(sum(slo:budget_left:ratio))", 2).await, "{} -2");
     }
 }
+
+#[tokio::test]
+async fn slos_with_one_name_and_owner_alert_on_their_own_errors() {
+    let fixture = Fixture::new();
+    push(&fixture, 0, &[("total", SHOP, 100.0), ("some", SHOP, 10.0)]).await;
+    evaluate(&mut evaluator(&fixture, "none", false), 1).await;
+    evaluate(&mut evaluator(&fixture, "some", false), 2).await;
+    assert_eq!(fixture.query(r#"count(ALERTS{severity="critical"})"#, 3).await, "{} 1");
+}

@@ -10,6 +10,7 @@ use config::yaml::{Location, WithLocation};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use template::go::quote;
+use xxhash_rust::xxh3::xxh3_64;
 
 /// Metric that exactly one rule of each SLO records. Stored groups have only the rules, so it tells their number of SLOs.
 pub const SLO_TARGET: &str = "slo:target:ratio";
@@ -17,17 +18,27 @@ pub const SLO_TARGET: &str = "slo:target:ratio";
 const ERROR_RATE: &str = "slo:errors:rate5m";
 const BUDGET_LEFT: &str = "slo:budget_left:ratio";
 
+/// Shares of bad requests in the windows of each alert. They are two metrics, so that the fast alert needs no data of earlier days.
+const FAST_RATIO: &str = "slo:fast:error_ratio";
+const SLOW_RATIO: &str = "slo:slow:error_ratio";
+
+/// Label of the rates and ratios with a hash of what the SLO counts. It keeps the alerts of SLOs with one name apart.
+const SLI: &str = "sli";
+
+/// Range of the recorded rates.
+const RATE_RANGE: Period = Period(5 * MINUTE_NS);
+
 /// Number of rules that an SLO stands for.
-pub const RULES_PER_SLO: usize = 7;
+pub const RULES_PER_SLO: usize = 9;
 
 /// Most copies of a name, and of a selector, in these rules.
-const NAME_COPIES_MAX: usize = 64;
-const SELECTOR_COPIES_MAX: usize = 160;
+const NAME_COPIES_MAX: usize = 80;
+const SELECTOR_COPIES_MAX: usize = 64;
 
 const WINDOW_DEFAULT: Period = Period(30 * DAY_NS);
 const WINDOW_MIN: Period = Period(7 * DAY_NS);
 
-/// Longest time for which the counters themselves are read. Longer ones take the recorded rates, which are one series each.
+/// Longest time for which the counters of spans are read. Longer ones take the recorded rates, which are one series each.
 const COUNTERS_NS_MAX: i64 = 6 * HOUR_NS;
 
 /// Names of the alerts.
@@ -98,7 +109,14 @@ impl Slo {
             ..Rule::default()
         };
         let record = |name: &str, expr| Rule { record: Some(name.to_owned()), ..rule(expr) };
-        let (requests, errors) = self.rates(Period(5 * MINUTE_NS));
+        let measure = |name: &str, expr| {
+            let mut rule = record(name, expr);
+            rule.labels.get_or_insert_default().insert(SLI.to_owned(), self.sli());
+            rule
+        };
+        let (requests, errors) = self.rates();
+        // The budget is selected by name alone, so that it survives a change of what the SLO counts.
+        let spent = recorded_ratio(&format!("slo={}", quote(&self.name())), self.window());
         let mut target = record(SLO_TARGET, format!("vector({})", rounded(self.target / 100.0)));
         target.labels.get_or_insert_default().insert("window".to_owned(), window);
         let alert = |name: &str, severity: &str, hold_ns: i64, expr| {
@@ -121,23 +139,21 @@ impl Slo {
             }
         };
         let is_fast = format!("ALERTS{{alertname=\"{FAST_ALERT}\", slo={}}}", quote(&self.name()));
+        let is_slow = self.burns(SLOW_RATIO, SLOW_BURNS);
         let is_absent = format!("absent({REQUEST_RATE}{{slo={}}})", quote(&self.name()));
         let mut no_data = alert(NO_DATA_ALERT, "warning", 10 * MINUTE_NS, is_absent);
         // The SLO's own severity and texts are about a burning budget.
         no_data.labels.get_or_insert_default().insert("severity".to_owned(), "warning".to_owned());
         no_data.annotations = Some(BTreeMap::from([("summary".to_owned(), self.no_data_summary())]));
         Ok(vec![
-            record(REQUEST_RATE, requests),
-            record(ERROR_RATE, errors),
+            measure(REQUEST_RATE, requests),
+            measure(ERROR_RATE, errors),
             target,
-            record(BUDGET_LEFT, format!("1 - ({} >= 0) / {budget}", self.error_ratio(self.window().ns()))),
-            alert(FAST_ALERT, "critical", 2 * MINUTE_NS, self.burns(FAST_BURNS)),
-            alert(
-                SLOW_ALERT,
-                "warning",
-                HOUR_NS,
-                format!("({}) unless on () {is_fast}", self.burns(SLOW_BURNS)),
-            ),
+            record(BUDGET_LEFT, format!("1 - ({spent} >= 0) / {budget}")),
+            measure(FAST_RATIO, self.error_ratios(FAST_BURNS)),
+            measure(SLOW_RATIO, self.error_ratios(SLOW_BURNS)),
+            alert(FAST_ALERT, "critical", 2 * MINUTE_NS, self.burns(FAST_RATIO, FAST_BURNS)),
+            alert(SLOW_ALERT, "warning", HOUR_NS, format!("({is_slow}) unless on () {is_fast}")),
             no_data,
         ])
     }
@@ -179,39 +195,71 @@ impl Slo {
         rounded(1.0 - self.target / 100.0)
     }
 
-    /// Expressions for all requests and for the bad ones, each a second over `range`.
-    fn rates(&self, range: Period) -> (String, String) {
+    /// Value of the label [`SLI`].
+    fn sli(&self) -> String {
+        let latency_ns = self.latency.map_or(0, |latency| latency.ns());
+        let counted = format!("{}\n{latency_ns}\n{}\n{}", self.service, self.requests, self.errors);
+        format!("{:06x}", xxh3_64(counted.as_bytes()) & 0xff_ffff)
+    }
+
+    /// Expressions for all requests and for the bad ones, each a second over [`RATE_RANGE`].
+    fn rates(&self) -> (String, String) {
         if self.requests.is_empty() {
-            span_rates(&self.service, self.latency, range)
+            span_rates(&self.service, self.latency, RATE_RANGE)
         } else {
-            counter_rates(&self.requests, &self.errors, range)
+            counter_rates(&self.requests, &self.errors)
         }
     }
 
-    /// Expression for the share of bad requests in the last `range_ns`.
-    fn error_ratio(&self, range_ns: i64) -> String {
-        let range = Period(range_ns).prometheus_text();
-        let recorded = |name: &str| {
-            format!("sum(sum_over_time(slo:{name}:rate5m{{slo={}}}[{range}]))", quote(&self.name()))
-        };
-        let (requests, errors) = if range_ns <= COUNTERS_NS_MAX {
-            self.rates(Period(range_ns))
+    /// Expression for the share of bad requests in the last `range`.
+    fn error_ratio(&self, range: Period) -> String {
+        let (name, sli) = (quote(&self.name()), self.sli());
+        if self.requests.is_empty() && range.ns() <= COUNTERS_NS_MAX {
+            let (requests, errors) = span_rates(&self.service, self.latency, range);
+            format!("{errors} / {requests}")
+        } else if range == RATE_RANGE {
+            let own = format!("slo={name}, {SLI}=\"{sli}\"");
+            format!("sum({ERROR_RATE}{{{own}}}) / sum({REQUEST_RATE}{{{own}}})")
         } else {
-            (recorded("requests"), recorded("errors"))
-        };
-        format!("{errors} / {requests}")
+            // Rates that an earlier release recorded lack the label.
+            recorded_ratio(&format!("slo={name}, {SLI}=~\"|{sli}\""), range)
+        }
     }
 
-    /// Expression with the burn rate if one of `burns` holds. At the rate 1 the budget lasts exactly the window.
-    fn burns(&self, burns: [(f64, i64); 2]) -> String {
+    /// Expression for the shares of bad requests in all windows of `burns`, which the label `over` names.
+    fn error_ratios(&self, burns: [(f64, i64); 2]) -> String {
+        let ratios = burns.into_iter().flat_map(|(_, range_ns)| windows(range_ns)).map(|range| {
+            let (ratio, over) = (self.error_ratio(range), range.prometheus_text());
+            format!(r#"label_replace({ratio}, "over", "{over}", "", "")"#)
+        });
+        Vec::from_iter(ratios).join(" or ")
+    }
+
+    /// Expression with the burn rate if one of `burns` holds for the ratios in `metric`. At the rate 1 the budget lasts exactly the window.
+    fn burns(&self, metric: &str, burns: [(f64, i64); 2]) -> String {
+        let (own, budget) = (format!("slo={}, {SLI}=\"{}\"", quote(&self.name()), self.sli()), self.budget());
         let condition = |(share, range_ns): (f64, i64)| {
             let rate = share * self.window().ns() as f64 / range_ns as f64;
-            let rate_min = rounded(rate.min(BAD_SHARE_MAX / self.budget())).max(1.0);
-            let above = |range_ns| format!("{} / {} > {rate_min}", self.error_ratio(range_ns), self.budget());
-            format!("({} and {})", above(range_ns), above(range_ns / 12))
+            let rate_min = rounded(rate.min(BAD_SHARE_MAX / budget)).max(1.0);
+            let [long, short] = windows(range_ns).map(|range| {
+                let over = range.prometheus_text();
+                format!("max({metric}{{{own}, over=\"{over}\"}}) / {budget} > {rate_min}")
+            });
+            format!("({long} and {short})")
         };
         burns.map(condition).join(" or ")
     }
+}
+
+/// The long and the short window of a condition.
+fn windows(range_ns: i64) -> [Period; 2] {
+    [Period(range_ns), Period(range_ns / 12)]
+}
+
+/// Expression for the share of bad requests in the last `range`, from the recorded rates with `matchers`.
+fn recorded_ratio(matchers: &str, range: Period) -> String {
+    let sum = |metric| format!("sum(sum_over_time({metric}{{{matchers}}}[{}]))", range.prometheus_text());
+    format!("{} / {}", sum(ERROR_RATE), sum(REQUEST_RATE))
 }
 
 /// A template whose output is `text`. The labels and annotations of alerts are templates, but the names in an SLO are not.

@@ -3,7 +3,8 @@
 
 use super::document::StoredGroup;
 use super::index::Totals;
-use crate::file::GroupSize;
+use crate::file::{GroupSize, error_budgets};
+use crate::group::Group;
 use base::unit::Period;
 use base::{Error, Result};
 use model::{Limits, Tenant};
@@ -103,5 +104,23 @@ impl Admission<'_> {
                 "per-user {subject} limit (limit: {value} actual: {actual}) exceeded; {advice}, or raise {setting} for this tenant"
             ))
         })
+    }
+}
+
+/// Rejects a new SLO of `group` that would count other requests into the error budget of an `existing` one. An equal SLO passes,
+/// because tools move an SLO by creating its new group first.
+pub(super) fn check_slo_names(group: &Group, existing: &[Arc<Group>]) -> Result<()> {
+    let mut new = BTreeMap::from_iter(error_budgets(&group.definition));
+    let replaced = existing.iter().filter(|old| old.key == group.key);
+    for (key, _) in replaced.flat_map(|old| error_budgets(&old.definition)) {
+        new.remove(&key);
+    }
+    let mut budgets = existing.iter().flat_map(|other| error_budgets(&other.definition));
+    match budgets.find(|(key, sli)| new.get(key).is_some_and(|own| own != sli)) {
+        Some((key, _)) => Err(Error::invalid(format!(
+            "another group has an SLO named {:?}, and both would share one error budget; set another name",
+            key.slo
+        ))),
+        None => Ok(()),
     }
 }

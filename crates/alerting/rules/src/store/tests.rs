@@ -169,7 +169,7 @@ async fn limits_of_namespaces_rules_slos_and_intervals_hold() {
         ruler_max_rules_per_rule_group_by_namespace: [("small".to_owned(), 5)].into(),
         ruler_max_rule_groups_per_tenant: 1,
         ruler_max_rule_groups_per_tenant_by_namespace: [("free".to_owned(), 0), ("two".to_owned(), 2)].into(),
-        ruler_max_rules_per_tenant: 15,
+        ruler_max_rules_per_tenant: 19,
         ruler_max_slos_per_tenant: 2,
         ..Limits::default()
     };
@@ -182,7 +182,7 @@ async fn limits_of_namespaces_rules_slos_and_intervals_hold() {
         (
             "small",
             slos("a", 1),
-            "(limit: 5 actual: 7) exceeded; split the group, or raise ruler_max_rules_per_rule_group_by_namespace",
+            "(limit: 5 actual: 9) exceeded; split the group, or raise ruler_max_rules_per_rule_group_by_namespace",
         ),
         ("ns", aliases, "with its YAML aliases and SLOs expanded"),
         ("ns", "{name: a, interval: 99ms}".to_owned(), "is 99ms, but the minimum is 100ms"),
@@ -190,7 +190,7 @@ async fn limits_of_namespaces_rules_slos_and_intervals_hold() {
         ("free", slos("b", 1), "the number of SLOs would be 3"),
         ("two", group("b"), ""),
         ("two", "{name: c}".to_owned(), "raise ruler_max_rule_groups_per_tenant_by_namespace"),
-        ("free", group("c"), "the number of rules would be 16, but the limit is 15"),
+        ("free", group("c"), "the number of rules would be 20, but the limit is 19"),
         ("free", "{name: c}".to_owned(), ""),
     ] {
         let error = refusal(&store, namespace, &text).await;
@@ -323,4 +323,17 @@ async fn twenty_writers_succeed_and_a_removed_tenant_starts_anew() {
     assert_eq!(refusal(&nodes[1].1, "ns", &group("new")).await, "");
     store.refresh().await.unwrap();
     assert_eq!(Vec::from_iter(namespaces(store)["ns"].iter().map(|group| group.name.as_str())), ["new"]);
+}
+
+#[tokio::test]
+async fn a_new_slo_cannot_count_other_requests_into_the_budget_of_another_group() {
+    let (_, store) = rule_store(&Bucket::memory(), Limits::default());
+    store.refresh().await.unwrap();
+    for (group, service, is_rejected) in
+        [("a", "web", false), ("b", "db", true), ("a", "db", false), ("b", "db", false)]
+    {
+        let text = format!("{{name: {group}, slos: [{{name: shop, service: {service}, target: 99}}]}}");
+        let error = refusal(&store, "ns", &text).await;
+        assert_eq!(error.contains("share one error budget"), is_rejected, "{text}: {error}");
+    }
 }

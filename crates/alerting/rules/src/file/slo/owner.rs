@@ -1,14 +1,32 @@
 //! Keeps SLOs with the same name apart if their owners have different policies. A team cannot see which names others use, and an SLO
 //! with a wider policy can read the team's series. Stored groups have only the rules of their SLOs, so this works on rules.
 
-use super::{BUDGET_LEFT, ERROR_RATE, FAST_ALERT, NO_DATA_ALERT, SLOW_ALERT};
-use crate::file::Rule;
+use super::{BUDGET_LEFT, ERROR_RATE, FAST_ALERT, FAST_RATIO, NO_DATA_ALERT, SLI, SLOW_ALERT, SLOW_RATIO};
+use crate::file::{Rule, RuleGroup};
 use crate::sli::REQUEST_RATE;
 use policy::Policy;
 use template::go::quote;
 
 /// Label of the rates that a restricted owner records, with the id of the owner's selectors.
 const OWNER: &str = "slo_owner";
+
+/// Metrics that other rules of an SLO read.
+const MEASURES: [&str; 4] = [REQUEST_RATE, ERROR_RATE, FAST_RATIO, SLOW_RATIO];
+
+/// Identifies an error budget in a tenant.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct BudgetKey<'a> {
+    pub slo: &'a str,
+    owner: Option<String>,
+}
+
+/// The error budgets of the SLOs in `group`, each with the hash of what is counted in it. Rules of earlier releases have no hash.
+pub(crate) fn error_budgets(group: &RuleGroup) -> impl Iterator<Item = (BudgetKey<'_>, Option<&String>)> {
+    group.rules.iter().filter(|rule| rule.record == ERROR_RATE).filter_map(|rule| {
+        let key = BudgetKey { slo: rule.labels.get("slo")?, owner: group.policy().selectors_id() };
+        Some((key, rule.labels.get(SLI)))
+    })
+}
 
 /// Returns the expression to evaluate for `rule`, and adds [`OWNER`] to the rates that it records. Other rules than those of SLOs
 /// do not change.
@@ -17,21 +35,17 @@ pub(crate) fn separate_by_owner(rule: &mut Rule, policy: &Policy) -> String {
     if !rule.labels.contains_key("slo") {
         return expr;
     }
-    match rule.name() {
-        REQUEST_RATE | ERROR_RATE => {
-            rule.labels.extend(policy.selectors_id().map(|id| (OWNER.to_owned(), id)));
+    if MEASURES.contains(&rule.name()) {
+        rule.labels.extend(policy.selectors_id().map(|id| (OWNER.to_owned(), id)));
+    }
+    if [BUDGET_LEFT, FAST_RATIO, SLOW_RATIO, FAST_ALERT, SLOW_ALERT, NO_DATA_ALERT].contains(&rule.name()) {
+        // Rates that an earlier release recorded for a team have no owner, and are still part of its budget.
+        let own = policy.selectors_id().map_or("=\"\"".to_owned(), |id| format!("=~\"|{id}\""));
+        for metric in MEASURES {
+            expr = expr.replace(&format!("({metric}{{slo=\""), &format!("({metric}{{{OWNER}{own}, slo=\""));
         }
-        BUDGET_LEFT | FAST_ALERT | SLOW_ALERT | NO_DATA_ALERT => {
-            // Rates that an earlier release recorded for a team have no owner, and are still part of its budget.
-            let own = policy.selectors_id().map_or("=\"\"".to_owned(), |id| format!("=~\"|{id}\""));
-            for metric in [REQUEST_RATE, ERROR_RATE] {
-                expr =
-                    expr.replace(&format!("({metric}{{slo=\""), &format!("({metric}{{{OWNER}{own}, slo=\""));
-            }
-            let any_fast_alert = format!("unless on () ALERTS{{alertname=\"{FAST_ALERT}\"");
-            expr = expr.replace(&any_fast_alert, &unless_own_fast_alert(rule, policy));
-        }
-        _ => {}
+        let any_fast_alert = format!("unless on () ALERTS{{alertname=\"{FAST_ALERT}\"");
+        expr = expr.replace(&any_fast_alert, &unless_own_fast_alert(rule, policy));
     }
     expr
 }

@@ -1,3 +1,5 @@
+mod scraped;
+
 use crate::file::{parse_file, parse_group, to_yaml};
 use crate::unit_test::tests::run_with_rules;
 
@@ -70,8 +72,8 @@ async fn slow_requests_count_and_quiet_times_do_not() {
 #[test]
 fn a_group_of_the_api_keeps_the_rules_of_its_slos() {
     let group = parse_group("{name: shop, slos: [{service: payment, target: 99.95, window: 4w}]}").unwrap();
-    assert_eq!(group.rules.len(), 7);
-    assert!(group.rules[4].expr.contains("/ 0.0005 > 13.44"), "{}", group.rules[4].expr);
+    assert_eq!(group.rules.len(), 9);
+    assert!(group.rules[6].expr.contains("/ 0.0005 > 13.44"), "{}", group.rules[6].expr);
     assert_eq!(parse_group(&to_yaml(&group).unwrap()).unwrap(), group);
 }
 
@@ -113,7 +115,7 @@ fn a_draft_knows_the_size_of_its_group() {
     let draft = crate::file::GroupDraft::decode(text).unwrap();
     let (counts, size) = (draft.counts(), draft.size("ns"));
     assert_eq!(size, crate::file::GroupSize::of("ns", &draft.check().unwrap()));
-    assert_eq!([(counts.rules, counts.slos), (size.rules, size.slos)], [(8, 1); 2]);
+    assert_eq!([(counts.rules, counts.slos), (size.rules, size.slos)], [(10, 1); 2]);
 }
 
 #[tokio::test]
@@ -229,4 +231,15 @@ async fn a_total_outage_fires_the_fast_alert_of_a_low_target() {
 "#;
     let slo = "{service: shop, target: 50, window: 90d, requests: http_total, errors: http_total}";
     assert_eq!(failures(slo, test).await, [""; 0]);
+}
+
+#[test]
+fn the_alerts_of_the_guide_are_short() {
+    let guide = include_str!("../../../../../../docs/guide/slos.md");
+    let example = guide.split("```").find_map(|block| block.strip_prefix("yaml")).unwrap();
+    let group = parse_file(example).unwrap().groups.remove(0);
+    for mut alert in group.rules.iter().filter(|rule| rule.is_alert()).cloned() {
+        let evaluated = crate::file::separate_by_owner(&mut alert, &group.policy());
+        assert!(evaluated.len() < 600, "{} characters: {evaluated}", evaluated.len());
+    }
 }
