@@ -1,5 +1,6 @@
 //! Client for mail servers: SMTP with STARTTLS and authentication.
 
+use crate::receiver::unanswered;
 use base::{Error, ErrorKind, Result};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use config::Secret;
@@ -79,7 +80,7 @@ pub fn send<'a>(
     Box::pin(async move {
         let dialogue = tokio::time::timeout(TIMEOUT, connect_and_send(firewall, server, mail));
         dialogue.await.unwrap_or_else(|_| {
-            Err(Error::unavailable(format!("the mail server {} takes too long", server.address)))
+            Err(unanswered(Error::unavailable(format!("the mail server {} takes too long", server.address))))
         })
     })
 }
@@ -185,9 +186,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
             self.stream.write_all(format!("{line}\r\n").as_bytes()).await?;
             self.stream.flush().await
         };
-        sent.await.map_err(|error| {
-            Error::unavailable("the connection to the mail server was lost").with_source(error)
-        })?;
+        sent.await.map_err(connection_lost)?;
         self.expect(expected).await
     }
 
@@ -196,10 +195,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         let mut answer = (&mut self.stream).take(ANSWER_BYTES_MAX);
         loop {
             let mut line = Vec::new();
-            let read = answer.read_until(b'\n', &mut line).await;
-            read.map_err(|error| {
-                Error::unavailable("the connection to the mail server was lost").with_source(error)
-            })?;
+            answer.read_until(b'\n', &mut line).await.map_err(connection_lost)?;
             // Greetings come in any encoding.
             let line = String::from_utf8_lossy(&line);
             if !line.ends_with('\n') {
@@ -207,7 +203,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
                     0 => format!("the answer of the mail server has more than {ANSWER_BYTES_MAX} bytes"),
                     _ => "the mail server has ended the connection".to_owned(),
                 };
-                return Err(Error::unavailable(problem));
+                return Err(unanswered(Error::unavailable(problem)));
             }
             let line = line.trim_end();
             lines.push(line.get(4..).unwrap_or_default().to_owned());
@@ -307,6 +303,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         let _ = self.command("QUIT", 221).await;
         Ok(answer.join(" ") + &notes.concat())
     }
+}
+
+fn connection_lost(error: std::io::Error) -> Error {
+    unanswered(Error::unavailable("the connection to the mail server was lost").with_source(error))
 }
 
 /// Digits of an HMAC with MD5, RFC 2104.

@@ -1,6 +1,6 @@
 //! HTTP requests with notifications.
 
-use base::{Error, Result};
+use base::{Error, ErrorKind, Result};
 use connect::HttpClient;
 use model::BoxFuture;
 use outbox::{Answer, Verdict};
@@ -100,7 +100,7 @@ impl Request {
             for (name, value) in self.headers {
                 builder = builder.header(name, value);
             }
-            let answer = Answer::read(client.send(builder).await?).await;
+            let answer = Answer::read(client.send(builder).await.map_err(unanswered)?).await;
             let text = answer.text();
             let found = self.find_failure.and_then(|find| find(answer.status, &text));
             // A service that is busy in any respect is tried again.
@@ -137,6 +137,32 @@ impl std::error::Error for WantedPause {}
 pub fn wanted_pause(error: &Error) -> Option<Duration> {
     let source = std::error::Error::source(error)?;
     source.downcast_ref::<WantedPause>().map(|pause| pause.0)
+}
+
+/// The reason why no answer came.
+#[derive(Debug)]
+struct NoAnswer(Error);
+
+impl fmt::Display for NoAnswer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+impl std::error::Error for NoAnswer {}
+
+/// Marks the error of a connection for [`may_have_arrived`]. Other errors, such as the firewall's, stay as they are.
+pub fn unanswered(error: Error) -> Error {
+    match error.kind() {
+        ErrorKind::Unavailable => Error::unavailable("no answer").with_source(NoAnswer(error)),
+        _ => error,
+    }
+}
+
+/// Whether the service may have taken a notification in spite of `error`, because no answer came.
+/// The HTTP client does not tell a failed connect from a lost answer, so both count.
+pub fn may_have_arrived(error: &Error) -> bool {
+    std::error::Error::source(error).is_some_and(|source| source.is::<NoAnswer>())
 }
 
 /// The error in an answer of JSON whose field `success` is `false`. Other answers have none.
