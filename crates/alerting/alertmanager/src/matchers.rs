@@ -3,7 +3,6 @@
 use base::{Error, Result};
 use model::{Labels, MatchOp, Matcher};
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use template::go;
 
 /// Conditions on labels; all must match.
@@ -34,14 +33,12 @@ impl Matchers {
     }
 }
 
-/// The form of group keys: `{a="b",c=~"d"}`, sorted.
+/// The form of group keys: `{a="b",c=~"d"}`, sorted as in Alertmanager, because the keys of incidents are made of it.
 impl std::fmt::Display for Matchers {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let mut texts: Vec<_> = self.0.iter().map(Matcher::to_string).collect();
-        texts.sort_unstable();
-        f.write_char('{')?;
-        f.write_str(&texts.join(","))?;
-        f.write_char('}')
+        let mut sorted = Vec::from_iter(&self.0);
+        sorted.sort_by_key(|matcher| (&matcher.name, &matcher.value, matcher.op as u8));
+        write!(f, "{{{}}}", sorted.into_iter().map(Matcher::to_string).collect::<Vec<_>>().join(","))
     }
 }
 

@@ -144,10 +144,18 @@ impl Route {
         }
         let mut labels = parent.labels.clone();
         labels.extend(config.labels.clone());
+        // Keys of incidents are made of this, so it is written as in Alertmanager, which anchors the patterns of `match_re`.
+        let anchored =
+            config.match_re.iter().map(|(name, pattern)| (name.clone(), format!("^(?:{pattern})$")));
+        let own_key = if config.match_re.is_empty() {
+            matchers.to_string()
+        } else {
+            all_matchers(&config.equal, &anchored.collect(), &config.matchers)?.to_string()
+        };
         let mut route = Self {
             key: match parent.key.as_str() {
-                "" => matchers.to_string(),
-                key => format!("{key}/{matchers}"),
+                "" => own_key,
+                key => format!("{key}/{own_key}"),
             },
             ordinal: 0,
             receiver: config.receiver.clone().unwrap_or_else(|| parent.receiver.clone()),

@@ -3,6 +3,7 @@
 use super::Message;
 use crate::alert::Alert;
 use model::Labels;
+use std::cmp::{Ordering, Reverse};
 
 /// Most alerts in a notification, and the largest size of their labels and annotations.
 const ALERTS_MAX: usize = 10_000;
@@ -27,7 +28,9 @@ pub struct OmittedAlerts {
 impl Message {
     /// The message with as many alerts as a notification lists. Resolved ones count only `with_resolved`.
     pub fn excerpt(&self, with_resolved: bool) -> Self {
-        self.shortened(with_resolved, self.listed(with_resolved).0)
+        let mut excerpt = self.shortened(with_resolved, self.listed(with_resolved).0);
+        excerpt.alerts.sort_by(|one, other| order(&one.labels, &other.labels));
+        excerpt
     }
 
     /// The message with at most `count` alerts.
@@ -100,6 +103,19 @@ impl Message {
             ..*self
         }
     }
+}
+
+/// The order of alerts in Alertmanager's messages: by `job` and `instance`, then by the number of labels, then by their values.
+fn order<'a>(one: &'a Labels, other: &'a Labels) -> Ordering {
+    let target = |labels: &'a Labels| {
+        ["job", "instance"].map(|name| labels.get(name)).map(|value| (value.is_none(), value))
+    };
+    // Where the names differ, the alert that lacks the earlier name comes first.
+    let pairs = |labels: &'a Labels| labels.iter().map(|(name, value)| (Reverse(name), value));
+    target(one)
+        .cmp(&target(other))
+        .then_with(|| one.iter().count().cmp(&other.iter().count()))
+        .then_with(|| pairs(one).cmp(pairs(other)))
 }
 
 fn memory_bytes(alerts: usize, text_bytes: usize) -> usize {

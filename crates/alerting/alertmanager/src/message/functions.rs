@@ -2,7 +2,7 @@
 
 use super::Markup;
 use super::html::{TRUSTED_HTML, TRUSTED_URL, trusted};
-use super::values::{list_texts, owned_text};
+use super::values::{ALERT_TYPE, DATA_TYPE, json_name, list_texts, owned_text};
 use base::{Error, Result};
 use base64::prelude::{BASE64_URL_SAFE, Engine as _};
 use jiff::tz::TimeZone;
@@ -149,7 +149,13 @@ fn json(value: &Value<'_>, bytes_left: &mut usize) -> Option<serde_json::Value> 
             let pairs = pairs.iter().map(|(key, value)| Some((key.clone(), json(value, bytes_left)?)));
             serde_json::Value::Object(pairs.collect::<Option<_>>()?)
         }
-        Value::Object(object) => json(&object.content, bytes_left)?,
+        Value::Time(time) => template::format_time(time, "2006-01-02T15:04:05.999999999Z07:00").into(),
+        Value::Object(object) => match json(&object.content, bytes_left)? {
+            serde_json::Value::Object(fields) if [DATA_TYPE, ALERT_TYPE].contains(&object.type_name) => {
+                fields.into_iter().filter_map(|(name, value)| Some((json_name(&name)?, value))).collect()
+            }
+            content => content,
+        },
         other => match other.as_int() {
             Some(value) => value.into(),
             None => other.to_text().into(),

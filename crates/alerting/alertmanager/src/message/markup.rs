@@ -85,8 +85,10 @@ impl Markup {
     /// An annotation as templates see it. A rule inserts `label_values` into it without knowing the receiver, so those that could be a
     /// mention or a link are escaped here, and the markup of the author stays.
     pub(super) fn of_annotation(self, text: &str, label_values: &[&str]) -> String {
-        let values: Vec<_> =
-            label_values.iter().filter(|value| value.contains(['<', '@', '[', ']'])).collect();
+        let values: Vec<_> = label_values
+            .iter()
+            .filter(|value| value.contains(['<', '@', '[', ']']) && !self.is_mention_by_id(value))
+            .collect();
         if self.is_html() || self == Self::Plain || values.is_empty() {
             return text.to_owned();
         }
@@ -111,6 +113,15 @@ impl Markup {
             }
         }
         out
+    }
+
+    /// Whether `value` is only the mention of one person or group by its id, as in a label that names an owner. Unlike a name, a
+    /// stranger cannot guess an id.
+    fn is_mention_by_id(self, value: &str) -> bool {
+        let id =
+            ["<!subteam^", "<@&", "<@"].iter().find_map(|start| value.strip_prefix(start)?.strip_suffix('>'));
+        matches!(self, Self::Slack | Self::Discord)
+            && id.is_some_and(|id| id.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit()))
     }
 
     /// `text` in a form that the service shows as text. A URL stays a link, which shows where it leads. HTML

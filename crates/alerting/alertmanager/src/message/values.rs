@@ -14,6 +14,19 @@ const ERROR_TITLE: &str = "error_title";
 /// The smallest value that rounds to five digits, and so is written with a prefix such as `k`.
 const PREFIX_FROM: f64 = 9999.5;
 
+/// Types of the dot and of an alert.
+pub const DATA_TYPE: &str = "*template.Data";
+pub const ALERT_TYPE: &str = "template.Alert";
+
+/// The name that a field of these types has in JSON, as in a webhook. Fields that Alertmanager lacks have none.
+pub fn json_name(field: &str) -> Option<String> {
+    match field {
+        "Value" | "FiringCount" | "ResolvedCount" | "TruncatedAlerts" => None,
+        "NotificationReason" => Some("notification_reason".to_owned()),
+        _ => field.split_at_checked(1).map(|(first, rest)| first.to_lowercase() + rest),
+    }
+}
+
 /// The dot of templates.
 pub fn data(message: &Message, markup: Markup) -> Value<'static> {
     let alerts = message.alerts.iter().map(|alert| alert_value(alert, message.now_ns, markup));
@@ -23,7 +36,7 @@ pub fn data(message: &Message, markup: Markup) -> Value<'static> {
     let no_labels = Labels::default();
     let first_labels = message.alerts.first().map_or(&no_labels, |alert| &alert.labels);
     Value::structure(
-        "*template.Data",
+        DATA_TYPE,
         &[],
         [
             ("Receiver", Value::text(message.receiver.clone())),
@@ -47,7 +60,7 @@ fn alert_value(alert: &Alert, now_ns: i64, markup: Markup) -> Value<'static> {
     // Go's zero time stands for an end that is not known yet.
     let ends = if is_resolved { time_value(alert.ends_ns) } else { template::zero_time_value() };
     Value::structure(
-        "template.Alert",
+        ALERT_TYPE,
         &[],
         [
             ("Status", Value::text(if is_resolved { "resolved" } else { "firing" })),

@@ -25,6 +25,9 @@ const WORD_CHARS_MAX: usize = 900;
 /// Headers with addresses. Only the names before the addresses may be encoded.
 const ADDRESS_HEADERS: [&str; 5] = ["From", "To", "Cc", "Reply-To", "Sender"];
 
+/// Part of the built-in `email.default.html`. The setting `html` does not show whether a template file has redefined that name.
+const BUILT_IN_HTML_MARK: &str = r#"<html id="trefoil-default">"#;
+
 settings! {
     /// Mail.
     EmailConfig, resolved: false, {
@@ -211,10 +214,12 @@ pub fn mail(config: &EmailConfig, format: &Formatter<'_>) -> Result<(MailServer,
         headers.insert("References".to_owned(), root.clone());
         headers.insert("In-Reply-To".to_owned(), root);
     }
-    let text =
-        format.text(if config.text.is_empty() { "{{ template \"__text\" . }}" } else { &config.text })?;
     let html = format.with(Markup::Html).text(&config.html)?;
-    let mut parts = vec![text_part("text/plain", &text)];
+    // The built-in text would tell what the user's HTML leaves out.
+    let has_own_html = !config.html.is_empty() && !html.contains(BUILT_IN_HTML_MARK);
+    let template = if config.text.is_empty() && !has_own_html { &named("__text") } else { &config.text };
+    let text = format.text(template)?;
+    let mut parts = Vec::from_iter((!template.is_empty()).then(|| text_part("text/plain", &text)));
     if !config.html.is_empty() {
         parts.push(text_part("text/html", &html));
     }
@@ -230,14 +235,15 @@ fn compose(
     parts: &[Part<'_>],
 ) -> Result<Mail> {
     let (from, to) = (format.text(&config.from)?, format.text(&config.to)?);
-    let id = format!("<{}.{}@{}>", format.message.now_ns, format.message.group_hash(), config.hello);
+    let id = format!("<{}.{:016x}@{}>", format.message.now_ns, rand::random::<u64>(), config.hello);
     for (name, text) in [("From", from.clone()), ("To", to.clone()), ("Message-Id", id)] {
         headers.entry(name.to_owned()).or_insert(text);
     }
     let now = Timestamp::from_nanosecond(format.message.now_ns.into()).unwrap_or_default();
     headers.insert("Date".to_owned(), now.strftime("%a, %d %b %Y %H:%M:%S +0000").to_string());
     headers.insert("MIME-Version".to_owned(), "1.0".to_owned());
-    let boundary = format!("trefoil-{}", format.message.group_hash());
+    // No part can contain it, because base64 has no hyphen.
+    let boundary = "trefoil-part";
     headers.insert("Content-Type".to_owned(), format!("multipart/{subtype}; boundary=\"{boundary}\""));
     let mut content: String =
         headers.iter().map(|(name, value)| format!("{name}: {}\r\n", header_value(name, value))).collect();
@@ -251,17 +257,26 @@ fn compose(
 
 /// Returns the addresses in the list `to`. An entry that is no address does not keep the mail from the others.
 fn recipients(to: &str) -> Result<Vec<String>> {
-    let (addresses, others): (Vec<_>, Vec<_>) = to.split(',').map(address).partition(|one| one.contains('@'));
+    let (addresses, others): (Vec<_>, Vec<_>) = mailboxes(to).map(address).partition(|one| one.contains('@'));
     if addresses.is_empty() {
         let to = truncated(to.to_owned(), LINE_CHARS_MAX);
         return Err(Error::invalid(format!("to: {to:?} has no email address; write it as name@example.org")));
     }
-    // A quoted name, such as `"Lee, Anna"`, may have a comma.
-    let skipped = others.iter().filter(|other| !other.is_empty() && !other.contains('"')).count();
+    let skipped = others.iter().filter(|other| !other.is_empty()).count();
     if skipped > 0 {
         tracing::warn!(skipped, "entries in `to` of an email are skipped; write each as name@example.org");
     }
     Ok(addresses)
+}
+
+/// The entries of a list of addresses. A quoted name, such as `"Lee, Anna"`, may have a comma.
+fn mailboxes(list: &str) -> impl Iterator<Item = &str> {
+    let (mut is_quoted, mut is_escaped) = (false, false);
+    list.split(move |c| {
+        is_quoted ^= c == '"' && !is_escaped;
+        is_escaped = c == '\\' && !is_escaped;
+        c == ',' && !is_quoted
+    })
 }
 
 /// The address in `Name <address>`.
@@ -282,8 +297,10 @@ fn header_value(name: &str, text: &str) -> String {
     if !ADDRESS_HEADERS.contains(&name) {
         return encoded_words(&text);
     }
-    let addresses = text.split(',').map(|part| match part.split_once('<') {
-        Some((name, address)) => format!("{} <{address}", encoded_words(name.trim())),
+    let addresses = mailboxes(&text).map(|part| match part.rsplit_once('<') {
+        Some((name, address)) if name.is_ascii() => format!("{} <{address}", encoded_words(name.trim())),
+        // Quotes inside an encoded word would be a part of the name.
+        Some((name, address)) => format!("{} <{address}", encoded_words(name.trim().trim_matches('"'))),
         None => part.trim().to_owned(),
     });
     let separator = if text.len() > LINE_CHARS_MAX { ",\r\n " } else { ", " };
@@ -322,12 +339,5 @@ fn encoded_words(text: &str) -> String {
 }
 
 fn lines(encoded: &str) -> String {
-    let mut out = String::with_capacity(encoded.len() + encoded.len() / 38);
-    for (at, c) in encoded.chars().enumerate() {
-        if at > 0 && at % LINE_CHARS_MAX == 0 {
-            out.push_str("\r\n");
-        }
-        out.push(c);
-    }
-    out
+    encoded.as_bytes().chunks(LINE_CHARS_MAX).map(String::from_utf8_lossy).collect::<Vec<_>>().join("\r\n")
 }

@@ -9,6 +9,8 @@ use crate::message::Markup;
 use base::{Error, Result};
 use config::client::AuthorizationConfig;
 use config::{LocalPath, Secret};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 /// Largest notification that the service accepts.
 const BODY_BYTES_MAX: usize = 512 << 10;
@@ -21,6 +23,7 @@ settings! {
         alert_source_token: Secret = Secret::default(),
         alert_source_token_file: LocalPath = LocalPath::default(),
         max_alerts: usize = 0,
+        metadata: BTreeMap<String, String> = BTreeMap::new(),
     }
 }
 
@@ -43,10 +46,17 @@ impl Receiver for IncidentioConfig {
 
     fn requests(&self, format: &Formatter<'_>) -> Result<Vec<Request>> {
         let url = secret(&self.url, &self.url_file)?;
-        let mut request = Request::json(url.clone(), &body(format, "1", self.max_alerts));
+        let with_alerts = |max_alerts| -> Result<Request> {
+            let mut body = body(format, "1", max_alerts);
+            if !self.metadata.is_empty() {
+                body["metadata"] = format.value(&json!(self.metadata), Value::String)?;
+            }
+            Ok(Request::json(url.clone(), &body))
+        };
+        let mut request = with_alerts(self.max_alerts)?;
         if request.body.len() > BODY_BYTES_MAX {
             // One alert is enough for opening an incident.
-            request = Request::json(url, &body(format, "1", 1));
+            request = with_alerts(1)?;
         }
         Ok(vec![match secret(&self.alert_source_token, &self.alert_source_token_file)?.as_str() {
             "" => request,

@@ -1,19 +1,32 @@
 //! Opsgenie: creates an alert while the group fires, and closes it when it is resolved.
 
-use super::request::Request;
+use super::request::{Receipt, Request};
 use super::texts::{Formatter, parts, truncated};
-use super::{Receiver, named, or_default, or_global, require_secret, secret, settings};
+use super::{Delivery, Receiver, named, or_default, or_global, require_secret, secret, send_all, settings};
 use crate::global::GlobalConfig;
 use crate::message::Markup;
-use base::Result;
+use base::{Error, Result};
 use config::{LocalPath, Secret};
+use connect::HttpClient;
+use model::BoxFuture;
 use reqwest::Method;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
+use std::time::Duration;
+use template::strings::url_encode;
 
 /// Longest texts.
 const MESSAGE_CHARS_MAX: usize = 130;
 const DESCRIPTION_CHARS_MAX: usize = 15_000;
+const TAG_CHARS_MAX: usize = 50;
+const DETAILS_CHARS_MAX: usize = 8000;
+
+/// Most tags of an alert.
+const TAGS_MAX: usize = 20;
+
+/// Time for which the outcome of a request is awaited, and the pause before each look at it.
+const OUTCOME_TIMEOUT: Duration = Duration::from_secs(2);
+const OUTCOME_PAUSE: Duration = Duration::from_millis(500);
 
 /// Priorities. An alert with another one is rejected.
 const PRIORITIES: [&str; 5] = ["P1", "P2", "P3", "P4", "P5"];
@@ -58,12 +71,12 @@ impl OpsgenieConfig {
     fn alert(&self, alias: &str, format: &Formatter<'_>) -> Result<Map<String, Value>> {
         let description = format.limited_text(&self.description, DESCRIPTION_CHARS_MAX)?;
         let format = &format.with(Markup::Plain);
-        let mut details: Map<String, Value> = Map::new();
+        let mut details = BTreeMap::new();
         for (name, value) in format.message.common_labels().iter() {
-            details.insert(name.to_owned(), value.into());
+            details.insert(name.to_owned(), value.to_owned());
         }
         for (name, text) in &self.details {
-            details.insert(name.clone(), format.text(text)?.into());
+            details.insert(name.clone(), format.text(text)?);
         }
         // The service rejects empty texts such as a priority.
         let mut alert = format.texts(&[
@@ -82,10 +95,17 @@ impl OpsgenieConfig {
         alert.insert("alias".to_owned(), alias.into());
         let message = truncated(format.required_text(&self.message)?, MESSAGE_CHARS_MAX);
         alert.insert("message".to_owned(), message.into());
-        alert.insert("details".to_owned(), details.into());
+        alert.insert("details".to_owned(), fitting_details(details).into());
+        let tags = parts(&format.text(&self.tags)?);
+        if tags.len() > TAGS_MAX {
+            tracing::warn!(
+                tags = tags.len(),
+                "an alert gets only its first {TAGS_MAX} tags, the limit of Opsgenie"
+            );
+        }
         for (name, list) in [
             ("responders", json!(self.responders(format)?)),
-            ("tags", json!(parts(&format.text(&self.tags)?))),
+            ("tags", tags.into_iter().take(TAGS_MAX).map(|tag| truncated(tag, TAG_CHARS_MAX)).collect()),
             ("actions", json!(parts(&format.text(&self.actions)?))),
         ] {
             if list != json!([]) {
@@ -93,6 +113,48 @@ impl OpsgenieConfig {
             }
         }
         Ok(alert)
+    }
+}
+
+/// Shortens the longest values, so that all names and values together are within the limit.
+fn fitting_details(details: BTreeMap<String, String>) -> Map<String, Value> {
+    let names_chars: usize = details.keys().map(|name| name.chars().count()).sum();
+    let (count, mut chars_left) = (details.len(), DETAILS_CHARS_MAX.saturating_sub(names_chars));
+    let mut details = Vec::from_iter(details);
+    details.sort_by_cached_key(|(_, text)| text.chars().count());
+    let fitting = details.into_iter().enumerate().map(|(at, (name, text))| {
+        let text = truncated(text, chars_left / (count - at));
+        chars_left = chars_left.saturating_sub(text.chars().count());
+        (name, text.into())
+    });
+    fitting.collect()
+}
+
+/// Creates an alert. Opsgenie only queues the request, so this asks for its outcome. An outcome that stays unknown is no error,
+/// because a key may lack the permission to read it.
+async fn create(request: Request, client: &HttpClient) -> Result<Receipt> {
+    let json = |receipt: &Receipt| serde_json::from_str::<Value>(&receipt.text).unwrap_or_default();
+    let receipt = request.clone().send(client).await?;
+    let Some(id) = json(&receipt)["requestId"].as_str().map(url_encode) else { return Ok(receipt) };
+    let url = format!("{}/requests/{id}", request.url);
+    let question = Request { method: Method::GET, url, body: Vec::new(), ..request };
+    let outcome = async {
+        loop {
+            tokio::time::sleep(OUTCOME_PAUSE).await;
+            if let Ok(outcome) = question.clone().send(client).await {
+                return outcome;
+            }
+        }
+    };
+    match tokio::time::timeout(OUTCOME_TIMEOUT, outcome).await {
+        Ok(outcome) if json(&outcome)["data"]["isSuccess"] == false => Err(Error::invalid(format!(
+            "Opsgenie has not created the alert: {}",
+            json(&outcome)["data"]["status"]
+        ))),
+        Ok(outcome) => Ok(outcome),
+        Err(_) => {
+            Ok(Receipt { summary: format!("queued, but not confirmed: {}", receipt.summary), ..receipt })
+        }
     }
 }
 
@@ -117,14 +179,16 @@ impl Receiver for OpsgenieConfig {
 
     fn requests(&self, format: &Formatter<'_>) -> Result<Vec<Request>> {
         let (alias, base_url) = (format.message.group_hash(), self.api_url.trim_end_matches('/'));
-        let authorization = format!("GenieKey {}", secret(&self.api_key, &self.api_key_file)?);
+        let plain = format.with(Markup::Plain);
+        let authorization =
+            format!("GenieKey {}", plain.text(&secret(&self.api_key, &self.api_key_file)?)?.trim());
         let request = |path: &str, body: &Value| {
             let request = Request::json(format!("{base_url}/v2/alerts{path}"), body);
             request.with_header("authorization", authorization.clone())
         };
         if !format.message.is_firing() {
             let path = format!("/{alias}/close?identifierType=alias");
-            return Ok(vec![request(&path, &json!({"source": format.text(&self.source)?}))]);
+            return Ok(vec![request(&path, &json!({"source": plain.text(&self.source)?}))]);
         }
         let alert = self.alert(&alias, format)?;
         // Creating an alert that exists does not change its texts.
@@ -135,5 +199,16 @@ impl Receiver for OpsgenieConfig {
         });
         let updates: Vec<_> = updates.collect();
         Ok([vec![request("", &Value::Object(alert))], updates].concat())
+    }
+
+    fn notify<'a>(&'a self, Delivery { format, client, .. }: Delivery<'a>) -> BoxFuture<'a, Result<Receipt>> {
+        Box::pin(async move {
+            let mut requests = self.requests(format)?;
+            if !format.message.is_firing() {
+                return send_all(requests, client).await;
+            }
+            let receipt = create(requests.remove(0), client).await?;
+            send_all(requests, client).await.map(|_| receipt)
+        })
     }
 }

@@ -154,7 +154,7 @@ impl Receiver for PagerdutyConfig {
     }
 
     fn requests(&self, format: &Formatter<'_>) -> Result<Vec<Request>> {
-        let is_version_1 = self.routing_key.is_empty() && self.routing_key_file.is_empty();
+        let is_version_1 = !self.service_key.is_empty() || !self.service_key_file.is_empty();
         let request = |details: &Value| -> Result<Request> {
             Ok(if is_version_1 {
                 Request {

@@ -59,8 +59,8 @@ impl Receiver for PushoverConfig {
         let message = truncated(message.trim().to_owned(), MESSAGE_CHARS_MAX);
         let seconds = |ns: i64| (ns / SECOND_NS).to_string();
         let mut pairs = vec![
-            ("token", secret(&self.token, &self.token_file)?),
-            ("user", secret(&self.user_key, &self.user_key_file)?),
+            ("token", format.text(&secret(&self.token, &self.token_file)?)?),
+            ("user", format.text(&secret(&self.user_key, &self.user_key_file)?)?),
             ("title", format.limited_text(&self.title, TITLE_CHARS_MAX)?),
             // An empty message is rejected.
             ("message", if message.is_empty() { "(no details)".to_owned() } else { message }),

@@ -27,6 +27,7 @@ settings! {
         title: String = named("rocketchat.default.title"),
         title_link: String = named("rocketchat.default.titlelink"),
         text: String = named("rocketchat.default.text"),
+        message_text: String = String::new(),
         fields: Vec<SlackField> = Vec::new(),
         short_fields: bool = false,
         emoji: String = named("rocketchat.default.emoji"),
@@ -102,6 +103,7 @@ impl Receiver for RocketchatConfig {
         }
         let mut body = format.texts(&[
             ("channel", &self.channel),
+            ("text", &self.message_text),
             ("emoji", &self.emoji),
             ("avatar", &self.icon_url),
         ])?;

@@ -145,6 +145,11 @@ impl SlackConfig {
 }
 
 fn find_failure(_: u16, answer: &str) -> Option<Failure> {
+    // Slack redirects a wrong URL to a web page. Services that copy its webhooks may answer with JSON or with nothing.
+    let answer = answer.trim();
+    if !(answer.is_empty() || answer.eq_ignore_ascii_case("ok") || answer.starts_with('{')) {
+        return Some(Failure::Refused);
+    }
     let error = error_unless("ok", answer)?;
     Some(if BUSY_ERRORS.contains(&error.as_str()) { Failure::Busy } else { Failure::Refused })
 }

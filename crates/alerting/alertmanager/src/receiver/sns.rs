@@ -85,7 +85,8 @@ impl Receiver for SnsConfig {
     /// The request has no URL where the settings have none.
     fn requests(&self, format: &Formatter<'_>) -> Result<Vec<Request>> {
         let (topic, mut message) = (format.text(&self.topic_arn)?, format.required_text(&self.message)?);
-        let attributes = self.attributes.iter().map(|(name, text)| Ok((name, format.text(text)?)));
+        let attributes =
+            self.attributes.iter().map(|(name, text)| Ok((format.text(name)?, format.text(text)?)));
         let attributes = attributes.collect::<Result<Vec<_>>>()?;
         let attributes_bytes: usize =
             attributes.iter().map(|(name, value)| name.len() + ATTRIBUTE_TYPE.len() + value.len()).sum();
@@ -113,7 +114,7 @@ impl Receiver for SnsConfig {
         let mut names = Vec::new();
         for (at, (name, value)) in (1..).zip(attributes) {
             let entry = format!("MessageAttributes.entry.{at}");
-            names.push((format!("{entry}.Name"), name.clone()));
+            names.push((format!("{entry}.Name"), name));
             names.push((format!("{entry}.Value.DataType"), ATTRIBUTE_TYPE.to_owned()));
             names.push((format!("{entry}.Value.StringValue"), value));
         }

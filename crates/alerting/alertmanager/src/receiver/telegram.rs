@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 /// Longest message.
 const TEXT_CHARS_MAX: usize = 4096;
 
-/// Longest entity, such as `&quot;`.
-const ENTITY_CHARS_MAX: usize = 8;
+/// Longest entity, such as `&#128293;`.
+const ENTITY_CHARS_MAX: usize = 10;
 
 settings! {
     /// Telegram.
@@ -94,32 +94,25 @@ impl Receiver for TelegramConfig {
     }
 }
 
-/// The start of a message that is too long. It has no elements, because Telegram rejects those without an end.
+/// The message, or its start if it is too long. The start has no elements, because Telegram rejects those without an end.
 fn fitting_html(html: String) -> String {
-    if html.chars().nth(TEXT_CHARS_MAX).is_none() {
+    if shown_chars(&html).nth(TEXT_CHARS_MAX).is_none() {
         return html;
     }
-    let mut is_element = false;
-    let text = html.chars().filter(|c| match c {
-        '<' => {
-            is_element = true;
-            false
-        }
-        '>' if is_element => {
-            is_element = false;
-            false
-        }
-        _ => !is_element,
+    shown_chars(&html).take(TEXT_CHARS_MAX - 1).chain(["…"]).collect()
+}
+
+/// The characters and entities outside of tags. Only these count towards the limit.
+fn shown_chars(mut html: &str) -> impl Iterator<Item = &str> {
+    let tokens = std::iter::from_fn(move || {
+        let last = match html.chars().next()? {
+            '<' => html.find('>').unwrap_or(html.len() - 1),
+            '&' => html.bytes().take(ENTITY_CHARS_MAX).position(|byte| byte == b';').unwrap_or(0),
+            c => c.len_utf8() - 1,
+        };
+        let token;
+        (token, html) = html.split_at(last + 1);
+        Some(token)
     });
-    let mut text = truncated(text.collect(), TEXT_CHARS_MAX);
-    // An entity without its end is rejected, too.
-    if let Some(start) = text.rfind('&')
-        && text.ends_with('…')
-        && !text[start..].contains(';')
-        && text[start..].chars().count() <= ENTITY_CHARS_MAX
-    {
-        text.truncate(start);
-        text.push('…');
-    }
-    text
+    tokens.filter(|token| !token.starts_with('<'))
 }

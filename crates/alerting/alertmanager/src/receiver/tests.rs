@@ -1,4 +1,5 @@
 mod guards;
+mod services;
 
 use super::*;
 use crate::config::Config;
@@ -311,9 +312,10 @@ fn long_notifications_fit_their_services() {
 
     let telegram = |settings: &str| {
         let receiver = format!("telegram_configs: [{{bot_token: t, chat_id: 1, {settings}}}]");
-        let body = json(&receiver, &many(300));
+        let body = json(&receiver, &many(700));
         let text = body["text"].as_str().unwrap().to_owned();
-        assert!(text.chars().count() <= 4096 && text.ends_with('…'), "{text}");
+        let shown = text.replace("&lt;", "<").replace("&gt;", ">");
+        assert!(shown.chars().count() == 4096 && text.ends_with('…'), "{text}");
         (text, body.get("parse_mode").is_some())
     };
     let (text, _) =

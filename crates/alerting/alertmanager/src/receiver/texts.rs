@@ -107,10 +107,10 @@ fn beside_requests(format: impl FnOnce() -> Result<String>) -> Result<String> {
     }
 }
 
-/// Lists and objects that a template has made. Other texts stay texts.
+/// Lists, objects and quoted texts that a template has made, as with `toJson`. Other texts stay texts.
 pub fn structured(text: String) -> Value {
     match serde_json::from_str(&text) {
-        Ok(value @ (Value::Array(_) | Value::Object(_))) => value,
+        Ok(value @ (Value::Array(_) | Value::Object(_) | Value::String(_))) => value,
         _ => text.into(),
     }
 }

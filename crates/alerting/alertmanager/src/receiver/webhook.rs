@@ -1,7 +1,7 @@
 //! Webhooks: the notification as JSON, version 4 of Alertmanager's format.
 
 use super::request::Request;
-use super::texts::Formatter;
+use super::texts::{Formatter, structured};
 use super::{Receiver, require_one, secret, settings};
 use crate::global::GlobalConfig;
 use crate::message::Markup;
@@ -47,7 +47,7 @@ impl Receiver for WebhookConfig {
 /// As in Alertmanager, a text of a payload that is a number, list or object after formatting becomes one.
 fn parsed(text: String) -> Value {
     match config::yaml::parse_inferring_types(&text) {
-        Ok(Value::String(_)) | Err(_) => text.into(),
+        Ok(Value::String(_)) | Err(_) => structured(text),
         Ok(value) => value,
     }
 }

@@ -45,3 +45,10 @@ fn values_are_inherited() {
     assert_eq!(root.group_labels(&labels).to_string(), "{alertname=\"A\"}");
     assert_eq!(pager.group_labels(&labels), labels);
 }
+
+#[test]
+fn keys_are_written_as_in_alertmanager() {
+    let tree = "{receiver: r, routes: [{match_re: {c: 'x|y'}, matchers: [a1=x, a!=y, a=x]}]}";
+    let root = Route::parse(&config::yaml::from_str(tree).unwrap()).unwrap();
+    assert_eq!(root.routes[0].key, r#"{}/{a="x",a!="y",a1="x",c=~"^(?:x|y)$"}"#);
+}
