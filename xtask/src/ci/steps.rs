@@ -90,6 +90,7 @@ pub const STEPS: &[Step] = &[
             ".ci/deploy",
             ".github/",
             "deploy/",
+            "tests/alert_histories/",
             "tests/clients/",
             "tests/grafana/",
             "tests/guides/",

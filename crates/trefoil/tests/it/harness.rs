@@ -26,8 +26,6 @@ pub use server::Server;
 pub use tokens::Client;
 pub use wait::{TIMEOUT, wait_for, wait_for_text, wait_for_value};
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 /// Ports that are reserved for the calling test, also against tests in other processes.
 pub fn free_ports<const COUNT: usize>() -> [u16; COUNT] {
     // Every test with a server comes here before it starts one.
@@ -42,5 +40,5 @@ pub fn http_client() -> reqwest::Client {
 
 /// The time of the calling test: that of its [`TestClock`], or else of the system.
 pub fn now_ns() -> i64 {
-    (SystemTime::now().duration_since(UNIX_EPOCH).unwrap() + clock::advanced()).as_nanos() as i64
+    clock::for_server().now_ns()
 }

@@ -10,6 +10,7 @@ mod agent_sources;
 mod agents;
 mod alert_deletions;
 mod alert_errors;
+mod alert_histories;
 mod alert_limits;
 mod alert_noise;
 mod alert_routing;

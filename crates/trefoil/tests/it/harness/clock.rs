@@ -25,6 +25,8 @@ thread_local! {
 struct Timeline {
     /// Time that has passed in addition to real time.
     advanced: Duration,
+    /// Start of a clock that does not run with the system's, Unix nanoseconds.
+    standing_from_ns: Option<i64>,
     servers: Vec<TimeControl>,
 }
 
@@ -41,6 +43,14 @@ impl TestClock {
         let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
         CURRENT.set(Some(Timeline::default()));
         Self { _turn: turn }
+    }
+
+    /// Like [`TestClock::start`], but the clock shows `start_ns` and moves only when it is advanced, so a busy host changes no time
+    /// that a server reads. Timeouts still run.
+    pub fn standing_at(start_ns: i64) -> Self {
+        let clock = Self::start();
+        CURRENT.set(Some(Timeline { standing_from_ns: Some(start_ns), ..Timeline::default() }));
+        clock
     }
 
     /// A clock for code that the test calls itself. It does not follow later advances.
@@ -85,7 +95,8 @@ pub(super) fn advanced() -> Duration {
 
 /// A new clock that shows the time of the test.
 pub(super) fn for_server() -> Clock {
-    let clock = Clock::shifted();
+    let standing_from_ns = CURRENT.with_borrow(|timeline| timeline.as_ref()?.standing_from_ns);
+    let clock = standing_from_ns.map_or_else(Clock::shifted, Clock::manual);
     clock.advance(advanced().as_nanos() as i64);
     clock
 }
