@@ -23,6 +23,7 @@ pub mod interval;
 pub mod matchers;
 mod memory;
 mod message;
+mod no_answer;
 mod notification_log;
 mod receiver;
 pub mod route;

@@ -1,6 +1,6 @@
 //! Client for mail servers: SMTP with STARTTLS and authentication.
 
-use crate::receiver::unanswered;
+use crate::no_answer::unanswered;
 use base::{Error, ErrorKind, Result};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use config::Secret;

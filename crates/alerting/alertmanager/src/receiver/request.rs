@@ -1,6 +1,7 @@
 //! HTTP requests with notifications.
 
-use base::{Error, ErrorKind, Result};
+use crate::no_answer::unanswered;
+use base::{Error, Result};
 use connect::HttpClient;
 use model::BoxFuture;
 use outbox::{Answer, Verdict};
@@ -137,32 +138,6 @@ impl std::error::Error for WantedPause {}
 pub fn wanted_pause(error: &Error) -> Option<Duration> {
     let source = std::error::Error::source(error)?;
     source.downcast_ref::<WantedPause>().map(|pause| pause.0)
-}
-
-/// The reason why no answer came.
-#[derive(Debug)]
-struct NoAnswer(Error);
-
-impl fmt::Display for NoAnswer {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
-
-impl std::error::Error for NoAnswer {}
-
-/// Marks the error of a connection for [`may_have_arrived`]. Other errors, such as the firewall's, stay as they are.
-pub fn unanswered(error: Error) -> Error {
-    match error.kind() {
-        ErrorKind::Unavailable => Error::unavailable("no answer").with_source(NoAnswer(error)),
-        _ => error,
-    }
-}
-
-/// Whether the service may have taken a notification in spite of `error`, because no answer came.
-/// The HTTP client does not tell a failed connect from a lost answer, so both count.
-pub fn may_have_arrived(error: &Error) -> bool {
-    std::error::Error::source(error).is_some_and(|source| source.is::<NoAnswer>())
 }
 
 /// The error in an answer of JSON whose field `success` is `false`. Other answers have none.

@@ -48,9 +48,9 @@ impl fmt::Display for Report {
 /// The messages about one group from one side.
 #[derive(Default)]
 struct Group {
-    /// Those to the plain webhook that each receiver has.
+    /// Messages to the plain webhook that each receiver has.
     witness: Vec<Message>,
-    /// Those to the receiver's random integration.
+    /// Messages to the receiver's random integration.
     service: Vec<Message>,
 }
 
