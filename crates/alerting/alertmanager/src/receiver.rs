@@ -25,6 +25,7 @@ use crate::author::Author;
 use crate::global::GlobalConfig;
 use crate::memory::Memory;
 use crate::message::{Markup, Message, Templates};
+pub use crate::no_answer::may_have_arrived;
 use crate::schedule::{EscalationStep, ScheduleConfig};
 use base::{Error, Result};
 use clients::ClientSettings;

@@ -1,5 +1,6 @@
 //! HTTP requests with notifications.
 
+use crate::no_answer::unanswered;
 use base::{Error, Result};
 use connect::HttpClient;
 use model::BoxFuture;
@@ -100,7 +101,7 @@ impl Request {
             for (name, value) in self.headers {
                 builder = builder.header(name, value);
             }
-            let answer = Answer::read(client.send(builder).await?).await;
+            let answer = Answer::read(client.send(builder).await.map_err(unanswered)?).await;
             let text = answer.text();
             let found = self.find_failure.and_then(|find| find(answer.status, &text));
             // A service that is busy in any respect is tried again.
