@@ -49,6 +49,8 @@ pub enum Check {
     FalseResolution,
     MissedResolution,
     SilencedPage,
+    /// A receiver gets a message twice although there has been no fault.
+    RepeatedPage,
     /// A target's samples are stored more often than its interval allows.
     ExtraScrapes,
     /// An acknowledged creation or deletion of a silence, rule, dashboard or token is undone.

@@ -25,7 +25,7 @@ const START: i64 = 1_700_000_000;
 struct Inbox(Mutex<Vec<AlertMessage>>);
 
 impl AlertSink for Inbox {
-    fn send(&self, _: &Tenant, messages: Vec<AlertMessage>) {
+    fn send(&self, _: &Tenant, messages: Vec<AlertMessage>, _: Option<rules::evaluator::GroupState>) {
         self.0.lock().extend(messages);
     }
 }

@@ -2,21 +2,29 @@
 
 mod store;
 
+pub use alert_state::ServiceFailure;
 pub(crate) use store::AlertStore;
 
+use alert_state::PostedAlert;
+use base::unit::MINUTE_NS;
 use base::{Error, Result};
 use model::Labels;
 use policy::{Policy, Provenance};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use tenant_state::Reading;
 
 /// Memory of a stored alert besides its texts.
 const ALERT_BYTES: u64 = 376;
 
+/// The end of an alert that fires until its rule ends it.
+pub(crate) const NO_END_NS: i64 = i64::MAX;
+
+/// Time within which a rule with default settings confirms or ends its alerts, even if two evaluations fail.
+pub(crate) const CONFIRMATION_NS: i64 = 4 * MINUTE_NS;
+
 /// Alert as receivers and clients see it. Times are Unix nanoseconds.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Alert {
     /// Labels, which identify the alert.
     pub labels: Labels,
@@ -44,34 +52,32 @@ pub struct Alert {
     pub original_fingerprint: Option<u64>,
 }
 
-/// A service that fails, as an alert says.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ServiceFailure {
-    /// Display name of the service. Nodes of earlier releases compare only such names, so they too keep namesakes apart.
-    pub service: String,
-    /// Services that it calls, directly or through others, and that make it fail. The nearest comes first.
-    pub because_of: Vec<String>,
-    /// Whether the alert notifies only if it outlives the alert of its cause, unless a route says otherwise.
-    pub waits_for_cause: bool,
-    /// Name and place of each of these services as labels, by its display name. Rulers of earlier releases send none.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub identities: BTreeMap<String, Labels>,
-}
-
-impl ServiceFailure {
-    fn memory_bytes(&self) -> u64 {
-        let identities =
-            self.identities.iter().map(|(name, labels)| (name.len() + labels.bytes().len()) as u64 + 80);
-        self.because_of
-            .iter()
-            .chain([&self.service])
-            .map(|name| name.len() as u64 + 40)
-            .chain(identities)
-            .sum()
-    }
-}
-
 impl Alert {
+    /// The alert of a `message` that arrives at `now_ns`. Without an end, it lasts for `timeout_ns`.
+    pub(crate) fn new(message: PostedAlert, now_ns: i64, timeout_ns: i64) -> Self {
+        let ends_ns = message.ends_ns.unwrap_or(now_ns.saturating_add(timeout_ns));
+        Self {
+            labels: without_empty(&message.labels),
+            annotations: without_empty(&message.annotations),
+            // The beginning of an alert that has only an end is not known.
+            starts_ns: message.starts_ns.unwrap_or(ends_ns.min(now_ns)),
+            ends_ns,
+            updated_ns: now_ns,
+            has_timeout: message.ends_ns.is_none(),
+            generator_url: message.generator_url,
+            value: message.value,
+            failure: message.failure,
+            provenance: message.provenance,
+            reading: message.reading,
+            original_fingerprint: None,
+        }
+    }
+
+    /// Time from its newest message within which the next one is expected.
+    pub(crate) fn valid_ns(&self) -> i64 {
+        if self.ends_ns == NO_END_NS { CONFIRMATION_NS } else { self.ends_ns.saturating_sub(self.updated_ns) }
+    }
+
     /// Whether the alert has ended at `now_ns`.
     pub fn is_resolved(&self, now_ns: i64) -> bool {
         self.ends_ns <= now_ns
@@ -93,7 +99,7 @@ impl Alert {
             + self.size_bytes()
             + self.provenance_bytes() as u64
             + self.reading.as_deref().map_or(0, Reading::list_bytes) as u64
-            + self.failure.as_ref().map_or(0, ServiceFailure::memory_bytes)
+            + self.failure.as_ref().map_or(0, ServiceFailure::bytes) as u64
     }
 
     pub(crate) fn provenance_bytes(&self) -> usize {
@@ -132,6 +138,10 @@ impl Alert {
         // The indexes have the labels of the first message, so another copy would stay in memory beside them.
         let reading = self.reading.or_else(|| older.reading.clone());
         let alert = Self { labels: older.labels.clone(), reading, ..self };
+        // Between two copies of a rule's state, their merge has decided already.
+        if [alert.ends_ns, older.ends_ns].contains(&NO_END_NS) {
+            return alert;
+        }
         // Two rulers send while a group moves, so the end of one occurrence may arrive after the beginning of the next.
         let is_overtaken = alert.is_resolved(alert.updated_ns) && alert.ends_ns <= older.starts_ns;
         if is_overtaken && alert.provenance.is_some() && alert.starts_ns < older.starts_ns {
@@ -184,6 +194,13 @@ pub fn fingerprint(labels: &Labels) -> u64 {
         add(value.as_bytes());
     }
     hash
+}
+
+fn without_empty(labels: &Labels) -> Labels {
+    if labels.iter().all(|(_, value)| !value.is_empty()) {
+        return labels.clone();
+    }
+    Labels::from_pairs(labels.iter().filter(|(_, value)| !value.is_empty()))
 }
 
 fn overlaps(new: &Alert, old: &Alert) -> bool {

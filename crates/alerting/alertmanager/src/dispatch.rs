@@ -63,8 +63,12 @@ impl GroupId {
 
     /// Whether the routes below `root` put an alert with `labels` into a group with this receiver and displayed key.
     pub fn gets(&self, root: &Route, labels: &Labels) -> bool {
-        let is_same = |route| Self { ordinal: self.ordinal, ..Self::of(route, labels) } == *self;
-        root.matching(labels).into_iter().any(is_same)
+        self.route_of(root, labels).is_some()
+    }
+
+    fn route_of<'a>(&self, root: &'a Route, labels: &Labels) -> Option<&'a Route> {
+        let is_same = |route: &&Route| Self { ordinal: self.ordinal, ..Self::of(route, labels) } == *self;
+        root.matching(labels).into_iter().find(is_same)
     }
 
     /// The group of an alert with `labels` on `route`.
@@ -87,7 +91,7 @@ pub struct DueGroup {
     pub route: Arc<Route>,
     /// All alerts of the group, sorted by labels.
     pub alerts: Vec<Arc<Alert>>,
-    /// Alerts that were notified in this group, and that changed routes have put elsewhere.
+    /// Alerts that were notified in this group, and that changed routes have put elsewhere or that nobody reports any more.
     pub departed: Vec<Arc<Alert>>,
 }
 
@@ -101,7 +105,7 @@ pub struct AlertGroup {
     alerts: BTreeMap<Labels, Arc<Alert>>,
     /// See [`DueGroup::departed`]. Later messages about these alerts do not arrive here.
     departed: BTreeMap<Labels, Arc<Alert>>,
-    /// Whether the group was made for departed alerts, with the root in place of its route.
+    /// Whether the group was made for departed alerts, so that the root may stand in for its route.
     is_retired: bool,
     /// Memory of the alerts, which a notification copies.
     alerts_bytes: u64,
@@ -194,13 +198,12 @@ impl Dispatcher {
         })
     }
 
-    /// Adds an alert of which receivers were already notified. Unless a sender reports it again, they are next notified when it
-    /// ends.
+    /// Adds an alert from before a gap. It may have ended meanwhile, so its new groups wait until its sender should have said so.
     ///
     /// # Errors
     /// The errors of [`Dispatcher::insert`].
-    pub fn insert_known(&mut self, root: &Route, alert: &Arc<Alert>) -> Result<()> {
-        self.insert_until(root, alert, &|_| alert.ends_ns)
+    pub fn insert_unconfirmed(&mut self, root: &Route, alert: &Arc<Alert>, now_ns: i64) -> Result<()> {
+        self.insert_until(root, alert, &|_| now_ns.saturating_add(alert.valid_ns()))
     }
 
     /// Adds an alert to its groups. A group that was not notified yet is due at `due_ns` at the latest.
@@ -232,11 +235,12 @@ impl Dispatcher {
             let older = group.alerts.insert(alert.labels.clone(), alert.clone());
             group.alerts_bytes += alert.memory_bytes();
             group.alerts_bytes -= older.map_or(0, |older| older.memory_bytes());
+            self.remove_departed(&id, &alert.labels);
         }
         result
     }
 
-    /// Keeps an alert in the group `id` of an earlier configuration, so that the recipients of that group learn of its end.
+    /// Keeps an alert in the group `id` of an earlier configuration or process, so that the recipients of that group learn of its end.
     ///
     /// # Errors
     /// The limit that keeps it out of the group.
@@ -249,9 +253,13 @@ impl Dispatcher {
     ) -> Result<()> {
         let is_new = !self.groups.contains_key(id);
         match self.groups.get(id) {
-            Some(group) if group.departed.contains_key(&alert.labels) => return Ok(()),
+            Some(group)
+                if [&group.alerts, &group.departed].iter().any(|all| all.contains_key(&alert.labels)) =>
+            {
+                return Ok(());
+            }
             Some(_) => self.charge.grow(MEMBER_BYTES)?,
-            None => self.add_group(id.clone(), root)?,
+            None => self.add_group(id.clone(), id.route_of(root, &alert.labels).unwrap_or(root))?,
         }
         if let Some(group) = self.groups.get_mut(id) {
             group.departed.insert(alert.labels.clone(), alert.clone());

@@ -9,7 +9,7 @@
 //! | `alert.rs`, `dispatch.rs` | current alerts and their groups; `tenant/admission.rs` has their limits |
 //! | `silence.rs` | silences |
 //! | `schedule.rs` | who is on call, and calendars with shifts |
-//! | `notification_log.rs` | what each receiver knows already |
+//! | `notification_log.rs` | what each receiver knows already, and the stored state of alerts |
 //! | `message.rs` | content and templates of a notification |
 //! | `receiver.rs`, `smtp.rs` | services that are notified |
 //! | `tenant.rs`, `service.rs` | the Alertmanager of one tenant, and all of them |

@@ -9,6 +9,7 @@ mod values;
 
 use crate::alert::Alert;
 use crate::notification_log::Reason;
+use aws_lc_rs::digest::{SHA256, digest};
 use base::{Clock, Result};
 pub use excerpt::OmittedAlerts;
 use excerpt::common;
@@ -35,8 +36,8 @@ pub struct Message {
     /// Name of the receiver.
     pub receiver: String,
     pub group_key: String,
-    /// Hash that replaces that of the key: the one from before a deleted value was removed, or that of one recipient.
-    pub original_hash: Option<u128>,
+    /// Identity of the incident, if it is not the hash of `group_key`.
+    pub original_hash: Option<String>,
     /// Labels by which the alerts are grouped.
     pub group_labels: Labels,
     /// Labels of the route, formatted for the group.
@@ -88,21 +89,29 @@ impl Message {
         common(self.alerts.iter().map(|alert| &alert.annotations).chain(omitted))
     }
 
-    /// Hash of the group key in hexadecimal digits, for services that limit the length of identities.
+    /// Identity of the incident, for services that limit the length of identities. By default it is Alertmanager's: the SHA-256 of the
+    /// group's key in hexadecimal digits.
     pub fn group_hash(&self) -> String {
-        format!("{:032x}", self.group_key_hash())
+        self.original_hash.clone().unwrap_or_else(|| sha256_hex(&self.group_key))
     }
+}
 
-    /// Makes [`Message::group_hash`] depend on the receiver. The people of a schedule can share an account of a service that merges
-    /// incidents with equal keys, so one person's page would be dropped, or closed by the message to another.
-    pub fn use_key_of_receiver(&mut self) {
-        let key = format!("{}/{}", self.group_hash(), self.receiver);
-        self.original_hash = Some(xxhash_rust::xxh3::xxh3_128(key.as_bytes()));
-    }
+/// The identity of a new incident, with `hash` as the hash function. It depends on a `person` if one is given. The people of a
+/// schedule can share an account of a service that merges incidents with equal keys, so one person's page would be dropped, or
+/// closed by the message to another.
+pub(crate) fn incident_key(group_key: &str, person: Option<&str>, hash: fn(&str) -> String) -> String {
+    let of_group = hash(group_key);
+    person.map(|person| hash(&format!("{of_group}/{person}"))).unwrap_or(of_group)
+}
 
-    pub(crate) fn group_key_hash(&self) -> u128 {
-        self.original_hash.unwrap_or_else(|| xxhash_rust::xxh3::xxh3_128(self.group_key.as_bytes()))
-    }
+pub(crate) fn sha256_hex(text: &str) -> String {
+    Vec::from_iter(digest(&SHA256, text.as_bytes()).as_ref().iter().map(|byte| format!("{byte:02x}")))
+        .concat()
+}
+
+/// The hash in the incident keys of releases that do not store them.
+pub(crate) fn xxh3_hex(text: &str) -> String {
+    format!("{:032x}", xxhash_rust::xxh3::xxh3_128(text.as_bytes()))
 }
 
 /// Named templates that texts can use.

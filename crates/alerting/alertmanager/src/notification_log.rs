@@ -1,18 +1,19 @@
 //! Log of notifications: decides whether a group must be notified. Entries are lines in the tenant's logs, so that they
 //! survive restarts and can be queried.
 
+mod alerts;
 mod newest;
-mod posted;
 mod stored;
 
-pub use newest::NotificationLog;
-pub use posted::posted_entries;
+pub use alerts::{must_be_stored, posted_entries, state_entries};
+pub use newest::{NotificationLog, OpenAlert, SharedEntry};
 pub(crate) use stored::erased_group_key;
 
 use crate::alert::{Alert, ServiceFailure};
 use crate::dispatch::GroupId;
 use crate::memory::Memory;
-use base::unit::DAY_NS;
+use alert_state::{AlertId, GroupState, PostedAlert, RuleId};
+use base::unit::{DAY_NS, SECOND_NS};
 use base::{ByteBudget, Error, Result};
 use futures_util::StreamExt as _;
 use model::{
@@ -27,7 +28,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tenant_state::Reading;
-use tenant_state::alert_texts::NOT_STORED;
+use tenant_state::alert_texts::{DELETED, NOT_STORED};
 
 /// The streams of the log.
 const STREAMS: [OwnStream; 3] =
@@ -41,6 +42,12 @@ pub const STILL_OPEN: &str = "open";
 
 /// [`Notification::status`] of an entry without a message, which has the [`Timers`] of a group.
 const TIMERS: &str = "timers";
+
+/// [`Notification::status`] of an attempt that got no answer.
+pub const UNANSWERED: &str = "unanswered";
+
+/// Time that each holder has for a notification before the next one sends it, as in a cluster of Alertmanagers.
+pub const TURN_NS: i64 = 15 * SECOND_NS;
 
 /// Memory for reading the log.
 const READ_BYTES_MAX: u64 = 256 << 20;
@@ -84,8 +91,10 @@ pub struct Notification {
     /// Whether it is for a former recipient, and so has only a part of the group.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_follow_up: bool,
-    /// Whether services such as PagerDuty got the [key of the recipient](crate::message::Message::use_key_of_receiver) as the
-    /// identity of the incident.
+    /// Identity of the incident in services such as PagerDuty; empty in the entries of earlier releases.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub incident: String,
+    /// Whether that identity depends on the recipient.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_own_key: bool,
     /// `firing` or `resolved`; `test` for a test of the receiver, [`HELD`] for alerts that were held back.
@@ -116,6 +125,9 @@ pub struct Notification {
     /// Escalation timers, in an entry that has nothing else.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timers: Option<Timers>,
+    /// Records of a rule group, in an entry whose `alerts` have their texts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub state: Option<GroupState>,
 }
 
 /// Escalation timers of a group. They cannot be derived from the sent notifications, because a timer also starts when a
@@ -128,8 +140,8 @@ pub struct Timers {
     since_ns: BTreeMap<String, i64>,
 }
 
-/// A firing alert that a receiver knows.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+/// The texts of an alert in an entry.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct KnownAlert {
     pub labels: Labels,
     annotations: Labels,
@@ -143,21 +155,27 @@ pub struct KnownAlert {
     provenance: Option<Arc<Provenance>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     reading: Option<Arc<Reading>>,
+    /// Its place in [`Notification::state`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    record: Option<(RuleId, AlertId)>,
 }
 
 impl KnownAlert {
     /// An alert of which only the labels are known.
     fn with_labels(labels: &Labels) -> Self {
-        Self {
-            labels: labels.clone(),
-            annotations: Labels::default(),
-            starts_ns: 0,
-            valid_ns: 0,
-            generator_url: String::new(),
-            failure: None,
-            provenance: None,
-            reading: None,
-        }
+        Self { labels: labels.clone(), ..Self::default() }
+    }
+
+    fn of(alert: &Alert) -> Self {
+        let Alert { labels, annotations, starts_ns, generator_url, failure, provenance, reading, .. } =
+            alert.clone();
+        let (valid_ns, record) = (alert.valid_ns(), None);
+        Self { labels, annotations, starts_ns, valid_ns, generator_url, failure, provenance, reading, record }
+    }
+
+    /// Whether a delete request has replaced one of its labels, so that it would count as another alert.
+    fn is_erased(&self) -> bool {
+        self.labels.iter().any(|(_, value)| value == DELETED)
     }
 
     /// Returns the `alerts` that fire at `now_ns`, as far as an entry has room.
@@ -169,40 +187,31 @@ impl KnownAlert {
             room = room.saturating_sub(bytes);
             room > 0
         };
-        let firing = alerts.iter().filter(|alert| !alert.is_resolved(now_ns)).take_while(fits);
-        let known = firing.map(|alert| Self {
-            labels: alert.labels.clone(),
-            annotations: alert.annotations.clone(),
-            starts_ns: alert.starts_ns,
-            valid_ns: alert.ends_ns.saturating_sub(alert.updated_ns),
-            generator_url: alert.generator_url.clone(),
-            failure: alert.failure.clone(),
-            provenance: alert.provenance.clone(),
-            reading: alert.reading.clone(),
-        });
-        known.collect()
+        alerts.iter().filter(|alert| !alert.is_resolved(now_ns)).take_while(fits).map(Self::of).collect()
     }
 
     /// The alert as if the last message about it had come at `now_ns`.
     fn renewed(&self, now_ns: i64) -> Alert {
+        let message = PostedAlert { starts_ns: Some(self.starts_ns.min(now_ns)), ..self.message() };
+        Alert::new(message, now_ns, self.valid_ns.max(0))
+    }
+
+    fn message(&self) -> PostedAlert {
         // The title of a new error is not stored, so remove its placeholder from the end of the summary. The rule's next
         // evaluation restores the title.
         let without_title = self.annotations.iter().map(|(name, text)| {
             (name, text.strip_suffix(NOT_STORED).map_or(text, |start| start.trim_end_matches([':', ' '])))
         });
-        Alert {
-            labels: self.labels.clone(),
-            annotations: Labels::from_pairs(without_title),
-            starts_ns: self.starts_ns.min(now_ns),
-            ends_ns: now_ns.saturating_add(self.valid_ns.max(0)),
-            updated_ns: now_ns,
-            has_timeout: true,
-            generator_url: self.generator_url.clone(),
-            value: None,
-            failure: self.failure.clone(),
-            provenance: self.provenance.clone(),
-            reading: self.reading.clone(),
-            original_fingerprint: None,
+        let annotations = Labels::from_pairs(without_title);
+        let Self { labels, generator_url, failure, provenance, reading, .. } = self.clone();
+        PostedAlert {
+            labels,
+            annotations,
+            generator_url,
+            failure,
+            provenance,
+            reading,
+            ..PostedAlert::default()
         }
     }
 }
@@ -326,15 +335,12 @@ pub async fn read(
     let selection = selection(tenant, range, is_sent, Direction::Forward);
     let mut runs = select.select(Selection { completeness: partial.completeness(), ..selection });
     let mut log = NotificationLog::new(charge);
+    log.date_back(now_ns);
     let silent =
         |_| Error::unavailable(format!("the store of logs does not answer within {READ_SILENCE_MAX:?}"));
     while let Some(run) = tokio::time::timeout(READ_SILENCE_MAX, runs.next()).await.map_err(silent)? {
         parse(&run?, &mut |sent_ns, notification| {
-            if notification.status == posted::POSTED {
-                log.posted.restore(sent_ns, &notification, now_ns);
-            } else {
-                // An owner of an earlier release logs the end of a posted alert only with its notification.
-                log.posted.apply_notification(&notification);
+            if let Some(notification) = log.alerts.restore(sent_ns, notification, now_ns) {
                 log.restore(sent_ns, notification);
             }
         })

@@ -52,8 +52,10 @@ impl RouteConfig {
 /// A node of the tree with all its values.
 #[derive(Clone, Debug)]
 pub struct Route {
-    /// Matchers of this node and of those above it. Part of the identity of groups.
+    /// Matchers of this node and of those above it. Part of the stored identity of groups, so its spelling must not change.
     pub key: String,
+    /// The same in Alertmanager's spelling, for receivers.
+    sent_key: String,
     /// Number of earlier nodes with the same key and receiver. Each of these nodes has its own groups, because its times can differ.
     pub ordinal: u32,
     /// Name of the receiver.
@@ -98,6 +100,7 @@ impl Route {
         }
         let defaults = Self {
             key: String::new(),
+            sent_key: String::new(),
             ordinal: 0,
             receiver,
             group_by: Some(BTreeSet::new()),
@@ -144,7 +147,7 @@ impl Route {
         }
         let mut labels = parent.labels.clone();
         labels.extend(config.labels.clone());
-        // Keys of incidents are made of this, so it is written as in Alertmanager, which anchors the patterns of `match_re`.
+        // Alertmanager anchors the patterns of `match_re`.
         let anchored =
             config.match_re.iter().map(|(name, pattern)| (name.clone(), format!("^(?:{pattern})$")));
         let own_key = if config.match_re.is_empty() {
@@ -152,11 +155,12 @@ impl Route {
         } else {
             all_matchers(&config.equal, &anchored.collect(), &config.matchers)?.to_string()
         };
+        let mut texts: Vec<_> = matchers.0.iter().map(ToString::to_string).collect();
+        texts.sort_unstable();
+        let separator = if parent.key.is_empty() { "" } else { "/" };
         let mut route = Self {
-            key: match parent.key.as_str() {
-                "" => own_key,
-                key => format!("{key}/{own_key}"),
-            },
+            key: format!("{}{separator}{{{}}}", parent.key, texts.join(",")),
+            sent_key: format!("{}{separator}{own_key}", parent.sent_key),
             ordinal: 0,
             receiver: config.receiver.clone().unwrap_or_else(|| parent.receiver.clone()),
             group_by,
@@ -174,6 +178,14 @@ impl Route {
         let routes = config.routes.iter().map(|child| Self::with_parent(child, &route));
         route.routes = routes.collect::<Result<_>>()?;
         Ok(route)
+    }
+
+    /// The stored `key` of a group of this tree as Alertmanager spells it; `None` if its route is gone.
+    pub(crate) fn sent_group_key(&self, key: &str) -> Option<String> {
+        match key.strip_prefix(&self.key)? {
+            labels if labels.starts_with(':') => Some(format!("{}{labels}", self.sent_key)),
+            _ => self.routes.iter().find_map(|route| route.sent_group_key(key)),
+        }
     }
 
     /// Nodes whose receivers get an alert with `labels`: the first that matches on each level, and more where `continue` is

@@ -6,6 +6,7 @@ pub use stored::StoredObjects;
 
 use crate::tenant::{Alertmanager, Environment, PostedAlert, Setup, Siblings, refresh_all};
 use base::Result;
+use futures_util::future::join_all;
 use model::{BoxFuture, Tenant};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,14 +33,13 @@ pub struct AlertmanagerService {
 
 struct State {
     fallback: Arc<Setup>,
+    is_fallback_outdated: bool,
     /// Its kind is [`tenant_state::StateKind::Alerts`].
     tenants: BTreeMap<Tenant, Running>,
     /// Number of tenants at which the next sweep happens.
     sweep_at: usize,
     /// Tenants whose Alertmanager was stopped before it had read its log. Their receivers may wait for the end of alerts.
     unread: BTreeSet<Tenant>,
-    /// Latest time at which tenants may have moved to this process.
-    arrived_ns: i64,
 }
 
 struct Running {
@@ -84,10 +84,10 @@ impl AlertmanagerService {
         let started_ns = environment.clock.now_ns();
         let state = State {
             fallback: Arc::new(fallback),
+            is_fallback_outdated: false,
             tenants,
             sweep_at: TENANTS_BEFORE_SWEEP,
             unread,
-            arrived_ns: started_ns,
         };
         Self {
             started_ns,
@@ -122,18 +122,16 @@ impl AlertmanagerService {
             has_fragments,
             self.erasures.clone(),
             self.siblings(),
-            state.arrived_ns,
         );
         let alertmanager = Arc::new(alertmanager);
         state.tenants.insert(tenant.clone(), Running { alertmanager: alertmanager.clone(), was_used: true });
         alertmanager
     }
 
-    /// Notes that tenants may have moved to this process, and starts the Alertmanagers of the `tenants` that are known to have. Their
-    /// logs may have alerts that no sender repeats.
-    pub fn take_over(&self, tenants: impl IntoIterator<Item = Tenant>) {
-        self.state.lock().arrived_ns = self.environment.clock.now_ns();
-        tenants.into_iter().for_each(|tenant| drop(self.for_tenant(&tenant)));
+    /// Stores the alerts of all tenants with their newest times, before the process ends.
+    pub fn store_alerts(&self) -> BoxFuture<'_, ()> {
+        let running = self.state.lock().running();
+        Box::pin(async move { drop(join_all(running.iter().map(|one| one.store_alerts())).await) })
     }
 
     /// Gives alerts to the Alertmanager of `tenant`.
@@ -174,6 +172,17 @@ impl AlertmanagerService {
         for running in state.tenants.values() {
             running.alertmanager.set_fallback(state.fallback.clone());
         }
+    }
+
+    /// Notes whether the file of that configuration has a newer version that cannot be loaded.
+    pub fn set_fallback_outdated(&self, is_outdated: bool) {
+        self.state.lock().is_fallback_outdated = is_outdated;
+    }
+
+    /// The text about such a file for tenants. The error itself may quote a secret of the operator.
+    pub fn fallback_problem(&self) -> Option<String> {
+        let text = "the configuration file cannot be loaded, so its previous version is in force; the server's log has the error";
+        self.state.lock().is_fallback_outdated.then(|| text.to_owned())
     }
 
     /// Starts some of the Alertmanagers that a sweep has interrupted, as far as that causes no further sweep.

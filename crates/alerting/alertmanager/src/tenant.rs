@@ -6,13 +6,12 @@ mod causes;
 mod delivery;
 mod documents;
 mod editing;
-mod erased_alerts;
 pub(crate) mod erasure;
 mod escalation;
 mod fragments;
 mod history;
+mod holders;
 mod inhibition;
-mod late_sources;
 mod lists;
 mod notifier;
 mod on_call;
@@ -20,7 +19,9 @@ mod own_config;
 mod receiver_access;
 mod recipients;
 mod replay;
+mod restoration;
 mod rule_alerts;
+mod rule_groups;
 mod setup;
 mod silences;
 mod snapshot;
@@ -30,34 +31,33 @@ mod undelivered;
 pub use crate::receiver::{Attachment, Letter};
 pub use acknowledgements::Acknowledgement;
 pub(crate) use acknowledgements::erase_acknowledged_labels;
+pub use admission::Accepted;
+pub use alert_state::PostedAlert;
 pub(crate) use documents::{Siblings, refresh_all};
 pub use editing::EditableConfig;
 pub use history::{HISTORY_LIMIT_MAX, HistoryEntry, HistoryFilter};
+pub use holders::{Alone, Cluster, GroupFate, Knowledge, Request};
 pub use on_call::{OnCall, OnCallList};
 pub use receiver_access::ReceiverAccess;
 pub use replay::{PastAlert, PastMessage};
 pub use setup::{ConfigFiles, Setup};
 pub use snapshot::{AlertFilter, AlertList, AlertStatus, GroupList, GroupStatus};
 
-use crate::alert::{Alert, AlertStore, ServiceFailure};
-use crate::dispatch::Dispatcher;
+use crate::alert::AlertStore;
+use crate::dispatch::{Dispatcher, GroupId};
 use crate::notification_log::NotificationLog;
 use crate::silence::Silences;
 use base::Clock;
 use base::metrics::Registry;
 use documents::DocumentState;
-use late_sources::SourceWait;
-use model::{Append, Labels, Select, Tenant};
+use model::{Append, Select, Tenant};
 use parking_lot::Mutex;
-use policy::Provenance;
 use quota::{ObjectKind, Quotas};
-use serde::{Deserialize, Serialize};
 use startup::Readiness;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tenant_state::Documents;
-use tenant_state::{KnownErasures, Reading};
+use tenant_state::{Documents, KnownErasures};
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::task::JoinHandle;
 
@@ -83,35 +83,8 @@ pub struct Environment {
     pub registry: Registry,
     /// Limits of tenants, and the memory of their alerts and silences.
     pub quotas: Quotas,
-    /// Whether this process notifies the receivers of a tenant. Of several processes, one should.
-    pub is_owner: Arc<dyn Fn(&Tenant) -> bool + Send + Sync>,
-}
-
-/// Message about an alert, as senders post it. Missing times are filled in.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct PostedAlert {
-    /// Labels.
-    pub labels: Labels,
-    /// Texts about the alert.
-    pub annotations: Labels,
-    /// Beginning, Unix nanoseconds.
-    pub starts_ns: Option<i64>,
-    /// End, or time after which it counts as resolved.
-    pub ends_ns: Option<i64>,
-    /// Link to the rule.
-    pub generator_url: String,
-    /// Value of the series of a rule's alert. Clients cannot set it, and rulers of earlier releases send none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub value: Option<f64>,
-    /// Service that fails, if the sender says so.
-    #[serde(default)]
-    pub failure: Option<ServiceFailure>,
-    /// Facts about its rule. Clients cannot set them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub provenance: Option<Arc<Provenance>>,
-    /// Source of the texts of a rule's alert. Clients cannot set it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub reading: Option<Arc<Reading>>,
+    /// The other processes that hold alerts.
+    pub cluster: Arc<dyn Cluster>,
 }
 
 /// Alertmanager of one tenant. Dropping it ends its notifications.
@@ -127,6 +100,7 @@ struct AlertmanagerState {
     /// The documents of the lists in `state`.
     stored: lists::StoredLists,
     siblings: Siblings,
+    cursors: holders::Cursors,
     in_flight: Mutex<notifier::InFlight>,
     /// State of the notifications that leave.
     delivery: delivery::DeliveryState,
@@ -159,15 +133,15 @@ struct State {
     log: NotificationLog,
     /// Whether `log` has all that was sent before this process got the tenant.
     has_whole_log: bool,
-    source_wait: SourceWait,
+    rule_groups: rule_groups::RuleGroups,
     /// How far the groups of a changed configuration are made.
     regrouping: Option<admission::Regrouping>,
     refusals: admission::Refusals,
     rule_alerts: rule_alerts::RuleAlerts,
     /// Time of the last report of a skipped recipient, by the receivers of this configuration.
     skips_reported_ns: HashMap<String, i64>,
-    /// People on call at the last look at each schedule, and since when they are.
-    on_call_since_ns: HashMap<String, HashMap<String, i64>>,
+    /// The group of each receiver that was last found to reach nobody.
+    undelivered: HashMap<String, GroupId>,
     tenant: Tenant,
     quotas: Quotas,
 }
@@ -187,12 +161,12 @@ impl State {
             inhibitors: inhibition::Inhibitors::new(charge()),
             log: NotificationLog::new(charge()),
             has_whole_log: false,
-            source_wait: SourceWait::OVER,
+            rule_groups: rule_groups::RuleGroups::new(charge()),
             regrouping: None,
             refusals: admission::Refusals::default(),
             rule_alerts: rule_alerts::RuleAlerts::default(),
             skips_reported_ns: HashMap::new(),
-            on_call_since_ns: HashMap::new(),
+            undelivered: HashMap::new(),
             tenant: tenant.clone(),
             quotas: quotas.clone(),
         }
@@ -203,7 +177,7 @@ impl State {
     }
 
     fn has_alerts(&self) -> bool {
-        self.alerts.count() > 0 || self.dispatcher.next_ns().is_some() || self.log.has_erased()
+        self.alerts.count() > 0 || self.dispatcher.next_ns().is_some() || !self.rule_groups.is_empty()
     }
 }
 
@@ -217,11 +191,11 @@ impl Alertmanager {
     /// Starts the Alertmanager of `tenant`, which uses `fallback` unless the tenant has a configuration. Must be called inside a
     /// tokio runtime.
     pub fn start(tenant: Tenant, environment: Arc<Environment>, fallback: Arc<Setup>) -> Self {
-        Self::start_with(tenant, environment, fallback, false, Arc::default(), Box::new(Vec::new), i64::MIN)
+        Self::start_with(tenant, environment, fallback, false, Arc::default(), Box::new(Vec::new))
     }
 
     /// Starts the Alertmanager of `tenant`. With `has_fragments`, notifications wait for the first call of
-    /// [`Alertmanager::set_fragments`]. The tenant has not moved to this process after `arrived_ns`.
+    /// [`Alertmanager::set_fragments`].
     pub(crate) fn start_with(
         tenant: Tenant,
         environment: Arc<Environment>,
@@ -229,12 +203,12 @@ impl Alertmanager {
         has_fragments: bool,
         erasures: Arc<KnownErasures>,
         siblings: Siblings,
-        arrived_ns: i64,
     ) -> Self {
         let shared = Arc::new(AlertmanagerState {
             state: Mutex::new(State::new(&tenant, &environment.quotas, fallback)),
             stored: lists::StoredLists::new(&tenant, &environment),
             siblings,
+            cursors: holders::Cursors::default(),
             in_flight: Mutex::default(),
             delivery: delivery::DeliveryState::default(),
             has_changed: Notify::new(),
@@ -247,7 +221,7 @@ impl Alertmanager {
         });
         shared.state.lock().fragments.is_pending = has_fragments;
         let state = shared.clone();
-        Self { task: task::spawn_restarting("alertmanager", move || state.clone().run(arrived_ns)), shared }
+        Self { task: task::spawn_restarting("alertmanager", move || state.clone().run()), shared }
     }
 
     /// Replaces the configuration of tenants that have set none.
@@ -280,7 +254,11 @@ impl Alertmanager {
 
     /// Whether there are no alerts, so that nothing is lost if it is stopped and started again.
     pub fn is_idle(&self) -> bool {
-        self.shared.state.try_lock().is_some_and(|state| state.has_whole_log && !state.has_alerts())
+        let needs_log = self.shared.is_holder();
+        self.shared
+            .state
+            .try_lock()
+            .is_some_and(|state| (state.has_whole_log || !needs_log) && !state.has_alerts())
     }
 
     /// Whether there are no alerts in memory, even if the state is still being read. Returns `false` if the state is locked, so
@@ -290,72 +268,32 @@ impl Alertmanager {
     }
 }
 
-impl PostedAlert {
-    fn complete(self, now_ns: i64, timeout_ns: i64) -> Alert {
-        let ends_ns = self.ends_ns.unwrap_or(now_ns + timeout_ns);
-        Alert {
-            labels: without_empty(&self.labels),
-            annotations: without_empty(&self.annotations),
-            // The beginning of an alert that has only an end is not known.
-            starts_ns: self
-                .starts_ns
-                .unwrap_or_else(|| self.ends_ns.map_or(now_ns, |ends_ns| ends_ns.min(now_ns))),
-            ends_ns,
-            updated_ns: now_ns,
-            has_timeout: self.ends_ns.is_none(),
-            generator_url: self.generator_url,
-            value: self.value,
-            failure: self.failure,
-            provenance: self.provenance,
-            reading: self.reading,
-            original_fingerprint: None,
-        }
-    }
-}
-
-fn without_empty(labels: &Labels) -> Labels {
-    Labels::from_pairs(labels.iter().filter(|(_, value)| !value.is_empty()))
-}
-
 impl AlertmanagerState {
-    /// Notifies receivers while this process is the owner of the tenant. Never returns.
-    async fn run(self: Arc<Self>, mut arrived_ns: i64) {
+    /// Notifies receivers while this process is a holder of the tenant's alerts. Never returns.
+    async fn run(self: Arc<Self>) {
         self.wait_for_documents().await;
         self.wait_for_fragments().await;
         loop {
-            if !self.is_owner() {
-                self.wait_for_ownership().await;
-                arrived_ns = self.environment.clock.now_ns();
+            if !self.is_holder() {
+                self.wait_until_holder().await;
             }
             let now_ns = self.environment.clock.now_ns();
+            self.ask_peers().await;
             self.wait_for_log(now_ns).await;
-            self.state.lock().source_wait.begin(arrived_ns, self.environment.clock.now_ns() - now_ns);
             tokio::select! {
-                () = self.notify_while_owner() => {}
+                () = self.notify_while_holder() => {}
                 () = self.complete_log(now_ns) => {}
+                () = self.review_regularly() => {}
             }
-            self.forget_alerts();
-            arrived_ns = self.environment.clock.now_ns();
         }
     }
 
-    async fn notify_while_owner(self: &Arc<Self>) {
-        while self.is_owner() {
+    async fn notify_while_holder(self: &Arc<Self>) {
+        while self.is_holder() {
             self.refresh_if_old().await;
             let wait = self.notify_due().await;
-            // A short loss of the tenant could be over after the wait.
-            if !self.is_owner() {
-                return;
-            }
-            tokio::select! {
-                () = tokio::time::sleep(wait) => {}
-                () = self.has_changed.notified() => {}
-            }
+            let _ = tokio::time::timeout(wait, self.has_changed.notified()).await;
         }
-    }
-
-    fn is_owner(&self) -> bool {
-        (self.environment.is_owner)(&self.tenant)
     }
 }
 

@@ -1,24 +1,22 @@
 //! Alerts of a rule and their states: pending while the expression holds for less than `for`, then firing, then resolved.
 
 mod erasure;
+mod record;
 
-pub(crate) use erasure::annotation_set;
+pub use erasure::{annotation_list, annotation_set};
 
 use crate::evidence_reference::EvidenceReference;
 use crate::expand::{AlertTexts, annotation_bytes};
 use crate::failure::ServiceFailure;
-use base::unit::MINUTE_NS;
+use alert_state::{AlertId, ENDED_RETENTION_NS, Record};
 use base::{Error, Result};
 use model::Labels;
 use model::service::ServiceId;
 use policy::Provenance;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tenant_state::Reading;
-
-/// Time for which a resolved alert is remembered, so that receivers learn of it even if they could not be reached.
-const RESOLVED_RETENTION_NS: i64 = 15 * MINUTE_NS;
 
 /// Memory of an alert besides its texts: its state, its copy in the status, its two series and its message.
 const ALERT_BYTES: usize = 900;
@@ -74,10 +72,11 @@ pub struct Alert {
     pub resolved_ns: Option<i64>,
     /// First evaluation in which the expression did not hold, while `keep_firing_for` keeps the alert firing.
     pub keep_firing_since_ns: Option<i64>,
-    /// The alert is from before an outage, and the expression has not held since. Until this time it goes on firing, because
-    /// data may still be missing.
-    #[serde(default)]
-    pub unconfirmed_until_ns: Option<i64>,
+    /// Newest evaluation that has found, kept or ended the alert.
+    #[serde(skip)]
+    seen_ns: i64,
+    #[serde(skip)]
+    pause: Option<Pause>,
     /// Annotations about the rows behind the alert, which are added when it is sent.
     pub evidence: Vec<(String, String)>,
     /// The form in which the history stores them.
@@ -163,122 +162,38 @@ impl Resending {
     }
 }
 
-/// Alert that was pending before the process started, or before its rule was frozen.
+/// The `for` timer of an alert at the beginning of a time without evaluations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PendingBefore {
-    /// Time at which the expression began to hold.
-    pub active_ns: i64,
+struct Pause {
+    active_ns: i64,
     /// First evaluation that was missed.
-    pub missed_ns: i64,
-}
-
-impl PendingBefore {
-    /// Beginning of the alert if the expression holds again at `ts_ns`: the time without evaluations does not count.
-    fn resumed_ns(&self, ts_ns: i64) -> i64 {
-        self.active_ns.saturating_add(ts_ns.saturating_sub(self.missed_ns).max(0))
-    }
-}
-
-/// Alert that was firing before the process started.
-#[derive(Clone, Debug, PartialEq)]
-pub struct FiringBefore {
-    /// Labels and annotations of the newest evaluation in which the expression held.
-    pub texts: AlertTexts,
-    /// Value of that evaluation.
-    pub value: f64,
-    /// Time at which the expression began to hold.
-    pub active_ns: i64,
-    /// Time at which the alert began to fire, or a little before.
-    pub fired_ns: i64,
-    /// Time since which `keep_firing_for` has kept the alert firing, without the time in which nothing was evaluated.
-    pub keep_firing_since_ns: Option<i64>,
+    missed_ns: i64,
 }
 
 /// Alerts of one rule.
 #[derive(Clone, Debug, Default)]
 pub struct AlertTracker {
     alerts: BTreeMap<Labels, Alert>,
-    /// Alerts that were pending before the start and have not been seen since.
-    pending_before: BTreeMap<Labels, PendingBefore>,
-    /// Alerts that are pending again, as they were before the start or the freeze.
-    resumed: BTreeMap<Labels, PendingBefore>,
+    /// Timers from earlier rulers without the labels of their alerts. They go on if an evaluation finds those alerts.
+    inherited: BTreeMap<AlertId, Record>,
+    /// The same from the metrics that a release without stored states has written.
+    pub(crate) recorded: BTreeMap<Labels, Record>,
+    /// Newest evaluation over complete data by any ruler; 0 before the first one.
+    pub(crate) complete_ns: i64,
+    /// Time between two evaluations, beyond which the timers of an alert stand still; `None` if none are ever missed.
+    pub(crate) interval_ns: Option<i64>,
     /// Source of the next results.
     reading: Option<Arc<Reading>>,
 }
 
 impl AlertTracker {
-    /// Restores the alerts from before the process started. The `pending` ones resume when the expression holds for the same
-    /// labels again. The `firing` ones resume at once, and keep firing until `confirm_until_ns` even if the expression does not
-    /// hold.
-    pub fn restore(
-        &mut self,
-        pending: BTreeMap<Labels, PendingBefore>,
-        firing: Vec<FiringBefore>,
-        confirm_until_ns: i64,
-    ) {
-        let firing = firing.into_iter().map(|before| {
-            let alert = Alert { reading: self.reading.clone(), ..Alert::restored(before, confirm_until_ns) };
-            (alert.texts.labels.clone(), alert)
-        });
-        self.alerts = firing.collect();
-        (self.pending_before, self.resumed) = (pending, BTreeMap::new());
+    /// Whether it has any pending or firing alert, if only from an earlier ruler.
+    pub(crate) fn has_alerts(&self) -> bool {
+        self.active().next().is_some() || !self.inherited.is_empty() || !self.recorded.is_empty()
     }
 
-    /// Restores the state that an alert had `before` the process started, if it has been pending since the first evaluation in
-    /// this process, at `first_ns`. `fired_ns` is set if the alert was firing before the start.
-    pub(crate) fn restore_late(
-        &mut self,
-        labels: &Labels,
-        before: PendingBefore,
-        fired_ns: Option<i64>,
-        first_ns: i64,
-    ) {
-        let is_unbroken =
-            |alert: &&mut Alert| alert.state == AlertState::Pending && alert.active_ns <= first_ns;
-        let Some(alert) = self.alerts.get_mut(labels).filter(is_unbroken) else { return };
-        if fired_ns.is_some() {
-            (alert.state, alert.logged) = (AlertState::Firing, AlertState::Firing);
-            (alert.active_ns, alert.fired_ns) = (before.active_ns, fired_ns);
-        } else {
-            alert.active_ns = alert.active_ns.min(before.resumed_ns(first_ns));
-        }
-    }
-
-    /// Takes the time from `since_ns` to `ts_ns`, in which the rule was frozen, out of `for` and `keep_firing_for`. Alerts that wait
-    /// for a confirmation do so until `confirm_until_ns`.
-    pub(crate) fn skip(&mut self, since_ns: i64, ts_ns: i64, confirm_until_ns: i64) {
-        for (labels, alert) in &mut self.alerts {
-            if alert.state == AlertState::Pending {
-                self.resumed.insert(
-                    labels.clone(),
-                    PendingBefore { active_ns: alert.active_ns, missed_ns: since_ns },
-                );
-            }
-            alert.skip(since_ns, ts_ns);
-            alert.unconfirmed_until_ns = alert.unconfirmed_until_ns.map(|_| confirm_until_ns);
-        }
-    }
-
-    /// Lets firing alerts go on without their expression until `until_ns`, or until it has held again.
-    pub(crate) fn await_confirmation(&mut self, until_ns: i64) {
-        for alert in self.alerts.values_mut().filter(|alert| alert.state == AlertState::Firing) {
-            alert.unconfirmed_until_ns.get_or_insert(until_ns);
-        }
-    }
-
-    /// Number of pending and firing alerts, with those from before the start.
-    pub(crate) fn known_count(&self) -> usize {
-        self.active().count() + self.pending_before.len()
-    }
-
-    /// Forgets the pending alerts from before the start.
-    pub fn end_restoration(&mut self) {
-        self.pending_before.clear();
-        self.resumed.clear();
-    }
-
-    /// Updates all alerts after an evaluation at `ts_ns`, which found `found`. Returns the number of alerts that are
-    /// pending or firing.
+    /// Updates all alerts after an evaluation over complete data at `ts_ns`, which found `found`. Returns the number of alerts
+    /// that are pending or firing.
     ///
     /// # Errors
     /// The text of Prometheus if two alerts have the same labels; nothing is changed then.
@@ -288,80 +203,70 @@ impl AlertTracker {
         timing: AlertTiming,
         found: Vec<(AlertTexts, f64)>,
     ) -> Result<usize> {
-        self.update_with(ts_ns, timing, found, |alert| alert.expression_ended(ts_ns, timing))
+        self.update_part(ts_ns, timing, found, i64::MIN)?;
+        self.alerts.retain(|_, alert| alert.resolved_ns.is_none() || alert.fired_ns.is_some());
+        self.complete_ns = ts_ns;
+        self.inherited.clear();
+        self.recorded.clear();
+        Ok(self.active().count())
     }
 
-    /// Updates the alerts from partial results. The alerts that were not `found` stay frozen until the evaluation at `next_ns`,
-    /// unless `known` says that their labels show that they have ended.
-    pub(crate) fn update_partly(
-        &mut self,
-        ts_ns: i64,
-        next_ns: i64,
-        timing: AlertTiming,
-        found: Vec<(AlertTexts, f64)>,
-        known: impl Fn(&Labels) -> bool,
-    ) -> Result<usize> {
-        self.update_with(ts_ns, timing, found, |alert| {
-            if known(&alert.texts.labels) {
-                alert.expression_ended(ts_ns, timing);
-            } else {
-                alert.skip(ts_ns, next_ns);
-            }
-        })
-    }
-
-    fn update_with(
+    /// Like [`AlertTracker::update`], but over incomplete data. An alert that was not `found` stays as it is, unless an
+    /// evaluation from `independent_ns` on has found it.
+    pub(crate) fn update_part(
         &mut self,
         ts_ns: i64,
         timing: AlertTiming,
         found: Vec<(AlertTexts, f64)>,
-        update_missing: impl Fn(&mut Alert),
+        independent_ns: i64,
     ) -> Result<usize> {
-        let mut found_by_labels = BTreeMap::new();
+        let labels: BTreeSet<Labels> = found.iter().map(|(texts, _)| texts.labels.clone()).collect();
+        if labels.len() < found.len() {
+            return Err(Error::invalid(
+                "vector contains metrics with the same labelset after applying alert labels",
+            ));
+        }
         for (texts, value) in found {
-            if found_by_labels.insert(texts.labels.clone(), (texts, value)).is_some() {
-                let text = "vector contains metrics with the same labelset after applying alert labels";
-                return Err(Error::invalid(text));
-            }
-        }
-        for alert in self.alerts.values_mut() {
-            if !found_by_labels.contains_key(&alert.texts.labels) {
-                update_missing(alert);
-            }
-        }
-        let is_forgotten = |alert: &Alert| {
-            let age_ns = alert.resolved_ns.map_or(0, |resolved_ns| ts_ns - resolved_ns);
-            alert.state == AlertState::Inactive
-                && (alert.fired_ns.is_none() || age_ns > RESOLVED_RETENTION_NS)
-        };
-        self.alerts.retain(|_, alert| !is_forgotten(alert));
-        for (labels, (texts, value)) in found_by_labels {
+            let labels = texts.labels.clone();
             let known = self.alerts.remove(&labels).filter(|alert| alert.state != AlertState::Inactive);
-            let before = self.pending_before.remove(&labels).filter(|_| known.is_none());
-            let active_ns = before.map_or(ts_ns, |before| before.resumed_ns(ts_ns));
-            self.resumed.extend(before.map(|before| (labels.clone(), before)));
-            let mut alert = known.unwrap_or_else(|| Alert::pending(texts.clone(), active_ns));
+            let mut alert = known.unwrap_or_else(|| {
+                let earlier =
+                    self.inherited.remove(&AlertId::of(&labels)).or_else(|| self.recorded.remove(&labels));
+                Alert::new(
+                    texts.clone(),
+                    &earlier.unwrap_or(Record { seen_ns: ts_ns, active_ns: ts_ns, ..Record::default() }),
+                )
+            });
             alert.set_texts(texts, value, self.reading.clone());
-            (alert.keep_firing_since_ns, alert.unconfirmed_until_ns) = (None, None);
+            alert.resume(ts_ns, self.interval_ns);
+            alert.keep_firing_since_ns = None;
             if alert.state == AlertState::Pending && ts_ns - alert.active_ns >= timing.hold_ns {
                 (alert.state, alert.fired_ns) = (AlertState::Firing, Some(ts_ns));
             }
             self.alerts.insert(labels, alert);
         }
+        self.alerts.retain(|own, alert| {
+            if alert.state != AlertState::Inactive && alert.seen_ns >= independent_ns && !labels.contains(own)
+            {
+                alert.resume(ts_ns, self.interval_ns);
+                alert.expression_ended(ts_ns, timing);
+            }
+            alert.resolved_ns.is_none_or(|resolved_ns| ts_ns - resolved_ns <= ENDED_RETENTION_NS)
+        });
         Ok(self.active().count())
     }
 
     /// Moves the start of a pending alert back to `active_ns`, if the alert was first seen at or before `first_seen_ns`.
     /// `active_ns` is the missed evaluation since which the expression has held. If that is the first missed evaluation, the
-    /// alert gets the start that it had before the process started.
+    /// alert gets the start that it had before.
     pub fn extend_back(&mut self, labels: &Labels, first_seen_ns: i64, active_ns: i64) {
-        let before = self.resumed.get(labels).filter(|before| active_ns <= before.missed_ns);
-        let active_ns = before.map_or(active_ns, |before| before.active_ns);
         if let Some(alert) = self.alerts.get_mut(labels)
             && alert.state == AlertState::Pending
-            && alert.active_ns <= first_seen_ns
         {
-            alert.active_ns = alert.active_ns.min(active_ns);
+            let pause = alert.pause.filter(|pause| (active_ns..=first_seen_ns).contains(&pause.missed_ns));
+            if pause.is_some() || alert.active_ns <= first_seen_ns {
+                alert.active_ns = alert.active_ns.min(pause.map_or(active_ns, |pause| pause.active_ns));
+            }
         }
     }
 
@@ -390,11 +295,6 @@ impl AlertTracker {
         kept.for_each(|alert| alert.expression_ended(ts_ns, timing));
     }
 
-    /// Removes all alerts, because the rule had too many.
-    pub fn clear(&mut self) {
-        self.alerts.clear();
-    }
-
     /// Pending and firing alerts, sorted by labels.
     pub fn active(&self) -> impl Iterator<Item = &Alert> {
         self.alerts.values().filter(|alert| alert.state != AlertState::Inactive)
@@ -402,8 +302,7 @@ impl AlertTracker {
 
     /// Alerts that began to fire or were resolved since the last call.
     pub fn take_changes(&mut self) -> Vec<Alert> {
-        let is_changed =
-            |alert: &&mut Alert| alert.state != AlertState::Pending && alert.state != alert.logged;
+        let is_changed = |alert: &&mut Alert| alert.fired_ns.is_some() && alert.state != alert.logged;
         let changed = self.alerts.values_mut().filter(is_changed).map(|alert| {
             alert.logged = alert.state;
             alert.clone()
@@ -438,12 +337,6 @@ impl AlertTracker {
             alert.message(resending.valid_until_ns, generator_url, provenance)
         });
         messages.collect()
-    }
-
-    /// Messages about the alerts that have fired and are resolved.
-    pub(crate) fn resolutions(&self, generator_url: &str, provenance: &Arc<Provenance>) -> Vec<AlertMessage> {
-        let message = |alert: &Alert| Some(alert.message(alert.resolved_ns?, generator_url, provenance));
-        self.alerts.values().filter(|alert| alert.fired_ns.is_some()).filter_map(message).collect()
     }
 }
 
@@ -489,46 +382,16 @@ impl Alert {
         alert_bytes(&self.texts.labels) + reference + ANNOTATION_COPIES * (texts + causes)
     }
 
-    fn pending(texts: AlertTexts, active_ns: i64) -> Self {
-        Self {
-            texts,
-            value: 0.0,
-            state: AlertState::Pending,
-            active_ns,
-            fired_ns: None,
-            resolved_ns: None,
-            keep_firing_since_ns: None,
-            unconfirmed_until_ns: None,
-            evidence: Vec::new(),
-            reference: None,
-            reading: None,
-            is_outdated: false,
-            failure: None,
-            causes: Vec::new(),
-            last_sent_ns: None,
-            logged: AlertState::Pending,
+    /// Takes the evaluations before `ts_ns` that have not seen the alert out of `for` and `keep_firing_for`.
+    fn resume(&mut self, ts_ns: i64, interval_ns: Option<i64>) {
+        let passed_ns = ts_ns.saturating_sub(std::mem::replace(&mut self.seen_ns, ts_ns));
+        // It is negative if the clock was set back.
+        let skipped_ns = passed_ns - passed_ns.clamp(0, interval_ns.unwrap_or(i64::MAX));
+        if self.state == AlertState::Pending && skipped_ns != 0 {
+            self.pause = Some(Pause { active_ns: self.active_ns, missed_ns: ts_ns - skipped_ns });
+            self.active_ns += skipped_ns;
         }
-    }
-
-    fn restored(before: FiringBefore, confirm_until_ns: i64) -> Self {
-        Self {
-            value: before.value,
-            state: AlertState::Firing,
-            fired_ns: Some(before.fired_ns),
-            keep_firing_since_ns: before.keep_firing_since_ns,
-            unconfirmed_until_ns: Some(confirm_until_ns),
-            logged: AlertState::Firing,
-            ..Self::pending(before.texts, before.active_ns)
-        }
-    }
-
-    /// Takes the time from `since_ns` to `ts_ns` out of `for` and `keep_firing_for`.
-    fn skip(&mut self, since_ns: i64, ts_ns: i64) {
-        let skipped = |start_ns: i64| start_ns.saturating_add(ts_ns.saturating_sub(since_ns).max(0));
-        if self.state == AlertState::Pending {
-            self.active_ns = skipped(self.active_ns);
-        }
-        self.keep_firing_since_ns = self.keep_firing_since_ns.map(|kept_ns| skipped(kept_ns).min(ts_ns));
+        self.keep_firing_since_ns = self.keep_firing_since_ns.map(|kept_ns| kept_ns + skipped_ns);
     }
 
     /// The expression did not hold at `ts_ns`.
@@ -539,9 +402,6 @@ impl Alert {
                 return;
             }
         }
-        if self.unconfirmed_until_ns.is_some_and(|until_ns| ts_ns < until_ns) {
-            return;
-        }
         if self.state != AlertState::Inactive {
             self.state = AlertState::Inactive;
             self.resolved_ns = Some(ts_ns);
@@ -549,12 +409,12 @@ impl Alert {
     }
 
     fn is_due(&self, ts_ns: i64, resend_ns: i64) -> bool {
-        match (self.state, self.last_sent_ns) {
-            (AlertState::Pending, _) => false,
+        match (self.fired_ns, self.last_sent_ns) {
+            (None, _) => false,
             (_, None) => true,
             (_, Some(sent_ns)) => {
                 self.resolved_ns.is_some_and(|resolved_ns| resolved_ns > sent_ns)
-                    || sent_ns + resend_ns < ts_ns
+                    || !(sent_ns..=sent_ns + resend_ns).contains(&ts_ns)
             }
         }
     }

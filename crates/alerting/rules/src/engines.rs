@@ -1,7 +1,7 @@
 //! Query engines of the three languages, behind one interface for rules.
 
+mod missing_data;
 mod rows;
-mod silent;
 
 use crate::expand::ResultSample;
 use crate::expression::{Expression, Syntax, plain_name};

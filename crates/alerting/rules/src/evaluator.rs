@@ -9,13 +9,13 @@ mod freeze;
 mod history;
 mod inputs;
 mod missed;
+mod missing_data;
 mod new_errors;
 mod restore;
 mod sending;
-mod stops;
 
-pub use freeze::GROUP_FROZEN;
-pub use sending::{AlertSink, AlertSource};
+pub use alert_state::GroupState;
+pub use sending::AlertSink;
 
 use crate::alert::{Alert, AlertTracker};
 use crate::analysis::Analysis;
@@ -32,25 +32,24 @@ use base::unit::Period;
 use base::{Clock, Error, ErrorKind, Pool, Result};
 use blind::BlindRules;
 use expansion::Reservation;
-use freeze::{Freeze, WriteOutage};
+use freeze::Freeze;
 use inputs::FrozenRule;
 use missed::{Gap, MissedSteps};
+use missing_data::{Lack, Outage};
 use model::{Append, BoxFuture, Labels, LabelsBuilder, Limits};
 use new_errors::NewErrors;
 use query::promql::run::sample::Value;
 use quota::{Charge, Limit, ObjectKind, Quotas, limit};
-use restore::Arrival;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
 use stopped_sources::Stops;
-use stops::Silence;
 use tenant_state::Reading;
 
 /// Metric with the states of alerts: its value is always 1.
 pub const ALERTS: &str = "ALERTS";
 
-/// Metric with the times since which alerts are active, in Unix seconds. From it states are restored after a restart.
+/// Metric with the times since which alerts are active, in Unix seconds.
 pub const ALERTS_FOR_STATE: &str = "ALERTS_FOR_STATE";
 
 /// Metric with the time of the newest evaluation of each group, in Unix seconds. It tells after a restart what was missed.
@@ -91,7 +90,7 @@ pub struct Environment {
     pub quotas: Quotas,
     /// Time after which a firing alert is sent again.
     pub resend_ns: i64,
-    /// Longest time without evaluations after which states are restored and missed evaluations made up for.
+    /// Longest time without evaluations after which `for` timers go on and missed evaluations made up for.
     pub outage_tolerance_ns: i64,
     /// Metrics of the process.
     pub registry: Registry,
@@ -118,19 +117,20 @@ pub struct GroupEvaluator {
     recorder: Recorder,
     rules: Vec<RuleState>,
     missed: Vec<MissedSteps>,
-    /// Whether the alerts from before the start are still to be restored.
-    pub needs_restoration: bool,
-    /// `None` while another process has the group.
-    arrival: Option<Arrival>,
+    /// Whether the stored state may have more than this process knows.
+    needs_restoration: bool,
+    /// Newest evaluation; `None` while another process has the group.
+    previous_ns: Option<i64>,
+    /// Whether most nodes run on the other side of a partition.
+    pub(crate) is_cut_off: bool,
     records: GroupRecords,
-    write_outage: Option<WriteOutage>,
+    /// The newest time in which this process did not run or could not write.
+    outage: Option<Outage>,
     /// Series of [`RULE_FROZEN`] that the newest evaluation wrote.
     announced: BTreeSet<Labels>,
-    /// The alert [`GROUP_FROZEN`].
+    /// The alert about frozen rules.
     frozen_alert: AlertTracker,
     blind: BlindRules,
-    /// [`AlertSink::destination`] after the newest evaluation.
-    destination: Option<u64>,
     /// The newest reading of rows; `None` before the first one.
     reading: Option<Arc<Reading>>,
 }
@@ -147,15 +147,10 @@ struct RuleState {
     /// The rule's part of the tenant's alerts.
     count: CountPart,
     freeze: Option<Freeze>,
-    /// Time from which the timers of alerts stand still, if the freeze has had a partial evaluation.
-    paused_ns: Option<i64>,
     gap: Option<Gap>,
-    /// Time of the first evaluation that succeeded in this process.
-    first_ns: Option<i64>,
-    /// Number of results of the newest successful evaluation.
-    result_count: Option<usize>,
-    /// Time until which receivers may know firing alerts of the rule that this process does not.
-    unsure_until_ns: i64,
+    /// Start of the newest outage that has cost the rule data, and the first evaluation that knew of it.
+    outage_since_ns: i64,
+    outage_noticed_ns: i64,
     /// `Some` for a rule about new errors, after its first evaluation.
     new_errors: Option<Box<NewErrors>>,
 }
@@ -201,12 +196,12 @@ impl GroupEvaluator {
             share,
             missed: Vec::new(),
             needs_restoration: true,
-            arrival: None,
-            write_outage: None,
+            previous_ns: None,
+            is_cut_off: false,
+            outage: None,
             announced: BTreeSet::new(),
             frozen_alert: AlertTracker::default(),
             blind: BlindRules::default(),
-            destination: None,
             reading: None,
         };
         evaluator.rules = evaluator.new_states();
@@ -224,11 +219,9 @@ impl GroupEvaluator {
             charge: self.new_charge(),
             count: CountPart::new(&self.share.alerts),
             freeze: None,
-            paused_ns: None,
             gap: None,
-            first_ns: None,
-            result_count: None,
-            unsure_until_ns: i64::MAX,
+            outage_since_ns: 0,
+            outage_noticed_ns: 0,
             new_errors: None,
         };
         self.group.rules.iter().map(new).collect()
@@ -281,10 +274,9 @@ impl GroupEvaluator {
                 *state = old;
             }
         }
-        (self.needs_restoration, self.arrival) = (previous.needs_restoration, previous.arrival);
-        (self.write_outage, self.announced) = (previous.write_outage, previous.announced);
-        (self.frozen_alert, self.destination) = (previous.frozen_alert, previous.destination);
-        self.reading = previous.reading;
+        (self.previous_ns, self.outage, self.announced) =
+            (previous.previous_ns, previous.outage, previous.announced);
+        (self.frozen_alert, self.reading) = (previous.frozen_alert, previous.reading);
         self.group.inherit_status(&previous.group);
         self.list_alerts();
         // It may have samples that the store has not accepted yet.
@@ -339,23 +331,31 @@ impl GroupEvaluator {
 
     /// Does all that is due at `due_ns`. The evaluations from `expected_ns` until then were missed.
     pub(crate) async fn run_turn(&mut self, schedule: Schedule, expected_ns: i64, due_ns: i64) {
-        let repeater = self.repeater(due_ns);
+        let (repeater, interval_ns) = (self.repeat_alerts(), schedule.interval_ns());
         let turn = async {
-            if self.arrival.is_some() {
-                self.add_missed(expected_ns, due_ns - schedule.interval_ns(), 0);
+            let awake_ns = self.environment.stops.awake_since_ns(self.environment.clock.now_ns());
+            if self.previous_ns.is_some() {
+                self.add_missed(expected_ns, due_ns - interval_ns, 0);
             }
-            if self.needs_restoration {
-                self.try_restore(schedule, due_ns).await;
+            // Another ruler may have stood in for this one.
+            if self.needs_restoration || expected_ns != due_ns || self.frozen_count() > 0 {
+                Box::pin(self.restore(schedule, due_ns)).await;
             }
+            let gap = self.previous_ns.replace(due_ns).zip(awake_ns);
+            if let Some((previous_ns, awake_ns)) =
+                gap.filter(|(previous_ns, awake_ns)| previous_ns < awake_ns)
+            {
+                self.begin_outage(previous_ns);
+                self.end_outage(awake_ns);
+            }
+            self.rules.iter_mut().for_each(|state| state.alerts.interval_ns = Some(interval_ns));
             self.evaluate(due_ns).await;
-            let now_ns = self.environment.clock.now_ns();
-            self.end_restoration(now_ns);
-            self.make_up_missed(now_ns).await;
+            self.make_up_missed(self.environment.clock.now_ns()).await;
             Box::pin(self.check_blind_rules(due_ns)).await;
         };
         tokio::select! {
             () = turn => {}
-            never = repeater.run() => match never {},
+            never = repeater => match never {},
         }
     }
 
@@ -450,7 +450,9 @@ impl GroupEvaluator {
         // A store that rejects the results for their size still accepts pushes.
         let is_too_large = stored.as_ref().is_err_and(|error| error.kind() == ErrorKind::Limit);
         if self.recorder.is_failing() && !is_too_large {
-            self.note_write_failure(ts_ns);
+            self.begin_outage(ts_ns - self.interval_ns);
+        } else {
+            self.end_outage(ts_ns);
         }
         stored
     }
@@ -464,23 +466,12 @@ impl GroupEvaluator {
     /// Evaluates the rule at the position `at`. Returns a warning about its results.
     async fn evaluate_rule(&mut self, at: usize, rule: &ParsedRule, ts_ns: i64) -> Result<Option<String>> {
         let data_ns = self.data_ns(ts_ns);
-        let (engines, mut silence) = (self.environment.engines.recording(), None);
-        let samples = match rule.expression.new_error_matchers() {
+        let (samples, lack) = match rule.expression.new_error_matchers() {
             // An empty result ends the rule's series and resolves its alerts.
-            _ if rule.is_paused || !self.is_enabled(rule) => Vec::new(),
-            Some(matchers) => Box::pin(self.new_errors(at, matchers, data_ns)).await?,
-            None => {
-                let samples = engines.instant(&self.scope, &rule.expression, data_ns).await?;
-                silence = Box::pin(self.find_silence(rule, data_ns)).await;
-                match &silence {
-                    Some(silence) => {
-                        silence.unaffected(rule, samples, self.rules.get(at).map(|state| &state.alerts))?
-                    }
-                    None => self.check_arrival(at, rule, samples.len(), ts_ns).await.map(|()| samples)?,
-                }
-            }
+            _ if rule.is_paused || !self.is_enabled(rule) => (Vec::new(), None),
+            Some(matchers) => (Box::pin(self.new_errors(at, matchers, data_ns)).await?, None),
+            None => Box::pin(self.query_rule(at, rule, ts_ns)).await?,
         };
-        let result_count = samples.len();
         let limits = self.limits();
         let limit = limit!(limits.ruler_max_rule_evaluation_results);
         self.check(limit, samples.len(), "the number of alerts or series of the rule")?;
@@ -490,7 +481,7 @@ impl GroupEvaluator {
         let mut memory = Reservation { charge: &mut charge, bytes: 0 };
         let results = match &rule.templates {
             None => self.recorded(rule, samples, &mut memory).map(|samples| (samples, None)),
-            Some(_) => self.update_alerts(at, rule, samples, silence.as_ref(), ts_ns, &mut memory).await,
+            Some(_) => self.update_alerts(at, rule, samples, lack.as_ref(), ts_ns, &mut memory).await,
         };
         self.swap_charge(at, &mut charge);
         let reading = self.reading_of(rule);
@@ -509,16 +500,12 @@ impl GroupEvaluator {
             data_ns,
         );
         state.settle(rule);
-        if let Some(silence) = silence {
-            return Err(silence.error());
-        }
-        state.result_count = Some(result_count);
-        if state.first_ns.is_none() {
-            // An alert that was not restored has to be pending once more.
-            let is_unsure = self.needs_restoration || state.freeze.is_some();
-            state.unsure_until_ns =
-                if is_unsure { ts_ns.saturating_add(rule.timing.hold_ns) } else { i64::MIN };
-            state.first_ns = Some(ts_ns);
+        if let Some(Lack { cause, freezes, .. }) = lack {
+            return if freezes {
+                Err(cause)
+            } else {
+                Ok(Some(format!("{cause}; alerts that depend on it neither begin nor end")))
+            };
         }
         let about_errors = || state.new_errors.as_ref().and_then(|errors| errors.warning());
         Ok(warning.or_else(about_errors).or_else(|| new_errors::misuse(&rule.expression)))
@@ -570,21 +557,20 @@ impl GroupEvaluator {
         Ok(samples)
     }
 
-    /// Updates the alerts of a rule and returns the samples that describe them, with a warning. With a `silence`, `samples` are
+    /// Updates the alerts of a rule and returns the samples that describe them, with a warning. With a `lack`, `samples` are
     /// only a part of the results.
     async fn update_alerts(
         &mut self,
         at: usize,
         rule: &ParsedRule,
         samples: Vec<ResultSample>,
-        silence: Option<&Silence>,
+        lack: Option<&Lack>,
         ts_ns: i64,
         memory: &mut Reservation<'_>,
     ) -> Result<(Vec<ResultSample>, Option<String>)> {
         let Some(state) = self.rules.get_mut(at) else { return Ok(Default::default()) };
-        let is_partial = silence.is_some();
         // The alerts that stay are already in memory. New alerts are counted in addition to them.
-        let (kept, kept_bytes) = match is_partial {
+        let (kept, kept_bytes) = match lack.is_some() {
             true => (state.alerts.active().count(), state.alerts.bytes(rule.link_bytes())),
             false if samples.is_empty() => (0, state.alerts.ended_bytes(rule.link_bytes())),
             false => (state.alerts.kept_count(), state.alerts.ended_bytes(rule.link_bytes())),
@@ -600,33 +586,21 @@ impl GroupEvaluator {
             self.metrics.count_truncated(count);
             format!("the annotations of {count} alerts are truncated: {reason}")
         });
-        let (confirm_until_ns, reading) = (self.confirmation_end_ns(ts_ns), self.reading_of(rule));
+        let reading = self.reading_of(rule);
         let Some(state) = self.rules.get_mut(at) else { return Ok(Default::default()) };
         state.alerts.set_reading(reading);
-        let next_ns = ts_ns.saturating_add(self.interval_ns);
-        let paused_ns = std::mem::replace(&mut state.paused_ns, is_partial.then_some(next_ns));
-        if let Some(freeze) = state.freeze {
-            state.alerts.skip(
-                paused_ns.unwrap_or(freeze.since_ns).max(freeze.since_ns),
-                ts_ns,
-                confirm_until_ns,
-            );
-        }
         if let Some(errors) = &state.new_errors {
             expanded.texts.iter_mut().for_each(|alert| errors.annotate(alert));
         }
         let found = expanded.texts.into_iter().zip(values).collect();
-        let count = match silence {
-            Some(silence) => state
-                .alerts
-                .update_partly(ts_ns, next_ns, rule.timing, found, |labels| silence.spares(labels))?,
+        let earlier = (self.group.definition.limit > 0).then(|| state.alerts.clone());
+        let count = match lack {
+            Some(lack) => state.alerts.update_part(ts_ns, rule.timing, found, lack.independent_ns)?,
             None => state.alerts.update(ts_ns, rule.timing, found)?,
         };
         let limit = self.group.definition.limit;
-        if limit > 0 && count > limit {
-            if !is_partial {
-                state.alerts.clear();
-            }
+        if let Some(earlier) = earlier.filter(|_| count > limit) {
+            state.alerts = earlier;
             return Err(Error::limit(format!("exceeded limit of {limit} with {count} alerts")));
         }
         let is_recorded = |alert: &&Alert| !self.environment.has_deleted_label(&self.group.key.tenant, alert);

@@ -4,7 +4,7 @@ mod check;
 mod draft;
 mod raw;
 mod size;
-mod slo;
+pub(crate) mod slo;
 
 pub use draft::GroupDraft;
 pub use size::GroupSize;

@@ -78,7 +78,30 @@ pub struct GroupKey {
 /// Namespace of the groups that the setting of this name enables.
 pub const SETTING_NAMESPACE: &str = "integrations.enable_alerts";
 
+/// The places from which a ruler loads groups, each by itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum GroupSource {
+    Files,
+    Objects,
+    Integrations,
+    Api,
+}
+
 impl GroupKey {
+    /// The key as JSON, in which form it names the stored state of the group.
+    pub fn encode(&self) -> String {
+        serde_json::to_string(self).unwrap_or_default()
+    }
+
+    pub fn source(&self) -> GroupSource {
+        match self.origin {
+            Origin::File if self.is_of_object() => GroupSource::Objects,
+            Origin::File if self.is_of_integration_setting() => GroupSource::Integrations,
+            Origin::File => GroupSource::Files,
+            Origin::LokiApi | Origin::PrometheusApi => GroupSource::Api,
+        }
+    }
+
     /// Whether the group comes from `integrations.enable_alerts`.
     pub fn is_of_integration_setting(&self) -> bool {
         self.origin == Origin::File && self.namespace == SETTING_NAMESPACE

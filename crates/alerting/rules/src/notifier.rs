@@ -6,7 +6,6 @@ mod target;
 
 use self::discovery::{Discovery, TargetUrl};
 use crate::alert::AlertMessage;
-use crate::evaluator::AlertSink;
 use ::discovery::relabel::Relabeling;
 use base::metrics::{Gauge, Metric, Registry};
 use base::{Error, Result};
@@ -18,7 +17,7 @@ use model::{Labels, LabelsBuilder, Tenant};
 use parking_lot::Mutex;
 use queue::QueuedAlert;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use target::{Target, TargetMetrics};
 use tenant_state::{Erasure, KnownErasures};
 
@@ -60,15 +59,10 @@ impl AlertLabels {
     }
 }
 
-/// Drops the copies of a tenant's alerts that are kept for the notifier.
-pub type ForgetCopies = Box<dyn Fn(&Tenant) + Send + Sync>;
-
 /// Sends alerts to groups of Alertmanagers.
 pub struct Notifier {
-    labels: AlertLabels,
     groups: Vec<Arc<TargetGroup>>,
     erasures: Arc<KnownErasures>,
-    copies: OnceLock<ForgetCopies>,
 }
 
 /// Alertmanagers with common settings.
@@ -109,12 +103,7 @@ impl Notifier {
             let group = group.clone();
             task::spawn_restarting("alertmanager_discovery", move || group.clone().discover());
         }
-        Ok(Some(Arc::new(Self {
-            labels: AlertLabels::new(config)?,
-            groups,
-            erasures,
-            copies: OnceLock::new(),
-        })))
+        Ok(Some(Arc::new(Self { groups, erasures })))
     }
 
     /// Applies `erasure` to the alerts that wait, and to those that come later from before it.
@@ -122,16 +111,8 @@ impl Notifier {
         self.erasures.learn(erasure, now_ns);
     }
 
-    /// Lets [`Notifier::forget_tenant`] also call `forget`, for the copies from which a cluster repeats alerts. Only the first call counts.
-    pub fn set_copies(&self, forget: ForgetCopies) {
-        let _ = self.copies.set(forget);
-    }
-
     /// Drops the waiting alerts of `tenant`.
     pub fn forget_tenant(&self, tenant: &Tenant) {
-        if let Some(forget) = self.copies.get() {
-            forget(tenant);
-        }
         for group in &self.groups {
             group.targets.lock().values().for_each(|target| target.forget_tenant(tenant));
         }
@@ -147,7 +128,7 @@ impl Notifier {
     }
 
     /// Sends `messages` to which [`AlertLabels`] were applied already.
-    pub fn send_labelled(&self, tenant: &Tenant, messages: &[AlertMessage]) {
+    pub fn send(&self, tenant: &Tenant, messages: &[AlertMessage]) {
         for group in &self.groups {
             for message in messages {
                 let labels = Relabeling::apply_all(&group.relabelings, &message.texts.labels);
@@ -158,14 +139,6 @@ impl Notifier {
                 group.targets.lock().values().for_each(|target| target.send(alert.clone()));
             }
         }
-    }
-}
-
-impl AlertSink for Notifier {
-    fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>) {
-        let messages: Vec<_> =
-            messages.into_iter().filter_map(|message| self.labels.apply(message)).collect();
-        self.send_labelled(tenant, &messages);
     }
 }
 

@@ -3,13 +3,14 @@
 use crate::engines::Engines;
 use crate::evaluator::{Environment, GroupEvaluator};
 use crate::file::{GroupSize, RuleGroup};
-use crate::group::{Group, GroupDefaults, GroupKey, GroupStatus, Origin};
+use crate::group::{Group, GroupDefaults, GroupKey, GroupSource, GroupStatus, Origin};
 use crate::schedule::Schedule;
 use crate::sli::{REQUEST_RATE, SpanSli};
 use base::{Lease, Pool, Result};
 use model::{BoxFuture, Tenant};
 use parking_lot::Mutex;
 use quota::ObjectKind;
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,8 +21,28 @@ use tokio::task::JoinHandle;
 /// Time for which a group waits after a delete request, so that it confirms its alerts once for all selections.
 const ERASURE_PAUSE: Duration = Duration::from_millis(200);
 
-/// Whether this process evaluates a group. In a cluster, one ruler should.
-pub type Ownership = Arc<dyn Fn(&GroupKey) -> bool + Send + Sync>;
+/// Time for an evaluation after which another ruler tries the group too.
+const EVALUATION_NS_MAX: i64 = base::unit::MINUTE_NS;
+
+/// Decides which groups this process evaluates. It is harmless if two rulers evaluate one group.
+pub trait Assignment: Send + Sync {
+    fn is_own<'a>(&'a self, group: &'a GroupKey) -> BoxFuture<'a, bool>;
+
+    /// Whether most nodes run on the other side of a partition.
+    fn is_cut_off(&self) -> bool;
+}
+
+/// The answer of a ruler to the question whether it can evaluate a group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Ability {
+    Able,
+    /// It has frozen rules, or its evaluation hangs.
+    Failing,
+    /// It has not loaded the source of the group yet.
+    Loading,
+    Lacking,
+}
 
 /// Rulers of other processes.
 pub trait OtherRulers: Send + Sync {
@@ -41,7 +62,8 @@ pub trait OtherRulers: Send + Sync {
 /// Evaluates groups of rules.
 pub struct Ruler {
     environment: Arc<Environment>,
-    is_owned: Ownership,
+    assignment: Option<Arc<dyn Assignment>>,
+    is_loaded: Mutex<BTreeMap<GroupSource, bool>>,
     defaults: GroupDefaults,
     /// Threads for replays, for which the evaluation of rules must not wait.
     pub(crate) replay_pool: Pool,
@@ -70,11 +92,11 @@ impl GroupTask {
 impl Ruler {
     /// Creates a ruler without groups. Groups need a tokio runtime.
     pub fn new(environment: Environment, defaults: GroupDefaults) -> Self {
-        let is_owned: Ownership = Arc::new(|_| true);
         let replay_pool = environment.pool.sibling();
         Self {
             environment: Arc::new(environment),
-            is_owned,
+            assignment: None,
+            is_loaded: Mutex::default(),
             defaults,
             replay_pool,
             groups: Mutex::default(),
@@ -101,8 +123,8 @@ impl Ruler {
 
     /// Sets which groups this process evaluates. Without it, it is all of them.
     #[must_use]
-    pub fn with_ownership(self, is_owned: Ownership) -> Self {
-        Self { is_owned, ..self }
+    pub fn with_assignment(self, assignment: Arc<dyn Assignment>) -> Self {
+        Self { assignment: Some(assignment), ..self }
     }
 
     /// Replaces all groups for whose key `is_owned` is true by `wanted`. Groups that did not change go on undisturbed, and
@@ -172,14 +194,14 @@ impl Ruler {
     fn start(&self, group: Arc<Group>, mut previous: Option<GroupTask>) -> GroupTask {
         group.follow_erasures(&self.environment.shares.erasures);
         let (stop, stopped) = watch::channel(false);
-        let (environment, is_owned) = (self.environment.clone(), self.is_owned.clone());
+        let (environment, assignment) = (self.environment.clone(), self.assignment.clone());
         let evaluator = Arc::new(Mutex::new(None));
         let (own_group, result) = (group.clone(), evaluator.clone());
         // After a panic the group begins as after a start of the process: it restores its alerts from the store.
         let task = task::spawn_restarting("rule_group", move || {
             let running = run(
                 environment.clone(),
-                is_owned.clone(),
+                assignment.clone(),
                 own_group.clone(),
                 previous.take(),
                 stopped.clone(),
@@ -209,7 +231,7 @@ impl Ruler {
 
     /// Newest results of the groups of `tenant` that this process evaluates.
     pub fn statuses(&self, tenant: &Tenant) -> Vec<(GroupKey, Arc<GroupStatus>)> {
-        let own = self.groups(tenant).into_iter().filter(|group| (self.is_owned)(&group.key));
+        let own = self.groups(tenant).into_iter().filter(|group| !group.internal_status().rules.is_empty());
         own.map(|group| (group.key.clone(), group.shared_status())).collect()
     }
 
@@ -256,14 +278,26 @@ impl Ruler {
         }
     }
 
-    /// Notes that [`Ruler::erase`] has got all requests from before the start.
-    pub fn confirm_earlier_erasures(&self) {
-        self.environment.shares.has_earlier_erasures.send_replace(true);
+    /// Notes whether all groups of `source` are loaded. Until they are, a missing one does not count as removed.
+    pub fn set_loaded(&self, source: GroupSource, is_loaded: bool) {
+        self.is_loaded.lock().insert(source, is_loaded);
     }
 
-    /// Waits for [`Ruler::confirm_earlier_erasures`].
-    pub async fn wait_for_earlier_erasures(&self) {
-        let _ = self.environment.shares.has_earlier_erasures.subscribe().wait_for(|has_all| *has_all).await;
+    pub fn ability(&self, key: &GroupKey) -> Ability {
+        let Some(group) = self.groups.lock().get(key).map(|task| task.group.clone()) else {
+            let is_loading = self.is_loaded.lock().get(&key.source()) == Some(&false);
+            return if is_loading { Ability::Loading } else { Ability::Lacking };
+        };
+        let (status, interval_ns) =
+            (group.internal_status(), group.limited_interval_ns(&self.engines().limits_of(&key.tenant)));
+        let overdue_ns =
+            self.environment.clock.now_ns().saturating_sub(interval_ns.saturating_add(EVALUATION_NS_MAX));
+        let is_frozen = status.rules.iter().any(|rule| rule.frozen_since_ns.is_some());
+        if is_frozen || status.evaluated_ns.is_some_and(|ns| ns < overdue_ns) {
+            Ability::Failing
+        } else {
+            Ability::Able
+        }
     }
 
     /// Drops the alerts of `tenant` without a message. Groups that are still defined begin again without a state.
@@ -294,7 +328,7 @@ impl Ruler {
 /// Evaluates `group` on schedule until it is stopped, and returns its state.
 async fn run(
     environment: Arc<Environment>,
-    is_owned: Ownership,
+    assignment: Option<Arc<dyn Assignment>>,
     group: Arc<Group>,
     previous: Option<GroupTask>,
     mut stopped: watch::Receiver<bool>,
@@ -321,9 +355,7 @@ async fn run(
             () = erasure, if wait_ns > 0 => has_erasure = true,
         }
         if has_erasure {
-            if is_owned(&group.key) {
-                Box::pin(evaluator.confirm_alerts()).await;
-            }
+            Box::pin(evaluator.confirm_alerts()).await;
             continue;
         }
         let now_ns = clock.now_ns();
@@ -337,13 +369,14 @@ async fn run(
             last_ns if next_ns - last_ns > schedule.interval_ns() => last_ns,
             last_ns => last_ns.max(next_ns),
         };
-        if !is_owned(&group.key) {
-            // The owner writes the states of alerts to metrics. They are read when the group comes to this process.
+        if let Some(assignment) = &assignment
+            && !assignment.is_own(&group.key).await
+        {
             evaluator.release();
-            next_ns = due_ns + schedule.interval_ns();
-            continue;
+        } else {
+            evaluator.is_cut_off = assignment.as_ref().is_some_and(|assignment| assignment.is_cut_off());
+            evaluator.run_turn(schedule, next_ns, due_ns).await;
         }
-        evaluator.run_turn(schedule, next_ns, due_ns).await;
         next_ns = due_ns + schedule.interval_ns();
     }
 }

@@ -9,7 +9,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tenant_state::KnownErasures;
-use tokio::sync::{Semaphore, SemaphorePermit, watch};
+use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// Groups whose YAML is read at the same time. With aliases, each can take a hundred megabytes for a moment.
 const DECODINGS_MAX: usize = 2;
@@ -31,8 +31,6 @@ pub struct Shares {
     tenants: Arc<Mutex<HashMap<Tenant, Arc<TenantShare>>>>,
     /// The delete requests that the ruler has learned of.
     pub(crate) erasures: Arc<KnownErasures>,
-    /// Whether these include all requests from before the start.
-    pub(crate) has_earlier_erasures: watch::Sender<bool>,
 }
 
 /// Permits and counts of one tenant.
@@ -62,14 +60,7 @@ impl Shares {
             decodings: Arc::new(Semaphore::new(DECODINGS_MAX)),
             tenants: Arc::default(),
             erasures: Arc::default(),
-            has_earlier_erasures: watch::Sender::new(true),
         }
-    }
-
-    /// Lets no group restore its alerts before [`crate::Ruler::confirm_earlier_erasures`].
-    #[must_use]
-    pub fn awaiting_earlier_erasures(self) -> Self {
-        Self { has_earlier_erasures: watch::Sender::new(false), ..self }
     }
 
     pub(crate) fn of(&self, tenant: &Tenant) -> Arc<TenantShare> {

@@ -109,6 +109,7 @@ impl RuleStore {
             }
             unavailable?;
             self.is_read.send_replace(true);
+            self.ruler.set_loaded(crate::group::GroupSource::Api, true);
             Ok(())
         })
     }

@@ -67,11 +67,6 @@ impl LabelValues {
         });
     }
 
-    /// Includes the streams with any value of the label `name`.
-    pub fn remove(&mut self, name: &str) {
-        self.0.remove(name);
-    }
-
     /// Includes all streams that `other` includes.
     pub fn merge(&mut self, other: &Self) {
         self.0.retain(|name, values| {

@@ -6,6 +6,7 @@ use model::time::rfc3339;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::fmt;
+use std::ops::Range;
 use std::sync::Arc;
 
 /// Longest time after an outage in which senders deliver what they have kept.
@@ -13,6 +14,9 @@ pub const CATCH_UP_NS: i64 = 2 * MINUTE_NS;
 
 /// Longest time after a stop for which rules wait because their range has a gap.
 pub const RECOVERY_NS_MAX: i64 = 10 * MINUTE_NS;
+
+/// Shortest time without a sign of life that is a gap of this process.
+const GAP_NS_MIN: u64 = 10 * SECOND_NS as u64;
 
 /// A source that has stopped on one node. Times are in Unix nanoseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,9 +29,6 @@ pub struct Stop {
     pub since_ns: i64,
     /// Earliest time at which it may have begun.
     pub earliest_ns: i64,
-    /// Its node was stopped in order.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub has_left: bool,
     /// An operator has declared that the node is gone for good.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_dismissed: bool,
@@ -38,15 +39,31 @@ pub struct Stop {
 
 /// The stops that last or have ended lately, as this process knows them. Clones share them.
 #[derive(Clone, Debug, Default)]
-pub struct Stops(Arc<Mutex<Arc<[Stop]>>>);
+pub struct Stops {
+    list: Arc<Mutex<Arc<[Stop]>>>,
+    /// The time for which this process has run without a gap; `None` if nobody follows that.
+    awake_ns: Arc<Mutex<Option<Range<i64>>>>,
+}
 
 impl Stops {
     pub fn get(&self) -> Arc<[Stop]> {
-        self.0.lock().clone()
+        self.list.lock().clone()
     }
 
     pub fn set(&self, stops: Vec<Stop>) {
-        *self.0.lock() = stops.into();
+        *self.list.lock() = stops.into();
+    }
+
+    /// Notes that this process runs at `now_ns`, and whether it `is_serving` yet. Call it every second.
+    pub fn note_running(&self, is_serving: bool, now_ns: i64) {
+        let since_ns = self.awake_since_ns(now_ns).filter(|_| is_serving).unwrap_or(now_ns);
+        *self.awake_ns.lock() = Some(since_ns..now_ns);
+    }
+
+    /// The end of the newest gap of this process. A stop, a pause, a sleep of the host and a step of its clock are the same gap.
+    pub fn awake_since_ns(&self, now_ns: i64) -> Option<i64> {
+        let awake_ns = self.awake_ns.lock().clone()?;
+        Some(if now_ns.abs_diff(awake_ns.end) > GAP_NS_MIN { now_ns } else { awake_ns.start })
     }
 }
 

@@ -14,7 +14,7 @@ const BEFORE_START_NS: i64 = HOUR_NS;
 /// Time after which an orphaned source counts as removed on purpose.
 const ORPHAN_EXPIRY_NS: i64 = 24 * HOUR_NS;
 
-/// Time after which an orphaned source counts as removed if its node has shut down cleanly and another node has a source of that
+/// Time after which an orphaned source counts as removed if its node is no longer a member and another node has a source of that
 /// name, as after a rollout. It is longer than a restart, and shorter than the time after which frozen rules raise an alert.
 const REPLACED_EXPIRY_NS: i64 = 2 * MINUTE_NS;
 
@@ -39,10 +39,8 @@ pub enum PeerState {
     /// Its sources have not begun.
     Starting,
     Active,
-    /// It is silent.
+    /// It is silent, or leaves.
     Down,
-    /// It is being stopped in order, or was.
-    Left,
 }
 
 /// The knowledge of one node.
@@ -88,7 +86,8 @@ impl Tracker {
             // A peer with unknown sources may have taken this source over. Distributors are excepted, because every release
             // announces that role.
             let may_be_taken_over = has_unknown_sources && stop.source.kind != SourceKind::Distributor;
-            let is_replaced = stop.has_left && running.iter().any(|other| other.is_same(&stop.source));
+            let is_member = peers.iter().any(|peer| peer.name == stop.node);
+            let is_replaced = !is_member && running.iter().any(|other| other.is_same(&stop.source));
             let expiry_ns = if is_replaced { REPLACED_EXPIRY_NS } else { ORPHAN_EXPIRY_NS };
             let has_expired = now_ns.saturating_sub(stop.since_ns) > expiry_ns;
             !(is_back || may_be_taken_over || has_expired || stop.source.is_taken_over(&running))
@@ -147,7 +146,7 @@ impl Tracker {
                     left.remove(name);
                     running.clone_from(&announcement.sources);
                 }
-                PeerState::Down | PeerState::Left => {
+                PeerState::Down => {
                     _ = left.entry(name.clone()).or_insert_with(|| announcement.sources.clone());
                 }
                 PeerState::Starting => {}
@@ -157,8 +156,7 @@ impl Tracker {
         let mut orphans = Vec::new();
         for (node, sources) in left {
             for source in sources {
-                let has_left = peers.iter().any(|peer| peer.name == node && peer.state == PeerState::Left);
-                let mut stop = Stop { has_left, ..orphan(&node, source, now_ns) };
+                let mut stop = orphan(&node, source, now_ns);
                 let has_failed =
                     |known: &&Stop| known.lasts() && known.node == node && known.source.is_same(&stop.source);
                 if let Some(failed) = self.stops.iter().find(has_failed) {
@@ -190,7 +188,6 @@ impl Tracker {
                     *known = Stop {
                         since_ns: known.since_ns.min(stop.since_ns),
                         earliest_ns: known.earliest_ns.min(stop.earliest_ns),
-                        has_left: known.has_left || stop.has_left,
                         is_dismissed: known.is_dismissed || stop.is_dismissed,
                         ..stop
                     };
@@ -210,7 +207,6 @@ fn orphan(node: &Arc<str>, source: Source, now_ns: i64) -> Stop {
         failure: None,
         since_ns: now_ns,
         earliest_ns: now_ns - DETECTION_NS,
-        has_left: false,
         is_dismissed: false,
         ended_ns: None,
     }

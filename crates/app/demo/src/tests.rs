@@ -37,7 +37,7 @@ const STEP_S: i64 = 15;
 struct Inbox(Arc<AlertmanagerService>);
 
 impl AlertSink for Inbox {
-    fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>) {
+    fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>, _: Option<rules::evaluator::GroupState>) {
         self.0.put(tenant, messages.into_iter().map(to_posted_alert).collect()).unwrap();
     }
 }
@@ -78,7 +78,7 @@ async fn first_messages(rules: &str) -> Vec<Value> {
         external_url: String::new(),
         registry: Registry::default(),
         quotas: quota::Quotas::default(),
-        is_owner: Arc::new(|_| true),
+        cluster: Arc::new(alertmanager::tenant::Alone),
     };
     let setup = ConfigFiles::for_webhook(&url).setup().unwrap();
     let alertmanager = Arc::new(AlertmanagerService::new(alertmanager, setup));

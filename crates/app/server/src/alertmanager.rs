@@ -1,29 +1,24 @@
-//! The Alertmanager in this process, and the way of alerts from rules to it and to others.
+//! The Alertmanager in this process.
 
-use crate::cluster::AlertmanagerOwners;
+use crate::cluster::Rulers;
 use crate::external_url::external_url;
 use crate::kubernetes::ClusterObjects;
 use crate::stores::Stores;
 use alertmanager::AlertmanagerService;
-use alertmanager::alert::ServiceFailure;
-use alertmanager::tenant::{ConfigFiles, Environment, PostedAlert};
-use anyhow::{Context as _, Result, bail};
+use alertmanager::tenant::{ConfigFiles, Environment};
+use anyhow::{Context as _, Result, bail, ensure};
 use api::context::SignalStore;
 use base::Reload;
-use base::metrics::Registry;
+use base::metrics::{Gauge, Metric, Registry};
 use bucket::Bucket;
 use config::Config;
 use config::alerting::AlertmanagerConfig;
-use model::{Labels, Tenant};
+use model::Tenant;
+use parking_lot::Mutex;
 use quota::Quotas;
 use rules::Ruler;
-use rules::alert::AlertMessage;
-use rules::evaluator::{AlertSink, AlertSource};
-use rules::expand::AlertTexts;
-use rules::notifier::{AlertLabels, Notifier};
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tenant_state::{Documents, StateKind};
 
@@ -32,6 +27,12 @@ const FILE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Time between two searches for idle Alertmanagers.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(15);
+
+static IS_LOADED: Metric = Metric::gauge(
+    "alertmanager_config_last_reload_successful",
+    "Whether the newest version of the Alertmanager's configuration file is in force.",
+    &[],
+);
 
 /// Creates the Alertmanager, whose log of notifications is in `logs`.
 ///
@@ -43,9 +44,9 @@ pub fn start(
     bucket: &Bucket,
     registry: &Registry,
     quotas: &Quotas,
-    owners: &AlertmanagerOwners,
+    rulers: Arc<Rulers>,
     objects: Option<&ClusterObjects>,
-) -> Result<Arc<AlertmanagerService>> {
+) -> Result<(Arc<AlertmanagerService>, Arc<FallbackFile>)> {
     let settings = &config.alertmanager;
     let files = config_files(settings).context("cannot configure the Alertmanager")?;
     let environment = Environment {
@@ -59,7 +60,7 @@ pub fn start(
         },
         registry: registry.clone(),
         quotas: quotas.clone(),
-        is_owner: owners.is_owner(),
+        cluster: rulers,
     };
     let is_built_in = settings.webhook_url.is_empty() && settings.fallback_config_file.is_empty();
     let setup = if is_built_in { files.built_in_setup() } else { files.setup() };
@@ -68,7 +69,6 @@ pub fn start(
     if let Some(objects) = objects {
         objects.provision_routes(&service)?;
     }
-    owners.serve(&service);
     if config.has_default_tenant() {
         // Start the default tenant's Alertmanager now: its receivers may have been notified of alerts that no rule reports after
         // this start.
@@ -77,26 +77,24 @@ pub fn start(
     let (followed, swept) = (service.clone(), service.clone());
     task::spawn_restarting("alertmanager_refresh", move || followed.clone().follow());
     task::spawn_restarting("alertmanager_idle", move || stop_idle(swept.clone()));
-    if !settings.fallback_config_file.is_empty() {
-        task::spawn("alertmanager_file", watch_file(service.clone(), settings.clone(), files));
-    }
-    Ok(service)
+    let file = Arc::new(FallbackFile {
+        path: settings.fallback_config_file.clone(),
+        service: service.clone(),
+        files: Mutex::new(Reload::in_force("the configuration of the Alertmanager", files)),
+        is_loaded: registry.gauge(&IS_LOADED, &[]),
+    });
+    file.is_loaded.set(1.0);
+    task::spawn("alertmanager_file", file.clone().watch());
+    Ok((service, file))
 }
 
-/// Lets `service` start the Alertmanager of each tenant with logs or rules that moves to this node.
-pub fn follow_takeovers(
-    config: &Config,
-    owners: &AlertmanagerOwners,
-    service: &Arc<AlertmanagerService>,
-    stores: &Stores,
-    ruler: &Arc<Ruler>,
-) {
-    let (default, logs, ruler) =
-        (config.has_default_tenant().then(Tenant::single), stores.shared().logs, ruler.clone());
-    let known = move || {
+/// Starts the Alertmanager of each tenant with logs or rules whose alerts come to this node.
+pub fn follow_tenants(config: &Config, rulers: Arc<Rulers>, stores: &Stores, ruler: Arc<Ruler>) {
+    let (default, logs) = (config.has_default_tenant().then(Tenant::single), stores.shared().logs);
+    let known = Arc::new(move || {
         logs.tenants_with_blocks().into_iter().chain(ruler.tenants()).chain(default.clone()).collect()
-    };
-    owners.follow_takeovers(service.clone(), Arc::new(known));
+    });
+    task::spawn_restarting("alertmanager_takeover", move || rulers.clone().follow_tenants(known.clone()));
 }
 
 /// The configuration that the settings name.
@@ -118,174 +116,40 @@ async fn stop_idle(service: Arc<AlertmanagerService>) {
     }
 }
 
-/// Uses the configuration file again whenever it changes. While it is invalid, the last valid one stays.
-async fn watch_file(service: Arc<AlertmanagerService>, settings: AlertmanagerConfig, current: ConfigFiles) {
-    let mut files = Reload::in_force("the configuration of the Alertmanager", current);
-    loop {
-        tokio::time::sleep(FILE_CHECK_INTERVAL).await;
-        let path = settings.fallback_config_file.clone();
-        let read = task::run_blocking(move || ConfigFiles::read(Path::new(&path))).await;
-        files.update(read, |files| {
-            service.set_fallback(files.setup()?);
-            Ok(())
-        });
-    }
-}
-
-/// Gives the alerts of rules to the Alertmanager of their tenant, and to those outside.
-pub struct AlertDistributor {
-    labels: AlertLabels,
+/// The operator's configuration file. While it is invalid, the last valid one stays in force.
+pub struct FallbackFile {
+    /// Empty if there is none.
+    path: String,
     service: Arc<AlertmanagerService>,
-    owners: AlertmanagerOwners,
-    notifier: Option<Arc<Notifier>>,
-    /// Whether the log has said that no receiver is configured.
-    has_warned: Arc<AtomicBool>,
+    files: Mutex<Reload<ConfigFiles>>,
+    is_loaded: Gauge,
 }
 
-impl AlertDistributor {
-    /// Distributes alerts to `service`, or to that of another node if `owners` says so, and to `notifier`.
+impl FallbackFile {
+    /// Uses the file if it has changed. Blocks.
     ///
     /// # Errors
-    /// Invalid relabeling.
-    pub fn new(
-        config: &Config,
-        service: Arc<AlertmanagerService>,
-        owners: AlertmanagerOwners,
-        notifier: Option<Arc<Notifier>>,
-    ) -> Result<Self> {
-        let labels = AlertLabels::new(config)?;
-        if let (Some(copies), Some(notifier)) = (owners.copies(), &notifier) {
-            notifier.set_copies(Box::new(move |tenant| copies.forget_tenant(tenant)));
-        }
-        Ok(Self { labels, service, owners, notifier, has_warned: Arc::default() })
-    }
-
-    fn warn_without_receiver(&self, tenant: &Tenant) {
-        if self.notifier.is_some() || self.has_warned.load(Ordering::Relaxed) {
-            return;
-        }
-        let (alertmanager, has_warned) = (self.service.for_tenant(tenant), self.has_warned.clone());
-        if alertmanager.setup().has_integrations() {
-            return;
-        }
-        task::spawn_job("alerts_without_receiver", async move {
-            // After a start, the tenant's own configuration may not have been read yet.
-            alertmanager.ready().await;
-            if alertmanager.lacks_integrations() && !has_warned.swap(true, Ordering::Relaxed) {
-                tracing::warn!(
-                    "alerts fire, but nobody is notified; add a receiver on the page Alerts, or set alertmanager.webhook_url or alertmanager.fallback_config_file"
-                );
-            }
-        });
-    }
-}
-
-impl AlertSink for AlertDistributor {
-    fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>) {
-        // The server's own alerts, such as those about its disks, need no rule and would reach external Alertmanagers.
-        if !self.owners.alerting().is_on() {
-            return;
-        }
-        // An evaluation that began before the clock stepped would send ends that have passed. The next ruler repeats the alerts.
-        if messages.is_empty() || self.owners.has_wrong_clock() {
-            return;
-        }
-        let prepared = messages.iter().filter_map(|message| self.labels.apply(message.clone()));
-        let alerts: Vec<PostedAlert> = prepared.map(to_posted_alert).collect();
-        if let (Some(copies), Some(_)) = (self.owners.copies(), &self.notifier) {
-            task::spawn_job("alert_copies", copies.update(tenant.clone(), alerts.clone()));
-        }
-        if self.owners.is_owner()(tenant) {
-            if let Err(error) = self.service.put(tenant, alerts) {
-                tracing::error!(%tenant, %error, "the Alertmanager rejects alerts of rules, so nobody is notified of them");
-            }
-            self.warn_without_receiver(tenant);
-        } else {
-            task::spawn_job(
-                "alerts_to_owner",
-                self.owners.clone().send(self.service.clone(), tenant.clone(), alerts),
-            );
-        }
-        if let Some(notifier) = &self.notifier {
-            notifier.send(tenant, messages);
-        }
-    }
-
-    /// Only the built-in Alertmanager moves, and it ignores a resolution that a new occurrence of the alert has overtaken.
-    fn hand_over(&self, tenant: &Tenant, resolutions: Vec<AlertMessage>) {
-        let alerts = resolutions.into_iter().filter_map(|message| self.labels.apply(message));
-        let alerts = alerts.map(to_posted_alert).collect();
-        task::spawn_job(
-            "alerts_to_owner",
-            self.owners.clone().send(self.service.clone(), tenant.clone(), alerts),
+    /// The file is invalid.
+    pub fn reload(&self) -> Result<()> {
+        let apply = |files: &ConfigFiles| files.setup().map(|setup| self.service.set_fallback(setup));
+        let is_loaded =
+            self.path.is_empty() || self.files.lock().update(ConfigFiles::read(Path::new(&self.path)), apply);
+        self.is_loaded.set(is_loaded.into());
+        self.service.set_fallback_outdated(!is_loaded);
+        ensure!(
+            is_loaded,
+            "cannot load the Alertmanager's configuration {}; the log has the error",
+            self.path
         );
+        Ok(())
     }
 
-    /// Keeps the alerts of `rules` firing. The built-in Alertmanager gets all alerts, so it also knows which alerts the external
-    /// Alertmanagers have. If the process that ran it was lost, the copies on the rulers provide these alerts.
-    fn prolong(&self, tenant: &Tenant, rules: Vec<AlertSource>) {
-        if let (Some(copies), Some(notifier)) = (self.owners.copies(), self.notifier.clone()) {
-            let (tenant, rules) = (tenant.clone(), rules.clone());
-            task::spawn_job("alert_copies", async move {
-                let alerts = copies.prolong(tenant.clone(), rules).await;
-                notifier.send_labelled(&tenant, &Vec::from_iter(alerts.into_iter().filter_map(to_message)));
-            });
+    async fn watch(self: Arc<Self>) {
+        while !self.path.is_empty() {
+            tokio::time::sleep(FILE_CHECK_INTERVAL).await;
+            let file = self.clone();
+            // The log, a metric and the API show the error.
+            let _ = task::run_blocking(move || file.reload()).await;
         }
-        let (owners, service) = (self.owners.clone(), self.service.clone());
-        let (notifier, tenant) = (self.notifier.clone(), tenant.clone());
-        task::spawn_job("alerts_prolong", async move {
-            match (owners.prolong(service, &tenant, rules).await, notifier) {
-                (Ok(alerts), Some(notifier)) => {
-                    notifier
-                        .send_labelled(&tenant, &Vec::from_iter(alerts.into_iter().filter_map(to_message)));
-                }
-                (Ok(_), None) => {}
-                (Err(error), _) => {
-                    tracing::warn!(%tenant, %error, "cannot keep alerts firing whose state is not restored yet");
-                }
-            }
-        });
-    }
-
-    fn destination(&self, tenant: &Tenant) -> u64 {
-        self.owners.process_of(tenant)
-    }
-}
-
-/// An alert of the built-in Alertmanager as a message for those outside.
-fn to_message(alert: PostedAlert) -> Option<AlertMessage> {
-    let annotations =
-        alert.annotations.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-    Some(AlertMessage {
-        texts: AlertTexts { labels: alert.labels, annotations },
-        starts_ns: alert.starts_ns?,
-        ends_ns: alert.ends_ns?,
-        generator_url: alert.generator_url,
-        value: alert.value,
-        failure: None,
-        causes: Vec::new(),
-        provenance: alert.provenance,
-        reading: alert.reading,
-    })
-}
-
-/// The message of a rule as the Alertmanager takes it.
-pub fn to_posted_alert(message: AlertMessage) -> PostedAlert {
-    let annotations = message.texts.annotations.iter();
-    PostedAlert {
-        annotations: Labels::from_pairs(annotations.map(|(name, value)| (name.as_str(), value.as_str()))),
-        labels: message.texts.labels,
-        starts_ns: Some(message.starts_ns),
-        ends_ns: Some(message.ends_ns),
-        generator_url: message.generator_url,
-        value: message.value,
-        provenance: message.provenance,
-        reading: message.reading,
-        failure: message.failure.map(|failure| ServiceFailure {
-            service: failure.service,
-            because_of: failure.because_of,
-            waits_for_cause: failure.waits_for_cause,
-            identities: failure.identities,
-        }),
     }
 }

@@ -16,7 +16,7 @@ mod slos;
 mod time_peers;
 mod volume;
 
-pub use alerts::AlertmanagerOwners;
+pub use alerts::{EVALUATION_WAIT, Rulers};
 pub use disk_peers::DiskReports;
 pub use http::HttpCluster;
 pub use slos::SloPeers;
@@ -27,7 +27,7 @@ use crate::older_blocks::MissingRows;
 use crate::sources::Sources;
 use crate::stores::{StartupProgress, Stores};
 use ::rules::Ruler;
-use ::rules::ruler::{OtherRulers, Ownership};
+use ::rules::ruler::OtherRulers;
 use anyhow::{Context as _, Result, bail};
 use api::context::SignalStore;
 use base::metrics::Registry;
@@ -84,7 +84,6 @@ const COPIES_WARNING: Duration = Duration::from_secs(300);
 /// This process among the others, of which there may be none.
 pub struct ClusterNode {
     members: Members,
-    clock: Clock,
     metrics: MemberMetrics,
     sources: Arc<Sources>,
     /// Number of ingesters that should have each row.
@@ -186,7 +185,6 @@ impl ClusterNode {
             sources: Sources::start(members.clone(), bucket.clock().clone(), registry.clone()),
             original: None,
             members,
-            clock: bucket.clock().clone(),
             metrics: MemberMetrics::new(registry),
             // No other node takes copies, even if the bucket lists disks of earlier or other servers.
             copies: 1,
@@ -361,16 +359,6 @@ impl ClusterNode {
         }
     }
 
-    /// Tells which groups of rules this process evaluates: each group has one ruler.
-    pub fn rule_ownership(&self) -> Ownership {
-        let members = self.members.clone();
-        match self.network {
-            _ if !self.alerting.is_on() => Arc::new(|_| false),
-            Some(_) => Arc::new(move |group| members.owns(Role::Ruler, &format!("{};{group}", group.tenant))),
-            None => Arc::new(|_| true),
-        }
-    }
-
     /// The rulers of other nodes, which can ask `ruler` from now on; `None` without a cluster.
     pub fn other_rulers(&self, ruler: &Arc<Ruler>) -> Option<Arc<dyn OtherRulers>> {
         let network = self.network.as_ref()?;
@@ -382,12 +370,6 @@ impl ClusterNode {
     pub fn slo_peers(&self, ruler: &Arc<Ruler>) -> Option<SloPeers> {
         let network = self.network.as_ref()?;
         Some(SloPeers::new(self.members.clone(), network.client.clone(), &network.services, ruler.clone()))
-    }
-
-    /// Tells which node runs the Alertmanager of each tenant.
-    pub fn alertmanager_owners(&self) -> AlertmanagerOwners {
-        let network = self.network.as_ref().map(|network| (network.client.clone(), network.services.clone()));
-        AlertmanagerOwners::new(self.members.clone(), network, self.alerting, &self.clock)
     }
 
     pub fn alerting(&self) -> AlertingSwitch {

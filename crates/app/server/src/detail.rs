@@ -5,7 +5,7 @@ use base::{Clock, ErrorKind};
 use fleet::detail::{ALERT_ANNOTATION, DetailRequests, RANGE_MS, for_alert};
 use model::Tenant;
 use rules::alert::AlertMessage;
-use rules::evaluator::{AlertSink, AlertSource};
+use rules::evaluator::{AlertSink, GroupState};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
@@ -29,19 +29,11 @@ impl<S> DetailOfAlerts<S> {
 }
 
 impl<S: AlertSink> AlertSink for DetailOfAlerts<S> {
-    fn prolong(&self, tenant: &Tenant, rules: Vec<AlertSource>) {
-        self.next.prolong(tenant, rules);
+    fn recall<'a>(&'a self, group: &'a rules::GroupKey) -> model::BoxFuture<'a, (GroupState, bool)> {
+        self.next.recall(group)
     }
 
-    fn hand_over(&self, tenant: &Tenant, resolutions: Vec<AlertMessage>) {
-        self.next.hand_over(tenant, resolutions);
-    }
-
-    fn destination(&self, tenant: &Tenant) -> u64 {
-        self.next.destination(tenant)
-    }
-
-    fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>) {
+    fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>, state: Option<GroupState>) {
         let now_ns = self.clock.now_ns();
         // Messages are repeated while an alert fires. A repetition finds the request that the first message made, and adds none.
         let is_new = |alert: &&AlertMessage| {
@@ -55,7 +47,7 @@ impl<S: AlertSink> AlertSink for DetailOfAlerts<S> {
             Some(permitted_selectors(selector, alert).into_iter().map(move |selector| (selector, range)))
         });
         let wanted: BTreeSet<_> = wanted.flatten().collect();
-        self.next.send(tenant, messages);
+        self.next.send(tenant, messages, state);
         let permit = self.waiting.clone().try_acquire_owned();
         let Some(permit) = permit.ok().filter(|_| !wanted.is_empty()) else { return };
         let (requests, tenant) = (self.requests.clone(), tenant.clone());

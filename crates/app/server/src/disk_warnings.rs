@@ -2,24 +2,19 @@
 
 mod judgement;
 
-use crate::alertmanager::AlertDistributor;
+use crate::alert_distributor::AlertDistributor;
 use crate::cluster::{ClusterNode, DiskReports};
 use crate::external_url::external_url;
 use crate::stores::Stores;
-use alertmanager::AlertmanagerService;
-use anyhow::Result;
+use alert_state::BuiltIn;
 use api::cluster::{DiskReport, DiskWarning};
-use api::context::{Core, RuleServices};
+use api::context::Core;
 use auth::Tenancy;
 use base::Clock;
 use base::unit::{HOUR_NS, MINUTE_NS, SECOND_NS};
 use judgement::Severity;
-use model::{Labels, Tenant};
+use model::Tenant;
 use parking_lot::Mutex;
-use policy::{Policy, Provenance};
-use rules::alert::AlertMessage;
-use rules::evaluator::AlertSink as _;
-use rules::expand::AlertTexts;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -57,23 +52,18 @@ struct FiringAlert {
 }
 
 /// Watches the disks from now on, also while the stores start.
-///
-/// # Errors
-/// Invalid settings of alerts.
 pub fn start(
     Core { config, clock, .. }: &Core,
     tenancy: &Tenancy,
     node: &ClusterNode,
     stores: &Stores,
-    alertmanager: &Arc<AlertmanagerService>,
-    rules: &RuleServices,
-) -> Result<Arc<DiskReports>> {
-    let (owners, notifier) = (node.alertmanager_owners(), rules.notifier.clone());
+    sink: AlertDistributor,
+) -> Arc<DiskReports> {
     let warnings = Arc::new(DiskWarnings {
         stores: stores.clone(),
         clock: clock.clone(),
         node: node.name(),
-        sink: AlertDistributor::new(config, alertmanager.clone(), owners, notifier)?,
+        sink,
         tenancy: tenancy.clone(),
         audit_tenant: Tenant::new(&config.trefoil.audit_tenant).ok(),
         page_url: format!("{}/ui/server", external_url(config)),
@@ -82,7 +72,7 @@ pub fn start(
     });
     let reports = warnings.reports.clone();
     task::spawn_restarting("disk_warnings", move || warnings.clone().run());
-    Ok(reports)
+    reports
 }
 
 impl DiskWarnings {
@@ -152,27 +142,10 @@ impl DiskWarnings {
     }
 
     fn send(&self, disk: DiskKind, severity: Severity, alert: &FiringAlert, ends_ns: i64) {
-        let (name, severity) = match severity {
-            Severity::Warning => ("TrefoilDiskRunningOut", "warning"),
-            Severity::Critical => ("TrefoilDiskFull", "critical"),
-        };
-        let labels =
-            [("alertname", name), ("disk", disk.name()), ("instance", &*self.node), ("severity", severity)];
-        let DiskWarning { problem, fix } = alert.warning.clone();
-        let annotations = [("description".to_owned(), fix), ("summary".to_owned(), problem)];
-        let message = AlertMessage {
-            texts: AlertTexts { labels: Labels::from_pairs(labels), annotations: annotations.into() },
-            // The clock may have been set back.
-            starts_ns: alert.starts_ns.min(ends_ns),
-            ends_ns,
-            generator_url: self.page_url.clone(),
-            value: None,
-            // Readers who may see only some streams do not get the alert.
-            provenance: Some(Provenance::opaque(Policy::unrestricted()).into()),
-            failure: None,
-            causes: Vec::new(),
-            reading: None,
-        };
-        self.sink.send(&self.tenant(), vec![message]);
+        let kind =
+            if severity == Severity::Critical { BuiltIn::DISK_FULL } else { BuiltIn::DISK_RUNNING_OUT };
+        let DiskWarning { problem, fix } = &alert.warning;
+        let message = kind.alert(&[("disk", disk.name()), ("instance", &self.node)], problem, fix);
+        self.sink.raise(&self.tenant(), message, &self.page_url, alert.starts_ns..ends_ns);
     }
 }

@@ -4,15 +4,9 @@ use anyhow::{Result, ensure};
 use api::context::Context;
 use bucket::Bucket;
 use deletion::deletes::DeleteRequests;
-use model::Tenant;
 use pushgateway::GroupHolder;
-use rules::Ruler;
-use std::sync::{Arc, Weak};
-use std::time::Duration;
+use std::sync::Arc;
 use tenant_state::{Documents, Holders, StateKind};
-
-/// Time between two checks whether the delete requests have been read.
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Collects the holders, and passes the delete requests to them for as long as the result lives.
 ///
@@ -35,25 +29,7 @@ pub async fn start(
     );
     let holders = Arc::new(holders);
     deletes.set_holders(&holders).await;
-    if let Some(rules) = &context.services().rules {
-        let confirmed =
-            confirm_earlier_erasures(deletes.clone(), Arc::downgrade(&holders), rules.ruler.clone());
-        task::spawn("earlier_erasures", confirmed);
-    }
     Ok(holders)
-}
-
-/// Tells `ruler` when it has got the requests from before the start. They are read in the background, so the first round of the
-/// holders may have had none.
-async fn confirm_earlier_erasures(deletes: Arc<DeleteRequests>, holders: Weak<Holders>, ruler: Arc<Ruler>) {
-    while deletes.all(&Tenant::single()).is_err() {
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
-    if let Some(holders) = holders.upgrade() {
-        // This waits for a round in progress, and then passes the remaining requests to the holders.
-        deletes.set_holders(&holders).await;
-        ruler.confirm_earlier_erasures();
-    }
 }
 
 /// Adds the holders of what people have written.

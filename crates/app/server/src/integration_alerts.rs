@@ -52,6 +52,7 @@ async fn apply_to_all(ruler: &Arc<Ruler>, catalog: &Catalog, stores: &Stores) {
     for tenant in tenants {
         failures.extend(apply_setting(ruler, catalog, &tenant).await.err().map(|error| (tenant, error)));
     }
+    ruler.set_loaded(rules::group::GroupSource::Integrations, failures.is_empty());
     if let Some((tenant, error)) = failures.first() {
         let tenants = failures.len();
         tracing::warn!(%error, %tenant, tenants, "cannot look for new integrations; the enabled alerts stay as they are");

@@ -16,6 +16,7 @@ use kubernetes::operator::{MatcherStrategy, References, alertmanager_config, che
 use kubernetes::{KubernetesApi, SelectedObjects};
 use model::Tenant;
 use rules::Ruler;
+use rules::group::GroupSource;
 use rules::operator::ObjectRules;
 use saved::SavedObjects;
 use serde_json::Value;
@@ -88,6 +89,7 @@ impl ClusterObjects {
         if !self.config.rules.enabled {
             return;
         }
+        ruler.set_loaded(GroupSource::Objects, false);
         let (kind, selection) =
             (("monitoring.coreos.com/v1", "prometheusrules"), self.config.rules.selection());
         let mut objects = SelectedObjects::start(&self.api, kind, selection, |object| {
@@ -110,6 +112,7 @@ impl ClusterObjects {
             }
             saved.update(specs).await;
             run_rules(&mut running, &ruler, &self.tenant, saved.texts());
+            ruler.set_loaded(GroupSource::Objects, objects.error().is_none());
             self.report("PrometheusRule", objects.error(), errors, &mut known);
             objects.changed().await;
             tokio::time::sleep(CHANGE_PAUSE).await;

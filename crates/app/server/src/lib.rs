@@ -4,6 +4,7 @@
 //! of the cluster answer.
 
 mod access_labels;
+mod alert_distributor;
 mod alert_holders;
 mod alerting_switch;
 mod alertmanager;
@@ -48,7 +49,7 @@ mod stored_ingest_rules;
 mod stores;
 mod usage_records;
 
-pub use alertmanager::to_posted_alert;
+pub use alert_distributor::to_posted_alert;
 pub use config_source::ConfigSource;
 pub use incident_viewer::IncidentViewer;
 pub use installation::{Installation, retention_text};

@@ -18,7 +18,7 @@ use std::sync::Arc;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
-static SUCCESSFUL: Metric = Metric::gauge(
+pub static SUCCESSFUL: Metric = Metric::gauge(
     "prometheus_config_last_reload_successful",
     "Whether the last attempt to load the configuration has succeeded.",
     &[],
@@ -45,6 +45,7 @@ pub struct ReloadedParts {
     pub forwarder: Arc<Forwarder>,
     /// Tells the ruler where `rule_files` are.
     pub rule_files: watch::Sender<RuleFiles>,
+    pub routes: Arc<crate::alertmanager::FallbackFile>,
 }
 
 impl ReloadedParts {
@@ -126,7 +127,8 @@ impl Reloader {
         check_access_unchanged(&self.state.lock().config, &config)?;
         let files = rule_files(&config);
         files.read()?;
-        let ReloadedParts { scraper, forwarder, rule_files } = &self.parts;
+        let ReloadedParts { scraper, forwarder, rule_files, routes } = &self.parts;
+        routes.reload()?;
         if config.remote_write != self.state.lock().config.remote_write {
             self.tenancy.check_settings(&config)?;
         }

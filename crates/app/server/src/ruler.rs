@@ -1,14 +1,12 @@
 //! Evaluation of recording and alerting rules in this process.
 
-use crate::alertmanager::AlertDistributor;
-use crate::cluster::AlertmanagerOwners;
+use crate::alert_distributor::AlertDistributor;
 use crate::external_url::external_url;
 use crate::integration_alerts;
 use crate::kubernetes::ClusterObjects;
 use crate::remote_write;
 use crate::stores::Stores;
 use alert_analysis::Analyzer;
-use alertmanager::AlertmanagerService;
 use anyhow::{Context as _, Result};
 use api::context::{RuleServices, SignalStore};
 use base::{ByteBudget, Clock, Pool};
@@ -20,12 +18,11 @@ use rules::evaluator::{AlertSink, Environment};
 use rules::expand::External;
 use rules::expression::Ambiguous;
 use rules::file::RuleGroup;
-use rules::group::GroupDefaults;
-use rules::notifier::Notifier;
-use rules::ruler::Ownership;
+use rules::group::{GroupDefaults, GroupSource};
+use rules::ruler::Assignment;
 use rules::shares::Shares;
 use rules::source::RuleFiles;
-use rules::{GroupKey, Origin, Ruler};
+use rules::{GroupKey, Ruler};
 use std::sync::Arc;
 use std::time::Duration;
 use store::Phase;
@@ -34,9 +31,6 @@ use tokio::sync::watch;
 
 /// Time between two checks whether rule files have changed.
 const FILE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
-
-/// Longest wait for the delete requests at the start. After it, rules are evaluated and restore their alerts later.
-const ERASURE_WAIT: Duration = Duration::from_secs(5);
 
 /// Parts of the process that rules use.
 pub struct RulerParts<'a> {
@@ -47,7 +41,7 @@ pub struct RulerParts<'a> {
     /// Stores that rules read and write.
     pub by_signal: &'a PerSignal<SignalStore>,
     /// Groups that this process evaluates.
-    pub ownership: Ownership,
+    pub assignment: Arc<dyn Assignment>,
     /// Bucket with the rules of the API.
     pub bucket: &'a Bucket,
     pub limits: &'a TenantLimits,
@@ -61,10 +55,7 @@ pub struct RulerParts<'a> {
     pub query_memory: &'a ByteBudget,
     /// Limits on the rule groups and alerts of tenants.
     pub quotas: &'a quota::Quotas,
-    /// Alertmanager of this process.
-    pub alertmanager: &'a Arc<AlertmanagerService>,
-    /// Nodes with the Alertmanagers of all tenants.
-    pub owners: &'a AlertmanagerOwners,
+    pub distributor: AlertDistributor,
     /// The cluster with PrometheusRule objects.
     pub objects: Option<&'a ClusterObjects>,
     /// Requests to agents, which firing alerts add to.
@@ -93,16 +84,18 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
     let config = parts.config.clone();
     let files = parts.files.clone();
     files.borrow().read().context("cannot load the rules")?;
-    let notifier = Notifier::start(&config, parts.registry).context("cannot send alerts")?;
-    let sink =
-        AlertDistributor::new(&config, parts.alertmanager.clone(), parts.owners.clone(), notifier.clone())?;
+    let (sink, notifier) = (parts.distributor.clone(), parts.distributor.notifier.clone());
     let sink = crate::detail::DetailOfAlerts::new(parts.detail.clone(), parts.clock.clone(), sink);
     let ambiguous = Ambiguous::preferring(config.ruler.prefer_promql);
     let sink = pins::PinningSink::start(parts.pins.clone(), ambiguous, Arc::new(sink));
     let environment = environment(parts, Arc::new(sink))?;
     let defaults = GroupDefaults { interval_ns: config.ruler.evaluation_interval.ns(), ambiguous };
     let ruler = Ruler::new(environment, defaults);
-    let ruler = Arc::new(ruler.with_ownership(of_chosen_tenants(&config, parts.ownership.clone())));
+    let ruler = Arc::new(ruler.with_assignment(parts.assignment.clone()));
+    ruler.set_loaded(GroupSource::Files, false);
+    ruler.set_loaded(GroupSource::Api, !config.ruler.enable_api);
+    ruler.set_loaded(GroupSource::Integrations, !parts.integrations.enables_any_alerts());
+    let is_loaded = parts.registry.gauge(&crate::lifecycle::SUCCESSFUL, &[]);
     let documents = Documents::open(parts.bucket, StateKind::RuleGroups);
     let allows_source_tenants = config.ruler.tenant_federation.enabled;
     let store = || Arc::new(rules::store::RuleStore::new(documents, ruler.clone(), allows_source_tenants));
@@ -116,7 +109,6 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
     let (objects, catalog) = (parts.objects.cloned(), parts.integrations.clone());
     task::spawn("ruler_start", async move {
         wait_until_ready(&stores).await;
-        let _ = tokio::time::timeout(ERASURE_WAIT, ruler.wait_for_earlier_erasures()).await;
         if let Some(objects) = objects {
             task::spawn("kubernetes_rules", objects.follow_rules(ruler.clone()));
         }
@@ -131,22 +123,10 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
         }
         let mut is_first = true;
         task::spawn_restarting("rule_files", move || {
-            watch_files(files.clone(), ruler.clone(), std::mem::take(&mut is_first))
+            watch_files(files.clone(), ruler.clone(), is_loaded.clone(), std::mem::take(&mut is_first))
         });
     });
     Ok(services)
-}
-
-/// Leaves out the groups of tenants whose rules are switched off.
-fn of_chosen_tenants(config: &Config, ownership: Ownership) -> Ownership {
-    let names = |text: &str| -> Vec<String> {
-        text.split(',').map(|name| name.trim().to_owned()).filter(|name| !name.is_empty()).collect()
-    };
-    let (enabled, disabled) = (names(&config.ruler.enabled_tenants), names(&config.ruler.disabled_tenants));
-    let is_in = |names: &[String], key: &GroupKey| names.iter().any(|name| name == key.tenant.as_str());
-    Arc::new(move |key| {
-        (enabled.is_empty() || is_in(&enabled, key)) && !is_in(&disabled, key) && ownership(key)
-    })
 }
 
 fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Environment> {
@@ -182,7 +162,7 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
         external: Arc::new(External { labels: Labels::from_pairs(labels), url: external_url(parts.config) }),
         pool,
         clock: parts.clock.clone(),
-        shares: Shares::new(ruler.max_concurrent_evals).awaiting_earlier_erasures(),
+        shares: Shares::new(ruler.max_concurrent_evals),
         quotas: parts.quotas.clone(),
         resend_ns: ruler.resend_delay.ns(),
         outage_tolerance_ns: ruler.for_outage_tolerance.ns(),
@@ -205,7 +185,12 @@ async fn follow_store(store: Arc<rules::store::RuleStore>, stores: Stores) {
 }
 
 /// Gives the rules in files to the ruler whenever they change. While a file is invalid, the last valid rules stay.
-async fn watch_files(mut places: watch::Receiver<RuleFiles>, ruler: Arc<Ruler>, is_first: bool) {
+async fn watch_files(
+    mut places: watch::Receiver<RuleFiles>,
+    ruler: Arc<Ruler>,
+    is_loaded: base::metrics::Gauge,
+    is_first: bool,
+) {
     // On the first run the ruler has no rules from files yet. After a restart of this task, it is unknown which rules it has.
     let (mut current, mut known_hash, mut last_error) = (is_first.then(Vec::new), None, None);
     loop {
@@ -213,20 +198,21 @@ async fn watch_files(mut places: watch::Receiver<RuleFiles>, ruler: Arc<Ruler>, 
         match task::run_blocking(move || read_changed(&files, known_hash)).await {
             Ok(None) => {}
             Ok(Some((hash, groups))) => {
-                (known_hash, last_error) = (Some(hash), None);
+                known_hash = Some(hash);
+                last_error.take().inspect(|_| is_loaded.set(1.0));
                 if current.as_ref() != Some(&groups) {
                     tracing::info!(groups = groups.len(), "loaded the rule files");
                     let (ruler, wanted) = (ruler.clone(), groups.clone());
-                    let is_in_file = |key: &GroupKey| {
-                        key.origin == Origin::File && !key.is_of_object() && !key.is_of_integration_setting()
-                    };
+                    let is_in_file = |key: &GroupKey| key.source() == GroupSource::Files;
                     task::run_blocking(move || ruler.set_groups(is_in_file, wanted)).await;
                     current = Some(groups);
                 }
+                ruler.set_loaded(GroupSource::Files, true);
             }
             Err(error) => {
                 let error = error.to_string();
                 known_hash = None;
+                is_loaded.set(0.0);
                 if last_error.as_ref() != Some(&error) {
                     tracing::error!(%error, "cannot load the rule files; the previous rules stay in force");
                     last_error = Some(error);

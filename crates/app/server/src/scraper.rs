@@ -8,7 +8,7 @@ use base::{Error, Pool};
 use config::Config;
 use ingest_rules::{AdmittedAppend, AdmittedBatch, Arrival, Intake, ScrapedSamples, TenantRules};
 use model::select::BoxFuture;
-use model::{Batch, Labels, Signal, Tenant, TenantLimits};
+use model::{Batch, Signal, Tenant, TenantLimits};
 use parking_lot::Mutex;
 use push_admission::AdmissionState;
 use push_admission::samples::CachedMetadata;
@@ -141,8 +141,7 @@ pub fn start(
     sources.add(move || {
         let can_store = append.failing_tenants().is_empty();
         // A job without targets writes nothing, so nobody has to take it over.
-        let has_work =
-            |job: &JobOutput| job.has_failed || job.target_labels.as_ref().is_none_or(|all| !all.is_empty());
+        let has_work = |job: &JobOutput| job.target_labels.as_ref().is_none_or(|all| !all.is_empty());
         reporting.outputs().into_iter().filter(has_work).map(|job| report(job, can_store)).collect()
     });
     let (config, stores, started) = (config.clone(), stores.clone(), scraper.clone());
@@ -160,22 +159,15 @@ pub fn start(
     Ok(scraper)
 }
 
-/// A target that fails is no stop, because its series `up` says so.
-fn report(JobOutput { name, target_labels, has_failed }: JobOutput, can_store: bool) -> Report {
-    // Without targets, only the default value of the label `job` is known.
-    let targets =
-        if has_failed { Some(vec![Labels::from_pairs([("job", name.as_str())])]) } else { target_labels };
+/// A target or a discovery that fails is no stop: it is outside of Trefoil, so rules must see its failure.
+fn report(JobOutput { name, target_labels }: JobOutput, can_store: bool) -> Report {
     let mut labels = LabelValues::default();
-    if let Some(targets) = targets {
+    if let Some(targets) = target_labels {
         let instance = (targets.len() <= INSTANCES_MAX).then_some("instance");
         labels = LabelValues::of_names(std::iter::once("job").chain(instance));
         targets.iter().for_each(|target| labels.add(target));
     }
-    let failure = match (has_failed, can_store) {
-        (true, _) => Some("it cannot find its targets"),
-        (false, false) => Some(WatchedAppend::FAILURE),
-        (false, true) => None,
-    };
+    let failure = (!can_store).then_some(WatchedAppend::FAILURE);
     let feed = Feed::series(Some([Tenant::single()].into()), labels);
     Report { source: Source { kind: SourceKind::Scraper, name, feed }, failure }
 }

@@ -1,6 +1,7 @@
 //! Components that work beside the stores: rules, alerts, deletes, scrapes, and metrics from spans.
 
-use crate::cluster::ClusterNode;
+use crate::alert_distributor::AlertDistributor;
+use crate::cluster::{ClusterNode, Rulers};
 use crate::installation::Installation;
 use crate::kafka::Consumers;
 use crate::lifecycle::{self, ReloadedParts, Reloader};
@@ -72,6 +73,7 @@ impl Foundation {
 /// Running services.
 pub struct RunningServices {
     rules: RuleServices,
+    alertmanager: Arc<AlertmanagerService>,
     span_metrics: Arc<SpanMetrics>,
     metadata: Arc<StoredMetricMetadata>,
     usage: Arc<UsageService>,
@@ -93,6 +95,7 @@ impl RunningServices {
         self.consumers.shutdown().await;
         self.span_metrics.flush().await;
         self.rules.ruler.shutdown();
+        self.alertmanager.store_alerts().await;
         self.metadata.save().await;
         self.usage.shutdown().await;
         self.reloaded.shutdown().await;
@@ -132,10 +135,10 @@ pub async fn start(
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));
     let objects = kubernetes::ClusterObjects::new(config, registry)?;
     let span_metrics = span_metrics(node, &core);
-    let (alertmanager, rules) =
+    let Alerting { alertmanager, routes, rules, distributor } =
         start_alerting(foundation, &core, &shared, &span_metrics, objects.as_ref(), watched_rule_files)?;
     let SharedWithRuler { detail, pins, marks, usage, own_changes, ingest_rules, tenant_rules, .. } = shared;
-    let disks = crate::disk_warnings::start(&core, tenancy, node, stores, &alertmanager, &rules)?;
+    let disks = crate::disk_warnings::start(&core, tenancy, node, stores, distributor);
     let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks, foundation.time.clone(), disks));
     let access = open_access(foundation, &core)?;
     crate::daily_export::start(&core, bucket, stores, node, cluster.clone())?;
@@ -144,7 +147,7 @@ pub async fn start(
     crate::access_labels::start(config.clone(), access.clone(), rules.ruler.clone(), span_metrics.clone());
     let scraper = scraper::start(&core, stores, tenant_rules.clone(), node.sources())?;
     remote_write::send_metadata(&forwarder, core.admission.clone(), tenancy.clone());
-    let reloaded = ReloadedParts { scraper: scraper.clone(), forwarder, rule_files };
+    let reloaded = ReloadedParts { scraper: scraper.clone(), forwarder, rule_files, routes };
     let services = Services {
         dashboards: Some(open_dashboards(foundation, &core, objects.as_ref())?),
         integrations: shared.integrations,
@@ -152,7 +155,7 @@ pub async fn start(
         error_cache: Some(crate::error_cache::start(&core, stores, &deletes)),
         usage: Some(usage.clone()),
         rules: Some(rules.clone()),
-        alertmanager: Some(alertmanager),
+        alertmanager: Some(alertmanager.clone()),
         scraper: Some(scraper),
         pushgateway: push_groups::start(foundation, &core, &deletes, tenant_rules.clone(), cluster.clone()),
         rejected_objects: objects.map(|objects| objects.rejected).unwrap_or_default(),
@@ -170,7 +173,8 @@ pub async fn start(
     let consumers = Consumers::start(&context, stores, node.sources())?;
     keep_documents(bucket);
     let holders = crate::holders::start(&context, bucket, &deletes).await?;
-    let running = RunningServices { rules, span_metrics, metadata, usage, reloaded, consumers, holders };
+    let running =
+        RunningServices { rules, alertmanager, span_metrics, metadata, usage, reloaded, consumers, holders };
     Ok((context, running, handoff))
 }
 
@@ -245,6 +249,13 @@ fn keep_documents(bucket: &Bucket) {
     }
 }
 
+struct Alerting {
+    alertmanager: Arc<AlertmanagerService>,
+    routes: Arc<alertmanager::FallbackFile>,
+    rules: RuleServices,
+    distributor: AlertDistributor,
+}
+
 /// Starts the Alertmanager, and the ruler that sends to it.
 fn start_alerting(
     foundation: &Foundation,
@@ -253,19 +264,28 @@ fn start_alerting(
     span_metrics: &Arc<SpanMetrics>,
     objects: Option<&kubernetes::ClusterObjects>,
     files: watch::Receiver<RuleFiles>,
-) -> Result<(Arc<AlertmanagerService>, RuleServices)> {
+) -> Result<Alerting> {
     let Foundation { config, clock, registry, pool, bucket, limits, node, stores, .. } = foundation;
     if let Some(reason) = node.alerting().problem().or(node.alerting().note()) {
         tracing::warn!("{reason}");
     }
-    let owners = node.alertmanager_owners();
-    let alertmanager =
-        alertmanager::start(config, &core.stores.logs, bucket, registry, &core.quotas, &owners, objects)?;
+    let rulers = Rulers::new(node, config.clone());
+    let (alertmanager, routes) = alertmanager::start(
+        config,
+        &core.stores.logs,
+        bucket,
+        registry,
+        &core.quotas,
+        rulers.clone(),
+        objects,
+    )?;
+    let notifier = rules::notifier::Notifier::start(config, registry).context("cannot send alerts")?;
+    let distributor = AlertDistributor::new(config, alertmanager.clone(), rulers.clone(), notifier)?;
     let mut rules = ruler::start(&RulerParts {
         config,
         stores,
         by_signal: &core.stores,
-        ownership: node.rule_ownership(),
+        assignment: rulers.clone(),
         tenancy: &foundation.tenancy,
         bucket,
         limits,
@@ -274,8 +294,7 @@ fn start_alerting(
         pool,
         query_memory: &core.query_memory,
         quotas: &core.quotas,
-        alertmanager: &alertmanager,
-        owners: &owners,
+        distributor: distributor.clone(),
         objects,
         detail,
         pins,
@@ -287,12 +306,11 @@ fn start_alerting(
         files,
     })?;
     rules.others = node.other_rulers(&rules.ruler);
-    alertmanager::follow_takeovers(config, &owners, &alertmanager, stores, &rules.ruler);
-    let sink =
-        alertmanager::AlertDistributor::new(config, alertmanager.clone(), owners, rules.notifier.clone())?;
-    crate::span_metrics_alert::start(core, span_metrics.clone(), sink);
+    rulers.serve(&rules.ruler, &alertmanager);
+    alertmanager::follow_tenants(config, rulers, stores, rules.ruler.clone());
+    crate::span_metrics_alert::start(core, span_metrics.clone(), distributor.clone());
     slos::start(rules.ruler.clone(), node.slo_peers(&rules.ruler), span_metrics.clone());
-    Ok((alertmanager, rules))
+    Ok(Alerting { alertmanager, routes, rules, distributor })
 }
 
 fn span_metrics(node: &ClusterNode, core: &Core) -> Arc<SpanMetrics> {

@@ -118,6 +118,7 @@ impl Sources {
     }
 
     fn update(&self) {
+        self.stops.note_running(self.members.own().state != State::Joining, self.clock.now_ns());
         let (view, distributors) = (self.members.view(), self.members.with_role(Role::Distributor));
         let is_distributor = |name: &str| distributors.iter().any(|member| *member.name == *name);
         let others = view.members().iter().filter(|status| !view.is_own(&status.member.name));
@@ -184,15 +185,13 @@ fn peer(status: &MemberStatus, takes_pushes: bool) -> Peer {
     let state = match member.state {
         State::Joining => PeerState::Starting,
         State::Active if status.is_healthy => PeerState::Active,
-        State::Active => PeerState::Down,
-        State::Leaving => PeerState::Left,
+        State::Active | State::Leaving => PeerState::Down,
     };
     let announced = Announcement::decode(&member.sources);
     let has_unknown_sources = announced.is_none();
     let mut announcement = announced.unwrap_or_default();
     announcement.sources.retain(|source| source.kind != SourceKind::Distributor);
-    let is_gone = matches!(state, PeerState::Down | PeerState::Left);
-    if takes_pushes || (is_gone && member.roles.contains(&Role::Distributor)) {
+    if takes_pushes || (state == PeerState::Down && member.roles.contains(&Role::Distributor)) {
         announcement.sources.push(distributor());
     }
     Peer { name: member.name.clone(), state, announcement, has_unknown_sources }

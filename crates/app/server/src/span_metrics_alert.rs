@@ -1,20 +1,16 @@
 //! The built-in alert about span metrics at their limit. It needs neither a rule nor a scrape of the server.
 
-use crate::alertmanager::AlertDistributor;
+use crate::alert_distributor::AlertDistributor;
 use crate::external_url::external_url;
+use alert_state::BuiltIn;
 use api::context::Core;
 use base::Clock;
 use base::unit::MINUTE_NS;
-use model::Labels;
-use policy::{Policy, Provenance};
-use rules::alert::AlertMessage;
-use rules::evaluator::AlertSink as _;
-use rules::expand::AlertTexts;
-use spanmetrics::{ReachedLimit, SpanMetrics};
+use spanmetrics::SpanMetrics;
 use std::sync::Arc;
 use std::time::Duration;
 
-const NAME: &str = "TrefoilSpanMetricsLimitReached";
+const SUMMARY: &str = "Span metrics have reached their limit on series";
 
 /// Time between two messages about a tenant.
 const INTERVAL: Duration = Duration::from_secs(30);
@@ -34,28 +30,8 @@ async fn watch(metrics: Arc<SpanMetrics>, sink: Arc<AlertDistributor>, clock: Cl
     loop {
         tokio::time::sleep(INTERVAL).await;
         for (tenant, limit) in metrics.reached_limits() {
-            sink.send(&tenant, vec![message(&limit, &url, clock.now_ns())]);
+            let alert = BuiltIn::SPAN_METRICS_LIMIT.alert(&[], SUMMARY, &limit.description());
+            sink.raise(&tenant, alert, &url, limit.since_ns..clock.now_ns().saturating_add(VALID_NS));
         }
-    }
-}
-
-fn message(limit: &ReachedLimit, url: &str, now_ns: i64) -> AlertMessage {
-    let annotations = [
-        ("description".to_owned(), limit.description()),
-        ("summary".to_owned(), "Span metrics have reached their limit on series".to_owned()),
-    ];
-    AlertMessage {
-        texts: AlertTexts {
-            labels: Labels::from_pairs([("alertname", NAME), ("severity", "warning")]),
-            annotations: annotations.into(),
-        },
-        starts_ns: limit.since_ns,
-        ends_ns: now_ns.saturating_add(VALID_NS),
-        generator_url: url.to_owned(),
-        value: None,
-        provenance: Some(Provenance::opaque(Policy::unrestricted()).into()),
-        failure: None,
-        causes: Vec::new(),
-        reading: None,
     }
 }

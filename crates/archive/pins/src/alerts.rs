@@ -9,7 +9,7 @@ use model::Tenant;
 use parking_lot::Mutex;
 use quota::{Limit, ObjectKind};
 use rules::alert::AlertMessage;
-use rules::evaluator::{AlertSink, AlertSource};
+use rules::evaluator::{AlertSink, GroupState};
 use rules::expression::Ambiguous;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -73,19 +73,11 @@ impl PinningSink {
 }
 
 impl AlertSink for PinningSink {
-    fn prolong(&self, tenant: &Tenant, rules: Vec<AlertSource>) {
-        self.next.prolong(tenant, rules);
+    fn recall<'a>(&'a self, group: &'a rules::GroupKey) -> model::BoxFuture<'a, (GroupState, bool)> {
+        self.next.recall(group)
     }
 
-    fn hand_over(&self, tenant: &Tenant, resolutions: Vec<AlertMessage>) {
-        self.next.hand_over(tenant, resolutions);
-    }
-
-    fn destination(&self, tenant: &Tenant) -> u64 {
-        self.next.destination(tenant)
-    }
-
-    fn send(&self, tenant: &Tenant, mut messages: Vec<AlertMessage>) {
+    fn send(&self, tenant: &Tenant, mut messages: Vec<AlertMessage>, state: Option<GroupState>) {
         let limits = self.service.quotas.limits(tenant);
         let window_ms = limits.alert_pin_window.ns() / MS_NS;
         if limits.max_pinned_size_bytes.0 > 0 && window_ms > 0 {
@@ -93,7 +85,7 @@ impl AlertSink for PinningSink {
                 self.enqueue(tenant, pin);
             }
         }
-        self.next.send(tenant, messages);
+        self.next.send(tenant, messages, state);
     }
 }
 

@@ -18,7 +18,6 @@ use model::Labels;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -60,8 +59,6 @@ struct JobState {
     dropped: Mutex<(Vec<DroppedTarget>, usize)>,
     /// See [`JobStatus::error`].
     error: Mutex<String>,
-    /// Whether the job has had a target in this process.
-    has_had_targets: AtomicBool,
     /// See [`JobStatus::empty_reason`].
     empty_reason: Mutex<String>,
     /// Client of all targets, with its options.
@@ -122,10 +119,7 @@ impl Job {
                 && config.metric_relabel_configs.iter().all(|rule| only_filters(&rule.action))
         });
         let labels: Vec<_> = self.state.targets.lock().keys().map(|(labels, _)| labels.clone()).collect();
-        // A job that loses its targets later writes stale markers for their series, so rules can trust that the series are gone.
-        let has_failed =
-            !self.state.has_had_targets.load(Ordering::Relaxed) && !self.state.error.lock().is_empty();
-        JobOutput { name: name.to_owned(), target_labels: keeps_labels.then_some(labels), has_failed }
+        JobOutput { name: name.to_owned(), target_labels: keeps_labels.then_some(labels) }
     }
 
     /// Labels of each target with the metrics that it describes.
@@ -297,7 +291,6 @@ impl JobState {
             };
             targets.insert(key, target);
         }
-        self.has_had_targets.fetch_or(!targets.is_empty(), Ordering::Relaxed);
         drop(targets);
         old.into_values().for_each(Target::end);
         Ok(())

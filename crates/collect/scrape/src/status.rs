@@ -47,8 +47,6 @@ pub struct JobOutput {
     pub name: String,
     /// Labels of each target; `None` if series may have other values for them.
     pub target_labels: Option<Vec<Labels>>,
-    /// Whether an error has kept the job from finding any target since the start of the process.
-    pub has_failed: bool,
 }
 
 /// Target that relabelling has dropped.

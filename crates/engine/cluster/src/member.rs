@@ -16,17 +16,17 @@ use unfitness::Unfitness;
 /// Version of the protocol between nodes that this program speaks. Version 2 has [`crate::distribute::APPEND_PART`], version 3
 /// [`crate::report::REPORT`] and the fields of [`Member`] about disks. Nodes of version 4 announce their changes of documents, and
 /// those of version 5 read documents that are journals. Those of version 6 tell how far their disks reach.
-/// Nodes of version 7 apply access policies. Those of version 8 read blocks of version 2.
+/// Nodes of version 7 apply access policies. Those of version 8 read blocks of version 2. Rulers of version 9 hold the state of alerts together.
 /// Later stored formats do not change it: they have a format version.
-pub const PROTOCOL: u32 = 8;
+pub const PROTOCOL: u32 = 9;
 /// First version of the protocol in which nodes read the formats of [`UNSTORED_VERSION`].
 const FORMATS_PROTOCOL: u32 = 8;
 /// First version of the protocol in which nodes pass on catalogue entries and cached blocks.
 const OUTAGE_PROTOCOL: u32 = 6;
 /// First version of the protocol in which nodes tell the reach of disks, and leave a mark for each disk that they release.
 const REACH_PROTOCOL: u32 = 6;
-/// First version of the protocol in which rulers keep copies of firing alerts.
-const ALERT_COPIES_PROTOCOL: u32 = 6;
+/// First version of the protocol in which rulers exchange the state of alerts.
+const ALERT_STATE_PROTOCOL: u32 = 9;
 /// First version of the protocol in which nodes call [`bucket::Bucket::announce_change`].
 const ANNOUNCE_PROTOCOL: u32 = 4;
 /// First version of the protocol in which nodes report on their rows.
@@ -197,9 +197,9 @@ impl Member {
         self.protocol >= OUTAGE_PROTOCOL
     }
 
-    /// Whether it keeps copies of firing alerts, if it is a ruler.
-    pub fn keeps_alerts(&self) -> bool {
-        self.protocol >= ALERT_COPIES_PROTOCOL
+    /// Whether it exchanges the state of alerts, if it is a ruler.
+    pub fn shares_alert_state(&self) -> bool {
+        self.protocol >= ALERT_STATE_PROTOCOL
     }
 
     /// Newest format version that it reads.

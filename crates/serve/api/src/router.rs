@@ -545,6 +545,7 @@ fn admin_endpoints() -> Table {
         .route("/-/ready", get(process::ready).public(Always))
         .route("/-/healthy", get(prometheus::status::healthy).public(Always))
         .route("/-/reload", on(POST_OR_PUT, lifecycle::reload, ADMINISTERS))
+        .route("/alertmanager/-/reload", on(POST_OR_PUT, lifecycle::reload, ADMINISTERS))
         .route("/-/quit", on(POST_OR_PUT, lifecycle::quit, ADMINISTERS))
         .route("/targets", get(targets::targets))
         .route("/metrics", get(process::metrics))

@@ -2,7 +2,7 @@
 
 use crate::client::{items, text};
 use crate::configuration::SCRAPE_INTERVAL_S;
-use crate::history::{END, FaultKind, Host, MINUTE, Replica, Role, Second, Service, WARM_UP};
+use crate::history::{END, FaultKind, Host, MINUTE, NodeFault, Replica, Role, Second, Service, WARM_UP};
 use crate::http;
 use crate::world::{Check, World};
 use hyper::StatusCode;
@@ -22,10 +22,13 @@ struct Receivers {
     world: Rc<World>,
     /// The times at which a receiver's view of a replica has changed. The first change is to firing, and they alternate.
     changes: RefCell<BTreeMap<(ReceiverIndex, Replica), Vec<Second>>>,
+    /// The fingerprints and statuses in the newest message of each group.
+    newest: RefCell<BTreeMap<(ReceiverIndex, String), String>>,
 }
 
 pub async fn run(world: &Rc<World>) {
-    let receivers = Rc::new(Receivers { world: world.clone(), changes: RefCell::default() });
+    let receivers =
+        Rc::new(Receivers { world: world.clone(), changes: RefCell::default(), newest: RefCell::default() });
     let served = receivers.clone();
     http::serve(
         world,
@@ -55,6 +58,7 @@ impl Receivers {
         }
         let message: Value = serde_json::from_slice(body).unwrap_or_default();
         let receiver = text(&message["receiver"]).parse().unwrap_or_default();
+        self.check_repetition(receiver, &message);
         for alert in items(&message["alerts"]) {
             let [name, service, replica] =
                 ["alertname", "service", "replica"].map(|label| text(&alert["labels"][label]));
@@ -76,6 +80,23 @@ impl Receivers {
             }
         }
         StatusCode::OK
+    }
+
+    /// A history is shorter than the repeat interval, so without a fault each message differs from the one before.
+    fn check_repetition(&self, receiver: ReceiverIndex, message: &Value) {
+        let alerts =
+            items(&message["alerts"]).flat_map(|alert| [text(&alert["fingerprint"]), text(&alert["status"])]);
+        let (alerts, group) = (String::from_iter(alerts), text(&message["groupKey"]));
+        let previous = self.newest.borrow_mut().insert((receiver, group.to_owned()), alerts.clone());
+        let mut faults = self.world.history.faults_during(0..self.world.now());
+        if previous == Some(alerts)
+            && faults.all(|fault| matches!(fault.kind, FaultKind::Node(_, NodeFault::Reload)))
+        {
+            self.world.fail(
+                Check::RepeatedPage,
+                format!("receiver {receiver} gets the same message about {group} again"),
+            );
+        }
     }
 
     /// Messages may be late or repeated, and may skip incidents. But a receiver never sees more changes than there have been.

@@ -17,7 +17,8 @@ export interface SloDefinition {
   annotations: Labels
 }
 
-const RULE_NAMES = [REQUESTS, ERRORS, TARGET, BUDGET, FAST_BURN, SLOW_BURN, 'SloHasNoData']
+const ERROR_RATIOS = ['slo:fast:error_ratio', 'slo:slow:error_ratio']
+const RULE_NAMES = [REQUESTS, ERRORS, ...ERROR_RATIOS, TARGET, BUDGET, FAST_BURN, SLOW_BURN, 'SloHasNoData']
 
 /** The summary that the server writes. It names the target, so it must be written anew. */
 const DEFAULT_SUMMARY = / uses the error budget of its target of .* times as fast as it may$/

@@ -95,6 +95,7 @@ impl Message {
         Self {
             receiver: self.receiver.clone(),
             group_key: self.group_key.clone(),
+            original_hash: self.original_hash.clone(),
             group_labels: self.group_labels.clone(),
             route_labels: self.route_labels.clone(),
             alerts: self.wanted(with_resolved).take(count).cloned().collect(),

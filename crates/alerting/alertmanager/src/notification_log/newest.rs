@@ -3,15 +3,15 @@
 //! A notification that was sent cannot be rejected, so the log makes room by forgetting: first groups without firing alerts, which
 //! changes no decision, and then the oldest others, whose receivers may be notified once more.
 
-mod erased;
-
-use super::posted::PostedAlerts;
-use super::{KnownAlert, Notification, NotificationKey, Reason, TIMERS, Timers};
+use super::alerts::{StoredAlerts, UNSTORED_NS_MAX};
+use super::{KnownAlert, Notification, NotificationKey, Reason, TIMERS, TURN_NS, Timers, UNANSWERED};
 use crate::alert::{Alert, fingerprint};
 use crate::dispatch::{DueGroup, GroupId};
 use crate::memory::Memory;
+use alert_state::GroupState;
 use base::unit::Period;
 use quota::Charge;
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
@@ -26,6 +26,9 @@ const MAP_BYTES: u64 = 560;
 
 /// Memory of a [`Delegation`] besides its texts, with its place in the index.
 const DELEGATION_BYTES: usize = 160;
+
+/// Stands for the hash of a group in the entry with the people on call for a schedule, who take the place of alerts there.
+const ON_CALL_GROUP: u64 = 0;
 
 /// Hashes of receiver, group and integration. The key of a group can be as long as the labels of an alert.
 type Key = [u64; 3];
@@ -60,13 +63,27 @@ fn is_subset(texts: &BTreeSet<String>, known: &[u64]) -> bool {
 }
 
 /// The receiver of a route, and the one that was notified for it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 struct Delegation {
     via: String,
     receiver: String,
 }
 
-#[derive(Debug, Default)]
+/// An entry on its way to another holder.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SharedEntry(Key, Entry);
+
+/// An alert that a receiver knows as firing.
+pub struct OpenAlert {
+    pub group: Arc<GroupId>,
+    /// It ends when its sender should have repeated it.
+    pub alert: Alert,
+    /// Whether it comes from a rule of an earlier release, which stored it nowhere else.
+    pub has_no_other_record: bool,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 struct Entry {
     delegation: Option<Box<Delegation>>,
     sent_ns: i64,
@@ -76,11 +93,16 @@ struct Entry {
     /// Since when each of `firing` has fired without a break, in an entry with a [`ringing_key`].
     since_ns: Box<[i64]>,
     memory: Memory,
-    /// See [`Notification::has_own_key`].
+    incident: String,
     has_own_key: bool,
+    /// Whether the receiver may or may not have got the notification. `firing` then has all alerts that it may know.
+    is_unanswered: bool,
+    #[serde(skip)]
+    learned_ns: i64,
     /// Whether the entry comes from an incomplete read of the log, so that a newer entry may exist.
     is_doubtful: bool,
-    /// The firing alerts, from the reading of the log until [`NotificationLog::take_firing_alerts`].
+    /// The firing alerts, from the reading of the log until [`NotificationLog::take_open_alerts`].
+    #[serde(skip)]
     restored: Option<Box<(NotificationKey, Vec<KnownAlert>)>>,
 }
 
@@ -92,10 +114,14 @@ impl Entry {
                 receiver: notification.key.receiver.clone(),
             })
         });
+        let is_unanswered = notification.status == UNANSWERED;
         Self {
             delegation,
             sent_ns,
-            firing: numbers(&notification.firing),
+            // Earlier releases would take an entry with `firing` for a success.
+            firing: numbers(if is_unanswered { &notification.resolved } else { &notification.firing }),
+            is_unanswered,
+            incident: notification.incident.clone(),
             resolved: numbers(&notification.resolved),
             memory: std::mem::take(&mut notification.memory),
             has_own_key: notification.has_own_key,
@@ -103,8 +129,42 @@ impl Entry {
         }
     }
 
+    fn take_open_alerts(&mut self, now_ns: i64) -> Option<Vec<OpenAlert>> {
+        let (key, known) = *self.restored.take()?;
+        let receiver = self.delegation.as_ref().map_or(&key.receiver, |delegation| &delegation.via);
+        let group = Arc::new(GroupId::from_key(receiver, &key.group, &known.first()?.labels)?);
+        let listed: BTreeSet<u64> = known.iter().map(|alert| fingerprint(&alert.labels)).collect();
+        // The other fingerprints belong to the erased alerts, which nobody can tell apart any more.
+        let mut unlisted = self.firing.iter().copied().filter(|fingerprint| !listed.contains(fingerprint));
+        let open = |known: &KnownAlert| {
+            let original_fingerprint = if known.is_erased() { unlisted.next() } else { None };
+            let has_no_other_record =
+                self.incident.is_empty() && known.provenance.is_some() && !known.is_erased();
+            OpenAlert {
+                group: group.clone(),
+                alert: Alert { original_fingerprint, ..known.renewed(now_ns) },
+                has_no_other_record,
+            }
+        };
+        Some(known.iter().map(open).collect())
+    }
+
+    /// Holders start the same timer at slightly different times. With the later one, a reminder that was sent would still seem due.
+    fn align_timers(&mut self, other: &mut Self) {
+        for (fingerprint, own_ns) in self.firing.iter().zip(&mut self.since_ns) {
+            let other_ns =
+                other.firing.binary_search(fingerprint).ok().and_then(|at| other.since_ns.get_mut(at));
+            if let Some(other_ns) =
+                other_ns.filter(|other_ns| other_ns.abs_diff(*own_ns) < TURN_NS.unsigned_abs())
+            {
+                *own_ns = i64::min(*own_ns, *other_ns);
+                *other_ns = *own_ns;
+            }
+        }
+    }
+
     fn memory_bytes(&self) -> u64 {
-        let lists = 8 * (self.firing.len() + self.resolved.len() + self.since_ns.len());
+        let lists = 8 * (self.firing.len() + self.resolved.len() + self.since_ns.len()) + self.incident.len();
         let texts: usize = self.memory.iter().map(|(name, text)| name.len() + text.len() + 96).sum();
         let restored = self.restored.as_deref().map_or(0, |(key, alerts)| {
             let names = key.receiver.len() + key.integration.len() + key.group.len();
@@ -131,15 +191,15 @@ pub struct NotificationLog {
     order: BTreeSet<(bool, i64, Key)>,
     /// Keys of the entries with a [`Delegation`], by the hash of their group.
     delegated: BTreeSet<(u64, Key)>,
-    /// Entries that were restored with only erased alerts, and the times by which a sender must have reported one of them.
-    erased: BTreeMap<Key, i64>,
+    /// The time of the newest call of [`NotificationLog::date_back`].
+    now_ns: i64,
     bytes: u64,
     allowance_bytes: u64,
     /// Number of entries with firing alerts that were evicted, or restored without their alerts, since the last call of
     /// `take_losses`.
     losses: u64,
-    /// The posted alerts of a log that was just read.
-    pub(super) posted: PostedAlerts,
+    /// The alerts of a log that was just read.
+    pub(super) alerts: StoredAlerts,
     charge: Charge,
 }
 
@@ -151,11 +211,11 @@ impl NotificationLog {
             entries,
             order,
             delegated: BTreeSet::new(),
-            erased: BTreeMap::new(),
+            now_ns: 0,
             bytes: 0,
             allowance_bytes: ALLOWANCE_BYTES_MIN,
             losses: 0,
-            posted: PostedAlerts::default(),
+            alerts: StoredAlerts::default(),
             charge,
         }
     }
@@ -172,8 +232,9 @@ impl NotificationLog {
         let Some(last) = self.entries.get(&key_of(&next.key)) else {
             return (!next.firing.is_empty()).then_some(Reason::First);
         };
-        if !is_subset(&next.firing, &last.firing) {
-            return Some(if last.firing.is_empty() { Reason::First } else { Reason::NewAlerts });
+        let known = if last.is_unanswered { &[][..] } else { &last.firing };
+        if !is_subset(&next.firing, known) {
+            return Some(if known.is_empty() { Reason::First } else { Reason::NewAlerts });
         }
         // This applies even if the receiver does not want resolved alerts, so that the log stops listing the ended alerts as
         // firing.
@@ -184,6 +245,19 @@ impl NotificationLog {
             return Some(Reason::SomeResolved);
         }
         (last.sent_ns < now_ns - repeat_interval.ns()).then_some(Reason::Repeated)
+    }
+
+    /// Whether the receiver knows one of the resolved alerts of `next` as firing.
+    pub fn awaits_end(&self, next: &Notification) -> bool {
+        let last = self.entries.get(&key_of(&next.key));
+        last.is_some_and(|last| {
+            numbers(&next.resolved).iter().any(|ended| last.firing.binary_search(ended).is_ok())
+        })
+    }
+
+    /// Whether the last notification with `key` got no answer.
+    pub fn is_unanswered(&self, key: &NotificationKey) -> bool {
+        self.entries.get(&key_of(key)).is_some_and(|last| last.is_unanswered)
     }
 
     /// Returns the time of the last notification with `key`.
@@ -211,62 +285,58 @@ impl NotificationLog {
             *self = stored;
             return;
         }
-        let Self { entries, losses, charge, .. } = stored;
+        let Self { entries, losses, charge, now_ns, .. } = stored;
+        self.now_ns = self.now_ns.max(now_ns);
         drop(charge);
         self.losses += losses;
         entries.into_iter().for_each(|(key, entry)| self.put(key, entry));
     }
 
-    /// Takes the alerts that receivers knew as firing when the log was read, if `is_in_use` holds for the receiver and its
-    /// integration. They come with the group in which they were sent.
-    pub fn take_firing_alerts(
-        &mut self,
-        is_in_use: impl Fn(&NotificationKey) -> bool,
-        now_ns: i64,
-    ) -> Vec<(Option<Arc<GroupId>>, Alert)> {
+    /// Takes the alerts that receivers knew as firing when the log was read.
+    pub fn take_open_alerts(&mut self, now_ns: i64) -> Vec<OpenAlert> {
         let mut alerts = Vec::new();
-        for (hashes, entry) in self.entries.iter_mut().filter(|(_, entry)| entry.restored.is_some()) {
-            if let Some(valid_ns) = entry.erased_valid_ns() {
-                self.erased.entry(*hashes).or_insert(now_ns.saturating_add(valid_ns));
-                continue;
-            }
+        for entry in self.entries.values_mut() {
             self.bytes -= entry.memory_bytes();
-            if let Some(restored) = entry.restored.take().filter(|restored| is_in_use(&restored.0)) {
-                let (key, mut known) = *restored;
-                known.retain(|alert| !entry.is_erased(alert));
-                let receiver = entry.delegation.as_ref().map_or(&key.receiver, |delegation| &delegation.via);
-                let group = known
-                    .first()
-                    .filter(|_| key_of(&key) == *hashes)
-                    .and_then(|alert| GroupId::from_key(receiver, &key.group, &alert.labels))
-                    .map(Arc::new);
-                alerts.extend(known.iter().map(|alert| (group.clone(), alert.renewed(now_ns))));
-            }
+            alerts.extend(entry.take_open_alerts(now_ns).unwrap_or_default());
             self.bytes += entry.memory_bytes();
         }
         self.charge.set(self.bytes);
         alerts
     }
 
-    /// Takes the posted alerts that were firing when the log was read, whether or not receivers know them. Those that their
-    /// senders have ended will be resolved when [`NotificationLog::take_firing_alerts`] returns them.
-    pub fn take_posted_alerts(&mut self) -> Vec<Alert> {
-        let PostedAlerts { firing, ended, losses, .. } = std::mem::take(&mut self.posted);
+    /// Takes the states of rule groups and the firing posted alerts out of a log that was just read.
+    pub fn take_alerts(&mut self, now_ns: i64) -> (Vec<GroupState>, Vec<Arc<Alert>>) {
+        let StoredAlerts { mut groups, firing, ended, losses, .. } = std::mem::take(&mut self.alerts);
         let restored = self.entries.values_mut().filter_map(|entry| entry.restored.as_deref_mut());
-        for alert in restored.flat_map(|(_, alerts)| alerts) {
-            if alert.provenance.is_none() && ended.contains(&fingerprint(&alert.labels)) {
-                alert.valid_ns = 0;
-            }
+        for alert in restored.flat_map(|(_, alerts)| alerts).filter(|alert| alert.provenance.is_none()) {
+            let valid_ns_max = if ended.contains(&fingerprint(&alert.labels)) { 0 } else { UNSTORED_NS_MAX };
+            alert.valid_ns = alert.valid_ns.min(valid_ns_max);
         }
         self.losses += losses;
-        firing.into_values().collect()
+        groups.retain(|_, group| !group.header.is_removed || group.prune(now_ns));
+        (groups.into_values().collect(), firing.into_values().map(Arc::new).collect())
     }
 
-    /// Labels of the alerts of rules among those that [`NotificationLog::take_firing_alerts`] has yet to take.
-    pub fn restored_rule_alerts(&self) -> impl Iterator<Item = &model::Labels> {
-        let restored = self.entries.values().filter_map(|entry| entry.restored.as_deref());
-        let alerts = restored.flat_map(|(_, alerts)| alerts);
-        alerts.filter(|alert| alert.provenance.is_some()).map(|alert| &alert.labels)
+    /// The entries that this process has made or learned since about `time_ns`.
+    pub fn learned_since(&self, time_ns: i64) -> Vec<SharedEntry> {
+        let recent = self.entries.iter().filter(|(_, entry)| entry.learned_ns >= time_ns);
+        recent.map(|(key, entry)| SharedEntry(*key, entry.clone())).collect()
+    }
+
+    /// Takes the `entries` of a peer that are newer than the own ones, and returns the fingerprints of their firing alerts.
+    pub fn learn(&mut self, entries: Vec<SharedEntry>) -> Vec<u64> {
+        let mut open = Vec::new();
+        for SharedEntry(key, mut entry) in entries {
+            if let Some(own) = self.entries.get_mut(&key) {
+                own.align_timers(&mut entry);
+                if own.sent_ns >= entry.sent_ns {
+                    continue;
+                }
+            }
+            open.extend(entry.firing.iter().filter(|_| entry.since_ns.is_empty()));
+            self.put(key, entry);
+        }
+        open
     }
 
     /// The `fingerprints` that any of `receivers` was notified of in the newest notification of a group.
@@ -275,8 +345,8 @@ impl NotificationLog {
         let is_wanted = |fingerprint: &&u64| fingerprints.contains(fingerprint);
         for receiver in receivers.iter().map(|receiver| hash(receiver)) {
             for (_, last) in self.entries.range([receiver, 0, 0]..=[receiver, u64::MAX, u64::MAX]) {
-                told.firing.extend(last.firing.iter().filter(is_wanted));
-                told.resolved.extend(last.resolved.iter().filter(is_wanted));
+                told.firing.extend(last.firing.iter().filter(|_| !last.is_unanswered).filter(is_wanted));
+                told.resolved.extend(last.resolved.iter().filter(|_| !last.is_unanswered).filter(is_wanted));
             }
         }
         told
@@ -319,21 +389,41 @@ impl NotificationLog {
             }
         }
         let since_ns = |alert: &&Alert| self.since_ns(&key, alert.fingerprint()).unwrap_or(now_ns);
-        let entry = if has_changed { self.timers_entry(&key, group) } else { None };
+        let entry = if has_changed { self.timers_entry(&key, &group.receiver, group.ordinal) } else { None };
         (alerts.iter().map(since_ns).collect(), entry)
     }
 
+    /// Records that `people` are on call for `schedule`. Returns since when each has been, and an entry if they have changed.
+    pub fn note_on_call(
+        &mut self,
+        schedule: &str,
+        people: &[String],
+        now_ns: i64,
+    ) -> (Vec<i64>, Option<Notification>) {
+        let key = ringing_key(ON_CALL_GROUP, schedule, 0);
+        let hashes: Box<[u64]> =
+            BTreeSet::from_iter(people.iter().map(|name| hash(name))).into_iter().collect();
+        let has_changed = self.entries.get(&key).is_none_or(|last| last.firing != hashes);
+        // The first look shows no handover.
+        if !self.entries.contains_key(&key) {
+            self.set_ringing(key, hashes.clone(), 0);
+        }
+        self.set_ringing(key, hashes, now_ns);
+        let since_ns = people.iter().map(|name| self.since_ns(&key, hash(name)).unwrap_or(0)).collect();
+        (since_ns, self.timers_entry(&key, schedule, 0).filter(|_| has_changed))
+    }
+
     /// Makes the stored form of the entry with a [`ringing_key`]. It has no labels, so delete requests need not change it.
-    fn timers_entry(&self, key: &Key, group: &GroupId) -> Option<Notification> {
+    fn timers_entry(&self, key: &Key, receiver: &str, ordinal: u32) -> Option<Notification> {
         let Entry { firing, since_ns, .. } = self.entries.get(key)?;
         let since_ns = firing.iter().map(|number| format!("{number:016x}")).zip(since_ns.iter().copied());
         Some(Notification {
-            key: NotificationKey { receiver: group.receiver.clone(), ..NotificationKey::default() },
+            key: NotificationKey { receiver: receiver.to_owned(), ..NotificationKey::default() },
             group_hash: format!("{:016x}", key[1]),
             status: TIMERS.to_owned(),
             // An earlier release would take any other entry for the group's list of firing alerts, and clear its timers.
             is_follow_up: true,
-            timers: Some(Timers { ordinal: group.ordinal, since_ns: since_ns.collect() }),
+            timers: Some(Timers { ordinal, since_ns: since_ns.collect() }),
             ..Notification::default()
         })
     }
@@ -353,7 +443,8 @@ impl NotificationLog {
         let (receiver, group) = (hash(receiver), hash(group));
         let mut own = self.entries.range([receiver, group, 0]..=[receiver, group, u64::MAX]);
         own.any(|(_, last)| {
-            alerts.iter().any(|alert| last.firing.binary_search(&alert.fingerprint()).is_ok())
+            !last.is_unanswered
+                && alerts.iter().any(|alert| last.firing.binary_search(&alert.fingerprint()).is_ok())
         })
     }
 
@@ -378,30 +469,47 @@ impl NotificationLog {
         self.entries.get(&key_of(key)).map(|last| last.memory.clone()).unwrap_or_default()
     }
 
-    /// Whether the open incident of `key` has the recipient's own key; `None` if no incident is open.
-    pub fn has_own_key(&self, key: &NotificationKey) -> Option<bool> {
-        self.entries.get(&key_of(key)).filter(|last| !last.firing.is_empty()).map(|last| last.has_own_key)
+    /// The [`Notification::incident`] and [`Notification::has_own_key`] of the open incident of `key`.
+    pub fn incident(&self, key: &NotificationKey) -> Option<(String, bool)> {
+        let open = self.entries.get(&key_of(key)).filter(|last| !last.firing.is_empty());
+        open.map(|last| (last.incident.clone(), last.has_own_key))
     }
 
-    /// Remembers a notification that was sent at `sent_ns`.
-    pub fn insert(&mut self, sent_ns: i64, mut notification: Notification) {
-        self.put(key_of(&notification.key), Entry::of(sent_ns, &mut notification));
+    /// Remembers a notification about the alerts of `sent_ns`, and returns its entry for the peers.
+    pub fn insert(&mut self, sent_ns: i64, mut notification: Notification) -> SharedEntry {
+        let (key, mut entry) = (key_of(&notification.key), Entry::of(sent_ns, &mut notification));
+        if entry.is_unanswered {
+            // The success of another holder must overrule this entry.
+            entry.sent_ns -= 2 * TURN_NS;
+            if let Some(last) = self.entries.get(&key) {
+                entry.sent_ns = entry.sent_ns.max(last.sent_ns + 1);
+                entry.firing =
+                    BTreeSet::from_iter([&entry.firing[..], &last.firing].concat()).into_iter().collect();
+            }
+        }
+        self.put(key, entry.clone());
+        SharedEntry(key, entry)
     }
 
     /// Remembers a notification that was read from the stored log. Its alerts are kept if there is memory for them.
     pub(super) fn restore(&mut self, sent_ns: i64, mut notification: Notification) {
-        let (key, mut entry) = (erased::original_key(&notification), Entry::of(sent_ns, &mut notification));
+        let (key, mut entry) = (key_of(&notification.key), Entry::of(sent_ns, &mut notification));
+        let group_hash = u64::from_str_radix(&notification.group_hash, 16).unwrap_or(key[1]);
         let receiver =
             if notification.via.is_empty() { &notification.key.receiver } else { &notification.via };
         if let Some(Timers { ordinal, since_ns }) = &notification.timers {
             let timers: BTreeMap<_, _> = since_ns.iter().map(|(text, ns)| (number(text), *ns)).collect();
             (entry.firing, entry.since_ns) =
                 (timers.keys().copied().collect(), timers.into_values().collect());
-            return self.put(ringing_key(key[1], receiver, *ordinal), entry);
+            return self.put(ringing_key(group_hash, receiver, *ordinal), entry);
         }
         // Earlier releases store no timers, and stored ones can be older than the part of the log that is read.
         if !notification.is_follow_up {
-            self.set_ringing(ringing_key(key[1], receiver, 0), entry.firing.clone(), sent_ns);
+            self.set_ringing(ringing_key(group_hash, receiver, 0), entry.firing.clone(), sent_ns);
+        }
+        // If a delete request has changed the key, the alerts may go on under the original one, or be resolved under the new one.
+        if group_hash != key[1] {
+            self.put([key[0], group_hash, key[2]], Entry { is_doubtful: true, ..entry.clone() });
         }
         if !notification.alerts.is_empty() {
             entry.restored = Some(Box::new((notification.key, notification.alerts)));
@@ -422,7 +530,7 @@ impl NotificationLog {
             self.bytes += entry.memory_bytes();
             self.order.insert((!entry.firing.is_empty(), entry.sent_ns, key));
             self.delegated.extend(entry.delegation.is_some().then_some((key[1], key)));
-            self.entries.insert(key, entry);
+            self.entries.insert(key, Entry { learned_ns: self.now_ns, ..entry });
         }
         while self.bytes > self.allowance_bytes
             && let Some(&(false, _, ended)) = self.order.first()
@@ -475,6 +583,7 @@ impl NotificationLog {
 
     /// Dates the entries from after `now_ns` back to it. The clock has been set back then, and they would hide all later ones.
     pub fn date_back(&mut self, now_ns: i64) {
+        self.now_ns = now_ns;
         for has_firing in [false, true] {
             let future = (has_firing, now_ns.saturating_add(1), Key::default())
                 ..=(has_firing, i64::MAX, [u64::MAX; 3]);

@@ -94,7 +94,7 @@ async fn a_log_that_is_larger_than_the_memory_is_read_in_part_and_says_so() {
         let alert =
             Alert { annotations: annotations.clone(), ..crate::alert::tests::alert("A", "h", 0, 9, 0) };
         let mut sent = Notification { alerts: KnownAlert::firing(&[alert], 0), ..notification(&["a"], &[]) };
-        sent.key.group = group.to_string();
+        sent.key.group = format!("{group}:{{}}");
         sent
     };
     for group in 0..100 {
@@ -104,7 +104,7 @@ async fn a_log_that_is_larger_than_the_memory_is_read_in_part_and_says_so() {
     let quotas = Quotas::new(limits, 10_200_000, base::Clock::System, base::metrics::Registry::default());
     let mut log = read(&store, &tenant, 2 * S, quotas.charge(&tenant, ObjectKind::Alert)).await.unwrap().0;
     assert!(quotas.charged_bytes(&tenant, ObjectKind::Alert) <= 5_100_000);
-    assert_eq!((log.take_firing_alerts(|_| true, 2 * S).len(), log.take_losses()), (50, 50));
+    assert_eq!((log.take_open_alerts(2 * S).len(), log.take_losses()), (50, 50));
     let is_known = |group| log.reason(&of_group(group), true, Period::seconds(100), 2 * S).is_none();
     assert!((0..100).all(is_known), "nobody is notified again");
 }

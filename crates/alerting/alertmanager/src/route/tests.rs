@@ -50,5 +50,6 @@ fn values_are_inherited() {
 fn keys_are_written_as_in_alertmanager() {
     let tree = "{receiver: r, routes: [{match_re: {c: 'x|y'}, matchers: [a1=x, a!=y, a=x]}]}";
     let root = Route::parse(&config::yaml::from_str(tree).unwrap()).unwrap();
-    assert_eq!(root.routes[0].key, r#"{}/{a="x",a!="y",a1="x",c=~"^(?:x|y)$"}"#);
+    let stored = r#"{}/{a!="y",a1="x",a="x",c=~"x|y"}:{}"#;
+    assert_eq!(root.sent_group_key(stored).unwrap(), r#"{}/{a="x",a!="y",a1="x",c=~"^(?:x|y)$"}:{}"#);
 }

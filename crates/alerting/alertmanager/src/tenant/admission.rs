@@ -1,16 +1,18 @@
 //! Admission of alerts under the limits of a tenant, and their removal. The cost for one alert does not depend on the number of others.
 
+use super::holders::Knowledge;
 use super::inhibition::Inhibitors;
 use super::{Alertmanager, AlertmanagerState, PostedAlert, State, rule_alerts};
 use crate::alert::Alert;
-use crate::dispatch::{AlertGroup, Dispatcher, GroupId};
-use crate::notification_log::{self, Notification, NotificationKey};
+use crate::dispatch::{AlertGroup, Dispatcher};
+use crate::notification_log::{self, Notification};
 use base::unit::{DAY_NS, MINUTE_NS};
 use base::{Error, ErrorKind, Result};
 use futures_util::future::join_all;
 use model::{BoxFuture, Labels, Limits};
 use parking_lot::MutexGuard;
 use quota::{ObjectKind, limit};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Time for which a resolved alert is kept, so that a late message about it is recognised.
@@ -35,6 +37,9 @@ pub(super) struct Regrouping {
     last: Option<Labels>,
     /// Groups of earlier configurations that have yet to be searched for departed alerts.
     earlier: Vec<AlertGroup>,
+    /// Fingerprints of the ended alerts in those groups. The end of all others has been notified.
+    ended: BTreeSet<u64>,
+    began_ns: i64,
     problems: Problems,
 }
 
@@ -45,9 +50,17 @@ pub(super) struct Refusals {
     next_ns: i64,
 }
 
+/// The posted alerts of a request, for [`Alertmanager::share_posted`].
+#[derive(Debug, Default)]
+pub struct Accepted {
+    all: Vec<Arc<Alert>>,
+    /// The alerts that the log needs.
+    changed: Vec<Arc<Alert>>,
+}
+
 /// The problems with some of many alerts.
 #[derive(Debug, Default)]
-struct Problems {
+pub(super) struct Problems {
     count: usize,
     /// Different texts about invalid alerts.
     invalid: Vec<String>,
@@ -56,7 +69,7 @@ struct Problems {
 }
 
 impl Problems {
-    fn add(&mut self, error: Error, labels: Labels) {
+    pub fn add(&mut self, error: Error, labels: Labels) {
         self.count += 1;
         if error.kind() != ErrorKind::Invalid {
             self.refused.get_or_insert((error, labels));
@@ -86,18 +99,17 @@ impl Alertmanager {
     /// # Errors
     /// [`ErrorKind::Limit`], [`ErrorKind::Busy`] or [`ErrorKind::Invalid`] with the number of rejected alerts and the first reasons.
     pub fn put(&self, alerts: Vec<PostedAlert>) -> Result<()> {
-        self.put_all(&mut alerts.into_iter(), &mut Vec::new())
+        self.put_all(&mut alerts.into_iter(), &mut Accepted::default())
     }
 
-    /// The same for messages that are parsed as they are needed. Adds the posted alerts that begin or end to `changed`, for
-    /// [`Alertmanager::log_posted`].
+    /// The same for messages that are parsed as they are needed. Adds the posted alerts to `accepted`.
     ///
     /// # Errors
     /// The errors of [`Alertmanager::put`].
     pub fn put_all(
         &self,
         alerts: &mut dyn Iterator<Item = PostedAlert>,
-        changed: &mut Vec<Arc<Alert>>,
+        accepted: &mut Accepted,
     ) -> Result<()> {
         let shared = &self.shared;
         let (now_ns, limits) =
@@ -106,7 +118,7 @@ impl Alertmanager {
         let (mut problems, mut total) = (Problems::default(), 0);
         let arrival = Arc::new(shared.erasures.begin_reading(&shared.tenant, Vec::new(), now_ns));
         let complete = |alert: PostedAlert| {
-            let alert = alert.complete(now_ns, timeout_ns);
+            let alert = Alert::new(alert, now_ns, timeout_ns);
             // Only a firing message confirms the texts of an alert after a delete request. A resolved message repeats the old
             // texts.
             let reading =
@@ -120,12 +132,13 @@ impl Alertmanager {
             let mut state = shared.state.lock();
             for alert in batch {
                 let labels = alert.labels.clone();
-                let was_resolved = state.alerts.get(&labels).map(|older| older.is_resolved(now_ns));
+                let older = state.alerts.get(&labels).cloned();
                 let admitted = alert.check().and_then(|()| state.admit(alert, &limits, now_ns, false));
-                let has_changed = |stored: &&Arc<Alert>| {
-                    stored.provenance.is_none() && was_resolved != Some(stored.is_resolved(now_ns))
-                };
-                changed.extend(state.alerts.get(&labels).filter(has_changed).cloned());
+                if let Some(stored) = state.alerts.get(&labels).filter(|stored| stored.provenance.is_none()) {
+                    let must_be_stored = notification_log::must_be_stored(older.as_deref(), stored);
+                    accepted.changed.extend(must_be_stored.then(|| stored.clone()));
+                    accepted.all.push(stored.clone());
+                }
                 if let Err(error) = admitted {
                     problems.add(error, labels);
                 }
@@ -137,137 +150,57 @@ impl Alertmanager {
         problems.error(total).map_or(Ok(()), Err)
     }
 
-    /// Writes the `changed` alerts of [`Alertmanager::put_all`] to the log, from which the next owner of the tenant restores them. If
-    /// the store is down or slow, the write goes on in the background.
-    pub fn log_posted<'a>(&'a self, changed: &'a [Arc<Alert>]) -> BoxFuture<'a, ()> {
+    /// Passes the alerts of [`Alertmanager::put_all`] on to the other holders and to the log. If the store is down or slow, the write
+    /// goes on in the background.
+    pub fn share_posted(&self, Accepted { all, changed }: Accepted) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            let entries = notification_log::posted_entries(changed);
-            join_all(entries.iter().map(|entry| self.shared.log(entry))).await;
+            self.shared.tell_peers(Knowledge { posted: all, ..Knowledge::default() });
+            let now_ns = self.shared.environment.clock.now_ns();
+            let entries = notification_log::posted_entries(changed.iter(), now_ns);
+            join_all(entries.iter().map(|entry| self.shared.log_at(entry, now_ns))).await;
         })
-    }
-
-    /// Repeats the firing alerts for which `is_wanted` holds in place of their sender, and returns them. An alert is left to its
-    /// sender until half of its time is over.
-    pub fn prolong(&self, is_wanted: &dyn Fn(&Alert) -> bool) -> Vec<PostedAlert> {
-        let now_ns = self.shared.environment.clock.now_ns();
-        let valid_ns = |alert: &Alert| alert.ends_ns.saturating_sub(alert.updated_ns);
-        let is_due = |alert: &&Arc<Alert>| {
-            !alert.is_resolved(now_ns) && now_ns - alert.updated_ns > valid_ns(alert) / 2 && is_wanted(alert)
-        };
-        let repeat = |alert: &Arc<Alert>| PostedAlert {
-            labels: alert.labels.clone(),
-            annotations: alert.annotations.clone(),
-            starts_ns: Some(alert.starts_ns),
-            ends_ns: Some(now_ns.saturating_add(valid_ns(alert))),
-            generator_url: alert.generator_url.clone(),
-            value: alert.value,
-            failure: alert.failure.clone(),
-            provenance: alert.provenance.clone(),
-            reading: Some(alert.reading()),
-        };
-        let alerts: Vec<_> = self.shared.state.lock().alerts.after(None).filter(is_due).map(repeat).collect();
-        if !alerts.is_empty() {
-            // Limits never reject an alert that is stored already.
-            let _ = self.put(alerts.clone());
-        }
-        alerts
     }
 }
 
 impl AlertmanagerState {
-    /// Takes over the alerts that receivers know as firing. Those that nobody reports after that are resolved.
-    pub(super) async fn take_known_alerts(self: &Arc<Self>) {
-        let shared = self.clone();
-        let consequence = "receivers will not be notified when some alerts from before the restart resolve";
-        task::run_blocking(move || {
-            shared.take_over(State::drain_known_alerts, State::take_known_alert, consequence)
-        })
-        .await;
-    }
-
-    /// Takes over the `posted` alerts of the log, unless newer messages about them have arrived.
-    pub(super) async fn take_posted_alerts(self: &Arc<Self>, posted: Vec<Alert>) {
-        if posted.is_empty() {
-            return;
-        }
-        let shared = self.clone();
-        let consequence = "some alerts that were posted before the restart are lost";
-        task::run_blocking(move || shared.take_over(|_, _| posted, State::take_posted_alert, consequence))
-            .await;
-    }
-
-    /// Calls `take` for each item of `list`, and logs failures with their `consequence`. Others get the lock between two items.
-    fn take_over<T>(
-        &self,
-        list: impl FnOnce(&mut State, i64) -> Vec<T>,
-        take: impl Fn(&mut State, T, &Limits, i64) -> (Labels, Result<()>),
-        consequence: &str,
-    ) {
+    /// Lets a built-in `alert` fire for `valid_ns` from now on.
+    pub(super) fn raise(&self, alert: PostedAlert, valid_ns: i64) {
         let (now_ns, limits) =
             (self.environment.clock.now_ns(), self.environment.quotas.limits(&self.tenant));
-        let mut state = self.state.lock();
-        let items = list(&mut state, now_ns);
-        let (mut problems, total) = (Problems::default(), items.len());
-        for item in items {
-            if let (labels, Err(error)) = take(&mut state, item, &limits, now_ns) {
-                problems.add(error, labels);
-            }
-            MutexGuard::bump(&mut state);
-        }
-        state.report(&problems, total, now_ns, consequence);
+        let alert = PostedAlert { generator_url: self.environment.external_url.clone(), ..alert };
+        self.state.lock().admit_all(vec![(Alert::new(alert, now_ns, valid_ns), false)], &limits, now_ns);
+        self.has_changed.notify_one();
     }
 }
 
-/// An alert that a receiver knows as firing, with the group in which it was sent, if the log has that.
-type KnownAlert = (Option<Arc<GroupId>>, Alert);
-
 impl State {
-    /// Takes the firing alerts of the integrations that still exist out of the log.
-    fn drain_known_alerts(&mut self, now_ns: i64) -> Vec<KnownAlert> {
-        let setup = self.setup().clone();
-        let is_in_use = |key: &NotificationKey| {
-            let integrations = setup.receivers.get(&key.receiver);
-            integrations.is_some_and(|all| all.iter().any(|integration| integration.name == key.integration))
-        };
-        self.log.take_firing_alerts(is_in_use, now_ns)
+    /// Admits alerts whose sender waits for no answer. Each comes with its `is_unconfirmed` for [`State::admit`].
+    pub(super) fn admit_all(&mut self, alerts: Vec<(Alert, bool)>, limits: &Limits, now_ns: i64) {
+        let (mut problems, total) = (Problems::default(), alerts.len());
+        for (alert, is_unconfirmed) in alerts {
+            let labels = alert.labels.clone();
+            if let Err(error) = alert.check().and_then(|()| self.admit(alert, limits, now_ns, is_unconfirmed))
+            {
+                problems.add(error, labels);
+            }
+        }
+        self.report(
+            &problems,
+            total,
+            now_ns,
+            "the Alertmanager rejects alerts, so nobody is notified of them",
+        );
     }
 
-    fn take_known_alert(
+    /// Stores a message about an alert and puts the alert into its groups. `is_unconfirmed` says that it is from before a gap.
+    pub(super) fn admit(
         &mut self,
-        (group, alert): KnownAlert,
+        alert: Alert,
         limits: &Limits,
         now_ns: i64,
-    ) -> (Labels, Result<()>) {
-        let (labels, setup) = (alert.labels.clone(), self.setup().clone());
-        let taken = match self.alerts.get(&labels).cloned() {
-            None => self.admit(alert, limits, now_ns, true),
-            // The resolved alert may have left its groups without a notification, because the log had not been read yet.
-            Some(ended) if ended.is_resolved(now_ns) => {
-                self.dispatcher.insert(&setup.config.route, &ended, now_ns)
-            }
-            Some(_) => Ok(()),
-        };
-        let group = group.filter(|group| !group.gets(&setup.config.route, &labels));
-        let kept = group.zip(self.alerts.get(&labels).cloned()).map_or(Ok(()), |(group, alert)| {
-            self.dispatcher.insert_departed(&setup.config.route, &group, &alert, now_ns)
-        });
-        (labels, taken.and(kept))
-    }
-
-    fn take_posted_alert(&mut self, alert: Alert, limits: &Limits, now_ns: i64) -> (Labels, Result<()>) {
-        let (labels, setup) = (alert.labels.clone(), self.setup().clone());
-        let taken = match self.alerts.get(&labels).cloned() {
-            None => self.admit(alert, limits, now_ns, false),
-            Some(stored) if stored.is_resolved(now_ns) => Ok(()),
-            // One receiver may know the alert while it still waits in the group of another.
-            Some(stored) => self.dispatcher.insert(&setup.config.route, &stored, now_ns),
-        };
-        (labels, taken)
-    }
-
-    /// Stores a message about an alert and puts the alert into its groups. `is_known` says that receivers know it already.
-    pub(super) fn admit(&mut self, alert: Alert, limits: &Limits, now_ns: i64, is_known: bool) -> Result<()> {
-        if self.ignores(&alert, now_ns) || (!is_known && self.is_repeated_end(&alert, now_ns)) {
+        is_unconfirmed: bool,
+    ) -> Result<()> {
+        if self.ignores(&alert, now_ns) || self.is_repeated_end(&alert, now_ns) {
             return Ok(());
         }
         let older = self.alerts.get(&alert.labels).cloned();
@@ -295,8 +228,8 @@ impl State {
         let indexed = self.inhibitors.replace(rules, older.as_deref(), &alert);
         let mut evictions = 0..EVICTIONS_MAX;
         let grouped = loop {
-            let grouped = if is_known {
-                self.dispatcher.insert_known(root, &alert)
+            let grouped = if is_unconfirmed {
+                self.dispatcher.insert_unconfirmed(root, &alert, now_ns)
             } else {
                 self.dispatcher.insert(root, &alert, now_ns)
             };
@@ -393,18 +326,26 @@ impl State {
         );
         self.skips_reported_ns.clear();
         let setup = self.setup().clone();
-        self.on_call_since_ns.retain(|name, _| setup.config.schedules.contains_key(name));
+        self.undelivered.retain(|receiver, _| setup.receivers.contains_key(receiver));
         self.inhibitors = Inhibitors::new(self.quotas.charge(&self.tenant, ObjectKind::Alert));
-        self.regrouping = Some(Regrouping { earlier, ..Regrouping::default() });
+        let alerts = earlier.iter().flat_map(|group| group.alerts_after(None));
+        let ended =
+            alerts.filter(|alert| alert.is_resolved(now_ns)).map(|alert| alert.fingerprint()).collect();
+        self.regrouping = Some(Regrouping { earlier, ended, began_ns: now_ns, ..Regrouping::default() });
         self.continue_regrouping(now_ns);
     }
 
     /// Puts the next alerts into the groups of a changed configuration.
     pub(super) fn continue_regrouping(&mut self, now_ns: i64) {
-        let Some(Regrouping { last, mut earlier, mut problems }) = self.regrouping.take() else { return };
+        let Some(Regrouping { last, mut earlier, ended, began_ns, mut problems }) = self.regrouping.take()
+        else {
+            return;
+        };
         let setup = self.setup().clone();
         let alerts: Vec<_> = self.alerts.after(last.as_ref()).take(BATCH).cloned().collect();
-        for alert in &alerts {
+        for alert in
+            alerts.iter().filter(|alert| !alert.is_resolved(began_ns) || ended.contains(&alert.fingerprint()))
+        {
             let indexed = self.inhibitors.replace(&setup.config.inhibit_rules, Some(alert), alert);
             if let Err(error) = self.dispatcher.insert(&setup.config.route, alert, now_ns).and(indexed) {
                 problems.add(error, alert.labels.clone());
@@ -419,7 +360,7 @@ impl State {
         }
         if count >= BATCH {
             let last = alerts.last().map(|alert| alert.labels.clone()).or(last);
-            self.regrouping = Some(Regrouping { last, earlier, problems });
+            self.regrouping = Some(Regrouping { last, earlier, ended, began_ns, problems });
         } else {
             let consequence = "some alerts have no room in the groups of the new configuration";
             self.report(&problems, self.alerts.count(), now_ns, consequence);
@@ -430,9 +371,8 @@ impl State {
     fn keep_departed(&mut self, group: AlertGroup, problems: &mut Problems, now_ns: i64) -> usize {
         let (id, setup) = (group.id.clone(), self.setup().clone());
         let (open, alerts, root) = (self.open_alerts(&id), group.into_alerts(), &setup.config.route);
-        for alert in
-            alerts.iter().filter(|alert| open.contains(&alert.fingerprint()) && !id.gets(root, &alert.labels))
-        {
+        let stays = |alert: &Alert| self.alerts.get(&alert.labels).is_some() && id.gets(root, &alert.labels);
+        for alert in alerts.iter().filter(|alert| open.contains(&alert.fingerprint()) && !stays(alert)) {
             if let Err(error) = self.dispatcher.insert_departed(root, &id, alert, now_ns) {
                 problems.add(error, alert.labels.clone());
             }
@@ -441,7 +381,7 @@ impl State {
     }
 
     /// Tells the operator and the tenant of problems that no sender hears of.
-    fn report(&mut self, problems: &Problems, total: usize, now_ns: i64, consequence: &str) {
+    pub(super) fn report(&mut self, problems: &Problems, total: usize, now_ns: i64, consequence: &str) {
         if let Some(error) = problems.error(total) {
             tracing::error!(tenant = %self.tenant, %error, "{consequence}");
             self.note_refusals(problems, total, now_ns);

@@ -2,30 +2,30 @@
 
 mod follow_up;
 mod limits;
+mod on_request;
 
 pub(super) use limits::DeliveryState;
 
+use super::holders::Knowledge;
 use super::notifier::Flight;
 use super::recipients::Recipients;
-use super::{Alertmanager, AlertmanagerState, Setup};
+use super::{AlertmanagerState, Setup};
 use crate::alert::Alert;
 use crate::dispatch::{DueGroup, GroupId};
 use crate::memory::Memory;
-use crate::message::{ACKNOWLEDGE_URL, Message};
-use crate::notification_log::{self, KnownAlert, LogLine, Notification, NotificationKey, Reason};
-use crate::receiver::{Clients, Integration, Letter, wanted_pause};
+use crate::message::{ACKNOWLEDGE_URL, Message, incident_key, sha256_hex, xxh3_hex};
+use crate::notification_log::{
+    self, KnownAlert, LogLine, Notification, NotificationKey, Reason, TURN_NS, UNANSWERED,
+};
+use crate::receiver::{Clients, Integration, may_have_arrived, wanted_pause};
 use crate::route::Route;
 use base::metrics::Metric;
-use base::unit::MINUTE_NS;
 use base::{Backoff, Error, ErrorKind, Result};
 use futures_util::future::{join, join_all};
-use model::{BoxFuture, Labels};
+use model::Labels;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
-
-/// Name of an integration, and its answer to a test alert.
-type TestAnswer = (String, Result<String>);
 
 /// Pause before the first retry. It doubles with each further one, up to [`RETRY_PAUSE_MAX`].
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
@@ -71,13 +71,26 @@ impl Setup {
     }
 }
 
+/// The result of a notification. That of several is their maximum.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Outcome {
+    /// The recipient knows everything.
+    Known,
+    /// A newer message has replaced this one, or will.
+    Deferred,
+    Failed,
+}
+
 /// An integration that must be notified of a group.
+#[derive(Clone, Copy)]
 struct Target<'a> {
     receiver: &'a str,
     integration: &'a Integration,
     reason: Reason,
-    /// See [`Notification::has_own_key`].
+    /// These three are fields of its [`Notification`].
+    incident: &'a str,
     has_own_key: bool,
+    is_follow_up: bool,
     /// Whether the message is a repeat or an escalation, which an acknowledgement makes needless.
     ends_when_acknowledged: bool,
 }
@@ -89,6 +102,7 @@ struct Attempts<'a> {
     recipients: &'a Recipients,
     /// End of the retries.
     deadline: Instant,
+    is_first_turn: bool,
     /// Each entry of the log names all alerts of the group, so only one is made at a time.
     logging: tokio::sync::Mutex<()>,
 }
@@ -132,36 +146,36 @@ impl AlertmanagerState {
         flight: Flight,
         now_ns: i64,
     ) {
-        if !self.is_owner() {
-            return;
-        }
-        let mut is_complete = true;
+        let mut outcome = Outcome::Known;
         if !alerts.is_empty() || !group.departed.is_empty() {
             let message = self.message(&setup, &group.id, &group.route, alerts, now_ns);
             // Many groups can be due at once. The state of a delivery is boxed, so that those which only wait to begin stay small.
-            is_complete = Box::pin(self.deliver(&setup, &group, &message, &recipients, flight)).await;
-            if !is_complete || !recipients.skipped.is_empty() {
+            outcome = Box::pin(self.deliver(&setup, &group, &message, &recipients, flight)).await;
+            if outcome == Outcome::Failed || (outcome == Outcome::Known && !recipients.skipped.is_empty()) {
                 Box::pin(self.check_delivery(&setup, &group, &message.alerts, &recipients, now_ns)).await;
+            } else if outcome == Outcome::Known {
+                self.note_delivery(&group.id);
             }
         }
-        if is_complete {
+        if outcome == Outcome::Known {
             self.state.lock().dispatcher.remove_resolved(&group.id, &group.alerts, now_ns);
         }
     }
 
-    /// Returns whether all `recipients` know everything in `message` now, and former recipients the ends in it.
+    /// Tells `recipients` everything in `message`, and former recipients the ends in it.
     async fn deliver(
-        &self,
+        self: &Arc<Self>,
         setup: &Setup,
         group: &DueGroup,
         message: &Message,
         recipients: &Recipients,
         flight: Flight,
-    ) -> bool {
+    ) -> Outcome {
+        let Some(turn) = self.turn() else { return Outcome::Deferred };
         let targets = self.targets(setup, message, recipients, &group.route);
         let former = self.follow_up_targets(setup, &group.id, message, &recipients.names, &targets);
         if targets.is_empty() && former.is_empty() {
-            return true;
+            return Outcome::Known;
         }
         // The group, the message and each follow-up have the alerts.
         let alerts_bytes =
@@ -184,12 +198,18 @@ impl AlertmanagerState {
                 (None, Some(flight), Duration::ZERO)
             }
         };
-        let deadline = Instant::now() + retry_time;
-        let attempts = &Attempts { setup, group, recipients, deadline, logging: tokio::sync::Mutex::new(()) };
+        if turn > 0 {
+            tokio::time::sleep(Duration::from_nanos(TURN_NS.unsigned_abs()) * turn).await;
+            if self.is_outdated(setup, group, message).await || !self.is_holder() {
+                return Outcome::Deferred;
+            }
+        }
+        let (deadline, logging) = (Instant::now() + retry_time, tokio::sync::Mutex::new(()));
+        let attempts = &Attempts { setup, group, recipients, deadline, is_first_turn: turn == 0, logging };
         let deliveries = join_all(targets.iter().map(|target| self.notify_one(attempts, target, message)));
         let follow_ups = join_all(former.iter().map(|target| self.follow_up(attempts, target, message)));
         let (delivered, followed_up) = join(deliveries, follow_ups).await;
-        delivered.into_iter().chain(followed_up).all(|is_sent| is_sent)
+        delivered.into_iter().chain(followed_up).max().unwrap_or(Outcome::Known)
     }
 
     /// The integrations of `recipients` that do not know `message` yet, or must hear it again.
@@ -222,9 +242,10 @@ impl AlertmanagerState {
         route: &Route,
         recipients: &Recipients,
     ) -> Option<Reason> {
-        let state = self.state.lock();
-        let reason =
-            state.log.reason(entry, integration.sends_resolved, route.repeat_interval, message.now_ns);
+        let (is_first_turn, state) = (self.turn() == Some(0), self.state.lock());
+        // A later holder keeps resolved alerts for longer, so its ends may have been sent before the newest entry.
+        let tells_ends = integration.sends_resolved && (is_first_turn || state.log.awaits_end(entry));
+        let reason = state.log.reason(entry, tells_ends, route.repeat_interval, message.now_ns);
         let is_new = || state.log.may_lack_end(&entry.key, &message.alerts, message.now_ns);
         let reason = reason.or_else(|| is_new().then_some(Reason::First));
         if reason.is_some_and(|reason| reason != Reason::Repeated) {
@@ -241,15 +262,20 @@ impl AlertmanagerState {
             .filter(|_| !state.is_acknowledged(message))
     }
 
-    /// Sends `message` to `target`. Returns whether it knows everything now.
-    async fn notify_one(&self, attempts: &Attempts<'_>, target: &Target<'_>, message: &Message) -> bool {
+    /// Sends `message` to `target`.
+    async fn notify_one(
+        self: &Arc<Self>,
+        attempts: &Attempts<'_>,
+        target: &Target<'_>,
+        message: &Message,
+    ) -> Outcome {
         let Attempts { group, recipients, deadline, .. } = *attempts;
         // The previous notification of this group may still be on its way, and make this one needless.
         let key = target.key(message);
         let Ok(_order) = tokio::time::timeout_at(latest_start(deadline), self.delivery.in_order(&key)).await
         else {
             self.environment.registry.counter(&POSTPONED, &[]).inc();
-            return false;
+            return Outcome::Failed;
         };
         let reason = self.reason(
             &Notification { key, ..notification(target.integration, message) },
@@ -258,46 +284,103 @@ impl AlertmanagerState {
             &group.route,
             recipients,
         );
-        let Some(reason) = reason else { return true };
+        let Some(reason) = reason else { return Outcome::Known };
         let ends_when_acknowledged = match reason {
             Reason::Repeated | Reason::Escalated | Reason::HandedOver => true,
             Reason::First | Reason::NewAlerts => recipients.is_step(target.receiver),
             Reason::Unknown | Reason::SomeResolved | Reason::AllResolved => false,
         };
-        self.send_and_log(attempts, &Target { reason, ends_when_acknowledged, ..*target }, message, false)
-            .await
+        self.send_and_log(attempts, &Target { reason, ends_when_acknowledged, ..*target }, message).await
     }
 
-    /// Sends `message` if `target` wants it, and notes the result. Returns whether it succeeded.
+    /// Sends `message` if `target` wants it, and notes the result.
     async fn send_and_log(
-        &self,
+        self: &Arc<Self>,
         attempts: &Attempts<'_>,
         target: &Target<'_>,
         message: &Message,
-        is_follow_up: bool,
-    ) -> bool {
-        let Attempts { setup, group, deadline, .. } = *attempts;
-        // An open incident keeps its key, also the shared one that earlier releases gave to all recipients.
-        let open = self.state.lock().log.has_own_key(&target.key(message));
-        let target = &Target { has_own_key: open.unwrap_or(target.receiver != message.receiver), ..*target };
+    ) -> Outcome {
+        let key = target.key(message);
+        // The holders look at a group at slightly different times, and so may see different alerts. The earlier holder decides.
+        let newer_ns = message.now_ns - if attempts.is_first_turn { 0 } else { TURN_NS };
+        if self.state.lock().log.sent_ns(&key) > Some(newer_ns) {
+            return Outcome::Deferred;
+        }
+        let (incident, has_own_key) = self.incident(target, message);
+        let target = &Target { incident: &incident, has_own_key, ..*target };
         let (mut sent, mut memory) = (None, Memory::new());
         if target.integration.sends_resolved || message.is_firing() {
-            memory = self.state.lock().log.memory(&target.key(message));
-            sent = Some(self.send(setup, target, message, Some(&group.id), &mut memory, deadline).await);
+            memory = self.state.lock().log.memory(&key);
+            sent = Some(self.send(attempts, target, message, &mut memory).await);
         }
         let _logging = attempts.logging.lock().await;
-        let mut entry = Notification { memory, is_follow_up, ..target.entry(message) };
-        match sent {
+        let mut entry = Notification { memory, ..target.entry(message) };
+        match sent.map(|sent| without_secrets(attempts.setup, sent)) {
             None => entry.reason.clear(),
             Some(Ok(answer)) => entry.answer = answer,
             Some(Err(error)) => {
                 self.log_failure(entry, &error).await;
-                return false;
+                return Outcome::Failed;
             }
         }
-        self.state.lock().log.insert(message.now_ns, entry.clone());
+        self.remember(&entry, message.now_ns);
         self.log(&entry).await;
-        true
+        Outcome::Known
+    }
+
+    /// The identity of the incident of `message` at `target`, and whether it depends on the recipient. An open one keeps its identity.
+    fn incident(&self, target: &Target<'_>, message: &Message) -> (String, bool) {
+        let open = self.state.lock().log.incident(&target.key(message));
+        let is_for_earlier_release = open.is_some() || self.environment.cluster.has_earlier_release();
+        let (stored, has_own_key) = open.unwrap_or((String::new(), target.receiver != message.receiver));
+        if !stored.is_empty() {
+            return (stored, has_own_key);
+        }
+        let person = has_own_key.then_some(target.receiver);
+        if is_for_earlier_release {
+            return (incident_key(&message.group_key, person, xxh3_hex), has_own_key);
+        }
+        let sent_key = self.state.lock().setup().config.route.sent_group_key(&message.group_key);
+        (incident_key(sent_key.as_ref().unwrap_or(&message.group_key), person, sha256_hex), has_own_key)
+    }
+
+    /// Lets all holders know of the notification about the alerts of `time_ns`.
+    fn remember(&self, entry: &Notification, time_ns: i64) {
+        let entries = vec![self.state.lock().log.insert(time_ns, entry.clone())];
+        self.tell_peers(Knowledge { entries, ..Knowledge::default() });
+    }
+
+    /// Notes that `target` may have got `message`. It then gets the next one in any case, whether that fires or is resolved.
+    fn note_unanswered(self: &Arc<Self>, target: &Target<'_>, message: &Message, memory: &Memory) {
+        let mut entry =
+            Notification { status: UNANSWERED.to_owned(), is_follow_up: true, ..target.entry(message) };
+        (entry.resolved, entry.memory) = (std::mem::take(&mut entry.firing), memory.clone());
+        self.remember(&entry, message.now_ns);
+        let noted_ns = self.state.lock().log.sent_ns(&entry.key).unwrap_or(message.now_ns);
+        self.log_later(message.is_firing().then_some(entry), noted_ns);
+    }
+
+    /// Whether `message` must not be sent any more after a wait, by what all holders know now. The group is then due again at once.
+    async fn is_outdated(self: &Arc<Self>, setup: &Setup, group: &DueGroup, message: &Message) -> bool {
+        self.ask_peers().await;
+        let now_ns = self.environment.clock.now_ns();
+        let firing = message.alerts.iter().filter(|alert| !alert.is_resolved(message.now_ns));
+        let (shared, labels) = (self.clone(), Vec::from_iter(firing.map(|alert| alert.labels.clone())));
+        let silences = task::run_blocking(move || shared.silences_of(&Vec::from_iter(&labels), now_ns)).await;
+        let mut state = self.state.lock();
+        // An alert that has ended since is still sent, or a short one would never be.
+        let was_wrong = |alert: &Alert| {
+            let newest = state.alerts.get(&alert.labels);
+            newest
+                .is_some_and(|newest| newest.is_resolved(message.now_ns) != alert.is_resolved(message.now_ns))
+        };
+        let is_outdated =
+            silences.iter().any(|found| !found.is_empty()) || message.alerts.iter().any(was_wrong);
+        if is_outdated {
+            state.dispatcher.hasten(&group.id, now_ns);
+            self.has_changed.notify_one();
+        }
+        is_outdated || !std::ptr::eq(setup, &**state.setup())
     }
 
     async fn log_failure(&self, entry: Notification, error: &Error) {
@@ -307,16 +390,15 @@ impl AlertmanagerState {
     }
 
     /// Writes a notification to the logs of the tenant, without quotes and deleted values.
+    /// If the store is down or slow, the write goes on in the background.
     pub(super) async fn log(&self, notification: &Notification) {
-        let current = |labels: &Labels| self.state.lock().alerts.get(labels).cloned();
-        let stored = notification.stored_form(current, |alert| self.eraser(alert));
-        self.write_to_log(&stored).await;
+        self.log_at(notification, self.environment.clock.now_ns()).await;
     }
 
-    /// If the store is down or slow, the write goes on in the background.
-    async fn write_to_log(&self, notification: &Notification) {
-        let (append, now_ns) = (self.environment.append.clone(), self.environment.clock.now_ns());
-        let line = LogLine::new(now_ns, notification);
+    pub(super) async fn log_at(&self, notification: &Notification, time_ns: i64) {
+        let current = |labels: &Labels| self.state.lock().alerts.get(labels).cloned();
+        let line = LogLine::new(time_ns, &notification.stored_form(current, |alert| self.eraser(alert)));
+        let append = self.environment.append.clone();
         if let Ok(Ok(())) = tokio::time::timeout(LOG_WAIT_MAX, line.write(&*append, &self.tenant)).await {
             return;
         }
@@ -337,54 +419,72 @@ impl AlertmanagerState {
         });
     }
 
-    /// Sends `message` about `group`, with retries until `deadline`, and returns the answer. No answer or error has a secret.
+    /// Sends `message` with retries, and returns the answer.
     async fn send(
+        self: &Arc<Self>,
+        attempts: &Attempts<'_>,
+        target: &Target<'_>,
+        message: &Message,
+        memory: &mut Memory,
+    ) -> Result<String> {
+        let Attempts { setup, group, deadline, .. } = *attempts;
+        let (mut backoff, latest) = (Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX), latest_start(deadline));
+        let newest_ns = || self.state.lock().log.sent_ns(&target.key(message));
+        let (mut known_ns, mut is_noted) = (newest_ns(), target.reason == Reason::Repeated);
+        loop {
+            let error = match self.attempt(setup, target, message, Some(&group.id), memory, latest).await {
+                Ok(answer) => return Ok(answer),
+                Err(error) => error,
+            };
+            if may_have_arrived(&error) && !is_noted && newest_ns() == known_ns {
+                self.note_unanswered(target, message, memory);
+                (known_ns, is_noted) = (newest_ns(), true);
+            }
+            // Other groups may wait for the same service, so the pauses grow in any case.
+            let wait = backoff.pause().max(wanted_pause(&error).unwrap_or_default());
+            if error.kind() != ErrorKind::Unavailable || Instant::now() + wait >= deadline {
+                return Err(error);
+            }
+            tokio::time::sleep(wait).await;
+            let is_needless = self.is_outdated(setup, group, message).await
+                || !self.is_holder()
+                || (newest_ns() != known_ns && !self.state.lock().log.is_unanswered(&target.key(message)))
+                || (target.ends_when_acknowledged && self.state.lock().is_acknowledged(message));
+            if is_needless {
+                return Err(error);
+            }
+        }
+    }
+
+    /// Sends `message` once, if there is room for it until `latest`.
+    async fn attempt(
         &self,
         setup: &Setup,
         target: &Target<'_>,
         message: &Message,
         group: Option<&GroupId>,
         memory: &mut Memory,
-        deadline: Instant,
+        latest: Instant,
     ) -> Result<String> {
-        let Target { receiver, integration, .. } = *target;
-        let (registry, kind) = (&self.environment.registry, integration.kind());
-        let (attempts, failures) = (registry.counter(&SENT, &[kind]), registry.counter(&FAILED, &[kind]));
-        let bytes = message.excerpt_bytes(integration.sends_resolved);
-        let mut backoff = Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX);
-        let latest = latest_start(deadline);
-        loop {
-            let Ok(turn) =
-                tokio::time::timeout_at(latest, self.delivery.turn(receiver, &integration.name, bytes)).await
-            else {
-                registry.counter(&POSTPONED, &[]).inc();
-                return Err(Error::busy(
-                    "other notifications of this tenant were being sent all the time; look for a slow receiver",
-                ));
-            };
-            attempts.inc();
-            let notified = Box::pin(self.attempt(setup, target, message, group, memory)).await;
-            drop(turn);
-            let Err(error) = &notified else { return without_secrets(setup, notified) };
-            failures.inc();
-            // Other groups may wait for the same service, so the pauses grow in any case.
-            let wait = backoff.pause().max(wanted_pause(error).unwrap_or_default());
-            if error.kind() != ErrorKind::Unavailable || Instant::now() + wait >= deadline {
-                return without_secrets(setup, notified);
-            }
-            tracing::debug!(
-                integration = integration.name,
-                error = setup.config.secrets.remove_from(&error.to_string()),
-                "a notification is sent again"
-            );
-            tokio::time::sleep(wait).await;
-            if target.ends_when_acknowledged && self.state.lock().is_acknowledged(message) {
-                return without_secrets(setup, notified);
-            }
-        }
+        let (Target { receiver, integration, .. }, registry) = (*target, &self.environment.registry);
+        let room = self.delivery.turn(
+            receiver,
+            &integration.name,
+            message.excerpt_bytes(integration.sends_resolved),
+        );
+        let Ok(_room) = tokio::time::timeout_at(latest, room).await else {
+            registry.counter(&POSTPONED, &[]).inc();
+            return Err(Error::busy(
+                "other notifications of this tenant were being sent all the time; look for a slow receiver",
+            ));
+        };
+        registry.counter(&SENT, &[integration.kind()]).inc();
+        let answer = Box::pin(self.request(setup, target, message, group, memory)).await;
+        registry.counter(&FAILED, &[integration.kind()]).add(f64::from(answer.is_err()));
+        answer
     }
 
-    async fn attempt(
+    async fn request(
         &self,
         setup: &Setup,
         target: &Target<'_>,
@@ -395,9 +495,12 @@ impl AlertmanagerState {
         let Target { receiver, integration, reason, .. } = *target;
         let clients = self.clients_for(integration)?;
         let excerpt = self.erased_message(message).excerpt(integration.sends_resolved);
-        let mut message = Message { receiver: receiver.to_owned(), reason, ..excerpt };
-        if target.has_own_key {
-            message.use_key_of_receiver();
+        let original_hash = Some(target.incident.to_owned());
+        let mut message = Message { receiver: receiver.to_owned(), reason, original_hash, ..excerpt };
+        // Webhooks know an incident by the group's key, so one from an earlier release keeps that spelling.
+        if target.incident.len() != xxh3_hex("").len() {
+            message.group_key =
+                setup.config.route.sent_group_key(&message.group_key).unwrap_or(message.group_key);
         }
         if let Some(group) = group {
             self.add_acknowledge_url(setup, group, &mut message);
@@ -432,7 +535,15 @@ fn without_secrets(setup: &Setup, notified: Result<String>) -> Result<String> {
 
 impl<'a> Target<'a> {
     fn new(receiver: &'a str, integration: &'a Integration, reason: Reason) -> Self {
-        Self { receiver, integration, reason, has_own_key: false, ends_when_acknowledged: false }
+        Self {
+            receiver,
+            integration,
+            reason,
+            incident: "",
+            has_own_key: false,
+            is_follow_up: false,
+            ends_when_acknowledged: false,
+        }
     }
 
     fn key(&self, message: &Message) -> NotificationKey {
@@ -447,7 +558,8 @@ impl<'a> Target<'a> {
     fn entry(&self, message: &Message) -> Notification {
         let mut entry = notification(self.integration, message);
         (entry.key, entry.reason) = (self.key(message), self.reason.name().to_owned());
-        entry.has_own_key = self.has_own_key;
+        (entry.incident, entry.has_own_key) = (self.incident.to_owned(), self.has_own_key);
+        entry.is_follow_up = self.is_follow_up;
         if self.receiver != message.receiver {
             entry.via.clone_from(&message.receiver);
         }
@@ -476,105 +588,6 @@ pub(super) fn notification(integration: &Integration, message: &Message) -> Noti
         alerts: KnownAlert::firing(&message.alerts, message.now_ns),
         ended: notification_log::ended(&message.alerts, message.now_ns),
         ..Notification::default()
-    }
-}
-
-impl Alertmanager {
-    /// Sends `letter` to the mail addresses of the receiver `name` and of whoever is on call for it. Returns the last answer.
-    ///
-    /// # Errors
-    /// [`ErrorKind::Invalid`] if there is no such address; errors of the mail server.
-    pub fn send_letter<'a>(&'a self, name: &'a str, letter: &'a Letter) -> BoxFuture<'a, Result<String>> {
-        Box::pin(async move {
-            let (setup, now_ns) = (self.setup(), self.shared.environment.clock.now_ns());
-            let receivers = setup.receivers_of(name, &self.shared.state.lock().overrides.value, now_ns);
-            let mut answer = None;
-            for receiver in receivers {
-                let integrations = setup.receivers.get(&receiver).map_or(&[][..], Vec::as_slice);
-                let group = GroupId {
-                    receiver,
-                    route: letter.subject.clone(),
-                    labels: Labels::default(),
-                    ordinal: 0,
-                };
-                let message = self.shared.message(&setup, &group, &setup.config.route, Vec::new(), now_ns);
-                for integration in integrations.iter().filter(|integration| integration.sends_mails()) {
-                    let clients = self.shared.clients_for(integration)?;
-                    let sent = integration.send_letter(&clients, &setup.templates, &message, letter).await;
-                    answer = Some(without_secrets(&setup, sent)?);
-                }
-            }
-            answer.ok_or_else(|| {
-                Error::invalid(format!("the Alertmanager has no receiver {name:?} with email_configs"))
-            })
-        })
-    }
-
-    /// Sends a test alert to the receiver `name`, and returns the answer to each integration.
-    ///
-    /// # Errors
-    /// [`ErrorKind::Missing`] for an unknown receiver.
-    pub fn test_receiver<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Vec<TestAnswer>>> {
-        Box::pin(async move {
-            let (setup, now_ns) = (self.setup(), self.shared.environment.clock.now_ns());
-            let missing = || Error::new(ErrorKind::Missing, format!("there is no receiver {name:?}"));
-            if !setup.receivers.contains_key(name) {
-                return Err(missing());
-            }
-            let receivers = setup.receivers_of(name, &self.shared.state.lock().overrides.value, now_ns);
-            let labels = Labels::from_pairs([("alertname", "TestAlert"), ("severity", "none")]);
-            let alert = Alert {
-                annotations: Labels::from_pairs([("summary", "This is a test of the receiver")]),
-                starts_ns: now_ns,
-                ends_ns: now_ns + MINUTE_NS,
-                updated_ns: now_ns,
-                has_timeout: false,
-                generator_url: self.shared.environment.external_url.clone(),
-                value: None,
-                failure: None,
-                provenance: None,
-                reading: None,
-                original_fingerprint: None,
-                labels: labels.clone(),
-            };
-            let message = Message {
-                receiver: name.to_owned(),
-                group_key: format!("{{}}:{labels}"),
-                group_labels: labels,
-                route_labels: Labels::default(),
-                reason: Reason::Unknown,
-                alerts: vec![alert],
-                omitted: None,
-                original_hash: None,
-                external_url: self.shared.environment.external_url.clone(),
-                now_ns,
-            };
-            let mut results = Vec::new();
-            let mut integrations = Vec::new();
-            for receiver in &receivers {
-                let own = setup.receivers.get(receiver).into_iter().flatten();
-                integrations.extend(own.map(|integration| (receiver, integration)));
-            }
-            for (receiver, integration) in integrations {
-                let target = Target::new(receiver, integration, Reason::Unknown);
-                let notified = self
-                    .shared
-                    .send(&setup, &target, &message, None, &mut Memory::new(), Instant::now())
-                    .await;
-                let key = target.key(&message);
-                let mut entry = Notification { key, status: "test".to_owned(), ..Notification::default() };
-                match &notified {
-                    Ok(answer) => entry.answer.clone_from(answer),
-                    Err(error) => entry.error = error.to_string(),
-                }
-                self.shared.log(&entry).await;
-                let own = receiver == name;
-                let integration =
-                    if own { integration.name.clone() } else { format!("{receiver}: {}", integration.name) };
-                results.push((integration, notified));
-            }
-            Ok(results)
-        })
     }
 }
 

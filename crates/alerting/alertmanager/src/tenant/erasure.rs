@@ -87,7 +87,7 @@ impl AlertmanagerState {
             erased.route_labels = Labels::from_pairs(texts.iter().map(|(name, text)| (*name, text.as_str())));
         }
         if let Cow::Owned(erased) = &mut erased {
-            erased.original_hash = Some(message.group_key_hash());
+            erased.original_hash = Some(message.group_hash());
             erased.group_labels = erased_group_labels(&message.group_labels, &erased.alerts.iter());
             let deleted = message
                 .group_labels

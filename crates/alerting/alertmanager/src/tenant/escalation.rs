@@ -10,7 +10,6 @@ use crate::notification_log::{Notification, Reason};
 use crate::route::Route;
 use crate::schedule::Override;
 use model::{Labels, MatchOp, Matcher};
-use std::collections::HashMap;
 
 impl State {
     /// The receivers that are notified of `alerts`, all that are not suppressed in the group `due` at `now_ns`: its
@@ -33,7 +32,7 @@ impl State {
         steps.sort_by_key(|step| step.after.ns());
         let (since_ns, timers) =
             if steps.is_empty() { (None, None) } else { self.unanswered_since_ns(due, alerts, now_ns) };
-        recipients.timers = timers;
+        recipients.timers.extend(timers);
         for step in steps {
             let own_ns = since_ns.map_or(i64::MAX, |since_ns| since_ns.saturating_add(step.after.ns()));
             let fills_vacancy = vacancy.is_some();
@@ -68,19 +67,10 @@ impl State {
     ) -> (Recipients, bool) {
         let (mut recipients, is_vacant) = setup.duty(receiver, overrides, now_ns);
         if setup.config.schedules.contains_key(receiver) {
-            // The first look after a start shows no handover.
-            let earlier = self.on_call_since_ns.get(receiver);
-            let since_ns = |name| {
-                earlier.map_or(i64::MIN, |people| people.get(name).map_or(now_ns, |ns| now_ns.min(*ns)))
-            };
-            let people: HashMap<_, _> =
-                recipients.names.iter().map(|name| (name.clone(), since_ns(name))).collect();
-            recipients.reminders.extend(people.iter().map(|(name, since_ns)| Reminder {
-                receiver: name.clone(),
-                due_ns: *since_ns,
-                reason: Reason::HandedOver,
-            }));
-            self.on_call_since_ns.insert(receiver.to_owned(), people);
+            let (since_ns, timers) = self.log.note_on_call(receiver, &recipients.names, now_ns);
+            let reminder = |(receiver, due_ns)| Reminder { receiver, due_ns, reason: Reason::HandedOver };
+            recipients.reminders.extend(recipients.names.iter().cloned().zip(since_ns).map(reminder));
+            recipients.timers.extend(timers);
         }
         (recipients, is_vacant)
     }

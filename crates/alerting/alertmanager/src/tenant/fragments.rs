@@ -37,6 +37,7 @@ impl State {
         errors.clear();
         *setup = (!by_name.is_empty()).then(|| Arc::new(merge(&main, by_name, errors)));
         self.regroup(now_ns);
+        self.warn_of_detached_schedules(now_ns);
     }
 }
 

@@ -9,12 +9,12 @@ use crate::dispatch::DueGroup;
 use crate::notification_log::{self, Notification};
 use crate::schedule::Override;
 use base::unit::MINUTE_NS;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// Longest time between two checks whether the tenant still belongs to this process.
-const OWNER_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+const HOLDER_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Time between two looks at the ended alerts that receivers have not taken, and between two warnings about the log.
 const REVIEW_INTERVAL_NS: i64 = MINUTE_NS;
@@ -88,6 +88,10 @@ struct Round {
 impl AlertmanagerState {
     /// Begins the notification of all groups that are due and have room, and returns the time until the next one is due.
     pub(super) async fn notify_due(self: &Arc<Self>) -> Duration {
+        let next_ns = self.state.lock().dispatcher.next_ns();
+        if next_ns.is_some_and(|next_ns| next_ns <= self.environment.clock.now_ns()) {
+            self.ask_peers().await;
+        }
         let now_ns = self.environment.clock.now_ns();
         let mut round = Round {
             now_ns,
@@ -96,7 +100,7 @@ impl AlertmanagerState {
             forgotten: self.forgotten.subscribe(),
             has_more: self.tidy_up(now_ns),
         };
-        while round.has_more && self.is_owner() {
+        while round.has_more && self.is_holder() {
             let shared = self.clone();
             round = task::run_blocking(move || {
                 round.has_more = shared.step(&mut round);
@@ -111,15 +115,13 @@ impl AlertmanagerState {
         // Groups that are due and have no room go on when a notification ends.
         let next_ns = self.state.lock().dispatcher.next_ns_after(now_ns).unwrap_or(i64::MAX);
         let wait_ns = next_ns.saturating_sub(self.environment.clock.now_ns());
-        Duration::from_nanos(wait_ns.max(0).unsigned_abs()).min(OWNER_CHECK_INTERVAL)
+        Duration::from_nanos(wait_ns.max(0).unsigned_abs()).min(HOLDER_CHECK_INTERVAL)
     }
 
     /// Does what is quick, and returns whether there is work for [`AlertmanagerState::step`].
     fn tidy_up(self: &Arc<Self>, now_ns: i64) -> bool {
-        let mut state = self.state.lock();
-        if let Some(entry) = state.refusals.entry.take() {
-            self.log_later(vec![entry]);
-        }
+        let (is_first, mut state) = (self.turn() == Some(0), self.state.lock());
+        self.log_later(state.refusals.entry.take().filter(|_| is_first), now_ns);
         let mut in_flight = self.in_flight.lock();
         state.log.date_back(now_ns);
         let is_clock_set_back = now_ns < in_flight.next_review_ns - REVIEW_INTERVAL_NS;
@@ -129,9 +131,6 @@ impl AlertmanagerState {
         if now_ns >= in_flight.next_review_ns || is_clock_set_back {
             in_flight.next_review_ns = now_ns + REVIEW_INTERVAL_NS;
             state.alerts.review_overdue();
-            if state.log.has_overdue_erased(now_ns) {
-                self.resolve_erased_alerts(now_ns);
-            }
             state.log.remove_before(now_ns - notification_log::RETENTION_NS);
             if let entries @ 1.. = state.log.take_losses() {
                 tracing::warn!(
@@ -181,8 +180,7 @@ impl AlertmanagerState {
             return true;
         }
         for (group, flight) in due.into_iter().zip(flights) {
-            let mut is_suppressed: Vec<bool> = is_suppressed.by_ref().take(group.alerts.len()).collect();
-            self.wait_for_sources(&group, &mut is_suppressed, now_ns);
+            let is_suppressed: Vec<bool> = is_suppressed.by_ref().take(group.alerts.len()).collect();
             self.begin(&setup, group, &is_suppressed, flight, round);
         }
         has_more
@@ -206,8 +204,13 @@ impl AlertmanagerState {
             alerts.extend(ends);
             alerts.sort_by(|one, other| one.labels.cmp(&other.labels));
         }
-        let is_muted = setup.is_muted(&group.route, now_ns);
+        let (is_muted, is_first) = (setup.is_muted(&group.route, now_ns), self.turn() == Some(0));
         let mut state = self.state.lock();
+        if is_muted {
+            let open = state.open_alerts(&group.id);
+            let unknown = group.alerts.iter().filter(|alert| !open.contains(&alert.fingerprint()));
+            state.dispatcher.remove_resolved(&group.id, &Vec::from_iter(unknown.cloned()), now_ns);
+        }
         let overrides = round.overrides.get_or_insert_with(|| state.overrides.in_force(now_ns));
         let ringing = if is_muted { &[][..] } else { &alerts };
         let mut recipients = Recipients::default();
@@ -218,10 +221,9 @@ impl AlertmanagerState {
         if !group.departed.is_empty() && alerts.iter().all(|alert| alert.is_resolved(now_ns)) {
             recipients.names.clear();
         }
-        let mut entries = state.new_held(&group.id, held, now_ns);
-        entries.extend(recipients.timers.take());
+        let held = state.new_held(&group.id, held, now_ns).into_iter().filter(|_| is_first);
         drop(state);
-        self.log_later(entries);
+        self.log_later(held.chain(recipients.timers.drain(..)), now_ns);
         if !is_muted {
             let notification =
                 Box::pin(self.clone().notify(setup.clone(), group, alerts, recipients, flight, now_ns));
@@ -250,28 +252,38 @@ impl AlertmanagerState {
         }
         let (mut state, mut firing) = (self.state.lock(), Vec::new());
         let open = state.open_alerts(&group.id);
-        ends.retain(|alert| open.contains(&alert.fingerprint()));
+        let is_open = |alert: &Alert| open.contains(&alert.fingerprint());
+        ends.retain(is_open);
         for alert in std::mem::take(&mut group.departed) {
-            match state.alerts.get(&alert.labels).cloned() {
-                _ if !open.contains(&alert.fingerprint()) => {
-                    state.dispatcher.remove_departed(&group.id, &alert.labels);
-                }
-                Some(newest) if !newest.is_resolved(now_ns) => firing.push(newest),
-                Some(newest) => ends.push(Alert::clone(&newest)),
-                None => ends.push(Alert { ends_ns: alert.ends_ns.min(now_ns), ..Alert::clone(&alert) }),
+            let newest = state.alerts.with_fingerprint(alert.fingerprint()).next().cloned();
+            // If the log has only erased labels of an alert that is reported again, the group of its true labels is in charge.
+            if !is_open(&alert) || newest.as_ref().is_some_and(|newest| newest.labels != alert.labels) {
+                state.dispatcher.remove_departed(&group.id, &alert.labels);
+                continue;
             }
+            let ends_ns = alert.updated_ns.saturating_add(alert.valid_ns());
+            let newest = newest.unwrap_or_else(|| Arc::new(Alert { ends_ns, ..Alert::clone(&alert) }));
+            if newest.is_resolved(now_ns) { ends.push(Alert::clone(&newest)) } else { firing.push(newest) }
         }
         drop(state);
+        let mut own = group.alerts.iter().zip(is_suppressed).filter(|(alert, _)| !alert.is_resolved(now_ns));
+        let hides_open_alert =
+            own.clone().all(|(_, is_suppressed)| *is_suppressed) && own.any(|(alert, _)| is_open(alert));
         let is_suppressed = self.are_suppressed(&firing.iter().collect::<Vec<_>>(), now_ns);
         let active = firing.into_iter().zip(is_suppressed).filter(|(_, is_suppressed)| !is_suppressed);
         group.departed = active.map(|(alert, _)| alert).collect();
+        // A message of only these ends would close the incident of an alert that still fires. They wait in the group.
+        if hides_open_alert {
+            let waiting: HashSet<u64> = ends.drain(..).map(|alert| alert.fingerprint()).collect();
+            group.alerts.retain(|alert| !waiting.contains(&alert.fingerprint()));
+        }
         ends
     }
 
-    fn log_later(self: &Arc<Self>, entries: Vec<Notification>) {
+    pub(super) fn log_later(self: &Arc<Self>, entries: impl IntoIterator<Item = Notification>, time_ns: i64) {
         for entry in entries {
             let shared = self.clone();
-            task::spawn_job("notification_log", async move { shared.log(&entry).await });
+            task::spawn_job("notification_log", async move { shared.log_at(&entry, time_ns).await });
         }
     }
 }

@@ -60,7 +60,7 @@ fn faulty(bucket: &Bucket) -> (Arc<Environment>, Arc<Store>) {
     (Arc::new(Environment { append: store.clone(), select: store.clone(), ..base }), store)
 }
 
-async fn wait_until(condition: impl Fn() -> bool) {
+pub(super) async fn wait_until(condition: impl Fn() -> bool) {
     let polling = async {
         while !condition() {
             tokio::time::sleep(Duration::from_millis(10)).await;
@@ -134,8 +134,7 @@ async fn a_part_of_the_log_protects_the_alerts_of_rules_in_it() {
     let (url, mut requests) = server(&[]).await;
     let (environment, store) = faulty(&Bucket::memory());
     let alertmanager = start(&environment, &config(&url));
-    let provenance = Some(Provenance::opaque(policy::Policy::unrestricted()).into());
-    alertmanager.put(vec![PostedAlert { provenance, ..posted("A", "page") }]).unwrap();
+    super::holders::tests::report(&alertmanager, &[posted("A", "page")]).await;
     settle(&alertmanager).await;
     next(&mut requests).await;
     drop(alertmanager);
@@ -179,7 +178,8 @@ async fn alerts_wait_for_routes_that_were_never_known() {
 async fn alerts_that_arrive_just_before_their_tenant_are_kept() {
     let (bucket, is_owner) = (Bucket::memory(), Arc::new(Mutex::new(false)));
     let (base, shared) = (Arc::into_inner(faulty(&bucket).0).unwrap(), is_owner.clone());
-    let environment = Arc::new(Environment { is_owner: Arc::new(move |_| *shared.lock()), ..base });
+    let environment =
+        Arc::new(Environment { cluster: Arc::new(super::tests::SoleHolder(move || *shared.lock())), ..base });
     let alertmanager = start(&environment, "route: {receiver: r, group_wait: 0s}\nreceivers: [{name: r}]");
     for (name, seconds) in [("Foreign", 20), ("Early", 3)] {
         alertmanager.put(vec![posted(name, "page")]).unwrap();
@@ -207,22 +207,6 @@ async fn an_alertmanager_that_a_sweep_interrupts_reads_its_log_later() {
 }
 
 #[tokio::test]
-async fn alerts_are_prolonged_in_place_of_their_sender() {
-    let (environment, _) = faulty(&Bucket::memory());
-    let alertmanager = start(&environment, "route: {receiver: r}\nreceivers: [{name: r}]");
-    let alert = |name| PostedAlert { ends_ns: Some(START + 240 * S), ..posted(name, "page") };
-    alertmanager.put(vec![alert("A"), alert("B")]).unwrap();
-    let mut ends = Vec::new();
-    for _ in 0..6 {
-        environment.clock.advance(60 * S);
-        let prolonged = alertmanager.prolong(&|alert| alert.labels.get("alertname") == Some("A"));
-        ends.extend(prolonged.iter().map(|alert| (alert.ends_ns.unwrap() - START) / S));
-    }
-    assert_eq!(ends, [420, 600]);
-    assert_eq!(names(&alertmanager, &AlertFilter::default()), ["A"]);
-}
-
-#[tokio::test]
 async fn a_clock_that_is_set_back_neither_holds_up_nor_repeats_notifications() {
     let (url, mut requests) = server(&[(200, "")]).await;
     let (environment, _) = faulty(&Bucket::memory());
@@ -245,11 +229,11 @@ async fn a_clock_that_is_set_back_neither_holds_up_nor_repeats_notifications() {
 }
 
 /// Posts `alerts` as a node of a cluster does, a second after the previous request.
-async fn post(alertmanager: &Alertmanager, alerts: Vec<PostedAlert>) {
+pub(super) async fn post(alertmanager: &Alertmanager, alerts: Vec<PostedAlert>) {
     alertmanager.shared.environment.clock.advance(S);
-    let mut changed = Vec::new();
-    alertmanager.put_all(&mut alerts.into_iter(), &mut changed).unwrap();
-    alertmanager.log_posted(&changed).await;
+    let mut accepted = Accepted::default();
+    alertmanager.put_all(&mut alerts.into_iter(), &mut accepted).unwrap();
+    alertmanager.share_posted(accepted).await;
 }
 
 #[tokio::test]
@@ -280,25 +264,25 @@ async fn the_next_owner_sends_a_posted_alert_that_was_still_waiting() {
 }
 
 #[tokio::test]
-async fn a_posted_alert_does_not_return_if_only_its_resolved_notification_was_logged() {
-    let (url, mut requests) = server(&[]).await;
+async fn a_posted_alert_keeps_its_newest_end_across_a_restart() {
     let (environment, _store) = faulty(&Bucket::memory());
-    let until = |seconds: i64| PostedAlert { ends_ns: Some(START + seconds * S), ..posted("Ended", "page") };
-    let first = start(&environment, &config(&url));
+    let config = "route: {receiver: r}\nreceivers: [{name: r}]";
+    let until =
+        |name, seconds: i64| PostedAlert { ends_ns: Some(START + seconds * S), ..posted(name, "page") };
+    let first = start(&environment, config);
     first.ready().await;
-    post(&first, vec![until(7200)]).await;
-    settle(&first).await;
-    environment.clock.advance(S);
-    first.put(vec![until(2)]).unwrap();
-    super::tests::pass_interval(&first);
-    settle(&first).await;
-    assert_eq!(std::iter::from_fn(|| requests.try_recv().ok()).count(), 2);
-    drop(first);
-
-    environment.clock.advance(S);
-    let next_owner = start(&environment, &config(&url));
-    next_owner.ready().await;
-    assert_eq!(names(&next_owner, &AlertFilter::default()), [""; 0]);
+    post(&first, vec![until("Short", 100), until("Long", 3000)]).await;
+    post(&first, vec![until("Short", 200), until("Long", 6000)]).await;
+    for (is_crash, short_end) in [(true, 100), (false, 200)] {
+        if !is_crash {
+            first.store_alerts().await;
+        }
+        let next = start(&environment, config);
+        next.ready().await;
+        let ends =
+            next.alerts(&AlertFilter::default()).into_iter().map(|status| (status.alert.ends_ns - START) / S);
+        assert_eq!(Vec::from_iter(ends), [6000, short_end]);
+    }
 }
 
 #[tokio::test]

@@ -124,7 +124,6 @@ impl AlertmanagerState {
             }
             state.own = config;
             state.reconfigure(self.environment.clock.now_ns());
-            state.warn_of_detached_schedules(self.environment.clock.now_ns());
             self.has_changed.notify_one();
         }
     }

@@ -4,7 +4,8 @@ use super::Setup;
 use crate::notification_log::{Notification, Reason};
 use crate::schedule::Override;
 
-/// Words in the name of a receiver which say that it is empty on purpose.
+/// Words in the name of an empty receiver which say that its shift or escalation step notifies nobody on purpose. Otherwise the next
+/// person is notified.
 const DISCARD_WORDS: [&str; 14] = [
     "null",
     "devnull",
@@ -31,8 +32,8 @@ pub(super) struct Recipients {
     /// Whether a step of the escalation is still to come.
     pub has_next_step: bool,
     pub reminders: Vec<Reminder>,
-    /// Entry for the log of notifications, if the escalation timers have changed.
-    pub timers: Option<Notification>,
+    /// Entries for the log of notifications, if the escalation timers or the people on call have changed.
+    pub timers: Vec<Notification>,
 }
 
 /// Reason to notify a receiver again if its last message is from before `due_ns`, although the alerts are the same.
@@ -57,6 +58,7 @@ impl Recipients {
 
     pub fn add(&mut self, other: Self) {
         self.reminders.extend(other.reminders);
+        self.timers.extend(other.timers);
         for (own, more) in [(&mut self.names, other.names), (&mut self.skipped, other.skipped)] {
             for name in more {
                 if !own.contains(&name) {
@@ -73,16 +75,14 @@ impl Setup {
         self.receivers.get(name).is_some_and(|all| all.iter().any(|one| one.problem.is_none()))
     }
 
-    /// Whether the receiver `name` is empty on purpose, like `null` for a watchdog alert.
+    /// Whether the receiver `name` is empty, which is how a route discards alerts.
     pub fn discards(&self, name: &str) -> bool {
-        let is_discard = |word: &str| DISCARD_WORDS.iter().any(|known| word.eq_ignore_ascii_case(known));
         self.receivers.get(name).is_some_and(Vec::is_empty)
             && self
                 .config
                 .receivers
                 .get(name)
                 .is_some_and(|own| own.schedule.is_none() && own.escalation.is_empty())
-            && name.split(|c: char| !c.is_alphanumeric()).any(is_discard)
     }
 
     /// Whether `name` is a receiver that can have a shift.
@@ -93,7 +93,9 @@ impl Setup {
     /// Whether `person` is a receiver that can have a shift, and either has a usable integration or discards notifications on
     /// purpose.
     pub(super) fn can_take_shift(&self, person: &str) -> bool {
-        self.is_person(person) && (self.is_reachable(person) || self.discards(person))
+        let is_discard = |word: &str| DISCARD_WORDS.iter().any(|known| word.eq_ignore_ascii_case(known));
+        let is_gap = self.discards(person) && person.split(|c: char| !c.is_alphanumeric()).any(is_discard);
+        self.is_person(person) && (self.is_reachable(person) || is_gap)
     }
 
     /// Returns the recipients for `receiver` at `now_ns`: the receiver itself, and whoever is on call for it. The flag is set if

@@ -4,7 +4,7 @@
 use super::causes::AllWaiting;
 use super::erasure::erased_group_labels;
 use super::{Acknowledgement, Alertmanager, AlertmanagerState, State};
-use crate::alert::{Alert, fingerprint};
+use crate::alert::{Alert, CONFIRMATION_NS, NO_END_NS, fingerprint};
 use crate::dispatch::GroupId;
 use crate::matchers::Matchers;
 use crate::route::Route;
@@ -172,7 +172,11 @@ impl Viewer {
         let wanted = alerts.iter().zip(&visible).filter(|(_, visible)| visible.is_some());
         let labels: Vec<&Labels> = wanted.map(|(alert, _)| &alert.labels).collect();
         let mut silences = shared.silences_of(&labels, now_ns).into_iter();
-        let mut status = |alert: &Arc<Alert>, visible: Arc<Alert>| {
+        let mut status = |alert: &Arc<Alert>, mut visible: Arc<Alert>| {
+            // Clients expect the end that Prometheus would name.
+            if visible.ends_ns == NO_END_NS {
+                Arc::make_mut(&mut visible).ends_ns = now_ns + CONFIRMATION_NS;
+            }
             let state = shared.state.lock();
             let mut inhibited_by: Vec<u64> = state.inhibited_by(&alert.labels, now_ns).collect();
             let (setup, acknowledgement) = (state.setup().clone(), state.acknowledgement(alert).cloned());

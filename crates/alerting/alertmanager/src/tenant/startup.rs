@@ -3,6 +3,7 @@
 //! Routes and silences must be known before anybody is notified. The log of notifications is only waited for briefly, because a
 //! repeated message is better than a lost one.
 
+use super::rule_groups::RuleGroups;
 use super::{AlertmanagerState, acknowledgements, on_call, silences};
 use crate::alert::AlertStore;
 use crate::notification_log::{self, NotificationLog};
@@ -13,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// Pause after a failed attempt to read the state, and between two looks at the owner of the tenant.
+/// Pause after a failed attempt to read the state, and between two looks at the holders of the tenant.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// The same pause for a state that is damaged or invalid, and the longest one for a log that is incomplete.
@@ -22,7 +23,7 @@ const LONG_PAUSE: Duration = Duration::from_secs(60);
 /// Time for which alerts and requests wait for a log that cannot be read.
 const LOG_WAIT: Duration = Duration::from_secs(4);
 
-/// Time for which a node keeps alerts of a tenant that it does not own. Their sender may have seen a change of members first.
+/// Time for which a node keeps alerts of a tenant of which it is no holder. Their sender may have seen a change of members first.
 const FOREIGN_ALERTS_TIME: Duration = Duration::from_secs(15);
 
 static STATE_FAILURES: Metric = Metric::counter(
@@ -113,32 +114,19 @@ impl AlertmanagerState {
     /// Reads the log until `until_ns`, and returns a reason why a part of it may be missing.
     async fn read_log(self: &Arc<Self>, until_ns: i64) -> Result<Option<String>> {
         let select = &*self.environment.select;
-        let (mut log, missing) =
+        let (log, missing) =
             notification_log::read(select, &self.tenant, until_ns, self.alert_charge()).await?;
-        let posted = log.take_posted_alerts();
-        {
-            let mut state = self.state.lock();
-            state.log.absorb(log);
-            state.expect_rule_alerts();
-        }
-        // A part of the log may show alerts as firing that have ended long ago, so only the whole log brings them back.
-        if missing.is_empty() {
-            self.take_known_alerts().await;
-            self.take_posted_alerts(posted).await;
-            self.state.lock().rule_alerts.expect_none();
-            self.state.lock().has_whole_log = true;
-            self.has_changed.notify_one();
-        }
+        let (shared, is_whole) = (self.clone(), missing.is_empty());
+        task::run_blocking(move || shared.restore(log, is_whole)).await;
         Ok(missing.into_iter().next())
     }
 
-    /// Waits until the tenant comes to this process. Meanwhile another one gets its alerts and notifies its receivers.
-    pub(super) async fn wait_for_ownership(&self) {
-        // Only the owner needs the log.
-        self.state.lock().has_whole_log = true;
+    /// Waits until the tenant comes to this process. Meanwhile others get its alerts and notify its receivers.
+    pub(super) async fn wait_until_holder(&self) {
+        self.state.lock().has_whole_log = false;
         self.readiness.send_replace(Readiness::Ready);
         let mut arrived_at = None;
-        while !self.is_owner() {
+        while !self.is_holder() {
             let has_alerts = self.state.lock().has_alerts();
             if has_alerts && arrived_at.get_or_insert_with(Instant::now).elapsed() >= FOREIGN_ALERTS_TIME {
                 self.forget_alerts();
@@ -159,7 +147,8 @@ impl AlertmanagerState {
         let mut state = self.state.lock();
         (state.alerts, state.log) =
             (AlertStore::new(self.alert_charge()), NotificationLog::new(self.alert_charge()));
-        state.rule_alerts.expect_none();
+        state.rule_groups = RuleGroups::new(self.alert_charge());
+        self.reset_cursors();
         state.regroup(self.environment.clock.now_ns());
     }
 

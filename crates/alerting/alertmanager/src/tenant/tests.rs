@@ -6,6 +6,7 @@ use crate::testing::UNRESTRICTED;
 use crate::testing::{next, server, server_with};
 use base::ErrorKind;
 use bucket::Bucket;
+use model::Labels;
 use model::memory_store::MemoryStore;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tenant_state::{Documents, StateKind};
@@ -26,8 +27,17 @@ pub(super) fn environment(bucket: &Bucket, store: &Arc<MemoryStore>) -> Arc<Envi
         external_url: "http://trefoil/alertmanager".to_owned(),
         registry: Registry::default(),
         quotas: quota::Quotas::default(),
-        is_owner: Arc::new(|_| true),
+        cluster: Arc::new(Alone),
     })
+}
+
+/// A process that holds all alerts alone while its function says so.
+pub(super) struct SoleHolder<F>(pub F);
+
+impl<F: Fn() -> bool + Send + Sync> Cluster for SoleHolder<F> {
+    fn turn(&self, _: &Tenant) -> Option<u32> {
+        self.0().then_some(0)
+    }
 }
 
 pub(super) fn start(environment: &Arc<Environment>, config: &str) -> Alertmanager {
@@ -160,7 +170,7 @@ async fn receivers_learn_of_the_end_of_alerts_that_nobody_reports_after_a_restar
     let alertmanager = start(&environment, &config(&url));
     alertmanager.ready().await;
     assert!(!alertmanager.is_idle());
-    assert_eq!(names(&alertmanager, &AlertFilter::default()), ["A", "B"]);
+    assert_eq!(names(&alertmanager, &AlertFilter::default()), [""; 0], "they have expired");
     environment.clock.advance(4 * GROUP_INTERVAL);
     alertmanager.put(vec![posted("B", "page")]).unwrap();
     settle(&alertmanager).await;
@@ -351,7 +361,7 @@ async fn only_the_owner_of_a_tenant_notifies() {
             external_url: String::new(),
             registry: Registry::default(),
             quotas: quota::Quotas::default(),
-            is_owner: Arc::new(move |_| owner.load(Ordering::SeqCst) == number),
+            cluster: Arc::new(SoleHolder(move || owner.load(Ordering::SeqCst) == number)),
         };
         start(&Arc::new(environment), &config(&url))
     };

@@ -5,18 +5,14 @@ use super::recipients::Recipients;
 use super::{Alertmanager, AlertmanagerState, PostedAlert, Setup};
 use crate::alert::Alert;
 use crate::config::PROBLEMS_MAX;
-use crate::dispatch::DueGroup;
+use crate::dispatch::{DueGroup, GroupId};
 use crate::notification_log;
+use alert_state::BuiltIn;
 use base::unit::{HOUR_NS, MINUTE_NS};
-use model::Labels;
-use policy::{Policy, Provenance};
 use std::collections::BTreeSet;
 
-/// Name of the built-in alert.
-pub(super) const UNDELIVERED: &str = "TrefoilAlertsUndelivered";
-
 /// Alerts that need no recipient. The built-in one would otherwise keep itself firing.
-const EXEMPT: [&str; 4] = [UNDELIVERED, "Watchdog", "DeadMansSwitch", "InfoInhibitor"];
+const EXEMPT: [&str; 4] = [BuiltIn::UNDELIVERED.name, "Watchdog", "DeadMansSwitch", "InfoInhibitor"];
 
 /// Age from which an alert counts as undelivered while its notifications fail.
 const FAILURE_GRACE_NS: i64 = 5 * MINUTE_NS;
@@ -39,11 +35,12 @@ impl AlertmanagerState {
             !alert.is_resolved(due_ns) && !EXEMPT.contains(&alert.labels.get(RULE_LABEL).unwrap_or_default())
         });
         // A server without any integration only lists its alerts, and the UI says so.
-        let Some(example) = firing.clone().next().filter(|_| setup.has_integrations()) else { return };
+        let is_expected = setup.has_integrations() && !setup.discards(&group.id.receiver);
+        let Some(example) = firing.clone().next().filter(|_| is_expected) else { return };
         let Recipients { names, skipped, has_next_step, .. } = recipients;
         let reachable: Vec<&str> =
             names.iter().map(String::as_str).filter(|name| setup.is_reachable(name)).collect();
-        if !skipped.is_empty() {
+        if !skipped.is_empty() && self.turn() == Some(0) {
             let others = if reachable.is_empty() { "nobody".to_owned() } else { reachable.join(", ") };
             let problem = format!("{}; its alerts go to {others}", setup.why_skipped(&skipped[0]));
             self.report_skipped(&group.id.receiver, example, problem, now_ns).await;
@@ -53,7 +50,7 @@ impl AlertmanagerState {
         }
         if reachable.is_empty() {
             if let Some(name) = skipped.first() {
-                self.raise_undelivered(group, example, &setup.why_skipped(name), now_ns);
+                self.raise_undelivered(group, example, &setup.why_skipped(name));
             }
             return;
         }
@@ -69,7 +66,6 @@ impl AlertmanagerState {
                 group,
                 alert,
                 "all its notifications fail; the notification history has the errors",
-                now_ns,
             );
         }
     }
@@ -88,35 +84,25 @@ impl AlertmanagerState {
         self.log(&entry).await;
     }
 
-    fn raise_undelivered(&self, group: &DueGroup, example: &Alert, cause: &str, now_ns: i64) {
-        let receiver = group.id.receiver.as_str();
-        let summary = format!("Alerts for the receiver {receiver} reach nobody");
+    fn raise_undelivered(&self, group: &DueGroup, example: &Alert, cause: &str) {
         let name = example.labels.get(RULE_LABEL).unwrap_or("An alert");
-        let description = format!("{name} is firing, but {cause}.");
-        let alert = PostedAlert {
-            labels: Labels::from_pairs([
-                (RULE_LABEL, UNDELIVERED),
-                ("receiver", receiver),
-                ("severity", "warning"),
-            ]),
-            annotations: Labels::from_pairs([
-                ("description", description.as_str()),
-                ("summary", summary.as_str()),
-            ]),
-            generator_url: self.environment.external_url.clone(),
-            provenance: Some(Provenance::opaque(Policy::unrestricted()).into()),
-            ..PostedAlert::default()
-        };
         // The next delivery begins within one interval, and its retries take another.
         let valid_ns = group.route.group_interval.ns().min(notification_log::RETENTION_NS) * 2 + MINUTE_NS;
-        let limits = self.environment.quotas.limits(&self.tenant);
-        if let Err(error) = self.state.lock().admit(alert.complete(now_ns, valid_ns), &limits, now_ns, false)
-            && self.delivery.should_report(now_ns)
-        {
-            tracing::error!(tenant = %self.tenant, receiver, %error, "alerts reach nobody, and there is no room for {UNDELIVERED}");
-        }
-        self.has_changed.notify_one();
+        self.state.lock().undelivered.insert(group.id.receiver.clone(), group.id.clone());
+        self.raise(undelivered(&group.id.receiver, &format!("{name} is firing, but {cause}.")), valid_ns);
     }
+
+    /// Ends the alert about the receiver of `group`, if it was last raised for this group.
+    pub(super) fn note_delivery(&self, group: &GroupId) {
+        if self.state.lock().undelivered.extract_if(|_, failed| failed == group).count() > 0 {
+            self.raise(undelivered(&group.receiver, "No notification is waiting any more."), 0);
+        }
+    }
+}
+
+fn undelivered(receiver: &str, description: &str) -> PostedAlert {
+    let summary = format!("Alerts for the receiver {receiver} reach nobody");
+    BuiltIn::UNDELIVERED.alert(&[("receiver", receiver)], &summary, description)
 }
 
 impl Setup {

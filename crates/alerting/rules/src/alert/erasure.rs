@@ -3,17 +3,16 @@
 use super::{Alert, AlertMessage, AlertState, AlertTracker};
 use crate::expand::AlertTexts;
 use model::{Labels, Tenant};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use tenant_state::alert_texts::{AlertEraser, DELETED, without_quotes};
 use tenant_state::{Erasures, KnownErasures, Reading};
 
 /// Annotations in the form of labels, which the Alertmanager has too.
-pub(crate) fn annotation_set<'a>(annotations: impl IntoIterator<Item = &'a (String, String)>) -> Labels {
+pub fn annotation_set<'a>(annotations: impl IntoIterator<Item = &'a (String, String)>) -> Labels {
     Labels::from_pairs(annotations.into_iter().map(|(name, text)| (name.as_str(), text.as_str())))
 }
 
-fn annotation_list(annotations: &Labels) -> Arc<[(String, String)]> {
+pub fn annotation_list(annotations: &Labels) -> Arc<[(String, String)]> {
     annotations.iter().map(|(name, text)| (name.to_owned(), text.to_owned())).collect()
 }
 
@@ -39,10 +38,10 @@ impl AlertTracker {
     }
 
     /// Gives the texts in `found` to the alerts that wait for a confirmation. No alert changes its state.
-    pub(crate) fn confirm(&mut self, mut found: BTreeMap<Labels, (i64, AlertTexts, f64)>) {
+    pub(crate) fn confirm(&mut self, found: Vec<(AlertTexts, f64)>) {
         let waits = |alert: &&mut Alert| alert.is_outdated && alert.state != AlertState::Inactive;
-        for alert in self.alerts.values_mut().filter(waits) {
-            if let Some((_, texts, value)) = found.remove(&alert.texts.labels) {
+        for (texts, value) in found {
+            if let Some(alert) = self.alerts.get_mut(&texts.labels).filter(waits) {
                 alert.set_texts(texts, value, self.reading.clone());
             }
         }

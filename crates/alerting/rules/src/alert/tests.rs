@@ -58,73 +58,50 @@ fn an_alert_keeps_firing() {
     assert_eq!(evaluate(&mut tracker, 75, timing, &[]), "");
 }
 
-fn firing(instance: &str, active: i64, fired: i64, keep_firing_since: Option<i64>) -> FiringBefore {
-    FiringBefore {
-        texts: texts(instance),
-        value: 1.0,
-        active_ns: active * S,
-        fired_ns: fired * S,
-        keep_firing_since_ns: keep_firing_since.map(|second| second * S),
+/// A ruler that takes over the state of `earlier`, and evaluates every 15 seconds.
+fn successor(earlier: &AlertTracker) -> AlertTracker {
+    let mut state = earlier.state(0);
+    for alert in earlier.active() {
+        let message = alert_state::PostedAlert { labels: alert.texts.labels.clone(), ..Default::default() };
+        state.alerts.get_mut(&AlertId::of(&alert.texts.labels)).unwrap().message = Some(Arc::new(message));
     }
+    let mut tracker = AlertTracker { interval_ns: Some(15 * S), ..AlertTracker::default() };
+    tracker.adopt(state, &Labels::default());
+    tracker
 }
 
-#[test]
-fn states_survive_a_restart() {
-    let (mut tracker, timing) = (AlertTracker::default(), AlertTiming { hold_ns: 60 * S, keep_firing_ns: 0 });
-    // Evaluations every 15 s, the last one at 85.
-    let pending = [(texts("b").labels, PendingBefore { active_ns: 70 * S, missed_ns: 100 * S })];
-    tracker.restore(pending.into(), vec![firing("a", 0, 60, None)], 1160 * S);
-    assert_eq!(
-        evaluate(&mut tracker, 1100, timing, &["c"]),
-        "a firing since 0, c pending since 1100",
-        "nothing is made up"
-    );
-    assert_eq!(messages(&mut tracker, 1100), [(60, 1100 + 240)]);
-    assert_eq!(
-        evaluate(&mut tracker, 1115, timing, &["a", "b", "c"]),
-        "a firing since 0, b pending since 1085, c pending since 1100",
-        "b was pending for 30 s"
-    );
-    assert_eq!(
-        evaluate(&mut tracker, 1130, timing, &["b", "c"]),
-        "b pending since 1085, c pending since 1100"
-    );
-    assert_eq!(messages(&mut tracker, 1130), [(60, 1130)], "a has ended");
-    assert!(evaluate(&mut tracker, 1145, timing, &["b", "c"]).starts_with("b firing since 1085"));
-    tracker.extend_back(&texts("c").labels, 1099 * S, 1080 * S);
-    tracker.extend_back(&texts("c").labels, 1100 * S, 1090 * S);
-    assert_eq!(evaluate(&mut tracker, 1150, timing, &["c"]), "c firing since 1090");
-}
-
-#[test]
-fn an_alert_that_ended_during_an_outage_is_resolved() {
-    let (mut tracker, timing) = (AlertTracker::default(), AlertTiming::default());
-    tracker.restore(BTreeMap::new(), vec![firing("a", 0, 0, None)], 160 * S);
-    for second in [100, 130] {
-        assert_eq!(evaluate(&mut tracker, second, timing, &[]), "a firing since 0", "data may be missing");
+proptest::proptest! {
+    /// Each step has the alerts that are found, the seconds of a gap before it, and whether another ruler takes over in that gap.
+    #[test]
+    fn gaps_and_restarts_change_no_state(
+        steps in proptest::collection::vec((proptest::sample::subsequence(vec!["a", "b"], 0..=2), 0..500_i64, proptest::bool::ANY), 1..30),
+        hold_s in 0..50_i64,
+        keep_firing_s in 0..50_i64,
+    ) {
+        let timing = AlertTiming { hold_ns: hold_s * S, keep_firing_ns: keep_firing_s * S };
+        let (mut steady, mut disturbed, mut gaps_s) = (AlertTracker::default(), successor(&AlertTracker::default()), 0);
+        let states = |tracker: &AlertTracker| Vec::from_iter(tracker.active().map(|one| (one.texts.labels.clone(), one.state)));
+        for (number, (found, gap_s, is_restart)) in (1..).zip(steps) {
+            gaps_s += gap_s;
+            if is_restart {
+                disturbed = successor(&disturbed);
+            }
+            evaluate(&mut steady, number * 15, timing, &found);
+            evaluate(&mut disturbed, number * 15 + gaps_s, timing, &found);
+            proptest::prop_assert_eq!(states(&disturbed), states(&steady));
+        }
     }
-    assert_eq!(evaluate(&mut tracker, 160, timing, &[]), "");
-    assert_eq!(messages(&mut tracker, 160), [(0, 160)]);
-}
-
-#[test]
-fn an_outage_does_not_count_for_keep_firing_for() {
-    let timing = AlertTiming { hold_ns: 0, keep_firing_ns: 60 * S };
-    let mut tracker = AlertTracker::default();
-    // At the end the expression had not held for 40 s.
-    tracker.restore(BTreeMap::new(), vec![firing("a", 0, 0, Some(960))], 1000 * S);
-    assert_eq!(evaluate(&mut tracker, 1000, timing, &[]), "a firing since 0");
-    assert_eq!(evaluate(&mut tracker, 1019, timing, &[]), "a firing since 0");
-    assert_eq!(evaluate(&mut tracker, 1020, timing, &[]), "");
 }
 
 #[test]
 fn delivered_data_tell_that_a_pending_alert_went_on() {
     let timing = AlertTiming { hold_ns: 600 * S, keep_firing_ns: 0 };
-    let before = PendingBefore { active_ns: 70 * S, missed_ns: 100 * S };
     for (held_since, expected) in [(100, 70), (200, 200)] {
         let mut tracker = AlertTracker::default();
-        tracker.restore([(texts("a").labels, before)].into(), Vec::new(), 0);
+        for second in [70, 85] {
+            evaluate(&mut tracker, second, timing, &["a"]);
+        }
+        tracker = successor(&tracker);
         assert_eq!(evaluate(&mut tracker, 400, timing, &["a"]), "a pending since 370");
         tracker.extend_back(&texts("a").labels, 400 * S, held_since * S);
         let expected = format!("a pending since {expected}");

@@ -1,23 +1,16 @@
 //! Checks in the background whether rules of a group have gone blind, and keeps the alert about them.
 
-use super::sending::AlertSource;
-use super::{GroupEvaluator, RULE_GROUP};
-use crate::alert::{AlertTiming, AlertTracker, Resending};
+use super::GroupEvaluator;
+use crate::alert::{AlertTiming, AlertTracker};
 use crate::blind::{BlindSelector, Check, Deployments, QueryWatch};
-use crate::expand::{ALERT_NAME, AlertTexts};
+use crate::expand::AlertTexts;
 use crate::group::Group;
-use model::Labels;
+use alert_state::BuiltIn;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 use tenant_state::Reading;
 use tokio::task::JoinHandle;
-
-/// Name of the alert about a blind rule.
-const RULE_BLIND: &str = "RuleBlind";
-
-/// End of the link of that alert.
-const URL_SUFFIX: &str = "/ui/alerts";
 
 /// Longest wait for a check after an evaluation. The next evaluation takes the results of a slower one.
 const WAIT_MAX: Duration = Duration::from_secs(2);
@@ -30,7 +23,7 @@ pub(super) struct BlindRules {
     running: Option<JoinHandle<Vec<RuleWatch>>>,
     /// Whether a check has ended since the group came to this process.
     has_results: bool,
-    alerts: AlertTracker,
+    pub alerts: AlertTracker,
 }
 
 #[derive(Clone, Default)]
@@ -111,25 +104,12 @@ impl GroupEvaluator {
             let plain_labels = BTreeSet::from_iter(labels).into_iter().collect();
             self.blind.alerts.set_reading(Arc::new(Reading { plain_labels, ..reading.clone() }));
         }
-        // The update fails only if two alerts have the same labels.
-        let _ = self.blind.alerts.update(ts_ns, AlertTiming { hold_ns: 0, keep_firing_ns: 0 }, found);
-        let environment = &self.environment;
-        let resending =
-            Resending::new(environment.resend_ns, self.interval_ns, environment.clock.now_ns().max(ts_ns));
-        let messages = self.blind.alerts.take_due(
-            ts_ns,
-            resending,
-            &format!("{}{URL_SUFFIX}", environment.external.url),
-            &self.group.provenance(),
-        );
-        if !messages.is_empty() {
-            let tenant = &self.group.key.tenant;
-            environment.sink.send(tenant, environment.marked(tenant, messages));
+        // The update fails only if two alerts have the same labels. Those of an earlier ruler stay until a check has ended here.
+        if self.blind.has_results || (self.blind.running.is_none() && self.frozen_count() == 0) {
+            let _ = self.blind.alerts.update(ts_ns, AlertTiming::default(), found);
         }
-        // After a start, the checks of all groups queue up. The alerts of the previous ruler must not expire meanwhile.
-        if self.blind.running.is_some() && !self.blind.has_results {
-            let source = AlertSource { name: RULE_BLIND.to_owned(), url_suffix: URL_SUFFIX.to_owned() };
-            environment.sink.prolong(&self.group.key.tenant, vec![source]);
+        if !self.blind.alerts.take_changes().is_empty() {
+            self.send_alerts(ts_ns);
         }
     }
 
@@ -181,19 +161,9 @@ impl GroupEvaluator {
             }
         }
         let alert = |(rule, summaries): (&str, Vec<String>)| {
-            let group = self.group.key.to_string();
-            let labels = [
-                (ALERT_NAME, RULE_BLIND),
-                ("rule", rule),
-                (RULE_GROUP, group.as_str()),
-                ("severity", "warning"),
-            ];
             let summary =
                 format!("The rule {rule} no longer finds its data. Change its query, or remove it.");
-            let annotations =
-                [("description".to_owned(), summaries.join("\n")), ("summary".to_owned(), summary)];
-            let labels = self.group.own_labels(Labels::from_pairs(labels));
-            (AlertTexts { labels, annotations: annotations.into() }, 1.0)
+            (self.built_in(BuiltIn::RULE_BLIND, Some(rule), &summary, &summaries.join("\n")), 1.0)
         };
         by_name.into_iter().map(alert).collect()
     }

@@ -1,9 +1,9 @@
 //! The effect of delete requests on a group: its caches are cleared, its alerts need a confirmation, and its samples omit deleted values.
 
 use super::blind::BlindRules;
-use super::{ALERTS, ALERTS_FOR_STATE, Environment, GroupEvaluator, RuleState, alert_labels};
+use super::{ALERTS, ALERTS_FOR_STATE, Environment, GroupEvaluator, Reservation, RuleState, alert_labels};
 use crate::alert::{Alert, AlertMessage};
-use crate::expand::{METRIC_NAME, ResultSample};
+use crate::expand::{AlertTexts, METRIC_NAME, ResultSample};
 use crate::group::ParsedRule;
 use crate::recorder::Recorder;
 use model::{Labels, Tenant};
@@ -13,7 +13,7 @@ use tenant_state::alert_texts::AlertEraser;
 use tenant_state::{Erasures, Reading};
 
 /// Whether one of `missed` names a value of a series that a rule writes. Requests name an alert without the name of its metric.
-pub(super) fn has_deleted_value(missed: &Erasures, series: &Labels, reading: &Reading) -> bool {
+fn has_deleted_value(missed: &Erasures, series: &Labels, reading: &Reading) -> bool {
     if missed.is_empty() {
         return false;
     }
@@ -107,16 +107,17 @@ impl GroupEvaluator {
     /// Repeats the queries of the newest evaluation after a delete request, so that the alerts which do not depend on the deleted rows
     /// get their texts and evidence back before the next one. It writes no sample and changes no state.
     pub(crate) async fn confirm_alerts(&mut self) {
-        let Some(ts_ns) = self.group.internal_status().evaluated_ns.filter(|_| self.arrival.is_some()) else {
+        let Some(ts_ns) = self.group.internal_status().evaluated_ns.filter(|_| self.previous_ns.is_some())
+        else {
             return;
         };
         if !self.begin_reading() {
             return;
         }
-        let repeater = self.repeater(ts_ns);
+        let repeater = self.repeat_alerts();
         tokio::select! {
             () = self.confirm_at(ts_ns) => {}
-            never = repeater.run() => match never {},
+            never = repeater => match never {},
         }
     }
 
@@ -129,7 +130,7 @@ impl GroupEvaluator {
                 continue;
             }
             let _permit = environment.shares.evaluation(&share).await;
-            let (found, reading) = (self.last_held(rule, ts_ns).await, self.reading_of(rule));
+            let (found, reading) = (self.find_again(rule, ts_ns).await, self.reading_of(rule));
             match (found, self.rules.get_mut(at)) {
                 (Ok(found), Some(state)) => {
                     state.alerts.set_reading(reading);
@@ -144,6 +145,15 @@ impl GroupEvaluator {
         self.add_evidence(ts_ns).await;
         self.publish_alerts();
         self.send_alerts(ts_ns);
+    }
+
+    /// The alerts that the evaluation of `rule` for `ts_ns` finds now, with their values.
+    async fn find_again(&self, rule: &ParsedRule, ts_ns: i64) -> base::Result<Vec<(AlertTexts, f64)>> {
+        let samples =
+            self.environment.engines.instant(&self.scope, &rule.expression, self.data_ns(ts_ns)).await?;
+        let values: Vec<f64> = samples.iter().map(|sample| sample.value.float().unwrap_or(0.0)).collect();
+        let mut memory = Reservation { charge: &mut self.new_charge(), bytes: 0 };
+        Ok(self.expand(rule, samples, ts_ns, &mut memory).await?.texts.into_iter().zip(values).collect())
     }
 
     /// Puts the alerts of all rules into the status of the group, and charges them.

@@ -16,7 +16,6 @@ struct Node {
     faults: Mutex<Faults>,
     /// Name, status and second of each message.
     messages: Mutex<Vec<(String, &'static str, i64)>>,
-    prolonged: Mutex<Vec<String>>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -25,11 +24,13 @@ struct Faults {
     missing: &'static str,
     /// Reads of more than half an hour may lack data.
     lacks_old: bool,
+    /// Such reads find the rows of the tests nevertheless.
+    has_remainder: bool,
     reads_hang: bool,
     writes_fail: bool,
     writes_hang: bool,
     writes_are_too_large: bool,
-    destination: u64,
+    lacks_state: bool,
 }
 
 impl Select for Node {
@@ -43,6 +44,9 @@ impl Select for Node {
         }
         if is_missing && let Err(error) = selection.completeness.report_missing("node-1 is down".to_owned()) {
             return Box::pin(futures_util::stream::iter([Err(error)]));
+        }
+        if is_missing && !faults.has_remainder {
+            return Box::pin(futures_util::stream::empty());
         }
         self.fixture.store.select(selection)
     }
@@ -66,7 +70,8 @@ impl Append for Node {
 }
 
 impl AlertSink for Node {
-    fn send(&self, _: &Tenant, messages: Vec<AlertMessage>) {
+    fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>, state: Option<GroupState>) {
+        self.fixture.inbox.send(tenant, messages.clone(), state);
         let now_ns = self.clock().now_ns();
         self.messages.lock().extend(messages.iter().map(|message| {
             let name = message.texts.labels.get("alertname").unwrap().to_owned();
@@ -74,23 +79,16 @@ impl AlertSink for Node {
         }));
     }
 
-    fn hand_over(&self, tenant: &Tenant, resolutions: Vec<AlertMessage>) {
-        self.send(tenant, resolutions);
-    }
-
-    fn prolong(&self, _: &Tenant, rules: Vec<AlertSource>) {
-        self.prolonged.lock().extend(rules.into_iter().map(|rule| rule.name));
-    }
-
-    fn destination(&self, _: &Tenant) -> u64 {
-        self.faults.lock().destination
+    fn recall<'a>(&'a self, group: &'a GroupKey) -> BoxFuture<'a, (GroupState, bool)> {
+        let lacks_state = self.faults.lock().lacks_state;
+        if lacks_state { Box::pin(async { Default::default() }) } else { self.fixture.inbox.recall(group) }
     }
 }
 
 impl Node {
     fn new() -> (Arc<Self>, Arc<Environment>) {
-        let (faults, messages, prolonged) = Default::default();
-        let node = Arc::new(Self { fixture: Fixture::new(), faults, messages, prolonged });
+        let (faults, messages) = Default::default();
+        let node = Arc::new(Self { fixture: Fixture::new(), faults, messages });
         let base = Arc::into_inner(Fixture::new().environment).unwrap();
         let (stores, clock) = (PerSignal::new(|_| -> Arc<dyn Select> { node.clone() }), node.clock().clone());
         // Paused time passes while the pool works.
@@ -243,15 +241,17 @@ async fn readers_of_a_frozen_rule_see_no_absence() {
     assert_eq!(health(other), ["err", "err", "err", "err", "err", "ok"]);
     node.set(Faults::default());
     node.run(&mut [other, first, own], 495, 615, Some(0.0)).await;
-    let firing =
-        node.changes().into_iter().filter(|text| text.ends_with("firing") && !text.contains(GROUP_FROZEN));
+    let firing = node
+        .changes()
+        .into_iter()
+        .filter(|text| text.ends_with("firing") && !text.contains("RuleGroupFrozen"));
     assert_eq!(Vec::from_iter(firing), ["135 Free firing", "150 Down firing"]);
     assert!([health(own), health(other)].concat().iter().all(|health| *health == "ok"));
 }
 
 #[tokio::test]
 async fn rules_wait_for_senders_after_pushes_could_not_be_stored() {
-    for (up, changes) in [(Some(0.0), &[][..]), (None, &["315 Absent firing", "375 Down resolved"])] {
+    for (up, changes) in [(Some(0.0), &[][..]), (None, &["330 Down resolved", "330 Absent firing"])] {
         let (node, environment) = Node::new();
         let rules = "{alert: Down, expr: 'max_over_time(up[40s]) == 0'}, {alert: Absent, expr: 'absent_over_time(up[40s])'}";
         let group = &mut evaluator(&environment, "g", rules);
@@ -295,13 +295,11 @@ async fn writes_that_fail_or_hang_hold_up_no_alert() {
 }
 
 #[tokio::test]
-async fn alerts_are_repeated_while_an_evaluation_hangs_and_for_a_new_alertmanager() {
+async fn alerts_are_repeated_while_an_evaluation_hangs() {
     let (node, environment) = Node::new();
     let group = &mut evaluator(&environment, "g", "{alert: Down, expr: up == 0}");
     node.run(&mut [group], 0, 15, Some(0.0)).await;
-    node.set(Faults { destination: 1, ..Faults::default() });
-    node.run(&mut [group], 30, 45, Some(0.0)).await;
-    assert_eq!(Vec::from_iter(node.messages.lock().drain(..).map(|(.., second)| second)), [0, 30]);
+    node.messages.lock().clear();
     node.set(Faults { reads_hang: true, ..Faults::default() });
     tokio::time::pause();
     tokio::time::timeout(Duration::from_secs(330), node.run(&mut [group], 60, 60, None)).await.unwrap_err();
@@ -311,19 +309,17 @@ async fn alerts_are_repeated_while_an_evaluation_hangs_and_for_a_new_alertmanage
 #[tokio::test]
 async fn a_group_that_moves_during_an_outage_neither_resolves_nor_delays_alerts() {
     let rules = "{alert: Down, expr: up == 0, for: 1m}, {alert: New, expr: vector(time()) > 1700000100}";
-    // Nothing can be read; only recent samples can; only the states cannot.
-    let states = "ALERTS|ALERTS_FOR_STATE";
-    for faults in [missing("*"), Faults { lacks_old: true, ..Faults::default() }, missing(states)] {
+    let only_recent = Faults { lacks_old: true, ..Faults::default() };
+    for faults in
+        [missing("*"), only_recent].into_iter().flat_map(|one| [one, Faults { lacks_state: true, ..one }])
+    {
         let (node, environment) = Node::new();
         node.run(&mut [&mut evaluator(&environment, "g", rules)], 0, 75, Some(0.0)).await;
         node.set(faults);
         let group = &mut evaluator(&environment, "g", rules);
         node.run(&mut [group], 90, 120, Some(0.0)).await;
-        assert_eq!(
-            group.group.status().rules[0].alerts.first().map(|alert| alert.state.name()) == Some("firing"),
-            faults.lacks_old
-        );
-        assert!(node.prolonged.lock().contains(&"Down".to_owned()));
+        let state = group.group.status().rules[0].alerts.first().map(|alert| alert.state.name());
+        assert_eq!(state == Some("firing"), !faults.lacks_state);
         node.set(Faults::default());
         node.run(&mut [group], 135, 135, Some(0.0)).await;
         let alert = group.group.status().rules[0].alerts[0].clone();
@@ -332,32 +328,33 @@ async fn a_group_that_moves_during_an_outage_neither_resolves_nor_delays_alerts(
             ("firing", START * S, false)
         );
         node.run(&mut [group], 150, 210, Some(0.0)).await;
-        node.prolonged.lock().clear();
         node.run(&mut [group], 225, 225, Some(1.0)).await;
         assert_eq!(node.changes(), ["60 Down firing", "105 New firing", "225 Down resolved"]);
-        assert_eq!(*node.prolonged.lock(), [""; 0]);
     }
 }
 
 #[tokio::test]
-async fn alerts_about_blind_rules_are_prolonged_while_the_first_check_waits() {
+async fn a_partial_read_begins_the_alerts_that_it_proves_and_ends_none() {
     let (node, environment) = Node::new();
-    let group = &mut evaluator(&environment, "g", "{alert: Down, expr: up == 0}");
-    let share = group.share.clone();
-    let _permits = environment.shares.blind_check(&share).await;
-    node.run(&mut [group], 0, 0, Some(1.0)).await;
-    assert!(node.prolonged.lock().contains(&"RuleBlind".to_owned()));
+    let rules = "{alert: Up, expr: up == 1}, {alert: Down, expr: up == 0}, {alert: Low, expr: sum(up) < 1}";
+    let group = &mut evaluator(&environment, "g", rules);
+    node.run(&mut [group], 0, 15, Some(1.0)).await;
+    node.set(Faults { has_remainder: true, ..missing("up") });
+    node.run(&mut [group], 30, 120, Some(0.0)).await;
+    assert_eq!(node.changes(), ["0 Up firing", "30 Down firing"]);
 }
 
 #[tokio::test]
-async fn a_group_that_leaves_repeats_only_its_resolutions() {
+async fn a_frozen_ruler_follows_the_one_that_stands_in_and_raises_no_alert() {
     let (node, environment) = Node::new();
-    let mut group =
-        evaluator(&environment, "g", "{alert: Down, expr: up == 0}, {alert: Always, expr: vector(1)}");
-    node.run(&mut [&mut group], 0, 15, Some(0.0)).await;
-    node.run(&mut [&mut group], 30, 30, Some(1.0)).await;
-    node.messages.lock().clear();
-    group.release();
-    group.release();
-    assert_eq!(*node.messages.lock(), [("Down".to_owned(), "resolved", 30)]);
+    let [frozen, other] = &mut [(); 2].map(|()| evaluator(&environment, "g", "{alert: Down, expr: up == 0}"));
+    node.run(&mut [frozen], 0, 0, Some(0.0)).await;
+    for second in (15..600).step_by(15) {
+        node.set(missing("*"));
+        node.run(&mut [frozen], second, second, Some(f64::from(second >= 90))).await;
+        node.set(Faults::default());
+        node.run(&mut [other], second, second, None).await;
+    }
+    assert_eq!(node.changes(), ["0 Down firing", "90 Down resolved"]);
+    assert_eq!(node.fixture.query(RULE_FROZEN, 600).await, "");
 }

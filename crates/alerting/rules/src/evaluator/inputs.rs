@@ -6,6 +6,7 @@ use super::freeze::freezes;
 use super::{ALERTS, ALERTS_FOR_STATE, GroupEvaluator, RULE_FROZEN, RULE_GROUP};
 use crate::expand::{ALERT_NAME, METRIC_NAME, ResultSample};
 use crate::expression::{Ambiguous, Expression};
+use crate::file::slo::SLO;
 use crate::group::{Group, ParsedRule};
 use base::unit::{MINUTE_NS, SECOND_NS};
 use base::{Error, ErrorKind, Result};
@@ -31,6 +32,8 @@ const ANNOUNCEMENT_GRACE_NS: i64 = 30 * SECOND_NS;
 pub(super) struct FrozenRule {
     name: String,
     is_alert: bool,
+    /// All SLOs record the same metrics, and only this label tells them apart.
+    slo: Option<String>,
     depth: u32,
 }
 
@@ -39,22 +42,23 @@ impl FrozenRule {
         if self.is_alert {
             reads_alerts(expression, Some(&self.name))
         } else {
-            expression.names_metric(&self.name, None)
+            expression.names_metric(&self.name, self.slo.as_deref().map(|slo| (SLO, slo)))
         }
     }
 
     fn from_sample(sample: &ResultSample) -> Option<Self> {
         let alert = sample.labels.get(ALERT_NAME);
         let name = alert.or_else(|| sample.labels.get(RECORD))?.to_owned();
-        Some(Self { name, is_alert: alert.is_some(), depth: sample.labels.get(DEPTH)?.parse().ok()? })
+        let slo = sample.labels.get(SLO).map(str::to_owned);
+        Some(Self { name, slo, is_alert: alert.is_some(), depth: sample.labels.get(DEPTH)?.parse().ok()? })
     }
 
     fn labels(&self, group: &Group) -> Labels {
         let (key, policy) = (group.key.to_string(), group.definition.policy().selectors_id());
         let (kind, depth) = (if self.is_alert { ALERT_NAME } else { RECORD }, self.depth.to_string());
         let pairs = [(METRIC_NAME, RULE_FROZEN), (RULE_GROUP, &key), (kind, &self.name), (DEPTH, &depth)];
-        group
-            .own_labels(Labels::from_pairs(pairs.into_iter().chain(policy.as_deref().map(|id| (POLICY, id)))))
+        let optional = [policy.as_deref().map(|id| (POLICY, id)), self.slo.as_deref().map(|slo| (SLO, slo))];
+        group.own_labels(Labels::from_pairs(pairs.into_iter().chain(optional.into_iter().flatten())))
     }
 }
 
@@ -69,7 +73,7 @@ impl GroupEvaluator {
         let (definition, state) = (&self.group.rules.get(at)?.definition, self.rules.get(at)?);
         let is_alert = definition.is_alert();
         let depth = match (state.freeze, state.gap) {
-            (Some(_), _) if is_alert && state.alerts.known_count() == 0 && !self.needs_restoration => {
+            (Some(_), _) if is_alert && !state.alerts.has_alerts() && !self.needs_restoration => {
                 return None;
             }
             (Some(freeze), _) => freeze.depth,
@@ -77,12 +81,14 @@ impl GroupEvaluator {
             (None, Some(gap)) if !is_alert && gap.thawed_ns == ts_ns => gap.freeze.depth,
             (None, _) => return None,
         };
-        (depth < DEPTH_MAX).then(|| FrozenRule { name: definition.name().to_owned(), is_alert, depth })
+        let slo = definition.labels.get(SLO).cloned();
+        (depth < DEPTH_MAX).then(|| FrozenRule { name: definition.name().to_owned(), is_alert, slo, depth })
     }
 
     /// Writes which rules of the group are frozen at `ts_ns`.
     pub(super) fn announce_frozen(&mut self, ts_ns: i64) {
-        let frozen = (0..self.rules.len()).filter_map(|at| self.frozen_rule(at, ts_ns));
+        let count = if self.is_covered(ts_ns) { 0 } else { self.rules.len() };
+        let frozen = (0..count).filter_map(|at| self.frozen_rule(at, ts_ns));
         let announced: BTreeSet<Labels> = frozen.map(|rule| rule.labels(&self.group)).collect();
         let valid_ns = self.interval_ns.saturating_mul(2).saturating_add(ANNOUNCEMENT_GRACE_NS);
         for labels in &announced {

@@ -45,8 +45,9 @@ impl GroupEvaluator {
         };
         let new = || Box::new(NewErrors { watch: analysis.watch_errors(), newest: NewErrorList::default() });
         let state = rule.new_errors.get_or_insert_with(new);
-        let alerts =
-            Vec::from_iter(rule.alerts.active().map(|alert| (alert.texts.labels.clone(), alert.active_ns)));
+        let recorded = rule.alerts.recorded.iter().map(|(labels, record)| (labels.clone(), record.active_ns));
+        let active = rule.alerts.active().map(|alert| (alert.texts.labels.clone(), alert.active_ns));
+        let alerts = Vec::from_iter(active.chain(recorded));
         let (watch, matchers) = (state.watch.clone(), matchers.to_vec());
         let search = async move { watch.search(&evaluation, &matchers, &alerts).await };
         state.newest = with_timeout(&limits, isolated("new_errors", search)).await??;

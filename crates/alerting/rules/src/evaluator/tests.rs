@@ -1,25 +1,45 @@
 use super::*;
-use crate::alert::AlertMessage;
+use crate::alert::{AlertMessage, annotation_set};
 use crate::expression::{Ambiguous, Expression};
 use crate::file::parse_group;
 use crate::group::{GroupDefaults, GroupKey, Origin};
+use alert_state::{AlertId, PostedAlert};
 use base::ByteBudget;
 use base::budget::Refusal;
 use base::unit::{HOUR_NS, MINUTE_NS};
 use model::memory_store::MemoryStore;
 use model::{BatchBuilder, Limits, PerSignal, RowRef, Select, Signal, Tenant, TenantLimits};
 use parking_lot::Mutex;
+use std::collections::BTreeMap;
 
 pub(super) const S: i64 = 1_000_000_000;
 /// Begin of all tests, Unix seconds.
 pub(super) const START: i64 = 1_700_000_000;
 
+/// The messages of rules, and the states of their groups as a holder has them.
 #[derive(Default)]
-pub(super) struct Inbox(pub Mutex<Vec<AlertMessage>>);
+pub(super) struct Inbox(pub Mutex<Vec<AlertMessage>>, pub Mutex<BTreeMap<String, GroupState>>);
 
 impl AlertSink for Inbox {
-    fn send(&self, _: &Tenant, messages: Vec<AlertMessage>) {
+    fn send(&self, _: &Tenant, messages: Vec<AlertMessage>, state: Option<GroupState>) {
+        if let Some(mut state) = state {
+            let texts = BTreeMap::from_iter(
+                messages.iter().map(|message| (AlertId::of(&message.texts.labels), &message.texts)),
+            );
+            for (id, record) in state.rules.values_mut().flat_map(|rule| &mut rule.alerts) {
+                record.message = texts.get(id).map(|texts| {
+                    let (labels, annotations) =
+                        (texts.labels.clone(), annotation_set(texts.annotations.iter()));
+                    Arc::new(PostedAlert { labels, annotations, ..PostedAlert::default() })
+                });
+            }
+            self.1.lock().entry(state.header.key.clone()).or_default().merge(state);
+        }
         self.0.lock().extend(messages);
+    }
+
+    fn recall<'a>(&'a self, group: &'a GroupKey) -> BoxFuture<'a, (GroupState, bool)> {
+        Box::pin(async { (self.1.lock().get(&group.encode()).cloned().unwrap_or_default(), true) })
     }
 }
 
@@ -34,7 +54,15 @@ impl Fixture {
         Self::over(MemoryStore::new())
     }
 
-    /// The same data after a restart.
+    /// A server that starts on the same data at `second`.
+    fn restarted(&self, second: i64) -> Self {
+        let next = Self::over(self.store.clone());
+        next.inbox.1.lock().clone_from(&self.inbox.1.lock());
+        next.environment.clock.advance(second * S);
+        next.environment.stops.note_running(true, (START + second) * S);
+        next
+    }
+
     fn over(store: MemoryStore) -> Self {
         Self::with_memory(store, ByteBudget::unbounded("server's query"))
     }
@@ -109,10 +137,15 @@ impl Fixture {
     }
 }
 
-impl GroupEvaluator {
-    async fn restore(&mut self, now_ns: i64) -> Result<Option<i64>> {
-        self.restore_from(now_ns, HOUR_NS, now_ns).await
+/// Gives `evaluator` its turn in a process that has been running since its previous one.
+pub(super) async fn turn(evaluator: &mut GroupEvaluator, second: i64) -> GroupStatus {
+    let (Environment { clock, stops, .. }, ts_ns) = (&*evaluator.environment.clone(), (START + second) * S);
+    while clock.now_ns() < ts_ns {
+        clock.advance(S);
+        stops.note_running(true, clock.now_ns());
     }
+    evaluator.run_turn(Schedule::new(&evaluator.group, 15 * S), ts_ns, ts_ns).await;
+    evaluator.group.status()
 }
 
 pub(super) async fn evaluate(evaluator: &mut GroupEvaluator, second: i64) -> GroupStatus {
@@ -207,52 +240,45 @@ async fn the_alerts_of_a_paused_rule_end() {
     assert_eq!(evaluate(&mut evaluator, 31).await.rules[0].alerts.len(), 1);
 }
 
-#[tokio::test]
-async fn a_restart_resets_no_alert() {
-    let before = Fixture::new();
-    before.push("a", 0, 0.0).await;
-    before.push("b", 16, 0.0).await;
-    let mut evaluator = before.evaluator(ALERT, None);
-    for second in [1, 16, 31] {
-        evaluate(&mut evaluator, second).await;
-    }
-    let after = Fixture::over(before.store.clone());
-    let mut evaluator = after.evaluator(ALERT, None);
-    let evaluated = evaluator.restore((START + 40) * S).await.unwrap();
-    assert_eq!(evaluated, Some((START + 31) * S));
-    let status = evaluate(&mut evaluator, 41).await;
-    let states = status.rules[0].alerts.iter().map(|alert| (alert.state.name(), alert.active_ns / S - START));
-    assert_eq!(states.collect::<Vec<_>>(), [("firing", 1), ("pending", 16)]);
-    assert_eq!(after.inbox.0.lock()[0].starts_ns, (START + 31) * S);
-    let unknown = Fixture::new().evaluator(ALERT, None).restore(START * S).await.unwrap();
-    assert_eq!(unknown, None);
-}
-
-#[tokio::test]
-async fn a_firing_alert_goes_on_when_for_has_become_longer() {
-    let before = Fixture::new();
-    before.push("a", 0, 0.0).await;
-    let mut evaluator = before.evaluator(ALERT, None);
-    for second in [1, 16, 31] {
-        evaluate(&mut evaluator, second).await;
-    }
-    let after = Fixture::over(before.store.clone());
-    let mut evaluator = after.evaluator(&ALERT.replace("30s", "1h"), None);
-    evaluator.restore((START + 40) * S).await.unwrap();
-    evaluate(&mut evaluator, 41).await;
-    let message = after.inbox.0.lock()[0].clone();
-    assert_eq!(message.starts_ns, (START + 31) * S, "receivers refuse alerts that end before they begin");
-}
-
-#[tokio::test]
-async fn a_group_that_changes_before_it_was_restored_is_restored_later() {
+/// A server at second 31, on which the alert about `a` has just fired, and that about `b` is pending.
+async fn with_firing_alert() -> Fixture {
     let fixture = Fixture::new();
-    let evaluator = fixture.evaluator(ALERT, None);
-    assert!(evaluator.needs_restoration);
-    let mut evaluator = fixture.evaluator(&ALERT.replace("page", "info"), Some(evaluator));
-    assert!(evaluator.needs_restoration, "its alerts are not known yet");
-    evaluator.needs_restoration = false;
-    assert!(!fixture.evaluator(ALERT, Some(evaluator)).needs_restoration);
+    fixture.push("a", 0, 0.0).await;
+    fixture.push("b", 16, 0.0).await;
+    let mut evaluator = fixture.evaluator(ALERT, None);
+    for second in [1, 16, 31] {
+        evaluate(&mut evaluator, second).await;
+    }
+    fixture
+}
+
+/// An earlier release leaves no state.
+#[tokio::test]
+async fn a_restart_or_an_upgrade_resets_no_alert_even_if_for_has_become_longer() {
+    for (has_state, hold) in [(true, "30s"), (true, "1h"), (false, "30s"), (false, "1h")] {
+        let after = with_firing_alert().await.restarted(40);
+        after.inbox.1.lock().retain(|_, _| has_state);
+        after.push("a", 40, 0.0).await;
+        after.push("b", 40, 0.0).await;
+        let status = turn(&mut after.evaluator(&ALERT.replace("30s", hold), None), 41).await;
+        let states =
+            status.rules[0].alerts.iter().map(|alert| (alert.state.name(), alert.active_ns / S - START));
+        assert_eq!(states.collect::<Vec<_>>(), [("firing", 1), ("pending", 16)]);
+        assert_eq!(after.inbox.0.lock()[0].starts_ns, (START + 31) * S);
+    }
+}
+
+#[tokio::test]
+async fn a_group_neither_takes_nor_ends_the_alert_of_its_namesake() {
+    for has_state in [true, false] {
+        let after = with_firing_alert().await.restarted(40);
+        after.inbox.1.lock().retain(|_, _| has_state);
+        let own = after.evaluator(&ALERT.replace("up == 0", "other == 0"), None).group.clone();
+        let key = GroupKey { name: "other".to_owned(), ..own.key.clone() };
+        let group = Group::new(key, own.definition.clone(), GroupDefaults::every(15 * S)).unwrap();
+        turn(&mut GroupEvaluator::new(after.environment.clone(), Arc::new(group), None), 41).await;
+        assert_eq!(*after.inbox.0.lock(), []);
+    }
 }
 
 #[tokio::test]
@@ -323,29 +349,23 @@ async fn a_tenant_can_have_rules_that_are_not_evaluated() {
 }
 
 #[tokio::test]
-async fn an_alert_that_ended_during_a_restart_is_resolved_once() {
-    let before = Fixture::new();
-    before.push("a", 0, 0.0).await;
-    let mut evaluator = before.evaluator(ALERT, None);
-    for second in [1, 16, 31] {
-        evaluate(&mut evaluator, second).await;
+async fn an_alert_that_ended_during_a_gap_is_resolved_once_when_its_data_is_back() {
+    for start in [60, 8 * 3600] {
+        let after = with_firing_alert().await.restarted(start);
+        let mut evaluator = after.evaluator(ALERT, None);
+        turn(&mut evaluator, start + 1).await;
+        after.push("a", start + 10, 1.0).await;
+        after.push("b", start + 10, 1.0).await;
+        turn(&mut evaluator, start + 16).await;
+        let messages = std::mem::take(&mut *after.inbox.0.lock());
+        let ends: Vec<_> = messages.iter().map(|message| message.ends_ns / S - START - start).collect();
+        assert_eq!(ends, [1 + 240, 16], "first it goes on, because data is missing");
+        assert_eq!(messages[1].texts.annotations[0].1, "a of 2");
+        assert_eq!(after.query("ALERTS{instance='a'}", start + 17).await, "");
+        let later = after.restarted(start + 30);
+        turn(&mut later.evaluator(ALERT, None), start + 31).await;
+        assert_eq!(*later.inbox.0.lock(), []);
     }
-    before.push("a", 40, 1.0).await;
-    let after = Fixture::over(before.store.clone());
-    let mut evaluator = after.evaluator(ALERT, None);
-    evaluator.restore((START + 61) * S).await.unwrap();
-    for second in [61, 76, 91, 106, 121, 136] {
-        evaluate(&mut evaluator, second).await;
-    }
-    let messages = std::mem::take(&mut *after.inbox.0.lock());
-    let ends: Vec<_> = messages.iter().map(|message| message.ends_ns / S - START).collect();
-    assert_eq!(ends, [61 + 240, 121], "first it goes on, because data may be missing");
-    assert_eq!(messages[1].texts.annotations[0].1, "a of 1");
-    let later = Fixture::over(before.store.clone());
-    let mut evaluator = later.evaluator(ALERT, None);
-    evaluator.restore((START + 151) * S).await.unwrap();
-    evaluate(&mut evaluator, 151).await;
-    assert_eq!(later.inbox.0.lock().len(), 0, "it has ended in the metrics, too");
 }
 
 #[tokio::test]
@@ -358,12 +378,11 @@ async fn an_outage_counts_for_no_alert_unless_its_data_come_later() {
         for second in [1, 16] {
             evaluate(&mut evaluator, second).await;
         }
-        let after = Fixture::over(before.store.clone());
+        let after = before.restarted(160);
         let mut evaluator = after.evaluator(&group, None);
-        evaluator.restore((START + 161) * S).await.unwrap();
-        evaluator.add_missed((START + 31) * S, (START + 146) * S, 0);
         after.push("a", 160, 0.0).await;
-        evaluate(&mut evaluator, 161).await;
+        turn(&mut evaluator, 161).await;
+        evaluator.add_missed((START + 31) * S, (START + 146) * S, 0);
         if delivered {
             after.push("a", 60, 0.0).await;
         }
@@ -449,21 +468,6 @@ async fn alerts_have_a_history() {
         "{} 1"
     );
     assert_eq!(count("state=\"resolved\"").await, "{} 1");
-}
-
-#[tokio::test]
-async fn no_alert_is_restored_before_the_earlier_delete_requests_are_known() {
-    let (fixture, group) = (Fixture::new(), "{name: g, rules: [{alert: Down, expr: up == 0}]}");
-    fixture.push("a", 0, 0.0).await;
-    evaluate(&mut fixture.evaluator(group, None), 1).await;
-    let mut restarted = Fixture::over(fixture.store.clone());
-    Arc::make_mut(&mut restarted.environment).shares = Shares::new(1).awaiting_earlier_erasures();
-    let mut evaluator = restarted.evaluator(group, None);
-    assert!(freeze::freezes(&evaluator.restore((START + 16) * S).await.unwrap_err()), "it is tried again");
-    assert_eq!(evaluator.rules[0].alerts.active().count(), 0);
-    restarted.environment.shares.has_earlier_erasures.send_replace(true);
-    evaluator.restore((START + 16) * S).await.unwrap();
-    assert_eq!(evaluator.rules[0].alerts.active().count(), 1);
 }
 
 #[tokio::test]

@@ -25,6 +25,9 @@ const SLOW_RATIO: &str = "slo:slow:error_ratio";
 /// Label of the rates and ratios with a hash of what the SLO counts. It keeps the alerts of SLOs with one name apart.
 const SLI: &str = "sli";
 
+/// Label with the name of an SLO.
+pub(crate) const SLO: &str = "slo";
+
 /// Range of the recorded rates.
 const RATE_RANGE: Period = Period(5 * MINUTE_NS);
 
@@ -102,7 +105,7 @@ impl Slo {
         self.check()?;
         let (window, budget) = (self.window().prometheus_text(), self.budget());
         let own =
-            BTreeMap::from([("slo".to_owned(), self.name()), ("service".to_owned(), self.service.clone())]);
+            BTreeMap::from([(SLO.to_owned(), self.name()), ("service".to_owned(), self.service.clone())]);
         let rule = |expr: String| Rule {
             expr: Some(WithLocation { value: expr, location }),
             labels: Some(own.clone()),

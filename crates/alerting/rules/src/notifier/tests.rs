@@ -81,7 +81,10 @@ async fn alerts_are_relabeled_and_repeated_until_they_arrive() {
         tokio::task::yield_now().await;
     }
     assert_eq!(notifier.urls(), [format!("http://{address}/api/v2/alerts")]);
-    notifier.send(&Tenant::new("acme").unwrap(), vec![message("a")]);
+    notifier.send(
+        &Tenant::new("acme").unwrap(),
+        &[AlertLabels::new(&config).unwrap().apply(message("a")).unwrap()],
+    );
     for _ in 0..2 {
         let request = next(&mut requests).await;
         let (head, body) = request.split_once("\r\n\r\n").unwrap();
@@ -111,7 +114,7 @@ async fn refused_alerts_are_not_repeated() {
         tokio::task::yield_now().await;
     }
     for name in ["a", "b"] {
-        notifier.send(&Tenant::single(), vec![message(name)]);
+        notifier.send(&Tenant::single(), &[AlertLabels::new(&config).unwrap().apply(message(name)).unwrap()]);
         let request = next(&mut requests).await;
         assert!(request.contains(&format!("\"alertname\":\"{name}\"")), "{request}");
         assert!(request.contains("authorization: Basic dXNlcjpzZWNyZXQ="), "{request}");

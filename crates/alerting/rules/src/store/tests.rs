@@ -12,7 +12,7 @@ use tenant_state::{Documents, StateKind};
 struct NoSink;
 
 impl AlertSink for NoSink {
-    fn send(&self, _: &Tenant, _: Vec<crate::alert::AlertMessage>) {}
+    fn send(&self, _: &Tenant, _: Vec<crate::alert::AlertMessage>, _: Option<alert_state::GroupState>) {}
 }
 
 fn rule_store(bucket: &Bucket, limits: Limits) -> (Arc<Ruler>, RuleStore) {

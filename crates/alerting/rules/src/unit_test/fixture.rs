@@ -4,7 +4,7 @@ use super::file::{TestCase, TestFile};
 use crate::alert::{Alert, AlertMessage, AlertState};
 use crate::analysis::Analysis;
 use crate::engines::{Engines, Scope};
-use crate::evaluator::{AlertSink, Environment, GroupEvaluator};
+use crate::evaluator::{AlertSink, Environment, GroupEvaluator, GroupState};
 use crate::expand::{External, ResultSample};
 use crate::expression::{Ambiguous, Expression};
 use crate::file::RuleGroup;
@@ -35,7 +35,7 @@ pub struct Fixture {
 struct NoReceiver;
 
 impl AlertSink for NoReceiver {
-    fn send(&self, _: &Tenant, _: Vec<AlertMessage>) {}
+    fn send(&self, _: &Tenant, _: Vec<AlertMessage>, _: Option<GroupState>) {}
 }
 
 impl Fixture {

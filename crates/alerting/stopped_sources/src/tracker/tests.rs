@@ -135,13 +135,13 @@ fn announcements_of_other_releases_are_read_as_far_as_possible() {
 }
 
 #[test]
-fn a_job_of_a_node_that_has_left_ends_soon_if_other_nodes_have_that_job() {
-    for (state, other_job, expected) in
-        [(PeerState::Left, "a", "old 5..200"), (PeerState::Left, "b", "old 5.."), (Down, "a", "old 5..")]
+fn a_job_that_other_nodes_have_ends_with_its_member() {
+    for (member_count, other_job, expected) in
+        [(1, "a", "old 5..200"), (1, "b", "old 5.."), (2, "a", "old 5..")]
     {
-        let peers = [peer("old", state, &[job("a", &["1"])]), peer("new", Active, &[job(other_job, &["2"])])];
+        let peers = [peer("new", Active, &[job(other_job, &["2"])]), peer("old", Down, &[job("a", &["1"])])];
         let mut tracker = Tracker::new("own".into());
         assert_eq!(step(&mut tracker, 5, &peers), "old 5..");
-        assert_eq!(step(&mut tracker, 200, &peers), expected, "{state:?} {other_job}");
+        assert_eq!(step(&mut tracker, 200, &peers[..member_count]), expected, "{member_count} {other_job}");
     }
 }

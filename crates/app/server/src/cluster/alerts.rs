@@ -1,117 +1,117 @@
-//! The way of alerts to the node that runs the Alertmanager of their tenant.
-
-mod copies;
-mod takeover;
+//! The rulers of a cluster: which of them hold the alerts of a tenant, and which evaluates a rule group.
 
 use crate::alerting_switch::AlertingSwitch;
+use alert_state::Header;
 use alertmanager::AlertmanagerService;
-use alertmanager::alert::Alert;
-use alertmanager::tenant::PostedAlert;
+use alertmanager::tenant::{Cluster, GroupFate, Knowledge, PostedAlert, Request};
 use api::alerts::work_name;
-use base::{Clock, Error, ErrorKind, Result};
+use base::unit::HOUR_NS;
+use base::{Error, Result};
 use bytes::Bytes;
-use cluster::Members;
-use cluster::fitness;
-use cluster::member::Role;
+use cluster::member::{Member, Role};
 use cluster::rpc::{Client, Services, is_refused};
-use cluster::transport::{Request, Service, Transport as _};
-use copies::AlertCopies;
+use cluster::transport::{self, Service, Transport as _};
+use cluster::{Members, fitness};
+use config::Config;
 use futures_util::future::BoxFuture;
-use model::{Labels, Tenant};
+use model::Tenant;
 use policy::{Policy, Provenance};
-use rules::evaluator::AlertSource;
+use rules::group::GroupSource;
+use rules::ruler::{Ability, Assignment};
+use rules::{GroupKey, Ruler};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
-use std::sync::Arc;
+use std::collections::BTreeSet;
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
-/// Name of the operation that takes alerts.
+/// Names of the operations: for alerts that expire, for a [`Request`] to a holder, and for the [`Ability`] of a ruler.
 const ALERTS: &str = "alerts";
+const ALERT_STATE: &str = "alert-state";
+const ABILITY: &str = "rule-ability";
 
-/// Name of the operation that keeps the alerts of some rules firing, and returns them. Nodes before protocol 6 reject it.
-const PROLONG: &str = "prolong-alerts";
-
-/// Time for an answer.
 const TIMEOUT: Duration = Duration::from_secs(10);
+/// Time for which an evaluation waits for another node.
+pub const EVALUATION_WAIT: Duration = Duration::from_secs(2);
 
-/// Attempts to deliver alerts, with a pause between them. Later, the rules send them again.
-const ATTEMPTS_MAX: u32 = 10;
-const PAUSE: Duration = Duration::from_secs(1);
+const HOLDERS_MAX: usize = 3;
 
-/// Size of the alerts in one message. A rule can have more than a request between nodes may carry.
-const MESSAGE_BYTES: usize = 2 << 20;
+/// Most rulers that try a group at the same time. If it fails on two, the cause is hardly a node.
+const EVALUATORS_MAX: usize = 2;
 
-/// Alerts of one tenant.
+/// Time after which a rule file counts as removed if it has gone with the node that had it.
+const LOST_FILE_NS: i64 = HOUR_NS;
+
+/// The body of [`ALERTS`].
 #[derive(Serialize, Deserialize)]
-struct AlertsMessage {
+struct ExpiringAlerts {
     tenant: Tenant,
     alerts: Vec<PostedAlert>,
 }
 
-/// Rules of one tenant whose alerts go on firing.
-#[derive(Serialize, Deserialize)]
-struct ProlongMessage {
-    tenant: Tenant,
-    rules: Vec<AlertSource>,
-}
-
-impl ProlongMessage {
-    /// Prolongs the alerts in `service`, and returns them. Blocks.
-    fn apply(&self, service: &AlertmanagerService) -> Vec<PostedAlert> {
-        let is_wanted = |alert: &Alert| is_of_rules(&alert.labels, &alert.generator_url, &self.rules);
-        service.for_tenant(&self.tenant).prolong(&is_wanted)
-    }
-}
-
-/// Whether the alert with `labels` and `generator_url` comes from one of `rules`.
-fn is_of_rules(labels: &Labels, generator_url: &str, rules: &[AlertSource]) -> bool {
-    let name = labels.get("alertname");
-    rules.iter().any(|rule| name == Some(rule.name.as_str()) && generator_url.ends_with(&rule.url_suffix))
-}
-
-/// Tells which node runs the Alertmanager of a tenant, and sends alerts to it. Clones share their connections.
-#[derive(Clone)]
-pub struct AlertmanagerOwners {
+pub struct Rulers {
+    pub alerting: AlertingSwitch,
+    config: Arc<Config>,
     members: Members,
     /// `None` for a process without a cluster.
     network: Option<(Arc<Client>, Services)>,
-    copies: Option<AlertCopies>,
-    alerting: AlertingSwitch,
+    /// The ruler and the Alertmanager of this process, which refer to this.
+    own: OnceLock<(Weak<Ruler>, Weak<AlertmanagerService>)>,
 }
 
-impl AlertmanagerOwners {
-    pub(super) fn new(
-        members: Members,
-        network: Option<(Arc<Client>, Services)>,
-        alerting: AlertingSwitch,
-        clock: &Clock,
-    ) -> Self {
-        let copies = network
-            .as_ref()
-            .map(|(client, _)| AlertCopies::new(members.clone(), client.clone(), clock.clone()));
-        Self { members, network, copies, alerting }
+/// The rulers that hold the alerts of the tenant with the name `work`, in their turns. A ruler of an earlier release shares nothing,
+/// so beside one there is only one holder.
+pub(super) fn holders(members: &Members, work: &str) -> Vec<Arc<Member>> {
+    let mut ranked = members.ranked(Role::Ruler, work);
+    ranked.truncate(if ranked.iter().all(|ruler| ruler.shares_alert_state()) { HOLDERS_MAX } else { 1 });
+    ranked
+}
+
+impl Rulers {
+    pub fn new(node: &super::ClusterNode, config: Arc<Config>) -> Arc<Self> {
+        let network = node.network.as_ref().map(|network| (network.client.clone(), network.services.clone()));
+        Arc::new(Self {
+            alerting: node.alerting,
+            config,
+            members: node.members.clone(),
+            network,
+            own: OnceLock::new(),
+        })
     }
 
-    pub fn alerting(&self) -> AlertingSwitch {
-        self.alerting
-    }
-
-    /// Copies of firing alerts on several rulers; `None` for a process without a cluster.
-    pub fn copies(&self) -> Option<AlertCopies> {
-        self.copies.clone()
-    }
-
-    /// Whether this process runs the Alertmanager of a tenant. A pause ends that for a moment, so that the Alertmanager reads what
-    /// another node has sent meanwhile.
-    pub fn is_owner(&self) -> Arc<dyn Fn(&Tenant) -> bool + Send + Sync> {
-        let members = self.members.clone();
-        match self.network {
-            _ if !self.alerting.is_on() => Arc::new(|_| false),
-            Some(_) => Arc::new(move |tenant| {
-                !members.may_be_replaced(Role::Ruler) && members.owns(Role::Ruler, &work_name(tenant))
-            }),
-            None => Arc::new(|_| true),
+    /// Lets other nodes call `ruler` and `service`.
+    pub fn serve(self: &Arc<Self>, ruler: &Arc<Ruler>, service: &Arc<AlertmanagerService>) {
+        self.own.get_or_init(|| (Arc::downgrade(ruler), Arc::downgrade(service)));
+        if let Some((_, services)) = &self.network {
+            for name in [ALERTS, ALERT_STATE, ABILITY] {
+                services.add(name, Arc::new(Operation(name, self.clone())));
+            }
         }
+    }
+
+    /// Starts the Alertmanager of each `known` tenant of which this node becomes a holder. One without alerts does not run, so it
+    /// cannot notice that. Never returns.
+    pub async fn follow_tenants(self: Arc<Self>, known: Arc<dyn Fn() -> BTreeSet<Tenant> + Send + Sync>) {
+        let (mut views, mut rulers, mut held) = (self.members.watch(), BTreeSet::new(), BTreeSet::new());
+        loop {
+            let current =
+                self.members.with_role(Role::Ruler).iter().map(|ruler| ruler.name.clone()).collect();
+            if current != rulers
+                && !self.members.may_be_replaced(Role::Ruler)
+                && let Ok((_, service)) = self.own()
+            {
+                let tenants: BTreeSet<_> =
+                    known().into_iter().filter(|tenant| self.turn(tenant).is_some()).collect();
+                tenants.difference(&held).for_each(|tenant| drop(service.for_tenant(tenant)));
+                (rulers, held) = (current, tenants);
+            }
+            // The sender lives as long as the members.
+            let _ = views.changed().await;
+        }
+    }
+
+    pub fn own_name(&self) -> Arc<str> {
+        self.members.own().name.clone()
     }
 
     /// Whether this process has left its rules to others because its clock is wrong.
@@ -121,146 +121,204 @@ impl AlertmanagerOwners {
         own.is_some_and(|own| own.is_unfit_by(fitness::CLOCK) && own.has_withdrawn(Role::Ruler))
     }
 
-    /// Lets other nodes send alerts to `service`.
-    pub fn serve(&self, service: &Arc<AlertmanagerService>) {
-        if let Some((_, services)) = &self.network {
-            services.add(ALERTS, Arc::new(AlertsService(service.clone())));
-            services.add(PROLONG, Arc::new(ProlongService(service.clone())));
-            if let Some(copies) = &self.copies {
-                copies.serve(services);
+    /// Names of the holders of the alerts of `tenant`, in their turns.
+    pub fn holders(&self, tenant: &Tenant) -> Vec<Arc<str>> {
+        match self.network {
+            _ if !self.alerting.is_on() => Vec::new(),
+            Some(_) => {
+                holders(&self.members, &work_name(tenant)).iter().map(|holder| holder.name.clone()).collect()
             }
+            None => vec![self.own_name()],
         }
     }
 
-    /// Number that stands for the process with the Alertmanager of `tenant`.
-    pub fn process_of(&self, tenant: &Tenant) -> u64 {
-        let owner = self.network.as_ref().and_then(|_| self.members.owner(Role::Ruler, &work_name(tenant)));
-        owner.map_or(0, |owner| {
-            BuildHasherDefault::<DefaultHasher>::new().hash_one((&owner.name, owner.incarnation))
+    /// Gives `alerts` that expire to `holder`.
+    pub async fn post(&self, holder: &str, tenant: &Tenant, alerts: Vec<PostedAlert>) -> Result<()> {
+        if self.members.view().is_own(holder) {
+            return self.own()?.1.put(tenant, alerts);
+        }
+        self.call(holder, ALERTS, encode(&ExpiringAlerts { tenant: tenant.clone(), alerts })?, TIMEOUT)
+            .await
+            .map(drop)
+    }
+
+    fn own(&self) -> Result<(Arc<Ruler>, Arc<AlertmanagerService>)> {
+        let own = self.own.get().and_then(|(ruler, service)| ruler.upgrade().zip(service.upgrade()));
+        own.ok_or_else(|| Error::unavailable("the ruler is not running"))
+    }
+
+    async fn call(
+        &self,
+        node: &str,
+        operation: &'static str,
+        body: Bytes,
+        timeout: Duration,
+    ) -> Result<Bytes> {
+        let view = self.members.view();
+        let (Some((client, _)), Some(status)) = (&self.network, view.member(node)) else {
+            return Err(Error::unavailable(format!("{node} is no member of the cluster")));
+        };
+        let answer =
+            client.send(&status.member.address, transport::Request { operation, body, timeout }).await;
+        answer.inspect_err(|error| {
+            tracing::debug!(node, operation, %error, "a ruler does not answer");
+            if is_refused(error) {
+                self.members.suspect(node);
+            }
         })
     }
 
-    /// Lets the owner of `tenant`, which may be `service`, keep the alerts of `rules` firing. Returns those that it has repeated.
-    ///
-    /// # Errors
-    /// The owner cannot be reached.
-    pub async fn prolong(
-        &self,
-        service: Arc<AlertmanagerService>,
-        tenant: &Tenant,
-        rules: Vec<AlertSource>,
-    ) -> Result<Vec<PostedAlert>> {
-        let message = ProlongMessage { tenant: tenant.clone(), rules };
-        let Some((client, _)) = self.network.as_ref().filter(|_| !self.is_owner()(tenant)) else {
-            return Ok(task::run_blocking(move || message.apply(&service)).await);
-        };
-        let owner = self.members.owner(Role::Ruler, &work_name(tenant));
-        let owner = owner.ok_or_else(|| Error::unavailable("there is no active ruler"))?;
-        let body =
-            serde_json::to_vec(&message).map_err(|e| Error::bug("rules have no JSON").with_source(e))?;
-        let request = Request { operation: PROLONG, body: body.into(), timeout: TIMEOUT };
-        serde_json::from_slice(&client.send(&owner.address, request).await?)
-            .map_err(|e| Error::invalid("cannot read the alerts of another node").with_source(e))
+    fn own_ability(&self, group: &GroupKey) -> Ability {
+        let (settings, tenant) = (&self.config.ruler, group.tenant.as_str());
+        let is_in = |names: &str| names.split(',').any(|name| name.trim() == tenant);
+        let is_enabled =
+            settings.enabled_tenants.trim_matches([' ', ',']).is_empty() || is_in(&settings.enabled_tenants);
+        if !self.alerting.is_on() || !is_enabled || is_in(&settings.disabled_tenants) {
+            return Ability::Lacking;
+        }
+        self.own().map_or(Ability::Loading, |(ruler, _)| ruler.ability(group))
     }
 
-    /// Sends alerts to the owner of `tenant`, which may become `service`, the one of this process.
-    pub async fn send(self, service: Arc<AlertmanagerService>, tenant: Tenant, alerts: Vec<PostedAlert>) {
-        let (mut rest, mut failures) = (&alerts[..], 0);
-        while !rest.is_empty() {
-            let (message, later) = rest.split_at(message_length(rest));
-            match self.try_send(&service, &tenant, message).await {
-                Ok(()) => rest = later,
-                // The owner has accepted the other alerts of the message, and a retry of the rejected ones would fail again.
-                Err(error) if matches!(error.kind(), ErrorKind::Limit | ErrorKind::Invalid) => {
-                    tracing::error!(%tenant, %error, "the Alertmanager rejects alerts of rules, so nobody is notified of them");
-                    rest = later;
-                }
-                Err(error) if failures + 1 < ATTEMPTS_MAX => {
-                    tracing::debug!(%tenant, %error, "cannot send alerts to the Alertmanager of the tenant; will try again");
-                    failures += 1;
-                    tokio::time::sleep(PAUSE).await;
-                }
-                Err(error) => {
-                    tracing::warn!(%tenant, %error, alerts = rest.len(), "the Alertmanager of the tenant cannot be reached; the rules will send their alerts again");
-                    return;
+    async fn ability_of(&self, node: &str, group: &GroupKey) -> Result<Ability> {
+        if self.network.is_none() || self.members.view().is_own(node) {
+            return Ok(self.own_ability(group));
+        }
+        decode(&self.call(node, ABILITY, encode(group)?, EVALUATION_WAIT).await?)
+    }
+}
+
+impl Assignment for Rulers {
+    /// A ruler evaluates a group unless one that ranks before it says that it can.
+    fn is_own<'a>(&'a self, group: &'a GroupKey) -> BoxFuture<'a, bool> {
+        Box::pin(async move {
+            let has_group = self.own_ability(group) != Ability::Lacking;
+            if !has_group || self.network.is_none() {
+                return has_group;
+            }
+            let (ranked, mut failing) =
+                (self.members.ranked(Role::Ruler, &format!("{};{group}", group.tenant)), 0);
+            let Some(rank) = ranked.iter().position(|ruler| ruler.name == self.own_name()) else {
+                return false;
+            };
+            for (at, ruler) in ranked[..rank].iter().enumerate() {
+                let ability = match ruler.shares_alert_state() {
+                    true => self.ability_of(&ruler.name, group).await.unwrap_or(Ability::Failing),
+                    // A ruler of an earlier release evaluates exactly the groups for which it ranks first.
+                    false if at == 0 => Ability::Able,
+                    false => Ability::Lacking,
+                };
+                failing += usize::from(ability == Ability::Failing);
+                if ability == Ability::Able || failing == EVALUATORS_MAX {
+                    return false;
                 }
             }
-        }
+            true
+        })
     }
 
-    async fn try_send(
-        &self,
-        service: &AlertmanagerService,
-        tenant: &Tenant,
-        alerts: &[PostedAlert],
-    ) -> Result<()> {
-        let owner = self.members.owner(Role::Ruler, &work_name(tenant));
-        let owner = owner.ok_or_else(|| Error::unavailable("there is no active ruler"))?;
-        let Some((client, _)) = self.network.as_ref().filter(|_| !self.members.view().is_own(&owner.name))
-        else {
-            return service.put(tenant, alerts.to_vec());
-        };
-        let message = AlertsMessage { tenant: tenant.clone(), alerts: alerts.to_vec() };
-        let body =
-            serde_json::to_vec(&message).map_err(|e| Error::bug("alerts have no JSON").with_source(e))?;
-        let request = Request { operation: ALERTS, body: body.into(), timeout: TIMEOUT };
-        let sent = client.send(&owner.address, request).await;
-        if let Err(error) = &sent
-            && is_refused(error)
-        {
-            self.members.suspect(&owner.name);
-        }
-        sent.map(drop)
+    fn is_cut_off(&self) -> bool {
+        let view = self.members.view();
+        let lost: Vec<_> = view.members().iter().filter(|status| !status.is_healthy).collect();
+        let has_lost_ruler = lost.iter().any(|status| status.member.roles.contains(&Role::Ruler));
+        view.has_other_side() && has_lost_ruler && 2 * lost.len() > view.members().len()
     }
 }
 
-/// Number of the first `alerts` that go into one message; at least one.
-fn message_length(alerts: &[PostedAlert]) -> usize {
-    let mut bytes = 0;
-    let is_full = |alert: &PostedAlert| {
-        bytes += alert_bytes(alert);
-        bytes >= MESSAGE_BYTES
-    };
-    alerts.iter().position(is_full).map_or(alerts.len(), |last| last + 1)
-}
+impl Cluster for Rulers {
+    /// A node that has just woken does not know the other holders yet.
+    fn turn(&self, tenant: &Tenant) -> Option<u32> {
+        let turn = self.holders(tenant).iter().position(|holder| *holder == self.own_name())?;
+        (!self.members.may_be_replaced(Role::Ruler)).then_some(turn as u32)
+    }
 
-fn alert_bytes(alert: &PostedAlert) -> usize {
-    let texts = alert.labels.bytes().len() + alert.annotations.bytes().len();
-    let provenance =
-        alert.provenance.as_ref().map_or(0, |rule| rule.size_bytes() + rule.policy.stored_text().len());
-    size_of::<PostedAlert>() + alert.generator_url.len() + texts + provenance
-}
+    fn peers(&self, tenant: &Tenant) -> Vec<Arc<str>> {
+        self.holders(tenant).into_iter().filter(|holder| *holder != self.own_name()).collect()
+    }
 
-/// Answers the operation [`ALERTS`].
-struct AlertsService(Arc<AlertmanagerService>);
-
-impl Service for AlertsService {
-    fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
-        let service = self.0.clone();
-        Box::pin(task::run_blocking(move || -> Result<Bytes> {
-            let AlertsMessage { tenant, mut alerts } = serde_json::from_slice(&body)
-                .map_err(|e| Error::invalid("cannot read the alerts of another node").with_source(e))?;
-            // Only rulers send these, but those of earlier releases name no provenance, without which an alert counts as posted.
-            for alert in &mut alerts {
-                alert.provenance.get_or_insert_with(|| Provenance::opaque(Policy::unrestricted()).into());
+    fn ask<'a>(
+        &'a self,
+        holder: &'a str,
+        tenant: &'a Tenant,
+        request: &'a Request,
+    ) -> BoxFuture<'a, Result<Knowledge>> {
+        Box::pin(async move {
+            if self.members.view().is_own(holder) {
+                return Ok(self.own()?.1.for_tenant(tenant).answer(request.clone()).await);
             }
-            service.put(&tenant, alerts)?;
-            Ok(Bytes::new())
-        }))
+            decode(&self.call(holder, ALERT_STATE, encode(&(tenant, request))?, TIMEOUT).await?)
+        })
+    }
+
+    fn has_earlier_release(&self) -> bool {
+        self.members.with_role(Role::Ruler).iter().any(|ruler| !ruler.shares_alert_state())
+    }
+
+    fn fate<'a>(&'a self, header: &'a Header, silent_ns: i64) -> BoxFuture<'a, GroupFate> {
+        Box::pin(async move {
+            let (Ok(group), Ok((ruler, _))) = (decode::<GroupKey>(header.key.as_bytes()), self.own()) else {
+                return GroupFate::Unknown;
+            };
+            // Beside an earlier release, rulers report no states, and their alerts expire instead.
+            if self.has_earlier_release() {
+                return GroupFate::Removed;
+            }
+            if self.is_cut_off() {
+                return GroupFate::Unknown;
+            }
+            // Any ruler with the group would evaluate it, so only the last one matters. If that is gone, the group may have been
+            // in a file that only it had.
+            let is_in_same_file = |other: &Arc<rules::Group>| other.key.namespace == group.namespace;
+            let has_source = group.source() != GroupSource::Files
+                || ruler.groups(&group.tenant).iter().any(is_in_same_file);
+            let last = self.ability_of(&header.ruler, &group).await;
+            let is_gone =
+                last.map_or(has_source || silent_ns > LOST_FILE_NS, |ability| ability == Ability::Lacking);
+            if is_gone && self.own_ability(&group) == Ability::Lacking {
+                GroupFate::Removed
+            } else {
+                GroupFate::NotEvaluated
+            }
+        })
     }
 }
 
-/// Answers the operation [`PROLONG`].
-struct ProlongService(Arc<AlertmanagerService>);
+/// Answers the operation with this name.
+struct Operation(&'static str, Arc<Rulers>);
 
-impl Service for ProlongService {
+impl Service for Operation {
     fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
-        let service = self.0.clone();
-        Box::pin(task::run_blocking(move || -> Result<Bytes> {
-            let message: ProlongMessage = serde_json::from_slice(&body)
-                .map_err(|e| Error::invalid("cannot read the rules of another node").with_source(e))?;
-            let alerts = serde_json::to_vec(&message.apply(&service));
-            alerts.map(Bytes::from).map_err(|e| Error::bug("alerts have no JSON").with_source(e))
-        }))
+        Box::pin(async move {
+            let (_, service) = self.1.own()?;
+            match self.0 {
+                ABILITY => encode(&self.1.own_ability(&decode(&body)?)),
+                ALERTS => task::run_blocking(move || put(&service, decode(&body)?)).await,
+                _ => {
+                    let (tenant, request) = decode(&body)?;
+                    encode(&service.for_tenant(&tenant).answer(request).await)
+                }
+            }
+        })
     }
+}
+
+fn put(
+    service: &AlertmanagerService,
+    ExpiringAlerts { tenant, mut alerts }: ExpiringAlerts,
+) -> Result<Bytes> {
+    // Only rulers send these, but those of earlier releases name no provenance, without which an alert counts as posted.
+    for alert in &mut alerts {
+        alert.provenance.get_or_insert_with(|| Provenance::opaque(Policy::unrestricted()).into());
+    }
+    service.put(&tenant, alerts).map(|()| Bytes::new())
+}
+
+fn encode(value: &impl Serialize) -> Result<Bytes> {
+    serde_json::to_vec(value)
+        .map(Bytes::from)
+        .map_err(|error| Error::bug("alerts have no JSON").with_source(error))
+}
+
+fn decode<T: DeserializeOwned>(body: &[u8]) -> Result<T> {
+    serde_json::from_slice(body)
+        .map_err(|error| Error::invalid("cannot read the message of a ruler").with_source(error))
 }

@@ -175,8 +175,11 @@ impl Cluster for HttpCluster {
     }
 
     fn forward_to_owner(&self, role: Role, work: String, request: Request) -> BoxFuture<'_, Response> {
-        let owner = self.members.owner(role, &work);
-        Box::pin(self.forward_to(owner.into_iter().collect(), role, request))
+        let owners = match role {
+            Role::Ruler => super::alerts::holders(&self.members, &work),
+            _ => self.members.owner(role, &work).into_iter().collect(),
+        };
+        Box::pin(self.forward_to(owners, role, request))
     }
 
     fn position(&self, role: Role) -> (usize, usize) {

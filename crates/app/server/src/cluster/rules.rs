@@ -85,6 +85,10 @@ fn parse(answers: Vec<(String, Result<Bytes>)>, completeness: &Completeness) -> 
             }
         }
     }
+    // Two rulers may evaluate a group, and the last result counts.
+    statuses.sort_by_key(|(_, status)| {
+        (status.evaluated_ns, status.rules.iter().all(|rule| rule.error.is_none()))
+    });
     Ok(statuses)
 }
 

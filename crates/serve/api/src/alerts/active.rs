@@ -7,9 +7,8 @@ use crate::list_reply::ListReply;
 use crate::ownership::policy_of;
 use crate::params::Params;
 use crate::tenant::Tenants;
-use ::alertmanager::alert::Alert;
 use ::alertmanager::matchers::Matchers;
-use ::alertmanager::tenant::{AlertFilter, AlertStatus, Alertmanager, GroupStatus, ReceiverAccess};
+use ::alertmanager::tenant::{Accepted, AlertFilter, AlertStatus, Alertmanager, GroupStatus, ReceiverAccess};
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse as _, Redirect};
 use base::Error;
@@ -22,7 +21,6 @@ use serde::Serialize;
 use serde_json::json;
 use serde_json::value::RawValue;
 use std::fmt::Display;
-use std::sync::Arc;
 
 /// Alerts of a request that are kept between their check and their admission. Further ones are parsed twice, because a small
 /// alert takes ten times its JSON.
@@ -34,16 +32,17 @@ const HIDDEN_CONFIG: &str = "route:\n  receiver: hidden\nreceivers:\n- name: hid
 /// `POST /api/v2/alerts`: takes messages about alerts.
 pub async fn post(State(context): State<Context>, tenants: Tenants, body: Bytes) -> HttpResult {
     let alertmanager = alertmanager(&context, &tenants).await?;
-    let (receiver, mut changed) = (alertmanager.clone(), Vec::new());
-    let (result, changed) = task::run_blocking(move || (put(&receiver, &body, &mut changed), changed)).await;
+    let (receiver, mut accepted) = (alertmanager.clone(), Accepted::default());
+    let (result, accepted) =
+        task::run_blocking(move || (put(&receiver, &body, &mut accepted), accepted)).await;
     // A script posts an alert only once, so it must survive a restart or a takeover.
-    alertmanager.log_posted(&changed).await;
+    alertmanager.share_posted(accepted).await;
     result?;
     Ok(StatusCode::OK.into_response())
 }
 
-/// Gives the alerts in `body` to `alertmanager`, unless any is malformed. Adds those that begin or end to `changed`.
-fn put(alertmanager: &Alertmanager, body: &[u8], changed: &mut Vec<Arc<Alert>>) -> HttpResult<()> {
+/// Gives the alerts in `body` to `alertmanager`, unless any is malformed.
+fn put(alertmanager: &Alertmanager, body: &[u8], accepted: &mut Accepted) -> HttpResult<()> {
     let malformed =
         |error: &dyn Display| HttpError::bad_request(format!("parsing alerts body failed: {error}"));
     let parse = |json: &&RawValue| posted::alert(json).map_err(|error| malformed(&error));
@@ -51,7 +50,7 @@ fn put(alertmanager: &Alertmanager, body: &[u8], changed: &mut Vec<Arc<Alert>>) 
     let (first, further) = all.split_at(all.len().min(PARSED_ALERTS_MAX));
     let first = first.iter().map(parse).collect::<HttpResult<Vec<_>>>()?;
     further.iter().try_for_each(|json| parse(json).map(drop))?;
-    Ok(alertmanager.put_all(&mut first.into_iter().chain(further.iter().flat_map(parse)), changed)?)
+    Ok(alertmanager.put_all(&mut first.into_iter().chain(further.iter().flat_map(parse)), accepted)?)
 }
 
 /// `GET /api/v2/alerts`

@@ -65,6 +65,9 @@ pub async fn get(
     let answer = move || {
         let (ruler, alerting) = (&context.config().ruler, &context.config().alerting);
         let refusal = changes.refusal(context.config(), &alertmanager);
+        let service = context.services().alertmanager.as_ref().filter(|_| !config.is_own);
+        let mut problems = config.setup.problems();
+        problems.extend(service.and_then(|service| service.fallback_problem()));
         json_response(&json!({
             "text": config.files.alertmanager_config,
             "templates": config.files.template_files,
@@ -74,7 +77,7 @@ pub async fn get(
             "refusal": refusal.unwrap_or_default(),
             "serverSource": operator_source(context.config()),
             "file": context.config().alertmanager.fallback_config_file,
-            "problems": config.setup.problems(),
+            "problems": problems,
             "onCallProblems": alertmanager.on_call_problems(),
             "hasExternal": !ruler.alertmanager_url.is_empty() || !alerting.alertmanagers.is_empty(),
             "externalLabels": ruler.external_labels,

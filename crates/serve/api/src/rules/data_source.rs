@@ -2,6 +2,7 @@
 //!
 //! Grafana reads the definitions and the states of a data source's rules separately, and marks a rule that has only a state as being
 //! deleted. So below `/loki` and `/mimir` both lists have the same groups, and every group is in exactly one of the two.
+//! Groups from files have definitions only there, because `mimirtool rules sync` would try to delete them.
 
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};

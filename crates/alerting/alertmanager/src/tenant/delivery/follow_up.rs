@@ -1,7 +1,7 @@
 //! Follow-ups: whoever was notified of an alert learns of its end, also after a handover, an acknowledgement or a change of the
 //! routes. A follow-up has only the alerts that its recipient knows already.
 
-use super::{Attempts, Target, latest_start};
+use super::{Attempts, Outcome, Target, latest_start};
 use crate::alert::Alert;
 use crate::dispatch::GroupId;
 use crate::message::Message;
@@ -9,6 +9,7 @@ use crate::notification_log::{Notification, Reason, STILL_OPEN};
 use crate::tenant::{AlertmanagerState, Setup, State};
 use base::unit::DAY_NS;
 use std::collections::HashSet;
+use std::sync::Arc;
 
 /// Age at which the entry of a recipient who gets no repeats is written again, so that it outlasts the retention of the log.
 const RENEWAL_NS: i64 = DAY_NS;
@@ -56,25 +57,28 @@ impl AlertmanagerState {
                     && message.is_firing()
                     && state.is_acknowledged(message);
                 if needs_renewal || !current.contains(receiver) {
-                    targets.push(Target::new(receiver, integration, Reason::Unknown));
+                    targets.push(Target {
+                        is_follow_up: true,
+                        ..Target::new(receiver, integration, Reason::Unknown)
+                    });
                 }
             }
         }
         targets
     }
 
-    /// Tells `target` of the alerts in `message` that have ended, or renews its entry. Returns whether it knows of all ends now.
+    /// Tells `target` of the alerts in `message` that have ended, or renews its entry.
     pub(super) async fn follow_up(
-        &self,
+        self: &Arc<Self>,
         attempts: &Attempts<'_>,
         target: &Target<'_>,
         message: &Message,
-    ) -> bool {
+    ) -> Outcome {
         let (Attempts { setup, group, deadline, .. }, now_ns) = (attempts, message.now_ns);
         let key = target.key(message);
         let Ok(_order) = tokio::time::timeout_at(latest_start(*deadline), self.delivery.in_order(&key)).await
         else {
-            return false;
+            return Outcome::Failed;
         };
         let open = self
             .state
@@ -82,30 +86,32 @@ impl AlertmanagerState {
             .log
             .open(&group.id, &key.receiver, &key.integration)
             .map(|(ns, firing)| (ns, firing.to_vec()));
-        let Some((sent_ns, known)) = open.filter(|(sent_ns, _)| *sent_ns <= now_ns) else { return true };
+        let Some((sent_ns, known)) = open.filter(|(sent_ns, _)| *sent_ns <= now_ns) else {
+            return Outcome::Known;
+        };
         let all = message.alerts.iter().chain(group.departed.iter().map(|alert| &**alert));
         let alerts: Vec<Alert> =
             all.filter(|alert| known.binary_search(&alert.fingerprint()).is_ok()).cloned().collect();
         let ended = alerts.iter().filter(|alert| alert.is_resolved(now_ns)).count();
         if alerts.is_empty() || (ended == 0 && now_ns - sent_ns < RENEWAL_NS) {
-            return true;
+            return Outcome::Known;
         }
         let message = &self.message(setup, &group.id, &group.route, alerts, now_ns);
         if message.is_firing() && (ended == 0 || !target.integration.sends_resolved) {
             let memory = self.state.lock().log.memory(&key);
-            let has_own_key = self.state.lock().log.has_own_key(&key).unwrap_or_default();
+            let (incident, has_own_key) = self.incident(target, message);
             let entry = Notification {
                 status: STILL_OPEN.to_owned(),
-                is_follow_up: true,
+                incident,
                 has_own_key,
                 memory,
                 ..target.entry(message)
             };
-            self.state.lock().log.insert(now_ns, entry.clone());
+            self.remember(&entry, now_ns);
             self.log(&entry).await;
-            return true;
+            return Outcome::Known;
         }
         let reason = if message.is_firing() { Reason::SomeResolved } else { Reason::AllResolved };
-        self.send_and_log(attempts, &Target { reason, ..*target }, message, true).await
+        self.send_and_log(attempts, &Target { reason, ..*target }, message).await
     }
 }

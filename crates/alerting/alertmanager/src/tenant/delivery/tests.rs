@@ -1,9 +1,9 @@
 use super::*;
 use crate::tenant::tests::{environment, start};
-use crate::tenant::{ConfigFiles, Environment, HistoryFilter, PostedAlert};
+use crate::tenant::{Alertmanager, ConfigFiles, Environment, HistoryFilter, PostedAlert};
 use crate::testing::UNRESTRICTED;
 use crate::testing::{next, server};
-use base::unit::{ByteSize, SECOND_NS};
+use base::unit::{ByteSize, MINUTE_NS, SECOND_NS};
 use bucket::Bucket;
 use model::memory_store::MemoryStore;
 use model::{Limits, Tenant};

@@ -2,7 +2,6 @@
 
 use crate::schedule::Override;
 use crate::tenant::tests::{S, START, environment, names, pass_interval, posted, settle, silence, start};
-use crate::tenant::undelivered::UNDELIVERED;
 use crate::tenant::{AlertFilter, Alertmanager, ConfigFiles, HistoryFilter, PostedAlert};
 use crate::testing::UNRESTRICTED;
 use crate::testing::{Requests, server};
@@ -253,7 +252,7 @@ async fn an_alert_that_reaches_nobody_raises_another_unless_that_is_meant() {
         put(&alertmanager, name, 7);
         for minute in 0..12 {
             pagers.receive(&alertmanager, &mut requests).await;
-            raised = raised.or(pagers.has("anna", UNDELIVERED).then_some(minute));
+            raised = raised.or(pagers.has("anna", "TrefoilAlertsUndelivered").then_some(minute));
             pass_interval(&alertmanager);
         }
         assert_eq!(raised, first_minute, "{name}");

@@ -94,6 +94,7 @@ async fn the_alert_of_a_rule_is_protected_before_and_after_the_log_is_read() {
     let (environment, config, alertmanager, mut requests) = started().await;
     alertmanager.put(vec![of_rule(-10, 600)]).unwrap();
     assert_eq!(notifications(&alertmanager, &mut requests).await, ["firing rule"]);
+    alertmanager.store_alerts().await;
     drop(alertmanager);
     for early in [of_sender(-5, 0), of_sender(-5, 9000)] {
         let alertmanager = start(&environment, &config);

@@ -27,10 +27,11 @@ const LABELS_HASH: &str = "labels_hash";
 const GROUP_HASH: &str = "group_hash";
 
 /// Fields that say what was sent when and to whom. They come from the configuration and from the server, and never change.
-const STATE_FIELDS: [&str; 13] = [
+const STATE_FIELDS: [&str; 14] = [
     "active_since",
     "firing",
     GROUP_HASH,
+    "incident",
     "integration",
     LABELS_HASH,
     "memory",

@@ -67,7 +67,7 @@ impl OtherRulers for Outage {
 }
 
 impl AlertSink for Outage {
-    fn send(&self, _: &Tenant, _: Vec<rules::alert::AlertMessage>) {}
+    fn send(&self, _: &Tenant, _: Vec<rules::alert::AlertMessage>, _: Option<rules::evaluator::GroupState>) {}
 }
 
 pub fn documents() -> Documents {
@@ -132,7 +132,7 @@ fn alertmanager(context: &Context, outage: &Arc<Outage>) -> Arc<AlertmanagerServ
         external_url: String::new(),
         registry: context.registry().clone(),
         quotas: context.quotas().clone(),
-        is_owner: Arc::new(|_| true),
+        cluster: Arc::new(alertmanager::tenant::Alone),
     };
     let setup = ConfigFiles::for_webhook("http://127.0.0.1:9/").setup().unwrap();
     Arc::new(AlertmanagerService::new(environment, setup))

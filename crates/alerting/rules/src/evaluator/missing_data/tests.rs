@@ -1,10 +1,9 @@
 use super::*;
-use crate::evaluator::GROUP_FROZEN;
 use crate::evaluator::tests::{Fixture, S, START};
 use crate::expression::{Ambiguous, Expression};
 use crate::group::RuleStatus;
-use model::{Signal, Tenant};
-use stopped_sources::{Feed, SourceKind};
+use model::{Labels, Signal};
+use stopped_sources::{LabelValues, SourceKind, Stop};
 
 /// The series of the single tenant whose label `name` has one of `values`.
 fn series(name: &str, values: &[&str]) -> Feed {
@@ -68,6 +67,7 @@ impl Scene {
             for (instance, value) in up {
                 self.fixture.push(instance, self.second, *value).await;
             }
+            self.group.rules.iter_mut().for_each(|state| state.alerts.interval_ns = Some(15 * S));
             self.group.evaluate(ts_ns).await;
             self.second += 15;
         }
@@ -80,7 +80,6 @@ impl Scene {
             failure: None,
             since_ns: (START + since) * S,
             earliest_ns: (START + since - 60) * S,
-            has_left: false,
             is_dismissed: false,
             ended_ns: ended.map(|second| (START + second) * S),
         }]);
@@ -111,8 +110,10 @@ async fn a_stop_freezes_only_the_rules_that_have_lost_a_stream_and_is_named_by_a
     scene.run(900, &[("2", 1.0)]).await;
     assert_eq!([scene.health(), scene.firing()], ["err err err err ok ok", "Down1 Watchdog"]);
     let inbox = std::mem::take(&mut *scene.fixture.inbox.0.lock());
-    let frozen =
-        inbox.iter().find(|message| message.texts.labels.get("alertname") == Some(GROUP_FROZEN)).unwrap();
+    let frozen = inbox
+        .iter()
+        .find(|message| message.texts.labels.get("alertname") == Some("RuleGroupFrozen"))
+        .unwrap();
     let description = &frozen.texts.annotations[0].1;
     assert!(
         description.contains("the scraper on n has been stopped since 2023-11-14T22:14:30Z"),
@@ -171,7 +172,7 @@ async fn the_wait_for_a_sender_that_stays_away_ends() {
 }
 
 #[tokio::test]
-async fn a_range_waits_until_the_gap_has_left_it_or_is_filled() {
+async fn a_range_waits_until_the_gap_has_left_it() {
     for is_filled in [false, true] {
         let mut scene = Scene::new("{alert: Few, expr: 'count_over_time(up[3m]) < 10', for: 150s}");
         scene.run(300, &[("1", 1.0)]).await;
@@ -182,7 +183,7 @@ async fn a_range_waits_until_the_gap_has_left_it_or_is_filled() {
         }
         scene.stop(Feed::everything(), 310, Some(905));
         scene.run(1020, &[("1", 1.0)]).await;
-        assert_eq!(scene.health(), if is_filled { "ok" } else { "err" });
+        assert!(scene.group.group.status().rules[0].warning.as_ref().unwrap().contains("not complete yet"));
         assert!(scene.group.group.status().rules[0].alerts.is_empty());
         scene.run(1230, &[("1", 1.0)]).await;
         assert_eq!([scene.health(), scene.firing()], ["ok", ""]);
@@ -200,4 +201,17 @@ async fn short_failures_of_a_live_target_do_not_add_up_and_a_count_of_failures_f
         scene.run(60 * round + 60, &[("2", 0.0)]).await;
     }
     assert_eq!([scene.health(), scene.firing()], ["err err", "Some"]);
+}
+
+#[tokio::test]
+async fn a_second_stop_that_is_noticed_late_ends_no_alert() {
+    let mut scene =
+        Scene::new("{alert: Down, expr: up == 0}, {alert: Long, expr: 'max_over_time(up[2m]) == 0'}");
+    scene.run(60, &[("1", 0.0), ("2", 0.0)]).await;
+    scene.stop(series("instance", &["1"]), 70, None);
+    scene.run(600, &[("2", 0.0)]).await;
+    scene.run(660, &[]).await;
+    scene.stop(series("instance", &["2"]), 605, None);
+    scene.run(1200, &[]).await;
+    assert_eq!(scene.firing(), "Down1 Down2 Long1 Long2");
 }

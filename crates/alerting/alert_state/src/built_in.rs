@@ -1,0 +1,34 @@
+//! The alerts that the server raises without a rule.
+
+use crate::PostedAlert;
+use model::Labels;
+use policy::{Policy, Provenance};
+
+/// A kind of built-in alert. `docs/reference/alerting.md` lists them for users.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct BuiltIn {
+    pub name: &'static str,
+    severity: &'static str,
+}
+
+impl BuiltIn {
+    pub const GROUP_FROZEN: Self = Self { name: "RuleGroupFrozen", severity: "critical" };
+    pub const GROUP_NOT_EVALUATED: Self = Self { name: "RuleGroupNotEvaluated", severity: "critical" };
+    pub const RULE_BLIND: Self = Self { name: "RuleBlind", severity: "warning" };
+    pub const UNDELIVERED: Self = Self { name: "TrefoilAlertsUndelivered", severity: "warning" };
+    pub const DISK_RUNNING_OUT: Self = Self { name: "TrefoilDiskRunningOut", severity: "warning" };
+    pub const DISK_FULL: Self = Self { name: "TrefoilDiskFull", severity: "critical" };
+    pub const SPAN_METRICS_LIMIT: Self = Self { name: "TrefoilSpanMetricsLimitReached", severity: "warning" };
+
+    /// A message about an alert of this kind, without times and link.
+    pub fn alert(self, labels: &[(&str, &str)], summary: &str, description: &str) -> PostedAlert {
+        let own = [("alertname", self.name), ("severity", self.severity)];
+        PostedAlert {
+            labels: Labels::from_pairs(labels.iter().copied().chain(own)),
+            annotations: Labels::from_pairs([("description", description), ("summary", summary)]),
+            // Clients cannot end the alert, and readers who may see only some streams do not get its texts.
+            provenance: Some(Provenance::opaque(Policy::unrestricted()).into()),
+            ..PostedAlert::default()
+        }
+    }
+}

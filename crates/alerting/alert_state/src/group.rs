@@ -1,0 +1,237 @@
+//! The state of a rule group, and the merging of its copies.
+//!
+//! An alert is active until its rule has a complete evaluation that is newer than the last one which found the alert. So copies can
+//! arrive late, twice and in any order, and the passing of time ends nothing. All times are those of evaluations, in Unix nanoseconds.
+
+use crate::PostedAlert;
+use base::unit::MINUTE_NS;
+use model::Labels;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Time for which an alert that has ended is remembered, so that its end reaches all who know it.
+pub const ENDED_RETENTION_NS: i64 = 15 * MINUTE_NS;
+
+/// Approximate size of a record without its message.
+const RECORD_BYTES: usize = 200;
+
+/// Identity of a rule within its group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct RuleId(pub u64);
+
+/// Identity of an alert within its rule. It is a hash of the labels, which a delete request need not erase.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct AlertId(u64);
+
+impl AlertId {
+    pub fn of(labels: &Labels) -> Self {
+        Self(model::stream::fingerprint(labels.bytes()))
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct GroupState {
+    pub header: Header,
+    pub rules: BTreeMap<RuleId, RuleState>,
+}
+
+/// The newest evaluation of a group.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Header {
+    /// Identity of the group, which only rulers interpret.
+    pub key: String,
+    /// Namespace and name, for people.
+    pub name: String,
+    /// Name of the node that has made the evaluation.
+    pub ruler: String,
+    pub evaluated_ns: i64,
+    /// Time for which alerts outlast the removal of their rule, as in Prometheus. A rule that replaces it can continue them meanwhile.
+    pub grace_ns: i64,
+    pub is_removed: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct RuleState {
+    /// Newest evaluation of a version of the group that had this rule.
+    pub listed_ns: i64,
+    /// Newest evaluation over complete data; 0 if none is known, or if `alerts` has only a part of the alerts.
+    pub complete_ns: i64,
+    pub alerts: BTreeMap<AlertId, Record>,
+}
+
+/// The state of one alert.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Record {
+    /// Newest evaluation that has found or ended the alert.
+    pub seen_ns: i64,
+    /// Start of its `for` timer.
+    pub active_ns: i64,
+    /// `None` while it is pending.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub fired_ns: Option<i64>,
+    /// Start of its `keep_firing_for` timer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kept_ns: Option<i64>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_ended: bool,
+    /// Labels and texts for receivers. A copy without them leaves the known ones in place.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub message: Option<Arc<PostedAlert>>,
+}
+
+/// The effect of a merge on one alert.
+#[derive(Debug)]
+pub struct Change {
+    pub rule: RuleId,
+    pub id: AlertId,
+    pub before: Option<Record>,
+    pub after: Record,
+}
+
+impl Record {
+    pub fn is_firing(&self) -> bool {
+        self.fired_ns.is_some() && !self.has_ended
+    }
+
+    /// Joins two copies. If they come from the same evaluation and only one has ended, the alert goes on.
+    fn merged(&self, other: &Self) -> Self {
+        let order = |record: &Self| (record.seen_ns, !record.has_ended);
+        let (older, newer) = if order(self) <= order(other) { (self, other) } else { (other, self) };
+        let mut merged = newer.clone();
+        // A ruler that could not read the state takes a firing alert for a new one.
+        if older.is_firing() && newer.fired_ns.is_none() {
+            (merged.active_ns, merged.fired_ns) = (older.active_ns, older.fired_ns);
+        }
+        merged.message = merged.message.or_else(|| older.message.clone());
+        merged
+    }
+
+    fn bytes(&self) -> usize {
+        RECORD_BYTES + self.message.as_deref().map_or(0, PostedAlert::bytes)
+    }
+}
+
+impl Change {
+    /// Whether a stored copy needs this change. Most changes only confirm an alert.
+    pub fn must_be_stored(&self) -> bool {
+        let essence = |record: &Record| {
+            let labels = record.message.as_ref().map(|message| message.labels.clone());
+            (record.active_ns, record.fired_ns, record.kept_ns, record.has_ended, labels)
+        };
+        self.before.as_ref().map(essence) != Some(essence(&self.after))
+    }
+}
+
+impl RuleState {
+    /// Adds what `other` knows. Returns the earlier records of the alerts that have changed.
+    pub fn merge(&mut self, other: Self) -> BTreeMap<AlertId, Option<Record>> {
+        let mut replaced = BTreeMap::new();
+        for (id, record) in other.alerts {
+            let merged = self.alerts.get(&id).unwrap_or(&record).merged(&record);
+            if self.alerts.get(&id) != Some(&merged) {
+                replaced.insert(id, self.alerts.insert(id, merged));
+            }
+        }
+        self.listed_ns = self.listed_ns.max(other.listed_ns);
+        self.complete_ns = self.complete_ns.max(other.complete_ns);
+        for (id, record) in &mut self.alerts {
+            if !record.has_ended && record.seen_ns < self.complete_ns {
+                replaced.entry(*id).or_insert_with(|| Some(record.clone()));
+                (record.seen_ns, record.has_ended) = (self.complete_ns, true);
+            }
+        }
+        replaced
+    }
+}
+
+impl GroupState {
+    /// A copy that knows no alert.
+    pub fn new(header: Header) -> Self {
+        Self { header, rules: BTreeMap::new() }
+    }
+
+    /// Adds what `other` knows about the same group, and returns the changes of alerts.
+    pub fn merge(&mut self, other: Self) -> Vec<Change> {
+        if other.header.evaluated_ns > self.header.evaluated_ns {
+            self.header = other.header;
+        }
+        let mut changes = Vec::new();
+        for (rule, state) in other.rules {
+            let own = self.rules.entry(rule).or_default();
+            for (id, before) in own.merge(state) {
+                changes.extend(own.alerts.get(&id).cloned().map(|after| Change { rule, id, before, after }));
+            }
+        }
+        changes
+    }
+
+    /// Adds to `report`, which names all rules that the group has now, the end of the other rules whose grace is over.
+    pub fn add_removals(&self, report: &mut Self) {
+        let Header { evaluated_ns, grace_ns, is_removed, .. } = report.header;
+        for (id, rule) in &self.rules {
+            if is_removed || evaluated_ns.saturating_sub(rule.listed_ns) >= grace_ns {
+                report
+                    .rules
+                    .entry(*id)
+                    .or_insert(RuleState { complete_ns: evaluated_ns, ..RuleState::default() });
+            }
+        }
+    }
+
+    /// Forgets the alerts and rules that have ended long before `now_ns`. Returns whether the group is still needed.
+    pub fn prune(&mut self, now_ns: i64) -> bool {
+        let is_recent = |time_ns: i64| now_ns.saturating_sub(time_ns) <= ENDED_RETENTION_NS;
+        self.rules.retain(|_, rule| {
+            rule.alerts.retain(|_, record| !record.has_ended || is_recent(record.seen_ns));
+            !rule.alerts.is_empty() || rule.listed_ns >= self.header.evaluated_ns
+        });
+        !self.header.is_removed || is_recent(self.header.evaluated_ns)
+    }
+
+    /// Moves later evaluations back to `time_ns`. They were made under a clock that was ahead, and would overrule the coming ones.
+    pub fn date_back(&mut self, time_ns: i64) {
+        let limit = |ns: &mut i64| *ns = time_ns.min(*ns);
+        limit(&mut self.header.evaluated_ns);
+        for rule in self.rules.values_mut() {
+            limit(&mut rule.listed_ns);
+            limit(&mut rule.complete_ns);
+            rule.alerts.values_mut().for_each(|record| limit(&mut record.seen_ns));
+        }
+    }
+
+    pub fn records(&self) -> impl Iterator<Item = (RuleId, AlertId, &Record)> {
+        self.rules
+            .iter()
+            .flat_map(|(rule, state)| state.alerts.iter().map(|(id, record)| (*rule, *id, record)))
+    }
+
+    pub fn record_mut(&mut self, (rule, id): (RuleId, AlertId)) -> Option<&mut Record> {
+        self.rules.get_mut(&rule)?.alerts.get_mut(&id)
+    }
+
+    /// Divides `records` of this group among one or more copies of about `bytes_max`. None of these ends an alert that it lacks.
+    pub fn parts<'a>(
+        &self,
+        records: impl Iterator<Item = (RuleId, AlertId, &'a Record)>,
+        bytes_max: usize,
+    ) -> Vec<Self> {
+        let (mut parts, mut part, mut bytes) = (Vec::new(), Self::new(self.header.clone()), 0);
+        for (rule, id, record) in records {
+            if bytes > bytes_max {
+                parts.push(std::mem::replace(&mut part, Self::new(self.header.clone())));
+                bytes = 0;
+            }
+            bytes += record.bytes();
+            let state = part.rules.entry(rule).or_default();
+            state.listed_ns = self.rules.get(&rule).map_or(0, |own| own.listed_ns);
+            state.alerts.insert(id, record.clone());
+        }
+        parts.push(part);
+        parts
+    }
+}
+
+#[cfg(test)]
+mod tests;

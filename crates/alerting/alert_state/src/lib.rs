@@ -1,0 +1,10 @@
+//! The state of alerts, in the one form in which rulers report it and Alertmanagers hold, exchange and store it.
+//! `docs/design/alerts.md` has the design.
+
+mod built_in;
+mod group;
+mod message;
+
+pub use built_in::BuiltIn;
+pub use group::{AlertId, Change, ENDED_RETENTION_NS, GroupState, Header, Record, RuleId, RuleState};
+pub use message::{PostedAlert, ServiceFailure};

@@ -1,0 +1,225 @@
+//! Up to three *holders* have the alerts of a tenant. Each sends a notification in its turn, unless another one has sent it.
+//!
+//! A holder tells the others of each success, and asks them for their knowledge before it sends. One working direction is enough.
+
+use super::rule_alerts::displaces;
+use super::{Alertmanager, AlertmanagerState};
+use crate::alert::Alert;
+use crate::notification_log::SharedEntry;
+use alert_state::{GroupState, Header};
+use base::unit::SECOND_NS;
+use base::{Error, Result};
+use futures_util::future::join_all;
+use model::{BoxFuture, Tenant};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use std::collections::HashMap;
+use std::future::ready;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{Instant, timeout};
+
+/// Time for which a notification waits for the knowledge of peers. A later answer still counts for later notifications.
+const ANSWER_WAIT: Duration = Duration::from_secs(2);
+
+/// Time by which the questions to a peer overlap, because it dates its changes only roughly.
+const OVERLAP_NS: i64 = 10 * SECOND_NS;
+
+/// The processes that hold alerts and evaluate rules. The defaults describe a process that is alone.
+pub trait Cluster: Send + Sync {
+    /// Number of holders that send before this process; `None` if it is no holder of `tenant`.
+    fn turn(&self, _tenant: &Tenant) -> Option<u32> {
+        Some(0)
+    }
+
+    /// Names of the other holders.
+    fn peers(&self, _tenant: &Tenant) -> Vec<Arc<str>> {
+        Vec::new()
+    }
+
+    /// Passes `request` to [`Alertmanager::answer`] of a peer.
+    fn ask<'a>(&'a self, peer: &'a str, _: &'a Tenant, _: &'a Request) -> BoxFuture<'a, Result<Knowledge>> {
+        Box::pin(ready(Err(Error::bug(format!("{peer} is no peer")))))
+    }
+
+    /// Whether a node of an earlier release may have to resolve the incidents that this one opens.
+    fn has_earlier_release(&self) -> bool {
+        false
+    }
+
+    /// Finds out why a rule group has not been evaluated for `silent_ns`.
+    fn fate<'a>(&'a self, _group: &'a Header, _silent_ns: i64) -> BoxFuture<'a, GroupFate> {
+        Box::pin(ready(GroupFate::Unknown))
+    }
+}
+
+/// The cluster of a process without peers and rules.
+pub struct Alone;
+
+impl Cluster for Alone {}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GroupFate {
+    Removed,
+    NotEvaluated,
+    /// Nodes that this one cannot reach may evaluate the group.
+    Unknown,
+}
+
+/// A call of a holder.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Request {
+    /// A ruler reports an evaluation, with all rules of the group.
+    Report(GroupState),
+    /// A ruler sends some alerts ahead of a report that would be too large.
+    ReportPart(GroupState),
+    /// A ruler wants the state of the group with this key.
+    Recall(String),
+    Tell(Knowledge),
+    /// A peer wants what the holder has learned since this time of its own clock.
+    Ask {
+        since_ns: i64,
+    },
+}
+
+/// A part of what a holder knows.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Knowledge {
+    pub groups: Vec<GroupState>,
+    /// Whether the holder has read all that was stored before its start.
+    pub is_whole: bool,
+    pub(super) posted: Vec<Arc<Alert>>,
+    pub(super) entries: Vec<SharedEntry>,
+    pub(super) now_ns: i64,
+}
+
+/// The newest question to each peer, by its name. Only one is under way at a time.
+#[derive(Default)]
+pub(super) struct Cursors(Mutex<HashMap<Arc<str>, Arc<tokio::sync::Mutex<Cursor>>>>);
+
+#[derive(Default)]
+struct Cursor {
+    asked_at: Option<Instant>,
+    since_ns: i64,
+}
+
+impl Alertmanager {
+    /// Answers a ruler or a peer.
+    pub fn answer(&self, request: Request) -> BoxFuture<'_, Knowledge> {
+        Box::pin(async move {
+            if matches!(request, Request::Recall(_)) {
+                self.ready().await;
+            }
+            let shared = self.shared.clone();
+            task::run_blocking(move || shared.answer(request)).await
+        })
+    }
+}
+
+impl AlertmanagerState {
+    pub(super) fn turn(&self) -> Option<u32> {
+        self.environment.cluster.turn(&self.tenant)
+    }
+
+    pub(super) fn is_holder(&self) -> bool {
+        self.turn().is_some()
+    }
+
+    /// Blocks.
+    fn answer(self: &Arc<Self>, request: Request) -> Knowledge {
+        let now_ns = self.environment.clock.now_ns();
+        let mut answer =
+            Knowledge { now_ns, is_whole: self.state.lock().has_whole_log, ..Knowledge::default() };
+        match request {
+            Request::Report(report) => self.take_report(report, true),
+            Request::ReportPart(part) => self.take_report(part, false),
+            Request::Recall(key) => answer.groups.extend(self.state.lock().rule_groups.get(&key).cloned()),
+            Request::Tell(knowledge) => self.learn(knowledge),
+            Request::Ask { since_ns } => {
+                // The clock may have been set back since the last question.
+                let (state, since_ns) = (self.state.lock(), if since_ns > now_ns { 0 } else { since_ns });
+                let is_wanted =
+                    |alert: &&Arc<Alert>| alert.provenance.is_none() && alert.updated_ns >= since_ns;
+                answer.posted = state.alerts.after(None).filter(is_wanted).cloned().collect();
+                answer.groups = state.rule_groups.learned_since(since_ns).cloned().collect();
+                answer.entries = state.log.learned_since(since_ns);
+            }
+        }
+        answer
+    }
+
+    /// Adds the knowledge of a peer or of the stored log. Blocks.
+    pub(super) fn learn(&self, Knowledge { groups, posted, entries, .. }: Knowledge) {
+        let (now_ns, limits) =
+            (self.environment.clock.now_ns(), self.environment.quotas.limits(&self.tenant));
+        let mut state = self.state.lock();
+        groups.into_iter().for_each(|group| drop(state.merge_group(group, &limits, now_ns)));
+        let is_news = |alert: &&Arc<Alert>| {
+            state
+                .alerts
+                .get(&alert.labels)
+                .is_none_or(|own| own.updated_ns < alert.updated_ns || displaces(alert, own, now_ns))
+        };
+        let news = posted.iter().filter(is_news).map(|alert| (Alert::clone(alert), false)).collect();
+        state.admit_all(news, &limits, now_ns);
+        let setup = state.setup().clone();
+        for fingerprint in state.log.learn(entries) {
+            // The alert may have left its groups here, while no receiver seemed to know it.
+            let ended =
+                state.alerts.with_fingerprint(fingerprint).find(|alert| alert.is_resolved(now_ns)).cloned();
+            if let Some(Err(error)) =
+                ended.map(|alert| state.dispatcher.insert(&setup.config.route, &alert, now_ns))
+            {
+                tracing::warn!(tenant = %self.tenant, %error, "the end of an alert is left to other nodes");
+            }
+        }
+        self.has_changed.notify_one();
+    }
+
+    /// Tells `knowledge` to the peers in the background. One that misses it asks for it later.
+    pub(super) fn tell_peers(&self, knowledge: Knowledge) {
+        let request = Arc::new(Request::Tell(knowledge));
+        for peer in self.environment.cluster.peers(&self.tenant) {
+            let (cluster, tenant, request) =
+                (self.environment.cluster.clone(), self.tenant.clone(), request.clone());
+            task::spawn_job(
+                "alert_peers",
+                async move { cluster.ask(&peer, &tenant, &request).await.map(drop) },
+            );
+        }
+    }
+
+    /// Learns what the peers know now, as far as they answer in time.
+    pub(super) async fn ask_peers(self: &Arc<Self>) {
+        let peers = self.environment.cluster.peers(&self.tenant);
+        self.cursors.0.lock().retain(|peer, _| peers.contains(peer));
+        let questions =
+            peers.into_iter().map(|peer| task::spawn_job("alert_peers", self.clone().ask_peer(peer)));
+        let _ = timeout(ANSWER_WAIT, join_all(questions)).await;
+    }
+
+    async fn ask_peer(self: Arc<Self>, peer: Arc<str>) {
+        let (wanted_at, cursor) =
+            (Instant::now(), self.cursors.0.lock().entry(peer.clone()).or_default().clone());
+        let mut cursor = cursor.lock().await;
+        if cursor.asked_at > Some(wanted_at) {
+            return;
+        }
+        cursor.asked_at = Some(Instant::now());
+        let request = Request::Ask { since_ns: cursor.since_ns };
+        // Without an answer, this holder sends what it knows.
+        let Ok(knowledge) = self.environment.cluster.ask(&peer, &self.tenant, &request).await else { return };
+        cursor.since_ns = knowledge.now_ns.saturating_sub(OVERLAP_NS);
+        task::run_blocking(move || self.learn(knowledge)).await;
+    }
+
+    /// Lets the next question to each peer ask for all that it knows.
+    pub(super) fn reset_cursors(&self) {
+        self.cursors.0.lock().clear();
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests;

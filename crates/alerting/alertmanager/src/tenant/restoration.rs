@@ -1,0 +1,86 @@
+//! Stores the alerts of a tenant in its log, and takes them over from there.
+
+use super::admission::Problems;
+use super::holders::Knowledge;
+use super::{Alertmanager, AlertmanagerState, State};
+use crate::alert::{Alert, NO_END_NS};
+use crate::notification_log::{NotificationLog, OpenAlert, posted_entries, state_entries};
+use futures_util::future::join_all;
+use model::BoxFuture;
+use std::sync::Arc;
+
+impl Alertmanager {
+    /// Stores all alerts with their newest times, which a repetition alone does not.
+    pub(crate) fn store_alerts(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.shared.store_alerts())
+    }
+}
+
+impl AlertmanagerState {
+    pub(super) async fn store_alerts(&self) {
+        if self.turn() != Some(0) {
+            return;
+        }
+        let now_ns = self.environment.clock.now_ns();
+        let entries: Vec<_> = {
+            let state = self.state.lock();
+            let posted = state
+                .alerts
+                .after(None)
+                .filter(|alert| alert.ends_ns != NO_END_NS && !alert.is_resolved(now_ns));
+            let groups = state
+                .rule_groups
+                .learned_since(i64::MIN)
+                .flat_map(|group| state_entries(group, group.records()));
+            groups.chain(posted_entries(posted, now_ns)).collect()
+        };
+        join_all(entries.iter().map(|entry| self.log_at(entry, now_ns))).await;
+    }
+
+    /// Takes over a `log` that was just read. Blocks.
+    pub(super) fn restore(&self, mut log: NotificationLog, is_whole: bool) {
+        let now_ns = self.environment.clock.now_ns();
+        let (groups, posted) = log.take_alerts(now_ns);
+        self.state.lock().log.absorb(log);
+        // Unlike the alert of a rule, a posted one whose end is in the missing part would never be corrected.
+        self.learn(Knowledge {
+            groups,
+            posted: if is_whole { posted } else { Vec::new() },
+            ..Knowledge::default()
+        });
+        if is_whole {
+            let mut state = self.state.lock();
+            state.await_ends(now_ns);
+            state.has_whole_log = true;
+        }
+        self.has_changed.notify_one();
+    }
+}
+
+impl State {
+    /// Lets each receiver learn of the end of the alerts that it last heard of as firing. One that nobody reports any more ends when
+    /// its sender should have repeated it. No other receiver hears of it meanwhile.
+    fn await_ends(&mut self, now_ns: i64) {
+        let (setup, limits, ends) =
+            (self.setup().clone(), self.quotas.limits(&self.tenant), self.ends_of_rules(now_ns));
+        let (root, open) = (&setup.config.route, self.log.take_open_alerts(now_ns));
+        let (mut problems, total) = (Problems::default(), open.len());
+        for OpenAlert { group, alert, has_no_other_record } in open {
+            let (labels, end) = (alert.labels.clone(), ends.get(&alert.fingerprint()));
+            let mut result = Ok(());
+            if has_no_other_record && end.is_none() && self.alerts.get(&labels).is_none() {
+                result = self.admit(alert.clone(), &limits, now_ns, true);
+            }
+            let fires = self.alerts.get(&labels).is_some_and(|own| !own.is_resolved(now_ns));
+            if !(fires && group.gets(root, &labels)) {
+                let alert = Arc::new(end.map_or(alert, Alert::clone));
+                result = result.and(self.dispatcher.insert_departed(root, &group, &alert, now_ns));
+            }
+            if let Err(error) = result {
+                problems.add(error, labels);
+            }
+        }
+        let consequence = "receivers will not be notified when some alerts from before the restart resolve";
+        self.report(&problems, total, now_ns, consequence);
+    }
+}

@@ -1,0 +1,206 @@
+//! The states of a tenant's rule groups, from which the alerts of rules follow. Such an alert never expires.
+
+use super::holders::GroupFate;
+use super::{AlertmanagerState, State};
+use crate::alert::{Alert, CONFIRMATION_NS, NO_END_NS};
+use crate::notification_log::state_entries;
+use alert_state::{BuiltIn, Change, GroupState, Header, PostedAlert, Record};
+use base::unit::{MINUTE_NS, SECOND_NS};
+use model::time::rfc3339;
+use model::{Labels, Limits};
+use quota::Charge;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+const REVIEW_INTERVAL_NS: i64 = 5 * SECOND_NS;
+
+/// Reviews between two renewals of the stored state, of which only the last days are read: four hours.
+const REVIEWS_PER_RENEWAL: u64 = 2880;
+
+/// Least time without an evaluation before that is an alert. The restart of a node takes less.
+const NOT_EVALUATED_NS: i64 = 5 * MINUTE_NS;
+
+/// Time by which the clock of a fit ruler can be ahead.
+const AHEAD_NS_MAX: i64 = MINUTE_NS;
+
+/// Memory of a group or a record. The texts are shared with the alerts, which are charged for them.
+const RECORD_BYTES: u64 = 300;
+
+pub(super) struct RuleGroups {
+    by_key: BTreeMap<String, HeldGroup>,
+    /// Number of rules that fire with each set of labels. The alert ends with the last one.
+    firing: HashMap<Labels, usize>,
+    charge: Charge,
+}
+
+#[derive(Default)]
+struct HeldGroup {
+    state: GroupState,
+    learned_ns: i64,
+    /// Time since the newest evaluation became known. Reviews count it, so a sleep or a step of the clock adds nothing.
+    silent_ns: i64,
+}
+
+impl RuleGroups {
+    pub fn new(charge: Charge) -> Self {
+        Self { by_key: BTreeMap::new(), firing: HashMap::new(), charge }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.by_key.is_empty()
+    }
+
+    pub fn get(&self, key: &str) -> Option<&GroupState> {
+        self.by_key.get(key).map(|group| &group.state)
+    }
+
+    pub fn learned_since(&self, time_ns: i64) -> impl Iterator<Item = &GroupState> {
+        self.by_key.values().filter(move |group| group.learned_ns >= time_ns).map(|group| &group.state)
+    }
+
+    /// Counts `change`. Returns the message of the alert that it ends, unless another rule fires with the same labels.
+    fn count<'a>(&mut self, Change { before, after, .. }: &'a Change) -> Option<&'a PostedAlert> {
+        if let Some(message) = firing_message(after) {
+            *self.firing.entry(message.labels.clone()).or_default() += 1;
+        }
+        let earlier = firing_message(before.as_ref()?)?;
+        if let count @ 2.. = self.firing.remove(&earlier.labels)? {
+            self.firing.insert(earlier.labels.clone(), count - 1);
+            return None;
+        }
+        after.message.as_deref().filter(|message| message.labels == earlier.labels).or(Some(earlier))
+    }
+
+    fn review(&mut self, now_ns: i64) {
+        self.by_key.retain(|_, group| {
+            group.silent_ns += REVIEW_INTERVAL_NS;
+            group.state.date_back(now_ns.saturating_add(AHEAD_NS_MAX));
+            group.state.prune(now_ns)
+        });
+        let count: usize = self.by_key.values().map(|group| 1 + group.state.records().count()).sum();
+        self.charge.set(count as u64 * RECORD_BYTES);
+    }
+
+    /// The groups whose evaluation is overdue, each with the time since the last one.
+    fn silent(&self) -> Vec<(Header, i64)> {
+        let all = self.by_key.values().map(|group| (&group.state.header, group.silent_ns));
+        let silent = all.filter(|(header, silent_ns)| !header.is_removed && *silent_ns > header.grace_ns);
+        silent.map(|(header, silent_ns)| (header.clone(), silent_ns)).collect()
+    }
+}
+
+fn firing_message(record: &Record) -> Option<&PostedAlert> {
+    record.message.as_deref().filter(|_| record.is_firing())
+}
+
+/// The alert of `record` with the texts of `message`, and with its end unless it `fires`.
+fn alert_of(record: &Record, message: &PostedAlert, fires: bool, now_ns: i64) -> Alert {
+    // The clock of the ruler may be ahead.
+    let ends_ns = if fires { NO_END_NS } else { record.seen_ns.min(now_ns) };
+    let starts_ns = record.fired_ns.map(|fired_ns| fired_ns.min(ends_ns));
+    Alert::new(PostedAlert { starts_ns, ends_ns: Some(ends_ns), ..message.clone() }, now_ns, 0)
+}
+
+impl State {
+    /// Merges a `copy` of a group's state, and lets the alerts follow.
+    pub(super) fn merge_group(&mut self, copy: GroupState, limits: &Limits, now_ns: i64) -> Vec<Change> {
+        let held = self.rule_groups.by_key.entry(copy.header.key.clone()).or_default();
+        let is_newer = copy.header.evaluated_ns > held.state.header.evaluated_ns;
+        let changes = held.state.merge(copy);
+        if is_newer {
+            held.silent_ns = 0;
+        }
+        if is_newer || !changes.is_empty() {
+            held.learned_ns = now_ns;
+        }
+        let mut alerts = Vec::new();
+        for change @ Change { after, .. } in &changes {
+            let ended = self.rule_groups.count(change).map(|message| alert_of(after, message, false, now_ns));
+            // A ruler of an earlier release may have continued the alert with messages that expire.
+            let is_own =
+                |ended: &Alert| self.alerts.get(&ended.labels).is_some_and(|own| own.ends_ns == NO_END_NS);
+            alerts.extend(ended.filter(is_own).map(|alert| (alert, false)));
+            let is_unconfirmed = now_ns.saturating_sub(after.seen_ns) > CONFIRMATION_NS;
+            alerts.extend(
+                firing_message(after).map(|message| (alert_of(after, message, true, now_ns), is_unconfirmed)),
+            );
+        }
+        self.admit_all(alerts, limits, now_ns);
+        changes
+    }
+
+    /// The recent ends of the alerts of rules, by their fingerprints.
+    pub(super) fn ends_of_rules(&self, now_ns: i64) -> HashMap<u64, Alert> {
+        let records = self.rule_groups.by_key.values().flat_map(|group| group.state.records());
+        let ended = records.map(|(.., record)| record).filter(|record| !record.is_firing());
+        let alerts =
+            ended.filter_map(|record| Some(alert_of(record, record.message.as_deref()?, false, now_ns)));
+        alerts.map(|alert| (alert.fingerprint(), alert)).collect()
+    }
+}
+
+impl AlertmanagerState {
+    /// Merges the `report` of a ruler, and stores what it changes. Blocks.
+    pub(super) fn take_report(self: &Arc<Self>, mut report: GroupState, has_all_rules: bool) {
+        let (now_ns, limits) =
+            (self.environment.clock.now_ns(), self.environment.quotas.limits(&self.tenant));
+        let (mut state, header) = (self.state.lock(), report.header.clone());
+        let known = state.rule_groups.get(&header.key);
+        let is_news = known.is_none_or(|known| known.header.is_removed != header.is_removed);
+        if let Some(known) = known.filter(|_| has_all_rules) {
+            known.add_removals(&mut report);
+        }
+        let mut changes = state.merge_group(report, &limits, now_ns);
+        changes.retain(Change::must_be_stored);
+        if let Some(group) = state.rule_groups.get(&header.key).filter(|_| is_news || !changes.is_empty()) {
+            let entries =
+                state_entries(group, changes.iter().map(|change| (change.rule, change.id, &change.after)));
+            // All holders write equal lines with equal times, which the store keeps once.
+            self.log_later(entries, header.evaluated_ns);
+        }
+        self.has_changed.notify_one();
+    }
+
+    /// Looks for groups that nobody evaluates, and renews the stored state. Never returns.
+    pub(super) async fn review_regularly(self: &Arc<Self>) {
+        for review in 1_u64.. {
+            tokio::time::sleep(Duration::from_nanos(REVIEW_INTERVAL_NS.unsigned_abs())).await;
+            self.state.lock().rule_groups.review(self.environment.clock.now_ns());
+            if !self.state.lock().rule_groups.silent().is_empty() {
+                self.ask_peers().await;
+                let silent = self.state.lock().rule_groups.silent();
+                for (header, silent_ns) in silent {
+                    self.look_into(header, silent_ns).await;
+                }
+            }
+            // The first renewal comes early, for servers that never run for hours.
+            if review % REVIEWS_PER_RENEWAL == REVIEWS_PER_RENEWAL / 8 {
+                self.store_alerts().await;
+            }
+        }
+    }
+
+    /// Ends the alerts of a silent group if it was removed, and reports the group otherwise.
+    async fn look_into(self: &Arc<Self>, header: Header, silent_ns: i64) {
+        let fate = self.environment.cluster.fate(&header, silent_ns).await;
+        let now_ns = self.environment.clock.now_ns();
+        if fate == GroupFate::Removed {
+            let (shared, removal) =
+                (self.clone(), Header { is_removed: true, evaluated_ns: now_ns, ..header });
+            task::run_blocking(move || shared.take_report(GroupState::new(removal), true)).await;
+        } else if fate == GroupFate::NotEvaluated && silent_ns >= NOT_EVALUATED_NS {
+            let Header { name, ruler, evaluated_ns, .. } = &header;
+            let time = rfc3339(evaluated_ns / SECOND_NS * SECOND_NS);
+            let summary = format!("Nobody evaluates the rule group {name}.");
+            let description = format!(
+                "Its alerts stay as they were at {time}, when {ruler} last evaluated it. Check that this node runs and can load \
+                 its rules, or give the group to another ruler."
+            );
+            self.raise(
+                BuiltIn::GROUP_NOT_EVALUATED.alert(&[("rule_group", name)], &summary, &description),
+                2 * MINUTE_NS,
+            );
+        }
+    }
+}

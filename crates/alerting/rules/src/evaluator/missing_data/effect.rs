@@ -1,0 +1,143 @@
+//! The effect of missing series and rows on an expression. The three languages spell their operations alike.
+
+use crate::expression::{Expression, Syntax};
+use query::logql::parse::ast::{self as logs, MetricExpr};
+use query::promql::parse::ast::Expr;
+use query::traceql::parse::ast::{MetricsExpr, SecondStage};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Effect {
+    /// The expression reads no data.
+    None,
+    /// Results may be missing, and the others are true of the remaining data. That includes ratios and averages.
+    Fewer,
+    /// Values may also be too low, as those of a sum.
+    Lower,
+    /// There may be results that complete data would not give.
+    Any,
+}
+
+/// Whether `expression` may have a result only because data is missing, as `absent(up)` and `count(up) < 3` do.
+pub(super) fn may_hold_for_lack_of_data(expression: &Expression) -> bool {
+    let effect = match &expression.syntax {
+        Syntax::PromQl(expr) => on_samples(expr),
+        Syntax::TraceQl(expr) => on_spans(expr),
+        Syntax::LogQl => match query::logql::parse(&expression.text) {
+            Ok(logs::Expr::Metric(expr)) => on_lines(&expr),
+            _ => Effect::Any,
+        },
+    };
+    effect == Effect::Any
+}
+
+fn of_function(name: &str, argument: Effect) -> Effect {
+    match name.trim_end_matches("_over_time") {
+        "absent" | "scalar" | "logql" | "traceql" => Effect::Any,
+        "sum" | "max" | "count" | "count_values" | "count_distinct" | "changes" | "resets" => {
+            argument.max(Effect::Lower)
+        }
+        "rate" | "rate_counter" | "increase" | "bytes" | "bytes_rate" => argument.max(Effect::Lower),
+        "histogram_quantile" | "histogram_fraction" | "histogram_avg" if argument == Effect::Lower => {
+            Effect::Fewer
+        }
+        _ => argument,
+    }
+}
+
+fn of_operator(left: Effect, operator: &str, right: Effect) -> Effect {
+    use Effect::{Any, Fewer, Lower, None};
+    match (left, operator, right) {
+        (Any, ..) | (.., Any) | (_, "unless", _) => Any,
+        (_, "or", None) => Lower,
+        (_, "and", _) => left,
+        (Lower, "/", Lower) => Fewer,
+        (None | Fewer, _, None | Fewer) | (_, "or" | "+" | "*", _) => left.max(right),
+        (Lower, ">" | ">=", _) | (_, "<" | "<=", Lower) | (Lower, "-" | "/", None | Fewer) => Lower,
+        _ => Any,
+    }
+}
+
+fn on_samples(expr: &Expr) -> Effect {
+    match expr {
+        Expr::Number(_) | Expr::String(_) => Effect::None,
+        Expr::Selector(_) | Expr::Range(_) => Effect::Fewer,
+        Expr::Subquery(subquery) => on_samples(&subquery.expr),
+        Expr::Paren(paren) => on_samples(&paren.expr),
+        Expr::Unary(unary) => of_operator(Effect::None, "-", on_samples(&unary.expr)),
+        Expr::Aggregation(total) => of_function(total.op.text(), on_samples(&total.inner)),
+        Expr::Binary(binary) => {
+            of_operator(on_samples(&binary.left), binary.op.text(), on_samples(&binary.right))
+        }
+        Expr::Call(call) => of_function(
+            call.function.signature().name,
+            call.args.iter().map(on_samples).max().unwrap_or(Effect::None),
+        ),
+    }
+}
+
+fn on_lines(expr: &MetricExpr) -> Effect {
+    match expr {
+        MetricExpr::VectorFn(_) | MetricExpr::Literal(_) => Effect::None,
+        MetricExpr::Range(range) => of_function(range.op.text(), Effect::Fewer),
+        MetricExpr::Subquery(subquery) => of_function(subquery.op.text(), on_lines(&subquery.inner)),
+        MetricExpr::Vector(vector) => of_function(vector.op.text(), on_lines(&vector.inner)),
+        MetricExpr::LabelReplace(replace) => on_lines(&replace.inner),
+        MetricExpr::Binary(binary) => {
+            of_operator(on_lines(&binary.left), binary.op.text(), on_lines(&binary.right))
+        }
+    }
+}
+
+fn on_spans(expr: &MetricsExpr) -> Effect {
+    match expr {
+        MetricsExpr::Number(_) => Effect::None,
+        MetricsExpr::Aggregate(_) => Effect::Lower,
+        MetricsExpr::Binary(binary) => {
+            of_operator(on_spans(&binary.left), binary.op.text(), on_spans(&binary.right))
+        }
+        MetricsExpr::SecondStages(inner, stages) => {
+            stages.iter().fold(on_spans(inner), |effect, stage| match stage {
+                SecondStage::Filter(comparison, _) => of_operator(effect, comparison.text(), Effect::None),
+                SecondStage::TopK(_) | SecondStage::BottomK(_) => effect,
+            })
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::expression::Ambiguous;
+
+    #[test]
+    fn only_absence_and_totals_that_are_too_low_may_hold_for_lack_of_data() {
+        let proven = [
+            "up == 0",
+            "(memory_used > 0.9) * on (instance) group_left (name) host_info",
+            "count(up == 0) > 0",
+            "(sum(rate(errors_total[5m])) or vector(0)) >= 1",
+            "sum(rate(errors_total[5m])) / sum(rate(requests_total[5m])) > 0.1",
+            "histogram_quantile(0.9, sum by (le) (rate(latency_bucket[5m]))) > 1",
+            r#"sum by (app) (count_over_time({app="shop"} |= "panic" [1m])) > 0"#,
+            "{ status = error } | rate() > 1",
+        ];
+        let unproven = [
+            "absent(up)",
+            "count(up) < 3",
+            "3 > count(up)",
+            "max(up) == 0",
+            "(up or vector(0)) == 0",
+            "count(a unless b) > 0",
+            "time() - max(last_success) > 3600",
+            "1 - rate(idle_seconds_total[5m]) > 0.9",
+            "sum(rate(errors_total[5m])) > scalar(sum(limit))",
+            r#"sum(rate({app="shop"} |= "" [1m])) < 5"#,
+            r#"absent_over_time({app="shop"} |= "" [1m]) > 0"#,
+            "{ status = ok } | rate() < 1",
+        ];
+        for text in proven.into_iter().chain(unproven) {
+            let expression = Expression::parse(text, Ambiguous::PromQl).unwrap();
+            assert_eq!(may_hold_for_lack_of_data(&expression), unproven.contains(&text), "{text}");
+        }
+    }
+}

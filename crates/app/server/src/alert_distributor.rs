@@ -1,0 +1,212 @@
+//! The way of alerts from rules to the holders of their tenant's alerts, and to external Alertmanagers.
+
+use crate::cluster::{EVALUATION_WAIT, Rulers};
+use alert_state::{AlertId, GroupState, PostedAlert};
+use alertmanager::AlertmanagerService;
+use alertmanager::tenant::{Cluster as _, Request};
+use base::{ErrorKind, Result};
+use config::Config;
+use futures_util::future::join_all;
+use model::{BoxFuture, Tenant};
+use rules::GroupKey;
+use rules::alert::{AlertMessage, annotation_list, annotation_set};
+use rules::evaluator::AlertSink;
+use rules::expand::AlertTexts;
+use rules::notifier::{AlertLabels, Notifier};
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+/// Attempts to reach a holder, with a pause between them. The next evaluation makes up for a report that is lost.
+const ATTEMPTS_MAX: u32 = 5;
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// Size of the alerts in one request. A rule can have more than a request between nodes may carry.
+const REQUEST_BYTES: usize = 2 << 20;
+
+enum Delivery {
+    State(Request),
+    Expiring(Vec<PostedAlert>),
+}
+
+#[derive(Clone)]
+pub struct AlertDistributor {
+    labels: AlertLabels,
+    service: Arc<AlertmanagerService>,
+    rulers: Arc<Rulers>,
+    pub notifier: Option<Arc<Notifier>>,
+    /// Whether the log has said that no receiver is configured.
+    has_warned: Arc<AtomicBool>,
+}
+
+impl AlertDistributor {
+    /// # Errors
+    /// Invalid relabeling.
+    pub fn new(
+        config: &Config,
+        service: Arc<AlertmanagerService>,
+        rulers: Arc<Rulers>,
+        notifier: Option<Arc<Notifier>>,
+    ) -> Result<Self> {
+        Ok(Self { labels: AlertLabels::new(config)?, service, rulers, notifier, has_warned: Arc::default() })
+    }
+
+    /// Lets a built-in `alert` with a link to `url` fire during `time_ns`.
+    pub fn raise(&self, tenant: &Tenant, alert: PostedAlert, url: &str, time_ns: Range<i64>) {
+        let message = AlertMessage {
+            texts: AlertTexts { labels: alert.labels, annotations: annotation_list(&alert.annotations) },
+            // The clock may have been set back.
+            starts_ns: time_ns.start.min(time_ns.end),
+            ends_ns: time_ns.end,
+            generator_url: url.to_owned(),
+            provenance: alert.provenance,
+            value: None,
+            failure: None,
+            causes: Vec::new(),
+            reading: None,
+        };
+        self.distribute(tenant, vec![message], None, true);
+    }
+
+    /// The holders get the `messages` as alerts that expire if `expires`, and otherwise as the texts of `state`.
+    fn distribute(
+        &self,
+        tenant: &Tenant,
+        messages: Vec<AlertMessage>,
+        state: Option<GroupState>,
+        expires: bool,
+    ) {
+        // An evaluation that began before the clock stepped would send ends that have passed. The next ruler repeats the alerts.
+        if !self.rulers.alerting.is_on() || self.rulers.has_wrong_clock() {
+            return;
+        }
+        let relabel = |message: AlertMessage| {
+            Some(((AlertId::of(&message.texts.labels), Some(message.starts_ns)), self.labels.apply(message)?))
+        };
+        let (occurrences, messages): (Vec<_>, Vec<_>) = messages.into_iter().filter_map(relabel).unzip();
+        match &self.notifier {
+            Some(notifier) => notifier.send(tenant, &messages),
+            None if messages.is_empty() => {}
+            None => self.warn_without_receiver(tenant),
+        }
+        let alerts: Vec<_> = messages.into_iter().map(to_posted_alert).collect();
+        let deliveries: Arc<[Delivery]> = match state {
+            _ if expires => {
+                let count_max = 1 + REQUEST_BYTES / alerts.iter().map(PostedAlert::bytes).max().unwrap_or(1);
+                alerts.chunks(count_max).map(|part| Delivery::Expiring(part.to_vec())).collect()
+            }
+            Some(mut state) => {
+                let texts: BTreeMap<_, _> =
+                    occurrences.into_iter().zip(alerts.into_iter().map(Arc::new)).collect();
+                for (id, record) in state.rules.values_mut().flat_map(|rule| &mut rule.alerts) {
+                    record.message = texts.get(&(*id, record.fired_ns)).cloned();
+                }
+                state.header.ruler = self.rulers.own_name().to_string();
+                report_in_parts(state).map(Delivery::State).collect()
+            }
+            None => return,
+        };
+        for holder in self.rulers.holders(tenant) {
+            task::spawn_job(
+                "alerts_to_holder",
+                deliver(self.rulers.clone(), holder, tenant.clone(), deliveries.clone()),
+            );
+        }
+    }
+
+    fn warn_without_receiver(&self, tenant: &Tenant) {
+        if self.has_warned.load(Ordering::Relaxed) || self.rulers.turn(tenant).is_none() {
+            return;
+        }
+        let (alertmanager, has_warned) = (self.service.for_tenant(tenant), self.has_warned.clone());
+        if alertmanager.setup().has_integrations() {
+            return;
+        }
+        task::spawn_job("alerts_without_receiver", async move {
+            // After a start, the tenant's own configuration may not have been read yet.
+            alertmanager.ready().await;
+            if alertmanager.lacks_integrations() && !has_warned.swap(true, Ordering::Relaxed) {
+                tracing::warn!(
+                    "alerts fire, but nobody is notified; add a receiver on the page Alerts, or set alertmanager.webhook_url or alertmanager.fallback_config_file"
+                );
+            }
+        });
+    }
+}
+
+impl AlertSink for AlertDistributor {
+    fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>, state: Option<GroupState>) {
+        self.distribute(tenant, messages, state, self.rulers.has_earlier_release());
+    }
+
+    fn recall<'a>(&'a self, group: &'a GroupKey) -> BoxFuture<'a, (GroupState, bool)> {
+        Box::pin(async move {
+            let (mut state, mut is_whole) = (GroupState::default(), self.rulers.has_earlier_release());
+            let holders = if is_whole { Vec::new() } else { self.rulers.holders(&group.tenant) };
+            let request = Request::Recall(group.encode());
+            let ask = |holder| {
+                tokio::time::timeout(EVALUATION_WAIT, self.rulers.ask(holder, &group.tenant, &request))
+            };
+            let questions: Vec<_> = holders.iter().map(|holder| ask(holder)).collect();
+            for answer in join_all(questions).await.into_iter().flatten().flatten() {
+                is_whole |= answer.is_whole;
+                answer.groups.into_iter().for_each(|copy| drop(state.merge(copy)));
+            }
+            (state, is_whole)
+        })
+    }
+}
+
+/// The requests that report `state`. They must be sent in order, because the last one ends the alerts that none of them has.
+fn report_in_parts(mut state: GroupState) -> impl Iterator<Item = Request> {
+    let mut parts = state.parts(state.records(), REQUEST_BYTES);
+    let mut last = parts.pop().unwrap_or_default();
+    for (id, rule) in &mut state.rules {
+        rule.alerts = last.rules.remove(id).unwrap_or_default().alerts;
+    }
+    parts.into_iter().map(Request::ReportPart).chain([Request::Report(state)])
+}
+
+async fn deliver(rulers: Arc<Rulers>, holder: Arc<str>, tenant: Tenant, deliveries: Arc<[Delivery]>) {
+    let (mut rest, mut failures) = (&deliveries[..], 0);
+    while let [delivery, later @ ..] = rest {
+        let result = match delivery {
+            Delivery::State(request) => rulers.ask(&holder, &tenant, request).await.map(drop),
+            Delivery::Expiring(alerts) => rulers.post(&holder, &tenant, alerts.clone()).await,
+        };
+        match (result, delivery) {
+            (Ok(()), _) => rest = later,
+            // The holder has accepted the other alerts, and would reject these again.
+            (Err(error), Delivery::Expiring(_))
+                if matches!(error.kind(), ErrorKind::Limit | ErrorKind::Invalid) =>
+            {
+                tracing::error!(%tenant, %error, "the Alertmanager rejects alerts, so nobody is notified of them");
+                rest = later;
+            }
+            (Err(_), _) if failures + 1 < ATTEMPTS_MAX => {
+                failures += 1;
+                tokio::time::sleep(PAUSE).await;
+            }
+            (Err(error), _) => {
+                return tracing::warn!(%tenant, %holder, %error, "cannot send alerts to one of their holders");
+            }
+        }
+    }
+}
+
+/// The message of a rule as the Alertmanager takes it.
+pub fn to_posted_alert(message: AlertMessage) -> PostedAlert {
+    PostedAlert {
+        annotations: annotation_set(message.texts.annotations.iter()),
+        labels: message.texts.labels,
+        starts_ns: Some(message.starts_ns),
+        ends_ns: Some(message.ends_ns),
+        generator_url: message.generator_url,
+        value: message.value,
+        provenance: message.provenance,
+        reading: message.reading,
+        failure: message.failure,
+    }
+}
