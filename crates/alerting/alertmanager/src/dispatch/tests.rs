@@ -75,8 +75,8 @@ proptest::proptest! {
                 0 => dispatcher.remove_resolved(&id, &[outage], now * S),
                 1 => dispatcher.remove(&root, &outage),
                 _ => {
-                    dispatcher.insert_departed(&root, &id, &outage, now * S).unwrap();
                     dispatcher.remove(&root, &outage);
+                    dispatcher.insert_departed(&root, &id, &outage, now * S).unwrap();
                     assert!(dispatcher.next_ns().is_some(), "receivers wait for the departed alert");
                     dispatcher.remove_departed(&id, &outage.labels);
                 }

@@ -208,7 +208,13 @@ impl State {
         let mut alert = Arc::new(match &older {
             Some(older) if displaces => Alert { labels: older.labels.clone(), ..alert },
             Some(older) => alert.following(older),
-            None => alert,
+            // After a restart, only receivers may know the alert. Its start decides on acknowledgements and escalation.
+            None => match self.dispatcher.departed(&self.setup().config.route, &alert.labels) {
+                Some(known) if alert.provenance.is_none() && !known.is_resolved(now_ns) => {
+                    Alert { starts_ns: known.starts_ns.min(alert.starts_ns), ..alert }
+                }
+                _ => alert,
+            },
         });
         let stored = self.store_or_make_room(&alert, limits, now_ns);
         if stored.is_err() {

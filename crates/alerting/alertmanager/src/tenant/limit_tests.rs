@@ -107,8 +107,9 @@ async fn each_limit_rejects_new_alerts_but_no_update_and_no_end() {
         pass(&alertmanager, 60 * S).await;
         pass(&alertmanager, 60 * S).await;
         alertmanager.put(alerts(10..15, &text)).unwrap();
+        // The log remembers who was on call until its retention is over.
         for _ in 0..3 {
-            pass(&alertmanager, 3600 * S).await;
+            pass(&alertmanager, 3 * DAY_NS).await;
         }
         // No group is left to be due, so `pass` has not waited for the round that removes the ended alerts.
         alertmanager.shared.notify_due().await;

@@ -150,7 +150,7 @@ async fn the_alerts_of_a_silent_group_end_only_if_it_was_removed() {
         let environment = in_cluster(Fated(fate));
         let alertmanager = start(&environment, "route: {receiver: r}\nreceivers: [{name: r}]");
         report(&alertmanager, &[posted("A", "page")]).await;
-        environment.clock.step(8 * 3600 * S);
+        environment.clock.advance(8 * 3600 * S);
         for (seconds, expected) in [(200, "A"), (200, expected)] {
             tokio::time::sleep(Duration::from_secs(seconds)).await;
             assert_eq!(names(&alertmanager, &AlertFilter::default()).join(" "), expected);
