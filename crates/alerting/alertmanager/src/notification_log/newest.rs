@@ -76,6 +76,7 @@ pub struct SharedEntry(Key, Entry);
 /// An alert that a receiver knows as firing.
 pub struct OpenAlert {
     pub group: Arc<GroupId>,
+    pub key: Arc<NotificationKey>,
     /// It ends when its sender should have repeated it.
     pub alert: Alert,
     /// Whether it comes from a rule of an earlier release, which stored it nowhere else.
@@ -136,12 +137,14 @@ impl Entry {
         let listed: BTreeSet<u64> = known.iter().map(|alert| fingerprint(&alert.labels)).collect();
         // The other fingerprints belong to the erased alerts, which nobody can tell apart any more.
         let mut unlisted = self.firing.iter().copied().filter(|fingerprint| !listed.contains(fingerprint));
+        let key = Arc::new(key);
         let open = |known: &KnownAlert| {
             let original_fingerprint = if known.is_erased() { unlisted.next() } else { None };
             let has_no_other_record =
                 self.incident.is_empty() && known.provenance.is_some() && !known.is_erased();
             OpenAlert {
                 group: group.clone(),
+                key: key.clone(),
                 alert: Alert { original_fingerprint, ..known.renewed(now_ns) },
                 has_no_other_record,
             }

@@ -7,6 +7,7 @@ use crate::alert::{Alert, NO_END_NS};
 use crate::notification_log::{NotificationLog, OpenAlert, posted_entries, state_entries};
 use futures_util::future::join_all;
 use model::BoxFuture;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 impl Alertmanager {
@@ -65,14 +66,24 @@ impl State {
             (self.setup().clone(), self.quotas.limits(&self.tenant), self.ends_of_rules(now_ns));
         let (root, open) = (&setup.config.route, self.log.take_open_alerts(now_ns));
         let (mut problems, total) = (Problems::default(), open.len());
-        for OpenAlert { group, alert, has_no_other_record } in open {
+        let is_firing = |open: &&OpenAlert| {
+            self.alerts.get(&open.alert.labels).is_some_and(|own| !own.is_resolved(now_ns))
+        };
+        let firing_groups: BTreeSet<_> =
+            open.iter().filter(is_firing).map(|open| open.group.clone()).collect();
+        for OpenAlert { group, key, alert, has_no_other_record } in open {
             let (labels, end) = (alert.labels.clone(), ends.get(&alert.fingerprint()));
             let mut result = Ok(());
             if has_no_other_record && end.is_none() && self.alerts.get(&labels).is_none() {
                 result = self.admit(alert.clone(), &limits, now_ns, true);
             }
             let fires = self.alerts.get(&labels).is_some_and(|own| !own.is_resolved(now_ns));
-            if !(fires && group.gets(root, &labels)) {
+            // Without `send_resolved`, an entry keeps ended alerts while its group fires. Other integrations know of these ends.
+            let mut integrations = setup.receivers.get(&key.receiver).into_iter().flatten();
+            let is_outdated = firing_groups.contains(&group)
+                && alert.provenance.is_some()
+                && integrations.any(|one| one.name == key.integration && !one.sends_resolved);
+            if !(is_outdated || (fires && group.gets(root, &labels))) {
                 let alert = Arc::new(end.map_or(alert, Alert::clone));
                 result = result.and(self.dispatcher.insert_departed(root, &group, &alert, now_ns));
             }
