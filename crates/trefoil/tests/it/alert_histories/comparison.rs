@@ -150,8 +150,7 @@ fn remove_muted_incidents(
     actual: &mut Group,
 ) -> Result<(), String> {
     let recorded: Vec<Value> = expected.witness.iter().flat_map(alerts).cloned().collect();
-    let is_muted_end =
-        |alert: &Value| has_end(plan, &history.ends, alert) && !has_end(plan, &recorded, alert);
+    let is_muted_end = |alert: &Value| has_end(&history.ends, alert) && !has_end(&recorded, alert);
     let is_equal = |one, other| message_difference(plan, one, other).is_none();
     let at =
         expected.witness.iter().zip(&actual.witness).take_while(|(one, other)| is_equal(one, other)).count();
@@ -190,7 +189,7 @@ fn check_incident(
     expected: &[Message],
     actual: &[Message],
 ) -> Result<(), String> {
-    let is_false_end = |alert: &Value| alert["status"] == "resolved" && !has_end(plan, &history.ends, alert);
+    let is_false_end = |alert: &Value| alert["status"] == "resolved" && !has_end(&history.ends, alert);
     if let Some(message) = actual.iter().find(|message| alerts(message).any(is_false_end)) {
         return Err(format!("the message at {} has a false end", minute(message)));
     }
@@ -207,10 +206,11 @@ fn check_incident(
     Ok(())
 }
 
-/// Whether `recorded` has `alert` with the same end.
-fn has_end(plan: &Plan, recorded: &[Value], alert: &Value) -> bool {
-    let mut same = recorded.iter().filter(|other| other["labels"] == alert["labels"]);
-    same.any(|other| value_difference(plan, &other["endsAt"], &alert["endsAt"]).is_none())
+/// Whether `recorded` resolves `alert` by the end that it names. After a restart, a muted end may have lost its exact time.
+fn has_end(recorded: &[Value], alert: &Value) -> bool {
+    let time = |value: &Value| value.as_str().unwrap().parse::<Timestamp>().unwrap();
+    let life = time(&alert["startsAt"])..=time(&alert["endsAt"]);
+    recorded.iter().any(|end| end["labels"] == alert["labels"] && life.contains(&time(&end["endsAt"])))
 }
 
 fn sequence_difference(plan: &Plan, expected: &[Message], actual: &[Message]) -> Option<String> {

@@ -12,6 +12,9 @@ use std::time::Duration;
 /// All events and timers of the histories are multiples of this.
 const STEP_S: i64 = 15;
 
+/// The server would take a jump of more than ten seconds for a sleep of its host.
+const JUMP: Duration = Duration::from_millis(7500);
+
 /// The samples for an evaluation arrive so long before it.
 const SAMPLE_LEAD_S: i64 = 45;
 
@@ -33,7 +36,7 @@ pub async fn run(recording: &Recording) -> Vec<Message> {
     let (mut is_running, mut next_minute) = (true, 1);
     for at_s in (STEP_S..=plan.end_s).step_by(STEP_S as usize) {
         let left = Duration::from_secs((at_s - elapsed_s(plan.start_unix_s)).max(0) as u64);
-        clock.advance_in_steps(left, Duration::from_secs(STEP_S as u64)).await;
+        clock.advance_in_steps(left, JUMP).await;
         write_rules(&server, recording, at_s);
         store_routes(&server, recording, &url, at_s).await;
         if plan.restarts.iter().any(|restart| restart.stop_s == at_s) {
