@@ -4,19 +4,19 @@ mod past_alert;
 
 pub use past_alert::{EvidenceReader, PastAlert};
 
+use crate::service::page_url;
 use crate::service::shared_labels::SharedLabels;
 use base::Result;
 use base::unit::SECOND_NS;
 use model::labels::GoQuoted;
 use model::trace::TraceMatch;
-use model::{BoxFuture, Labels, Matcher, PerSignal, ResultStream, TimeRange};
+use model::{Labels, Matcher, PerSignal, ResultStream, Signal, TimeRange};
 use query::logql::parse::ast::{Expr as LogExpr, MetricExpr, RangeAggregation};
-use query::traceql::parse::ast::{Field, FirstStage, Intrinsic, MetricsAggregate, MetricsExpr};
+use query::traceql::parse::ast::{Field, FirstStage, Intrinsic, MetricsAggregate};
 use rules::engines::{Engines, Scope};
 use rules::expand::ALERT_NAME;
 use rules::expression::{Expression, Syntax, plain_name};
 use rules::group::ParsedRule;
-use template::strings::url_encode;
 
 /// Annotation with the lines or traces.
 pub const EVIDENCE: &str = "evidence";
@@ -30,9 +30,8 @@ const LINE_CHARS_MAX: usize = 500;
 /// Query for the rows behind an alert.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Question {
-    /// Lines or traces.
-    pub subject: Subject,
-    /// Query in the language of the subject.
+    /// Lines for LogQL, spans for TraceQL.
+    signal: Signal,
     pub query: String,
     /// Time before the alert within which its rows lie.
     pub window_ns: i64,
@@ -40,15 +39,6 @@ pub struct Question {
     streams: Vec<Matcher>,
     /// The labels that the rule adds to its results. The query does not test them.
     rule_labels: SharedLabels,
-}
-
-/// Kind of the rows behind an alert.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Subject {
-    /// Log lines, for LogQL.
-    Lines,
-    /// Traces, for TraceQL.
-    Traces,
 }
 
 impl Question {
@@ -78,82 +68,61 @@ impl Question {
         let Expression { text, syntax } = expression;
         let added = Labels::from_pairs(all.iter().filter(|(name, _)| labels.get(name).is_none()));
         let rule_labels = SharedLabels::new(&added, None);
-        match syntax {
-            Syntax::PromQl(_) => None,
+        let (signal, query, window_ns, streams) = match syntax {
+            Syntax::PromQl(_) => return None,
             Syntax::LogQl => {
                 let Ok(LogExpr::Metric(expr)) = query::logql::parse(text) else { return None };
                 let range = first_range(&expr)?;
                 let filters = labels.iter().map(|(name, value)| format!(" | {name}={}", GoQuoted(value)));
                 let query = format!("{}{}", range.log, filters.collect::<String>());
-                Some(Self {
-                    subject: Subject::Lines,
-                    query,
-                    window_ns: range.range_ns,
-                    streams: range.log.matchers.clone(),
-                    rule_labels,
-                })
+                (Signal::Line, query, range.range_ns, range.log.matchers.clone())
             }
             Syntax::TraceQl(expr) => {
-                let aggregate = first_aggregate(expr)?;
+                let aggregate = *query::traceql::run::aggregates(expr).first()?;
                 let conditions = conditions(aggregate, labels);
                 let query = if conditions.is_empty() {
                     aggregate.spans.to_string()
                 } else {
                     format!("{} | {{ {} }}", aggregate.spans, conditions.join(" && "))
                 };
-                Some(Self {
-                    subject: Subject::Traces,
-                    query,
-                    window_ns: interval_ns,
-                    streams: Vec::new(),
-                    rule_labels,
-                })
+                (Signal::Span, query, interval_ns, Vec::new())
             }
-        }
+        };
+        Some(Self { signal, query, window_ns, streams, rule_labels })
     }
 
     /// Text about the newest `count` lines or slowest traces in `range`; empty without any.
     ///
     /// # Errors
     /// The errors of [`Engines::instant`].
-    pub fn answer<'a>(
-        &'a self,
-        engines: &'a Engines,
-        scope: &'a Scope,
+    pub(crate) async fn answer(
+        &self,
+        engines: &Engines,
+        scope: &Scope,
         range: TimeRange,
         count: usize,
-    ) -> BoxFuture<'a, Result<String>> {
-        Box::pin(async move {
-            let streams = PerSignal { logs: self.streams.clone(), metrics: Vec::new(), traces: Vec::new() };
-            let narrowing = self.rule_labels.narrowing(engines, scope, &streams, range).await?;
-            let text = self.read(&narrowing.engines(engines), scope, range, count).await?;
-            let may_have_others = text.is_empty() && self.rule_labels != SharedLabels::default();
-            if may_have_others && !self.read(engines, scope, range, 1).await?.is_empty() {
-                return Ok(
-                    "the matching data is left out, because it contradicts a label of the rule".to_owned()
-                );
-            }
-            Ok(text)
-        })
+    ) -> Result<String> {
+        let streams = PerSignal { logs: self.streams.clone(), metrics: Vec::new(), traces: Vec::new() };
+        let narrowing = self.rule_labels.narrowing(engines, scope, &streams, range).await?;
+        let text = self.read(&narrowing.engines(engines), scope, range, count).await?;
+        let may_have_others = text.is_empty() && self.rule_labels != SharedLabels::default();
+        if may_have_others && !self.read(engines, scope, range, 1).await?.is_empty() {
+            return Ok("the matching data is left out, because it contradicts a label of the rule".to_owned());
+        }
+        Ok(text)
+    }
+
+    /// Link to the page of the UI below `external_url` that shows the answer for `range`.
+    pub fn url(&self, external_url: &str, range: TimeRange) -> String {
+        let page = if self.signal == Signal::Line { "logs" } else { "traces" };
+        page_url(external_url, page, &self.query, range)
     }
 
     async fn read(&self, engines: &Engines, scope: &Scope, range: TimeRange, count: usize) -> Result<String> {
-        Ok(match self.subject {
-            Subject::Lines => {
-                lines_text(&engines.newest_lines(scope, &self.query, range, count).await?, count)
-            }
-            Subject::Traces => traces_text(&engines.slowest_traces(scope, &self.query, range).await?, count),
+        Ok(match self.signal {
+            Signal::Line => lines_text(&engines.newest_lines(scope, &self.query, range, count).await?, count),
+            _ => traces_text(&engines.slowest_traces(scope, &self.query, range).await?, count),
         })
-    }
-
-    /// Link to the page of the UI below `external_url` that shows the answer for a time range.
-    pub fn url(&self, external_url: &str, start_ns: i64, end_ns: i64) -> String {
-        let page = match self.subject {
-            Subject::Lines => "logs",
-            Subject::Traces => "traces",
-        };
-        let (from, to) = (start_ns / 1_000_000, end_ns / 1_000_000);
-        format!("{external_url}/ui/{page}?q={}&from={from}&to={to}", url_encode(&self.query))
     }
 }
 
@@ -177,18 +146,6 @@ fn first_range(expr: &MetricExpr) -> Option<&RangeAggregation> {
         MetricExpr::LabelReplace(replace) => first_range(&replace.inner),
         MetricExpr::Subquery(subquery) => first_range(&subquery.inner),
         MetricExpr::VectorFn(_) | MetricExpr::Literal(_) => None,
-    }
-}
-
-/// The first part of an expression that reads spans.
-fn first_aggregate(expr: &MetricsExpr) -> Option<&MetricsAggregate> {
-    match expr {
-        MetricsExpr::Aggregate(aggregate) => Some(aggregate),
-        MetricsExpr::Binary(binary) => {
-            first_aggregate(&binary.left).or_else(|| first_aggregate(&binary.right))
-        }
-        MetricsExpr::SecondStages(inner, _) => first_aggregate(inner),
-        MetricsExpr::Number(_) => None,
     }
 }
 

@@ -188,6 +188,6 @@ impl Case<'_> {
         };
         let range = TimeRange::new(self.alert.active_ns - question.window_ns, data_ns.saturating_add(1));
         let text = question.answer(engines, scope, range, *evidence_rows).await?;
-        Ok((text, question.url(external_url, range.start_ns, range.end_ns)))
+        Ok((text, question.url(external_url, range)))
     }
 }

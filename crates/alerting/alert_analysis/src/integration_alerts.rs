@@ -125,7 +125,10 @@ impl<'a> ExistingRules<'a> {
                 AlertState::Edited(rule)
             };
         }
-        self.rule_of_setting(integration, alert).map_or(AlertState::Offered, AlertState::EnabledBySetting)
+        let of_setting = self.of_integrations.iter().find(|(key, rule)| {
+            key.is_of_integration_setting() && key.name == integration.name && rule.alert == alert.name
+        });
+        of_setting.map_or(AlertState::Offered, |&(_, rule)| AlertState::EnabledBySetting(rule))
     }
 
     /// A rule of the user with the name of `alert`, or about the same metric. It is shown as a suggestion, and decides nothing.
@@ -133,15 +136,6 @@ impl<'a> ExistingRules<'a> {
         let watched = WatchedMetrics::by_alert(alert);
         let mut rules = self.of_users.iter();
         rules.find(|(rule, other)| rule.alert == alert.name || watched.overlaps(other)).map(|(rule, _)| *rule)
-    }
-
-    /// The rule with which `integrations.enable_alerts` has enabled `alert`.
-    fn rule_of_setting(&self, integration: &Integration, alert: &Alert) -> Option<&'a Rule> {
-        let of_setting = self
-            .of_integrations
-            .iter()
-            .filter(|(key, _)| key.is_of_integration_setting() && key.name == integration.name);
-        of_setting.map(|(_, rule)| *rule).find(|rule| rule.alert == alert.name)
     }
 }
 

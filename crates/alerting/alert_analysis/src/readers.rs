@@ -15,7 +15,6 @@ use std::time::Duration;
 const MARKS_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl Analyzer {
-    /// Diagnoses all services in `range`.
     pub(crate) async fn diagnose(
         &self,
         engines: &Engines,

@@ -1,9 +1,9 @@
 //! Facts about a service that fails: how much, what the diagnosis and its errors say, its worst trace, and whether it runs a new
 //! version. Alerts carry them.
 
-pub mod cause;
+pub(crate) mod cause;
 pub mod deployments;
-pub mod graph;
+pub(crate) mod graph;
 mod identity;
 pub mod message;
 pub(crate) mod shared_labels;
@@ -20,8 +20,8 @@ use error_groups::State;
 use exceptions::Exception;
 use graph::ServiceGraph;
 use message::Message;
+use model::TimeRange;
 use model::trace::TraceMatch;
-use model::{BoxFuture, TimeRange};
 use rules::engines::{Engines, Scope};
 use shared_labels::SharedLabels;
 use template::strings::url_encode;
@@ -61,7 +61,6 @@ impl FailureTimes {
         TimeRange::new(self.until_ns - WINDOW_NS, self.until_ns.saturating_add(1))
     }
 
-    /// The time before the failure.
     pub fn before(&self) -> TimeRange {
         TimeRange::new(self.since_ns - WINDOW_NS, self.since_ns)
     }
@@ -78,7 +77,7 @@ pub(crate) struct Subject<'a> {
 
 /// Findings about a service. What could not be found in time is missing.
 #[derive(Clone, Debug, Default)]
-pub struct Findings {
+pub(crate) struct Findings {
     /// Share of its requests that fail.
     pub failed_share: Option<f64>,
     /// Services that it calls, and that make it fail.
@@ -101,53 +100,47 @@ pub struct Findings {
 
 impl Findings {
     /// Looks for the rows of the service that agree with the alert, until `deadline`. It finds nothing for several services.
-    pub(crate) fn find<'a>(
-        analyzer: &'a Analyzer,
-        all: &'a Engines,
-        scope: &'a Scope,
-        subject: Subject<'a>,
+    pub(crate) async fn find(
+        analyzer: &Analyzer,
+        all: &Engines,
+        scope: &Scope,
+        subject: Subject<'_>,
         deadline: Instant,
-    ) -> BoxFuture<'a, Self> {
-        Box::pin(async move {
-            let Subject { service, labels, times, is_new_error } = subject;
-            if !service.is_single {
-                return Self::default();
-            }
-            let narrowing =
-                async { labels.narrowing(all, scope, &service.streams()?, times.recent()).await.map(Some) };
-            let Some(narrowing) = found("labels", timeout_at(deadline, narrowing).await) else {
-                return Self::default();
-            };
-            let engines = &narrowing.engines(all);
-            let of_errors = async {
-                // The service's most frequent errors and its worst trace may belong to other errors than the new one.
-                if is_new_error {
-                    Self::default()
-                } else {
-                    Self::find_errors(analyzer, engines, scope, subject, deadline).await
-                }
-            };
-            let (of_errors, deployment, label) = tokio::join!(
-                of_errors,
-                timeout_at(deadline, deployments::near(engines, scope, service, times)),
-                timeout_at(deadline, narrowing.contradicted_label(all, scope, service, times.recent())),
-            );
-            Self {
-                deployment: found("deployment", deployment),
-                is_whole: matches!(label, Ok(Ok(None))),
-                narrowed_by: found("labels", label).map(|label| (label, narrowing.stages())),
-                ..of_errors
-            }
-        })
+    ) -> Self {
+        let Subject { service, labels, times, .. } = subject;
+        if !service.is_single {
+            return Self::default();
+        }
+        let narrowing =
+            async { labels.narrowing(all, scope, &service.streams()?, times.recent()).await.map(Some) };
+        let Some(narrowing) = found("labels", timeout_at(deadline, narrowing).await) else {
+            return Self::default();
+        };
+        let engines = &narrowing.engines(all);
+        let (of_errors, deployment, label) = tokio::join!(
+            Self::find_errors(analyzer, engines, scope, subject, deadline),
+            timeout_at(deadline, deployments::near(engines, scope, service, times)),
+            timeout_at(deadline, narrowing.contradicted_label(all, scope, service, times.recent())),
+        );
+        Self {
+            deployment: found("deployment", deployment),
+            is_whole: matches!(label, Ok(Ok(None))),
+            narrowed_by: found("labels", label).map(|label| (label, narrowing.stages())),
+            ..of_errors
+        }
     }
 
     async fn find_errors(
         analyzer: &Analyzer,
         engines: &Engines,
         scope: &Scope,
-        Subject { service, times, .. }: Subject<'_>,
+        Subject { service, times, is_new_error, .. }: Subject<'_>,
         deadline: Instant,
     ) -> Self {
+        // The service's most frequent errors and its worst trace may belong to other errors than the new one.
+        if is_new_error {
+            return Self::default();
+        }
         let message = message::most_frequent(engines, scope, &service.lines, times.during(), times.before());
         let (message, exception, trace) = tokio::join!(
             timeout_at(deadline, message),
@@ -235,10 +228,14 @@ impl Findings {
             (None, Some(_)) => ("traces", failed_requests(service)),
             (None, None) => ("logs", service.lines.clone() + stages),
         };
-        let TimeRange { start_ns, end_ns } = times.during();
-        let (from, to) = (start_ns / 1_000_000, end_ns / 1_000_000);
-        format!("{external_url}/ui/{page}?q={}&from={from}&to={to}", url_encode(&query))
+        page_url(external_url, page, &query, times.during())
     }
+}
+
+/// Link to the `page` of the UI with the result of `query`.
+pub(crate) fn page_url(external_url: &str, page: &str, query: &str, range: TimeRange) -> String {
+    let (from, to) = (range.start_ns / 1_000_000, range.end_ns / 1_000_000);
+    format!("{external_url}/ui/{page}?q={}&from={from}&to={to}", url_encode(query))
 }
 
 /// The result of a search that has succeeded in time, or else an empty one.
@@ -263,7 +260,8 @@ fn why_nothing_is_described(service: &Service) -> String {
             service.id.name
         );
     }
-    let parts: Vec<_> = service.missing_parts().into_iter().map(model::service::PlacePart::name).collect();
+    let missing = service.namesakes.missing_parts(&service.id.place);
+    let parts: Vec<_> = missing.into_iter().map(model::service::PlacePart::name).collect();
     format!(
         "The alert fits several services named {}, so none is described. Add the label for their {} to the \"by\" clause of the rule.",
         service.id.name,

@@ -41,7 +41,6 @@ pub struct ConfigFile {
     pub receivers: Vec<ReceiverConfig>,
     /// Paths or patterns of files with templates.
     pub templates: Vec<String>,
-    /// Named time intervals.
     pub time_intervals: Vec<NamedIntervals>,
     /// Older name of `time_intervals`.
     pub mute_time_intervals: Vec<NamedIntervals>,
@@ -56,7 +55,6 @@ pub struct ConfigFile {
 #[serde(rename = "$config::Secret")]
 pub struct UnusedSection(IgnoredAny);
 
-/// Named time intervals.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NamedIntervals {
@@ -69,7 +67,6 @@ pub struct NamedIntervals {
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct InhibitRuleConfig {
-    /// Name of the rule, for its readers.
     pub name: String,
     source_match: BTreeMap<String, String>,
     source_match_re: BTreeMap<String, String>,
@@ -102,17 +99,13 @@ pub struct Config {
     pub global: GlobalConfig,
     /// Root of the routing tree.
     pub route: Route,
-    /// Rules of inhibition.
     pub inhibit_rules: Vec<InhibitRule>,
-    /// Receivers by name.
     pub receivers: BTreeMap<String, ReceiverConfig>,
     /// On-call schedules by the names of their receivers.
     pub schedules: BTreeMap<String, Schedule>,
     /// Patterns of template files.
     pub templates: Vec<String>,
-    /// Time intervals by name.
     pub intervals: BTreeMap<String, Vec<TimeInterval>>,
-    /// Sections of the file that have no effect.
     pub unused_sections: Vec<&'static str>,
     /// Places of the values that were left out of a stored configuration, because they refer to this host.
     pub left_out: Vec<String>,

@@ -7,7 +7,6 @@ use config::{LocalPath, Secret};
 /// Declares the section `global`: each key with its type and default.
 macro_rules! global {
     ($($field:ident: $type:ty = $default:expr,)*) => {
-        /// Section `global`.
         #[derive(Clone, Debug)]
         pub struct GlobalConfig {
             $(pub $field: $type,)*

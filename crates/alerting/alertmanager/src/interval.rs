@@ -1,7 +1,6 @@
 //! Time intervals in which routes are muted or active: working hours, weekends, days of the month.
 
 use base::{Error, Result};
-use jiff::civil::Weekday;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, Zoned};
 use serde::{Deserialize, Serialize};
@@ -98,15 +97,11 @@ impl TimeInterval {
             ranges.is_empty() || ranges.iter().any(|range| range.contains(&value))
         };
         (self.minutes.is_empty() || self.minutes.iter().any(|(start, end)| (*start..*end).contains(&minute)))
-            && is_in(&self.weekdays, weekday(&now).into())
+            && is_in(&self.weekdays, now.weekday().to_sunday_zero_offset().into())
             && is_in(&self.months, now.month().into())
             && is_in(&self.years, now.year().into())
             && (self.days_of_month.is_empty() || self.days_of_month.iter().any(|days| has_day(days, &now)))
     }
-}
-
-fn weekday(now: &Zoned) -> i8 {
-    Weekday::to_sunday_zero_offset(now.weekday())
 }
 
 /// Whether the day of `now` lies in a range that may count from the end of the month.

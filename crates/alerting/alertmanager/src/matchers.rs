@@ -18,11 +18,10 @@ impl Matchers {
     pub fn parse(text: &str) -> Result<Self> {
         let text = text.trim();
         let inner = text.strip_prefix('{').and_then(|text| text.strip_suffix('}')).unwrap_or(text);
-        let parts = split(inner).into_iter().filter(|part| !part.trim().is_empty());
+        let parts = inner.split(unquoted(',')).filter(|part| !part.trim().is_empty());
         Ok(Self(parts.map(|part| parse_one(part.trim())).collect::<Result<_>>()?))
     }
 
-    /// Adds the matchers of `other`.
     pub fn extend(&mut self, other: Self) {
         self.0.extend(other.0);
     }
@@ -53,7 +52,7 @@ pub fn estimated_bytes(
     };
     let pairs =
         equal.iter().chain(regex).map(|(name, value)| size_of::<Matcher>() + name.len() + value.len());
-    let texts = matchers.iter().flat_map(|text| split(text)).map(of_text);
+    let texts = matchers.iter().flat_map(|text| text.split(unquoted(','))).map(of_text);
     pairs.chain(regex.values().map(|pattern| regex_bytes(pattern))).chain(texts).sum()
 }
 
@@ -76,23 +75,14 @@ fn regex_bytes(pattern: &str) -> usize {
     BASE_BYTES + once.saturating_mul(of_groups).saturating_mul(of_others).min(BYTES_MAX)
 }
 
-/// Splits at commas outside of quotes.
-fn split(text: &str) -> Vec<&str> {
-    let (mut parts, mut start, mut is_quoted, mut is_escaped) = (Vec::new(), 0, false, false);
-    for (at, c) in text.char_indices() {
-        match c {
-            _ if is_escaped => is_escaped = false,
-            '\\' if is_quoted => is_escaped = true,
-            '"' => is_quoted = !is_quoted,
-            ',' if !is_quoted => {
-                parts.push(&text[start..at]);
-                start = at + 1;
-            }
-            _ => {}
-        }
+/// Matches `separator` outside of quoted texts. The quotation mark that ends such a text counts as outside.
+fn unquoted(separator: char) -> impl FnMut(char) -> bool {
+    let (mut is_quoted, mut is_escaped) = (false, false);
+    move |c| {
+        is_quoted ^= c == '"' && !is_escaped;
+        is_escaped = c == '\\' && is_quoted && !is_escaped;
+        c == separator && !is_quoted
     }
-    parts.push(&text[start..]);
-    parts
 }
 
 fn parse_one(text: &str) -> Result<Matcher> {
@@ -125,16 +115,7 @@ fn parse_one(text: &str) -> Result<Matcher> {
 
 /// Position of the quote that ends the quoted text at the start of `text`.
 fn closing_quote(text: &str) -> Option<usize> {
-    let mut is_escaped = false;
-    for (at, c) in text.char_indices().skip(1) {
-        match c {
-            _ if is_escaped => is_escaped = false,
-            '\\' => is_escaped = true,
-            '"' => return Some(at),
-            _ => {}
-        }
-    }
-    None
+    text.find(unquoted('"'))
 }
 
 /// Joins the three forms in which matchers can be written.

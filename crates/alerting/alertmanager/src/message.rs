@@ -26,23 +26,19 @@ pub(crate) const ACKNOWLEDGE_URL: &str = "acknowledge_url";
 /// Templates that the settings of receivers use by default.
 const DEFAULT_TEMPLATES: &str = include_str!("message/default.tmpl");
 
-/// Functions of all templates.
 const FUNCTIONS: FunctionTable =
     &[functions::FUNCTIONS, template::BUILTIN_FUNCTIONS, template::PRINT_FUNCTIONS];
 
 /// Notification about a group of alerts.
 #[derive(Clone, Debug)]
 pub struct Message {
-    /// Name of the receiver.
     pub receiver: String,
     pub group_key: String,
     /// Identity of the incident, if it is not the hash of `group_key`.
     pub original_hash: Option<String>,
-    /// Labels by which the alerts are grouped.
     pub group_labels: Labels,
     /// Labels of the route, formatted for the group.
     pub route_labels: Labels,
-    /// Why the receiver is notified.
     pub reason: Reason,
     /// Alerts, sorted by labels.
     pub alerts: Vec<Alert>,
@@ -55,7 +51,6 @@ pub struct Message {
 }
 
 impl Message {
-    /// Whether any alert fires.
     pub fn is_firing(&self) -> bool {
         self.omitted.as_ref().is_some_and(|omitted| omitted.firing > 0)
             || self.alerts.iter().any(|alert| !alert.is_resolved(self.now_ns))
@@ -105,8 +100,7 @@ pub(crate) fn incident_key(group_key: &str, person: Option<&str>, hash: fn(&str)
 }
 
 pub(crate) fn sha256_hex(text: &str) -> String {
-    Vec::from_iter(digest(&SHA256, text.as_bytes()).as_ref().iter().map(|byte| format!("{byte:02x}")))
-        .concat()
+    base::hex::encode(digest(&SHA256, text.as_bytes()).as_ref())
 }
 
 /// The hash in the incident keys of releases that do not store them.
@@ -139,14 +133,6 @@ impl Templates {
     /// [`base::ErrorKind::Invalid`] with the error of the template.
     pub fn format(&self, text: &str, message: &Message, markup: Markup) -> Result<String> {
         self.format_with(text, message, markup, &mut KnownLabels { labels: &message.route_labels })
-    }
-
-    /// Formats the labels of a route for the group in `message`. Those with errors are left out.
-    pub fn route_labels(&self, texts: &BTreeMap<String, String>, message: &Message) -> Labels {
-        if texts.is_empty() {
-            return Labels::default();
-        }
-        route_labels::format(self, texts, &message.excerpt(true))
     }
 
     /// Formats `message`. `route_labels` answers the function `routeLabels`.

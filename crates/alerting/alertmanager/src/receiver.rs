@@ -287,12 +287,10 @@ integrations! {
     incidentio_configs: incidentio::IncidentioConfig,
 }
 
-/// Integration of a receiver.
 #[derive(Clone)]
 pub struct Integration {
     /// Kind and position in the receiver, such as `webhook[0]`.
     pub name: String,
-    /// Whether resolved alerts are sent.
     pub sends_resolved: bool,
     /// Why it notifies nobody, if it is of a stored configuration that would be rejected today.
     pub problem: Option<String>,
@@ -391,31 +389,26 @@ fn or_default(value: &mut String, default: &str) {
     }
 }
 
-/// Takes a text, or the file that has it, from the global settings if neither is set.
-fn or_global((text, file): (&mut Secret, &mut LocalPath), (global_text, global_file): (&Secret, &LocalPath)) {
-    if text.is_empty() && file.is_empty() {
-        text.clone_from(global_text);
-        file.clone_from(global_file);
+/// Takes a text, or the file that has it, from the global settings if neither is set. Returns whether one is set afterwards.
+fn or_global(text: &mut Secret, file: &mut LocalPath, global: (&Secret, &LocalPath)) -> bool {
+    if !is_set(text, file) {
+        (*text, *file) = (global.0.clone(), global.1.clone());
     }
+    is_set(text, file)
 }
 
-/// Fails with `reason` unless one of `values` is set.
-fn require(values: &[&String], reason: &str) -> Result<()> {
-    if values.iter().any(|value| !value.is_empty()) { Ok(()) } else { Err(Error::invalid(reason)) }
+/// Fails with `reason` unless `condition` holds.
+fn require(condition: bool, reason: &str) -> Result<()> {
+    if condition { Ok(()) } else { Err(Error::invalid(reason)) }
 }
 
-/// Fails with `reason` unless a secret or its file is set.
-fn require_secret(text: &Secret, file: &LocalPath, reason: &str) -> Result<()> {
-    if text.is_empty() && file.is_empty() { Err(Error::invalid(reason)) } else { Ok(()) }
+fn is_set(text: &Secret, file: &LocalPath) -> bool {
+    !text.is_empty() || !file.is_empty()
 }
 
 /// Fails unless exactly one of both keys is set.
 fn require_one(key: &str, text: &Secret, file: &LocalPath) -> Result<()> {
-    if text.is_empty() != file.is_empty() {
-        Ok(())
-    } else {
-        Err(Error::invalid(format!("set either {key} or {key}_file")))
-    }
+    require(text.is_empty() != file.is_empty(), &format!("set either {key} or {key}_file"))
 }
 
 #[cfg(test)]

@@ -27,7 +27,6 @@ pub struct Secrets {
 }
 
 impl Secrets {
-    /// The secrets `texts`, and those in `files`.
     pub fn new<'a>(texts: impl Iterator<Item = &'a str>, files: BTreeSet<String>) -> Self {
         let mut pieces: Vec<_> = texts.flat_map(pieces).collect::<BTreeSet<_>>().into_iter().collect();
         pieces.sort_by_key(|piece| std::cmp::Reverse(piece.len()));
@@ -37,7 +36,6 @@ impl Secrets {
         }
     }
 
-    /// Adds the secrets of another configuration.
     pub fn extend(&mut self, other: &Self) {
         self.pieces.extend_from_slice(&other.pieces);
         self.pieces.sort_by_key(|piece| std::cmp::Reverse(piece.reveal().len()));

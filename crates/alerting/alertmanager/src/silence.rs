@@ -22,21 +22,17 @@ pub struct Silence {
     pub id: String,
     /// Conditions on labels; all must match.
     pub matchers: Vec<SilenceMatcher>,
-    /// Beginning.
     #[serde(with = "rfc3339")]
     pub starts_at: i64,
     #[serde(with = "rfc3339")]
     pub ends_at: i64,
-    /// Last change.
     #[serde(default, with = "rfc3339")]
     pub updated_at: i64,
     /// Person or program that made it.
     #[serde(default)]
     pub created_by: String,
-    /// Reason.
     #[serde(default)]
     pub comment: String,
-    /// Further notes.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub annotations: BTreeMap<String, String>,
     /// Times between beginning and end at which it is in force; `None` for all the time.
@@ -65,11 +61,9 @@ fn yes() -> bool {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SilenceState {
-    /// It is in force.
     Active,
     /// It begins later.
     Pending,
-    /// It has ended.
     Expired,
 }
 
@@ -99,7 +93,6 @@ mod rfc3339 {
 }
 
 impl Silence {
-    /// State at `now_ns`.
     pub fn state(&self, now_ns: i64) -> SilenceState {
         let (starts_at, ends_at) = self.times(now_ns);
         match now_ns {

@@ -7,7 +7,6 @@ use config::Secret;
 use config::client::TlsClientConfig;
 use connect::Firewall;
 use md5::{Digest as _, Md5};
-use model::BoxFuture;
 use rustls::pki_types::ServerName;
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,7 +34,6 @@ pub struct MailServer {
     pub address: String,
     /// Name in the greeting.
     pub hello: String,
-    /// Whether the connection must be encrypted.
     pub requires_tls: bool,
     /// Whether the connection is encrypted from the beginning; `None` decides by the port.
     pub has_implicit_tls: Option<bool>,
@@ -48,7 +46,6 @@ pub struct MailServer {
 /// Proof of who sends a mail.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Credentials {
-    /// Name of the user.
     pub username: String,
     /// Password, for PLAIN and LOGIN; may be empty.
     pub password: Secret,
@@ -64,7 +61,6 @@ const TLS_PORT: &str = "465";
 /// Time for a whole dialogue.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Most bytes of an answer.
 const ANSWER_BYTES_MAX: u64 = 64 << 10;
 
 /// Sends `mail` over `server`, and returns how it accepts the mail.
@@ -72,16 +68,10 @@ const ANSWER_BYTES_MAX: u64 = 64 << 10;
 /// # Errors
 /// [`base::ErrorKind::Unavailable`] if a later attempt may succeed; [`base::ErrorKind::Invalid`] if the server rejects the
 /// mail, or does not offer what the settings require.
-pub fn send<'a>(
-    firewall: &'a Firewall,
-    server: &'a MailServer,
-    mail: &'a Mail,
-) -> BoxFuture<'a, Result<String>> {
-    Box::pin(async move {
-        let dialogue = tokio::time::timeout(TIMEOUT, connect_and_send(firewall, server, mail));
-        dialogue.await.unwrap_or_else(|_| {
-            Err(unanswered(Error::unavailable(format!("the mail server {} takes too long", server.address))))
-        })
+pub async fn send(firewall: &Firewall, server: &MailServer, mail: &Mail) -> Result<String> {
+    let dialogue = tokio::time::timeout(TIMEOUT, connect_and_send(firewall, server, mail));
+    dialogue.await.unwrap_or_else(|_| {
+        Err(unanswered(Error::unavailable(format!("the mail server {} takes too long", server.address))))
     })
 }
 
@@ -146,7 +136,6 @@ async fn connect(firewall: &Firewall, server: &MailServer) -> Result<TcpStream> 
     })
 }
 
-/// Encrypts a connection to `host`.
 async fn encrypted(
     tls: &TlsClientConfig,
     host: &str,
@@ -319,7 +308,7 @@ fn hmac_md5(key: &[u8], message: &[u8]) -> String {
         block[..key.len()].copy_from_slice(key);
     }
     let part = |pad: u8, rest: &[u8]| Md5::digest([&block.map(|byte| byte ^ pad)[..], rest].concat());
-    part(0x5c, &part(0x36, message)).iter().map(|byte| format!("{byte:02x}")).collect()
+    base::hex::encode(&part(0x5c, &part(0x36, message)))
 }
 
 #[cfg(test)]

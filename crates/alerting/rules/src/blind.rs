@@ -35,7 +35,6 @@ const REPORT_NS: i64 = 7 * DAY_NS;
 /// Distance between the windows in which an old match is searched. A day of steady matches covers one of them.
 const SEARCH_STRIDE_NS: i64 = 23 * HOUR_NS;
 
-/// A selector that has gone blind.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct BlindSelector {
     pub selector: String,

@@ -59,28 +59,12 @@ pub struct Engines {
     recorder: Option<ReadRecorder>,
 }
 
-/// Scope of an evaluation.
 #[derive(Clone, Debug)]
 pub struct Scope {
     /// Tenants whose data is read, at least one.
     pub tenants: Vec<Tenant>,
     /// Length of the window before each step that TraceQL metrics cover: they name none.
     pub window_ns: i64,
-}
-
-/// Times of a PromQL query.
-#[derive(Clone, Copy)]
-struct Times {
-    steps: Steps,
-    instant: bool,
-    /// Age up to which a sample is the value of its series.
-    lookback_ns: i64,
-}
-
-impl Times {
-    fn instant(time_ns: i64, lookback_ns: i64) -> Self {
-        Self { steps: Steps::instant(time_ns), instant: true, lookback_ns }
-    }
 }
 
 impl Engines {
@@ -109,7 +93,6 @@ impl Engines {
         Self { policy, ..self.with_stores(stores) }
     }
 
-    /// Sets the recorder for the expressions of rules.
     #[must_use]
     pub fn with_recorder(self, recorder: ReadRecorder) -> Self {
         Self { recorder: Some(recorder), ..self }
@@ -121,7 +104,6 @@ impl Engines {
         self.with_stores(self.stores.as_ref().map(|store| recorder(store.clone(), &self.policy)))
     }
 
-    /// The same engines over other stores.
     #[must_use]
     pub fn with_stores(&self, stores: PerSignal<Arc<dyn Select>>) -> Self {
         let joined = query::join::Stores::new(stores.clone(), self.pool.clone(), self.clock.clone());
@@ -208,8 +190,9 @@ impl Engines {
             let evaluation = async {
                 match &expression.syntax {
                     Syntax::PromQl(expr) => {
-                        let times = Times::instant(time_ns, self.lookback_ns);
-                        into_samples(engines.promql(scope, expression, expr, times, &limits).await?)
+                        let query = self.promql_query(scope, expression, expr, Steps::instant(time_ns));
+                        let query = MetricQuery { instant: true, ..query };
+                        into_samples(engines.metrics.metrics(query, &limits).await?.answer)
                     }
                     Syntax::LogQl => {
                         let query = InstantQuery {
@@ -221,14 +204,12 @@ impl Engines {
                         };
                         Ok(points(engines.logs.instant(query, &limits).await?.answer))
                     }
-                    Syntax::TraceQl(expr) => {
-                        let series =
-                            engines.traceql(scope, expr.as_ref().clone(), Steps::instant(time_ns), &limits);
-                        let last = |series: Series| {
-                            let value = series.points.last()?.1.into();
-                            Some(ResultSample { labels: plain_labels(&series.labels), value })
+                    Syntax::TraceQl(_) => {
+                        let series = self.range(scope, expression, Steps::instant(time_ns)).await?;
+                        let last = |MetricSeries { labels, mut points }| {
+                            Some(ResultSample { labels, value: points.pop()?.1 })
                         };
-                        Ok(series.await?.into_iter().filter_map(last).collect())
+                        Ok(series.into_iter().filter_map(last).collect())
                     }
                 }
             };
@@ -256,21 +237,24 @@ impl Engines {
             let evaluation = async {
                 match &expression.syntax {
                     Syntax::PromQl(expr) => {
-                        let times = Times { steps, instant: false, lookback_ns: self.lookback_ns };
-                        match engines.promql(scope, expression, expr, times, &limits).await? {
+                        let query = self.promql_query(scope, expression, expr, steps);
+                        match engines.metrics.metrics(query, &limits).await?.answer {
                             MetricAnswer::Matrix(series) => Ok(series),
                             _ => Err(Error::bug("a range query without a matrix")),
                         }
                     }
                     Syntax::LogQl => {
-                        let query = self.logql_range(scope, expression, steps);
+                        let query = self.logql_range(scope, &expression.text, steps);
                         match engines.logs.range(query, &limits).await?.answer {
                             QueryResult::Matrix(series) => Ok(series.into_iter().map(with_values).collect()),
                             _ => Err(Error::bug("a metric query without a matrix")),
                         }
                     }
                     Syntax::TraceQl(expr) => {
-                        let series = engines.traceql(scope, expr.as_ref().clone(), steps, &limits).await?;
+                        let (tenants, range_ns) = (scope.tenants.clone(), scope.window_ns);
+                        let request =
+                            SpanMetricsRequest { tenants, expr: expr.as_ref().clone(), steps, range_ns };
+                        let series = engines.traces.metrics(request, &limits).await?.series;
                         let plain =
                             |series: Series| Series { labels: plain_labels(&series.labels), ..series };
                         Ok(series.into_iter().map(plain).map(with_values).collect())
@@ -285,63 +269,45 @@ impl Engines {
     ///
     /// # Errors
     /// The errors of [`Engines::instant`].
-    pub fn newest<'a>(
-        &'a self,
-        scope: &'a Scope,
-        selector: &'a Expression,
+    pub(crate) async fn newest(
+        &self,
+        scope: &Scope,
+        selector: &Expression,
         time_ns: i64,
         lookback_ns: i64,
-    ) -> BoxFuture<'a, Result<Vec<ResultSample>>> {
-        Box::pin(async move {
-            let Syntax::PromQl(expr) = &selector.syntax else {
-                return Err(Error::bug(format!("{selector} is no selector of metrics")));
-            };
-            let limits = self.limits(scope);
-            let engines = self.for_evaluation(&limits);
-            let answer = engines.promql(scope, selector, expr, Times::instant(time_ns, lookback_ns), &limits);
-            into_samples(with_timeout(&limits, answer).await?)
-        })
+    ) -> Result<Vec<ResultSample>> {
+        self.clone().with_lookback(lookback_ns).instant(scope, selector, time_ns).await
     }
 
     /// Whether there are rows in `range` among those that `expression` reads.
     ///
     /// # Errors
     /// Errors of the stores.
-    pub fn has_rows<'a>(
-        &'a self,
-        scope: &'a Scope,
-        expression: &'a Expression,
+    pub(crate) async fn has_rows(
+        &self,
+        scope: &Scope,
+        expression: &Expression,
         range: TimeRange,
-    ) -> BoxFuture<'a, Result<bool>> {
-        Box::pin(async move {
-            let limits = self.limits(scope);
-            for Source { signal, matchers, .. } in sources(expression) {
-                let store = &self.stores[signal];
-                for tenant in &scope.tenants {
-                    let mut runs = store.select(Selection {
-                        tenant: tenant.clone(),
-                        signal,
-                        range,
-                        matchers: matchers.clone(),
-                        predicates: Vec::new(),
-                        projection: Projection { body: false, metadata: false },
-                        reduction: None,
-                        direction: Direction::Backward,
-                        fields: Vec::new(),
-                        limit_hint: Some(1),
-                        row_limit: Some(1),
-                        shard: None,
-                        budget: ByteBudget::new("rule's query", limits.max_query_memory.0),
-                        stats: Arc::default(),
-                        completeness: model::Completeness::REQUIRED,
-                    });
-                    if with_timeout(&limits, async { runs.next().await.transpose() }).await?.is_some() {
-                        return Ok(true);
-                    }
+    ) -> Result<bool> {
+        let limits = self.limits(scope);
+        for Source { signal, matchers, .. } in sources(expression) {
+            let store = &self.stores[signal];
+            for tenant in &scope.tenants {
+                let budget = ByteBudget::new("rule's query", limits.max_query_memory.0);
+                let mut runs = store.select(Selection {
+                    matchers: matchers.clone(),
+                    projection: Projection { body: false, metadata: false },
+                    direction: Direction::Backward,
+                    limit_hint: Some(1),
+                    row_limit: Some(1),
+                    ..Selection::new(tenant.clone(), signal, range, budget)
+                });
+                if with_timeout(&limits, async { runs.next().await.transpose() }).await?.is_some() {
+                    return Ok(true);
                 }
             }
-            Ok(false)
-        })
+        }
+        Ok(false)
     }
 
     /// Limits of the tenants that are read, each with its strictest value.
@@ -350,34 +316,19 @@ impl Engines {
         all.reduce(|strictest, other| Arc::new(strictest.combined(&other))).unwrap_or_default()
     }
 
-    /// Limits of a tenant.
     pub fn limits_of(&self, tenant: &Tenant) -> Arc<Limits> {
         (self.limits)(tenant)
     }
 
-    async fn promql(
-        &self,
-        scope: &Scope,
-        expression: &Expression,
-        expr: &Expr,
-        times: Times,
-        limits: &Limits,
-    ) -> Result<MetricAnswer> {
-        let query = MetricQuery {
-            tenants: scope.tenants.clone(),
-            text: expression.text.clone(),
-            expr: expr.clone(),
-            steps: times.steps,
-            instant: times.instant,
-            lookback_ns: times.lookback_ns,
-        };
-        Ok(self.metrics.metrics(query, limits).await?.answer)
+    fn promql_query(&self, scope: &Scope, expression: &Expression, expr: &Expr, steps: Steps) -> MetricQuery {
+        let (tenants, text, lookback_ns) = (scope.tenants.clone(), expression.text.clone(), self.lookback_ns);
+        MetricQuery { tenants, text, expr: expr.clone(), steps, instant: false, lookback_ns }
     }
 
-    fn logql_range(&self, scope: &Scope, expression: &Expression, steps: Steps) -> RangeQuery {
+    fn logql_range(&self, scope: &Scope, query: &str, steps: Steps) -> RangeQuery {
         RangeQuery {
             tenants: scope.tenants.clone(),
-            query: expression.text.clone(),
+            query: query.to_owned(),
             start_ns: steps.start_ns,
             end_ns: steps.end_ns,
             step_ns: steps.step_ns,
@@ -390,18 +341,6 @@ impl Engines {
             partial: None,
             now_ns: self.clock.now_ns(),
         }
-    }
-
-    async fn traceql(
-        &self,
-        scope: &Scope,
-        expr: query::traceql::parse::ast::MetricsExpr,
-        steps: Steps,
-        limits: &Limits,
-    ) -> Result<Vec<Series>> {
-        let (tenants, range_ns) = (scope.tenants.clone(), scope.window_ns);
-        let request = SpanMetricsRequest { tenants, expr, steps, range_ns };
-        Ok(self.traces.metrics(request, limits).await?.series)
     }
 }
 

@@ -29,7 +29,6 @@ pub struct EvidenceReference {
     /// Tenants that a federated rule reads.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tenants: Vec<Tenant>,
-    /// Policy of the rule.
     #[serde(default = "Policy::unrestricted", skip_serializing_if = "Policy::is_unrestricted")]
     #[serde(deserialize_with = "policy::stored::deserialize")]
     pub policy: Policy,

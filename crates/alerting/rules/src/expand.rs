@@ -8,6 +8,7 @@ mod functions;
 
 pub(crate) use expander::{Expander, TRUNCATED};
 pub(crate) use functions::query_result_bytes;
+pub use query::promql::parse::ast::METRIC_NAME;
 
 use crate::expression::{Ambiguous, Expression, Syntax};
 use base::{Error, Result};
@@ -19,11 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use template::{Template, strings};
 
-/// Label with the name of the alert.
 pub const ALERT_NAME: &str = "alertname";
-
-/// Label with the name of a metric.
-pub const METRIC_NAME: &str = "__name__";
 
 /// Variables that every template can use.
 const VARIABLES: &str = "{{$labels := .Labels}}{{$externalLabels := .ExternalLabels}}\
@@ -32,7 +29,6 @@ const VARIABLES: &str = "{{$labels := .Labels}}{{$externalLabels := .ExternalLab
 /// Value of a series at the time of an evaluation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ResultSample {
-    /// Labels of the series.
     pub labels: Labels,
     pub value: SampleValue,
 }
@@ -53,7 +49,7 @@ pub struct AlertTemplates {
     labels: Vec<(String, Text)>,
     annotations: Vec<(String, Text)>,
     /// Policy that the labels of each alert must stay inside.
-    policy: Policy,
+    pub(crate) policy: Policy,
 }
 
 /// Text of a label or annotation.
@@ -79,7 +75,6 @@ pub type Annotations = Arc<[(String, String)]>;
 /// Memory of an annotation besides its name and text.
 const ANNOTATION_BYTES: usize = 80;
 
-/// Memory of `annotations`.
 pub(crate) fn annotation_bytes(annotations: &[(String, String)]) -> usize {
     annotations.iter().map(|(name, text)| ANNOTATION_BYTES + name.len() + text.len()).sum()
 }
@@ -92,14 +87,8 @@ pub struct QueryResults {
 }
 
 impl QueryResults {
-    /// Adds the result of a query.
     pub fn insert(&mut self, query: String, result: Result<Vec<ResultSample>>) {
         self.results.insert(query, result);
-    }
-
-    /// Whether templates have used a query whose result is missing.
-    pub fn is_incomplete(&self) -> bool {
-        !self.missing.is_empty()
     }
 
     /// Takes the queries that templates used and whose results are missing. Templates must be executed again if there
@@ -141,18 +130,6 @@ impl AlertTemplates {
         })
     }
 
-    pub(crate) fn confined_to(self, policy: Policy) -> Self {
-        Self { policy, ..self }
-    }
-
-    /// Whether an alert of the rule may have `labels`. Values that are templates are not compared.
-    pub fn may_have(&self, labels: &Labels) -> bool {
-        self.labels.iter().all(|(name, text)| match text {
-            Text::Plain(value) => labels.get(name).unwrap_or("") == value,
-            Text::Template(_) => true,
-        })
-    }
-
     /// Memory of the annotations of an alert whose texts are all truncated to nothing.
     pub(crate) fn annotation_bytes_min(&self) -> usize {
         self.annotations.iter().map(|(name, _)| ANNOTATION_BYTES + name.len() + TRUNCATED.len()).sum()
@@ -161,7 +138,7 @@ impl AlertTemplates {
 
 /// Path and query under which the web page of `external_url` shows the result of `expression`.
 pub fn result_url(external_url: &str, expression: &str) -> String {
-    format!("{external_url}/graph?g0.expr={}&g0.tab=1", strings::url_encode(expression))
+    format!("{external_url}{}", functions::link(expression, 1))
 }
 
 /// Relative URL of the page in the UI that shows the result of `expression`.

@@ -8,18 +8,14 @@ use query::promql::parse::ast::{Expr as PromExpr, METRIC_NAME, Modifiers, Select
 use query::promql::parse::functions::Function;
 use query::traceql::parse::ast::{Expr as TraceExpr, MetricsExpr};
 use query::{logql, promql, traceql};
-use std::fmt;
 
-/// Expression of a rule.
 #[derive(Clone, Debug)]
 pub struct Expression {
     /// Text as written.
     pub text: String,
-    /// Syntax tree in the language of the text.
     pub syntax: Syntax,
 }
 
-/// Syntax tree of an expression.
 #[derive(Clone, Debug)]
 pub enum Syntax {
     /// PromQL, which reads metrics.
@@ -133,13 +129,6 @@ impl Expression {
     }
 }
 
-/// Text as written.
-impl fmt::Display for Expression {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
-    }
-}
-
 /// Rejects a PromQL expression that has no value at a single time.
 fn check_type(expr: &PromExpr) -> Result<()> {
     match expr.value_type() {
@@ -176,24 +165,26 @@ fn has_metric_name(selector: &Selector) -> bool {
 /// Whether `condition` holds for every selector that `expr` reads, including the one that `info` implies.
 pub fn all_selectors(expr: &PromExpr, condition: &mut impl FnMut(&Selector) -> bool) -> bool {
     match expr {
-        PromExpr::Number(_) | PromExpr::String(_) => true,
         PromExpr::Selector(selector) => condition(selector),
         PromExpr::Range(range) => condition(&range.selector),
-        PromExpr::Subquery(subquery) => all_selectors(&subquery.expr, condition),
         PromExpr::Call(call) if call.function == Function::Info => {
             call.args.first().is_none_or(|series| all_selectors(series, condition))
                 && promql::plan::info_selection(call).ok().is_none_or(|info| condition(&info.selector))
         }
-        PromExpr::Call(call) => call.args.iter().all(|arg| all_selectors(arg, condition)),
-        PromExpr::Aggregation(aggregation) => {
-            aggregation.parameter.iter().all(|parameter| all_selectors(parameter, condition))
-                && all_selectors(&aggregation.inner, condition)
-        }
-        PromExpr::Unary(unary) => all_selectors(&unary.expr, condition),
-        PromExpr::Paren(paren) => all_selectors(&paren.expr, condition),
-        PromExpr::Binary(binary) => {
-            all_selectors(&binary.left, condition) && all_selectors(&binary.right, condition)
-        }
+        _ => operands(expr).into_iter().all(|operand| all_selectors(operand, condition)),
+    }
+}
+
+/// The expressions directly below `expr`, from left to right.
+pub(crate) fn operands(expr: &PromExpr) -> Vec<&PromExpr> {
+    match expr {
+        PromExpr::Number(_) | PromExpr::String(_) | PromExpr::Selector(_) | PromExpr::Range(_) => Vec::new(),
+        PromExpr::Subquery(subquery) => vec![&subquery.expr],
+        PromExpr::Call(call) => call.args.iter().collect(),
+        PromExpr::Aggregation(outer) => outer.parameter.iter().chain([&outer.inner]).collect(),
+        PromExpr::Unary(unary) => vec![&unary.expr],
+        PromExpr::Paren(paren) => vec![&paren.expr],
+        PromExpr::Binary(binary) => vec![&binary.left, &binary.right],
     }
 }
 

@@ -31,7 +31,7 @@ pub struct RuleGroup {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub query_offset: Option<Period>,
     /// Maximum number of series or alerts that a rule may have; 0 disables the limit.
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "is_default")]
     pub limit: usize,
     /// Labels for the results of all rules.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -40,7 +40,7 @@ pub struct RuleGroup {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub source_tenants: Vec<String>,
     /// Evaluate at whole multiples of the interval instead of spreading groups over it.
-    #[serde(skip_serializing_if = "is_false")]
+    #[serde(skip_serializing_if = "is_default")]
     pub align_evaluation_time_on_interval: bool,
     /// Rules in the order of evaluation.
     pub rules: Vec<Rule>,
@@ -65,13 +65,12 @@ pub struct Rule {
     /// Name of the alert; empty for a recording rule.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub alert: String,
-    /// Expression that is evaluated.
     pub expr: String,
     /// Time for which the expression must hold before the alert fires.
-    #[serde(rename = "for", skip_serializing_if = "is_zero_period")]
+    #[serde(rename = "for", skip_serializing_if = "is_default")]
     pub hold: Period,
     /// Time for which the alert goes on firing after the expression held for the last time.
-    #[serde(skip_serializing_if = "is_zero_period")]
+    #[serde(skip_serializing_if = "is_default")]
     pub keep_firing_for: Period,
     /// Labels for the results. Those of alerts are templates.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -87,25 +86,15 @@ impl Rule {
         if self.is_alert() { &self.alert } else { &self.record }
     }
 
-    /// Whether it is an alerting rule.
     pub fn is_alert(&self) -> bool {
         !self.alert.is_empty()
     }
 }
 
-fn is_zero(limit: &usize) -> bool {
-    *limit == 0
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
-fn is_zero_period(period: &Period) -> bool {
-    period.is_zero()
-}
-
-fn is_false(flag: &bool) -> bool {
-    !flag
-}
-
-/// Content of a rule file.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct RuleFile {
     /// Namespace that the file names, as files for `mimirtool` do.
@@ -174,7 +163,8 @@ pub type Namespaces = BTreeMap<String, Vec<RuleGroup>>;
 /// [`base::ErrorKind::Invalid`] with the first error.
 pub fn parse_namespaces(text: &str) -> Result<Namespaces> {
     let invalid = |error: RuleError| Error::invalid(error.to_string());
-    let namespaces = raw::namespaces(text).map_err(invalid)?;
+    let namespaces: BTreeMap<String, _> =
+        config::yaml::from_str(text).map_err(|error| invalid(raw::yaml_error(&error)))?;
     let mut errors = Vec::new();
     let parse = |(name, groups)| (name, check::stored_groups(groups, &mut errors));
     let namespaces = namespaces.into_iter().map(parse).collect();

@@ -25,22 +25,8 @@ use xxhash_rust::xxh3::Xxh3;
 pub enum Origin {
     /// Rule files on this host.
     File,
-    /// Loki's API for rules.
     LokiApi,
-    /// Mimir's API for rules.
     PrometheusApi,
-}
-
-impl Origin {
-    /// Language of ambiguous expressions in groups of this origin. Each API is used for rules of its own product; `files` holds
-    /// for rule files.
-    fn ambiguous(self, files: Ambiguous) -> Ambiguous {
-        match self {
-            Self::File => files,
-            Self::LokiApi => Ambiguous::LogQl,
-            Self::PrometheusApi => Ambiguous::PromQl,
-        }
-    }
 }
 
 /// Annotation of an alerting rule that is not evaluated while its value is `true`. Tools that know only Prometheus' keys keep it.
@@ -49,14 +35,12 @@ pub const PAUSED: &str = "trefoil_paused";
 /// Settings of groups that say nothing else.
 #[derive(Clone, Copy, Debug)]
 pub struct GroupDefaults {
-    /// Time between two evaluations.
     pub interval_ns: i64,
     /// Language of ambiguous expressions in rule files.
     pub ambiguous: Ambiguous,
 }
 
 impl GroupDefaults {
-    /// Defaults with this time between two evaluations.
     pub fn every(interval_ns: i64) -> Self {
         Self { interval_ns, ambiguous: Ambiguous::default() }
     }
@@ -67,11 +51,9 @@ impl GroupDefaults {
 pub struct GroupKey {
     /// Owner of the group, to whose metrics results are written.
     pub tenant: Tenant,
-    /// Origin.
     pub origin: Origin,
     /// Path of the file, or namespace in the API.
     pub namespace: String,
-    /// Name of the group.
     pub name: String,
 }
 
@@ -88,6 +70,10 @@ pub enum GroupSource {
 }
 
 impl GroupKey {
+    pub fn new(tenant: &Tenant, origin: Origin, namespace: &str, name: &str) -> Self {
+        Self { tenant: tenant.clone(), origin, namespace: namespace.to_owned(), name: name.to_owned() }
+    }
+
     /// The key as JSON, in which form it names the stored state of the group.
     pub fn encode(&self) -> String {
         serde_json::to_string(self).unwrap_or_default()
@@ -118,11 +104,9 @@ impl fmt::Display for GroupKey {
 /// Group with its parsed rules and their newest results.
 #[derive(Debug)]
 pub struct Group {
-    /// Identity.
     pub key: GroupKey,
     /// Group as written.
     pub definition: RuleGroup,
-    /// Time between two evaluations.
     pub interval_ns: i64,
     /// Tenants whose data the rules read.
     pub source_tenants: Vec<Tenant>,
@@ -146,7 +130,6 @@ pub struct ParsedRule {
     pub definition: Rule,
     /// Hash of kind, name, labels and policy. A rule keeps its state in a new version of its group while the hash is the same.
     pub id: u64,
-    /// Parsed expression.
     pub expression: Expression,
     /// Parsed templates of an alerting rule; `None` for a recording rule.
     pub templates: Option<Arc<AlertTemplates>>,
@@ -167,7 +150,6 @@ pub struct ParsedRule {
 pub struct GroupStatus {
     /// Time for which the group was evaluated last; `None` before the first evaluation.
     pub evaluated_ns: Option<i64>,
-    /// Duration of that evaluation.
     pub seconds: f64,
     /// Results of the rules in their order; empty before the first evaluation.
     pub rules: Vec<RuleStatus>,
@@ -181,7 +163,6 @@ pub struct GroupStatus {
 pub struct RuleStatus {
     /// Time of the evaluation; `None` before the first one.
     pub evaluated_ns: Option<i64>,
-    /// Duration of the evaluation.
     pub seconds: f64,
     /// Error of the evaluation; `None` if it succeeded.
     pub error: Option<String>,
@@ -215,8 +196,12 @@ impl Group {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for an expression or template that cannot be parsed.
     pub fn new(key: GroupKey, definition: RuleGroup, defaults: GroupDefaults) -> Result<Self> {
-        let ambiguous =
-            if key.is_of_object() { Ambiguous::PromQl } else { key.origin.ambiguous(defaults.ambiguous) };
+        // Each API is used for rules of its own product.
+        let ambiguous = match key.origin {
+            Origin::File if !key.is_of_object() => defaults.ambiguous,
+            Origin::File | Origin::PrometheusApi => Ambiguous::PromQl,
+            Origin::LokiApi => Ambiguous::LogQl,
+        };
         let rules = definition.rules.iter().map(|rule| ParsedRule::new(&definition, rule, ambiguous));
         let rules = rules.collect::<Result<_>>()?;
         let source_tenants = match definition.source_tenants.as_slice() {
@@ -264,13 +249,11 @@ impl Group {
         Arc::new(Provenance::opaque(self.definition.policy()))
     }
 
-    /// Lets the group hold `charge`.
     #[must_use]
     pub(crate) fn with_charge(self, charge: Charge) -> Self {
         Self { charge: Some(charge), ..self }
     }
 
-    /// Memory that is charged for the group.
     pub fn charged_bytes(&self) -> u64 {
         self.charge.as_ref().map_or(0, Charge::bytes)
     }
@@ -334,7 +317,6 @@ impl Group {
         }
     }
 
-    /// Replaces the newest results.
     pub fn set_status(&self, status: GroupStatus) {
         let rule_ids = self.rules.iter().map(|rule| rule.id).collect();
         *self.status.lock() = Arc::new(GroupStatus { rule_ids, ..status });
@@ -377,8 +359,9 @@ impl ParsedRule {
         annotations.remove(WAIT_FOR_CAUSE);
         annotations.remove(NOTIFY_IF_BLIND);
         let templates = if rule.is_alert() {
-            let templates = AlertTemplates::parse(&definition.alert, &definition.labels, &annotations)?;
-            Some(Arc::new(templates.confined_to(group.policy())))
+            let mut templates = AlertTemplates::parse(&definition.alert, &definition.labels, &annotations)?;
+            templates.policy = group.policy();
+            Some(Arc::new(templates))
         } else {
             None
         };

@@ -120,7 +120,6 @@ impl GroupMetrics {
         }
     }
 
-    /// Counts the evaluation of a rule.
     pub fn count_evaluation(&self, is_ok: bool) {
         self.evaluations.inc();
         if !is_ok {
@@ -128,17 +127,14 @@ impl GroupMetrics {
         }
     }
 
-    /// Counts alerts whose annotations were truncated.
     pub fn count_truncated(&self, alerts: usize) {
         self.truncated.add(alerts as f64);
     }
 
-    /// Sets the number of frozen rules.
     pub fn set_frozen(&self, rules: usize) {
         self.frozen.set(rules as f64);
     }
 
-    /// Counts missed evaluations of the group.
     pub fn count_missed(&self, evaluations: i64) {
         self.missed.add(evaluations.max(0) as f64);
     }

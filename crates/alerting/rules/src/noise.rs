@@ -4,9 +4,7 @@ use base::unit::MINUTE_NS;
 use base::{ByteBudget, Error, ErrorKind, Result};
 use futures_util::StreamExt as _;
 use model::stream::fingerprint;
-use model::{
-    BoxFuture, Direction, Labels, OwnStream, Projection, Select, Selection, Signal, Tenant, TimeRange,
-};
+use model::{BoxFuture, Labels, OwnStream, Projection, Select, Selection, Signal, Tenant, TimeRange};
 use policy::Policy;
 use serde::Deserialize;
 use std::collections::{BTreeMap, HashMap};
@@ -23,7 +21,6 @@ const ALERT_BYTES: usize = 120;
 /// Alerts of one rule, or of all rules with its name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RuleNoise {
-    /// Name of the rule.
     pub name: String,
     /// Alerts that began to fire.
     pub alerts: u64,
@@ -61,21 +58,9 @@ pub fn noise<'a>(
 ) -> BoxFuture<'a, Result<Vec<RuleNoise>>> {
     Box::pin(async move {
         let mut runs = select.select(Selection {
-            tenant: tenant.clone(),
-            signal: Signal::Line,
-            range,
             matchers: vec![OwnStream::AlertHistory.matcher()?],
-            predicates: Vec::new(),
             projection: Projection { body: true, metadata: false },
-            reduction: None,
-            direction: Direction::Forward,
-            fields: Vec::new(),
-            limit_hint: None,
-            row_limit: None,
-            shard: None,
-            budget: memory.clone(),
-            stats: std::sync::Arc::default(),
-            completeness: model::Completeness::REQUIRED,
+            ..Selection::new(tenant.clone(), Signal::Line, range, memory.clone())
         });
         let (mut changes, mut names) = (Vec::<Change>::new(), HashMap::<u64, String>::new());
         let mut lease = memory.lease(0)?;

@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use queue::QueuedAlert;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use target::{Target, TargetMetrics};
+use target::{Target, TargetContext};
 use tenant_state::{Erasure, KnownErasures};
 
 static DISCOVERED: Metric = Metric::gauge(
@@ -70,10 +70,8 @@ struct TargetGroup {
     discovery: Discovery,
     relabelings: Vec<Relabeling>,
     client: HttpClient,
-    queue_capacity: usize,
-    metrics: TargetMetrics,
+    context: TargetContext,
     discovered: Gauge,
-    erasures: Arc<KnownErasures>,
     /// Alertmanagers that were found, by their URL.
     targets: Mutex<BTreeMap<TargetUrl, Target>>,
 }
@@ -93,7 +91,8 @@ impl Notifier {
         let capacity = ruler.notification_queue_capacity.max(1);
         let erasures = Arc::<KnownErasures>::default();
         let groups = configs.into_iter().map(|(config, discovery)| {
-            TargetGroup::new(&config, discovery, capacity, registry, erasures.clone()).map(Arc::new)
+            let context = TargetContext::new(registry, capacity, erasures.clone());
+            TargetGroup::new(&config, discovery, registry, context).map(Arc::new)
         });
         let groups = groups.collect::<Result<Vec<_>>>()?;
         if groups.is_empty() {
@@ -123,7 +122,7 @@ impl Notifier {
         let urls = self
             .groups
             .iter()
-            .flat_map(|group| group.targets.lock().keys().map(|url| url.public_text()).collect::<Vec<_>>());
+            .flat_map(|group| group.targets.lock().keys().map(TargetUrl::to_string).collect::<Vec<_>>());
         urls.collect::<BTreeSet<_>>().into_iter().collect()
     }
 
@@ -146,26 +145,24 @@ impl TargetGroup {
     fn new(
         config: &AlertmanagerTargetConfig,
         discovery: Discovery,
-        queue_capacity: usize,
         registry: &Registry,
-        erasures: Arc<KnownErasures>,
+        context: TargetContext,
     ) -> Result<Self> {
         if config.api_version != "v2" {
             let text =
                 format!("api_version {:?} of an Alertmanager is not supported; use v2", config.api_version);
             return Err(Error::invalid(text));
         }
-        let options = client_options(config);
+        // The environment names the proxy where the options do not.
+        let options = ClientOptions { proxy_from_environment: true, ..config.client_options() };
         let client = HttpClient::new(&options, Some(config.timeout.duration()))?;
         let identity = IdentityOptions { sigv4: config.sigv4.as_ref(), ..IdentityOptions::default() };
         Ok(Self {
             discovery,
             relabelings: Relabeling::parse_all(&config.alert_relabel_configs)?,
             client: client.with_identity(identity.open(&options)?),
-            queue_capacity,
-            metrics: TargetMetrics::new(registry),
+            context,
             discovered: registry.gauge(&DISCOVERED, &[]),
-            erasures,
             targets: Mutex::default(),
         })
     }
@@ -174,50 +171,40 @@ impl TargetGroup {
     async fn discover(self: Arc<Self>) {
         match self.discovery.watch() {
             Some(Ok(mut watched)) => loop {
-                self.set_targets(self.discovery.urls(&watched.targets()), true);
+                self.set_targets(self.discovery.urls(&watched.targets()));
                 watched.changed().await;
             },
             Some(Err(error)) => return tracing::error!(%error, "cannot look for Alertmanagers"),
             None => {}
         }
         loop {
-            let found = self.discovery.find().await;
-            if let Some(error) = &found.error {
-                tracing::warn!(%error, "cannot find all Alertmanagers; the known ones still receive alerts");
+            match self.discovery.find().await {
+                Ok(urls) => self.set_targets(urls),
+                Err(error) => {
+                    tracing::warn!(%error, "cannot find all Alertmanagers; the known ones still receive alerts")
+                }
             }
-            self.set_targets(found.urls, found.error.is_none());
             let Some(interval) = self.discovery.refresh_interval() else { return };
             tokio::time::sleep(interval).await;
         }
     }
 
-    /// Starts the delivery to new addresses. If `is_complete`, also removes the targets that are not in `urls`.
-    fn set_targets(&self, urls: BTreeSet<TargetUrl>, is_complete: bool) {
+    /// Starts the delivery to new addresses, and removes the targets that are not in `urls`.
+    fn set_targets(&self, urls: BTreeSet<TargetUrl>) {
         let mut targets = self.targets.lock();
         let before = targets.len();
-        targets.retain(|url, _| urls.contains(url) || !is_complete);
+        targets.retain(|url, _| urls.contains(url));
         for url in urls {
             targets.entry(url).or_insert_with_key(|url| {
                 let client = match &url.user {
                     Some((username, password)) => self.client.with_basic_auth(username, password),
                     None => self.client.clone(),
                 };
-                Target::start(
-                    url.clone(),
-                    client,
-                    self.queue_capacity,
-                    self.metrics.clone(),
-                    self.erasures.clone(),
-                )
+                Target::start(url.clone(), client, self.context.clone())
             });
         }
         self.discovered.add(targets.len() as f64 - before as f64);
     }
-}
-
-/// Options of requests. The environment names the proxy where the options do not.
-fn client_options(config: &AlertmanagerTargetConfig) -> ClientOptions {
-    ClientOptions { proxy_from_environment: true, ..config.client_options() }
 }
 
 #[cfg(test)]

@@ -15,7 +15,6 @@ const PREFIX: &str = "PrometheusRule:";
 const GROUP_FIELDS: [&str; 6] = ["name", "interval", "query_offset", "limit", "labels", "rules"];
 
 impl GroupKey {
-    /// Whether the group comes from a PrometheusRule.
     pub fn is_of_object(&self) -> bool {
         self.origin == Origin::File && self.namespace.starts_with(PREFIX)
     }
@@ -64,11 +63,8 @@ impl ObjectRules {
         for (object, groups) in objects {
             let groups = groups.map(<[_]>::to_vec).or_else(|| old.remove(&object)).unwrap_or_default();
             for group in &groups {
-                let (namespace, name) = (format!("{PREFIX}{object}"), group.name.clone());
-                wanted.push((
-                    GroupKey { tenant: tenant.clone(), origin: Origin::File, namespace, name },
-                    group.clone(),
-                ));
+                let key = GroupKey::new(tenant, Origin::File, &format!("{PREFIX}{object}"), &group.name);
+                wanted.push((key, group.clone()));
             }
             self.0.insert(object, groups);
         }

@@ -47,7 +47,6 @@ struct Samples {
     /// Time and encoded value by series.
     by_series: BTreeMap<Labels, Vec<(i64, Vec<u8>)>>,
     count: usize,
-    /// Memory of `by_series`.
     bytes: usize,
     metric_names: BTreeSet<String>,
 }
@@ -77,7 +76,6 @@ impl Samples {
 }
 
 impl Recorder {
-    /// Creates a recorder for the metrics of `tenant`.
     pub fn new(append: Arc<dyn Append>, tenant: Tenant) -> Self {
         let waiting = Samples::default();
         Self { append, tenant, waiting, write: None, patience: PATIENCE_MAX, is_failing: false, charge: None }
@@ -110,7 +108,6 @@ impl Recorder {
         self.waiting.bytes as u64 >= self.charge.as_ref().map_or(0, Charge::bytes) + FULL_BYTES as u64
     }
 
-    /// Adds a sample.
     pub fn add(&mut self, labels: Labels, ts_ns: i64, value: &Value) {
         let mut body = Vec::new();
         match value {

@@ -55,12 +55,7 @@ impl Ruler {
                 slos,
                 "the number of SLOs",
             )?;
-            let key = GroupKey {
-                tenant: tenant.clone(),
-                origin,
-                namespace: String::new(),
-                name: draft.name().to_owned(),
-            };
+            let key = GroupKey::new(tenant, origin, "", draft.name());
             let (ruler, memory, owner) = (self.clone(), memory.clone(), caller.owner());
             task::run_blocking(move || {
                 let lease = memory.lease(draft.size("").bytes)?;

@@ -24,7 +24,6 @@ impl Schedule {
         Self { interval_ns, offset_ns }
     }
 
-    /// Time between two evaluations.
     pub fn interval_ns(&self) -> i64 {
         self.interval_ns
     }

@@ -27,7 +27,6 @@ const FIRST_VALUE_ALLOWED: u32 = 100;
 pub struct SpanSli {
     /// Owner of the spans.
     pub tenant: Tenant,
-    /// Name of the service.
     pub service: String,
     /// Slower requests are bad. With `None`, failed requests are bad.
     pub latency_ns: Option<i64>,

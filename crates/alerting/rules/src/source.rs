@@ -10,7 +10,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use xxhash_rust::xxh3::Xxh3;
 
-/// Largest rule file.
 const FILE_BYTES_MAX: u64 = 64 << 20;
 
 /// Places of rule files.
@@ -98,12 +97,7 @@ impl RuleTexts {
             })?;
             let namespace = file.namespace.as_ref().unwrap_or(name);
             for group in file.groups {
-                let key = GroupKey {
-                    tenant: tenant.clone(),
-                    origin: Origin::File,
-                    namespace: namespace.clone(),
-                    name: group.name.clone(),
-                };
+                let key = GroupKey::new(tenant, Origin::File, namespace, &group.name);
                 if !keys.insert(key.clone()) {
                     return Err(Error::invalid(format!(
                         "{name}: the group {:?} exists in the namespace {namespace:?} already",
@@ -137,13 +131,13 @@ impl RuleText {
         if fs::metadata(path).is_ok_and(|metadata| metadata.len() > FILE_BYTES_MAX) {
             return Err(Error::limit(format!("the rule file {name} is larger than {FILE_BYTES_MAX} bytes")));
         }
-        let text = base::text_file::read(path).map_err(|error| unreadable(path, error))?;
-        Ok(Self { name, tenant: tenant.clone(), text })
+        Ok(Self { name, tenant: tenant.clone(), text: read_text(path)? })
     }
 }
 
-fn unreadable(path: &Path, error: std::io::Error) -> Error {
-    Error::invalid(format!("cannot read {}", path.display())).with_source(error)
+pub(crate) fn read_text(path: &Path) -> Result<String> {
+    base::text_file::read(path)
+        .map_err(|error| Error::invalid(format!("cannot read {}", path.display())).with_source(error))
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The rows that an expression reads.
 
-use crate::expression::{Expression, Syntax};
+use crate::expression::{Expression, Syntax, operands};
 use base::unit::MS_NS;
 use model::{Matcher, Signal};
 use query::join::{Language, joined_queries};
@@ -64,21 +64,10 @@ fn add_samples(expr: &PromExpr, outer_ns: Option<i64>, sources: &mut Vec<Source>
         range_ns,
     };
     match expr {
-        PromExpr::Number(_) | PromExpr::String(_) => {}
         PromExpr::Selector(selector) => sources.push(series(&selector.matchers, outer_ns)),
         PromExpr::Range(range) => sources.push(series(&range.selector.matchers, with(&range.range))),
         PromExpr::Subquery(subquery) => add_samples(&subquery.expr, with(&subquery.range), sources),
-        PromExpr::Call(call) => call.args.iter().for_each(|arg| add_samples(arg, outer_ns, sources)),
-        PromExpr::Aggregation(aggregation) => {
-            aggregation.parameter.iter().for_each(|parameter| add_samples(parameter, outer_ns, sources));
-            add_samples(&aggregation.inner, outer_ns, sources);
-        }
-        PromExpr::Unary(unary) => add_samples(&unary.expr, outer_ns, sources),
-        PromExpr::Paren(paren) => add_samples(&paren.expr, outer_ns, sources),
-        PromExpr::Binary(binary) => {
-            add_samples(&binary.left, outer_ns, sources);
-            add_samples(&binary.right, outer_ns, sources);
-        }
+        _ => operands(expr).into_iter().for_each(|operand| add_samples(operand, outer_ns, sources)),
     }
 }
 

@@ -44,6 +44,7 @@ pub struct RuleStore {
 struct TenantRules {
     tenant: Tenant,
     origin: Origin,
+    document: String,
     /// Locked for a read and for an attempt to write. Requests that read do not wait for it.
     collection: tokio::sync::Mutex<Collection>,
     /// Version of the collection, for a look without its lock.
@@ -161,9 +162,9 @@ impl RuleStore {
         Box::pin(async move {
             self.find(tenant, origin)?;
             let rules = self.open(tenant, origin);
-            let (name, request) =
-                (rules.name(), GroupWrite { namespace, text, caller, parsed: Mutex::default() });
-            let result = self.documents.change(&name, |turn| self.try_write(turn, &rules, &request)).await;
+            let request = GroupWrite { namespace, text, caller, parsed: Mutex::default() };
+            let result =
+                self.documents.change(&rules.document, |turn| self.try_write(turn, &rules, &request)).await;
             self.close_if_unused(&rules);
             result
         })
@@ -240,15 +241,14 @@ impl RuleStore {
         let admission = self.admission(rules, namespace, draft.name());
         admission.check_counts(draft.counts())?;
         admission.check_interval(draft.interval())?;
-        let (tenant, name) = (rules.tenant.clone(), draft.name().to_owned());
-        let key = GroupKey { tenant, origin: rules.origin, namespace: namespace.to_owned(), name };
+        let key = GroupKey::new(&rules.tenant, rules.origin, namespace, draft.name());
         let (mut size, key, draft) =
             task::run_blocking(move || (draft.size(&key.namespace), key, draft)).await;
         size.bytes += owner.as_ref().map_or(0, |owner| owner.encode().len() as u64);
         let (charge, ruler) = (admission.charge(size)?, self.ruler.clone());
         let parse = move || {
             let definition = RuleGroup { owner, ..draft.check()? };
-            StoredGroup::new(ruler.parse(key, definition)?.with_charge(charge), size)
+            StoredGroup::new(Arc::new(ruler.parse(key, definition)?.with_charge(charge)), size)
         };
         let stored = task::run_blocking(parse).await?;
         if !stored.group.definition.source_tenants.is_empty() && !self.allows_source_tenants {
@@ -267,72 +267,48 @@ impl RuleStore {
         Admission { quotas, limits, tenant, namespace, totals: index.totals, old: index.get(namespace, name) }
     }
 
-    /// Removes a group that is within `policy`.
+    /// Removes the group `name`, or all groups of the namespace, as far as they are within `policy`.
     ///
     /// # Errors
     /// [`ErrorKind::Missing`] with the text of Loki, and errors of the bucket.
-    pub fn delete_group<'a>(
+    pub fn delete<'a>(
         &'a self,
         tenant: &'a Tenant,
         origin: Origin,
         namespace: &'a str,
-        name: &'a str,
+        name: Option<&'a str>,
         policy: &'a Policy,
     ) -> BoxFuture<'a, Result<()>> {
-        Box::pin(self.delete(tenant, origin, namespace, Some(name), policy))
-    }
-
-    /// Removes the groups of a namespace that are within `policy`.
-    ///
-    /// # Errors
-    /// [`ErrorKind::Missing`] with the text of Loki, and errors of the bucket.
-    pub fn delete_namespace<'a>(
-        &'a self,
-        tenant: &'a Tenant,
-        origin: Origin,
-        namespace: &'a str,
-        policy: &'a Policy,
-    ) -> BoxFuture<'a, Result<()>> {
-        Box::pin(self.delete(tenant, origin, namespace, None, policy))
-    }
-
-    async fn delete(
-        &self,
-        tenant: &Tenant,
-        origin: Origin,
-        namespace: &str,
-        name: Option<&str>,
-        policy: &Policy,
-    ) -> Result<()> {
-        let text = if name.is_some() { "group does not exist" } else { "group namespace does not exist" };
-        let rules = &*self.find(tenant, origin)?.ok_or_else(|| Error::new(ErrorKind::Missing, text))?;
-        let document = rules.name();
-        let deleted = self.documents.change(&document, |turn| async move {
-            let mut collection = rules.collection.lock().await;
-            if turn.is_repeated() {
-                self.read(rules, &mut collection).await?;
-            }
-            let mut groups = match name {
-                Some(name) => Vec::from_iter(rules.index.lock().get(namespace, name)),
-                None => rules.index.lock().list(Some(namespace)),
-            };
-            groups.retain(|stored| stored.group.is_within(policy));
-            if groups.is_empty() {
-                // An earlier attempt may have been stored although it seemed to fail.
-                return if turn.is_repeated() {
-                    Ok(Some(()))
-                } else {
-                    Err(Error::new(ErrorKind::Missing, text))
+        Box::pin(async move {
+            let text = if name.is_some() { "group does not exist" } else { "group namespace does not exist" };
+            let rules = &*self.find(tenant, origin)?.ok_or_else(|| Error::new(ErrorKind::Missing, text))?;
+            let deleted = self.documents.change(&rules.document, |turn| async move {
+                let mut collection = rules.collection.lock().await;
+                if turn.is_repeated() {
+                    self.read(rules, &mut collection).await?;
+                }
+                let mut groups = match name {
+                    Some(name) => Vec::from_iter(rules.index.lock().get(namespace, name)),
+                    None => rules.index.lock().list(Some(namespace)),
                 };
-            }
-            let deletions: Vec<_> = groups.iter().map(|stored| stored.deletion()).collect();
-            if !write(turn, rules, &mut collection, &deletions).await? {
-                return Ok(None);
-            }
-            groups.iter().for_each(|stored| self.remove(rules, namespace, &stored.group.key.name));
-            Ok(Some(()))
-        });
-        deleted.await
+                groups.retain(|stored| stored.group.is_within(policy));
+                if groups.is_empty() {
+                    // An earlier attempt may have been stored although it seemed to fail.
+                    return if turn.is_repeated() {
+                        Ok(Some(()))
+                    } else {
+                        Err(Error::new(ErrorKind::Missing, text))
+                    };
+                }
+                let deletions: Vec<_> = groups.iter().map(|stored| stored.deletion()).collect();
+                if !write(turn, rules, &mut collection, &deletions).await? {
+                    return Ok(None);
+                }
+                groups.iter().for_each(|stored| self.remove(rules, namespace, &stored.group.key.name));
+                Ok(Some(()))
+            });
+            deleted.await
+        })
     }
 
     fn find(&self, tenant: &Tenant, origin: Origin) -> Result<Option<Arc<TenantRules>>> {
@@ -344,13 +320,14 @@ impl RuleStore {
     }
 
     fn open(&self, tenant: &Tenant, origin: Origin) -> Arc<TenantRules> {
-        let new = |key: &(Tenant, Origin)| {
-            let collection =
-                Collection::new(self.documents.clone(), &document_name(key), document::FRAME).into();
+        let new = || {
+            let api = DOCUMENTS.iter().find(|(known, _)| *known == origin).map_or("file", |(_, name)| name);
+            let document = format!("{tenant}/{api}");
+            let collection = Collection::new(self.documents.clone(), &document, document::FRAME).into();
             let (version, index) = Default::default();
-            Arc::new(TenantRules { tenant: tenant.clone(), origin, collection, version, index })
+            Arc::new(TenantRules { tenant: tenant.clone(), origin, document, collection, version, index })
         };
-        self.tenants.lock().entry((tenant.clone(), origin)).or_insert_with_key(new).clone()
+        self.tenants.lock().entry((tenant.clone(), origin)).or_insert_with(new).clone()
     }
 
     /// Takes over what other processes have written.
@@ -376,8 +353,7 @@ impl RuleStore {
     fn replace_all(&self, rules: &TenantRules, groups: Vec<Arc<StoredGroup>>) {
         let mut index = GroupIndex::default();
         for stored in groups {
-            let known = rules.index.lock().get(&stored.group.key.namespace, &stored.group.key.name);
-            index.insert(self.start(known, stored));
+            index.insert(self.start(rules, stored));
         }
         let before = rules.index.lock().list(None);
         let keys = before.iter().map(|stored| &stored.group.key);
@@ -389,16 +365,16 @@ impl RuleStore {
     fn apply(&self, rules: &TenantRules, change: Change) {
         match change {
             Change::Set(stored) => {
-                let known = rules.index.lock().get(&stored.group.key.namespace, &stored.group.key.name);
-                let stored = self.start(known, stored);
+                let stored = self.start(rules, stored);
                 rules.index.lock().insert(stored);
             }
             Change::Delete { namespace, name } => self.remove(rules, &namespace, &name),
         }
     }
 
-    /// Passes `new` to the ruler, unless `known` has the same record and can keep running. Returns the group that is evaluated.
-    fn start(&self, known: Option<Arc<StoredGroup>>, new: Arc<StoredGroup>) -> Arc<StoredGroup> {
+    /// Passes `new` to the ruler, unless the known version has the same record and can keep running. Returns the group that is evaluated.
+    fn start(&self, rules: &TenantRules, new: Arc<StoredGroup>) -> Arc<StoredGroup> {
+        let known = rules.index.lock().get(&new.group.key.namespace, &new.group.key.name);
         known.filter(|known| known.record == new.record).unwrap_or_else(|| {
             self.ruler.set_group(new.group.clone());
             new
@@ -430,13 +406,6 @@ impl Holder for RuleStore {
     }
 }
 
-impl TenantRules {
-    /// Name of its document.
-    fn name(&self) -> String {
-        document_name(&(self.tenant.clone(), self.origin))
-    }
-}
-
 /// Writes `changes`. Returns `false` if another process was first.
 async fn write(
     turn: Turn<'_>,
@@ -452,11 +421,6 @@ async fn write(
 
 /// Names of the documents behind the tenant.
 const DOCUMENTS: [(Origin, &str); 2] = [(Origin::LokiApi, "loki"), (Origin::PrometheusApi, "prometheus")];
-
-fn document_name((tenant, origin): &(Tenant, Origin)) -> String {
-    let name = DOCUMENTS.iter().find(|(known, _)| known == origin).map_or("file", |(_, name)| name);
-    format!("{tenant}/{name}")
-}
 
 fn document_key(name: &str) -> Option<(Tenant, Origin)> {
     let (tenant, api) = name.split_once('/')?;

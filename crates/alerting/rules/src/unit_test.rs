@@ -7,6 +7,7 @@ mod fixture;
 
 use crate::analysis::Analysis;
 use crate::file::{RuleGroup, parse_file};
+use crate::source::read_text;
 use base::unit::Period;
 use base::{Error, Pool, Result};
 use file::{TestCase, TestFile};
@@ -16,31 +17,20 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
+type Filter<'a> = &'a (dyn Fn(&str) -> bool + Sync);
+
 /// Runs the tests in the file `path` whose names pass `is_chosen`, and returns the failures, each with several lines of text.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for a malformed test file, and for rule files that cannot be read.
 pub fn run<'a>(
     path: &'a Path,
-    is_chosen: impl Fn(&str) -> bool + Send + Sync + 'a,
-    pool: &'a Pool,
-    analysis: Option<Arc<dyn Analysis>>,
-) -> BoxFuture<'a, Result<Vec<String>>> {
-    run_chosen(path, Box::new(is_chosen), pool, analysis)
-}
-
-type Filter<'a> = Box<dyn Fn(&str) -> bool + Send + Sync + 'a>;
-
-fn run_chosen<'a>(
-    path: &'a Path,
     is_chosen: Filter<'a>,
     pool: &'a Pool,
     analysis: Option<Arc<dyn Analysis>>,
 ) -> BoxFuture<'a, Result<Vec<String>>> {
     Box::pin(async move {
-        let text = base::text_file::read(path)
-            .map_err(|error| Error::invalid(format!("cannot read {}", path.display())).with_source(error))?;
-        let file = file::parse(&text)?;
+        let file = file::parse(&read_text(path)?)?;
         let groups = load_groups(&file, path.parent().unwrap_or(Path::new("")))?;
         run_cases(&file, &groups, is_chosen, pool, analysis).await
     })
@@ -68,7 +58,7 @@ pub fn run_on_group<'a>(
             }
             file.tests.push(case);
         }
-        run_cases(&file, &[group], Box::new(|_| true), pool, None).await
+        run_cases(&file, &[group], &|_| true, pool, None).await
     })
 }
 
@@ -82,7 +72,8 @@ async fn run_cases(
     let mut failures = Vec::new();
     for case in file.tests.iter().filter(|case| is_chosen(&case.name)) {
         let name = if case.name.is_empty() { String::new() } else { format!("    name: {},\n", case.name) };
-        let found = run_case(file, case, groups, pool, analysis.clone()).await?;
+        let fixture = Fixture::new(file, case, groups, pool, analysis.clone()).await?;
+        let found = run_case(file, case, fixture).await?;
         failures.extend(found.into_iter().map(|failure| format!("{name}{failure}")));
     }
     Ok(failures)
@@ -94,9 +85,7 @@ fn load_groups(file: &TestFile, directory: &Path) -> Result<Vec<RuleGroup>> {
     let mut groups: Vec<RuleGroup> = Vec::new();
     for pattern in patterns {
         for path in model::path_pattern::matching_files(&pattern)? {
-            let unreadable = || Error::invalid(format!("cannot read {}", path.display()));
-            let text = base::text_file::read(&path).map_err(|error| unreadable().with_source(error))?;
-            let parsed = parse_file(&text).map_err(|errors| {
+            let parsed = parse_file(&read_text(&path)?).map_err(|errors| {
                 let errors: Vec<_> =
                     errors.iter().map(|error| format!("{}:{error}", path.display())).collect();
                 Error::invalid(errors.join("\n"))
@@ -110,14 +99,7 @@ fn load_groups(file: &TestFile, directory: &Path) -> Result<Vec<RuleGroup>> {
     Ok(groups)
 }
 
-async fn run_case(
-    file: &TestFile,
-    case: &TestCase,
-    groups: &[RuleGroup],
-    pool: &Pool,
-    analysis: Option<Arc<dyn Analysis>>,
-) -> Result<Vec<String>> {
-    let mut fixture = Fixture::new(file, case, groups, pool, analysis).await?;
+async fn run_case(file: &TestFile, case: &TestCase, mut fixture: Fixture) -> Result<Vec<String>> {
     let interval_ns = file.evaluation_interval.ns().max(1_000_000);
     let alert_times: BTreeSet<Period> = case.alert_rule_test.iter().map(|test| test.eval_time).collect();
     let times = alert_times.iter().copied().chain(case.promql_expr_test.iter().map(|test| test.eval_time));

@@ -24,8 +24,7 @@ use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use http::{HeaderValue, StatusCode, header};
-use model::Labels;
-use serde_json::{Map, Value};
+use serde_json::Value;
 use std::sync::Arc;
 
 /// Middleware that writes errors as JSON strings, as Alertmanager does. `amtool` shows nothing else.
@@ -78,6 +77,7 @@ fn write_json(buffer: &mut Vec<u8>, value: &impl serde::Serialize) -> base::Resu
         .map_err(|error| base::Error::bug("cannot write JSON").with_source(error))
 }
 
-pub(crate) fn object(labels: &Labels) -> Map<String, Value> {
-    labels.iter().map(|(name, value)| (name.to_owned(), value.into())).collect()
+pub(crate) fn parse_body<T: serde::de::DeserializeOwned>(body: &[u8]) -> HttpResult<T> {
+    serde_json::from_slice(body)
+        .map_err(|error| HttpError::bad_request(format!("cannot read the body as JSON: {error}")))
 }

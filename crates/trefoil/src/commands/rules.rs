@@ -89,7 +89,7 @@ async fn test(options: &RulesTestOptions) -> Result<()> {
     for path in &options.files {
         println!("Unit Testing:  {}", path.display());
         let analysis = std::sync::Arc::new(alert_analysis::Analyzer::default());
-        let failures = rules::unit_test::run(path, is_chosen, &pool, Some(analysis)).await?;
+        let failures = rules::unit_test::run(path, &is_chosen, &pool, Some(analysis)).await?;
         if failures.is_empty() {
             println!("  {}", Colors::stdout().success("SUCCESS"));
         } else {

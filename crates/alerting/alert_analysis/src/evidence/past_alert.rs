@@ -95,7 +95,7 @@ impl PastAlert {
                 let start_ns = reference.start_ns.saturating_sub(question.window_ns);
                 let range = TimeRange::new(start_ns, reference.end_ns + 1);
                 let text = question.answer(engines, scope, range, reader.count).await?;
-                rows = (text, question.url("", range.start_ns, range.end_ns));
+                rows = (text, question.url("", range));
             }
             let mut about_service = (String::new(), String::new());
             if let Some(service) = service {

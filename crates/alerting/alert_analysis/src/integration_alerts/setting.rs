@@ -37,8 +37,7 @@ pub async fn apply_setting(ruler: &Arc<Ruler>, catalog: &Catalog, tenant: &Tenan
         let existing = ExistingRules::new(&groups, &policy);
         let wanted = enabled.into_iter().filter_map(|(name, names)| {
             let group = group_of_setting(&tenant, catalog.get(&name)?, &names, &existing);
-            let namespace = SETTING_NAMESPACE.to_owned();
-            let key = GroupKey { tenant: tenant.clone(), origin: Origin::File, namespace, name };
+            let key = GroupKey::new(&tenant, Origin::File, SETTING_NAMESPACE, &name);
             (!group.rules.is_empty()).then_some((key, group))
         });
         ruler.set_groups(|key| key.is_of_integration_setting() && key.tenant == tenant, wanted.collect());

@@ -41,7 +41,6 @@ impl Takeover {
         Self(ids.collect())
     }
 
-    /// Whether a restored alert is about `news`.
     pub fn continues(&self, news: &News) -> bool {
         self.0.contains_key(&(news.id.clone(), news.since_ms))
     }

@@ -3,7 +3,6 @@
 use super::identity::sightings;
 use super::namesakes::{Services, edge_end, place_label_names};
 use base::Result;
-use model::BoxFuture;
 use model::service::ServiceId;
 use rules::engines::{Engines, Scope};
 use rules::expression::{Ambiguous, Expression};
@@ -23,11 +22,6 @@ const SIDES: [&str; 2] = ["client", "server"];
 
 /// Most services because of which one fails.
 const CAUSES_MAX: usize = 20;
-
-/// PromQL for the requests or failures per second between services, grouped by `labels`. `name` is the end of the metric's name.
-fn request_rate(name: &str, labels: &str, seconds: i64) -> String {
-    format!("sum by ({labels}) (rate(traces_service_graph_request_{name}[{seconds}s]))")
-}
 
 /// Requests from one service to another.
 #[derive(Clone, Copy, Debug, Default)]
@@ -50,36 +44,33 @@ impl ServiceGraph {
     ///
     /// # Errors
     /// Errors of the stores.
-    pub fn read<'a>(engines: &'a Engines, scope: &'a Scope, time_ns: i64) -> BoxFuture<'a, Result<Self>> {
-        Box::pin(async move {
-            let seconds = 60 * i64::from(WINDOW_MINUTES);
-            let places = place_label_names()
-                .flat_map(|name| ["", "client_", "server_"].map(|side| format!("{side}{name}")));
-            let labels = Vec::from_iter(SIDES.map(str::to_owned).into_iter().chain(places)).join(", ");
-            let query = async |name: &str| {
-                let text = request_rate(name, &labels, seconds);
-                engines.instant(scope, &Expression::parse(&text, Ambiguous::PromQl)?, time_ns).await
-            };
-            let (all, failed) = tokio::try_join!(query("total"), query("failed_total"))?;
-            let failing = failed.iter().filter(|sample| sample.value.float().is_some_and(|rate| rate > 0.0));
-            let names: BTreeSet<String> = failing
-                .flat_map(|sample| SIDES.map(|side| sample.labels.get(side)))
-                .flatten()
-                .map(str::to_owned)
-                .collect();
-            let services = Services::new(sightings(engines, scope, &names, time_ns).await?);
-            let mut graph = Self::default();
-            let samples = all.iter().map(|sample| (sample, false));
-            for (sample, is_failed) in samples.chain(failed.iter().map(|sample| (sample, true))) {
-                let [client, server] = SIDES.map(|side| edge_end(sample.labels.as_ref(), side));
-                let count = sample.value.float().unwrap_or(0.0) * seconds as f64;
-                graph.add(services.display_name(&client), services.display_name(&server), count, is_failed);
-            }
-            Ok(Self { services, ..graph })
-        })
+    pub async fn read(engines: &Engines, scope: &Scope, time_ns: i64) -> Result<Self> {
+        let seconds = 60 * i64::from(WINDOW_MINUTES);
+        let places = place_label_names()
+            .flat_map(|name| ["", "client_", "server_"].map(|side| format!("{side}{name}")));
+        let labels = Vec::from_iter(SIDES.map(str::to_owned).into_iter().chain(places)).join(", ");
+        let query = async |name: &str| {
+            let text = format!("sum by ({labels}) (rate(traces_service_graph_request_{name}[{seconds}s]))");
+            engines.instant(scope, &Expression::parse(&text, Ambiguous::PromQl)?, time_ns).await
+        };
+        let (all, failed) = tokio::try_join!(query("total"), query("failed_total"))?;
+        let failing = failed.iter().filter(|sample| sample.value.float().is_some_and(|rate| rate > 0.0));
+        let names: BTreeSet<String> = failing
+            .flat_map(|sample| SIDES.map(|side| sample.labels.get(side)))
+            .flatten()
+            .map(str::to_owned)
+            .collect();
+        let services = Services::new(sightings(engines, scope, &names, time_ns).await?);
+        let mut graph = Self::default();
+        let samples = all.iter().map(|sample| (sample, false));
+        for (sample, is_failed) in samples.chain(failed.iter().map(|sample| (sample, true))) {
+            let [client, server] = SIDES.map(|side| edge_end(sample.labels.as_ref(), side));
+            let count = sample.value.float().unwrap_or(0.0) * seconds as f64;
+            graph.add(services.display_name(&client), services.display_name(&server), count, is_failed);
+        }
+        Ok(Self { services, ..graph })
     }
 
-    /// The services behind its names.
     pub fn services(&self) -> &Services {
         &self.services
     }

@@ -4,7 +4,7 @@ use base::Result;
 use base::unit::HOUR_NS;
 use diagnosis_reader::namesakes::{Namesakes, PlaceFilter, Services, Sightings, any_of};
 use model::service::{Place, PlacePart, ServiceId, is_named};
-use model::{BoxFuture, Labels, MatchOp, Matcher, PerSignal, Signal, TimeRange};
+use model::{Labels, MatchOp, Matcher, PerSignal, Signal, TimeRange};
 use rules::engines::{Engines, Scope};
 use rules::expression::Expression;
 use rules::failure::name_labels;
@@ -119,45 +119,43 @@ impl Service {
     ///
     /// # Errors
     /// Errors of the stores.
-    pub fn find<'a>(
-        engines: &'a Engines,
-        scope: &'a Scope,
-        mention: &'a Mention,
+    pub(crate) async fn find(
+        engines: &Engines,
+        scope: &Scope,
+        mention: &Mention,
         now_ns: i64,
-    ) -> BoxFuture<'a, Result<Option<Self>>> {
-        Box::pin(async move {
-            let mut elsewhere = None;
-            for label in name_labels().chain([NAMESPACE]) {
-                // Metrics may have the namespace of their exporter, whose logs are about something else.
-                if label == NAMESPACE && elsewhere.is_some() {
-                    break;
-                }
-                let Some(value) = mention.names.get(label) else { continue };
-                let name = name_in_label(label, value);
-                let service = Self::at(engines, scope, name, &mention.place, now_ns).await?;
-                if service.has_rows() {
-                    return Ok(Some(service));
-                }
-                let mut seen = service.namesakes.sightings().clone();
-                let matchers = [Matcher::new(label, MatchOp::Equal, value)?];
-                for stats in engines.streams(scope, Signal::Line, known_range(now_ns), &matchers).await? {
-                    // A Kubernetes namespace stands for all services in it, whatever their OpenTelemetry service namespace is.
-                    let is_kept = |name: &[u8], _: &[u8]| {
-                        label != NAMESPACE
-                            || !PlacePart::ServiceNamespace.labels().iter().any(|own| is_named(name, own))
-                    };
-                    seen.add(Signal::Line, stats.stream.labels.as_ref().filtered(is_kept).as_ref());
-                }
-                let service = Self::among(Namesakes::new(name, seen), name, &mention.place, (label, value));
-                if service.has_rows() {
-                    return Ok(Some(service));
-                }
-                if label != NAMESPACE && service.namesakes.sightings().stream_places().next().is_some() {
-                    elsewhere.get_or_insert(Self { is_single: false, ..service });
-                }
+    ) -> Result<Option<Self>> {
+        let mut elsewhere = None;
+        for label in name_labels().chain([NAMESPACE]) {
+            // Metrics may have the namespace of their exporter, whose logs are about something else.
+            if label == NAMESPACE && elsewhere.is_some() {
+                break;
             }
-            Ok(elsewhere)
-        })
+            let Some(value) = mention.names.get(label) else { continue };
+            let name = name_in_label(label, value);
+            let service = Self::at(engines, scope, name, &mention.place, now_ns).await?;
+            if service.has_rows() {
+                return Ok(Some(service));
+            }
+            let mut seen = service.namesakes.sightings().clone();
+            let matchers = [Matcher::new(label, MatchOp::Equal, value)?];
+            for stats in engines.streams(scope, Signal::Line, known_range(now_ns), &matchers).await? {
+                // A Kubernetes namespace stands for all services in it, whatever their OpenTelemetry service namespace is.
+                let is_kept = |name: &[u8], _: &[u8]| {
+                    label != NAMESPACE
+                        || !PlacePart::ServiceNamespace.labels().iter().any(|own| is_named(name, own))
+                };
+                seen.add(Signal::Line, stats.stream.labels.as_ref().filtered(is_kept).as_ref());
+            }
+            let service = Self::among(Namesakes::new(name, seen), name, &mention.place, (label, value));
+            if service.has_rows() {
+                return Ok(Some(service));
+            }
+            if label != NAMESPACE && service.namesakes.sightings().stream_places().next().is_some() {
+                elsewhere.get_or_insert(Self { is_single: false, ..service });
+            }
+        }
+        Ok(elsewhere)
     }
 
     /// Returns the service among `namesakes` that is in `place`. Its log lines have `label` with `value`.
@@ -183,11 +181,6 @@ impl Service {
             .sightings()
             .stream_places()
             .any(|place| self.namesakes.may_belong(&place, &self.id.place))
-    }
-
-    /// Returns the missing parts of its place that would distinguish the services that it stands for.
-    pub(super) fn missing_parts(&self) -> Vec<PlacePart> {
-        self.namesakes.missing_parts(&self.id.place)
     }
 
     /// The matchers for its streams of logs and spans.

@@ -64,7 +64,6 @@ async fn count(engines: &Engines, scope: &Scope, query: &str, range: TimeRange) 
     Ok(samples.first().and_then(|sample| sample.value.float()).unwrap_or(0.0))
 }
 
-/// A line with its error.
 struct ErrorLine<'a> {
     text: Cow<'a, str>,
     /// Labels and structured metadata.

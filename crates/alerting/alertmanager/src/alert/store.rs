@@ -54,7 +54,6 @@ impl AlertStore {
         self.size_bytes
     }
 
-    /// The alert with `labels`.
     pub fn get(&self, labels: &Labels) -> Option<&Arc<Alert>> {
         self.alerts.get(labels)
     }
@@ -100,7 +99,6 @@ impl AlertStore {
         Ok(())
     }
 
-    /// Removes the alert with `labels`.
     pub fn remove(&mut self, labels: &Labels) {
         let Some(alert) = self.alerts.remove(labels) else { return };
         self.by_fingerprint.remove(&(alert.fingerprint(), labels.clone()));

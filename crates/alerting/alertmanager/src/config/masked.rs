@@ -12,7 +12,6 @@ const SECRET_URL: &str = "http://secret";
 /// Sections without an effect. They have no types, so they are secret as a whole.
 pub const UNUSED_SECTIONS: [&str; 2] = ["tracing", "event_recorder"];
 
-/// A scalar of a configuration.
 pub struct ConfigValue {
     pub scalar: Scalar,
     /// Its text as it was written.

@@ -2,7 +2,7 @@
 
 use super::Markup;
 use super::html::{TRUSTED_HTML, TRUSTED_URL, trusted};
-use super::values::{ALERT_TYPE, DATA_TYPE, json_name, list_texts, owned_text};
+use super::values::{ALERT_TYPE, DATA_TYPE, json_name, list_texts};
 use base::{Error, Result};
 use base64::prelude::{BASE64_URL_SAFE, Engine as _};
 use jiff::tz::TimeZone;
@@ -31,10 +31,10 @@ pub const FUNCTIONS: &[Function] = &[
         regex_replace(context, text(args, 0), text(args, 2), text(args, 1), true)
     }),
     function("safeHtml", TEXT, None, |context, args| {
-        Ok(trusted_in_html(context, TRUSTED_HTML, Value::text(owned_text(args, 0))))
+        Ok(trusted_in_html(context, TRUSTED_HTML, Value::text(text(args, 0).to_owned())))
     }),
     function("safeUrl", TEXT, None, |context, args| {
-        Ok(trusted_in_html(context, TRUSTED_URL, Value::text(owned_text(args, 0))))
+        Ok(trusted_in_html(context, TRUSTED_URL, Value::text(text(args, 0).to_owned())))
     }),
     function("html", &[], Some(Any), |context, args| escape_once(context, "html", TRUSTED_HTML, args)),
     function("urlquery", &[], Some(Any), |context, args| escape_once(context, "urlquery", TRUSTED_URL, args)),
@@ -99,7 +99,7 @@ pub const FUNCTIONS: &[Function] = &[
     }),
     function("dict", &[], Some(Any), |_, args| {
         let pairs =
-            args.chunks(2).map(|pair| (owned_text(pair, 0), pair.get(1).cloned().unwrap_or(Value::Nil)));
+            args.chunks(2).map(|pair| (text(pair, 0).to_owned(), pair.get(1).cloned().unwrap_or(Value::Nil)));
         Ok(Value::map(pairs))
     }),
     function("repeat", &[Int, Text], None, |_, args| {

@@ -11,7 +11,6 @@ use template::{Escaper, Object, ObjectKind, Value};
 pub const TRUSTED_HTML: &str = "template.HTML";
 pub const TRUSTED_URL: &str = "template.URL";
 
-/// Attributes whose value is a URL.
 const URL_ATTRIBUTES: [&str; 7] = ["action", "background", "cite", "formaction", "href", "poster", "src"];
 
 /// Schemes that a value may give to a URL, and Go's replacement for a value with any other.
@@ -60,7 +59,6 @@ impl UrlPart {
     }
 }
 
-/// Escaper for one execution of a template.
 #[derive(Debug, Default)]
 pub struct HtmlEscaper {
     /// Length of the output that was read, and the place at its end.

@@ -37,11 +37,8 @@ pub enum Markup {
     Jira,
     /// Telegram without a parse mode. It finds mentions all the same.
     TelegramPlain,
-    /// Telegram's parse mode `HTML`.
     TelegramHtml,
-    /// Telegram's parse mode `Markdown`.
     TelegramMarkdown,
-    /// Telegram's parse mode `MarkdownV2`.
     TelegramMarkdownV2,
 }
 

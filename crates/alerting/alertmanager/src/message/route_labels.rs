@@ -70,14 +70,20 @@ impl Host for Formatter<'_> {
     }
 }
 
-/// See [`Templates::route_labels`].
-pub fn format(templates: &Templates, texts: &BTreeMap<String, String>, message: &Message) -> Labels {
-    let (formatted, open) = (BTreeMap::new(), Vec::new());
-    let mut formatter = Formatter { templates, texts, message, formatted, bytes: 0, open };
-    for name in texts.keys() {
-        if let Err(error) = formatter.value(name) {
-            tracing::error!(label = name, %error, "cannot format the label of a route");
+impl Templates {
+    /// Formats the labels of a route for the group in `message`. Those with errors are left out.
+    pub fn route_labels(&self, texts: &BTreeMap<String, String>, message: &Message) -> Labels {
+        if texts.is_empty() {
+            return Labels::default();
         }
+        let (templates, message) = (self, &message.excerpt(true));
+        let (formatted, open) = (BTreeMap::new(), Vec::new());
+        let mut formatter = Formatter { templates, texts, message, formatted, bytes: 0, open };
+        for name in texts.keys() {
+            if let Err(error) = formatter.value(name) {
+                tracing::error!(label = name, %error, "cannot format the label of a route");
+            }
+        }
+        Labels::from_pairs(formatter.formatted.iter().map(|(name, value)| (*name, value.as_str())))
     }
-    Labels::from_pairs(formatter.formatted.iter().map(|(name, value)| (*name, value.as_str())))
 }

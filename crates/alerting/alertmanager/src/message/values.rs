@@ -3,7 +3,7 @@
 use super::{Markup, Message};
 use crate::alert::Alert;
 use model::Labels;
-use template::{Function, TEXT_BYTES_MAX, Value, function, text, time_value};
+use template::{Function, TEXT_BYTES_MAX, Value, function, time_value};
 
 /// Annotations that Trefoil writes from log lines, spans and the names of services. No user has written their markup.
 const DATA_ANNOTATIONS: [&str; 3] = ["evidence", "affected", ERROR_TITLE];
@@ -175,9 +175,4 @@ pub fn list_texts(value: Option<&Value<'_>>) -> Vec<String> {
         }
         _ => Vec::new(),
     }
-}
-
-/// A string argument that may be missing.
-pub fn owned_text(args: &[Value<'_>], at: usize) -> String {
-    text(args, at).to_owned()
 }

@@ -29,12 +29,10 @@ pub struct Clients {
 }
 
 impl Clients {
-    /// No clients yet.
     pub fn behind(firewall: Firewall) -> Self {
         Self { firewall, clients: Mutex::default() }
     }
 
-    /// The client with `settings`.
     pub(super) fn get(&self, settings: &ClientSettings) -> Result<HttpClient> {
         let mut clients = self.clients.lock();
         let client = match clients.iter().rposition(|(known, _)| known == settings) {

@@ -9,7 +9,6 @@ use base::Result;
 use config::{LocalPath, Secret};
 use serde_json::{Value, json};
 
-/// Longest texts.
 const TITLE_CHARS_MAX: usize = 256;
 const TEXT_CHARS_MAX: usize = 4096;
 const CONTENT_CHARS_MAX: usize = 2000;
@@ -19,7 +18,6 @@ const RED: u32 = 0x00_99_2d_22;
 const GREEN: u32 = 0x00_2e_cc_71;
 
 settings! {
-    /// Discord.
     DiscordConfig, resolved: true, {
         webhook_url: Secret = Secret::default(),
         webhook_url_file: LocalPath = LocalPath::default(),

@@ -16,7 +16,6 @@ use model::BoxFuture;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-/// Longest line.
 const LINE_CHARS_MAX: usize = 76;
 
 /// Longest word of a header that is not encoded. A word cannot be folded, and a line may have 998 characters.
@@ -29,7 +28,6 @@ const ADDRESS_HEADERS: [&str; 5] = ["From", "To", "Cc", "Reply-To", "Sender"];
 const BUILT_IN_HTML_MARK: &str = r#"<html id="trefoil-default">"#;
 
 settings! {
-    /// Mail.
     EmailConfig, resolved: false, {
         to: String = String::new(),
         from: String = String::new(),
@@ -86,23 +84,19 @@ impl Receiver for EmailConfig {
         ] {
             or_default(own, common);
         }
-        or_global(
-            (&mut self.auth_password, &mut self.auth_password_file),
-            (&global.smtp_auth_password, &global.smtp_auth_password_file),
-        );
-        or_global(
-            (&mut self.auth_secret, &mut self.auth_secret_file),
-            (&global.smtp_auth_secret, &global.smtp_auth_secret_file),
-        );
+        let inherited = (&global.smtp_auth_password, &global.smtp_auth_password_file);
+        or_global(&mut self.auth_password, &mut self.auth_password_file, inherited);
+        let inherited = (&global.smtp_auth_secret, &global.smtp_auth_secret_file);
+        or_global(&mut self.auth_secret, &mut self.auth_secret_file, inherited);
         self.require_tls.get_or_insert(global.smtp_require_tls);
         self.force_implicit_tls = self.force_implicit_tls.or(global.smtp_force_implicit_tls);
         self.tls_config = self.tls_config.take().or_else(|| global.smtp_tls_config.clone());
-        require(&[&self.to], "missing to address in email config")?;
-        require(&[&self.smarthost], "no global SMTP smarthost set")?;
+        require(!self.to.is_empty(), "missing to address in email config")?;
+        require(!self.smarthost.is_empty(), "no global SMTP smarthost set")?;
         if !self.smarthost.contains(':') {
             self.smarthost.push_str(":25");
         }
-        require(&[&self.from], "no global SMTP from set")
+        require(!self.from.is_empty(), "no global SMTP from set")
     }
 
     fn check(&self) -> Result<()> {
@@ -139,7 +133,6 @@ pub struct Letter {
     pub attachments: Vec<Attachment>,
 }
 
-/// A file in a mail.
 pub struct Attachment {
     pub name: String,
     pub media_type: &'static str,

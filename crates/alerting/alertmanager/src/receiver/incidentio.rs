@@ -3,10 +3,10 @@
 use super::request::Request;
 use super::texts::Formatter;
 use super::webhook::body;
-use super::{Receiver, require_one, secret, settings};
+use super::{Receiver, is_set, require, require_one, secret, settings};
 use crate::global::GlobalConfig;
 use crate::message::Markup;
-use base::{Error, Result};
+use base::Result;
 use config::client::AuthorizationConfig;
 use config::{LocalPath, Secret};
 use serde_json::{Value, json};
@@ -16,7 +16,6 @@ use std::collections::BTreeMap;
 const BODY_BYTES_MAX: usize = 512 << 10;
 
 settings! {
-    /// incident.io.
     IncidentioConfig, resolved: true, {
         url: Secret = Secret::default(),
         url_file: LocalPath = LocalPath::default(),
@@ -34,14 +33,12 @@ impl Receiver for IncidentioConfig {
 
     fn complete(&mut self, global: &GlobalConfig) -> Result<()> {
         require_one("url", &self.url, &self.url_file)?;
-        let has_token = !self.alert_source_token.is_empty() || !self.alert_source_token_file.is_empty();
+        let has_token = is_set(&self.alert_source_token, &self.alert_source_token_file);
         let http = self.http_config.as_ref().unwrap_or(&global.http_config).client_options();
-        if !has_token && http.authorization == AuthorizationConfig::default() {
-            return Err(Error::invalid(
-                "at least one of alert_source_token, alert_source_token_file or http_config.authorization must be configured",
-            ));
-        }
-        Ok(())
+        require(
+            has_token || http.authorization != AuthorizationConfig::default(),
+            "at least one of alert_source_token, alert_source_token_file or http_config.authorization must be configured",
+        )
     }
 
     fn requests(&self, format: &Formatter<'_>) -> Result<Vec<Request>> {
@@ -58,9 +55,6 @@ impl Receiver for IncidentioConfig {
             // One alert is enough for opening an incident.
             request = with_alerts(1)?;
         }
-        Ok(vec![match secret(&self.alert_source_token, &self.alert_source_token_file)?.as_str() {
-            "" => request,
-            token => request.with_header("authorization", format!("Bearer {token}")),
-        }])
+        Ok(vec![request.with_token(&secret(&self.alert_source_token, &self.alert_source_token_file)?)])
     }
 }

@@ -14,7 +14,6 @@ use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-/// Longest texts.
 const SUMMARY_CHARS_MAX: usize = 255;
 const DESCRIPTION_CHARS_MAX: usize = 32_767;
 
@@ -25,7 +24,6 @@ const KINDS: [&str; 3] = ["auto", "cloud", "datacenter"];
 const DONE: &str = "done";
 
 settings! {
-    /// Jira.
     JiraConfig, resolved: true, {
         api_url: String = String::new(),
         api_type: String = "auto".to_owned(),
@@ -76,12 +74,6 @@ impl<'de> Deserialize<'de> for Field {
             }
         })
     }
-}
-
-/// An issue that exists.
-struct Issue {
-    key: String,
-    is_done: bool,
 }
 
 impl JiraConfig {
@@ -168,27 +160,18 @@ impl JiraConfig {
         Ok(json!({ "fields": fields }))
     }
 
-    async fn existing(&self, format: &Formatter<'_>, client: &HttpClient) -> Result<Option<Issue>> {
-        let found = json_answer(self.search(format)?, client).await?;
-        let issue = &found["issues"][0];
-        Ok(issue["key"].as_str().map(|key| Issue {
-            key: key.to_owned(),
-            is_done: issue["fields"]["status"]["statusCategory"]["key"] == DONE,
-        }))
-    }
-
     /// Reopens or resolves the issue, if the settings name a transition for that change.
-    async fn change_status(&self, issue: &Issue, is_firing: bool, client: &HttpClient) -> Result<()> {
+    async fn change_status(&self, key: &str, is_firing: bool, client: &HttpClient) -> Result<()> {
         let name = if is_firing { &self.reopen_transition } else { &self.resolve_transition };
-        if name.is_empty() || issue.is_done != is_firing {
+        if name.is_empty() {
             return Ok(());
         }
-        let url = self.url(&format!("issue/{}/transitions", issue.key));
+        let url = self.url(&format!("issue/{key}/transitions"));
         let known = json_answer(request(Method::GET, url.clone(), &Value::Null), client).await?;
         let mut transitions = known["transitions"].as_array().into_iter().flatten();
         let transition = transitions
             .find(|transition| transition["name"] == *name)
-            .ok_or_else(|| Error::invalid(format!("the issue {} has no transition {name:?}", issue.key)))?;
+            .ok_or_else(|| Error::invalid(format!("the issue {key} has no transition {name:?}")))?;
         let body = json!({"transition": {"id": transition["id"]}});
         request(Method::POST, url, &body).send(client).await.map(drop)
     }
@@ -234,14 +217,11 @@ impl Receiver for JiraConfig {
 
     fn complete(&mut self, global: &GlobalConfig) -> Result<()> {
         or_default(&mut self.api_url, &global.jira_api_url);
-        require(&[&self.api_url], "no global Jira Cloud URL set")?;
-        require(&[&self.project], "missing project in jira_config")?;
-        require(&[&self.issue_type], "missing issue_type in jira_config")?;
-        if KINDS.contains(&self.api_type.as_str()) {
-            Ok(())
-        } else {
-            Err(Error::invalid("unknown api_type on jira_config, must be auto, cloud or datacenter"))
-        }
+        require(!self.api_url.is_empty(), "no global Jira Cloud URL set")?;
+        require(!self.project.is_empty(), "missing project in jira_config")?;
+        require(!self.issue_type.is_empty(), "missing issue_type in jira_config")?;
+        let is_known = KINDS.contains(&self.api_type.as_str());
+        require(is_known, "unknown api_type on jira_config, must be auto, cloud or datacenter")
     }
 
     fn target(&self) -> &str {
@@ -257,16 +237,20 @@ impl Receiver for JiraConfig {
         Box::pin(async move {
             let Delivery { format, client, .. } = delivery;
             let is_firing = format.message.is_firing();
-            let Some(issue) = self.existing(format, client).await? else {
+            let issue = &json_answer(self.search(format)?, client).await?["issues"][0];
+            let Some(key) = issue["key"].as_str() else {
                 return if is_firing {
                     write(Method::POST, self.url("issue"), self.issue(format, true)?, client).await
                 } else {
                     Ok(Receipt::default())
                 };
             };
-            let url = self.url(&format!("issue/{}", issue.key));
+            let url = self.url(&format!("issue/{key}"));
             let answer = write(Method::PUT, url, self.issue(format, false)?, client).await?;
-            self.change_status(&issue, is_firing, client).await?;
+            let is_done = issue["fields"]["status"]["statusCategory"]["key"] == DONE;
+            if is_done == is_firing {
+                self.change_status(key, is_firing, client).await?;
+            }
             Ok(answer)
         })
     }

@@ -3,22 +3,20 @@
 use super::request::Request;
 use super::slack::{SlackField, fields};
 use super::texts::{Formatter, truncated};
-use super::{Receiver, named, or_global, require_secret, secret, settings};
+use super::{Receiver, named, or_global, require, secret, settings};
 use crate::global::GlobalConfig;
 use crate::message::Markup;
-use base::{Error, Result};
+use base::Result;
 use config::{LocalPath, Secret};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-/// Longest text.
 const TEXT_CHARS_MAX: usize = 16_383;
 
 /// Priorities, the most urgent first.
 const PRIORITIES: [&str; 3] = ["urgent", "important", "standard"];
 
 settings! {
-    /// Mattermost.
     MattermostConfig, resolved: true, {
         webhook_url: Secret = Secret::default(),
         webhook_url_file: LocalPath = LocalPath::default(),
@@ -68,14 +66,12 @@ pub struct Attachment {
     pub image_url: String,
 }
 
-/// Further properties of a message.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Props {
     pub card: String,
 }
 
-/// Urgency of a message.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Priority {
@@ -153,15 +149,9 @@ impl Receiver for MattermostConfig {
     }
 
     fn complete(&mut self, global: &GlobalConfig) -> Result<()> {
-        or_global(
-            (&mut self.webhook_url, &mut self.webhook_url_file),
-            (&global.mattermost_webhook_url, &global.mattermost_webhook_url_file),
-        );
-        require_secret(
-            &self.webhook_url,
-            &self.webhook_url_file,
-            "missing webhook_url or webhook_url_file on mattermost_config",
-        )
+        let inherited = (&global.mattermost_webhook_url, &global.mattermost_webhook_url_file);
+        let has_webhook_url = or_global(&mut self.webhook_url, &mut self.webhook_url_file, inherited);
+        require(has_webhook_url, "missing webhook_url or webhook_url_file on mattermost_config")
     }
 
     fn target(&self) -> &str {
@@ -192,9 +182,7 @@ impl Receiver for MattermostConfig {
             body.insert("priority".to_owned(), self.priority.format(format)?);
         }
         let url = secret(&self.webhook_url, &self.webhook_url_file)?;
-        if url.is_empty() {
-            return Err(Error::invalid("webhook url missing"));
-        }
+        require(!url.is_empty(), "webhook url missing")?;
         Ok(vec![Request::json(url, &Value::Object(body))])
     }
 }

@@ -2,7 +2,7 @@
 
 use super::request::{Receipt, Request};
 use super::texts::{Formatter, parts, truncated};
-use super::{Delivery, Receiver, named, or_default, or_global, require_secret, secret, send_all, settings};
+use super::{Delivery, Receiver, named, or_default, or_global, require, secret, send_all, settings};
 use crate::global::GlobalConfig;
 use crate::message::Markup;
 use base::{Error, Result};
@@ -15,13 +15,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use template::strings::url_encode;
 
-/// Longest texts.
 const MESSAGE_CHARS_MAX: usize = 130;
 const DESCRIPTION_CHARS_MAX: usize = 15_000;
 const TAG_CHARS_MAX: usize = 50;
 const DETAILS_CHARS_MAX: usize = 8000;
 
-/// Most tags of an alert.
 const TAGS_MAX: usize = 20;
 
 /// Time for which the outcome of a request is awaited, and the pause before each look at it.
@@ -32,7 +30,6 @@ const OUTCOME_PAUSE: Duration = Duration::from_millis(500);
 const PRIORITIES: [&str; 5] = ["P1", "P2", "P3", "P4", "P5"];
 
 settings! {
-    /// Opsgenie.
     OpsgenieConfig, resolved: true, {
         api_key: Secret = Secret::default(),
         api_key_file: LocalPath = LocalPath::default(),
@@ -55,11 +52,10 @@ impl OpsgenieConfig {
     fn responders(&self, format: &Formatter<'_>) -> Result<Vec<Value>> {
         let mut responders = Vec::new();
         for responder in &self.responders {
-            let pairs = responder.iter().map(|(name, text)| Ok((name.clone(), format.text(text)?)));
-            let mut responder: BTreeMap<String, String> = pairs.collect::<Result<_>>()?;
-            responder.retain(|_, text| !text.is_empty());
+            let texts = Vec::from_iter(responder.iter().map(|(name, text)| (name.as_str(), text)));
+            let responder = format.texts(&texts)?;
             if responder.get("type").is_some_and(|kind| kind == "teams") {
-                let teams = parts(responder.get("name").map_or("", String::as_str));
+                let teams = parts(responder.get("name").and_then(Value::as_str).unwrap_or_default());
                 responders.extend(teams.iter().map(|name| json!({"name": name, "type": "team"})));
             } else if !responder.is_empty() {
                 responders.push(json!(responder));
@@ -166,15 +162,9 @@ impl Receiver for OpsgenieConfig {
 
     fn complete(&mut self, global: &GlobalConfig) -> Result<()> {
         or_default(&mut self.api_url, &global.opsgenie_api_url);
-        or_global(
-            (&mut self.api_key, &mut self.api_key_file),
-            (&global.opsgenie_api_key, &global.opsgenie_api_key_file),
-        );
-        require_secret(
-            &self.api_key,
-            &self.api_key_file,
-            "no global OpsGenie API Key set either inline or in a file",
-        )
+        let inherited = (&global.opsgenie_api_key, &global.opsgenie_api_key_file);
+        let has_api_key = or_global(&mut self.api_key, &mut self.api_key_file, inherited);
+        require(has_api_key, "no global OpsGenie API Key set either inline or in a file")
     }
 
     fn requests(&self, format: &Formatter<'_>) -> Result<Vec<Request>> {

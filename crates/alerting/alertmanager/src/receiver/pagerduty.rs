@@ -2,7 +2,7 @@
 
 use super::request::{Failure, Request};
 use super::texts::{Formatter, structured, truncated};
-use super::{Receiver, named, require_secret, secret, settings};
+use super::{Receiver, is_set, named, require, secret, settings};
 use crate::global::GlobalConfig;
 use crate::message::{ACKNOWLEDGE_URL, Markup};
 use base::Result;
@@ -26,7 +26,6 @@ const VERSION_1_BUSY: u16 = 403;
 const SEVERITIES: [&str; 4] = ["critical", "error", "warning", "info"];
 const DEFAULT_SEVERITY: &str = SEVERITIES[1];
 
-/// Details without settings.
 const DEFAULT_DETAILS: [(&str, &str); 4] = [
     ("firing", "{{ template \"pagerduty.default.instances\" .Alerts.Firing }}"),
     ("resolved", "{{ template \"pagerduty.default.instances\" .Alerts.Resolved }}"),
@@ -148,13 +147,13 @@ impl Receiver for PagerdutyConfig {
         if self.url.is_empty() {
             self.url = global.pagerduty_url.clone();
         }
-        let reason = "missing service or routing key in PagerDuty config";
-        require_secret(&self.routing_key, &self.routing_key_file, reason)
-            .or_else(|_| require_secret(&self.service_key, &self.service_key_file, reason))
+        let has_key = is_set(&self.routing_key, &self.routing_key_file)
+            || is_set(&self.service_key, &self.service_key_file);
+        require(has_key, "missing service or routing key in PagerDuty config")
     }
 
     fn requests(&self, format: &Formatter<'_>) -> Result<Vec<Request>> {
-        let is_version_1 = !self.service_key.is_empty() || !self.service_key_file.is_empty();
+        let is_version_1 = is_set(&self.service_key, &self.service_key_file);
         let request = |details: &Value| -> Result<Request> {
             Ok(if is_version_1 {
                 Request {

@@ -2,7 +2,7 @@
 
 use super::request::Request;
 use super::texts::{Formatter, truncated};
-use super::{Receiver, named, require_secret, secret, settings};
+use super::{Receiver, is_set, named, require, secret, settings};
 use crate::global::GlobalConfig;
 use crate::message::Markup;
 use base::Result;
@@ -16,7 +16,6 @@ const URL_CHARS_MAX: usize = 512;
 const URL_TITLE_CHARS_MAX: usize = 100;
 
 settings! {
-    /// Pushover.
     PushoverConfig, resolved: true, {
         user_key: Secret = Secret::default(),
         user_key_file: LocalPath = LocalPath::default(),
@@ -44,12 +43,11 @@ impl Receiver for PushoverConfig {
     }
 
     fn complete(&mut self, _global: &GlobalConfig) -> Result<()> {
-        require_secret(
-            &self.user_key,
-            &self.user_key_file,
+        require(
+            is_set(&self.user_key, &self.user_key_file),
             "one of user_key or user_key_file must be configured",
         )?;
-        require_secret(&self.token, &self.token_file, "one of token or token_file must be configured")
+        require(is_set(&self.token, &self.token_file), "one of token or token_file must be configured")
     }
 
     fn requests(&self, format: &Formatter<'_>) -> Result<Vec<Request>> {

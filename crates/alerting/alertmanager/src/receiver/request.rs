@@ -3,7 +3,6 @@
 use crate::no_answer::unanswered;
 use base::{Error, Result};
 use connect::HttpClient;
-use model::BoxFuture;
 use outbox::{Answer, Verdict};
 use reqwest::Method;
 use serde_json::Value;
@@ -13,13 +12,11 @@ use std::time::Duration;
 /// Answer of a service that has taken a notification.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Receipt {
-    /// Text of the answer.
     pub text: String,
     /// Status and start of the text, for people. Empty if nothing was sent.
     pub summary: String,
 }
 
-/// HTTP request with a notification.
 #[derive(Clone, Debug)]
 pub struct Request {
     pub method: Method,
@@ -27,7 +24,6 @@ pub struct Request {
     pub url: String,
     /// Headers besides the content type.
     pub headers: Vec<(&'static str, String)>,
-    /// Type of the body.
     pub content_type: &'static str,
     pub body: Vec<u8>,
     /// Finds a failure that the status of an answer does not tell.
@@ -47,7 +43,6 @@ pub enum Failure {
 }
 
 impl Failure {
-    /// The failure for which `status` stands.
     pub fn of_status(status: u16) -> Option<Self> {
         match Verdict::of_status(status) {
             Verdict::Accepted => None,
@@ -58,33 +53,28 @@ impl Failure {
 }
 
 impl Request {
-    /// A request with a body of JSON.
     pub fn json(url: String, body: &Value) -> Self {
-        Self::post(url, "application/json", body.to_string())
+        Self::post(url, "application/json", body.to_string().into())
     }
 
-    /// A request with a body like that of a form.
     pub fn form(url: String, pairs: &[(&str, String)]) -> Self {
         let encode = template::strings::url_encode;
         let pairs = pairs.iter().map(|(name, value)| format!("{}={}", encode(name), encode(value)));
-        Self::post(url, "application/x-www-form-urlencoded", pairs.collect::<Vec<_>>().join("&"))
+        Self::post(url, "application/x-www-form-urlencoded", pairs.collect::<Vec<_>>().join("&").into())
     }
 
-    fn post(url: String, content_type: &'static str, body: String) -> Self {
-        Self {
-            method: Method::POST,
-            url,
-            headers: Vec::new(),
-            content_type,
-            body: body.into_bytes(),
-            find_failure: None,
-        }
+    fn post(url: String, content_type: &'static str, body: Vec<u8>) -> Self {
+        Self { method: Method::POST, url, headers: Vec::new(), content_type, body, find_failure: None }
     }
 
-    /// The same request with a further header.
     pub fn with_header(mut self, name: &'static str, value: String) -> Self {
         self.headers.push((name, value));
         self
+    }
+
+    /// Adds a bearer token, unless it is empty.
+    pub fn with_token(self, token: &str) -> Self {
+        if token.is_empty() { self } else { self.with_header("authorization", format!("Bearer {token}")) }
     }
 
     /// Sends the request, and returns the answer.
@@ -92,33 +82,29 @@ impl Request {
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] if a later attempt may succeed, [`base::ErrorKind::Invalid`] if the
     /// service rejects the request.
-    pub fn send(self, client: &HttpClient) -> BoxFuture<'_, Result<Receipt>> {
-        Box::pin(async move {
-            let mut builder = client
-                .request(self.method, &self.url)?
-                .header("content-type", self.content_type)
-                .body(self.body);
-            for (name, value) in self.headers {
-                builder = builder.header(name, value);
+    pub async fn send(self, client: &HttpClient) -> Result<Receipt> {
+        let mut builder =
+            client.request(self.method, &self.url)?.header("content-type", self.content_type).body(self.body);
+        for (name, value) in self.headers {
+            builder = builder.header(name, value);
+        }
+        let answer = Answer::read(client.send(builder).await.map_err(unanswered)?).await;
+        let text = answer.text();
+        let found = self.find_failure.and_then(|find| find(answer.status, &text));
+        // A service that is busy in any respect is tried again.
+        match found.into_iter().chain(Failure::of_status(answer.status)).min() {
+            None => Ok(Receipt { text, summary: answer.reason() }),
+            Some(Failure::Refused) => {
+                Err(Error::invalid(format!("the service rejects the notification: {}", answer.reason())))
             }
-            let answer = Answer::read(client.send(builder).await.map_err(unanswered)?).await;
-            let text = answer.text();
-            let found = self.find_failure.and_then(|find| find(answer.status, &text));
-            // A service that is busy in any respect is tried again.
-            match found.into_iter().chain(Failure::of_status(answer.status)).min() {
-                None => Ok(Receipt { text, summary: answer.reason() }),
-                Some(Failure::Refused) => {
-                    Err(Error::invalid(format!("the service rejects the notification: {}", answer.reason())))
-                }
-                Some(Failure::Busy) => {
-                    let error = Error::unavailable(format!("the service is busy: {}", answer.reason()));
-                    Err(match answer.wanted_pause() {
-                        Some(pause) => error.with_source(WantedPause(pause)),
-                        None => error,
-                    })
-                }
+            Some(Failure::Busy) => {
+                let error = Error::unavailable(format!("the service is busy: {}", answer.reason()));
+                Err(match answer.wanted_pause() {
+                    Some(pause) => error.with_source(WantedPause(pause)),
+                    None => error,
+                })
             }
-        })
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use super::request::{Failure, Request, error_unless};
 use super::slack::{SlackField, fields};
 use super::texts::Formatter;
-use super::{Receiver, named, or_default, or_global, require_secret, secret, settings};
+use super::{Receiver, named, or_default, or_global, require, secret, settings};
 use crate::global::GlobalConfig;
 use crate::message::Markup;
 use base::Result;
@@ -11,11 +11,9 @@ use config::{LocalPath, Secret};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-/// Longest title.
 const TITLE_CHARS_MAX: usize = 1024;
 
 settings! {
-    /// Rocket.Chat.
     RocketchatConfig, resolved: false, {
         api_url: String = String::new(),
         token_id: Secret = Secret::default(),
@@ -56,24 +54,12 @@ impl Receiver for RocketchatConfig {
 
     fn complete(&mut self, global: &GlobalConfig) -> Result<()> {
         or_default(&mut self.api_url, &global.rocketchat_api_url);
-        or_global(
-            (&mut self.token, &mut self.token_file),
-            (&global.rocketchat_token, &global.rocketchat_token_file),
-        );
-        or_global(
-            (&mut self.token_id, &mut self.token_id_file),
-            (&global.rocketchat_token_id, &global.rocketchat_token_id_file),
-        );
-        require_secret(
-            &self.token_id,
-            &self.token_id_file,
-            "no global Rocketchat TokenID set either inline or in a file",
-        )?;
-        require_secret(
-            &self.token,
-            &self.token_file,
-            "no global Rocketchat Token set either inline or in a file",
-        )
+        let inherited = (&global.rocketchat_token, &global.rocketchat_token_file);
+        let has_token = or_global(&mut self.token, &mut self.token_file, inherited);
+        let inherited = (&global.rocketchat_token_id, &global.rocketchat_token_id_file);
+        let has_token_id = or_global(&mut self.token_id, &mut self.token_id_file, inherited);
+        require(has_token_id, "no global Rocketchat TokenID set either inline or in a file")?;
+        require(has_token, "no global Rocketchat Token set either inline or in a file")
     }
 
     fn target(&self) -> &str {

@@ -2,7 +2,7 @@
 
 use super::request::{Failure, Receipt, Request, error_unless};
 use super::texts::Formatter;
-use super::{Delivery, Memory, Receiver, named, or_default, secret, settings};
+use super::{Delivery, Memory, Receiver, is_set, named, or_default, require, secret, settings};
 use crate::global::GlobalConfig;
 use crate::message::Markup;
 use crate::secrets::PLACEHOLDER;
@@ -13,7 +13,6 @@ use model::BoxFuture;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-/// Longest title.
 const TITLE_CHARS_MAX: usize = 1024;
 
 /// Methods of the API that post and change messages.
@@ -84,7 +83,7 @@ pub fn fields(fields: &[SlackField], is_short: bool, format: &Formatter<'_>) -> 
 impl SlackConfig {
     /// Whether the settings have credentials for an application, instead of a webhook.
     fn has_token(&self) -> bool {
-        !self.app_token.is_empty() || !self.app_token_file.is_empty()
+        is_set(&self.app_token, &self.app_token_file)
     }
 
     fn attachment(&self, format: &Formatter<'_>) -> Result<Value> {
@@ -137,10 +136,7 @@ impl SlackConfig {
         }
         let request = Request::json(url, &Value::Object(body));
         let request = Request { find_failure: Some(find_failure), ..request };
-        Ok(match secret(&self.app_token, &self.app_token_file)?.as_str() {
-            "" => request,
-            token => request.with_header("authorization", format!("Bearer {token}")),
-        })
+        Ok(request.with_token(&secret(&self.app_token, &self.app_token_file)?))
     }
 }
 
@@ -162,7 +158,7 @@ impl Receiver for SlackConfig {
     /// An application has a token, and posts to a common URL instead of one of its own.
     fn complete(&mut self, global: &GlobalConfig) -> Result<()> {
         or_default(&mut self.app_url, &global.slack_app_url);
-        let has_url = !self.api_url.is_empty() || !self.api_url_file.is_empty();
+        let has_url = is_set(&self.api_url, &self.api_url_file);
         if !has_url && !self.has_token() {
             self.app_token.clone_from(&global.slack_app_token);
             self.app_token_file.clone_from(&global.slack_app_token_file);
@@ -173,9 +169,8 @@ impl Receiver for SlackConfig {
             self.api_url.clone_from(&global.slack_api_url);
             self.api_url_file.clone_from(&global.slack_api_url_file);
         }
-        if self.api_url.is_empty() && self.api_url_file.is_empty() {
-            return Err(Error::invalid("no global Slack API URL set either inline or in a file"));
-        }
+        let has_url = is_set(&self.api_url, &self.api_url_file);
+        require(has_url, "no global Slack API URL set either inline or in a file")?;
         let authorization = self.http_config.as_ref().unwrap_or(&global.http_config).client_options();
         let has_credentials =
             self.has_token() || authorization.authorization != AuthorizationConfig::default();

@@ -2,10 +2,10 @@
 
 use super::request::{Failure, Receipt, Request};
 use super::texts::Formatter;
-use super::{Delivery, Receiver, named, or_default, send_all, settings};
+use super::{Delivery, Receiver, named, or_default, require, send_all, settings};
 use crate::global::GlobalConfig;
 use crate::message::Markup;
-use base::{Error, Result};
+use base::Result;
 use config::cloud::AmazonIdentityConfig;
 use connect::{AmazonIdentity, Identity, service_url};
 use model::BoxFuture;
@@ -14,21 +14,18 @@ use std::collections::BTreeMap;
 /// Name of the service in URLs and signatures.
 const SERVICE: &str = "sns";
 
-/// Longest subject.
 const SUBJECT_CHARS_MAX: usize = 99;
 
 /// Longest messages: to a telephone, and to all others with their attributes.
 const SHORT_MESSAGE_BYTES_MAX: usize = 1600;
 const MESSAGE_BYTES_MAX: usize = 256 << 10;
 
-/// Type of attributes.
 const ATTRIBUTE_TYPE: &str = "String";
 
 /// Prefixes of the codes that ask for fewer requests. They come with status 400.
 const BUSY_CODES: [&str; 2] = ["<Code>Throttl", "<Code>KMSThrottl"];
 
 settings! {
-    /// Amazon's Simple Notification Service.
     SnsConfig, resolved: true, {
         /// Empty: that of the region.
         api_url: String = String::new(),
@@ -70,12 +67,8 @@ impl Receiver for SnsConfig {
 
     fn complete(&mut self, _global: &GlobalConfig) -> Result<()> {
         let targets = [&self.topic_arn, &self.phone_number, &self.target_arn];
-        match targets.into_iter().filter(|target| !target.is_empty()).count() {
-            1 => Ok(()),
-            _ => Err(Error::invalid(
-                "must provide either a Target ARN, Topic ARN, or Phone Number for SNS config",
-            )),
-        }
+        let count = targets.into_iter().filter(|target| !target.is_empty()).count();
+        require(count == 1, "must provide either a Target ARN, Topic ARN, or Phone Number for SNS config")
     }
 
     fn target(&self) -> &str {
@@ -147,13 +140,10 @@ impl Receiver for SnsConfig {
         let regions = [&self.topic_arn, &self.target_arn].map(|arn| arn.split(':').nth(3));
         let region = regions.into_iter().flatten().find(|region| !region.contains('{'));
         or_default(&mut self.sigv4.region, region.unwrap_or_default());
-        if AmazonIdentity::needs_host(&self.sigv4) {
-            Err(Error::invalid(
-                "sigv4 of sns_configs needs access_key and secret_key, a region, and no profile, in a configuration that is set over the API",
-            ))
-        } else {
-            Ok(())
-        }
+        require(
+            !AmazonIdentity::needs_host(&self.sigv4),
+            "sigv4 of sns_configs needs access_key and secret_key, a region, and no profile, in a configuration that is set over the API",
+        )
     }
 
     fn amazon_identity(&self) -> Option<(&AmazonIdentityConfig, &'static str)> {

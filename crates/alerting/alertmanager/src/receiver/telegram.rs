@@ -2,21 +2,19 @@
 
 use super::request::Request;
 use super::texts::{Formatter, truncated};
-use super::{Receiver, named, or_default, or_global, require_secret, secret, settings};
+use super::{Receiver, named, or_default, or_global, require, secret, settings};
 use crate::global::GlobalConfig;
 use crate::message::Markup;
 use base::{Error, Result};
 use config::{LocalPath, Secret};
-use serde_json::{Value, json};
+use serde_json::json;
 
-/// Longest message.
 const TEXT_CHARS_MAX: usize = 4096;
 
 /// Longest entity, such as `&#128293;`.
 const ENTITY_CHARS_MAX: usize = 10;
 
 settings! {
-    /// Telegram.
     TelegramConfig, resolved: true, {
         api_url: String = String::new(),
         bot_token: Secret = Secret::default(),
@@ -42,19 +40,11 @@ impl Receiver for TelegramConfig {
 
     fn complete(&mut self, global: &GlobalConfig) -> Result<()> {
         or_default(&mut self.api_url, &global.telegram_api_url);
-        or_global(
-            (&mut self.bot_token, &mut self.bot_token_file),
-            (&global.telegram_bot_token, &global.telegram_bot_token_file),
-        );
-        require_secret(
-            &self.bot_token,
-            &self.bot_token_file,
-            "missing bot_token or bot_token_file on telegram_config",
-        )?;
-        if self.chat_id == 0 && self.chat_id_file.is_empty() {
-            return Err(Error::invalid("missing chat_id or chat_id_file on telegram_config"));
-        }
-        Ok(())
+        let inherited = (&global.telegram_bot_token, &global.telegram_bot_token_file);
+        let has_bot_token = or_global(&mut self.bot_token, &mut self.bot_token_file, inherited);
+        require(has_bot_token, "missing bot_token or bot_token_file on telegram_config")?;
+        let has_chat = self.chat_id != 0 || !self.chat_id_file.is_empty();
+        require(has_chat, "missing chat_id or chat_id_file on telegram_config")
     }
 
     fn requests(&self, format: &Formatter<'_>) -> Result<Vec<Request>> {
@@ -80,13 +70,11 @@ impl Receiver for TelegramConfig {
             "disable_notification": self.disable_notifications,
             "disable_web_page_preview": true,
         });
-        if let Value::Object(body) = &mut body {
-            if !parse_mode.is_empty() {
-                body.insert("parse_mode".to_owned(), parse_mode.into());
-            }
-            if self.message_thread_id != 0 {
-                body.insert("message_thread_id".to_owned(), self.message_thread_id.into());
-            }
+        if !parse_mode.is_empty() {
+            body["parse_mode"] = parse_mode.into();
+        }
+        if self.message_thread_id != 0 {
+            body["message_thread_id"] = self.message_thread_id.into();
         }
         let token = secret(&self.bot_token, &self.bot_token_file)?;
         let url = format!("{}/bot{token}/sendMessage", self.api_url.trim_end_matches('/'));

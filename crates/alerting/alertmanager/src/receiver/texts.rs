@@ -37,7 +37,6 @@ impl<'a> Formatter<'a> {
         Self { markup, bytes: self.bytes.clone(), ..*self }
     }
 
-    /// Formats a text.
     pub fn text(&self, template: &str) -> Result<String> {
         let format = |message: &Message| self.templates.format(template, message, self.markup);
         let text = if self.message.alerts.len() > FEW_ALERTS && template.contains("{{") {

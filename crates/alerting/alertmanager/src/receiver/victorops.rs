@@ -2,7 +2,7 @@
 
 use super::request::Request;
 use super::texts::Formatter;
-use super::{Receiver, named, or_default, or_global, require_secret, secret, settings};
+use super::{Receiver, named, or_default, or_global, require, secret, settings};
 use crate::global::GlobalConfig;
 use crate::message::Markup;
 use base::Result;
@@ -11,14 +11,12 @@ use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use template::strings::url_encode;
 
-/// Longest text of an event.
 const MESSAGE_CHARS_MAX: usize = 20_480;
 
 /// Types of events that open an incident. Others count as the last.
 const EVENTS: [&str; 3] = ["INFO", "WARNING", "CRITICAL"];
 
 settings! {
-    /// VictorOps, now Splunk On-Call.
     VictorOpsConfig, resolved: true, {
         api_key: Secret = Secret::default(),
         api_key_file: LocalPath = LocalPath::default(),
@@ -39,12 +37,10 @@ impl Receiver for VictorOpsConfig {
 
     fn complete(&mut self, global: &GlobalConfig) -> Result<()> {
         or_default(&mut self.api_url, &global.victorops_api_url);
-        or_global(
-            (&mut self.api_key, &mut self.api_key_file),
-            (&global.victorops_api_key, &global.victorops_api_key_file),
-        );
-        require_secret(&self.api_key, &self.api_key_file, "no global VictorOps API Key set")?;
-        require_secret(&self.routing_key, &LocalPath::default(), "missing Routing key in VictorOps config")
+        let inherited = (&global.victorops_api_key, &global.victorops_api_key_file);
+        let has_api_key = or_global(&mut self.api_key, &mut self.api_key_file, inherited);
+        require(has_api_key, "no global VictorOps API Key set")?;
+        require(!self.routing_key.is_empty(), "missing Routing key in VictorOps config")
     }
 
     fn requests(&self, format: &Formatter<'_>) -> Result<Vec<Request>> {

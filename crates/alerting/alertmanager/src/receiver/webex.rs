@@ -5,15 +5,13 @@ use super::texts::{Formatter, truncated_bytes};
 use super::{Receiver, named, or_default, require, settings};
 use crate::global::GlobalConfig;
 use crate::message::Markup;
-use base::{Error, Result};
+use base::Result;
 use config::client::AuthorizationConfig;
 use serde_json::json;
 
-/// Longest text.
 const TEXT_BYTES_MAX: usize = 7439;
 
 settings! {
-    /// Webex.
     WebexConfig, resolved: true, {
         api_url: String = String::new(),
         room_id: String = String::new(),
@@ -28,13 +26,11 @@ impl Receiver for WebexConfig {
 
     fn complete(&mut self, global: &GlobalConfig) -> Result<()> {
         or_default(&mut self.api_url, &global.webex_api_url);
-        require(&[&self.room_id], "missing room_id on webex_config")?;
+        require(!self.room_id.is_empty(), "missing room_id on webex_config")?;
         let http = self.http_config.as_ref().map(|http| http.client_options().authorization);
-        if http.is_some_and(|authorization| authorization != AuthorizationConfig::default()) {
-            Ok(())
-        } else {
-            Err(Error::invalid("missing webex_configs.http_config.authorization"))
-        }
+        let has_credentials =
+            http.is_some_and(|authorization| authorization != AuthorizationConfig::default());
+        require(has_credentials, "missing webex_configs.http_config.authorization")
     }
 
     fn target(&self) -> &str {

@@ -7,9 +7,8 @@ use crate::global::GlobalConfig;
 use crate::message::Markup;
 use base::Result;
 use config::{LocalPath, Secret};
-use model::Labels;
 use model::time::rfc3339;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 /// Go's zero time, which stands for an end that is not known yet.
 const NO_TIME: &str = "0001-01-01T00:00:00Z";
@@ -60,8 +59,8 @@ pub fn body(format: &Formatter<'_>, version: &str, max_alerts: usize) -> Value {
         let is_resolved = alert.is_resolved(message.now_ns);
         json!({
             "status": if is_resolved { "resolved" } else { "firing" },
-            "labels": object(&alert.labels),
-            "annotations": object(&alert.annotations),
+            "labels": alert.labels,
+            "annotations": alert.annotations,
             "startsAt": rfc3339(alert.starts_ns),
             "endsAt": if is_resolved { rfc3339(alert.ends_ns) } else { NO_TIME.to_owned() },
             "generatorURL": alert.generator_url,
@@ -75,16 +74,12 @@ pub fn body(format: &Formatter<'_>, version: &str, max_alerts: usize) -> Value {
         "truncatedAlerts": message.alerts_count() - alerts.len(),
         "alerts": alerts,
         "notification_reason": message.reason.name(),
-        "groupLabels": object(&message.group_labels),
-        "commonLabels": object(&message.common_labels()),
-        "commonAnnotations": object(&message.common_annotations()),
-        "routeLabels": object(&message.route_labels),
+        "groupLabels": message.group_labels,
+        "commonLabels": message.common_labels(),
+        "commonAnnotations": message.common_annotations(),
+        "routeLabels": message.route_labels,
         "externalURL": message.external_url,
         "version": version,
         "groupKey": message.group_key,
     })
-}
-
-fn object(labels: &Labels) -> Map<String, Value> {
-    labels.iter().map(|(name, value)| (name.to_owned(), value.into())).collect()
 }

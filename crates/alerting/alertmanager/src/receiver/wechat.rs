@@ -2,7 +2,7 @@
 
 use super::request::{Failure, Receipt, Request};
 use super::texts::{Formatter, truncated_bytes};
-use super::{Delivery, Receiver, named, or_default, or_global, require, require_secret, secret, settings};
+use super::{Delivery, Receiver, named, or_default, or_global, require, secret, settings};
 use crate::global::GlobalConfig;
 use crate::message::Markup;
 use base::{Error, Result};
@@ -20,14 +20,12 @@ const TOKEN_CODES: [i64; 2] = [40014, 42001];
 /// Codes of errors after which the service may take the same message: it has trouble, or gets too many requests.
 const BUSY_CODES: [i64; 2] = [-1, 45009];
 
-/// Longest text.
 const TEXT_BYTES_MAX: usize = 2048;
 
 /// Kinds of messages.
 const KINDS: [&str; 2] = ["text", "markdown"];
 
 settings! {
-    /// WeChat Work.
     WechatConfig, resolved: false, {
         api_url: String = String::new(),
         api_secret: Secret = Secret::default(),
@@ -86,21 +84,12 @@ impl Receiver for WechatConfig {
     fn complete(&mut self, global: &GlobalConfig) -> Result<()> {
         or_default(&mut self.api_url, &global.wechat_api_url);
         or_default(&mut self.corp_id, &global.wechat_api_corp_id);
-        or_global(
-            (&mut self.api_secret, &mut self.api_secret_file),
-            (&global.wechat_api_secret, &global.wechat_api_secret_file),
-        );
-        require_secret(
-            &self.api_secret,
-            &self.api_secret_file,
-            "no global Wechat Api Secret set either inline or in a file",
-        )?;
-        require(&[&self.corp_id], "no global Wechat CorpID set")?;
-        if KINDS.contains(&self.message_type.as_str()) {
-            Ok(())
-        } else {
-            Err(Error::invalid(format!("message_type is {:?}; use text or markdown", self.message_type)))
-        }
+        let inherited = (&global.wechat_api_secret, &global.wechat_api_secret_file);
+        let has_api_secret = or_global(&mut self.api_secret, &mut self.api_secret_file, inherited);
+        require(has_api_secret, "no global Wechat Api Secret set either inline or in a file")?;
+        require(!self.corp_id.is_empty(), "no global Wechat CorpID set")?;
+        let is_known = KINDS.contains(&self.message_type.as_str());
+        require(is_known, &format!("message_type is {:?}; use text or markdown", self.message_type))
     }
 
     /// The request has no token yet.

@@ -122,7 +122,6 @@ impl Silences {
         self.silences.values().map(|(silence, _)| silence)
     }
 
-    /// The silence `id`.
     pub fn get(&self, id: &str) -> Option<&CompiledSilence> {
         self.silences.get(id).map(|(silence, _)| silence)
     }
@@ -156,7 +155,6 @@ impl Silences {
         self.silences.insert(id, (compiled, keys));
     }
 
-    /// Forgets the silence `id`.
     pub fn remove(&mut self, id: &str) {
         let Some((id, (compiled, keys))) = self.silences.remove_entry(id) else { return };
         for key in keys {

@@ -8,7 +8,6 @@ use jiff::{Span, Timestamp};
 use serde::{Deserialize, Serialize};
 use std::ops::RangeInclusive;
 
-/// Minutes of a day.
 const DAY_MINUTES: i32 = 24 * 60;
 
 /// Repetition as in the API and in storage.
@@ -78,7 +77,6 @@ impl Repetition {
         })
     }
 
-    /// Number of entries in the list of weekdays.
     pub(super) fn weekday_count(&self) -> usize {
         self.weekdays.len()
     }

@@ -5,7 +5,7 @@ use crate::engines::{Engines, Scope};
 use crate::expression::{Ambiguous, Expression, plain_name};
 use base::Result;
 use base::unit::HOUR_NS;
-use model::{BoxFuture, Labels, Signal, TimeRange};
+use model::{Signal, TimeRange};
 use query::join::Language;
 use query::promql::run::sample::Value;
 use query::shared::eval::window::Steps;
@@ -37,8 +37,8 @@ pub(super) fn parts(range: TimeRange) -> Vec<TimeRange> {
     ends_ns.map(|end_ns| TimeRange::new(range.start_ns.max(end_ns - PART_NS), end_ns)).collect()
 }
 
-fn add(fields: &mut Fields, labels: &Labels) {
-    for (name, value) in labels.iter().filter(|(_, value)| !value.is_empty()) {
+fn add<'a>(fields: &mut Fields, pairs: impl IntoIterator<Item = (&'a str, &'a str)>) {
+    for (name, value) in pairs.into_iter().filter(|(_, value)| !value.is_empty()) {
         if fields.len() < FIELDS_MAX && !fields.contains_key(name) {
             fields.insert(name.to_owned(), BTreeSet::new());
         }
@@ -55,7 +55,7 @@ fn is_positive(value: &Value) -> bool {
     value.float().is_some_and(|value| value > 0.0)
 }
 
-impl<'a> Reader<'a> {
+impl Reader<'_> {
     /// The multiples of [`WINDOW_NS`] in `range` at which `query` is above zero, ascending. Both ends are rounded up.
     pub async fn active_times_ns(
         self,
@@ -72,36 +72,29 @@ impl<'a> Reader<'a> {
     }
 
     /// Time of the newest row in `range`. That of a span is rounded up.
-    pub fn last_match_ns(
-        self,
-        selector: &'a Selector,
-        range: TimeRange,
-    ) -> BoxFuture<'a, Result<Option<i64>>> {
-        Box::pin(async move {
-            for part in parts(range) {
-                let found_ns = match selector.signal {
-                    Signal::Span => self.active_times_ns(&selector.presence(), part).await?.pop(),
-                    Signal::Line => {
-                        let streams =
-                            self.engines.newest_lines(self.scope, &selector.matches(), part, 1).await?;
-                        streams.iter().flat_map(|stream| &stream.lines).map(|line| line.ts_ns).max()
-                    }
-                    signal => {
-                        let streams =
-                            self.engines.streams(self.scope, signal, part, &selector.matchers()).await?;
-                        streams
-                            .iter()
-                            .flat_map(|stream| &stream.runs)
-                            .map(|run| run.max_ns.min(part.end_ns))
-                            .max()
-                    }
-                };
-                if found_ns.is_some() {
-                    return Ok(found_ns);
+    pub async fn last_match_ns(self, selector: &Selector, range: TimeRange) -> Result<Option<i64>> {
+        for part in parts(range) {
+            let found_ns = match selector.signal {
+                Signal::Span => self.active_times_ns(&selector.presence(), part).await?.pop(),
+                Signal::Line => {
+                    let streams = self.engines.newest_lines(self.scope, &selector.matches(), part, 1).await?;
+                    streams.iter().flat_map(|stream| &stream.lines).map(|line| line.ts_ns).max()
                 }
+                signal => {
+                    let streams =
+                        self.engines.streams(self.scope, signal, part, &selector.matchers()).await?;
+                    streams
+                        .iter()
+                        .flat_map(|stream| &stream.runs)
+                        .map(|run| run.max_ns.min(part.end_ns))
+                        .max()
+                }
+            };
+            if found_ns.is_some() {
+                return Ok(found_ns);
             }
-            Ok(None)
-        })
+        }
+        Ok(None)
     }
 
     /// Labels of the streams or resources that have the rows of `selector`, without the fields of single rows.
@@ -112,49 +105,38 @@ impl<'a> Reader<'a> {
         } else {
             let streams =
                 self.engines.streams(self.scope, selector.signal, range, &selector.matchers()).await?;
-            streams.iter().for_each(|stats| add(&mut fields, &stats.stream.labels));
+            streams.iter().for_each(|stats| add(&mut fields, stats.stream.labels.iter()));
         }
         Ok(fields)
     }
 
     /// Fields of rows of `selector`; empty if there are no rows. Of spans, `field` has the values of these rows, and the other
     /// attributes are those of any spans of their service.
-    pub fn fields(
-        self,
-        selector: &'a Selector,
-        field: &'a str,
-        range: TimeRange,
-    ) -> BoxFuture<'a, Result<Fields>> {
-        Box::pin(async move {
-            if selector.signal == Signal::Line {
-                let mut fields = Fields::new();
-                for stream in
-                    self.engines.newest_lines(self.scope, &selector.to_string(), range, EXAMPLES_MAX).await?
-                {
-                    add(&mut fields, &stream.labels);
-                    for line in &stream.lines {
-                        add(
-                            &mut fields,
-                            &Labels::from_pairs([(TEXT, &*String::from_utf8_lossy(&line.text))]),
-                        );
-                    }
-                }
-                return Ok(fields);
-            }
-            let mut fields = self.senders(selector, range).await?;
-            let service = fields.get(SPAN_SERVICE).and_then(BTreeSet::first).cloned();
-            if let Some(service) = service.filter(|_| selector.signal == Signal::Span) {
-                let examples =
-                    self.engines.span_attributes(self.scope, &service, range, EXAMPLES_MAX).await?;
-                examples.iter().for_each(|attributes| add(&mut fields, attributes));
-                // A duration is no name, and has a value for each span.
-                if !["", "duration", "traceDuration"].contains(&field) {
-                    fields.remove(field);
-                    self.add_span_values(selector, field, range, &mut fields).await?;
+    pub async fn fields(self, selector: &Selector, field: &str, range: TimeRange) -> Result<Fields> {
+        if selector.signal == Signal::Line {
+            let mut fields = Fields::new();
+            for stream in
+                self.engines.newest_lines(self.scope, &selector.to_string(), range, EXAMPLES_MAX).await?
+            {
+                add(&mut fields, stream.labels.iter());
+                for line in &stream.lines {
+                    add(&mut fields, [(TEXT, &*String::from_utf8_lossy(&line.text))]);
                 }
             }
-            Ok(fields)
-        })
+            return Ok(fields);
+        }
+        let mut fields = self.senders(selector, range).await?;
+        let service = fields.get(SPAN_SERVICE).and_then(BTreeSet::first).cloned();
+        if let Some(service) = service.filter(|_| selector.signal == Signal::Span) {
+            let examples = self.engines.span_attributes(self.scope, &service, range, EXAMPLES_MAX).await?;
+            examples.iter().for_each(|attributes| add(&mut fields, attributes.iter()));
+            // A duration is no name, and has a value for each span.
+            if !["", "duration", "traceDuration"].contains(&field) {
+                fields.remove(field);
+                self.add_span_values(selector, field, range, &mut fields).await?;
+            }
+        }
+        Ok(fields)
     }
 
     async fn add_span_values(
@@ -169,10 +151,7 @@ impl<'a> Reader<'a> {
         let samples =
             self.engines.instant(&scope, &Expression::parse(&query, Ambiguous::LogQl)?, range.end_ns).await?;
         for sample in samples.iter().filter(|sample| is_positive(&sample.value)) {
-            add(
-                fields,
-                &Labels::from_pairs(sample.labels.get(&plain_name(field)).map(|value| (field, value))),
-            );
+            add(fields, sample.labels.get(&plain_name(field)).map(|value| (field, value)));
         }
         Ok(())
     }

@@ -27,7 +27,6 @@ const SIMILAR: f64 = 0.5;
 const CONDITIONS_MAX: usize = 12;
 const OLD_VALUES_MAX: usize = 5;
 
-/// Most characters of a quoted text.
 const QUOTE_CHARS_MAX: usize = 200;
 
 /// Metrics that have the labels of a service although it sends nothing: those of scrapers, alerts and recording rules.
@@ -228,12 +227,7 @@ fn candidates(field: &str, old: &BTreeSet<String>, before: &Fields, now: &Fields
             let score =
                 old.iter().take(OLD_VALUES_MAX).map(|old| name_similarity(old, value)).fold(0.0, f64::max);
             if score >= SIMILAR || new.len() == 1 || field == METRIC_NAME && score >= SIMILAR / 2.0 {
-                found.push(Candidate {
-                    field: field.to_owned(),
-                    value: Some((*value).clone()),
-                    word: None,
-                    score,
-                });
+                found.push(Candidate::new(field, Some(value), score));
             }
         }
     }
@@ -241,12 +235,7 @@ fn candidates(field: &str, old: &BTreeSet<String>, before: &Fields, now: &Fields
         for (name, values) in now.iter().filter(|(name, _)| !before.contains_key(*name)) {
             let is_heir = name == ERROR_LABEL || !old.is_disjoint(values);
             let score = name_similarity(field, name) + if is_heir { SIMILAR } else { 0.0 };
-            found.extend((score >= SIMILAR).then(|| Candidate {
-                field: name.clone(),
-                value: None,
-                word: None,
-                score,
-            }));
+            found.extend((score >= SIMILAR).then(|| Candidate::new(name, None, score)));
         }
     }
     found
@@ -282,6 +271,10 @@ fn new_lines(old: &BTreeSet<String>, known: &BTreeSet<String>, lines: &BTreeSet<
 }
 
 impl Candidate {
+    fn new(field: &str, value: Option<&String>, score: f64) -> Self {
+        Self { field: field.to_owned(), value: value.cloned(), word: None, score }
+    }
+
     fn is_among(&self, fields: &Fields) -> bool {
         fields.get(&self.field).is_some_and(|values| match (&self.word, &self.value) {
             (Some(word), _) => values.iter().any(|line| words(line).any(|other| other == word)),

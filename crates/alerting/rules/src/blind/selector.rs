@@ -1,5 +1,6 @@
 //! Selectors of all three languages as lists of conditions, which can be left out one by one.
 
+use crate::expression::operands;
 use base::Result;
 use base::unit::SECOND_NS;
 use model::labels::GoQuoted;
@@ -241,18 +242,11 @@ fn add_series(root: &Expr, found: &mut Vec<Selector>) {
             }
         };
         match expr {
-            Expr::Number(_) | Expr::String(_) => {}
             Expr::Selector(selector) => add(&selector.matchers),
             Expr::Range(range) => add(&range.selector.matchers),
             Expr::Call(call) if call.function.signature().name.starts_with("absent") => {}
-            Expr::Call(call) => waiting.extend(&call.args),
-            Expr::Subquery(subquery) => waiting.push(&subquery.expr),
-            Expr::Aggregation(aggregation) => {
-                waiting.extend(aggregation.parameter.iter().chain([&aggregation.inner]));
-            }
-            Expr::Unary(unary) => waiting.push(&unary.expr),
-            Expr::Paren(paren) => waiting.push(&paren.expr),
             Expr::Binary(binary) => waiting.extend([&binary.right, &binary.left]),
+            _ => waiting.extend(operands(expr)),
         }
     }
 }

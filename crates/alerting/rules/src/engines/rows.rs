@@ -1,7 +1,6 @@
 //! The rows behind an alert: streams, lines and traces.
 
 use super::{Engines, Scope, with_timeout};
-use crate::expression::{Expression, Syntax};
 use base::{ByteBudget, Result};
 use futures_util::StreamExt as _;
 use model::attribute::Value;
@@ -33,14 +32,9 @@ impl Engines {
         Box::pin(async move {
             let (limits, mut streams) = (self.limits(scope), Vec::new());
             for tenant in &scope.tenants {
-                let query = StreamQuery {
-                    tenant: tenant.clone(),
-                    signal,
-                    range,
-                    matchers: matchers.to_vec(),
-                    completeness: Completeness::REQUIRED,
-                    budget: ByteBudget::new("rule's query", limits.max_query_memory.0),
-                };
+                let budget = ByteBudget::new("rule's query", limits.max_query_memory.0);
+                let all = StreamQuery::new(tenant.clone(), signal, range, budget);
+                let query = StreamQuery { matchers: matchers.to_vec(), ..all };
                 streams.extend(with_timeout(&limits, self.stores[signal].streams(query)).await?);
             }
             Ok(streams)
@@ -61,16 +55,14 @@ impl Engines {
         Box::pin(async move {
             let limits = self.limits(scope);
             let engines = self.for_evaluation(&limits);
-            let expression = Expression { text: query.to_owned(), syntax: Syntax::LogQl };
             let steps =
                 Steps { start_ns: range.start_ns, end_ns: range.end_ns, step_ns: range.length_ns().max(1) };
             let query = RangeQuery {
                 limit: count,
                 direction: Direction::Backward,
-                ..self.logql_range(scope, &expression, steps)
+                ..self.logql_range(scope, query, steps)
             };
-            let search = async { Ok(engines.logs.range(query, &limits).await?.answer) };
-            match with_timeout(&limits, search).await? {
+            match with_timeout(&limits, engines.logs.range(query, &limits)).await?.answer {
                 QueryResult::Streams(streams) => Ok(streams),
                 _ => Ok(Vec::new()),
             }
@@ -141,8 +133,7 @@ impl Engines {
                 spans_per_spanset: 1,
                 completeness: Completeness::REQUIRED,
             };
-            let search = async { Ok(engines.traces.search(&request, &limits).await?.traces) };
-            let mut traces = with_timeout(&limits, search).await?;
+            let mut traces = with_timeout(&limits, engines.traces.search(&request, &limits)).await?.traces;
             traces.sort_by_key(|trace| std::cmp::Reverse(trace.duration_ns));
             Ok(traces)
         })

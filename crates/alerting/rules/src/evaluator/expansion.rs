@@ -56,7 +56,6 @@ pub(super) struct Reservation<'a> {
 }
 
 impl Reservation<'_> {
-    /// Adds `more` bytes.
     pub fn add(&mut self, more: usize) -> Result<()> {
         let bytes = self.bytes.saturating_add(more);
         self.charge.resize(self.charge.bytes().max(bytes as u64))?;

@@ -90,9 +90,7 @@ impl GroupEvaluator {
         if self.frozen_count() > 0 {
             return;
         }
-        let is_due = |missed: &MissedSteps| missed.not_before_ns <= now_ns;
-        let due: Vec<_> = self.missed.iter().copied().filter(is_due).collect();
-        self.missed.retain(|missed| !is_due(missed));
+        let due: Vec<_> = self.missed.extract_if(.., |missed| missed.not_before_ns <= now_ns).collect();
         for missed in due {
             let result = self.evaluate_range(0..self.rules.len(), missed.steps).await;
             let Err(error) = result else { continue };

@@ -58,7 +58,6 @@ impl Host for QueryHost<'_> {
 }
 
 impl<'a> Expander<'a> {
-    /// An expander for the evaluation at `ts_ns`.
     pub fn new(
         templates: &'a AlertTemplates,
         external: &'a External,
@@ -71,7 +70,7 @@ impl<'a> Expander<'a> {
 
     /// Whether a template has used a query whose result is missing.
     pub fn misses_query(&self) -> bool {
-        self.host.queries.is_incomplete()
+        !self.host.queries.missing.is_empty()
     }
 
     /// Labels of the alert for `sample`.

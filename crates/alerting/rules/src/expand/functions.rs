@@ -2,7 +2,6 @@
 
 use super::ResultSample;
 use base::{Error, Result};
-use query::promql::run::sample::Value as SampleValue;
 use std::net::IpAddr;
 use template::Type::{Any, Text};
 use template::humanize::{self, to_float};
@@ -98,10 +97,7 @@ const FUNCTIONS: &[Function] = &[
 pub fn query_result(samples: &[ResultSample]) -> Value<'static> {
     let samples = samples.iter().map(|sample| {
         let labels = sample.labels.iter().map(|(name, value)| (name.to_owned(), value.to_owned()));
-        let value = match &sample.value {
-            SampleValue::Float(value) => *value,
-            SampleValue::Histogram(_) => 0.0,
-        };
+        let value = sample.value.float().unwrap_or(0.0);
         let fields =
             [("Labels", Value::text_map("map[string]string", &[], labels)), ("Value", Value::Float(value))];
         Value::structure(SAMPLE, &[], fields)
@@ -191,7 +187,7 @@ fn strip_domain(address: &str) -> String {
 }
 
 /// Path of the web page that shows `expression`, as a graph (tab 0) or a table (tab 1).
-fn link(expression: &str, tab: u8) -> String {
+pub fn link(expression: &str, tab: u8) -> String {
     format!("/graph?g0.expr={}&g0.tab={tab}", url_encode(expression))
 }
 

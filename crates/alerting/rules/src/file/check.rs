@@ -3,7 +3,7 @@
 use super::raw;
 use super::slo::Slo;
 use super::{Rule, RuleError, RuleGroup};
-use crate::expand::AlertTemplates;
+use crate::expand::{AlertTemplates, METRIC_NAME};
 use crate::expression::{Ambiguous, Expression};
 use crate::owner::Owner;
 use base::Error;
@@ -11,9 +11,6 @@ use config::yaml::{Location, WithLocation};
 use model::Tenant;
 use std::collections::{BTreeMap, BTreeSet};
 use template::go::quote;
-
-/// Name of the label with the name of the metric, which rules cannot set as a label.
-const METRIC_NAME: &str = "__name__";
 
 /// Characters of the name of a group that each of its errors repeats.
 const NAME_CHARS_MAX: usize = 200;
@@ -55,7 +52,7 @@ pub fn stored_groups(
 
 fn check_group(group: raw::Group, location: Location, errors: &mut Vec<RuleError>) -> RuleGroup {
     let name = quote(&group.name.chars().take(NAME_CHARS_MAX).collect::<String>());
-    let labels = group.labels.unwrap_or_default();
+    let labels = group.labels;
     let source_tenants = group.source_tenants.unwrap_or_default();
     let invalid_tenants = source_tenants.iter().filter_map(|tenant| Tenant::new(tenant).err());
     let invalid_labels = labels.keys().filter(|name| !is_label_name(name)).map(|name| invalid_label(name));

@@ -25,8 +25,8 @@ impl GroupDraft {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for other texts, [`base::ErrorKind::Limit`] for one that expands too much.
     pub fn decode(text: &str) -> Result<Self> {
-        let group = raw::group(text)
-            .map_err(|error| Error::invalid(format!("unable to decoded rule group: {}", error.message)))?;
+        let group: WithLocation<raw::Group> = config::yaml::from_str(text)
+            .map_err(|error| Error::invalid(format!("unable to decoded rule group: {}", error.message())))?;
         let limit = EXPANDED_BYTES_MAX.max(text.len().saturating_mul(EXPANSION_FACTOR_MAX));
         match group.value.text_bytes() {
             bytes if bytes <= limit => Ok(Self(group)),
@@ -37,12 +37,10 @@ impl GroupDraft {
         }
     }
 
-    /// Name of the group.
     pub fn name(&self) -> &str {
         &self.0.value.name
     }
 
-    /// Interval of the group, if it has its own.
     pub fn interval(&self) -> Option<Period> {
         self.0.value.interval.filter(|interval| !interval.is_zero())
     }
@@ -58,8 +56,8 @@ impl GroupDraft {
     /// The size that the group will have in `namespace`. It holds the rules of one SLO at a time.
     pub fn size(&self, namespace: &str) -> GroupSize {
         let group = &self.0.value;
-        let (labels, tenants) = (group.labels.clone(), group.source_tenants.as_deref().unwrap_or_default());
-        let mut counter = SizeCounter::new(namespace, &group.name, &labels.unwrap_or_default(), tenants);
+        let tenants = group.source_tenants.as_deref().unwrap_or_default();
+        let mut counter = SizeCounter::new(namespace, &group.name, &group.labels, tenants);
         group.rules().iter().for_each(|rule| counter.add(&rule.value.to_rule()));
         let of_slos = group.slos().iter().flat_map(|slo| slo.value.rules(slo.location).unwrap_or_default());
         of_slos.for_each(|rule| counter.add(&rule.to_rule()));

@@ -7,18 +7,14 @@ use config::yaml::{self, Location, WithLocation};
 use serde::{Deserialize, Deserializer};
 use std::collections::BTreeMap;
 
-/// A document of a rule file.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Document {
     /// Namespace of the groups, in files for `mimirtool`.
-    #[serde(default)]
     pub namespace: Option<String>,
     /// Groups; `None` for a key without a value.
-    #[serde(default)]
     pub groups: Option<Vec<WithLocation<Group>>>,
     /// SLOs, which form the group `slos`.
-    #[serde(default)]
     pub slos: Option<Vec<WithLocation<Slo>>>,
 }
 
@@ -32,7 +28,7 @@ pub struct Group {
     pub query_offset: Option<Period>,
     pub limit: Option<usize>,
     #[serde(deserialize_with = "texts")]
-    pub labels: Option<BTreeMap<String, String>>,
+    pub labels: BTreeMap<String, String>,
     pub source_tenants: Option<Vec<String>>,
     pub align_evaluation_time_on_interval: Option<bool>,
     pub rules: Option<Vec<WithLocation<Rule>>>,
@@ -65,7 +61,7 @@ impl Group {
         let rules = self.rules().iter().map(|rule| rule.value.text_bytes());
         let slos = self.slos().iter().map(|slo| slo.value.text_bytes());
         let tenants = self.source_tenants.iter().flatten().map(String::len);
-        self.name.len() + map_bytes(self.labels.as_ref()) + rules.chain(slos).chain(tenants).sum::<usize>()
+        self.name.len() + map_bytes(&self.labels) + rules.chain(slos).chain(tenants).sum::<usize>()
     }
 }
 
@@ -80,9 +76,9 @@ pub struct Rule {
     pub hold: Option<Period>,
     pub keep_firing_for: Option<Period>,
     #[serde(deserialize_with = "texts")]
-    pub labels: Option<BTreeMap<String, String>>,
+    pub labels: BTreeMap<String, String>,
     #[serde(deserialize_with = "texts")]
-    pub annotations: Option<BTreeMap<String, String>>,
+    pub annotations: BTreeMap<String, String>,
 }
 
 impl Rule {
@@ -94,29 +90,27 @@ impl Rule {
             expr: self.expr.as_ref().map(|expr| expr.value.clone()).unwrap_or_default(),
             hold: self.hold.unwrap_or_default(),
             keep_firing_for: self.keep_firing_for.unwrap_or_default(),
-            labels: self.labels.clone().unwrap_or_default(),
-            annotations: self.annotations.clone().unwrap_or_default(),
+            labels: self.labels.clone(),
+            annotations: self.annotations.clone(),
         }
     }
 
     fn text_bytes(&self) -> usize {
         let texts = [self.record.as_ref(), self.alert.as_ref(), self.expr.as_ref().map(|expr| &expr.value)];
-        let maps = map_bytes(self.labels.as_ref()) + map_bytes(self.annotations.as_ref());
+        let maps = map_bytes(&self.labels) + map_bytes(&self.annotations);
         maps + texts.into_iter().flatten().map(String::len).sum::<usize>()
     }
 }
 
 /// Length of all names and texts.
-pub fn map_bytes(texts: Option<&BTreeMap<String, String>>) -> usize {
-    texts.into_iter().flatten().map(|(name, text)| name.len() + text.len()).sum()
+pub fn map_bytes(texts: &BTreeMap<String, String>) -> usize {
+    texts.iter().map(|(name, text)| name.len() + text.len()).sum()
 }
 
 /// Reads texts by name. One without a value is empty, as templates leave it.
-pub fn texts<'de, D: Deserializer<'de>>(
-    deserializer: D,
-) -> Result<Option<BTreeMap<String, String>>, D::Error> {
+pub fn texts<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<String, String>, D::Error> {
     let texts = Option::<BTreeMap<String, Option<String>>>::deserialize(deserializer)?;
-    Ok(texts.map(|texts| texts.into_iter().map(|(name, text)| (name, text.unwrap_or_default())).collect()))
+    Ok(texts.into_iter().flatten().map(|(name, text)| (name, text.unwrap_or_default())).collect())
 }
 
 /// Reads the documents of a file; an empty one has none.
@@ -128,22 +122,6 @@ pub fn documents(text: &str) -> Result<Vec<Document>, RuleError> {
     trees.and_then(|trees| trees.iter().map(yaml::Tree::read).collect()).map_err(|error| yaml_error(&error))
 }
 
-/// Reads groups by namespace.
-///
-/// # Errors
-/// The errors of [`documents`].
-pub fn namespaces(text: &str) -> Result<BTreeMap<String, Vec<WithLocation<Group>>>, RuleError> {
-    yaml::from_str(text).map_err(|error| yaml_error(&error))
-}
-
-/// Reads a single group.
-///
-/// # Errors
-/// The errors of [`documents`].
-pub fn group(text: &str) -> Result<WithLocation<Group>, RuleError> {
-    yaml::from_str(text).map_err(|error| yaml_error(&error))
-}
-
-fn yaml_error(error: &yaml::Error) -> RuleError {
+pub fn yaml_error(error: &yaml::Error) -> RuleError {
     RuleError::at(error.location(), error.message().to_owned())
 }

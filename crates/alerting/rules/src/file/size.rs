@@ -42,7 +42,6 @@ const SHARED_PROGRAM_BYTES_MAX: u64 = 64 << 10;
 pub struct GroupSize {
     /// Rules, with those that are made of SLOs.
     pub rules: usize,
-    /// SLOs.
     pub slos: usize,
     /// Estimated memory.
     pub bytes: u64,
@@ -51,7 +50,6 @@ pub struct GroupSize {
 }
 
 impl GroupSize {
-    /// The size of `group` in `namespace`.
     pub fn of(namespace: &str, group: &RuleGroup) -> Self {
         let mut counter = SizeCounter::new(namespace, &group.name, &group.labels, &group.source_tenants);
         group.rules.iter().for_each(|rule| counter.add(rule));

@@ -28,10 +28,8 @@ const SLI: &str = "sli";
 /// Label with the name of an SLO.
 pub(crate) const SLO: &str = "slo";
 
-/// Range of the recorded rates.
 const RATE_RANGE: Period = Period(5 * MINUTE_NS);
 
-/// Number of rules that an SLO stands for.
 pub const RULES_PER_SLO: usize = 9;
 
 /// Most copies of a name, and of a selector, in these rules.
@@ -44,7 +42,6 @@ const WINDOW_MIN: Period = Period(7 * DAY_NS);
 /// Longest time for which the counters of spans are read. Longer ones take the recorded rates, which are one series each.
 const COUNTERS_NS_MAX: i64 = 6 * HOUR_NS;
 
-/// Names of the alerts.
 const FAST_ALERT: &str = "ErrorBudgetBurnsFast";
 const SLOW_ALERT: &str = "ErrorBudgetBurnsSlowly";
 const NO_DATA_ALERT: &str = "SloHasNoData";
@@ -76,9 +73,9 @@ pub struct Slo {
     name: String,
     /// Labels and annotations of the alerts.
     #[serde(deserialize_with = "texts")]
-    labels: Option<BTreeMap<String, String>>,
+    labels: BTreeMap<String, String>,
     #[serde(deserialize_with = "texts")]
-    annotations: Option<BTreeMap<String, String>>,
+    annotations: BTreeMap<String, String>,
 }
 
 impl Slo {
@@ -94,7 +91,7 @@ impl Slo {
     pub fn text_bytes(&self) -> usize {
         let names = NAME_COPIES_MAX * (self.service.len() + self.name.len());
         let selectors = SELECTOR_COPIES_MAX * (self.requests.len() + self.errors.len());
-        names + selectors + 3 * (map_bytes(self.labels.as_ref()) + map_bytes(self.annotations.as_ref()))
+        names + selectors + 3 * (map_bytes(&self.labels) + map_bytes(&self.annotations))
     }
 
     /// The rules for the SLO, which stands at `location`.
@@ -108,36 +105,39 @@ impl Slo {
             BTreeMap::from([(SLO.to_owned(), self.name()), ("service".to_owned(), self.service.clone())]);
         let rule = |expr: String| Rule {
             expr: Some(WithLocation { value: expr, location }),
-            labels: Some(own.clone()),
+            labels: own.clone(),
             ..Rule::default()
         };
         let record = |name: &str, expr| Rule { record: Some(name.to_owned()), ..rule(expr) };
         let measure = |name: &str, expr| {
             let mut rule = record(name, expr);
-            rule.labels.get_or_insert_default().insert(SLI.to_owned(), self.sli());
+            rule.labels.insert(SLI.to_owned(), self.sli());
             rule
         };
-        let (requests, errors) = self.rates();
+        let (requests, errors) = if self.requests.is_empty() {
+            span_rates(&self.service, self.latency, RATE_RANGE)
+        } else {
+            counter_rates(&self.requests, &self.errors)
+        };
         // The budget is selected by name alone, so that it survives a change of what the SLO counts.
         let spent = recorded_ratio(&format!("slo={}", quote(&self.name())), self.window());
         let mut target = record(SLO_TARGET, format!("vector({})", rounded(self.target / 100.0)));
-        target.labels.get_or_insert_default().insert("window".to_owned(), window);
+        target.labels.insert("window".to_owned(), window);
         let alert = |name: &str, severity: &str, hold_ns: i64, expr| {
             let summary = format!(
                 "{} uses the error budget of its target of {} % {{{{ $value | printf \"%.1f\" }}}} times as fast as it may",
                 as_template(&self.name()),
                 self.target
             );
-            let (mut labels, mut annotations) =
-                (self.labels.clone().unwrap_or_default(), self.annotations.clone().unwrap_or_default());
+            let (mut labels, mut annotations) = (self.labels.clone(), self.annotations.clone());
             labels.entry("severity".to_owned()).or_insert_with(|| severity.to_owned());
             labels.extend(own.iter().map(|(name, value)| (name.clone(), as_template(value))));
             annotations.entry("summary".to_owned()).or_insert(summary);
             Rule {
                 alert: Some(name.to_owned()),
                 hold: Some(Period(hold_ns)),
-                labels: Some(labels),
-                annotations: Some(annotations),
+                labels,
+                annotations,
                 ..rule(expr)
             }
         };
@@ -146,8 +146,8 @@ impl Slo {
         let is_absent = format!("absent({REQUEST_RATE}{{slo={}}})", quote(&self.name()));
         let mut no_data = alert(NO_DATA_ALERT, "warning", 10 * MINUTE_NS, is_absent);
         // The SLO's own severity and texts are about a burning budget.
-        no_data.labels.get_or_insert_default().insert("severity".to_owned(), "warning".to_owned());
-        no_data.annotations = Some(BTreeMap::from([("summary".to_owned(), self.no_data_summary())]));
+        no_data.labels.insert("severity".to_owned(), "warning".to_owned());
+        no_data.annotations = BTreeMap::from([("summary".to_owned(), self.no_data_summary())]);
         Ok(vec![
             measure(REQUEST_RATE, requests),
             measure(ERROR_RATE, errors),
@@ -198,20 +198,10 @@ impl Slo {
         rounded(1.0 - self.target / 100.0)
     }
 
-    /// Value of the label [`SLI`].
     fn sli(&self) -> String {
         let latency_ns = self.latency.map_or(0, |latency| latency.ns());
         let counted = format!("{}\n{latency_ns}\n{}\n{}", self.service, self.requests, self.errors);
         format!("{:06x}", xxh3_64(counted.as_bytes()) & 0xff_ffff)
-    }
-
-    /// Expressions for all requests and for the bad ones, each a second over [`RATE_RANGE`].
-    fn rates(&self) -> (String, String) {
-        if self.requests.is_empty() {
-            span_rates(&self.service, self.latency, RATE_RANGE)
-        } else {
-            counter_rates(&self.requests, &self.errors)
-        }
     }
 
     /// Expression for the share of bad requests in the last `range`.

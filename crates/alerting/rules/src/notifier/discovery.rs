@@ -13,7 +13,6 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
-/// Path of the API for alerts.
 const ALERTS_PATH: &str = "/api/v2/alerts";
 
 /// Labels of an address that `relabel_configs` can change.
@@ -31,16 +30,10 @@ pub struct TargetUrl {
     pub user: Option<(String, String)>,
 }
 
-impl TargetUrl {
-    /// The URL without credentials, for logs and answers.
-    pub fn public_text(&self) -> String {
-        format!("{}://{}{}", self.scheme, self.address, self.path)
-    }
-}
-
+/// The URL without credentials, for logs and answers.
 impl fmt::Display for TargetUrl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.public_text())
+        write!(f, "{}://{}{}", self.scheme, self.address, self.path)
     }
 }
 
@@ -60,20 +53,12 @@ enum Source {
 pub struct Discovery {
     /// Places of the addresses in `alerting.alertmanagers`; `None` for those in URLs.
     options: Option<DiscoveryOptions>,
-    sources: Vec<Source>,
+    source: Option<Source>,
     scheme: String,
     path: String,
     user: Option<(String, String)>,
     relabelings: Vec<Relabeling>,
     refresh_interval: Option<Duration>,
-}
-
-/// Addresses that were found, and the problem with the others.
-pub struct FoundUrls {
-    /// URLs of Alertmanagers.
-    pub urls: BTreeSet<TargetUrl>,
-    /// Error of a lookup. Addresses that were known before may still be right.
-    pub error: Option<Error>,
 }
 
 impl Discovery {
@@ -86,7 +71,7 @@ impl Discovery {
         ::discovery::Discovery::check(&options)?;
         Ok(Self {
             options: Some(options),
-            sources: Vec::new(),
+            source: None,
             scheme: config.scheme.clone(),
             path: format!("{}{ALERTS_PATH}", config.path_prefix.trim_end_matches('/')),
             user: None,
@@ -100,7 +85,6 @@ impl Discovery {
         self.options.as_ref().map(::discovery::Discovery::start)
     }
 
-    /// URLs of the addresses that were found.
     pub fn urls(&self, found: &[Labels]) -> BTreeSet<TargetUrl> {
         found.iter().filter_map(|labels| self.url(labels)).collect()
     }
@@ -110,25 +94,16 @@ impl Discovery {
         self.refresh_interval.map(|interval| interval.max(Duration::from_secs(1)))
     }
 
-    /// Looks up all addresses.
-    pub async fn find(&self) -> FoundUrls {
-        let mut found = FoundUrls { urls: BTreeSet::new(), error: None };
-        for source in &self.sources {
-            let addresses = match source {
-                Source::Fixed(address) => Ok(vec![address.clone()]),
-                Source::Host(name, port) => dns::host_addresses(name, *port).await,
-                Source::Service(name) => dns::service_addresses(name).await,
-            };
-            match addresses {
-                Ok(addresses) => {
-                    let labels =
-                        addresses.iter().map(|address| Labels::from_pairs([(ADDRESS, address.as_str())]));
-                    found.urls.extend(labels.filter_map(|labels| self.url(&labels)));
-                }
-                Err(error) => found.error = Some(error),
-            }
-        }
-        found
+    /// Looks up the addresses of a URL. After an error, those that were known before may still be right.
+    pub async fn find(&self) -> Result<BTreeSet<TargetUrl>> {
+        let addresses = match &self.source {
+            None => Vec::new(),
+            Some(Source::Fixed(address)) => vec![address.clone()],
+            Some(Source::Host(name, port)) => dns::host_addresses(name, *port).await?,
+            Some(Source::Service(name)) => dns::service_addresses(name).await?,
+        };
+        let labels = addresses.iter().map(|address| Labels::from_pairs([(ADDRESS, address.as_str())]));
+        Ok(labels.filter_map(|labels| self.url(&labels)).collect())
     }
 
     /// URL of an address with its labels; `None` if relabeling drops it.
@@ -211,7 +186,7 @@ fn from_url(text: &str, config: &RulerConfig) -> Result<Discovery> {
     let is_fixed = matches!(source, Source::Fixed(_));
     Ok(Discovery {
         options: None,
-        sources: vec![source],
+        source: Some(source),
         scheme: scheme.to_owned(),
         path: format!("{}{ALERTS_PATH}", path.trim_end_matches('/')),
         user,

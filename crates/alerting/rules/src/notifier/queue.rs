@@ -53,7 +53,6 @@ struct TenantQueue {
 }
 
 impl AlertQueue {
-    /// Creates a queue for `capacity` alerts.
     pub fn new(capacity: usize) -> Self {
         Self { capacity, next: 0, len: 0, bytes: 0, tenants: BTreeMap::new() }
     }
@@ -93,7 +92,6 @@ impl AlertQueue {
         Some(alert)
     }
 
-    /// Drops the alerts of `tenant`.
     pub fn remove_tenant(&mut self, tenant: &Tenant) {
         while self.pop(tenant).is_some() {}
     }
@@ -124,7 +122,6 @@ impl AlertQueue {
         dropped
     }
 
-    /// Number of alerts.
     pub fn len(&self) -> usize {
         self.len
     }

@@ -10,7 +10,8 @@ use model::Tenant;
 use model::time::rfc3339;
 use outbox::{Answer, Attempt, Verdict, retry};
 use parking_lot::Mutex;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tenant_state::KnownErasures;
@@ -42,9 +43,11 @@ static QUEUE_CAPACITY: Metric = Metric::gauge(
     &[],
 );
 
-/// Metrics about all Alertmanagers together.
+/// The settings that all Alertmanagers share, and the metrics about all of them together.
 #[derive(Clone)]
-pub struct TargetMetrics {
+pub struct TargetContext {
+    alerts_max: usize,
+    erasures: Arc<KnownErasures>,
     sent: Counter,
     errors: Counter,
     dropped: Counter,
@@ -52,10 +55,11 @@ pub struct TargetMetrics {
     queue_capacity: Gauge,
 }
 
-impl TargetMetrics {
-    /// Registers the metrics.
-    pub fn new(registry: &Registry) -> Self {
+impl TargetContext {
+    pub fn new(registry: &Registry, alerts_max: usize, erasures: Arc<KnownErasures>) -> Self {
         Self {
+            alerts_max,
+            erasures,
             sent: registry.counter(&SENT, &[]),
             errors: registry.counter(&ERRORS, &[]),
             dropped: registry.counter(&DROPPED, &[]),
@@ -75,10 +79,8 @@ struct TargetState {
     url: TargetUrl,
     client: HttpClient,
     queue: Mutex<AlertQueue>,
-    queue_capacity: usize,
     has_alerts: Notify,
-    metrics: TargetMetrics,
-    erasures: Arc<KnownErasures>,
+    context: TargetContext,
     /// Tenant of the request under way, unless it was removed meanwhile.
     sending: Mutex<Option<Tenant>>,
 }
@@ -86,39 +88,24 @@ struct TargetState {
 impl Drop for Target {
     fn drop(&mut self) {
         self.task.abort();
-        self.shared.metrics.queue_length.add(-(self.shared.queue.lock().len() as f64));
-        self.shared.metrics.queue_capacity.add(-(self.shared.queue_capacity as f64));
+        self.shared.context.queue_length.add(-(self.shared.queue.lock().len() as f64));
+        self.shared.context.queue_capacity.add(-(self.shared.context.alerts_max as f64));
     }
 }
 
 impl Target {
-    /// Starts the delivery to `url`.
-    pub fn start(
-        url: TargetUrl,
-        client: HttpClient,
-        queue_capacity: usize,
-        metrics: TargetMetrics,
-        erasures: Arc<KnownErasures>,
-    ) -> Self {
-        let queue = Mutex::new(AlertQueue::new(queue_capacity));
-        metrics.queue_capacity.add(queue_capacity as f64);
-        let shared = Arc::new(TargetState {
-            url,
-            client,
-            queue,
-            queue_capacity,
-            has_alerts: Notify::new(),
-            metrics,
-            erasures,
-            sending: Mutex::default(),
-        });
+    pub fn start(url: TargetUrl, client: HttpClient, context: TargetContext) -> Self {
+        let queue = Mutex::new(AlertQueue::new(context.alerts_max));
+        context.queue_capacity.add(context.alerts_max as f64);
+        let (has_alerts, sending) = Default::default();
+        let shared = Arc::new(TargetState { url, client, queue, has_alerts, context, sending });
         let state = shared.clone();
         Self { task: task::spawn_restarting("alert_delivery", move || deliver(state.clone())), shared }
     }
 
     /// Adds an alert to the queue.
     pub fn send(&self, alert: Arc<QueuedAlert>) {
-        self.shared.metrics.dropped.add(self.shared.with_queue(|queue| queue.push(alert)) as f64);
+        self.shared.context.dropped.add(self.shared.with_queue(|queue| queue.push(alert)) as f64);
         self.shared.has_alerts.notify_one();
     }
 
@@ -137,7 +124,7 @@ impl TargetState {
         let mut queue = self.queue.lock();
         let before = queue.len();
         let result = change(&mut queue);
-        self.metrics.queue_length.add(queue.len() as f64 - before as f64);
+        self.context.queue_length.add(queue.len() as f64 - before as f64);
         result
     }
 
@@ -148,14 +135,15 @@ impl TargetState {
             *self.sending.lock() = alerts.first().map(|first| first.tenant.clone());
             alerts
         });
-        let erased = alerts.iter().filter_map(|alert| alert.message.erased(&self.erasures, &alert.tenant));
+        let erased =
+            alerts.iter().filter_map(|alert| alert.message.erased(&self.context.erasures, &alert.tenant));
         let messages: Vec<_> = erased.collect();
         let Some(first) = alerts.first().filter(|_| !messages.is_empty()) else { return Attempt::Last(()) };
         let count = messages.len();
         let (reason, next) = match self.post(&first.tenant, &messages).await {
             Ok(answer) => match answer.verdict() {
                 Verdict::Accepted => {
-                    self.metrics.sent.add(count as f64);
+                    self.context.sent.add(count as f64);
                     return Attempt::Last(());
                 }
                 Verdict::Limited | Verdict::Busy => (answer.reason(), Attempt::Again(wanted_pause(&answer))),
@@ -167,13 +155,13 @@ impl TargetState {
             },
             Err(error) => (error.to_string(), Attempt::Again(None)),
         };
-        self.metrics.errors.add(count as f64);
-        tracing::warn!(alertmanager = self.url.public_text(), alerts = count, %reason, "cannot send alerts");
+        self.context.errors.add(count as f64);
+        tracing::warn!(alertmanager = self.url.to_string(), alerts = count, %reason, "cannot send alerts");
         if next != Attempt::Last(()) {
             let put_back = |queue: &mut AlertQueue| {
                 if self.sending.lock().is_some() { queue.put_back(alerts) } else { 0 }
             };
-            self.metrics.dropped.add(self.with_queue(put_back) as f64);
+            self.context.dropped.add(self.with_queue(put_back) as f64);
         }
         next
     }
@@ -205,13 +193,9 @@ async fn deliver(shared: Arc<TargetState>) {
 }
 
 fn alert_json(message: &AlertMessage) -> Value {
-    let labels: Map<String, Value> =
-        message.texts.labels.iter().map(|(name, value)| (name.to_owned(), value.into())).collect();
-    let annotations = message.texts.annotations.iter();
-    let annotations: Map<String, Value> =
-        annotations.map(|(name, value)| (name.clone(), value.as_str().into())).collect();
+    let annotations = BTreeMap::from_iter(message.texts.annotations.iter().cloned());
     json!({
-        "labels": labels,
+        "labels": message.texts.labels,
         "annotations": annotations,
         "startsAt": rfc3339(message.starts_ns),
         "endsAt": rfc3339(message.ends_ns),

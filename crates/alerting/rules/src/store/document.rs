@@ -32,19 +32,15 @@ pub struct StoredGroup {
 }
 
 impl StoredGroup {
-    pub(super) fn new(group: Group, size: GroupSize) -> Result<Self> {
-        Self::with_size(Arc::new(group), size)
-    }
-
     /// A group from a file in the form of a stored one, to be listed beside those. It counts towards no limit.
     ///
     /// # Errors
     /// The group cannot be written as YAML.
     pub fn of_file(group: Arc<Group>) -> Result<Self> {
-        Self::with_size(group, GroupSize::default())
+        Self::new(group, GroupSize::default())
     }
 
-    fn with_size(group: Arc<Group>, size: GroupSize) -> Result<Self> {
+    pub(super) fn new(group: Arc<Group>, size: GroupSize) -> Result<Self> {
         let (record, item_bytes) = to_record(&group.key.namespace, &group.definition)?;
         Ok(Self { group, record, item_bytes, size, replaced: Weak::new() })
     }
@@ -64,7 +60,6 @@ impl StoredGroup {
         &self.record.content[..self.item_bytes]
     }
 
-    /// The record that deletes the group.
     pub(super) fn deletion(&self) -> Record {
         Record { content: Bytes::new(), ..self.record.clone() }
     }
@@ -111,7 +106,6 @@ fn heading(namespace: &str) -> Result<String> {
     }
 }
 
-/// A change of one group.
 pub(super) enum Change {
     Set(Arc<StoredGroup>),
     Delete { namespace: String, name: String },
@@ -171,15 +165,14 @@ impl Loader {
     }
 
     fn group(&self, namespace: &str, definition: RuleGroup) -> Result<StoredGroup> {
-        let (tenant, name) = (self.tenant.clone(), definition.name.clone());
-        let key = GroupKey { tenant, origin: self.origin, namespace: namespace.to_owned(), name };
+        let key = GroupKey::new(&self.tenant, self.origin, namespace, &definition.name);
         let mut size = GroupSize::of(namespace, &definition);
         size.bytes += definition.owner.as_ref().map_or(0, |owner| owner.encode().len() as u64);
         let group = self.ruler.load(key.clone(), definition.clone(), size).or_else(|error| {
             tracing::error!(%error, tenant = %key.tenant, group = %key, "invalid rule group");
             self.ruler.load_unevaluated(key, definition, size)
         })?;
-        StoredGroup::new(group, size)
+        StoredGroup::new(Arc::new(group), size)
     }
 }
 

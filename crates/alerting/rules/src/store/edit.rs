@@ -27,9 +27,10 @@ impl RuleStore {
         Box::pin(async move {
             self.find(&key.tenant, key.origin)?;
             let rules = self.open(&key.tenant, key.origin);
-            let name = rules.name();
-            let result =
-                self.documents.change(&name, |turn| self.try_edit(turn, &rules, key, caller, edit)).await;
+            let result = self
+                .documents
+                .change(&rules.document, |turn| self.try_edit(turn, &rules, key, caller, edit))
+                .await;
             self.close_if_unused(&rules);
             result
         })

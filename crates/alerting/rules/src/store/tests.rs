@@ -69,7 +69,7 @@ async fn a_store_catches_up_with_the_group_of_another_process() {
     assert!(reader.tenants.lock().is_empty(), "a tenant without groups takes no memory");
     writer.set_group(&tenant, origin, "ns", group("g"), &Caller::unrestricted()).await.unwrap();
     reader.catch_up(&tenant, origin).await;
-    reader.delete_group(&tenant, origin, "ns", "g", &Policy::unrestricted()).await.unwrap();
+    reader.delete(&tenant, origin, "ns", Some("g"), &Policy::unrestricted()).await.unwrap();
 }
 
 fn group(name: &str) -> String {
@@ -95,15 +95,15 @@ async fn groups_are_shared_by_all_servers() {
     assert_eq!(names(&a, Origin::LokiApi), ["g", "h"]);
     assert_eq!(names(&a, Origin::PrometheusApi), [""; 0]);
     assert_eq!(ruler.groups(&tenant).len(), 2);
-    a.delete_group(&tenant, Origin::LokiApi, "ns", "g", &Policy::unrestricted()).await.unwrap();
+    a.delete(&tenant, Origin::LokiApi, "ns", Some("g"), &Policy::unrestricted()).await.unwrap();
     assert_eq!(ruler.groups(&tenant).len(), 1);
     let missing =
-        a.delete_group(&tenant, Origin::LokiApi, "ns", "g", &Policy::unrestricted()).await.unwrap_err();
+        a.delete(&tenant, Origin::LokiApi, "ns", Some("g"), &Policy::unrestricted()).await.unwrap_err();
     assert_eq!(
         (missing.kind(), missing.to_string()),
         (ErrorKind::Missing, "group does not exist".to_owned())
     );
-    a.delete_namespace(&tenant, Origin::LokiApi, "ns", &Policy::unrestricted()).await.unwrap();
+    a.delete(&tenant, Origin::LokiApi, "ns", None, &Policy::unrestricted()).await.unwrap();
     assert!(names(&a, Origin::LokiApi).is_empty());
 }
 
@@ -219,7 +219,7 @@ async fn what_is_stored_loads_beyond_all_limits_and_can_shrink() {
     let larger = slos("b", 3).replace("99}", "99, labels: {a: b}}");
     assert!(refusal(&store, "ns", &larger).await.contains("raise trefoil.object_memory"));
     assert_eq!(refusal(&store, "ns", &slos("b", 2)).await, "");
-    store.delete_namespace(&tenant, API, "ns", &Policy::unrestricted()).await.unwrap();
+    store.delete(&tenant, API, "ns", None, &Policy::unrestricted()).await.unwrap();
     while charged_bytes() > 0 {
         tokio::task::yield_now().await;
     }
@@ -238,8 +238,7 @@ async fn two_stores_and_the_parser_of_whole_documents_agree_with_a_simple_list()
     let group = |name| parse_group(&text(name, 0)).unwrap();
     let mut expected: Namespaces =
         names[..9].iter().map(|name| ((*name).to_owned(), vec![group(3), group(1)])).collect();
-    let (documents, name) =
-        (Documents::open(&bucket, StateKind::RuleGroups), document_name(&(tenant.clone(), API)));
+    let (documents, name) = (Documents::open(&bucket, StateKind::RuleGroups), format!("{tenant}/prometheus"));
     let yaml = to_yaml(&expected).unwrap();
     documents.update(&name, |_| Ok(tenant_state::Edit::Replace(yaml.clone().into(), ()))).await.unwrap();
     let stores = [(); 2].map(|()| rule_store(&bucket, Limits::default()));
@@ -258,7 +257,7 @@ async fn two_stores_and_the_parser_of_whole_documents_agree_with_a_simple_list()
         match groups.iter().position(|group| group.name == new.name) {
             Some(at) if (random >> 32).is_multiple_of(2) => {
                 store
-                    .delete_group(&tenant, API, namespace, &groups.remove(at).name, &Policy::unrestricted())
+                    .delete(&tenant, API, namespace, Some(&groups.remove(at).name), &Policy::unrestricted())
                     .await
                     .unwrap();
             }

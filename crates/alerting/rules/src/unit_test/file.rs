@@ -6,50 +6,35 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use std::collections::BTreeMap;
 
-/// A test file.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub struct TestFile {
     /// Paths and patterns of rule files.
-    #[serde(default)]
     pub rule_files: Vec<String>,
-    /// Time between two evaluations of all groups.
     #[serde(default = "minute")]
     pub evaluation_interval: Period,
-    /// Names of groups in the order of their evaluation.
-    #[serde(default)]
     pub group_eval_order: Vec<String>,
     /// Whether numbers may differ a little.
-    #[serde(default)]
     pub fuzzy_compare: bool,
-    #[serde(default)]
     pub tests: Vec<TestCase>,
 }
 
 /// Series, and the tests on them.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub struct TestCase {
-    #[serde(default)]
     pub name: String,
     /// Time between two samples of the series; that between two evaluations without one.
-    #[serde(default)]
     pub interval: Option<Period>,
     /// Time at which series and evaluations begin, Unix nanoseconds. Written as Unix seconds or RFC 3339.
-    #[serde(default, rename = "start_timestamp", deserialize_with = "timestamp")]
+    #[serde(rename = "start_timestamp", deserialize_with = "timestamp")]
     pub start_ns: i64,
-    #[serde(default)]
     pub input_series: Vec<InputSeries>,
     /// Log lines, which Prometheus does not have.
-    #[serde(default)]
     pub input_streams: Vec<InputStream>,
-    #[serde(default)]
     pub alert_rule_test: Vec<AlertTest>,
-    #[serde(default)]
     pub promql_expr_test: Vec<ExpressionTest>,
-    #[serde(default)]
     pub external_labels: BTreeMap<String, String>,
-    #[serde(default)]
     pub external_url: String,
 }
 
@@ -82,12 +67,10 @@ pub struct AlertTest {
     pub exp_alerts: Vec<ExpectedAlert>,
 }
 
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub struct ExpectedAlert {
-    #[serde(default)]
     pub exp_labels: BTreeMap<String, String>,
-    #[serde(default)]
     pub exp_annotations: BTreeMap<String, String>,
 }
 
@@ -102,15 +85,12 @@ pub struct ExpressionTest {
     pub exp_samples: Vec<ExpectedSample>,
 }
 
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
 pub struct ExpectedSample {
-    #[serde(default)]
     pub labels: String,
-    #[serde(default)]
     pub value: f64,
     /// Native histogram, instead of `value`.
-    #[serde(default)]
     pub histogram: String,
 }
 

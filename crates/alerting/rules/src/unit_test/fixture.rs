@@ -80,12 +80,7 @@ impl Fixture {
         let ambiguous = if case.input_streams.is_empty() { Ambiguous::PromQl } else { Ambiguous::LogQl };
         let defaults = GroupDefaults { interval_ns: file.evaluation_interval.ns(), ambiguous };
         let groups = groups.iter().enumerate().map(|(at, definition)| {
-            let key = GroupKey {
-                tenant: Tenant::single(),
-                origin: Origin::File,
-                namespace: at.to_string(),
-                name: definition.name.clone(),
-            };
+            let key = GroupKey::new(&Tenant::single(), Origin::File, &at.to_string(), &definition.name);
             let group = Arc::new(Group::new(key, definition.clone(), defaults)?);
             Ok((group.clone(), GroupEvaluator::new(environment.clone(), group, None)))
         });

@@ -32,7 +32,7 @@ pub async fn run_with_rules(rules: &str, file: &str, is_chosen: fn(&str) -> bool
     std::fs::write(dir.path().join("rules.yml"), rules).unwrap();
     let path = dir.path().join("tests.yml");
     std::fs::write(&path, file).unwrap();
-    run(&path, is_chosen, &Pool::new(1).unwrap(), None).await.unwrap()
+    run(&path, &is_chosen, &Pool::new(1).unwrap(), None).await.unwrap()
 }
 
 const SERIES: &str = "

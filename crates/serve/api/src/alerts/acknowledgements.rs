@@ -1,6 +1,6 @@
 //! `/trefoil/api/v1/acknowledgements`: somebody takes care of alerts.
 
-use super::alertmanager;
+use super::{alertmanager, parse_body};
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::ownership::{author, policy_of};
@@ -25,8 +25,7 @@ struct AcknowledgementBody {
 
 /// Returns the fingerprints and the person in `body`.
 fn parse(body: &[u8]) -> HttpResult<(BTreeSet<u64>, String)> {
-    let AcknowledgementBody { alerts, by } = serde_json::from_slice(body)
-        .map_err(|error| HttpError::bad_request(format!("cannot read the body as JSON: {error}")))?;
+    let AcknowledgementBody { alerts, by } = parse_body(body)?;
     let fingerprint = |text: &String| {
         u64::from_str_radix(text, 16).map_err(|_| {
             HttpError::bad_request(format!(

@@ -10,9 +10,8 @@ use crate::params::{Params, timestamp};
 use crate::tenant::Tenants;
 use ::alertmanager::tenant::{HISTORY_LIMIT_MAX, HistoryEntry, HistoryFilter};
 use axum::extract::State;
-use model::Labels;
 use model::time::rfc3339;
-use serde::Serialize;
+use serde_json::{Value, json};
 
 /// Lists the newest notifications, the newest first.
 pub async fn list(State(context): State<Context>, tenants: Tenants, params: Params) -> HttpResult {
@@ -37,48 +36,20 @@ pub async fn list(State(context): State<Context>, tenants: Tenants, params: Para
     let entries = alertmanager(&context, &tenants).await?.history(&filter, policy_of(&tenants)?).await?;
     let reply =
         ListReply::new(&context, tenants.single()?, entries.iter().map(HistoryEntry::memory_bytes).sum())?;
-    reply.json(r#"{"notifications":["#, entries.into_iter().map(EntryJson::from), "]}").await
+    reply.json(r#"{"notifications":["#, entries.into_iter().map(|entry| entry_json(&entry)), "]}").await
 }
 
-#[derive(Serialize)]
-struct EntryJson {
-    alerts: usize,
-    answer: Option<String>,
-    error: Option<String>,
-    firing: Vec<Labels>,
-    integration: String,
-    reason: String,
-    receiver: String,
-    resolved: Vec<Labels>,
-    status: String,
-    time: String,
-}
-
-impl From<HistoryEntry> for EntryJson {
-    fn from(entry: HistoryEntry) -> Self {
-        let HistoryEntry {
-            sent_ns,
-            receiver,
-            integration,
-            status,
-            reason,
-            firing,
-            resolved,
-            alerts,
-            answer,
-            error,
-        } = entry;
-        Self {
-            alerts,
-            answer,
-            error,
-            firing,
-            integration,
-            reason,
-            receiver,
-            resolved,
-            status,
-            time: rfc3339(sent_ns),
-        }
-    }
+fn entry_json(entry: &HistoryEntry) -> Value {
+    json!({
+        "alerts": entry.alerts,
+        "answer": entry.answer,
+        "error": entry.error,
+        "firing": entry.firing,
+        "integration": entry.integration,
+        "reason": entry.reason,
+        "receiver": entry.receiver,
+        "resolved": entry.resolved,
+        "status": entry.status,
+        "time": rfc3339(entry.sent_ns),
+    })
 }

@@ -1,6 +1,6 @@
 //! `/trefoil/api/v1/on-call`: on-call schedules with their overrides, also as calendars. `covers` is an alias of `overrides` in paths.
 
-use super::{alertmanager, json_response, write_json};
+use super::{alertmanager, json_response, parse_body, write_json};
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::list_reply::{ListReply, WritePart};
@@ -134,8 +134,7 @@ pub async fn add_override(
     Path(schedule): Path<String>,
     body: Bytes,
 ) -> HttpResult {
-    let OverrideBody { person, start, end } = serde_json::from_slice(&body)
-        .map_err(|error| HttpError::bad_request(format!("cannot read the body as JSON: {error}")))?;
+    let OverrideBody { person, start, end } = parse_body(&body)?;
     let (starts_ns, ends_ns) = (parse_rfc3339(&start)?, parse_rfc3339(&end)?);
     let alertmanager = for_change(&context, &tenants, &schedule).await?;
     check_person(&alertmanager, &tenants, &schedule, Some(&person))?;

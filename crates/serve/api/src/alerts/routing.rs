@@ -3,9 +3,9 @@
 
 use super::config::Secrets;
 use super::config_access::{ConfigAccess, operator_source};
-use super::{alertmanager, json_response, object};
+use super::{alertmanager, json_response, parse_body};
 use crate::context::Context;
-use crate::error::{HttpError, HttpResult};
+use crate::error::HttpResult;
 use crate::tenant::Tenants;
 use ::alertmanager::interval::TimeInterval;
 use ::alertmanager::route::Route;
@@ -16,7 +16,6 @@ use bytes::Bytes;
 use http::StatusCode;
 use model::Labels;
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -44,13 +43,7 @@ impl EditedConfig {
 struct PreviewBody {
     config: Option<EditedConfig>,
     /// Labels of the alert whose way is shown.
-    labels: Option<BTreeMap<String, String>>,
-}
-
-async fn parsed<T: DeserializeOwned + Send + 'static>(body: Bytes) -> HttpResult<T> {
-    task::run_blocking(move || serde_json::from_slice(&body))
-        .await
-        .map_err(|error| HttpError::bad_request(format!("cannot read the body as JSON: {error}")))
+    labels: Option<Labels>,
 }
 
 /// `GET /trefoil/api/v1/alertmanager`: the configuration in force.
@@ -95,7 +88,7 @@ pub async fn set(
     body: Bytes,
 ) -> HttpResult {
     let alertmanager = access.open(&context, &tenants).await?;
-    let (files, version) = parsed::<EditedConfig>(body).await?.files();
+    let (files, version) = task::run_blocking(move || parse_body::<EditedConfig>(&body)).await?.files();
     alertmanager.change_config(files, version).await?;
     Ok(StatusCode::NO_CONTENT.into_response())
 }
@@ -107,10 +100,8 @@ pub async fn preview(
     Secrets(access): Secrets,
     body: Bytes,
 ) -> HttpResult {
-    let PreviewBody { config, labels } = parsed(body).await?;
+    let PreviewBody { config, labels } = task::run_blocking(move || parse_body(&body)).await?;
     let alertmanager = alertmanager(&context, &tenants).await?;
-    let labels = labels
-        .map(|labels| Labels::from_pairs(labels.iter().map(|(name, value)| (name.as_str(), value.as_str()))));
     let now_ns = context.clock().now_ns();
     let setup = match config.map(EditedConfig::files) {
         Some((files, version)) => Arc::new(alertmanager.check_config(files, version, access).await?),
@@ -171,7 +162,7 @@ fn route_json(route: &Route, labels: Option<&Labels>, chosen: &HashSet<*const Ro
         "activeTimeIntervals": route.active_time_intervals,
         "continue": route.continues,
         "isChosen": is_chosen,
-        "group": labels.filter(|_| is_chosen).map(|labels| object(&route.group_labels(labels))),
+        "group": labels.filter(|_| is_chosen).map(|labels| route.group_labels(labels)),
         "routes": route.routes.iter().map(|child| route_json(child, labels, chosen)).collect::<Value>(),
     })
 }

@@ -231,37 +231,33 @@ fn rule_json(rule: &ParsedRule, status: &RuleStatus) -> Value {
     if !status.blind.is_empty() {
         fields["blind"] = status.blind.iter().map(rules::blind::BlindSelector::to_json).collect();
     }
-    if let (Some(since_ns), Value::Object(fields)) = (status.frozen_since_ns, &mut fields) {
-        fields.insert("frozenSince".to_owned(), rfc3339(since_ns).into());
+    if let Some(since_ns) = status.frozen_since_ns {
+        fields["frozenSince"] = rfc3339(since_ns).into();
     }
-    if definition.is_alert()
-        && let Value::Object(fields) = &mut fields
-    {
+    if definition.is_alert() {
         let state = status.alerts.iter().map(|alert| alert.state).max().unwrap_or(AlertState::Inactive);
-        fields.insert("state".to_owned(), state.name().into());
-        fields.insert("duration".to_owned(), seconds(rule.timing.hold_ns).into());
-        fields.insert("keepFiringFor".to_owned(), seconds(rule.timing.keep_firing_ns).into());
-        fields.insert("annotations".to_owned(), json!(definition.annotations));
+        fields["state"] = state.name().into();
+        fields["duration"] = seconds(rule.timing.hold_ns).into();
+        fields["keepFiringFor"] = seconds(rule.timing.keep_firing_ns).into();
+        fields["annotations"] = json!(definition.annotations);
     }
     fields
 }
 
 fn alert_json(alert: &Alert, view: &AlertView<'_>) -> Value {
-    let labels: Map<String, Value> =
-        view.labels.iter().map(|(name, value)| (name.to_owned(), value.into())).collect();
     let annotations: Map<String, Value> = alert
         .annotations()
         .filter_map(|(name, text)| Some((name.clone(), view.annotation(name, text)?.into())))
         .collect();
     let mut fields = json!({
-        "labels": labels,
+        "labels": view.labels,
         "annotations": annotations,
         "state": alert.state.name(),
         "activeAt": rfc3339(alert.active_ns),
         "value": format_float(if view.shows_series { alert.value } else { f64::NAN }, b'e', -1),
     });
-    if let (Some(since_ns), Value::Object(fields)) = (alert.keep_firing_since_ns, &mut fields) {
-        fields.insert("keepFiringSince".to_owned(), rfc3339(since_ns).into());
+    if let Some(since_ns) = alert.keep_firing_since_ns {
+        fields["keepFiringSince"] = rfc3339(since_ns).into();
     }
     fields
 }

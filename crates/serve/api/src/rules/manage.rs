@@ -85,7 +85,8 @@ async fn list(
     groups.retain(|stored| is_visible(stored.group(), tenants));
     if groups.is_empty() {
         let nothing = ([(header::CONTENT_TYPE, YAML)], NO_GROUPS).into_response();
-        return if accepts_nothing(origin) { Ok(nothing) } else { Err(no_groups()) };
+        // Clients of Loki expect an error where there are no groups.
+        return if origin == Origin::PrometheusApi { Ok(nothing) } else { Err(no_groups()) };
     }
     let tenant = tenants.single()?;
     let namespaces = groups.iter().map(|stored| stored.group().key.namespace.as_str());
@@ -152,11 +153,6 @@ pub(super) fn writer<'a>(
          name it in the header {OVERRIDE_HEADER} to change it anyway"
     );
     Err(HttpError::new(StatusCode::FORBIDDEN, text))
-}
-
-/// Whether clients of the API expect an empty list where there are no groups. Those of Loki expect an error.
-fn accepts_nothing(origin: Origin) -> bool {
-    origin == Origin::PrometheusApi
 }
 
 fn no_groups() -> HttpError {
@@ -268,7 +264,7 @@ pub async fn delete_group(
     catch_up(&context, store, tenant, origin).await;
     let is_stored = || Ok(store.group(tenant, origin, &namespace, &name)?.is_some());
     scope.check_changeable(&context, tenant, &namespace, is_stored)?;
-    store.delete_group(tenant, origin, &namespace, &name, &policy).await?;
+    store.delete(tenant, origin, &namespace, Some(&name), &policy).await?;
     Ok(accepted())
 }
 
@@ -286,7 +282,7 @@ pub async fn delete_namespace(
     catch_up(&context, store, tenant, origin).await;
     let is_stored = || Ok(!store.groups(tenant, origin, Some(&namespace))?.is_empty());
     scope.check_changeable(&context, tenant, &namespace, is_stored)?;
-    store.delete_namespace(tenant, origin, &namespace, &policy).await?;
+    store.delete(tenant, origin, &namespace, None, &policy).await?;
     Ok(accepted())
 }
 

@@ -1,6 +1,6 @@
 //! `/trefoil/api/v1/noise`: how often rules have fired, and how often they would have fired with other settings.
 
-use crate::alerts::{alertmanager, object};
+use crate::alerts::{alertmanager, parse_body};
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::list_reply::ListReply;
@@ -129,8 +129,7 @@ pub async fn replay(
 
 /// The source of the groups in a request for a replay, and their texts.
 fn read_body(body: &[u8]) -> HttpResult<(String, Vec<String>)> {
-    let ReplayBody { groups, source } = serde_json::from_slice(body)
-        .map_err(|error| HttpError::bad_request(format!("cannot read the body as JSON: {error}")))?;
+    let ReplayBody { groups, source } = parse_body(body)?;
     if groups.len() > GROUPS_MAX {
         let text =
             format!("the body has {} groups, but a replay compares {GROUPS_MAX} at most", groups.len());
@@ -167,7 +166,7 @@ fn outcome_json(
         |alert: &&PastAlert| alert.ends_ns.is_some_and(|ends_ns| ends_ns - alert.starts_ns <= SHORT_NS);
     let alerts = fired.iter().map(|alert| {
         json!({
-            "labels": object(&alert.labels),
+            "labels": alert.labels,
             "start": rfc3339(alert.starts_ns),
             "end": alert.ends_ns.map(rfc3339),
         })

@@ -9,7 +9,6 @@ use jiff::tz::TimeZone;
 use std::collections::HashMap;
 use std::rc::Rc;
 
-/// Beginning of Unix time.
 pub const EPOCH: DateTime = date(1970, 1, 1).at(0, 0, 0, 0);
 
 /// A change of the clocks, with the offsets from UTC before and after it.

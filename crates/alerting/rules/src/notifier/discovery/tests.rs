@@ -3,9 +3,8 @@ use config::alerting::RelabelConfig;
 use config::discovery::StaticTargetsConfig;
 
 async fn urls(discovery: &Discovery) -> Vec<String> {
-    let found = discovery.find().await;
-    assert!(found.error.is_none(), "{:?}", found.error);
-    found.urls.iter().map(|url| format!("{url} {:?}", url.user)).collect()
+    let found = discovery.find().await.unwrap();
+    found.iter().map(|url| format!("{url} {:?}", url.user)).collect()
 }
 
 #[tokio::test]
@@ -46,8 +45,8 @@ async fn urls_of_loki_and_mimir() {
     );
     assert_eq!(urls(&groups[1]).await, ["https://other/api/v2/alerts None"]);
     let groups = parse("dnssrv+http://_http._tcp.am/x,dns+http://am:9093").unwrap();
-    assert_eq!(groups[0].sources, [Source::Service("_http._tcp.am".to_owned())]);
-    assert_eq!(groups[1].sources, [Source::Host("am".to_owned(), 9093)]);
+    assert_eq!(groups[0].source, Some(Source::Service("_http._tcp.am".to_owned())));
+    assert_eq!(groups[1].source, Some(Source::Host("am".to_owned(), 9093)));
     assert!(groups[1].refresh_interval().is_some());
     assert!(parse("").unwrap().is_empty());
     for url in ["am:9093", "ftp://am", "http://", "dnsx+http://am"] {
