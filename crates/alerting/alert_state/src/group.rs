@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Time for which an alert that has ended is remembered, so that its end reaches all who know it.
+/// Time for which an alert that has fired and ended is remembered, so that its end reaches all who know it.
 pub const ENDED_RETENTION_NS: i64 = 15 * MINUTE_NS;
 
 /// Approximate size of a record without its message.
@@ -19,6 +19,11 @@ const RECORD_BYTES: usize = 200;
 /// Identity of a rule within its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct RuleId(pub u64);
+
+impl RuleId {
+    /// Stands for all rules of the tenant in a recalled state. A rule that was moved continues their firing alerts if it finds them.
+    pub const ANY: Self = Self(u64::MAX);
+}
 
 /// Identity of an alert within its rule. It is a hash of the labels, which a delete request need not erase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -76,7 +81,8 @@ pub struct Record {
     pub kept_ns: Option<i64>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_ended: bool,
-    /// Labels and texts for receivers. A copy without them leaves the known ones in place.
+    /// Labels and texts for receivers. A copy without them leaves the known ones in place. The labels are empty if relabelling has
+    /// dropped the alert.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<Arc<PostedAlert>>,
 }
@@ -120,7 +126,10 @@ impl Change {
             let labels = record.message.as_ref().map(|message| message.labels.clone());
             (record.active_ns, record.fired_ns, record.kept_ns, record.has_ended, labels)
         };
-        self.before.as_ref().map(essence) != Some(essence(&self.after))
+        match &self.before {
+            Some(before) => essence(before) != essence(&self.after),
+            None => !self.after.has_ended || self.after.fired_ns.is_some(),
+        }
     }
 }
 
@@ -184,7 +193,9 @@ impl GroupState {
     pub fn prune(&mut self, now_ns: i64) -> bool {
         let is_recent = |time_ns: i64| now_ns.saturating_sub(time_ns) <= ENDED_RETENTION_NS;
         self.rules.retain(|_, rule| {
-            rule.alerts.retain(|_, record| !record.has_ended || is_recent(record.seen_ns));
+            rule.alerts.retain(|_, record| {
+                !record.has_ended || (record.fired_ns.is_some() && is_recent(record.seen_ns))
+            });
             !rule.alerts.is_empty() || rule.listed_ns >= self.header.evaluated_ns
         });
         !self.header.is_removed || is_recent(self.header.evaluated_ns)

@@ -272,13 +272,6 @@ impl Dispatcher {
         Ok(())
     }
 
-    /// The departed alert with `labels` in one of the groups that would get it.
-    pub fn departed(&self, root: &Route, labels: &Labels) -> Option<&Arc<Alert>> {
-        root.matching(labels)
-            .into_iter()
-            .find_map(|route| self.groups.get(&GroupId::of(route, labels))?.departed.get(labels))
-    }
-
     /// Removes a departed alert whose end nobody waits for.
     pub fn remove_departed(&mut self, id: &GroupId, labels: &Labels) {
         if let Some(group) = self.groups.get_mut(id)

@@ -31,7 +31,7 @@ mod undelivered;
 pub use crate::receiver::{Attachment, Letter};
 pub use acknowledgements::Acknowledgement;
 pub(crate) use acknowledgements::erase_acknowledged_labels;
-pub use admission::Accepted;
+pub use admission::AcceptedAlerts;
 pub use alert_state::PostedAlert;
 pub(crate) use documents::{Siblings, refresh_all};
 pub use editing::EditableConfig;
@@ -134,6 +134,8 @@ struct State {
     /// Whether `log` has all that was sent before this process got the tenant.
     has_whole_log: bool,
     rule_groups: rule_groups::RuleGroups,
+    /// The times of the alerts that only receivers knew when the log was read, by their fingerprints.
+    awaited_ns: HashMap<u64, std::ops::Range<i64>>,
     /// How far the groups of a changed configuration are made.
     regrouping: Option<admission::Regrouping>,
     refusals: admission::Refusals,
@@ -161,6 +163,7 @@ impl State {
             inhibitors: inhibition::Inhibitors::new(charge()),
             log: NotificationLog::new(charge()),
             has_whole_log: false,
+            awaited_ns: HashMap::new(),
             rule_groups: rule_groups::RuleGroups::new(charge()),
             regrouping: None,
             refusals: admission::Refusals::default(),

@@ -178,6 +178,8 @@ pub struct AlertTracker {
     inherited: BTreeMap<AlertId, Record>,
     /// The same from the metrics that a release without stored states has written.
     pub(crate) recorded: BTreeMap<Labels, Record>,
+    /// See [`alert_state::RuleId::ANY`].
+    pub(crate) of_any_rule: Option<Arc<BTreeMap<AlertId, Record>>>,
     /// Newest evaluation over complete data by any ruler; 0 before the first one.
     pub(crate) complete_ns: i64,
     /// Time between two evaluations, beyond which the timers of an alert stand still; `None` if none are ever missed.
@@ -206,8 +208,17 @@ impl AlertTracker {
         self.update_part(ts_ns, timing, found, i64::MIN)?;
         self.alerts.retain(|_, alert| alert.resolved_ns.is_none() || alert.fired_ns.is_some());
         self.complete_ns = ts_ns;
-        self.inherited.clear();
-        self.recorded.clear();
+        self.of_any_rule = None;
+        self.inherited.retain(|_, record| {
+            record.seen_ns = ts_ns;
+            record.is_firing() && ts_ns - *record.kept_ns.get_or_insert(ts_ns) < timing.keep_firing_ns
+        });
+        for (labels, record) in
+            std::mem::take(&mut self.recorded).into_iter().filter(|(_, record)| record.kept_ns.is_some())
+        {
+            let texts = AlertTexts { labels: labels.clone(), annotations: Default::default() };
+            self.alerts.entry(labels).or_insert(Alert::new(texts, &Record { seen_ns: ts_ns, ..record }));
+        }
         Ok(self.active().count())
     }
 
@@ -230,8 +241,10 @@ impl AlertTracker {
             let labels = texts.labels.clone();
             let known = self.alerts.remove(&labels).filter(|alert| alert.state != AlertState::Inactive);
             let mut alert = known.unwrap_or_else(|| {
+                let id = AlertId::of(&labels);
+                let of_any_rule = || self.of_any_rule.as_ref()?.get(&id).cloned();
                 let earlier =
-                    self.inherited.remove(&AlertId::of(&labels)).or_else(|| self.recorded.remove(&labels));
+                    self.inherited.remove(&id).or_else(of_any_rule).or(self.recorded.remove(&labels));
                 Alert::new(
                     texts.clone(),
                     &earlier.unwrap_or(Record { seen_ns: ts_ns, active_ns: ts_ns, ..Record::default() }),

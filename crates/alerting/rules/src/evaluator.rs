@@ -126,6 +126,8 @@ pub struct GroupEvaluator {
     records: GroupRecords,
     /// The newest time in which this process did not run or could not write.
     outage: Option<Outage>,
+    /// Whether the newest evaluation came after a gap of this process.
+    follows_gap: bool,
     /// Series of [`RULE_FROZEN`] that the newest evaluation wrote.
     announced: BTreeSet<Labels>,
     /// The alert about frozen rules.
@@ -199,6 +201,7 @@ impl GroupEvaluator {
             previous_ns: None,
             is_cut_off: false,
             outage: None,
+            follows_gap: false,
             announced: BTreeSet::new(),
             frozen_alert: AlertTracker::default(),
             blind: BlindRules::default(),
@@ -341,13 +344,9 @@ impl GroupEvaluator {
             if self.needs_restoration || expected_ns != due_ns || self.frozen_count() > 0 {
                 Box::pin(self.restore(schedule, due_ns)).await;
             }
-            let gap = self.previous_ns.replace(due_ns).zip(awake_ns);
-            if let Some((previous_ns, awake_ns)) =
-                gap.filter(|(previous_ns, awake_ns)| previous_ns < awake_ns)
-            {
-                self.begin_outage(previous_ns);
-                self.end_outage(awake_ns);
-            }
+            let gap_ns =
+                self.previous_ns.replace(due_ns).zip(awake_ns).map(|(start_ns, end_ns)| start_ns..end_ns);
+            self.note_gap(gap_ns.unwrap_or_default());
             self.rules.iter_mut().for_each(|state| state.alerts.interval_ns = Some(interval_ns));
             self.evaluate(due_ns).await;
             self.make_up_missed(self.environment.clock.now_ns()).await;

@@ -82,9 +82,13 @@ impl AlertDistributor {
         if !self.rulers.alerting.is_on() || self.rulers.has_wrong_clock() {
             return;
         }
-        let relabel = |message: AlertMessage| {
-            Some(((AlertId::of(&message.texts.labels), Some(message.starts_ns)), self.labels.apply(message)?))
-        };
+        let occurrence =
+            |message: &AlertMessage| (AlertId::of(&message.texts.labels), Some(message.starts_ns));
+        // The texts stay empty if relabelling drops the alert.
+        let empty = Arc::<PostedAlert>::default();
+        let mut texts =
+            BTreeMap::from_iter(messages.iter().map(|message| (occurrence(message), empty.clone())));
+        let relabel = |message| Some((occurrence(&message), self.labels.apply(message)?));
         let (occurrences, messages): (Vec<_>, Vec<_>) = messages.into_iter().filter_map(relabel).unzip();
         match &self.notifier {
             Some(notifier) => notifier.send(tenant, &messages),
@@ -98,8 +102,7 @@ impl AlertDistributor {
                 alerts.chunks(count_max).map(|part| Delivery::Expiring(part.to_vec())).collect()
             }
             Some(mut state) => {
-                let texts: BTreeMap<_, _> =
-                    occurrences.into_iter().zip(alerts.into_iter().map(Arc::new)).collect();
+                texts.extend(occurrences.into_iter().zip(alerts.into_iter().map(Arc::new)));
                 for (id, record) in state.rules.values_mut().flat_map(|rule| &mut rule.alerts) {
                     record.message = texts.get(&(*id, record.fired_ns)).cloned();
                 }
@@ -141,11 +144,11 @@ impl AlertSink for AlertDistributor {
         self.distribute(tenant, messages, state, self.rulers.has_earlier_release());
     }
 
-    fn recall<'a>(&'a self, group: &'a GroupKey) -> BoxFuture<'a, (GroupState, bool)> {
+    fn recall<'a>(&'a self, group: &'a GroupKey, names: Vec<String>) -> BoxFuture<'a, (GroupState, bool)> {
         Box::pin(async move {
             let (mut state, mut is_whole) = (GroupState::default(), self.rulers.has_earlier_release());
             let holders = if is_whole { Vec::new() } else { self.rulers.holders(&group.tenant) };
-            let request = Request::Recall(group.encode());
+            let request = Request::Recall(group.encode(), names);
             let ask = |holder| {
                 tokio::time::timeout(EVALUATION_WAIT, self.rulers.ask(holder, &group.tenant, &request))
             };

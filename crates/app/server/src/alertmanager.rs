@@ -48,7 +48,11 @@ pub fn start(
     objects: Option<&ClusterObjects>,
 ) -> Result<(Arc<AlertmanagerService>, Arc<FallbackFile>)> {
     let settings = &config.alertmanager;
-    let files = config_files(settings).context("cannot configure the Alertmanager")?;
+    let failure = match settings.fallback_config_file.as_str() {
+        "" => "cannot configure the Alertmanager".to_owned(),
+        path => format!("cannot configure the Alertmanager from {path}"),
+    };
+    let files = config_files(settings).context(failure.clone())?;
     let environment = Environment {
         append: logs.append.clone(),
         select: logs.select.clone(),
@@ -64,7 +68,7 @@ pub fn start(
     };
     let is_built_in = settings.webhook_url.is_empty() && settings.fallback_config_file.is_empty();
     let setup = if is_built_in { files.built_in_setup() } else { files.setup() };
-    let setup = setup.context("cannot configure the Alertmanager")?;
+    let setup = setup.context(failure)?;
     let service = Arc::new(AlertmanagerService::new(environment, setup));
     if let Some(objects) = objects {
         objects.provision_routes(&service)?;

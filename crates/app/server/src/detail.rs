@@ -29,8 +29,12 @@ impl<S> DetailOfAlerts<S> {
 }
 
 impl<S: AlertSink> AlertSink for DetailOfAlerts<S> {
-    fn recall<'a>(&'a self, group: &'a rules::GroupKey) -> model::BoxFuture<'a, (GroupState, bool)> {
-        self.next.recall(group)
+    fn recall<'a>(
+        &'a self,
+        group: &'a rules::GroupKey,
+        names: Vec<String>,
+    ) -> model::BoxFuture<'a, (GroupState, bool)> {
+        self.next.recall(group, names)
     }
 
     fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>, state: Option<GroupState>) {

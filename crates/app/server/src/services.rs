@@ -4,13 +4,14 @@ use crate::alert_distributor::AlertDistributor;
 use crate::cluster::{ClusterNode, Rulers};
 use crate::installation::Installation;
 use crate::kafka::Consumers;
+use crate::kubernetes::ClusterObjects;
 use crate::lifecycle::{self, ReloadedParts, Reloader};
 use crate::ruler::{self, RulerParts};
 use crate::sources::WatchedAppend;
 use crate::stores::Stores;
 use crate::{
-    alertmanager, deletes, ha_tracker, incident_viewer, kubernetes, older_blocks, push_groups, remote_write,
-    sampling, scraper, slos,
+    alertmanager, deletes, ha_tracker, incident_viewer, older_blocks, push_groups, remote_write, sampling,
+    scraper, slos,
 };
 use ::alertmanager::AlertmanagerService;
 use anyhow::{Context as _, Result};
@@ -133,8 +134,7 @@ pub async fn start(
     };
     let shared = SharedWithRuler::start(foundation, &core, pins, &deletes)?;
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));
-    let objects = kubernetes::ClusterObjects::new(config, registry)?;
-    let span_metrics = span_metrics(node, &core);
+    let (objects, span_metrics) = (ClusterObjects::new(config, registry)?, span_metrics(node, &core));
     let Alerting { alertmanager, routes, rules, distributor } =
         start_alerting(foundation, &core, &shared, &span_metrics, objects.as_ref(), watched_rule_files)?;
     let SharedWithRuler { detail, pins, marks, usage, own_changes, ingest_rules, tenant_rules, .. } = shared;
@@ -262,7 +262,7 @@ fn start_alerting(
     core: &Core,
     SharedWithRuler { detail, pins, marks, usage, own_changes, integrations, .. }: &SharedWithRuler,
     span_metrics: &Arc<SpanMetrics>,
-    objects: Option<&kubernetes::ClusterObjects>,
+    objects: Option<&ClusterObjects>,
     files: watch::Receiver<RuleFiles>,
 ) -> Result<Alerting> {
     let Foundation { config, clock, registry, pool, bucket, limits, node, stores, .. } = foundation;
@@ -329,7 +329,7 @@ fn span_metrics(node: &ClusterNode, core: &Core) -> Arc<SpanMetrics> {
 fn open_dashboards(
     foundation: &Foundation,
     core: &Core,
-    objects: Option<&kubernetes::ClusterObjects>,
+    objects: Option<&ClusterObjects>,
 ) -> Result<DashboardStore> {
     let settings = &foundation.config.trefoil;
     let store = DashboardStore::new(

@@ -73,8 +73,12 @@ impl PinningSink {
 }
 
 impl AlertSink for PinningSink {
-    fn recall<'a>(&'a self, group: &'a rules::GroupKey) -> model::BoxFuture<'a, (GroupState, bool)> {
-        self.next.recall(group)
+    fn recall<'a>(
+        &'a self,
+        group: &'a rules::GroupKey,
+        names: Vec<String>,
+    ) -> model::BoxFuture<'a, (GroupState, bool)> {
+        self.next.recall(group, names)
     }
 
     fn send(&self, tenant: &Tenant, mut messages: Vec<AlertMessage>, state: Option<GroupState>) {

@@ -287,7 +287,8 @@ async fn a_kill_loses_and_repeats_no_notification() {
     notified(&mut bodies, "Firing", 0..SERIES, &mut counts).await;
     // The server logs a notification after the answer of the receiver.
     wait_for("the log of notifications", async || {
-        let query = "sum(count_over_time({job=\"trefoil/notifications\"}[1h]))";
+        let query =
+            "sum(count_over_time({job=\"trefoil/notifications\"} | json status | status=\"firing\" [1h]))";
         let data = server.get("/loki/api/v1/query", &[("query", query)]).await;
         let count: usize = data["result"][0]["value"][1].as_str()?.parse().ok()?;
         (count == SERIES).then_some(())

@@ -139,7 +139,8 @@ async fn restarted_server() -> (Server, UnboundedReceiver<Value>) {
     deleted_rows(&server, SINGLE, &id).await;
     server.terminate().await;
     server.start().await;
-    assert_eq!(count(&server, SINGLE, r#""user":"[deleted]""#).await, 2);
+    // The lines are those of the post, of the notification and of the shutdown.
+    assert_eq!(count(&server, SINGLE, r#""user":"[deleted]""#).await, 3);
     (server, notifications)
 }
 

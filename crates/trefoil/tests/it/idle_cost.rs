@@ -199,8 +199,10 @@ async fn requests_with_tenants(count: usize) -> Requests {
     for number in 0..count {
         Tenant { server: &server, name: format!("tenant-{number}"), token: None }.use_all_features().await;
     }
+    // The first evaluation of a group, and the gap that the first step is for it, are written to the tenant's logs.
+    clock.advance_in_steps(6 * MINUTE, MINUTE).await;
     server.flush().await;
-    idle_requests(&clock, &store, [22 * MINUTE, 20 * MINUTE, MINUTE]).await
+    idle_requests(&clock, &store, [16 * MINUTE, 20 * MINUTE, MINUTE]).await
 }
 
 #[tokio::test]

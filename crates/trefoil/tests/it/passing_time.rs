@@ -147,6 +147,26 @@ async fn thirteen_months_pass_with_retention_compaction_and_a_firing_rule() {
 }
 
 #[tokio::test]
+async fn a_firing_rule_that_changes_its_place_pages_nobody_again() {
+    let clock = TestClock::start();
+    let (mut server, (webhook_url, mut notifications)) = (Server::with_defaults(), webhook().await);
+    let (twin, rule) = ("{alert: A, expr: vector(0) > 1}", "{alert: A, expr: vector(1), for: 10m}");
+    let places = [("g", format!("{twin}, {rule}")), ("g", rule.to_owned()), ("renamed", rule.to_owned())];
+    let files = places.map(|(name, rules)| format!("groups: [{{name: {name}, rules: [{rules}]}}]"));
+    add_rules(&server, &files[0], &webhook_url);
+    server.start().await;
+    let mut statuses = Vec::new();
+    for file in files.iter().map(String::as_str).chain(["groups: []"]) {
+        std::fs::write(server.dir().join("rules.yaml"), file).unwrap();
+        clock.advance_in_steps(13 * MINUTE, Duration::from_secs(5)).await;
+        statuses.push(Vec::from_iter(std::iter::from_fn(|| {
+            Some(notifications.try_recv().ok()?["status"].take())
+        })));
+    }
+    assert_eq!(json!(statuses), json!([["firing"], [], [], ["resolved"]]));
+}
+
+#[tokio::test]
 async fn a_notification_is_repeated_after_four_hours() {
     let clock = TestClock::start();
     let (mut server, (webhook_url, mut notifications)) = (Server::with_defaults(), webhook().await);

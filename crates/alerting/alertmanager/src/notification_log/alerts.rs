@@ -98,8 +98,10 @@ impl StoredAlerts {
             self.restore_posted(logged_ns, &entry, now_ns);
             return None;
         }
-        // An earlier release may have logged the end of a posted alert only with its notification.
-        if entry.incident.is_empty() {
+        if entry.incident.is_empty() && ["firing", "resolved"].contains(&entry.status.as_str()) {
+            // An earlier release has run since the states were stored, as after a rollback.
+            self.groups.clear();
+            // It may have logged the end of a posted alert only with its notification.
             fingerprints(&entry.resolved).for_each(|fingerprint| self.remove(fingerprint));
         }
         Some(entry)

@@ -52,7 +52,7 @@ pub(super) struct Refusals {
 
 /// The posted alerts of a request, for [`Alertmanager::share_posted`].
 #[derive(Debug, Default)]
-pub struct Accepted {
+pub struct AcceptedAlerts {
     all: Vec<Arc<Alert>>,
     /// The alerts that the log needs.
     changed: Vec<Arc<Alert>>,
@@ -99,7 +99,7 @@ impl Alertmanager {
     /// # Errors
     /// [`ErrorKind::Limit`], [`ErrorKind::Busy`] or [`ErrorKind::Invalid`] with the number of rejected alerts and the first reasons.
     pub fn put(&self, alerts: Vec<PostedAlert>) -> Result<()> {
-        self.put_all(&mut alerts.into_iter(), &mut Accepted::default())
+        self.put_all(&mut alerts.into_iter(), &mut AcceptedAlerts::default())
     }
 
     /// The same for messages that are parsed as they are needed. Adds the posted alerts to `accepted`.
@@ -109,7 +109,7 @@ impl Alertmanager {
     pub fn put_all(
         &self,
         alerts: &mut dyn Iterator<Item = PostedAlert>,
-        accepted: &mut Accepted,
+        accepted: &mut AcceptedAlerts,
     ) -> Result<()> {
         let shared = &self.shared;
         let (now_ns, limits) =
@@ -152,7 +152,7 @@ impl Alertmanager {
 
     /// Passes the alerts of [`Alertmanager::put_all`] on to the other holders and to the log. If the store is down or slow, the write
     /// goes on in the background.
-    pub fn share_posted(&self, Accepted { all, changed }: Accepted) -> BoxFuture<'_, ()> {
+    pub fn share_posted(&self, AcceptedAlerts { all, changed }: AcceptedAlerts) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             self.shared.tell_peers(Knowledge { posted: all, ..Knowledge::default() });
             let now_ns = self.shared.environment.clock.now_ns();
@@ -209,9 +209,9 @@ impl State {
             Some(older) if displaces => Alert { labels: older.labels.clone(), ..alert },
             Some(older) => alert.following(older),
             // After a restart, only receivers may know the alert. Its start decides on acknowledgements and escalation.
-            None => match self.dispatcher.departed(&self.setup().config.route, &alert.labels) {
-                Some(known) if alert.provenance.is_none() && !known.is_resolved(now_ns) => {
-                    Alert { starts_ns: known.starts_ns.min(alert.starts_ns), ..alert }
+            None => match self.awaited_ns.remove(&alert.fingerprint()) {
+                Some(known) if alert.provenance.is_none() && now_ns < known.end => {
+                    Alert { starts_ns: known.start.min(alert.starts_ns), ..alert }
                 }
                 _ => alert,
             },

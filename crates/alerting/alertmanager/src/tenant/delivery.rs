@@ -147,6 +147,9 @@ impl AlertmanagerState {
         now_ns: i64,
     ) {
         let mut outcome = Outcome::Known;
+        let ended = Vec::from_iter(
+            alerts.iter().filter(|alert| alert.is_resolved(now_ns)).map(|alert| alert.labels.clone()),
+        );
         if !alerts.is_empty() || !group.departed.is_empty() {
             let message = self.message(&setup, &group.id, &group.route, alerts, now_ns);
             // Many groups can be due at once. The state of a delivery is boxed, so that those which only wait to begin stay small.
@@ -158,7 +161,9 @@ impl AlertmanagerState {
             }
         }
         if outcome == Outcome::Known {
-            self.state.lock().dispatcher.remove_resolved(&group.id, &group.alerts, now_ns);
+            let dispatcher = &mut self.state.lock().dispatcher;
+            dispatcher.remove_resolved(&group.id, &group.alerts, now_ns);
+            ended.iter().for_each(|labels| dispatcher.remove_departed(&group.id, labels));
         }
     }
 

@@ -74,8 +74,8 @@ pub enum Request {
     Report(GroupState),
     /// A ruler sends some alerts ahead of a report that would be too large.
     ReportPart(GroupState),
-    /// A ruler wants the state of the group with this key.
-    Recall(String),
+    /// A ruler wants the state of the group with this key, and the firing alerts with these names.
+    Recall(String, Vec<String>),
     Tell(Knowledge),
     /// A peer wants what the holder has learned since this time of its own clock.
     Ask {
@@ -109,7 +109,7 @@ impl Alertmanager {
     /// Answers a ruler or a peer.
     pub fn answer(&self, request: Request) -> BoxFuture<'_, Knowledge> {
         Box::pin(async move {
-            if matches!(request, Request::Recall(_)) {
+            if matches!(request, Request::Recall(..)) {
                 self.ready().await;
             }
             let shared = self.shared.clone();
@@ -135,7 +135,9 @@ impl AlertmanagerState {
         match request {
             Request::Report(report) => self.take_report(report, true),
             Request::ReportPart(part) => self.take_report(part, false),
-            Request::Recall(key) => answer.groups.extend(self.state.lock().rule_groups.get(&key).cloned()),
+            Request::Recall(key, names) => {
+                answer.groups.push(self.state.lock().rule_groups.recall(&key, &names))
+            }
             Request::Tell(knowledge) => self.learn(knowledge),
             Request::Ask { since_ns } => {
                 // The clock may have been set back since the last question.

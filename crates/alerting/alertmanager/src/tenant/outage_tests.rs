@@ -231,7 +231,7 @@ async fn a_clock_that_is_set_back_neither_holds_up_nor_repeats_notifications() {
 /// Posts `alerts` as a node of a cluster does, a second after the previous request.
 pub(super) async fn post(alertmanager: &Alertmanager, alerts: Vec<PostedAlert>) {
     alertmanager.shared.environment.clock.advance(S);
-    let mut accepted = Accepted::default();
+    let mut accepted = AcceptedAlerts::default();
     alertmanager.put_all(&mut alerts.into_iter(), &mut accepted).unwrap();
     alertmanager.share_posted(accepted).await;
 }

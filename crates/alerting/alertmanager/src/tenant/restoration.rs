@@ -71,6 +71,7 @@ impl State {
         };
         let firing_groups: BTreeSet<_> =
             open.iter().filter(is_firing).map(|open| open.group.clone()).collect();
+        self.awaited_ns.clear();
         for OpenAlert { group, key, alert, has_no_other_record } in open {
             let (labels, end) = (alert.labels.clone(), ends.get(&alert.fingerprint()));
             let mut result = Ok(());
@@ -85,6 +86,8 @@ impl State {
                 && integrations.any(|one| one.name == key.integration && !one.sends_resolved);
             if !(is_outdated || (fires && group.gets(root, &labels))) {
                 let alert = Arc::new(end.map_or(alert, Alert::clone));
+                self.awaited_ns
+                    .extend((!fires).then(|| (alert.fingerprint(), alert.starts_ns..alert.ends_ns)));
                 result = result.and(self.dispatcher.insert_departed(root, &group, &alert, now_ns));
             }
             if let Err(error) = result {

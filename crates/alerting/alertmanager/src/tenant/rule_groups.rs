@@ -4,7 +4,7 @@ use super::holders::GroupFate;
 use super::{AlertmanagerState, State};
 use crate::alert::{Alert, CONFIRMATION_NS, NO_END_NS};
 use crate::notification_log::state_entries;
-use alert_state::{BuiltIn, Change, GroupState, Header, PostedAlert, Record};
+use alert_state::{BuiltIn, Change, GroupState, Header, PostedAlert, Record, RuleId};
 use base::unit::{MINUTE_NS, SECOND_NS};
 use model::time::rfc3339;
 use model::{Labels, Limits};
@@ -55,6 +55,23 @@ impl RuleGroups {
         self.by_key.get(key).map(|group| &group.state)
     }
 
+    /// The state of the group with `key`, and under [`RuleId::ANY`] the firing alerts of all groups with one of the `names`.
+    pub fn recall(&self, key: &str, names: &[String]) -> GroupState {
+        let mut state = self.get(key).cloned().unwrap_or_default();
+        let has_name =
+            |message: &PostedAlert| names.iter().any(|name| message.labels.get("alertname") == Some(name));
+        let all = self.by_key.values().flat_map(|group| group.state.records());
+        for (_, id, record) in all.filter(|(.., record)| firing_message(record).is_some_and(has_name)) {
+            state
+                .rules
+                .entry(RuleId::ANY)
+                .or_default()
+                .alerts
+                .insert(id, Record { message: None, ..record.clone() });
+        }
+        state
+    }
+
     pub fn learned_since(&self, time_ns: i64) -> impl Iterator<Item = &GroupState> {
         self.by_key.values().filter(move |group| group.learned_ns >= time_ns).map(|group| &group.state)
     }
@@ -91,7 +108,7 @@ impl RuleGroups {
 }
 
 fn firing_message(record: &Record) -> Option<&PostedAlert> {
-    record.message.as_deref().filter(|_| record.is_firing())
+    record.message.as_deref().filter(|message| record.is_firing() && !message.labels.is_empty())
 }
 
 /// The alert of `record` with the texts of `message`, and with its end unless it `fires`.

@@ -11,13 +11,19 @@ impl AlertTracker {
     /// The state for the report of the evaluation at `ts_ns`. It has no texts, which come from the messages that are due.
     pub(crate) fn state(&self, ts_ns: i64) -> RuleState {
         let alerts = self.alerts.iter().map(|(labels, alert)| (AlertId::of(labels), alert.record()));
-        RuleState { listed_ns: ts_ns, complete_ns: self.complete_ns, alerts: alerts.collect() }
+        let inherited =
+            self.inherited.iter().map(|(id, record)| (*id, Record { message: None, ..record.clone() }));
+        RuleState {
+            listed_ns: ts_ns,
+            complete_ns: self.complete_ns,
+            alerts: alerts.chain(inherited).collect(),
+        }
     }
 
     /// Merges the `stored` state. `external` are the labels that are added to all messages.
     pub(crate) fn adopt(&mut self, stored: RuleState, external: &Labels) {
         let mut merged = self.state(0);
-        merged.alerts.append(&mut self.inherited);
+        self.inherited.clear();
         merged.merge(stored);
         self.complete_ns = merged.complete_ns;
         let own =

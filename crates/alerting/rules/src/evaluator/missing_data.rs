@@ -70,6 +70,17 @@ impl GroupEvaluator {
         self.outage = Some(Outage { earliest_ns: since_ns, since_ns, ended_ns: None });
     }
 
+    /// Notes the time since the previous evaluation in which this process may not have run, which is usually empty.
+    pub(super) fn note_gap(&mut self, gap_ns: std::ops::Range<i64>) {
+        // A host that stalls in every interval must not keep its rules frozen for ever.
+        let is_stall = self.follows_gap && gap_ns.end - gap_ns.start <= CATCH_UP_NS + self.interval_ns;
+        self.follows_gap = !gap_ns.is_empty();
+        if self.follows_gap && !is_stall {
+            self.begin_outage(gap_ns.start);
+            self.end_outage(gap_ns.end);
+        }
+    }
+
     pub(super) fn end_outage(&mut self, time_ns: i64) {
         self.outage.iter_mut().for_each(|outage| _ = outage.ended_ns.get_or_insert(time_ns));
     }

@@ -10,30 +10,40 @@ use crate::expand::{ALERT_NAME, ResultSample};
 use crate::expression::{Ambiguous, Expression};
 use crate::group::GroupStatus;
 use crate::schedule::Schedule;
-use alert_state::{GroupState, Record};
+use alert_state::{GroupState, Record, RuleId};
 use base::Result;
 use base::unit::MS_NS;
 use model::labels::GoQuoted;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use stopped_sources::CATCH_UP_NS;
 
 impl GroupEvaluator {
     /// Merges the stored state before the evaluation for `ts_ns`. The rules are evaluated even if it cannot be read, because an alert
     /// that begins now must not wait for the past.
     pub(super) async fn restore(&mut self, schedule: Schedule, ts_ns: i64) {
-        let (mut stored, is_whole) = self.environment.sink.recall(&self.group.key).await;
+        let alerting =
+            self.group.rules.iter().filter(|rule| self.needs_restoration && rule.definition.is_alert());
+        let names = alerting.map(|rule| rule.definition.alert.clone()).collect();
+        let (mut stored, is_whole) = self.environment.sink.recall(&self.group.key, names).await;
         self.needs_restoration = !is_whole;
         stored.date_back(ts_ns - 1);
         if self.previous_ns.is_none() {
             self.arrive(&mut stored, schedule, ts_ns).await;
         }
         let (group, external) = (self.group.clone(), self.environment.external.clone());
+        let of_any_rule = stored.rules.remove(&RuleId::ANY).map(|any| Arc::new(any.alerts));
         for (id, tracker) in self.trackers() {
+            tracker.of_any_rule = of_any_rule.clone().or(tracker.of_any_rule.take());
             tracker.adopt(stored.rules.remove(&id).unwrap_or_default(), &external.labels);
         }
         for (state, rule) in self.rules.iter_mut().zip(&group.rules) {
             // These series get a stale marker if the next evaluation does not write them.
-            state.series.extend(state.alerts.active().flat_map(state_samples).map(|sample| sample.labels));
+            let recorded = state
+                .alerts
+                .active()
+                .filter(|alert| !self.environment.has_deleted_label(&group.key.tenant, alert));
+            state.series.extend(recorded.flat_map(state_samples).map(|sample| sample.labels));
             state.settle(rule);
         }
         self.list_alerts();
@@ -79,7 +89,7 @@ impl GroupEvaluator {
     }
 
     /// Reads the timers of a group without a stored state, which an earlier release or a group of another name may have recorded.
-    /// They begin and end no alert: each applies only if an evaluation finds exactly its labels.
+    /// Each applies only if an evaluation finds exactly its labels, or if `keep_firing_for` may hold it.
     async fn read_recorded_alerts(&mut self, ts_ns: i64) -> Result<()> {
         if !self.group.rules.iter().any(|rule| rule.definition.is_alert()) {
             return Ok(());
@@ -99,10 +109,11 @@ impl GroupEvaluator {
                 let fired_ns = firing
                     .contains(&labels)
                     .then(|| active_ns.saturating_add(rule.timing.hold_ns).min(seen_ns));
+                let kept_ns = fired_ns.and(self.previous_ns).filter(|_| rule.timing.keep_firing_ns > 0);
                 state
                     .alerts
                     .recorded
-                    .insert(labels, Record { seen_ns, active_ns, fired_ns, ..Record::default() });
+                    .insert(labels, Record { seen_ns, active_ns, fired_ns, kept_ns, ..Record::default() });
             }
         }
         Ok(())

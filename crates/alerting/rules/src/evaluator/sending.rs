@@ -23,8 +23,9 @@ pub trait AlertSink: Send + Sync {
     /// Takes the messages that are due, with the `state` of their group unless they only repeat. Does not wait for their delivery.
     fn send(&self, tenant: &Tenant, messages: Vec<AlertMessage>, state: Option<GroupState>);
 
-    /// Returns what is known of the states that any ruler has sent for `group`, and whether that is all of it.
-    fn recall<'a>(&'a self, _group: &'a GroupKey) -> BoxFuture<'a, (GroupState, bool)> {
+    /// Returns what is known of the states that any ruler has sent for `group`, and whether that is all of it. Under
+    /// [`RuleId::ANY`], it has the tenant's firing alerts with one of the `names`.
+    fn recall<'a>(&'a self, _group: &'a GroupKey, _names: Vec<String>) -> BoxFuture<'a, (GroupState, bool)> {
         Box::pin(std::future::ready((GroupState::default(), true)))
     }
 }

@@ -38,7 +38,7 @@ impl AlertSink for Inbox {
         self.0.lock().extend(messages);
     }
 
-    fn recall<'a>(&'a self, group: &'a GroupKey) -> BoxFuture<'a, (GroupState, bool)> {
+    fn recall<'a>(&'a self, group: &'a GroupKey, _: Vec<String>) -> BoxFuture<'a, (GroupState, bool)> {
         Box::pin(async { (self.1.lock().get(&group.encode()).cloned().unwrap_or_default(), true) })
     }
 }

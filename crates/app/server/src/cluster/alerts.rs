@@ -202,7 +202,7 @@ impl Assignment for Rulers {
             };
             for (at, ruler) in ranked[..rank].iter().enumerate() {
                 let ability = match ruler.shares_alert_state() {
-                    true => self.ability_of(&ruler.name, group).await.unwrap_or(Ability::Failing),
+                    true => self.ability_of(&ruler.name, group).await.unwrap_or(Ability::Lacking),
                     // A ruler of an earlier release evaluates exactly the groups for which it ranks first.
                     false if at == 0 => Ability::Able,
                     false => Ability::Lacking,
@@ -262,14 +262,15 @@ impl Cluster for Rulers {
             if self.has_earlier_release() {
                 return GroupFate::Removed;
             }
-            if self.is_cut_off() {
+            // The interval may have been raised since the last evaluation.
+            let is_not_due =
+                |own: &Arc<rules::Group>| own.key == group && silent_ns < own.interval_ns.saturating_mul(2);
+            if self.is_cut_off() || ruler.groups(&group.tenant).iter().any(is_not_due) {
                 return GroupFate::Unknown;
             }
             // Any ruler with the group would evaluate it, so only the last one matters. If that is gone, the group may have been
             // in a file that only it had.
-            let is_in_same_file = |other: &Arc<rules::Group>| other.key.namespace == group.namespace;
-            let has_source = group.source() != GroupSource::Files
-                || ruler.groups(&group.tenant).iter().any(is_in_same_file);
+            let has_source = group.source() != GroupSource::Files;
             let last = self.ability_of(&header.ruler, &group).await;
             let is_gone =
                 last.map_or(has_source || silent_ns > LOST_FILE_NS, |ability| ability == Ability::Lacking);

@@ -8,7 +8,9 @@ use crate::ownership::policy_of;
 use crate::params::Params;
 use crate::tenant::Tenants;
 use ::alertmanager::matchers::Matchers;
-use ::alertmanager::tenant::{Accepted, AlertFilter, AlertStatus, Alertmanager, GroupStatus, ReceiverAccess};
+use ::alertmanager::tenant::{
+    AcceptedAlerts, AlertFilter, AlertStatus, Alertmanager, GroupStatus, ReceiverAccess,
+};
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse as _, Redirect};
 use base::Error;
@@ -32,7 +34,7 @@ const HIDDEN_CONFIG: &str = "route:\n  receiver: hidden\nreceivers:\n- name: hid
 /// `POST /api/v2/alerts`: takes messages about alerts.
 pub async fn post(State(context): State<Context>, tenants: Tenants, body: Bytes) -> HttpResult {
     let alertmanager = alertmanager(&context, &tenants).await?;
-    let (receiver, mut accepted) = (alertmanager.clone(), Accepted::default());
+    let (receiver, mut accepted) = (alertmanager.clone(), AcceptedAlerts::default());
     let (result, accepted) =
         task::run_blocking(move || (put(&receiver, &body, &mut accepted), accepted)).await;
     // A script posts an alert only once, so it must survive a restart or a takeover.
@@ -42,7 +44,7 @@ pub async fn post(State(context): State<Context>, tenants: Tenants, body: Bytes)
 }
 
 /// Gives the alerts in `body` to `alertmanager`, unless any is malformed.
-fn put(alertmanager: &Alertmanager, body: &[u8], accepted: &mut Accepted) -> HttpResult<()> {
+fn put(alertmanager: &Alertmanager, body: &[u8], accepted: &mut AcceptedAlerts) -> HttpResult<()> {
     let malformed =
         |error: &dyn Display| HttpError::bad_request(format!("parsing alerts body failed: {error}"));
     let parse = |json: &&RawValue| posted::alert(json).map_err(|error| malformed(&error));

@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-dff7e08ea7dc";
+pub const VERSION: &str = "v-8a2d805a7eec";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[

@@ -135,9 +135,9 @@ async fn a_restart_at_any_moment_changes_no_message_to_a_fast_and_a_slow_receive
     }
 }
 
-struct Fated(GroupFate);
+struct ClusterWithFate(GroupFate);
 
-impl Cluster for Fated {
+impl Cluster for ClusterWithFate {
     fn fate<'a>(&'a self, _: &'a Header, _: i64) -> BoxFuture<'a, GroupFate> {
         Box::pin(ready(self.0))
     }
@@ -147,7 +147,7 @@ impl Cluster for Fated {
 async fn the_alerts_of_a_silent_group_end_only_if_it_was_removed() {
     use GroupFate::{NotEvaluated, Removed, Unknown};
     for (fate, expected) in [(Removed, ""), (NotEvaluated, "A RuleGroupNotEvaluated"), (Unknown, "A")] {
-        let environment = in_cluster(Fated(fate));
+        let environment = in_cluster(ClusterWithFate(fate));
         let alertmanager = start(&environment, "route: {receiver: r}\nreceivers: [{name: r}]");
         report(&alertmanager, &[posted("A", "page")]).await;
         environment.clock.advance(8 * 3600 * S);
@@ -204,5 +204,18 @@ async fn stored_alerts_fire_on_and_their_incidents_keep_their_keys() {
             let event: Value = serde_json::from_str(&next(&mut requests).await.1).unwrap();
             assert_eq!([&event["event_action"], &event["dedup_key"]], [action, key]);
         }
+    }
+}
+
+#[test]
+fn alerts_that_never_fire_take_no_room_after_their_end() {
+    let mut held = GroupState::default();
+    for second in 1..100 {
+        let id = AlertId::of(&posted("A", &second.to_string()).labels);
+        let alerts = [(id, Record { seen_ns: second * S, ..Record::default() })].into();
+        let rule = RuleState { listed_ns: second * S, complete_ns: second * S, alerts };
+        held.merge(GroupState { rules: [(RuleId(7), rule)].into(), ..GroupState::default() });
+        held.prune(second * S);
+        assert_eq!(held.records().count(), 1);
     }
 }

@@ -7,6 +7,8 @@ use query::traceql::parse::ast::{MetricsExpr, SecondStage};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Effect {
+    /// The expression is the constant 0.
+    Zero,
     /// The expression reads no data.
     None,
     /// Results may be missing, and the others are true of the remaining data. That includes ratios and averages.
@@ -32,7 +34,7 @@ pub(super) fn may_hold_for_lack_of_data(expression: &Expression) -> bool {
 
 fn of_function(name: &str, argument: Effect) -> Effect {
     match name.trim_end_matches("_over_time") {
-        "absent" | "scalar" | "logql" | "traceql" => Effect::Any,
+        "absent" | "delta" | "scalar" | "logql" | "traceql" => Effect::Any,
         "sum" | "max" | "count" | "count_values" | "count_distinct" | "changes" | "resets" => {
             argument.max(Effect::Lower)
         }
@@ -45,10 +47,13 @@ fn of_function(name: &str, argument: Effect) -> Effect {
 }
 
 fn of_operator(left: Effect, operator: &str, right: Effect) -> Effect {
-    use Effect::{Any, Fewer, Lower, None};
+    use Effect::{Any, Fewer, Lower, None, Zero};
+    if (operator, right) == ("or", Zero) {
+        return left.max(Lower);
+    }
+    let (left, right) = (left.max(None), right.max(None));
     match (left, operator, right) {
-        (Any, ..) | (.., Any) | (_, "unless", _) => Any,
-        (_, "or", None) => Lower,
+        (Any, ..) | (.., Any) | (_, "unless", _) | (_, "or", None) => Any,
         (_, "and", _) => left,
         (Lower, "/", Lower) => Fewer,
         (None | Fewer, _, None | Fewer) | (_, "or" | "+" | "*", _) => left.max(right),
@@ -59,6 +64,7 @@ fn of_operator(left: Effect, operator: &str, right: Effect) -> Effect {
 
 fn on_samples(expr: &Expr) -> Effect {
     match expr {
+        Expr::Number(number) if number.value == 0.0 => Effect::Zero,
         Expr::Number(_) | Expr::String(_) => Effect::None,
         Expr::Selector(_) | Expr::Range(_) => Effect::Fewer,
         Expr::Subquery(subquery) => on_samples(&subquery.expr),
@@ -77,6 +83,7 @@ fn on_samples(expr: &Expr) -> Effect {
 
 fn on_lines(expr: &MetricExpr) -> Effect {
     match expr {
+        MetricExpr::VectorFn(0.0) => Effect::Zero,
         MetricExpr::VectorFn(_) | MetricExpr::Literal(_) => Effect::None,
         MetricExpr::Range(range) => of_function(range.op.text(), Effect::Fewer),
         MetricExpr::Subquery(subquery) => of_function(subquery.op.text(), on_lines(&subquery.inner)),
@@ -123,6 +130,8 @@ mod tests {
         ];
         let unproven = [
             "absent(up)",
+            "(min(1 - up) or vector(1)) > 0",
+            "delta(x[30s]) < 15",
             "count(up) < 3",
             "3 > count(up)",
             "max(up) == 0",
