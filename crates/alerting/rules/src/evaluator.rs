@@ -449,7 +449,10 @@ impl GroupEvaluator {
         // A store that rejects the results for their size still accepts pushes.
         let is_too_large = stored.as_ref().is_err_and(|error| error.kind() == ErrorKind::Limit);
         if self.recorder.is_failing() && !is_too_large {
-            self.begin_outage(ts_ns - self.interval_ns);
+            // Without an earlier evaluation, nothing shows how long writes have been failing.
+            let is_first = self.group.internal_status().evaluated_ns.is_none();
+            let unknown_ns = if is_first { self.environment.outage_tolerance_ns } else { self.interval_ns };
+            self.begin_outage(ts_ns - unknown_ns.max(self.interval_ns), ts_ns - self.interval_ns);
         } else {
             self.end_outage(ts_ns);
         }

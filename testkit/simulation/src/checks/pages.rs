@@ -2,7 +2,9 @@
 
 use crate::client::{items, text};
 use crate::configuration::SCRAPE_INTERVAL_S;
-use crate::history::{END, FaultKind, Host, MINUTE, NodeFault, Replica, Role, Second, Service, WARM_UP};
+use crate::history::{
+    END, FaultKind, Host, Link, MINUTE, NodeFault, Replica, Role, Second, Service, WARM_UP,
+};
 use crate::http;
 use crate::world::{Check, World};
 use hyper::StatusCode;
@@ -71,7 +73,7 @@ impl Receivers {
                     self.world.fail(Check::SilencedPage, format!("{replica} is silenced"));
                 }
                 (Some(service), _) if !self.is_visible(service, now) => {}
-                (_, Some(replica)) => self.note(receiver, replica, status == "firing"),
+                (_, Some(replica)) => self.note(sender, receiver, replica, status == "firing"),
                 // The server's own alerts may report faults.
                 (None, None) if history.faults_during(0..now).next().is_some() => {}
                 (_, None) => {
@@ -100,7 +102,7 @@ impl Receivers {
     }
 
     /// Messages may be late or repeated, and may skip incidents. But a receiver never sees more changes than there have been.
-    fn note(&self, receiver: ReceiverIndex, replica: Replica, is_firing: bool) {
+    fn note(&self, sender: Host, receiver: ReceiverIndex, replica: Replica, is_firing: bool) {
         let now = self.world.now();
         if self.knows_firing(receiver, replica, now) == is_firing {
             return;
@@ -120,7 +122,12 @@ impl Receivers {
             .flat_map(|it| [it.start, it.end])
             .filter(|time| *time <= now)
             .count();
-        if changes.len() > true_count && is_firing != history.is_broken(replica, now) {
+        // A node that is cut off cannot know that others have sent an alert and its end. It must resolve its own page later.
+        let is_cut_off = history.faults_at(now).any(|fault| {
+            matches!(fault, FaultKind::Node(node, NodeFault::Link(Link::Peers, _)) if Host::Node(*node) == sender)
+        });
+        let is_repetition = is_cut_off && is_firing && true_count > 0;
+        if changes.len() > true_count && !is_repetition && is_firing != history.is_broken(replica, now) {
             let (check, state) =
                 if is_firing { (Check::FalsePage, "firing") } else { (Check::FalseResolution, "resolved") };
             self.world.fail(check, format!("receiver {receiver} is wrongly told that {replica} is {state}"));

@@ -88,6 +88,8 @@ pub struct OpenAlert {
 struct Entry {
     delegation: Option<Box<Delegation>>,
     sent_ns: i64,
+    /// When the receiver took the message. After retries, that is long after `sent_ns`, which is the time of its alerts.
+    delivered_ns: Option<i64>,
     /// Sorted fingerprints.
     firing: Box<[u64]>,
     resolved: Box<[u64]>,
@@ -332,9 +334,13 @@ impl NotificationLog {
         for SharedEntry(key, mut entry) in entries {
             if let Some(own) = self.entries.get_mut(&key) {
                 own.align_timers(&mut entry);
-                if own.sent_ns >= entry.sent_ns {
+                // A receiver believes the message that came last, even if a node that was cut off has sent older alerts.
+                let (own_ns, other_ns) =
+                    own.delivered_ns.zip(entry.delivered_ns).unwrap_or((own.sent_ns, entry.sent_ns));
+                if own_ns >= other_ns {
                     continue;
                 }
+                entry.sent_ns = entry.sent_ns.max(own.sent_ns);
             }
             open.extend(entry.firing.iter().filter(|_| entry.since_ns.is_empty()));
             self.put(key, entry);
@@ -489,6 +495,12 @@ impl NotificationLog {
                 entry.firing =
                     BTreeSet::from_iter([&entry.firing[..], &last.firing].concat()).into_iter().collect();
             }
+        } else {
+            // The clock of the previous sender may be ahead.
+            let last = self.entries.get(&key);
+            entry.delivered_ns =
+                Some(self.now_ns).max(last.and_then(|last| last.delivered_ns?.checked_add(1)));
+            entry.sent_ns = sent_ns.max(last.map_or(sent_ns, |last| last.sent_ns));
         }
         self.put(key, entry.clone());
         SharedEntry(key, entry)

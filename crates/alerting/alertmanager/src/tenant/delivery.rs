@@ -351,6 +351,7 @@ impl AlertmanagerState {
 
     /// Lets all holders know of the notification about the alerts of `time_ns`.
     fn remember(&self, entry: &Notification, time_ns: i64) {
+        self.state.lock().log.date_back(self.environment.clock.now_ns());
         let entries = vec![self.state.lock().log.insert(time_ns, entry.clone())];
         self.tell_peers(Knowledge { entries, ..Knowledge::default() });
     }

@@ -79,9 +79,13 @@ impl AlertSink for Node {
         }));
     }
 
-    fn recall<'a>(&'a self, group: &'a GroupKey, _: Vec<String>) -> BoxFuture<'a, (GroupState, bool)> {
+    fn recall<'a>(&'a self, group: &'a GroupKey, names: Vec<String>) -> BoxFuture<'a, (GroupState, bool)> {
         let lacks_state = self.faults.lock().lacks_state;
-        if lacks_state { Box::pin(async { Default::default() }) } else { self.fixture.inbox.recall(group) }
+        if lacks_state {
+            Box::pin(async { Default::default() })
+        } else {
+            self.fixture.inbox.recall(group, names)
+        }
     }
 }
 

@@ -61,13 +61,13 @@ impl Outage {
 }
 
 impl GroupEvaluator {
-    /// Notes that this server took no data from `since_ns` on. Senders may not have caught up with an outage shortly before.
-    pub(super) fn begin_outage(&mut self, since_ns: i64) {
+    /// Notes that this server took no data from `since_ns` on, and perhaps from `earliest_ns` on. Senders may not have caught up with
+    /// an outage shortly before.
+    pub(super) fn begin_outage(&mut self, earliest_ns: i64, since_ns: i64) {
         let is_continued =
             |earlier: &Outage| earlier.ended_ns.is_none_or(|ended_ns| since_ns - ended_ns < CATCH_UP_NS);
-        let since_ns =
-            self.outage.filter(is_continued).map_or(since_ns, |earlier| earlier.since_ns.min(since_ns));
-        self.outage = Some(Outage { earliest_ns: since_ns, since_ns, ended_ns: None });
+        let new = Outage { earliest_ns, since_ns, ended_ns: None };
+        self.outage = Some(Outage { ended_ns: None, ..self.outage.filter(is_continued).unwrap_or(new) });
     }
 
     /// Notes the time since the previous evaluation in which this process may not have run, which is usually empty.
@@ -76,7 +76,7 @@ impl GroupEvaluator {
         let is_stall = self.follows_gap && gap_ns.end - gap_ns.start <= CATCH_UP_NS + self.interval_ns;
         self.follows_gap = !gap_ns.is_empty();
         if self.follows_gap && !is_stall {
-            self.begin_outage(gap_ns.start);
+            self.begin_outage(gap_ns.start, gap_ns.start);
             self.end_outage(gap_ns.end);
         }
     }
