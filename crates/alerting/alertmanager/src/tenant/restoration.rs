@@ -73,6 +73,9 @@ impl State {
             open.iter().filter(is_firing).map(|open| open.group.clone()).collect();
         self.awaited_ns.clear();
         for OpenAlert { group, key, alert, has_no_other_record } in open {
+            // The entry of a removed integration never learns of an end.
+            let mut integrations = setup.receivers.get(&key.receiver).into_iter().flatten();
+            let Some(integration) = integrations.find(|one| one.name == key.integration) else { continue };
             let (labels, end) = (alert.labels.clone(), ends.get(&alert.fingerprint()));
             let mut result = Ok(());
             if has_no_other_record && end.is_none() && self.alerts.get(&labels).is_none() {
@@ -80,10 +83,8 @@ impl State {
             }
             let fires = self.alerts.get(&labels).is_some_and(|own| !own.is_resolved(now_ns));
             // Without `send_resolved`, an entry keeps ended alerts while its group fires. Other integrations know of these ends.
-            let mut integrations = setup.receivers.get(&key.receiver).into_iter().flatten();
-            let is_outdated = firing_groups.contains(&group)
-                && alert.provenance.is_some()
-                && integrations.any(|one| one.name == key.integration && !one.sends_resolved);
+            let is_outdated =
+                firing_groups.contains(&group) && alert.provenance.is_some() && !integration.sends_resolved;
             if !(is_outdated || (fires && group.gets(root, &labels))) {
                 let alert = Arc::new(end.map_or(alert, Alert::clone));
                 self.awaited_ns
