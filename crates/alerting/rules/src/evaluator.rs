@@ -35,7 +35,7 @@ use expansion::Reservation;
 use freeze::Freeze;
 use inputs::FrozenRule;
 use missed::{Gap, MissedSteps};
-use missing_data::{Lack, Outage};
+use missing_data::{Lack, Outage, Run};
 use model::{Append, BoxFuture, Labels, LabelsBuilder, Limits};
 use new_errors::NewErrors;
 use query::promql::run::sample::Value;
@@ -150,9 +150,7 @@ struct RuleState {
     count: CountPart,
     freeze: Option<Freeze>,
     gap: Option<Gap>,
-    /// Start of the newest outage that has cost the rule data, and the first evaluation that knew of it.
-    outage_since_ns: i64,
-    outage_noticed_ns: i64,
+    run: Option<Run>,
     /// `Some` for a rule about new errors, after its first evaluation.
     new_errors: Option<Box<NewErrors>>,
 }
@@ -223,8 +221,7 @@ impl GroupEvaluator {
             count: CountPart::new(&self.share.alerts),
             freeze: None,
             gap: None,
-            outage_since_ns: 0,
-            outage_noticed_ns: 0,
+            run: None,
             new_errors: None,
         };
         self.group.rules.iter().map(new).collect()

@@ -53,15 +53,19 @@ fn group_of_setting(
     existing: &ExistingRules<'_>,
 ) -> RuleGroup {
     let alerts = integration.alerts.iter().filter(|alert| match existing.state(integration, alert) {
-AlertState::Enabled(_) | AlertState::Edited(_) => false,
-AlertState::EnabledBySetting(_) => true,
-AlertState::Offered => {
-if let Some(similar) = existing.similar_rule(alert) {
-                tracing::warn!(%tenant, alert = alert.name, rule = similar.alert, "integrations.enable_alerts enables an alert that is similar to a rule; silence one of them if both report the same problem");
-}
-true
-}
-});
+        AlertState::Enabled(_) | AlertState::Edited(_) => false,
+        AlertState::EnabledBySetting(_) => true,
+        AlertState::Offered => {
+            if let Some(similar) = existing.similar_rule(alert) {
+                tracing::warn!(
+                    %tenant, alert = alert.name, rule = similar.alert,
+                    "integrations.enable_alerts enables an alert that is similar to a rule; \
+                     silence one of them if both report the same problem"
+                );
+            }
+            true
+        }
+    });
     let rules = alerts.map(|alert| rule(alert, None, names)).collect();
     RuleGroup { name: integration.name.clone(), rules, ..RuleGroup::default() }
 }

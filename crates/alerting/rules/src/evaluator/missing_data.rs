@@ -17,6 +17,9 @@ const BEFORE_NS_MAX: i64 = HOUR_NS;
 /// Time for which a source may still write after its stop, as a leaving node does.
 const LAST_WRITES_NS: i64 = 15 * SECOND_NS;
 
+/// Age up to which a sample counts while rows are unavailable. An older one probably has a successor among them.
+const FRESH_NS: i64 = 75 * SECOND_NS;
+
 /// Time in which a source or this server delivered no data.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Outage {
@@ -24,6 +27,13 @@ pub(super) struct Outage {
     earliest_ns: i64,
     since_ns: i64,
     ended_ns: Option<i64>,
+}
+
+/// Consecutive evaluations that lack the data of the outage at `outage_ns`.
+#[derive(Clone, Copy)]
+pub(super) struct Run {
+    outage_ns: i64,
+    first_ns: i64,
 }
 
 /// Data that a rule lacks.
@@ -93,23 +103,33 @@ impl GroupEvaluator {
         ts_ns: i64,
     ) -> Result<(Vec<ResultSample>, Option<Lack>)> {
         let (engines, data_ns) = (self.environment.engines.recording(), self.data_ns(ts_ns));
+        // An evaluation with another outcome may see the missing series, so the run of evaluations without them begins anew.
+        let run = self.rules.get_mut(at).and_then(|state| state.run.take());
         let mut lack = match engines.instant(&self.scope, &rule.expression, data_ns).await {
             Ok(results) => match self.find_lack(rule, data_ns).await {
-                Some(lack) => {
-                    Lack { independent_ns: self.independent_ns(at, rule, lack.since_ns, ts_ns), ..lack }
+                Some(lack) if lack.freezes => {
+                    let new = Run { outage_ns: lack.since_ns, first_ns: ts_ns };
+                    let run = run.filter(|run| run.outage_ns == lack.since_ns).unwrap_or(new);
+                    Lack { independent_ns: self.independent_ns(at, rule, run, ts_ns), ..lack }
                 }
+                Some(lack) => lack,
                 None => return Ok((results, None)),
             },
             Err(cause) if cause.kind() == ErrorKind::Unavailable => {
                 let since_ns =
                     self.rules.get(at).and_then(|state| state.freeze).map_or(ts_ns, |freeze| freeze.since_ns);
+                let since_ns = since_ns.max(ts_ns - FRESH_NS);
                 // The next query may miss other nodes or blocks.
                 Lack { cause, freezes: true, since_ns: self.data_ns(since_ns), independent_ns: i64::MAX }
             }
             Err(error) => return Err(error),
         };
         let mut proven = None;
-        if rule.definition.is_alert() && !effect::may_hold_for_lack_of_data(&rule.expression) {
+        // A node that is cut off sees old samples in the bucket without their successors, and the majority evaluates the rule.
+        if rule.definition.is_alert()
+            && !self.is_cut_off
+            && !effect::may_hold_for_lack_of_data(&rule.expression)
+        {
             let lookback_ns = (data_ns - lack.since_ns).min(engines.lookback_ns()).max(MS_NS);
             let remaining = engines.tolerating_missing_data().with_lookback(lookback_ns);
             // The lack is the better explanation of a failure.
@@ -123,14 +143,17 @@ impl GroupEvaluator {
         if changes_nothing && lack.freezes { Err(lack.cause) } else { Ok((proven, Some(lack))) }
     }
 
-    /// The first evaluation that knows of the outage at `since_ns`, and whose ranges do not reach back before it.
-    fn independent_ns(&mut self, at: usize, rule: &ParsedRule, since_ns: i64, ts_ns: i64) -> i64 {
+    /// Continues `run`, and returns its first evaluation whose ranges do not reach back before it.
+    fn independent_ns(&mut self, at: usize, rule: &ParsedRule, run: Run, ts_ns: i64) -> i64 {
         let range_ns = self.sources_of(rule).filter_map(|source| source.range_ns).max().unwrap_or(0);
-        let Some(state) = self.rules.get_mut(at) else { return i64::MAX };
-        if state.outage_since_ns != since_ns {
-            (state.outage_since_ns, state.outage_noticed_ns) = (since_ns, ts_ns);
-        }
-        state.outage_noticed_ns.saturating_add(range_ns)
+        // No source is independent of this server.
+        let is_server_out =
+            self.outage.is_some_and(|own| own.ended_ns.is_none() || own.settled_ns(ts_ns) == run.outage_ns);
+        let Some(state) = self.rules.get_mut(at).filter(|_| !is_server_out) else { return i64::MAX };
+        // The source may have written again after its stop, and those samples stay within the lookback.
+        let is_late = run.first_ns - run.outage_ns > CATCH_UP_NS;
+        let lookback_ns = if is_late { self.environment.engines.lookback_ns() } else { 0 };
+        state.run.insert(run).first_ns.saturating_add(range_ns.max(lookback_ns))
     }
 
     fn sources_of(&self, rule: &ParsedRule) -> impl Iterator<Item = Source> {

@@ -215,3 +215,14 @@ async fn a_second_stop_that_is_noticed_late_ends_no_alert() {
     scene.run(1200, &[]).await;
     assert_eq!(scene.firing(), "Down1 Down2 Long1 Long2");
 }
+
+#[tokio::test]
+async fn a_stopped_source_whose_samples_show_for_a_moment_ends_no_alert() {
+    let mut scene = Scene::new("{alert: Down, expr: up == 0}");
+    scene.run(60, &[("1", 1.0)]).await;
+    scene.stop(series("instance", &["1"]), 70, None);
+    scene.run(300, &[]).await;
+    scene.run(330, &[("1", 0.0)]).await;
+    scene.run(1200, &[]).await;
+    assert_eq!(scene.firing(), "Down1");
+}
