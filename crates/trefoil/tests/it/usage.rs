@@ -107,8 +107,12 @@ async fn reads_are_told_apart_and_survive_a_restart() {
 
     server.terminate().await;
     server.start().await;
-    assert_eq!(rows(&client, "").await, ["bank 2", "shop 2 query"]);
-    assert_eq!(rows(&client, "by=team&unread=true").await, ["b 2"]);
+    // The state of the rule group is in the logs too, without a team. The number of its lines depends on timing.
+    let (mut services, mut teams) = (rows(&client, "").await, rows(&client, "by=team&unread=true").await);
+    services.retain(|row| !row.starts_with("trefoil "));
+    teams.retain(|row| !row.starts_with(' '));
+    assert_eq!(services, ["bank 2", "shop 2 query"]);
+    assert_eq!(teams, ["b 2"]);
     assert_eq!(rows(&client, "by=metric&team=a").await, ["shop 1 query dashboard", "up 1 rule"]);
     // The ruler writes a metric of its own.
     wait_for("there are four metrics", async || rows(&client, "by=metric").await.len() == 4).await;
