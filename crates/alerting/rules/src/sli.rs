@@ -115,7 +115,7 @@ fn target_matchers(selector: &str) -> String {
 fn reported_first_samples(selector: &str, requests: &str, targets: &str) -> String {
     let appeared = |selector: &str| format!("(first_over_time({selector}[5m]) unless {selector} offset 5m)");
     let (first, first_requests) = (appeared(selector), appeared(requests));
-    // As in `rate`, a series that returns has continued unless its value is lower.
+    // A series that returns has continued unless its value is lower, as in `rate`.
     let increase = format!("{first} - last_over_time({selector}[{GAP_MAX}] offset 5m) >= 0 or {first}");
     let added = format!(
         "sum_over_time(scrape_series_added{targets}[5m]) < scrape_samples_post_metric_relabeling{targets}"

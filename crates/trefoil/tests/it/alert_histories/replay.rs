@@ -47,7 +47,7 @@ pub async fn run(recording: &Recording) -> Vec<Message> {
             server.start().await;
             is_running = true;
         }
-        // As a real sender does, this delivers the samples of a downtime afterwards.
+        // Deliver the samples of a downtime afterwards, as a real sender does.
         while is_running && next_minute * 60 - SAMPLE_LEAD_S <= at_s {
             post(&server, "/api/v1/write", "application/x-protobuf", samples(recording, next_minute)).await;
             next_minute += 1;
