@@ -135,6 +135,12 @@ impl DiskCache {
         written.map_err(|e| Error::bug("writing the disk cache panicked").with_source(e))
     }
 
+    /// Shrinks the cache if others have filled its disk since the last write.
+    pub async fn follow_free_space(&self) {
+        let files = Arc::clone(&self.files);
+        task::run_blocking(move || files.follow_free_space()).await;
+    }
+
     /// Lets [`DiskCache::retain`] delete the object `name` although it is new.
     pub fn stop_sparing(&self, name: &str) {
         self.spared.lock().remove(&self.object(name));

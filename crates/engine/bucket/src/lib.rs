@@ -578,6 +578,15 @@ impl Bucket {
         })
     }
 
+    /// Shrinks the cache on the local disk if space has become short there.
+    pub fn yield_disk_space(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if let Some(cache) = &self.inner.cache {
+                cache.follow_free_space().await;
+            }
+        })
+    }
+
     /// Drops all objects from the cache on the local disk except for `names`, because the others were deleted. Objects of
     /// [`Bucket::put_cached`] stay for some minutes, unless an earlier call has named them.
     ///

@@ -26,14 +26,15 @@ const DELETE_DELAY: Period = Period::seconds(60);
 /// Age of the newest rows that can be removed. Another program may have filled the disk, and nothing that is deleted here would help.
 const KEPT_NS: i64 = DAY_NS;
 
-/// Applies retention at once if the disk is nearly full, and removes blocks if `compactor.retention_free_space` is not free. `engines` are
-/// those of all signals. They may still replay their logs.
+/// Shrinks the cache and applies retention at once if the disk is nearly full, and removes blocks if `compactor.retention_free_space` is
+/// not free. `engines` are those of all signals. They may still replay their logs.
 ///
 /// # Errors
 /// [`base::ErrorKind::Unavailable`], after all steps were tried. Blocks that were already removed stay removed.
 pub fn make_room<'a>(engines: &'a [&'a Arc<Engine>]) -> BoxFuture<'a, Result<()>> {
     Box::pin(async move {
         let Some(first) = engines.first() else { return Ok(()) };
+        first.bucket.yield_disk_space().await;
         if !engines.iter().all(|engine| engine.has_read_catalogue()) {
             return Ok(());
         }

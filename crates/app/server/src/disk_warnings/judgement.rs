@@ -64,8 +64,8 @@ pub fn warning(disk: &Disk) -> DiskWarning {
         ),
         (DiskKind::Wal, _) => (
             "The disk of the write-ahead log",
-            "Enlarge the disk, remove other files from it, or reduce trefoil.cache_size. If blocks cannot be stored, fix that first, \
-             because the log grows meanwhile.",
+            "Enlarge the disk, or remove other files from it. If blocks cannot be stored, fix that first, because the log grows \
+             meanwhile.",
         ),
     };
     let state = match disk.full_in_ns {

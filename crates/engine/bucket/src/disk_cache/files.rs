@@ -1,6 +1,7 @@
-//! Files of the disk cache, within a budget of bytes.
+//! Files of the disk cache, within a budget of bytes that follows the free space of the disk.
 
 use super::page::{self, OVERHEAD_BYTES, PAGE_BYTES, PageKey};
+use base::disk::DiskSpace;
 use base::metrics::Gauge;
 use base::{Error, Result};
 use bytes::Bytes;
@@ -10,6 +11,7 @@ use quick_cache::{DefaultHashBuilder, Lifecycle, Weighter};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 use tokio::time::Instant;
@@ -21,6 +23,8 @@ pub struct CacheFiles {
     directory: PathBuf,
     /// Length of each file in bytes.
     index: Cache<PageKey, u32, FileLength, DefaultHashBuilder, EvictionList>,
+    evicted: EvictionList,
+    bytes_max: u64,
     bytes: AtomicU64,
     bytes_gauge: Gauge,
     /// Time of the last logged disk error.
@@ -38,14 +42,14 @@ impl Weighter<PageKey, u32> for FileLength {
 }
 
 /// Collects evicted files, so that they are deleted after the locks of the index are released.
-#[derive(Clone, Copy, Debug)]
-struct EvictionList;
+#[derive(Clone, Debug, Default)]
+struct EvictionList(Arc<Mutex<Vec<(PageKey, u32)>>>);
 
 impl Lifecycle<PageKey, u32> for EvictionList {
-    type RequestState = Vec<(PageKey, u32)>;
+    type RequestState = ();
 
-    fn on_evict(&self, evicted: &mut Self::RequestState, key: PageKey, length: u32) {
-        evicted.push((key, length));
+    fn on_evict(&self, (): &mut (), key: PageKey, length: u32) {
+        self.0.lock().push((key, length));
     }
 }
 
@@ -64,9 +68,31 @@ impl CacheFiles {
         })?;
         let items = bytes_max / (PAGE_BYTES + OVERHEAD_BYTES) as u64 + 1;
         let items = usize::try_from(items).unwrap_or(usize::MAX);
-        let index = Cache::with(items, bytes_max, FileLength, DefaultHashBuilder::default(), EvictionList);
-        let directory = directory.to_owned();
-        Ok(Self { directory, index, bytes: AtomicU64::new(0), bytes_gauge, last_warning: Mutex::new(None) })
+        let evicted = EvictionList::default();
+        Ok(Self {
+            directory: directory.to_owned(),
+            index: Cache::with(items, bytes_max, FileLength, DefaultHashBuilder::default(), evicted.clone()),
+            evicted,
+            bytes_max,
+            bytes: AtomicU64::new(0),
+            bytes_gauge,
+            last_warning: Mutex::new(None),
+        })
+    }
+
+    /// Evicts files if the disk has become too full for them, and lets the cache grow again otherwise.
+    pub fn follow_free_space(&self) {
+        if let Some(space) = DiskSpace::of(&self.directory) {
+            self.fit_into(space.free_bytes);
+        }
+    }
+
+    /// Lets the files take at most as much space as stays free. So the cache shrinks to nothing before the disk is full, and the
+    /// write-ahead log gets its space.
+    pub(super) fn fit_into(&self, free_bytes: u64) {
+        let usable_bytes = free_bytes.saturating_add(self.bytes.load(Ordering::Relaxed));
+        self.index.set_capacity(self.bytes_max.min(usable_bytes / 2));
+        self.delete_evicted();
     }
 
     /// Whether the page is cached. Does not count as a read of it.
@@ -112,6 +138,7 @@ impl CacheFiles {
             return;
         }
         self.add(key, file.len() as u32);
+        self.follow_free_space();
     }
 
     /// Adds an existing file to the index and deletes those that are evicted.
@@ -120,12 +147,16 @@ impl CacheFiles {
             return;
         }
         self.bytes.fetch_add(u64::from(length), Ordering::Relaxed);
-        let mut evicted = Vec::new();
-        self.index.insert_with_lifecycle(key, length, &mut evicted);
+        self.index.insert(key, length);
+        self.delete_evicted();
+        self.update_gauge();
+    }
+
+    fn delete_evicted(&self) {
+        let evicted = std::mem::take(&mut *self.evicted.0.lock());
         for (key, length) in evicted {
             self.delete(key, length);
         }
-        self.update_gauge();
     }
 
     /// Deletes the files of all pages for which `is_kept` is false.

@@ -49,6 +49,23 @@ fn open_cache(dir: &Path, size: u64) -> DiskCache {
     DiskCache::open_empty(dir, size, "test", BucketMetrics::new(&Registry::default())).unwrap()
 }
 
+#[tokio::test]
+async fn the_cache_yields_to_other_files_on_its_disk_and_grows_again() {
+    let (dir, remote) = (tempfile::tempdir().unwrap(), RemoteObject::new());
+    let cache = open_cache(dir.path(), 1000 * PAGE);
+    let cached_bytes = || files(dir.path()).iter().map(|file| fs::metadata(file).unwrap().len()).sum::<u64>();
+    for _ in 0..2 {
+        remote.check(&cache, &[0..SIZE]).await;
+        assert!(cached_bytes() > SIZE);
+        // The room that the cache and the free space share shrinks, as it does while the write-ahead log grows.
+        for room_bytes in [16 * PAGE, 8 * PAGE, PAGE] {
+            cache.files.fit_into(room_bytes.saturating_sub(cached_bytes()));
+            assert!(cached_bytes() <= room_bytes / 2 + PAGE, "{} of {room_bytes} bytes", cached_bytes());
+        }
+        cache.follow_free_space().await;
+    }
+}
+
 fn files(dir: &Path) -> Vec<PathBuf> {
     let groups = fs::read_dir(dir).unwrap().map(|group| group.unwrap().path()).filter(|path| path.is_dir());
     let files = groups.flat_map(|group| fs::read_dir(group).unwrap().map(|file| file.unwrap().path()));
