@@ -38,7 +38,8 @@ const PUBLISH_INTERVAL: Duration = Duration::from_secs(20);
 struct Marker {
     /// Address of the object store.
     target: String,
-    /// Name of the node that had the storage.
+    /// Name of the node when the copy began. The storage keeps it for its missing rows, because a container gets a new name with each
+    /// start.
     node: String,
     /// When everything was there, in Unix nanoseconds; `None` until then.
     finished_ns: Option<i64>,
@@ -83,9 +84,11 @@ pub async fn start(
         return Ok(None);
     }
     let operate = stores.by_signal().map(|store| store.operate);
-    let missing = Arc::new(MissingRows::new(bucket, node, operate.into_values().into()));
+    let older = OlderBlocks::find(&config.block_directory(), bucket, node).await?;
+    let own_name = older.as_ref().map_or(node, |older| &older.node);
+    let missing = Arc::new(MissingRows::new(bucket, own_name, operate.into_values().into()));
     missing.warn_in(by_signal);
-    if let Some(older) = OlderBlocks::find(&config.block_directory(), bucket, node).await? {
+    if let Some(older) = older {
         missing.set_own(Ranges::everything());
         // Services read rules and dashboards when they start.
         let timeout = if bucket.outage().is_some() { Duration::ZERO } else { START_TIMEOUT };
@@ -131,6 +134,7 @@ pub async fn finish_copy(local: &Bucket, bucket: &Bucket) -> Result<()> {
 /// The local storage that the server had before.
 struct OlderBlocks {
     folder: PathBuf,
+    /// See [`Marker::node`].
     node: String,
     local: Bucket,
     bucket: Bucket,
@@ -146,8 +150,9 @@ impl OlderBlocks {
         if local.list("").await?.is_empty() {
             return Ok(None);
         }
+        let marker = read_marker(&local).await?;
         // Another address may name the same objects. A second copy would bring back rows that were deleted or aggregated since.
-        if let Some(Marker { target, finished_ns: Some(_), .. }) = read_marker(&local).await? {
+        if let Some(Marker { target, finished_ns: Some(_), .. }) = &marker {
             if target != bucket.address() {
                 tracing::warn!(
                     folder = %folder.display(), copied_to = target.as_str(),
@@ -157,7 +162,8 @@ impl OlderBlocks {
             }
             return Ok(None);
         }
-        Ok(Some(Self { folder: folder.to_owned(), node: node.to_owned(), local, bucket: bucket.clone() }))
+        let node = marker.map_or_else(|| node.to_owned(), |marker| marker.node);
+        Ok(Some(Self { folder: folder.to_owned(), node, local, bucket: bucket.clone() }))
     }
 
     /// Copies everything, and tries again until it is done.

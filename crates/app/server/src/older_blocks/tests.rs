@@ -125,6 +125,22 @@ async fn an_interrupted_copy_can_be_finished_by_hand() {
 }
 
 #[tokio::test]
+async fn a_copy_that_resumes_under_another_host_name_ends_its_warning() {
+    let (folder, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let local = store::folder_bucket(folder.path()).unwrap();
+    add(&local, Signal::Line, DAY_NS).await;
+    let marker = Marker { target: bucket.address().to_owned(), node: "a".to_owned(), finished_ns: None };
+    write_marker(&local, &marker).await.unwrap();
+    publish(&bucket, "a", &Ranges::everything()).await.unwrap();
+
+    let older = OlderBlocks::find(folder.path(), &bucket, "renamed").await.unwrap().unwrap();
+    let missing = MissingRows::new(&bucket, &older.node, Vec::new());
+    older.try_copy(&missing).await.unwrap();
+    missing.refresh().await.unwrap();
+    assert_eq!((missing.texts(), times(&bucket, Signal::Line).await), (Vec::new(), vec![DAY_NS]));
+}
+
+#[tokio::test]
 async fn a_finished_copy_is_not_repeated_for_another_address() {
     let (folder, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
     let local = store::folder_bucket(folder.path()).unwrap();
