@@ -272,6 +272,20 @@ impl Dispatcher {
         Ok(())
     }
 
+    /// Adds an ended alert to those of its existing groups for which `is_owed` holds, as far as there is memory.
+    pub fn insert_ended(&mut self, root: &Route, alert: &Arc<Alert>, is_owed: impl Fn(&GroupId) -> bool) {
+        for id in root.matching(&alert.labels).into_iter().map(|route| GroupId::of(route, &alert.labels)) {
+            if let Some(group) = self.groups.get_mut(&id)
+                && [&group.alerts, &group.departed].iter().all(|all| !all.contains_key(&alert.labels))
+                && is_owed(&id)
+                && self.charge.grow(MEMBER_BYTES).is_ok()
+            {
+                group.alerts.insert(alert.labels.clone(), alert.clone());
+                group.alerts_bytes += alert.memory_bytes();
+            }
+        }
+    }
+
     /// Removes a departed alert whose end nobody waits for.
     pub fn remove_departed(&mut self, id: &GroupId, labels: &Labels) {
         if let Some(group) = self.groups.get_mut(id)

@@ -167,6 +167,38 @@ async fn a_firing_rule_that_changes_its_place_pages_nobody_again() {
 }
 
 #[tokio::test]
+async fn an_alert_between_two_messages_of_its_group_is_listed_with_or_without_a_restart() {
+    for restarts in [false, true] {
+        let clock = TestClock::start();
+        let (mut server, (webhook_url, mut notifications)) = (Server::with_defaults(), webhook().await);
+        let start_s = now_ns() / SECOND_NS;
+        let short = format!("vector(time()) > {} < {}", start_s + 90, start_s + 150);
+        let rules = [("vector(1)", "long"), (&short, "short")]
+            .map(|(expr, host)| json!({"alert": "Down", "expr": expr, "labels": {"host": host}}));
+        add_rules(
+            &server,
+            &json!({"groups": [{"name": "g", "interval": "10s", "rules": rules}]}).to_string(),
+            &webhook_url,
+        );
+        server.start().await;
+        for _ in 0..3 {
+            clock.advance_in_steps(4 * MINUTE, Duration::from_secs(5)).await;
+            if restarts {
+                server.terminate().await;
+                server.start().await;
+            }
+        }
+        let alerts = |message: Value| {
+            let text =
+                |alert: &Value| format!("{} {}", alert["labels"]["host"], alert["status"]).replace('"', "");
+            Vec::from_iter(message["alerts"].as_array().unwrap().iter().map(text)).join(", ")
+        };
+        let messages = Vec::from_iter(std::iter::from_fn(|| notifications.try_recv().ok()).map(alerts));
+        assert_eq!(messages, ["long firing", "long firing, short resolved"], "with restarts: {restarts}");
+    }
+}
+
+#[tokio::test]
 async fn a_notification_is_repeated_after_four_hours() {
     let clock = TestClock::start();
     let (mut server, (webhook_url, mut notifications)) = (Server::with_defaults(), webhook().await);

@@ -4,6 +4,7 @@ use super::admission::Problems;
 use super::holders::Knowledge;
 use super::{Alertmanager, AlertmanagerState, State};
 use crate::alert::{Alert, NO_END_NS};
+use crate::dispatch::GroupId;
 use crate::notification_log::{NotificationLog, OpenAlert, posted_entries, state_entries};
 use futures_util::future::join_all;
 use model::BoxFuture;
@@ -97,5 +98,19 @@ impl State {
         }
         let consequence = "receivers will not be notified when some alerts from before the restart resolve";
         self.report(&problems, total, now_ns, consequence);
+        self.list_unreported_ends(ends.into_values());
+    }
+
+    /// Lets the next message of a group list those of `ends` that have begun and ended since its last one.
+    fn list_unreported_ends(&mut self, ends: impl Iterator<Item = Alert>) {
+        let setup = self.setup().clone();
+        for alert in ends.map(Arc::new) {
+            let is_owed = |group: &GroupId| {
+                let integrations = setup.receivers.get(&group.receiver).into_iter().flatten();
+                let open = integrations.filter_map(|one| self.log.open(group, &group.receiver, &one.name));
+                open.map(|(sent_ns, _)| sent_ns).max().is_some_and(|sent_ns| sent_ns < alert.starts_ns)
+            };
+            self.dispatcher.insert_ended(&setup.config.route, &alert, is_owed);
+        }
     }
 }
