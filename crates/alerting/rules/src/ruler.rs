@@ -364,11 +364,7 @@ async fn run(
             next_ns = schedule.next_after(now_ns);
             continue;
         }
-        // The clock may have been set back; otherwise the wait may end a moment too early.
-        let due_ns = match schedule.last_before(now_ns) {
-            last_ns if next_ns - last_ns > schedule.interval_ns() => last_ns,
-            last_ns => last_ns.max(next_ns),
-        };
+        let Some(due_ns) = schedule.due(next_ns, now_ns) else { continue };
         if let Some(assignment) = &assignment
             && !assignment.is_own(&group.key).await
         {

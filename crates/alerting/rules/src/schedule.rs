@@ -33,6 +33,12 @@ impl Schedule {
         now_ns - (now_ns - self.offset_ns).rem_euclid(self.interval_ns)
     }
 
+    /// The evaluation that is due at `now_ns`, if `next_ns` was the next one; `None` if a timer has run ahead of the clock. After a
+    /// step of the clock in either direction, it is the newest one.
+    pub fn due(&self, next_ns: i64, now_ns: i64) -> Option<i64> {
+        Some(self.last_before(now_ns)).filter(|last_ns| last_ns + self.interval_ns != next_ns)
+    }
+
     /// The first evaluation time after `now_ns`.
     pub fn next_after(&self, now_ns: i64) -> i64 {
         self.last_before(now_ns) + self.interval_ns

@@ -36,3 +36,22 @@ fn groups_can_be_aligned() {
     let schedule = schedule("g", "interval: 30s\nalign_evaluation_time_on_interval: true\n");
     assert_eq!(schedule.next_after(61 * SECOND_NS), 90 * SECOND_NS);
 }
+
+proptest::proptest! {
+    /// Each step is the time by which the clock has moved when the timer fires.
+    #[test]
+    fn no_evaluation_is_early_or_left_out_however_timers_and_the_clock_differ(
+        steps_s in proptest::collection::vec(-90..150_i64, 1..40),
+    ) {
+        let (schedule, mut now_ns) = (schedule("g", ""), 1_700_000_000 * SECOND_NS);
+        let mut next_ns = schedule.next_after(now_ns);
+        for step_s in steps_s {
+            now_ns += step_s * SECOND_NS;
+            if let Some(due_ns) = schedule.due(next_ns, now_ns) {
+                proptest::prop_assert!(due_ns <= now_ns && due_ns != next_ns - MINUTE_NS);
+                next_ns = due_ns + MINUTE_NS;
+            }
+            proptest::prop_assert_eq!(next_ns, schedule.next_after(now_ns));
+        }
+    }
+}
