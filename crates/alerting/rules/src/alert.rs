@@ -75,6 +75,9 @@ pub struct Alert {
     /// Newest evaluation that has found, kept or ended the alert.
     #[serde(skip)]
     seen_ns: i64,
+    /// The data in which this process has last found the alert.
+    #[serde(skip)]
+    basis: Basis,
     #[serde(skip)]
     pause: Option<Pause>,
     /// Annotations about the rows behind the alert, which are added when it is sent.
@@ -162,6 +165,43 @@ impl Resending {
     }
 }
 
+/// The data on which the results of an evaluation rest.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Basis {
+    Complete,
+    /// Streams are missing, and the evaluation has read none of their rows, because these end at this time.
+    RowsAfter(i64),
+    /// Any rows may be missing.
+    #[default]
+    Unknown,
+}
+
+impl Basis {
+    /// Whether an evaluation on this basis has all streams that one on the `earlier` basis has read.
+    fn includes(self, earlier: Self) -> bool {
+        match (self, earlier) {
+            (Self::Complete, _) => true,
+            (Self::RowsAfter(own_ns), Self::RowsAfter(earlier_ns)) => own_ns <= earlier_ns,
+            _ => false,
+        }
+    }
+}
+
+/// Tells a time without evaluations from the time between two. By default, none is ever missed.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Pace {
+    /// Time between two evaluations, beyond which the timers of an alert stand still.
+    pub interval_ns: i64,
+    /// Longest standstill after which a `for` timer goes on.
+    pub outage_tolerance_ns: i64,
+}
+
+impl Default for Pace {
+    fn default() -> Self {
+        Self { interval_ns: i64::MAX, outage_tolerance_ns: i64::MAX }
+    }
+}
+
 /// The `for` timer of an alert at the beginning of a time without evaluations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Pause {
@@ -182,18 +222,12 @@ pub struct AlertTracker {
     pub(crate) of_any_rule: Option<Arc<BTreeMap<AlertId, Record>>>,
     /// Newest evaluation over complete data by any ruler; 0 before the first one.
     pub(crate) complete_ns: i64,
-    /// Time between two evaluations, beyond which the timers of an alert stand still; `None` if none are ever missed.
-    pub(crate) interval_ns: Option<i64>,
+    pub(crate) pace: Pace,
     /// Source of the next results.
     reading: Option<Arc<Reading>>,
 }
 
 impl AlertTracker {
-    /// Whether it has any pending or firing alert, if only from an earlier ruler.
-    pub(crate) fn has_alerts(&self) -> bool {
-        self.active().next().is_some() || !self.inherited.is_empty() || !self.recorded.is_empty()
-    }
-
     /// Updates all alerts after an evaluation over complete data at `ts_ns`, which found `found`. Returns the number of alerts
     /// that are pending or firing.
     ///
@@ -205,7 +239,7 @@ impl AlertTracker {
         timing: AlertTiming,
         found: Vec<(AlertTexts, f64)>,
     ) -> Result<usize> {
-        self.update_part(ts_ns, timing, found, i64::MIN)?;
+        self.update_part(ts_ns, timing, found, Basis::Complete)?;
         self.alerts.retain(|_, alert| alert.resolved_ns.is_none() || alert.fired_ns.is_some());
         self.complete_ns = ts_ns;
         self.of_any_rule = None;
@@ -222,14 +256,14 @@ impl AlertTracker {
         Ok(self.active().count())
     }
 
-    /// Like [`AlertTracker::update`], but over incomplete data. An alert that was not `found` stays as it is, unless an
-    /// evaluation from `independent_ns` on has found it.
+    /// Like [`AlertTracker::update`], but over the data of `basis`. An alert that was not `found` stays as it is if it may rest on
+    /// other data.
     pub(crate) fn update_part(
         &mut self,
         ts_ns: i64,
         timing: AlertTiming,
         found: Vec<(AlertTexts, f64)>,
-        independent_ns: i64,
+        basis: Basis,
     ) -> Result<usize> {
         let labels: BTreeSet<Labels> = found.iter().map(|(texts, _)| texts.labels.clone()).collect();
         if labels.len() < found.len() {
@@ -251,17 +285,16 @@ impl AlertTracker {
                 )
             });
             alert.set_texts(texts, value, self.reading.clone());
-            alert.resume(ts_ns, self.interval_ns);
-            alert.keep_firing_since_ns = None;
+            alert.resume(ts_ns, self.pace);
+            (alert.basis, alert.keep_firing_since_ns) = (basis, None);
             if alert.state == AlertState::Pending && ts_ns - alert.active_ns >= timing.hold_ns {
                 (alert.state, alert.fired_ns) = (AlertState::Firing, Some(ts_ns));
             }
             self.alerts.insert(labels, alert);
         }
         self.alerts.retain(|own, alert| {
-            if alert.state != AlertState::Inactive && alert.seen_ns >= independent_ns && !labels.contains(own)
-            {
-                alert.resume(ts_ns, self.interval_ns);
+            if alert.state != AlertState::Inactive && basis.includes(alert.basis) && !labels.contains(own) {
+                alert.resume(ts_ns, self.pace);
                 alert.expression_ended(ts_ns, timing);
             }
             alert.resolved_ns.is_none_or(|resolved_ns| ts_ns - resolved_ns <= ENDED_RETENTION_NS)
@@ -396,11 +429,13 @@ impl Alert {
     }
 
     /// Takes the evaluations before `ts_ns` that have not seen the alert out of `for` and `keep_firing_for`.
-    fn resume(&mut self, ts_ns: i64, interval_ns: Option<i64>) {
+    fn resume(&mut self, ts_ns: i64, pace: Pace) {
         let passed_ns = ts_ns.saturating_sub(std::mem::replace(&mut self.seen_ns, ts_ns));
         // It is negative if the clock was set back.
-        let skipped_ns = passed_ns - passed_ns.clamp(0, interval_ns.unwrap_or(i64::MAX));
-        if self.state == AlertState::Pending && skipped_ns != 0 {
+        let skipped_ns = passed_ns - passed_ns.clamp(0, pace.interval_ns);
+        if self.state == AlertState::Pending && skipped_ns > pace.outage_tolerance_ns {
+            (self.pause, self.active_ns) = (None, ts_ns);
+        } else if self.state == AlertState::Pending && skipped_ns != 0 {
             self.pause = Some(Pause { active_ns: self.active_ns, missed_ns: ts_ns - skipped_ns });
             self.active_ns += skipped_ns;
         }

@@ -11,16 +11,18 @@ mod inputs;
 mod missed;
 mod missing_data;
 mod new_errors;
+mod outage;
 mod restore;
 mod sending;
 
 pub use alert_state::GroupState;
 pub use sending::AlertSink;
 
-use crate::alert::{Alert, AlertTracker};
+use crate::alert::{Alert, AlertTracker, Pace};
 use crate::analysis::Analysis;
 use crate::engines::{Engines, Scope};
 use crate::expand::{External, METRIC_NAME, ResultSample};
+use crate::file::shared_budget_warning;
 use crate::group::{Group, GroupStatus, ParsedRule, RuleStatus};
 use crate::metrics::GroupMetrics;
 use crate::recorder::Recorder;
@@ -33,11 +35,12 @@ use base::{Clock, Error, ErrorKind, Pool, Result};
 use blind::BlindRules;
 use expansion::Reservation;
 use freeze::Freeze;
-use inputs::FrozenRule;
+use inputs::FrozenRules;
 use missed::{Gap, MissedSteps};
-use missing_data::{Lack, Outage, Run};
+use missing_data::Lack;
 use model::{Append, BoxFuture, Labels, LabelsBuilder, Limits};
 use new_errors::NewErrors;
+use outage::Outage;
 use query::promql::run::sample::Value;
 use quota::{Charge, Limit, ObjectKind, Quotas, limit};
 use std::collections::BTreeSet;
@@ -55,7 +58,7 @@ pub const ALERTS_FOR_STATE: &str = "ALERTS_FOR_STATE";
 /// Metric with the time of the newest evaluation of each group, in Unix seconds. It tells after a restart what was missed.
 pub const GROUP_EVALUATION: &str = "trefoil_rule_group_last_evaluation_timestamp_seconds";
 
-/// Metric with a series for each frozen rule whose results are missing. Its value is the time until which it holds, in Unix seconds.
+/// Metric with a series for each frozen recording rule. Its value is the time until which it holds, in Unix seconds.
 pub const RULE_FROZEN: &str = "trefoil_rule_frozen_until_timestamp_seconds";
 
 /// Label with the namespace and the name of a group.
@@ -123,7 +126,7 @@ pub struct GroupEvaluator {
     previous_ns: Option<i64>,
     /// Whether most nodes run on the other side of a partition.
     pub(crate) is_cut_off: bool,
-    records: GroupRecords,
+    _records: GroupRecords,
     /// The newest time in which this process did not run or could not write.
     outage: Option<Outage>,
     /// Whether the newest evaluation came after a gap of this process.
@@ -150,7 +153,6 @@ struct RuleState {
     count: CountPart,
     freeze: Option<Freeze>,
     gap: Option<Gap>,
-    run: Option<Run>,
     /// `Some` for a rule about new errors, after its first evaluation.
     new_errors: Option<Box<NewErrors>>,
 }
@@ -172,9 +174,9 @@ impl GroupEvaluator {
     /// Creates the evaluator of `group`. If an older version of the group was evaluated before, rules with the same name
     /// and labels take over its state, and the series of all others end.
     pub fn new(unrestricted: Arc<Environment>, group: Arc<Group>, previous: Option<Self>) -> Self {
-        let environment = match &group.definition.owner {
-            Some(owner) => {
-                let engines = unrestricted.engines.restricted(owner.policy.clone());
+        let environment = match group.definition.owner {
+            Some(_) => {
+                let engines = unrestricted.engines.of_group(&group);
                 Arc::new(Environment { engines, ..Environment::clone(&unrestricted) })
             }
             None => unrestricted.clone(),
@@ -189,7 +191,7 @@ impl GroupEvaluator {
             recorder: Recorder::new(environment.append.clone(), tenant).with_charge(charge),
             rules: Vec::new(),
             interval_ns: group.interval_ns,
-            records: share.records.add(&group),
+            _records: share.records.add(&group),
             unrestricted,
             environment,
             group,
@@ -221,7 +223,6 @@ impl GroupEvaluator {
             count: CountPart::new(&self.share.alerts),
             freeze: None,
             gap: None,
-            run: None,
             new_errors: None,
         };
         self.group.rules.iter().map(new).collect()
@@ -344,7 +345,8 @@ impl GroupEvaluator {
             let gap_ns =
                 self.previous_ns.replace(due_ns).zip(awake_ns).map(|(start_ns, end_ns)| start_ns..end_ns);
             self.note_gap(gap_ns.unwrap_or_default());
-            self.rules.iter_mut().for_each(|state| state.alerts.interval_ns = Some(interval_ns));
+            let pace = Pace { interval_ns, outage_tolerance_ns: self.environment.outage_tolerance_ns };
+            self.rules.iter_mut().for_each(|state| state.alerts.pace = pace);
             self.evaluate(due_ns).await;
             self.make_up_missed(self.environment.clock.now_ns()).await;
             Box::pin(self.check_blind_rules(due_ns)).await;
@@ -394,26 +396,40 @@ impl GroupEvaluator {
         })
     }
 
-    /// Evaluates the rule at the position `at`, unless the results of others that it reads are not `written` or are frozen.
+    /// Evaluates the rule at the position `at`, unless the results of others that it reads are not `written`.
     async fn run_rule(
         &mut self,
         at: usize,
         rule: &ParsedRule,
         written: Result<()>,
-        frozen_elsewhere: &Result<Vec<FrozenRule>>,
+        frozen_elsewhere: &FrozenRules,
         ts_ns: i64,
     ) -> RuleStatus {
         let (environment, share) = (self.environment.clone(), self.share.clone());
         let _permit = environment.shares.evaluation(&share).await;
         let started = Instant::now();
-        let reads = !rule.is_paused && self.is_enabled(rule);
-        let (result, depth) = match (self.frozen_input(at, frozen_elsewhere, ts_ns), written) {
-            (Some((error, depth)), _) if reads => (Err(error), depth),
-            (None, Err(error)) if reads => (Err(error), 0),
-            _ => (self.evaluate_rule(at, rule, ts_ns).await, 0),
+        let frozen = self.frozen_beside(at, frozen_elsewhere, ts_ns);
+        let (frozen_input, depth) = self.frozen_input(rule, &frozen).unzip();
+        let found = match (written, rule.expression.new_error_matchers()) {
+            // An empty result ends the rule's series and resolves its alerts.
+            _ if rule.is_paused || !self.is_enabled(rule) => Ok((Vec::new(), None)),
+            (Err(error), _) => Err(error),
+            (_, Some(matchers)) => Box::pin(self.new_errors(at, matchers, self.data_ns(ts_ns)))
+                .await
+                .map(|errors| (errors, None)),
+            (_, None) => Box::pin(self.query_rule(at, frozen_input, &frozen, ts_ns)).await,
+        };
+        let result = match found {
+            Ok((samples, lack)) => self.apply_results(at, rule, samples, lack, ts_ns).await,
+            Err(error) => Err(error),
         };
         self.metrics.count_evaluation(result.is_ok());
-        let error = self.note_outcome(at, result.as_ref().err(), depth, ts_ns);
+        let error = self.note_outcome(at, result.as_ref().err(), depth.unwrap_or(0), ts_ns);
+        // The alerts of a frozen rule are still active, so rules that read `ALERTS` need not freeze.
+        let is_frozen = result.as_ref().is_err_and(freeze::freezes);
+        if rule.definition.is_alert() && (result.is_ok() || (is_frozen && !self.is_covered(ts_ns))) {
+            self.record_alerts(at, rule, ts_ns);
+        }
         if let Some(error) = &error {
             tracing::warn!(
                 tenant = %self.group.key.tenant, group = %self.group.key, rule = rule.definition.name(), %error,
@@ -429,6 +445,7 @@ impl GroupEvaluator {
                 .ok()
                 .flatten()
                 .or_else(|| self.interval_warning())
+                .or_else(|| shared_budget_warning(&rule.definition, &self.share.records))
                 .or_else(|| self.blind.warning(at)),
             blind: self.blind.of_rule(at),
             frozen_since_ns: state.and_then(|state| Some(state.freeze?.since_ns)),
@@ -458,19 +475,18 @@ impl GroupEvaluator {
 
     /// Time of the data that an evaluation for `ts_ns` reads and writes.
     fn data_ns(&self, ts_ns: i64) -> i64 {
-        let of_tenant = || self.limits().ruler_evaluation_delay_duration;
-        ts_ns - self.group.definition.query_offset.unwrap_or_else(of_tenant).ns()
+        self.group.data_ns(&self.limits(), ts_ns)
     }
 
-    /// Evaluates the rule at the position `at`. Returns a warning about its results.
-    async fn evaluate_rule(&mut self, at: usize, rule: &ParsedRule, ts_ns: i64) -> Result<Option<String>> {
-        let data_ns = self.data_ns(ts_ns);
-        let (samples, lack) = match rule.expression.new_error_matchers() {
-            // An empty result ends the rule's series and resolves its alerts.
-            _ if rule.is_paused || !self.is_enabled(rule) => (Vec::new(), None),
-            Some(matchers) => (Box::pin(self.new_errors(at, matchers, data_ns)).await?, None),
-            None => Box::pin(self.query_rule(at, rule, ts_ns)).await?,
-        };
+    /// Turns `samples` into the series or the alerts of the rule at the position `at`. Returns a warning about them.
+    async fn apply_results(
+        &mut self,
+        at: usize,
+        rule: &ParsedRule,
+        samples: Vec<ResultSample>,
+        lack: Option<Lack>,
+        ts_ns: i64,
+    ) -> Result<Option<String>> {
         let limits = self.limits();
         let limit = limit!(limits.ruler_max_rule_evaluation_results);
         self.check(limit, samples.len(), "the number of alerts or series of the rule")?;
@@ -478,36 +494,49 @@ impl GroupEvaluator {
         let mut charge = self.new_charge();
         self.swap_charge(at, &mut charge);
         let mut memory = Reservation { charge: &mut charge, bytes: 0 };
-        let results = match &rule.templates {
-            None => self.recorded(rule, samples, &mut memory).map(|samples| (samples, None)),
-            Some(_) => self.update_alerts(at, rule, samples, lack.as_ref(), ts_ns, &mut memory).await,
+        let warning = if rule.definition.is_alert() {
+            self.update_alerts(at, rule, samples, lack.as_ref(), ts_ns, &mut memory).await
+        } else {
+            let series = self.recorded(rule, samples, &mut memory);
+            series.map(|series| self.record(at, rule, series, ts_ns)).and(Ok(None))
         };
         self.swap_charge(at, &mut charge);
-        let reading = self.reading_of(rule);
         let Some(state) = self.rules.get_mut(at) else { return Ok(None) };
-        let (results, warning) = results.inspect_err(|error| {
-            if matches!(error.kind(), ErrorKind::Limit | ErrorKind::Busy) {
-                state.alerts.make_room(ts_ns, rule.timing);
+        if warning.as_ref().is_err_and(|error| matches!(error.kind(), ErrorKind::Limit | ErrorKind::Busy)) {
+            state.alerts.make_room(ts_ns, rule.timing);
+        }
+        state.settle(rule);
+        let about_errors = || state.new_errors.as_ref().and_then(|errors| errors.warning());
+        match (warning?, lack) {
+            (_, Some(Lack { cause, freezes: true, .. })) => Err(cause),
+            (_, Some(Lack { cause, .. })) => {
+                Ok(Some(format!("{cause}; alerts that depend on it neither begin nor end")))
             }
-            state.settle(rule);
-        })?;
+            (warning, None) => {
+                Ok(warning.or_else(about_errors).or_else(|| new_errors::misuse(&rule.expression)))
+            }
+        }
+    }
+
+    /// Writes `samples` in place of the series of the rule at the position `at`.
+    fn record(&mut self, at: usize, rule: &ParsedRule, samples: Vec<ResultSample>, ts_ns: i64) {
+        let (reading, data_ns) = (self.reading_of(rule), self.data_ns(ts_ns));
+        let Some(state) = self.rules.get_mut(at) else { return };
         self.environment.record(
             &mut self.recorder,
             (&self.group.key.tenant, state),
-            results,
+            samples,
             reading,
             data_ns,
         );
-        state.settle(rule);
-        if let Some(Lack { cause, freezes, .. }) = lack {
-            return if freezes {
-                Err(cause)
-            } else {
-                Ok(Some(format!("{cause}; alerts that depend on it neither begin nor end")))
-            };
-        }
-        let about_errors = || state.new_errors.as_ref().and_then(|errors| errors.warning());
-        Ok(warning.or_else(about_errors).or_else(|| new_errors::misuse(&rule.expression)))
+    }
+
+    /// Writes the series that describe the active alerts of the rule at the position `at`.
+    fn record_alerts(&mut self, at: usize, rule: &ParsedRule, ts_ns: i64) {
+        let is_recorded = |alert: &&Alert| !self.environment.has_deleted_label(&self.group.key.tenant, alert);
+        let alerts = self.rules.get(at).into_iter().flat_map(|state| state.alerts.active());
+        let samples = alerts.filter(is_recorded).flat_map(state_samples).collect();
+        self.record(at, rule, samples, ts_ns);
     }
 
     fn swap_charge(&mut self, at: usize, charge: &mut Charge) {
@@ -556,8 +585,7 @@ impl GroupEvaluator {
         Ok(samples)
     }
 
-    /// Updates the alerts of a rule and returns the samples that describe them, with a warning. With a `lack`, `samples` are
-    /// only a part of the results.
+    /// Updates the alerts of a rule, and returns a warning about them. With a `lack`, `samples` are only a part of the results.
     async fn update_alerts(
         &mut self,
         at: usize,
@@ -566,8 +594,8 @@ impl GroupEvaluator {
         lack: Option<&Lack>,
         ts_ns: i64,
         memory: &mut Reservation<'_>,
-    ) -> Result<(Vec<ResultSample>, Option<String>)> {
-        let Some(state) = self.rules.get_mut(at) else { return Ok(Default::default()) };
+    ) -> Result<Option<String>> {
+        let Some(state) = self.rules.get_mut(at) else { return Ok(None) };
         // The alerts that stay are already in memory. New alerts are counted in addition to them.
         let (kept, kept_bytes) = match lack.is_some() {
             true => (state.alerts.active().count(), state.alerts.bytes(rule.link_bytes())),
@@ -586,7 +614,7 @@ impl GroupEvaluator {
             format!("the annotations of {count} alerts are truncated: {reason}")
         });
         let reading = self.reading_of(rule);
-        let Some(state) = self.rules.get_mut(at) else { return Ok(Default::default()) };
+        let Some(state) = self.rules.get_mut(at) else { return Ok(None) };
         state.alerts.set_reading(reading);
         if let Some(errors) = &state.new_errors {
             expanded.texts.iter_mut().for_each(|alert| errors.annotate(alert));
@@ -594,7 +622,7 @@ impl GroupEvaluator {
         let found = expanded.texts.into_iter().zip(values).collect();
         let earlier = (self.group.definition.limit > 0).then(|| state.alerts.clone());
         let count = match lack {
-            Some(lack) => state.alerts.update_part(ts_ns, rule.timing, found, lack.independent_ns)?,
+            Some(lack) => state.alerts.update_part(ts_ns, rule.timing, found, lack.basis)?,
             None => state.alerts.update(ts_ns, rule.timing, found)?,
         };
         let limit = self.group.definition.limit;
@@ -602,8 +630,7 @@ impl GroupEvaluator {
             state.alerts = earlier;
             return Err(Error::limit(format!("exceeded limit of {limit} with {count} alerts")));
         }
-        let is_recorded = |alert: &&Alert| !self.environment.has_deleted_label(&self.group.key.tenant, alert);
-        Ok((state.alerts.active().filter(is_recorded).flat_map(state_samples).collect(), warning))
+        Ok(warning)
     }
 }
 

@@ -6,6 +6,7 @@ use crate::expand::{AlertTemplates, METRIC_NAME};
 use crate::expression::{Ambiguous, Expression};
 use crate::failure::WAIT_FOR_CAUSE;
 use crate::file::{Rule, RuleGroup, separate_by_owner};
+use crate::sources::{Source, sources};
 use base::Result;
 use model::{Labels, LabelsBuilder, Limits, Tenant};
 use parking_lot::Mutex;
@@ -145,6 +146,35 @@ pub struct ParsedRule {
     pub provenance: Arc<Provenance>,
 }
 
+/// A rule with its group, which decides what the rule may read.
+#[derive(Clone, Debug)]
+pub(crate) struct GroupRule {
+    pub group: Arc<Group>,
+    at: usize,
+}
+
+impl GroupRule {
+    /// The rule at the position `at`, which `group` must have.
+    pub fn new(group: Arc<Group>, at: usize) -> Self {
+        Self { group, at }
+    }
+
+    pub fn parsed(&self) -> &ParsedRule {
+        &self.group.rules[self.at]
+    }
+
+    pub fn sources(&self) -> Vec<Source> {
+        sources(&self.parsed().expression)
+    }
+}
+
+/// Two versions of a group exist side by side for a moment, and count as one.
+impl PartialEq for GroupRule {
+    fn eq(&self, other: &Self) -> bool {
+        self.at == other.at && self.group.key == other.group.key
+    }
+}
+
 /// Newest evaluation of a group.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct GroupStatus {
@@ -261,6 +291,11 @@ impl Group {
     /// Time between two evaluations for a tenant with `limits`.
     pub fn limited_interval_ns(&self, limits: &Limits) -> i64 {
         self.interval_ns.max(limits.ruler_min_rule_evaluation_interval.ns())
+    }
+
+    /// Time of the data that an evaluation for `ts_ns` reads and writes.
+    pub(crate) fn data_ns(&self, limits: &Limits, ts_ns: i64) -> i64 {
+        ts_ns - self.definition.query_offset.unwrap_or(limits.ruler_evaluation_delay_duration).ns()
     }
 
     /// A copy of the newest results of this process, with one for each rule.

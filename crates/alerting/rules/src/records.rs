@@ -1,49 +1,66 @@
-//! Names of the metrics that the rules of a tenant record, on whatever node.
+//! The recording rules of a tenant, on whatever node they are evaluated.
 
 use crate::expression::Expression;
-use crate::group::Group;
+use crate::group::{Group, GroupRule};
 use parking_lot::Mutex;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Recorded metrics of a tenant, each with the number of groups that record it. Clones share them.
+/// Recording rules of a tenant, by the name of their metric. Clones share them.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Records(Arc<Mutex<BTreeMap<String, usize>>>);
+pub(crate) struct Records(Arc<Mutex<BTreeMap<String, Vec<GroupRule>>>>);
 
-/// Metrics of one group. Dropping it takes them out of those of the tenant.
+/// Recording rules of one group. Dropping it takes them out of those of the tenant.
 #[derive(Debug)]
 pub(crate) struct GroupRecords {
     all: Records,
-    names: BTreeSet<String>,
+    group: Arc<Group>,
 }
 
 impl Records {
-    pub fn add(&self, group: &Group) -> GroupRecords {
-        let recording = group.rules.iter().filter(|rule| !rule.definition.is_alert());
-        let names: BTreeSet<String> = recording.map(|rule| rule.definition.record.clone()).collect();
-        let mut counts = self.0.lock();
-        names.iter().for_each(|name| *counts.entry(name.clone()).or_default() += 1);
-        GroupRecords { all: self.clone(), names }
+    pub fn add(&self, group: &Arc<Group>) -> GroupRecords {
+        let mut rules = self.0.lock();
+        for (at, rule) in group.rules.iter().enumerate().filter(|(_, rule)| !rule.definition.is_alert()) {
+            rules.entry(rule.definition.record.clone()).or_default().push(GroupRule::new(group.clone(), at));
+        }
+        GroupRecords { all: self.clone(), group: group.clone() }
     }
 
-    /// Whether `expression` names a metric that a group other than `own` records.
-    pub fn is_read_by(&self, expression: &Expression, own: &GroupRecords) -> bool {
-        let (counts, has_own) = (self.0.lock(), Arc::ptr_eq(&self.0, &own.all.0));
-        let is_of_others =
-            |(name, count): (&String, &usize)| *count > usize::from(has_own && own.names.contains(name));
+    /// Whether `condition` holds for any rule that records `metric`.
+    pub fn any_recording(&self, metric: &str, condition: impl FnMut(&GroupRule) -> bool) -> bool {
+        self.0.lock().get(metric).into_iter().flatten().any(condition)
+    }
+
+    /// Whether `condition` holds for any rule whose metric `expression` names. It may see a rule several times.
+    pub fn any_read_by(
+        &self,
+        expression: &Expression,
+        mut condition: impl FnMut(&GroupRule) -> bool,
+    ) -> bool {
+        let by_name = self.0.lock();
         expression.any_named_selector(&mut |name, _| match name.op {
-            model::MatchOp::Equal => counts.get_key_value(&name.value).is_some_and(is_of_others),
-            _ => counts.iter().any(|entry| name.matches(entry.0) && is_of_others(entry)),
+            model::MatchOp::Equal => by_name.get(&name.value).into_iter().flatten().any(&mut condition),
+            _ => by_name
+                .iter()
+                .filter(|entry| name.matches(entry.0))
+                .flat_map(|entry| entry.1)
+                .any(&mut condition),
         })
     }
 }
 
 impl Drop for GroupRecords {
     fn drop(&mut self) {
-        let mut counts = self.all.0.lock();
-        for name in &self.names {
-            if let Some(count @ 2..) = counts.remove(name) {
-                counts.insert(name.clone(), count - 1);
+        let mut by_name = self.all.0.lock();
+        for own in &self.group.rules {
+            let name = &own.definition.record;
+            let Some(rules) = by_name.get_mut(name) else { continue };
+            // A group that begins again is added a second time before its first evaluator is dropped.
+            if let Some(at) = rules.iter().position(|rule| std::ptr::eq(rule.parsed(), own)) {
+                rules.swap_remove(at);
+            }
+            if rules.is_empty() {
+                by_name.remove(name);
             }
         }
     }

@@ -64,7 +64,9 @@ fn add_samples(expr: &PromExpr, outer_ns: Option<i64>, sources: &mut Vec<Source>
         range_ns,
     };
     match expr {
-        PromExpr::Selector(selector) => sources.push(series(&selector.matchers, outer_ns)),
+        PromExpr::Selector(selector) => {
+            sources.push(series(&selector.matchers, outer_ns.map(|ns| ns.saturating_add(LOOKBACK_NS))));
+        }
         PromExpr::Range(range) => sources.push(series(&range.selector.matchers, with(&range.range))),
         PromExpr::Subquery(subquery) => add_samples(&subquery.expr, with(&subquery.range), sources),
         _ => operands(expr).into_iter().for_each(|operand| add_samples(operand, outer_ns, sources)),

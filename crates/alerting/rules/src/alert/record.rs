@@ -1,6 +1,6 @@
 //! The alerts of a rule in the form in which they are stored.
 
-use super::{Alert, AlertState, AlertTracker, annotation_list};
+use super::{Alert, AlertState, AlertTracker, Basis, annotation_list};
 use crate::expand::AlertTexts;
 use alert_state::{AlertId, Record, RuleState};
 use model::Labels;
@@ -54,6 +54,7 @@ impl Alert {
             resolved_ns: None,
             keep_firing_since_ns: None,
             seen_ns: 0,
+            basis: Basis::Unknown,
             pause: None,
             evidence: Vec::new(),
             reference: None,

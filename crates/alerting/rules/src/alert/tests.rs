@@ -65,7 +65,8 @@ fn successor(earlier: &AlertTracker) -> AlertTracker {
         let message = alert_state::PostedAlert { labels: alert.texts.labels.clone(), ..Default::default() };
         state.alerts.get_mut(&AlertId::of(&alert.texts.labels)).unwrap().message = Some(Arc::new(message));
     }
-    let mut tracker = AlertTracker { interval_ns: Some(15 * S), ..AlertTracker::default() };
+    let pace = Pace { interval_ns: 15 * S, outage_tolerance_ns: 3600 * S };
+    let mut tracker = AlertTracker { pace, ..AlertTracker::default() };
     tracker.adopt(state, &Labels::default());
     tracker
 }
@@ -106,6 +107,20 @@ fn delivered_data_tell_that_a_pending_alert_went_on() {
         tracker.extend_back(&texts("a").labels, 400 * S, held_since * S);
         let expected = format!("a pending since {expected}");
         assert_eq!(evaluate(&mut tracker, 415, timing, &["a"]), expected);
+    }
+}
+
+#[test]
+fn a_pending_alert_begins_anew_after_a_long_sleep_as_after_a_long_stop() {
+    let timing = AlertTiming { hold_ns: 600 * S, keep_firing_ns: 0 };
+    for (second, expected) in [(3700, "a pending since 3670"), (3701, "a pending since 3701")] {
+        let mut asleep = successor(&AlertTracker::default());
+        for second in [70, 85] {
+            evaluate(&mut asleep, second, timing, &["a"]);
+        }
+        for mut tracker in [successor(&asleep), asleep] {
+            assert_eq!(evaluate(&mut tracker, second, timing, &["a"]), expected);
+        }
     }
 }
 

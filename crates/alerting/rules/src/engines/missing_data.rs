@@ -1,14 +1,18 @@
 //! Reads while data is missing.
 
 use super::{Engines, Scope, with_timeout};
+use crate::expand::METRIC_NAME;
+use crate::group::GroupRule;
 use crate::sources::Source;
 use base::Result;
-use futures_util::StreamExt as _;
+use futures_util::{StreamExt as _, TryStreamExt as _};
+use model::memory_store::MemoryStore;
 use model::{
-    BoxFuture, PartialResponse, Projection, RunStream, Select, Selection, Stream, StreamQuery, StreamStats,
-    Tenant, TimeRange,
+    BoxFuture, Direction, MatchOp, Matcher, PartialResponse, Projection, Run, RunStream, Select, Selection,
+    Signal, StreamQuery, StreamStats, Tenant, TimeRange,
 };
-use std::collections::HashSet;
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
 use std::sync::Arc;
 
 /// The view of a store that returns what it can read.
@@ -24,7 +28,63 @@ impl Select for TolerantSelect {
     }
 }
 
+/// The view of a store with further rows, which are newer than the stored ones of their streams.
+struct OverlaidSelect {
+    store: Arc<dyn Select>,
+    overlay: MemoryStore,
+}
+
+impl Select for OverlaidSelect {
+    fn select(&self, selection: Selection) -> RunStream {
+        let TimeRange { start_ns, end_ns } = selection.range;
+        let bound_ns = if selection.direction == Direction::Forward { start_ns } else { end_ns };
+        let runs = self.store.select(selection.clone()).chain(self.overlay.select(selection));
+        Box::pin(runs.map_ok(move |run| Run { bound_ns, ..run }))
+    }
+
+    fn streams(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
+        Box::pin(async move {
+            let mut streams = by_fingerprint(self.store.streams(query.clone()).await?);
+            for stats in self.overlay.streams(query).await? {
+                match streams.entry(stats.stream.fingerprint) {
+                    Entry::Occupied(known) => known.into_mut().runs.extend(stats.runs),
+                    Entry::Vacant(place) => drop(place.insert(stats)),
+                }
+            }
+            Ok(streams.into_values().collect())
+        })
+    }
+}
+
+fn by_fingerprint(streams: Vec<StreamStats>) -> HashMap<u64, StreamStats> {
+    streams.into_iter().map(|stats| (stats.stream.fingerprint, stats)).collect()
+}
+
 impl Engines {
+    /// The engines that also read the samples in `overlay`.
+    pub(crate) fn with_overlay(&self, overlay: &MemoryStore) -> Self {
+        let mut stores = self.stores.clone();
+        stores.metrics = Arc::new(OverlaidSelect { store: stores.metrics, overlay: overlay.clone() });
+        self.with_stores(stores)
+    }
+
+    /// The streams with rows in `range` that have the name and the labels of the recording `rule`.
+    ///
+    /// # Errors
+    /// The errors of [`Engines::instant`].
+    pub(crate) async fn recorded_streams(
+        &self,
+        rule: &GroupRule,
+        range: TimeRange,
+    ) -> Result<Vec<StreamStats>> {
+        let definition = &rule.parsed().definition;
+        let labels = definition.labels.iter().map(|(name, value)| (name.as_str(), value));
+        let matchers = labels.chain([(METRIC_NAME, &definition.record)]);
+        let matchers = matchers.map(|(name, value)| Matcher::new(name, MatchOp::Equal, value));
+        let scope = Scope { tenants: vec![rule.group.key.tenant.clone()], window_ns: 0 };
+        self.streams(&scope, Signal::Sample, range, &matchers.collect::<Result<Vec<_>>>()?).await
+    }
+
     /// The engines for a caller that knows that data is missing, and reports it.
     pub(crate) fn tolerating_missing_data(&self) -> Self {
         self.with_stores(
@@ -43,16 +103,17 @@ impl Engines {
         source: &Source,
         before: TimeRange,
         expected: TimeRange,
-    ) -> Result<Vec<Arc<Stream>>> {
+    ) -> Result<Vec<StreamStats>> {
         let (limits, store) = (self.limits(scope), &self.stores[source.signal]);
         let budget = self.budget(&limits);
         let search = async {
+            let range = TimeRange::new(before.start_ns, before.end_ns.max(expected.start_ns));
             let query = StreamQuery {
                 matchers: source.matchers.clone(),
-                ..StreamQuery::new(tenant.clone(), source.signal, before, budget.clone())
+                ..StreamQuery::new(tenant.clone(), source.signal, range, budget.clone())
             };
-            let streams = store.streams(query).await?;
-            let mut unseen: HashSet<u64> = streams.iter().map(|stats| stats.stream.fingerprint).collect();
+            let mut unseen = by_fingerprint(store.streams(query).await?);
+            unseen.retain(|_, stats| stats.runs.iter().any(|run| before.overlaps(run.min_ns, run.max_ns)));
             // An index knows only the first and the last time of a run, which may enclose the whole range.
             let mut runs = store.select(Selection {
                 matchers: source.matchers.clone(),
@@ -64,8 +125,7 @@ impl Engines {
             {
                 unseen.remove(&run?.stream.fingerprint);
             }
-            let streams = streams.into_iter().map(|stats| stats.stream);
-            Ok(streams.filter(|stream| unseen.contains(&stream.fingerprint)).collect())
+            Ok(unseen.into_values().collect())
         };
         with_timeout(&limits, search).await
     }

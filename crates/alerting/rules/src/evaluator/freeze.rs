@@ -1,7 +1,7 @@
 //! Frozen rules. While data that a rule reads may be missing, it records nothing and ends no alert.
 
 use super::{GroupEvaluator, RULE_FROZEN, RULE_GROUP};
-use crate::alert::AlertTiming;
+use crate::alert::{AlertTiming, Basis};
 use alert_state::BuiltIn;
 use base::unit::{MINUTE_NS, SECOND_NS};
 use base::{Error, ErrorKind};
@@ -83,7 +83,7 @@ impl GroupEvaluator {
                 self.group.key
             );
             let texts = self.built_in(BuiltIn::GROUP_FROZEN, None, &summary, &format!("{rule}: {error}"));
-            drop(self.frozen_alert.update_part(ts_ns, timing, vec![(texts, count as f64)], i64::MAX));
+            drop(self.frozen_alert.update_part(ts_ns, timing, vec![(texts, count as f64)], Basis::Unknown));
         }
     }
 

@@ -143,7 +143,7 @@ impl Node {
     }
 }
 
-fn evaluator(environment: &Arc<Environment>, name: &str, rules: &str) -> GroupEvaluator {
+pub(super) fn evaluator(environment: &Arc<Environment>, name: &str, rules: &str) -> GroupEvaluator {
     let key = GroupKey {
         tenant: Tenant::single(),
         origin: Origin::File,
@@ -242,7 +242,8 @@ async fn readers_of_a_frozen_rule_see_no_absence() {
     node.run(&mut [other, first, own], 135, 480, Some(0.0)).await;
     let health =
         |group: &GroupEvaluator| Vec::from_iter(group.group.status().rules.iter().map(RuleStatus::health));
-    assert_eq!(health(other), ["err", "err", "err", "err", "err", "ok"]);
+    // A frozen rule goes on writing its `ALERTS`.
+    assert_eq!(health(other), ["err", "err", "ok", "ok", "ok", "ok"]);
     node.set(Faults::default());
     node.run(&mut [other, first, own], 495, 615, Some(0.0)).await;
     let firing = node

@@ -1,13 +1,13 @@
-//! Rules that read the results of other rules. The series of a frozen rule only seem to be absent, so its readers freeze, too.
+//! Rules that read the results of recording rules. The series of a frozen rule only seem to be absent, so its readers freeze, too.
 //!
-//! Another node may evaluate the reader. So a group announces its frozen rules in the metric [`RULE_FROZEN`].
+//! Another node may evaluate the reader. So a group announces its frozen recording rules in the metric [`RULE_FROZEN`].
 
 use super::freeze::freezes;
-use super::{ALERTS, ALERTS_FOR_STATE, GroupEvaluator, RULE_FROZEN, RULE_GROUP};
-use crate::expand::{ALERT_NAME, METRIC_NAME, ResultSample};
+use super::{GroupEvaluator, RULE_FROZEN, RULE_GROUP};
+use crate::expand::{METRIC_NAME, ResultSample};
 use crate::expression::{Ambiguous, Expression};
 use crate::file::slo::SLO;
-use crate::group::{Group, ParsedRule};
+use crate::group::{Group, GroupRule, ParsedRule};
 use base::unit::{MINUTE_NS, SECOND_NS};
 use base::{Error, ErrorKind, Result};
 use model::Labels;
@@ -27,62 +27,58 @@ const DEPTH_MAX: u32 = 5;
 /// Time for which an announcement holds beyond two intervals, so that it outlasts the move of its group to another node.
 const ANNOUNCEMENT_GRACE_NS: i64 = 30 * SECOND_NS;
 
-/// Frozen rule whose results others must not read.
+/// Frozen recording rule, on whose stored results others must not rely.
 #[derive(Clone, Debug)]
 pub(super) struct FrozenRule {
     name: String,
-    is_alert: bool,
     /// All SLOs record the same metrics, and only this label tells them apart.
     slo: Option<String>,
     depth: u32,
 }
 
+/// The frozen recording rules that a group knows of during an evaluation.
+#[derive(Default)]
+pub(super) struct FrozenRules {
+    known: Vec<FrozenRule>,
+    /// Reason why those of other groups are not known. Each of their rules then counts as frozen.
+    failure: Option<Error>,
+}
+
 impl FrozenRule {
+    fn of(rule: &ParsedRule, depth: u32) -> Self {
+        Self { name: rule.definition.record.clone(), slo: rule.definition.labels.get(SLO).cloned(), depth }
+    }
+
+    fn is(&self, rule: &GroupRule) -> bool {
+        let definition = &rule.parsed().definition;
+        self.name == definition.record && self.slo.as_ref() == definition.labels.get(SLO)
+    }
+
     fn is_read_by(&self, expression: &Expression) -> bool {
-        if self.is_alert {
-            reads_alerts(expression, Some(&self.name))
-        } else {
-            expression.names_metric(&self.name, self.slo.as_deref().map(|slo| (SLO, slo)))
-        }
+        expression.names_metric(&self.name, self.slo.as_deref().map(|slo| (SLO, slo)))
     }
 
     fn from_sample(sample: &ResultSample) -> Option<Self> {
-        let alert = sample.labels.get(ALERT_NAME);
-        let name = alert.or_else(|| sample.labels.get(RECORD))?.to_owned();
-        let slo = sample.labels.get(SLO).map(str::to_owned);
-        Some(Self { name, slo, is_alert: alert.is_some(), depth: sample.labels.get(DEPTH)?.parse().ok()? })
+        let (name, slo) = (sample.labels.get(RECORD)?.to_owned(), sample.labels.get(SLO).map(str::to_owned));
+        Some(Self { name, slo, depth: sample.labels.get(DEPTH)?.parse().ok()? })
     }
 
     fn labels(&self, group: &Group) -> Labels {
         let (key, policy) = (group.key.to_string(), group.definition.policy().selectors_id());
-        let (kind, depth) = (if self.is_alert { ALERT_NAME } else { RECORD }, self.depth.to_string());
-        let pairs = [(METRIC_NAME, RULE_FROZEN), (RULE_GROUP, &key), (kind, &self.name), (DEPTH, &depth)];
+        let depth = self.depth.to_string();
+        let pairs = [(METRIC_NAME, RULE_FROZEN), (RULE_GROUP, &key), (RECORD, &self.name), (DEPTH, &depth)];
         let optional = [policy.as_deref().map(|id| (POLICY, id)), self.slo.as_deref().map(|slo| (SLO, slo))];
         group.own_labels(Labels::from_pairs(pairs.into_iter().chain(optional.into_iter().flatten())))
     }
 }
 
-fn reads_alerts(expression: &Expression, name: Option<&str>) -> bool {
-    let label = name.map(|name| (ALERT_NAME, name));
-    [ALERTS, ALERTS_FOR_STATE].iter().any(|metric| expression.names_metric(metric, label))
-}
-
 impl GroupEvaluator {
-    /// The rule at the position `at`, if its results lack something at `ts_ns`.
+    /// The rule at the position `at`, if it is a recording rule whose results lack something at `ts_ns`.
     fn frozen_rule(&self, at: usize, ts_ns: i64) -> Option<FrozenRule> {
-        let (definition, state) = (&self.group.rules.get(at)?.definition, self.rules.get(at)?);
-        let is_alert = definition.is_alert();
-        let depth = match (state.freeze, state.gap) {
-            (Some(_), _) if is_alert && !state.alerts.has_alerts() && !self.needs_restoration => {
-                return None;
-            }
-            (Some(freeze), _) => freeze.depth,
-            // The samples for the time of the freeze are written after this evaluation.
-            (None, Some(gap)) if !is_alert && gap.thawed_ns == ts_ns => gap.freeze.depth,
-            (None, _) => return None,
-        };
-        let slo = definition.labels.get(SLO).cloned();
-        (depth < DEPTH_MAX).then(|| FrozenRule { name: definition.name().to_owned(), is_alert, slo, depth })
+        let (rule, state) = (self.group.rules.get(at)?, self.rules.get(at)?);
+        // The samples for the time of a freeze are written after the evaluation that ends it.
+        let freeze = state.freeze.or(state.gap.filter(|gap| gap.thawed_ns == ts_ns).map(|gap| gap.freeze))?;
+        (!rule.definition.is_alert() && freeze.depth < DEPTH_MAX).then(|| FrozenRule::of(rule, freeze.depth))
     }
 
     /// Writes which rules of the group are frozen at `ts_ns`.
@@ -102,15 +98,22 @@ impl GroupEvaluator {
 
     /// Whether `rule` reads results of another group.
     fn reads_other_groups(&self, rule: &ParsedRule) -> bool {
-        let is_recorded = |tenant| {
+        self.scope.tenants.iter().any(|tenant| {
             let share = self.environment.shares.of(tenant);
-            share.records.is_read_by(&rule.expression, &self.records)
-        };
-        reads_alerts(&rule.expression, None) || self.scope.tenants.iter().any(is_recorded)
+            share.records.any_read_by(&rule.expression, |input| input.group.key != self.group.key)
+        })
     }
 
-    /// Frozen rules of other groups at `ts_ns`. They are only looked for if a rule of this group may be affected.
-    pub(super) async fn frozen_elsewhere(&self, ts_ns: i64) -> Result<Vec<FrozenRule>> {
+    /// Frozen rules of other groups at `ts_ns`.
+    pub(super) async fn frozen_elsewhere(&self, ts_ns: i64) -> FrozenRules {
+        match self.read_announcements(ts_ns).await {
+            Ok(known) => FrozenRules { known, failure: None },
+            Err(error) => FrozenRules { known: Vec::new(), failure: Some(error).filter(freezes) },
+        }
+    }
+
+    /// Announcements are only looked for if a rule of this group may be affected.
+    async fn read_announcements(&self, ts_ns: i64) -> Result<Vec<FrozenRule>> {
         if !self.group.rules.iter().any(|rule| self.reads_other_groups(rule)) {
             return Ok(Vec::new());
         }
@@ -132,27 +135,43 @@ impl GroupEvaluator {
         Ok(samples?.iter().filter(holds).filter_map(FrozenRule::from_sample).collect())
     }
 
-    /// Reason why the rule at the position `at` must not read the results of others, with the depth of its freeze.
-    pub(super) fn frozen_input(
-        &self,
-        at: usize,
-        elsewhere: &Result<Vec<FrozenRule>>,
-        ts_ns: i64,
-    ) -> Option<(Error, u32)> {
-        let rule = self.group.rules.get(at)?;
-        let elsewhere = match elsewhere {
-            Ok(frozen) => frozen.as_slice(),
-            Err(error) if freezes(error) && self.reads_other_groups(rule) => {
-                return Some((Error::unavailable(error.to_string()), 0));
-            }
-            Err(_) => &[],
-        };
+    /// The frozen rules `elsewhere`, and those of this group other than the one at the position `at`.
+    pub(super) fn frozen_beside(&self, at: usize, elsewhere: &FrozenRules, ts_ns: i64) -> FrozenRules {
         let own =
             (0..self.rules.len()).filter(|other| *other != at).filter_map(|at| self.frozen_rule(at, ts_ns));
-        let inputs = own.chain(elsewhere.iter().cloned()).filter(|input| input.is_read_by(&rule.expression));
+        let failure = elsewhere.failure.as_ref().map(|error| Error::unavailable(error.to_string()));
+        FrozenRules { known: own.chain(elsewhere.known.iter().cloned()).collect(), failure }
+    }
+
+    /// Reason why `rule` must not rely on the results of others, with the depth of its freeze.
+    pub(super) fn frozen_input(&self, rule: &ParsedRule, frozen: &FrozenRules) -> Option<(Error, u32)> {
+        if let Some(error) = frozen.failure.as_ref().filter(|_| self.reads_other_groups(rule)) {
+            return Some((Error::unavailable(error.to_string()), 0));
+        }
+        let inputs = frozen.known.iter().filter(|input| input.is_read_by(&rule.expression));
         let FrozenRule { name, depth, .. } = inputs.min_by_key(|input| input.depth)?;
         let error = Error::unavailable(format!("the expression reads the results of the frozen rule {name}"));
         Some((error, depth.saturating_add(1)))
+    }
+
+    /// The `frozen` rules that `reader` reads; `None` if this node lacks the definition of one.
+    pub(super) fn frozen_inputs(&self, reader: &GroupRule, frozen: &FrozenRules) -> Option<Vec<GroupRule>> {
+        let (expression, mut inputs) = (&reader.parsed().expression, Vec::new());
+        for tenant in &reader.group.source_tenants {
+            self.environment.shares.of(tenant).records.any_read_by(expression, |input| {
+                let may_be_frozen = frozen.known.iter().any(|known| known.is(input))
+                    || (frozen.failure.is_some() && input.group.key != self.group.key);
+                let is_read = FrozenRule::of(input.parsed(), 0).is_read_by(expression);
+                if may_be_frozen && is_read && !input.parsed().is_paused && !inputs.contains(input) {
+                    inputs.push(input.clone());
+                }
+                false
+            });
+        }
+        let mut read = frozen.known.iter().filter(|known| known.is_read_by(expression));
+        let has_all = read.all(|known| inputs.iter().any(|input| known.is(input)));
+        inputs.retain(|input| input != reader);
+        has_all.then_some(inputs)
     }
 
     /// Writes the results of earlier rules if `rule` may read them, or if many are waiting. `stored` remembers a failure for the

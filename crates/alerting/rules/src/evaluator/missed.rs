@@ -11,7 +11,7 @@ use query::shared::eval::window::Steps;
 use std::ops::Range;
 
 /// Most evaluations that are made up for at once.
-const STEPS_MAX: i64 = 10_000;
+pub(super) const STEPS_MAX: i64 = 10_000;
 
 /// Most separate ranges of missed evaluations.
 const RANGES_MAX: usize = 16;

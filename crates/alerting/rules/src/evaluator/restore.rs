@@ -62,9 +62,7 @@ impl GroupEvaluator {
         let Some(previous_ns) = self.previous_ns else { return };
         let last_missed_ns = ts_ns - self.interval_ns;
         self.add_missed(schedule.next_after(previous_ns), last_missed_ns, last_missed_ns + CATCH_UP_NS);
-        let is_tolerated = ts_ns - previous_ns <= self.environment.outage_tolerance_ns;
         for rule in stored.rules.values_mut() {
-            rule.alerts.retain(|_, record| is_tolerated || record.fired_ns.is_some());
             let has_timer = |record: &&mut Record| {
                 !record.has_ended && (record.fired_ns.is_none() || record.kept_ns.is_some())
             };

@@ -66,3 +66,19 @@ async fn slos_with_one_name_and_owner_alert_on_their_own_errors() {
     evaluate(&mut evaluator(&fixture, "some", false), 2).await;
     assert_eq!(fixture.query(r#"count(ALERTS{severity="critical"})"#, 3).await, "{} 1");
 }
+
+#[tokio::test]
+async fn slos_that_count_other_requests_into_one_budget_have_a_warning() {
+    let fixture = Fixture::new();
+    let warns = async |group: &mut GroupEvaluator| {
+        evaluate(group, 1).await;
+        let mut warnings = group.group.status().rules.into_iter().filter_map(|rule| rule.warning);
+        warnings.any(|text| text.contains(r#"another group has an SLO named "web""#))
+    };
+    let (mut first, _of_team) = (evaluator(&fixture, "few", false), evaluator(&fixture, "many", true));
+    assert!(!warns(&mut first).await);
+    let mut rival = evaluator(&fixture, "some", false);
+    assert!(warns(&mut first).await && warns(&mut rival).await);
+    drop(rival);
+    assert!(!warns(&mut first).await);
+}

@@ -244,6 +244,11 @@ impl Slo {
     }
 }
 
+/// Whether `metric` has the shares of bad requests of SLOs.
+pub(crate) fn is_error_ratio(metric: &str) -> bool {
+    [FAST_RATIO, SLOW_RATIO].contains(&metric)
+}
+
 /// The long and the short window of a condition.
 fn windows(range_ns: i64) -> [Period; 2] {
     [Period(range_ns), Period(range_ns / 12)]

@@ -1,40 +1,75 @@
 //! The effect of missing series and rows on an expression. The three languages spell their operations alike.
 
 use crate::expression::{Expression, Syntax};
+use model::Matcher;
 use query::logql::parse::ast::{self as logs, MetricExpr};
 use query::promql::parse::ast::Expr;
 use query::traceql::parse::ast::{MetricsExpr, SecondStage};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Effect {
+pub(super) enum Effect {
     /// The expression is the constant 0.
     Zero,
-    /// The expression reads no data.
+    /// The expression reads no data that is incomplete.
     None,
     /// Results may be missing, and the others are true of the remaining data. That includes ratios and averages.
     Fewer,
     /// Values may also be too low, as those of a sum.
     Lower,
-    /// There may be results that complete data would not give.
+    /// There may be results that complete data would not give, as with `absent(up)` and `count(up) < 3`.
     Any,
 }
 
-/// Whether `expression` may have a result only because data is missing, as `absent(up)` and `count(up) < 3` do.
-pub(super) fn may_hold_for_lack_of_data(expression: &Expression) -> bool {
-    let effect = match &expression.syntax {
-        Syntax::PromQl(expr) => on_samples(expr),
-        Syntax::TraceQl(expr) => on_spans(expr),
-        Syntax::LogQl => match query::logql::parse(&expression.text) {
-            Ok(logs::Expr::Metric(expr)) => on_lines(&expr),
-            _ => Effect::Any,
-        },
-    };
-    effect == Effect::Any
+/// What is known about the data that is missing.
+pub(super) struct MissingData<'a> {
+    /// Whether the series that remain may lack samples.
+    pub has_gaps: bool,
+    /// The effect on the selector of series with these matchers.
+    pub of_selector: &'a dyn Fn(&[Matcher]) -> Effect,
+}
+
+impl MissingData<'_> {
+    pub fn effect_on(&self, expression: &Expression) -> Effect {
+        match &expression.syntax {
+            Syntax::PromQl(expr) => self.on_samples(expr),
+            Syntax::TraceQl(expr) => on_spans(expr),
+            Syntax::LogQl => match query::logql::parse(&expression.text) {
+                Ok(logs::Expr::Metric(expr)) => on_lines(&expr),
+                _ => Effect::Any,
+            },
+        }
+    }
+
+    fn on_samples(&self, expr: &Expr) -> Effect {
+        match expr {
+            Expr::Number(number) if number.value == 0.0 => Effect::Zero,
+            Expr::Number(_) | Expr::String(_) => Effect::None,
+            Expr::Selector(selector) => (self.of_selector)(&selector.matchers),
+            Expr::Range(range) => (self.of_selector)(&range.selector.matchers),
+            Expr::Subquery(subquery) => self.on_samples(&subquery.expr),
+            Expr::Paren(paren) => self.on_samples(&paren.expr),
+            Expr::Unary(unary) => of_operator(Effect::None, "-", self.on_samples(&unary.expr)),
+            Expr::Aggregation(total) => of_function(total.op.text(), self.on_samples(&total.inner)),
+            Expr::Binary(binary) => {
+                of_operator(self.on_samples(&binary.left), binary.op.text(), self.on_samples(&binary.right))
+            }
+            Expr::Call(call) => {
+                let name = call.function.signature().name;
+                let argument = call.args.iter().map(|arg| self.on_samples(arg)).max().unwrap_or(Effect::None);
+                let is_per_series =
+                    name != "absent_over_time" && call.args.iter().any(|arg| matches!(arg, Expr::Range(_)));
+                let is_exact = is_per_series && !self.has_gaps && argument == Effect::Fewer;
+                if is_exact { argument } else { of_function(name, argument) }
+            }
+        }
+    }
 }
 
 fn of_function(name: &str, argument: Effect) -> Effect {
     match name.trim_end_matches("_over_time") {
-        "absent" | "delta" | "scalar" | "logql" | "traceql" => Effect::Any,
+        "logql" | "traceql" => Effect::Any,
+        _ if argument <= Effect::None => argument,
+        "absent" | "delta" | "scalar" => Effect::Any,
         "sum" | "max" | "count" | "count_values" | "count_distinct" | "changes" | "resets" => {
             argument.max(Effect::Lower)
         }
@@ -49,35 +84,17 @@ fn of_function(name: &str, argument: Effect) -> Effect {
 fn of_operator(left: Effect, operator: &str, right: Effect) -> Effect {
     use Effect::{Any, Fewer, Lower, None, Zero};
     if (operator, right) == ("or", Zero) {
-        return left.max(Lower);
+        return if left <= None { None } else { left.max(Lower) };
     }
     let (left, right) = (left.max(None), right.max(None));
     match (left, operator, right) {
+        (None, _, None) | (_, "unless", None) => left,
         (Any, ..) | (.., Any) | (_, "unless", _) | (_, "or", None) => Any,
-        (_, "and", _) => left,
+        (_, "and", _) => left.max(Fewer),
         (Lower, "/", Lower) => Fewer,
         (None | Fewer, _, None | Fewer) | (_, "or" | "+" | "*", _) => left.max(right),
         (Lower, ">" | ">=", _) | (_, "<" | "<=", Lower) | (Lower, "-" | "/", None | Fewer) => Lower,
         _ => Any,
-    }
-}
-
-fn on_samples(expr: &Expr) -> Effect {
-    match expr {
-        Expr::Number(number) if number.value == 0.0 => Effect::Zero,
-        Expr::Number(_) | Expr::String(_) => Effect::None,
-        Expr::Selector(_) | Expr::Range(_) => Effect::Fewer,
-        Expr::Subquery(subquery) => on_samples(&subquery.expr),
-        Expr::Paren(paren) => on_samples(&paren.expr),
-        Expr::Unary(unary) => of_operator(Effect::None, "-", on_samples(&unary.expr)),
-        Expr::Aggregation(total) => of_function(total.op.text(), on_samples(&total.inner)),
-        Expr::Binary(binary) => {
-            of_operator(on_samples(&binary.left), binary.op.text(), on_samples(&binary.right))
-        }
-        Expr::Call(call) => of_function(
-            call.function.signature().name,
-            call.args.iter().map(on_samples).max().unwrap_or(Effect::None),
-        ),
     }
 }
 
@@ -146,7 +163,9 @@ mod tests {
         ];
         for text in proven.into_iter().chain(unproven) {
             let expression = Expression::parse(text, Ambiguous::PromQl).unwrap();
-            assert_eq!(may_hold_for_lack_of_data(&expression), unproven.contains(&text), "{text}");
+            let effect =
+                MissingData { has_gaps: true, of_selector: &|_| Effect::Fewer }.effect_on(&expression);
+            assert_eq!(effect == Effect::Any, unproven.contains(&text), "{text}");
         }
     }
 }

@@ -1,15 +1,32 @@
 use super::*;
+use crate::alert::Pace;
 use crate::evaluator::tests::{Fixture, S, START};
 use crate::expression::{Ambiguous, Expression};
 use crate::group::RuleStatus;
-use model::{Labels, Signal};
-use stopped_sources::{LabelValues, SourceKind, Stop};
+use crate::recorder::Recorder;
+use crate::sources::sources;
+use model::{Labels, Signal, Tenant};
+use std::sync::Arc;
+use stopped_sources::{Feed, LabelValues, SourceKind, Stop};
 
 /// The series of the single tenant whose label `name` has one of `values`.
-fn series(name: &str, values: &[&str]) -> Feed {
+pub(super) fn series(name: &str, values: &[&str]) -> Feed {
     let mut labels = LabelValues::of_names([name]);
     values.iter().for_each(|value| labels.add(&Labels::from_pairs([(name, *value)])));
     Feed::series(Some([Tenant::single()].into()), labels)
+}
+
+/// Lets a scraper with `feed` be stopped between these seconds.
+pub(super) fn stop(fixture: &Fixture, feed: Feed, since: i64, ended: Option<i64>) {
+    fixture.environment.stops.set(vec![Stop {
+        node: "n".into(),
+        source: stopped_sources::Source::new(SourceKind::Scraper, feed),
+        failure: None,
+        since_ns: (START + since) * S,
+        earliest_ns: (START + since - 60) * S,
+        is_dismissed: false,
+        ended_ns: ended.map(|second| (START + second) * S),
+    }]);
 }
 
 #[test]
@@ -67,22 +84,15 @@ impl Scene {
             for (instance, value) in up {
                 self.fixture.push(instance, self.second, *value).await;
             }
-            self.group.rules.iter_mut().for_each(|state| state.alerts.interval_ns = Some(15 * S));
+            let pace = Pace { interval_ns: 15 * S, ..Pace::default() };
+            self.group.rules.iter_mut().for_each(|state| state.alerts.pace = pace);
             self.group.evaluate(ts_ns).await;
             self.second += 15;
         }
     }
 
     fn stop(&self, feed: Feed, since: i64, ended: Option<i64>) {
-        self.fixture.environment.stops.set(vec![Stop {
-            node: "n".into(),
-            source: stopped_sources::Source::new(SourceKind::Scraper, feed),
-            failure: None,
-            since_ns: (START + since) * S,
-            earliest_ns: (START + since - 60) * S,
-            is_dismissed: false,
-            ended_ns: ended.map(|second| (START + second) * S),
-        }]);
+        stop(&self.fixture, feed, since, ended);
     }
 
     fn health(&self) -> String {
@@ -225,4 +235,49 @@ async fn a_stopped_source_whose_samples_show_for_a_moment_ends_no_alert() {
     scene.run(330, &[("1", 0.0)]).await;
     scene.run(1200, &[]).await;
     assert_eq!(scene.firing(), "Down1");
+}
+
+#[tokio::test]
+async fn an_error_just_before_a_stop_begins_its_alert() {
+    let mut scene = Scene::new("{alert: Failed, expr: 'min_over_time(up[1m]) == 0'}");
+    scene.run(60, &[("1", 1.0)]).await;
+    scene.fixture.push("1", 65, 0.0).await;
+    scene.stop(Feed::everything(), 70, None);
+    scene.run(600, &[]).await;
+    assert_eq!(scene.firing(), "Failed1");
+}
+
+#[tokio::test]
+async fn an_slo_pages_for_the_errors_of_live_targets_and_stores_no_partial_sums() {
+    let fixture = Fixture::new();
+    let slo = "{name: g, interval: 1m, slos: [{service: web, target: 99, requests: total, errors: failed}]}";
+    let (mut group, mut failed, mut begun) = (fixture.evaluator(slo, None), 0.0, Vec::new());
+    for minute in 0..20 {
+        let ts_ns = (START + minute * 60) * S;
+        fixture.environment.clock.advance(ts_ns - fixture.environment.clock.now_ns());
+        let mut recorder = Recorder::new(Arc::new(fixture.store.clone()), Tenant::single());
+        failed += if minute >= 12 { 100.0 } else { 0.0 };
+        for (instance, failed) in
+            [("live", failed), ("lost", 0.0)].into_iter().take(if minute > 6 { 1 } else { 2 })
+        {
+            for (name, value) in [("total", minute as f64 * 100.0), ("failed", failed)] {
+                recorder.add(
+                    Labels::from_pairs([("__name__", name), ("instance", instance)]),
+                    ts_ns,
+                    &value.into(),
+                );
+            }
+        }
+        recorder.flush(0).await.unwrap();
+        if minute > 6 {
+            stop(&fixture, series("instance", &["lost"]), 370, None);
+        }
+        group.evaluate(ts_ns).await;
+        let alerts = group.group.status().rules.into_iter().flat_map(|rule| rule.alerts);
+        let new = alerts.filter(|alert| alert.fired_ns == Some(ts_ns));
+        begun.extend(new.map(|alert| (minute, alert.texts.labels.get("alertname").unwrap().to_owned())));
+    }
+    // The errors are 6 % of the requests from minute 14 on, and the alert waits for two minutes.
+    assert_eq!(begun, [(16, "ErrorBudgetBurnsFast".to_owned())]);
+    assert_eq!(fixture.query("count_over_time(slo:requests:rate5m[12m])", 19 * 60).await, "");
 }

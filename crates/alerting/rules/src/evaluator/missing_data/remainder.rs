@@ -1,0 +1,231 @@
+//! Evaluates an alerting rule over the data that remains. The frozen recording rules that it reads are computed in memory first,
+//! because storing their results would leave sums that are too low.
+
+use super::Query;
+use super::effect::{Effect, MissingData};
+use crate::alert::Basis;
+use crate::engines::Engines;
+use crate::evaluator::inputs::FrozenRules;
+use crate::evaluator::missed::STEPS_MAX;
+use crate::evaluator::outage::LossKind;
+use crate::evaluator::{GroupEvaluator, series_bytes};
+use crate::expand::{METRIC_NAME, ResultSample};
+use crate::file::slo;
+use crate::recorder::Recorder;
+use base::unit::{MS_NS, SECOND_NS};
+use base::{ErrorKind, Result};
+use model::memory_store::MemoryStore;
+use model::{Matcher, TimeRange};
+use query::shared::eval::window::Steps;
+use quota::{Charge, limit};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Age up to which a sample counts while rows are unavailable. An older one probably has a successor among them.
+const FRESH_NS: i64 = 75 * SECOND_NS;
+
+/// Most readings of frozen rules behind one alerting rule. Rules that read each other would have no end.
+const READINGS_MAX: usize = 64;
+
+/// Time by which computing frozen rules may delay the next evaluation. A rule may be frozen because its query never ends.
+const DELAY_NS_MAX: i64 = 10 * SECOND_NS;
+
+/// Memory of a computed sample.
+const SAMPLE_BYTES: usize = 200;
+
+/// A query, with the length of the time for which its readers need its results.
+struct Stage {
+    query: Query,
+    span_ns: i64,
+}
+
+/// The border between the rows of silent streams and frozen rules, and the remaining data.
+struct Border {
+    /// Time of the newest of these rows.
+    last_row_ns: i64,
+    /// Whether a range still has some of these rows, or may lack others.
+    has_gaps: bool,
+}
+
+impl GroupEvaluator {
+    /// The results of `alert`, which is at the position `at`, over the remaining data. `None` if the lack itself could cause results,
+    /// or if a query fails: the lack is the better explanation of that.
+    pub(super) async fn query_remainder(
+        &self,
+        at: usize,
+        alert: Query,
+        frozen: &FrozenRules,
+        is_readable: bool,
+        ts_ns: i64,
+    ) -> Option<(Vec<ResultSample>, Basis)> {
+        let stages = self.stages_of(alert, frozen, ts_ns).await?;
+        let mut losses = stages.iter().flat_map(|stage| &stage.query.losses);
+        let is_readable = is_readable && losses.all(|loss| loss.kind != LossKind::Unknown);
+        let evaluation = async {
+            if is_readable {
+                match self.run_stages(&stages, None).await {
+                    Err(error) if error.kind() == ErrorKind::Unavailable => {}
+                    outcome => return outcome.ok()?,
+                }
+            }
+            let frozen_ns = self.rules.get(at)?.freeze.map_or(ts_ns, |freeze| freeze.since_ns);
+            self.run_stages(&stages, Some(self.data_ns(frozen_ns.max(ts_ns - FRESH_NS)))).await.ok()?
+        };
+        if stages.len() == 1 {
+            return evaluation.await;
+        }
+        let left_ns = ts_ns + self.interval_ns + DELAY_NS_MAX - self.environment.clock.now_ns();
+        tokio::time::timeout(Duration::from_nanos(left_ns.try_into().ok()?), evaluation).await.ok()?
+    }
+
+    /// The frozen rules behind `alert`, each before its readers, and then `alert`. `None` if this node lacks one of them.
+    async fn stages_of(&self, alert: Query, frozen: &FrozenRules, ts_ns: i64) -> Option<Vec<Stage>> {
+        let (mut readings, mut next) = (vec![(alert.rule.clone(), 0_i64)], 0);
+        while let Some((reader, span_ns)) = readings.get(next).cloned() {
+            let range_ns = reader.sources().iter().filter_map(|source| source.range_ns).max().unwrap_or(0);
+            let inputs = self.frozen_inputs(&reader, frozen)?;
+            readings.extend(inputs.into_iter().map(|input| (input, span_ns.saturating_add(range_ns))));
+            if readings.len() > READINGS_MAX {
+                return None;
+            }
+            next += 1;
+        }
+        let mut stages: Vec<Stage> = Vec::new();
+        for (rule, span_ns) in readings.into_iter().skip(1).rev() {
+            match stages.iter_mut().find(|stage| stage.query.rule == rule) {
+                Some(stage) => stage.span_ns = stage.span_ns.max(span_ns),
+                None => stages.push(Stage { query: self.query_of(rule, ts_ns).await, span_ns }),
+            }
+        }
+        stages.push(Stage { query: alert, span_ns: 0 });
+        Some(stages)
+    }
+
+    /// Runs `stages` in their order. With `unavailable_ns`, any rows from that time on may be missing.
+    async fn run_stages(
+        &self,
+        stages: &[Stage],
+        unavailable_ns: Option<i64>,
+    ) -> Result<Option<(Vec<ResultSample>, Basis)>> {
+        let Some((Stage { query: alert, .. }, inputs)) = stages.split_last() else { return Ok(None) };
+        let computed = MemoryStore::new();
+        let mut engines = self.unrestricted.engines.with_overlay(&computed);
+        if unavailable_ns.is_some() {
+            engines = engines.tolerating_missing_data();
+        }
+        let mut last_stored_ns = Vec::new();
+        for input in inputs {
+            last_stored_ns.push(input.last_stored_ns(&engines).await?);
+        }
+        let border = self.border(stages, &last_stored_ns, unavailable_ns);
+        // The shorter lookback hides the last samples of silent series.
+        let lookback_ns =
+            alert.data_ns.saturating_sub(border.last_row_ns).clamp(MS_NS, engines.lookback_ns());
+        let may_lack_any = unavailable_ns.is_some() || lookback_ns < engines.lookback_ns();
+        if effect_of(stages, border.has_gaps, may_lack_any) == Effect::Any {
+            return Ok(None);
+        }
+        let (engines, mut charge) = (engines.with_lookback(lookback_ns), self.new_charge());
+        for (input, stored_ns) in inputs.iter().zip(last_stored_ns) {
+            let end_ns = input.query.data_ns.min(alert.data_ns);
+            let start_ns = end_ns - input.span_ns.min(self.environment.outage_tolerance_ns);
+            let range_ns = start_ns.max(stored_ns.saturating_add(1))..=end_ns;
+            self.compute(&input.query, &engines, range_ns, (&computed, &mut charge)).await?;
+        }
+        let engines = engines.of_group(&alert.rule.group);
+        let results = engines.instant(&alert.scope, &alert.rule.parsed().expression, alert.data_ns).await?;
+        Ok(Some((
+            results,
+            if border.has_gaps { Basis::Unknown } else { Basis::RowsAfter(border.last_row_ns) },
+        )))
+    }
+
+    /// `last_stored_ns` has the time of the newest stored result of each frozen rule among `stages`.
+    fn border(&self, stages: &[Stage], last_stored_ns: &[i64], unavailable_ns: Option<i64>) -> Border {
+        let mut border =
+            Border { last_row_ns: unavailable_ns.unwrap_or(i64::MIN), has_gaps: unavailable_ns.is_some() };
+        for (at, Stage { query, span_ns }) in stages.iter().enumerate() {
+            // The lookback is shortened for the newest step. Earlier steps still see the last samples of silent series.
+            let reach_ns =
+                if *span_ns == 0 { 0 } else { span_ns.saturating_add(query.engines.lookback_ns()) };
+            let of_results =
+                last_stored_ns.get(at).map(|ns| (LossKind::SilentStreams { last_row_ns: *ns }, 0));
+            for (kind, range_ns) in
+                query.losses.iter().map(|loss| (loss.kind, loss.range_ns)).chain(of_results)
+            {
+                let LossKind::SilentStreams { last_row_ns } = kind else {
+                    border.has_gaps = true;
+                    continue;
+                };
+                border.last_row_ns = border.last_row_ns.max(last_row_ns);
+                border.has_gaps |=
+                    last_row_ns > query.data_ns.saturating_sub(reach_ns.saturating_add(range_ns));
+            }
+            border.has_gaps |= *span_ns > self.environment.outage_tolerance_ns;
+        }
+        border
+    }
+
+    /// Adds the results that the recording rule of `query` would have had in `range_ns` to `computed`.
+    async fn compute(
+        &self,
+        query: &Query,
+        engines: &Engines,
+        range_ns: std::ops::RangeInclusive<i64>,
+        (computed, charge): (&MemoryStore, &mut Charge),
+    ) -> Result<()> {
+        if range_ns.is_empty() {
+            return Ok(());
+        }
+        let (rule, step_ns, end_ns) = (query.rule.parsed(), query.scope.window_ns, *range_ns.end());
+        let start_ns = end_ns - ((end_ns - range_ns.start()) / step_ns).min(STEPS_MAX) * step_ns;
+        let steps = Steps { start_ns, end_ns, step_ns };
+        let all_series =
+            engines.of_group(&query.rule.group).range(&query.scope, &rule.expression, steps).await?;
+        let limits = self.limits();
+        let limit = limit!(limits.ruler_max_rule_evaluation_results);
+        self.check(limit, all_series.len(), "the number of series of the rule")?;
+        let mut recorder = Recorder::new(Arc::new(computed.clone()), query.rule.group.key.tenant.clone());
+        for series in all_series {
+            let labels = rule.recorded_labels(&series.labels)?;
+            charge.grow((series_bytes(&labels) + series.points.len() * SAMPLE_BYTES) as u64)?;
+            series.points.iter().for_each(|(ts_ns, value)| recorder.add(labels.clone(), *ts_ns, value));
+            if recorder.is_full() {
+                recorder.flush(end_ns).await?;
+            }
+        }
+        recorder.flush(end_ns).await
+    }
+}
+
+impl Stage {
+    /// Time of the newest stored result of the recording rule; `i64::MIN` if its readers can see none.
+    async fn last_stored_ns(&self, engines: &Engines) -> Result<i64> {
+        let Query { rule, data_ns, .. } = &self.query;
+        let start_ns = data_ns.saturating_sub(self.span_ns).saturating_sub(engines.lookback_ns());
+        let streams = engines.recorded_streams(rule, TimeRange::new(start_ns, data_ns + 1)).await?;
+        Ok(streams.iter().flat_map(|stats| &stats.runs).map(|run| run.max_ns).max().unwrap_or(i64::MIN))
+    }
+}
+
+/// The effect of the missing data on the last of `stages`. With `may_lack_any`, no selector is known to have all of its series.
+fn effect_of(stages: &[Stage], has_gaps: bool, may_lack_any: bool) -> Effect {
+    let mut effects: Vec<(&str, Effect)> = Vec::new();
+    for Stage { query, .. } in stages {
+        let of_selector = |matchers: &[Matcher]| {
+            let is_selected =
+                |name: &str| matchers.iter().all(|one| one.name != METRIC_NAME || one.matches(name));
+            let of_inputs = effects.iter().filter(|(name, _)| is_selected(name));
+            let has_loss = may_lack_any || query.losses.iter().any(|loss| loss.matchers == matchers);
+            let own = if has_loss { Effect::Fewer } else { Effect::None };
+            of_inputs.map(|(_, effect)| Effect::Fewer.max(*effect)).fold(own, Effect::max)
+        };
+        let rule = query.rule.parsed();
+        let effect = match rule.definition.record.as_str() {
+            name if slo::is_error_ratio(name) => Effect::Fewer,
+            _ => MissingData { has_gaps, of_selector: &of_selector }.effect_on(&rule.expression),
+        };
+        effects.push((&rule.definition.record, effect));
+    }
+    effects.last().map_or(Effect::Any, |(_, effect)| *effect)
+}

@@ -1,0 +1,161 @@
+//! Outages of this server and of its sources, and the data that they have cost a query.
+
+use super::GroupEvaluator;
+use super::missing_data::Query;
+use crate::sources::Source;
+use base::Result;
+use base::unit::{HOUR_NS, SECOND_NS};
+use model::{Matcher, Signal, Tenant, TimeRange};
+use stopped_sources::{CATCH_UP_NS, Feed, RECOVERY_NS_MAX};
+
+/// Longest part of a selector's range before an outage whose streams are expected to go on.
+const BEFORE_NS_MAX: i64 = HOUR_NS;
+
+/// Time for which a source may still write after its stop, as a leaving node does.
+const LAST_WRITES_NS: i64 = 15 * SECOND_NS;
+
+/// Time in which a source or this server delivered no data.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Outage {
+    /// It began between these two times.
+    earliest_ns: i64,
+    since_ns: i64,
+    ended_ns: Option<i64>,
+}
+
+/// Data that an outage has cost one selector.
+pub(super) struct Loss {
+    pub kind: LossKind,
+    pub cause: String,
+    pub matchers: Vec<Matcher>,
+    /// Length of the selector's range; 0 if it has none.
+    pub range_ns: i64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum LossKind {
+    /// Streams have been silent since the outage. The newest row of any of them has this time.
+    SilentStreams { last_row_ns: i64 },
+    /// The rows that would tell which streams are silent cannot be read.
+    Unknown,
+    /// The outage is over, but the selector's range still has a gap.
+    Gap,
+}
+
+impl Outage {
+    /// The time from which a stream must have rows at `now_ns`, so as not to count as silent; `None` if the wait for streams is over.
+    fn expected_since_ns(self, window_ns: i64, interval_ns: i64, now_ns: i64) -> Option<i64> {
+        let Some(ended_ns) = self.ended_ns else {
+            let settled_ns = self.since_ns + ((now_ns - self.since_ns) / 2).min(LAST_WRITES_NS);
+            return Some(settled_ns.max(now_ns - window_ns.min(CATCH_UP_NS) + 1));
+        };
+        // The pauses of senders grow with the outage, so they are about as long as it was.
+        let catch_up_ns = (ended_ns - self.since_ns).min(CATCH_UP_NS).saturating_add(interval_ns);
+        (now_ns - ended_ns <= catch_up_ns).then_some(ended_ns.min(now_ns))
+    }
+
+    /// Whether it has ended, but still weighs on a range of `range_ns`. Without a limit, a 30-day SLO would wait for a month.
+    fn is_in_range(self, range_ns: i64, now_ns: i64) -> bool {
+        self.ended_ns.is_some_and(|ended_ns| {
+            now_ns - ended_ns < range_ns.min(ended_ns - self.since_ns).min(RECOVERY_NS_MAX)
+        })
+    }
+}
+
+impl GroupEvaluator {
+    /// Notes that this server took no data from `since_ns` on, and perhaps from `earliest_ns` on. Senders may not have caught up with
+    /// an outage shortly before.
+    pub(super) fn begin_outage(&mut self, earliest_ns: i64, since_ns: i64) {
+        let is_continued =
+            |earlier: &Outage| earlier.ended_ns.is_none_or(|ended_ns| since_ns - ended_ns < CATCH_UP_NS);
+        let new = Outage { earliest_ns, since_ns, ended_ns: None };
+        self.outage = Some(Outage { ended_ns: None, ..self.outage.filter(is_continued).unwrap_or(new) });
+    }
+
+    /// Notes the time since the previous evaluation in which this process may not have run, which is usually empty.
+    pub(super) fn note_gap(&mut self, gap_ns: std::ops::Range<i64>) {
+        // A host that stalls in every interval must not keep its rules frozen for ever.
+        let is_stall = self.follows_gap && gap_ns.end - gap_ns.start <= CATCH_UP_NS + self.interval_ns;
+        self.follows_gap = !gap_ns.is_empty();
+        if self.follows_gap && !is_stall {
+            self.begin_outage(gap_ns.start, gap_ns.start);
+            self.end_outage(gap_ns.end);
+        }
+    }
+
+    pub(super) fn end_outage(&mut self, time_ns: i64) {
+        self.outage.iter_mut().for_each(|outage| _ = outage.ended_ns.get_or_insert(time_ns));
+    }
+
+    /// Returns what the known outages have cost `query`, the newest outage first. It reads nothing unless the query may be affected.
+    pub(super) async fn find_losses(&self, query: &Query) -> Vec<Loss> {
+        let (stops, everything) = (self.environment.stops.get(), Feed::everything());
+        let of_sources = stops.iter().map(|stop| {
+            let outage =
+                Outage { earliest_ns: stop.earliest_ns, since_ns: stop.since_ns, ended_ns: stop.ended_ns };
+            (outage, &stop.source.feed, stop.to_string())
+        });
+        let own = self
+            .outage
+            .map(|outage| (outage, &everything, "the server was down or could not store pushes".to_owned()));
+        let mut outages: Vec<_> =
+            of_sources.chain(own).filter(|(outage, ..)| outage.since_ns <= query.data_ns).collect();
+        outages.sort_by_key(|(outage, ..)| std::cmp::Reverse(outage.since_ns));
+        if outages.is_empty() {
+            return Vec::new();
+        }
+        let (mut sources, mut losses) = (query.rule.sources(), Vec::new());
+        for source in sources.iter_mut().filter(|source| source.signal == Signal::Span) {
+            source.range_ns.get_or_insert(query.scope.window_ns);
+        }
+        for (outage, feed, reason) in outages {
+            let state = if outage.ended_ns.is_some() { "not complete yet" } else { "missing" };
+            for source in &sources {
+                for tenant in &query.scope.tenants {
+                    if !feed.may_match(tenant, source.signal, &source.matchers) {
+                        continue;
+                    }
+                    let silence = match last_silent_row_ns(query, tenant, source, (outage, feed)).await {
+                        Ok(row_ns) => row_ns.map(|last_row_ns| LossKind::SilentStreams { last_row_ns }),
+                        // The time before the outage may be in a bucket that is down.
+                        Err(_) => Some(LossKind::Unknown),
+                    };
+                    let has_gap = source.range_ns.is_some_and(|ns| outage.is_in_range(ns, query.data_ns));
+                    let kinds = silence.into_iter().chain(has_gap.then_some(LossKind::Gap));
+                    losses.extend(kinds.map(|kind| Loss {
+                        kind,
+                        cause: format!("data of this rule is {state}, because {reason}"),
+                        matchers: source.matchers.clone(),
+                        range_ns: source.range_ns.unwrap_or(0),
+                    }));
+                    // Further reads would probably fail as well, and each may take until its timeout.
+                    if silence == Some(LossKind::Unknown) {
+                        return losses;
+                    }
+                }
+            }
+        }
+        losses
+    }
+}
+
+/// Time of the newest row among the streams of both `source` and `feed` that had rows before `outage`, and have none now.
+async fn last_silent_row_ns(
+    query: &Query,
+    tenant: &Tenant,
+    source: &Source,
+    (outage, feed): (Outage, &Feed),
+) -> Result<Option<i64>> {
+    let Query { engines, scope, data_ns, .. } = query;
+    let window_ns = source.range_ns.unwrap_or(engines.lookback_ns());
+    let Some(expected_ns) = outage.expected_since_ns(window_ns, scope.window_ns, *data_ns) else {
+        return Ok(None);
+    };
+    let start_ns = outage.earliest_ns.saturating_sub(window_ns.min(BEFORE_NS_MAX));
+    let (before, expected) =
+        (TimeRange::new(start_ns, outage.since_ns + 1), TimeRange::new(expected_ns, data_ns + 1));
+    let silent = engines.silent_streams(scope, tenant, source, before, expected).await?;
+    let of_feed = silent.iter().filter(|stats| feed.labels.includes(&stats.stream.labels));
+    // A run may have rows that are dated after the evaluation.
+    Ok(of_feed.flat_map(|stats| &stats.runs).map(|run| run.max_ns.min(expected_ns - 1)).max())
+}
