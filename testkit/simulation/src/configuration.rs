@@ -97,11 +97,17 @@ fn server(history: &History, id: NodeId) -> Value {
 /// One rule fires for each broken replica. The other never may, because the service always reports.
 pub fn rule_group(settings: &Settings, service: Service) -> Value {
     let name = if settings.shares_alert_name { "Broken".to_owned() } else { format!("{service:?}Broken") };
-    let series = format!("broken{{service=\"{service:?}\"}}");
-    let rules = json!([
-        {"alert": name, "expr": format!("{series} == 1"), "for": period(settings.for_s)},
+    let mut series = format!("broken{{service=\"{service:?}\"}}");
+    let mut rules = Vec::new();
+    if settings.reads_recorded {
+        let record = format!("{service:?}:broken");
+        rules.push(json!({"record": record, "expr": format!("max by (service, replica) ({series})")}));
+        series = record;
+    }
+    rules.extend([
+        json!({"alert": name, "expr": format!("{series} > 0"), "for": period(settings.for_s)}),
         // The rule may be evaluated once before the first scrape.
-        {"alert": format!("{service:?}Absent"), "expr": format!("absent({series})"), "for": "45s"},
+        json!({"alert": format!("{service:?}Absent"), "expr": format!("absent({series})"), "for": "45s"}),
     ]);
     json!({"name": format!("{service:?}"), "rules": rules})
 }

@@ -78,6 +78,8 @@ pub struct Settings {
     pub groups_by_replica: bool,
     /// Whether the rules of all services give their alerts the same name.
     pub shares_alert_name: bool,
+    /// Whether the alerts read the results of a recording rule.
+    pub reads_recorded: bool,
 }
 
 /// The clients beside scrapes, rules and notifications, which every history has.

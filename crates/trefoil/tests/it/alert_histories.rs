@@ -19,15 +19,6 @@ async fn receivers_get_the_messages_of_prometheus_and_alertmanager() {
     }
     assert!(!recording.histories.is_empty(), "{file} has no such history");
     let sent = replay::run(&recording).await;
-    if let Ok(file) = std::env::var("DUMP") {
-        std::fs::write(
-            file,
-            sent.iter()
-                .map(|m| serde_json::json!({"at_s": m.at_s, "request": m.request}).to_string() + "\n")
-                .collect::<String>(),
-        )
-        .unwrap();
-    }
     let report = comparison::compare(&recording, sent);
     println!("{report}");
     assert!(report.differences.is_empty(), "some groups got other messages than from Alertmanager");

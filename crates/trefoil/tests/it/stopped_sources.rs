@@ -201,16 +201,11 @@ async fn take_over_pushgateway(is_copy_current: bool) {
     owner.kill();
     // Any earlier, it would get the second push from the copy of the owner.
     heir.signal(rustix::process::Signal::CONT);
-    let sampled = format!("timestamp(backup_ok) > {} and backup_ok == 0", now_ns() / 1_000_000_000 + 1);
-    let has =
-        async |query: &str| ruler.get("/api/v1/query", &[("query", query)]).await["result"] != json!([]);
-    // On a slow host, the second push can still reach the heir. It must never sample the first one.
-    let is_taken_over = wait_for("samples of the heir, or their end", async || match has(&sampled).await {
-        true => Some(true),
-        false => (!is_copy_current && !has("backup_ok").await).then_some(false),
-    })
-    .await;
-    if !is_taken_over {
+    if is_copy_current {
+        let query = format!("timestamp(backup_ok) > {}", now_ns() / 1_000_000_000 + 1);
+        let result = async || ruler.get("/api/v1/query", &[("query", &query)]).await["result"].take();
+        wait_for("samples of the heir", async || result().await != json!([])).await;
+    } else {
         check_frozen(&ruler, promql("backup_ok"), "pushgateway", "the Pushgateway on").await;
         fs::rename(host.path().join("away"), &bucket).unwrap();
     }

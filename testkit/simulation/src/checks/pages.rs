@@ -3,7 +3,7 @@
 use crate::client::{items, text};
 use crate::configuration::SCRAPE_INTERVAL_S;
 use crate::history::{
-    END, FaultKind, Host, Link, MINUTE, NodeFault, Replica, Role, Second, Service, WARM_UP,
+    END, FaultKind, Host, Link, LinkFault, MINUTE, NodeFault, Replica, Role, Second, Service, WARM_UP,
 };
 use crate::http;
 use crate::world::{Check, World};
@@ -123,10 +123,15 @@ impl Receivers {
             .filter(|time| *time <= now)
             .count();
         // A node that is cut off cannot know that others have sent an alert and its end. It must resolve its own page later.
-        let is_cut_off = history.faults_at(now).any(|fault| {
-            matches!(fault, FaultKind::Node(node, NodeFault::Link(Link::Peers, _)) if Host::Node(*node) == sender)
+        // Holders wait two seconds for each other, so a shorter round trip cuts nobody off.
+        let is_cut_off = history.faults_at(now).any(|fault| match fault {
+            FaultKind::Node(node, NodeFault::Link(Link::Peers, how)) => {
+                Host::Node(*node) == sender && !matches!(how, LinkFault::Delay { ms: ..1000 })
+            }
+            _ => false,
         });
-        let is_repetition = is_cut_off && is_firing && true_count > 0;
+        // It repeats each incident at most once.
+        let is_repetition = is_cut_off && is_firing && changes.len() < 2 * true_count + 1;
         if changes.len() > true_count && !is_repetition && is_firing != history.is_broken(replica, now) {
             let (check, state) =
                 if is_firing { (Check::FalsePage, "firing") } else { (Check::FalseResolution, "resolved") };

@@ -66,6 +66,7 @@ impl History {
             history.faults = vec![history.lasting_link_fault(random)];
         }
         history.faults.sort_by_key(|fault| fault.time.start);
+        history.settings.reads_recorded = chance(random, 35);
         history
     }
 
@@ -226,6 +227,7 @@ fn settings(random: &mut Rng, is_cluster: bool) -> Settings {
         group_intervals_s,
         groups_by_replica: random.bool(),
         shares_alert_name: chance(random, 15),
+        reads_recorded: false,
     }
 }
 
