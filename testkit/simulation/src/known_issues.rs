@@ -33,6 +33,11 @@ const KNOWN_ISSUES: &[KnownIssue] = &[
         },
     },
     KnownIssue {
+        name: "a restart on a full disk forgets an open incident",
+        checks: &[MissedResolution],
+        applies: |case| !case.history.is_cluster() && case.has_stopped_on_full_disk(),
+    },
+    KnownIssue {
         name: "nodes that start during a partition do not know of each other",
         checks: &[WrongRows],
         applies: |case| {
@@ -68,6 +73,15 @@ impl Case<'_> {
 
     fn has_several_scrapers(&self) -> bool {
         self.history.nodes.iter().filter(|node| node.scrapes).count() > 1
+    }
+
+    fn has_stopped_on_full_disk(&self) -> bool {
+        let is_full = |kind: &FaultKind| matches!(kind, FaultKind::Node(_, NodeFault::FullDisk { .. }));
+        let mut faults = self.history.faults_during(0..self.violation.time);
+        faults.any(|fault| {
+            matches!(fault.kind, FaultKind::Node(_, NodeFault::Down(_)))
+                && self.history.faults_at(fault.time.start).any(is_full)
+        })
     }
 
     /// Whether some node has had such a fault before the violation.

@@ -101,7 +101,7 @@ impl Engine {
     async fn store_batch(self: &Arc<Self>, tenant: &Arc<TenantState>, batch: Batch) -> Result<()> {
         let batch_bytes = batch.bytes().len() as u64;
         self.keep_pace(tenant, batch_bytes).await;
-        self.check_reserve(batch_bytes).inspect_err(|_| self.request_empty_log())?;
+        self.check_reserve(&batch).inspect_err(|_| self.request_empty_log())?;
         let cost = memory_cost_bytes(&batch);
         let reservation = match self.head_budget.try_reserve(cost) {
             Some(reservation) => reservation,

@@ -7,7 +7,8 @@ use crate::engine::Engine;
 use base::disk::DiskSpace;
 use base::unit::MINUTE_NS;
 use base::{Error, Result};
-use model::Signal;
+use model::batch::BatchStream;
+use model::{Batch, OwnStream, Signal};
 use std::sync::atomic::Ordering::Relaxed;
 
 /// The margin is this fraction of the disk, and at most the size of two large blocks, so that retention can rewrite one.
@@ -66,13 +67,25 @@ impl Engine {
         last_ns.is_some_and(|last_ns| now_ns - last_ns < SHORTAGE_NS)
     }
 
-    /// Checks that a batch of `batch_bytes` leaves the reserve free, as a record and then also as a part of a block.
+    /// Whether `batch` belongs to the notification log and fits into the first half of the margin. Without that log, a restart on a
+    /// full disk would leave incidents open.
+    fn may_use_margin(&self, batch: &Batch, needed_bytes: u64) -> bool {
+        let own_stream = |stream: BatchStream<'_>| OwnStream::of(self.signal, stream.labels);
+        let fits = |space: DiskSpace| {
+            space.free_bytes >= self.reserve_bytes(space) - margin_bytes(space) / 2 + needed_bytes
+        };
+        batch.streams().all(|stream| own_stream(stream) == Some(OwnStream::SentNotifications))
+            && self.block_disk.space(self.clock.monotonic_ns()).is_some_and(fits)
+    }
+
+    /// Checks that `batch` leaves the reserve free, as a record and then also as a part of a block.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`]. Any tenant reads its text, which therefore has no paths and no sizes.
-    pub fn check_reserve(&self, batch_bytes: u64) -> Result<()> {
+    pub fn check_reserve(&self, batch: &Batch) -> Result<()> {
+        let batch_bytes = batch.bytes().len() as u64;
         let needed_bytes = if self.block_disk.has_wal { 2 * batch_bytes } else { batch_bytes };
-        if self.spare_bytes() >= needed_bytes {
+        if self.spare_bytes() >= needed_bytes || self.may_use_margin(batch, needed_bytes) {
             self.block_disk.wal_bytes[self.signal].fetch_add(batch_bytes, Relaxed);
             return Ok(());
         }

@@ -39,6 +39,21 @@ async fn pushes_are_rejected_while_the_acknowledged_rows_still_fit() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn only_the_notification_log_may_use_half_of_the_margin() {
+    use model::OwnStream::{AlertHistory, SentNotifications};
+    let setup = TestSetup::new();
+    let store = setup.open().await;
+    for (free_bytes, is_stored) in [(MARGIN_BYTES * 3 / 4, true), (MARGIN_BYTES / 2, false)] {
+        set_free(&store.engine, free_bytes);
+        for (stream, is_stored) in [(SentNotifications, is_stored), (AlertHistory, false)] {
+            let written = stream.write(&store, &Tenant::single(), &[(NOW_NS, "{}".to_owned())], NOW_NS).await;
+            assert_eq!(written.is_ok(), is_stored, "{stream:?} with {free_bytes} free bytes");
+        }
+    }
+    kill(store).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_replay_on_a_full_disk_does_not_wait_for_a_flush() {
     let mut setup = TestSetup::new();
     let store = setup.open().await;
