@@ -157,19 +157,21 @@ impl GroupEvaluator {
     /// The `frozen` rules that `reader` reads; `None` if this node lacks the definition of one.
     pub(super) fn frozen_inputs(&self, reader: &GroupRule, frozen: &FrozenRules) -> Option<Vec<GroupRule>> {
         let (expression, mut inputs) = (&reader.parsed().expression, Vec::new());
+        let read = Vec::from_iter(frozen.known.iter().filter(|known| known.is_read_by(expression)));
         for tenant in &reader.group.source_tenants {
             self.environment.shares.of(tenant).records.any_read_by(expression, |input| {
-                let may_be_frozen = frozen.known.iter().any(|known| known.is(input))
-                    || (frozen.failure.is_some() && input.group.key != self.group.key);
-                let is_read = FrozenRule::of(input.parsed(), 0).is_read_by(expression);
-                if may_be_frozen && is_read && !input.parsed().is_paused && !inputs.contains(input) {
+                let may_be_frozen = || {
+                    read.iter().any(|known| known.is(input))
+                        || (frozen.failure.is_some() && input.group.key != self.group.key)
+                };
+                let is_read = || FrozenRule::of(input.parsed(), 0).is_read_by(expression);
+                if may_be_frozen() && is_read() && !input.parsed().is_paused && !inputs.contains(input) {
                     inputs.push(input.clone());
                 }
                 false
             });
         }
-        let mut read = frozen.known.iter().filter(|known| known.is_read_by(expression));
-        let has_all = read.all(|known| inputs.iter().any(|input| known.is(input)));
+        let has_all = read.iter().all(|known| inputs.iter().any(|input| known.is(input)));
         inputs.retain(|input| input != reader);
         has_all.then_some(inputs)
     }

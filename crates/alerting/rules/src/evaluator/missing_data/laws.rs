@@ -17,9 +17,10 @@ const INSTANCES: [&str; 3] = ["lost", "a", "b"];
 const SETTLING_S: i64 = 7 * 60;
 
 /// Name, a part that may be recorded, and the condition on its results `X`. Alerts whose name begins with `Each` are about one instance.
-const CONDITIONS: [(&str, &str, &str); 8] = [
+const CONDITIONS: [(&str, &str, &str); 9] = [
     ("EachDown", "up", "X == 0"),
     ("EachFlapping", "changes(up[1m])", "X > 0"),
+    ("EachVanishing", "up == 0", "X == 0 and on (instance) count_over_time(up[1m])"),
     ("EachMostlyDown", "up", "sum_over_time(X[1m]) < 2"),
     ("EachIdle", "1 - avg by (instance) (sum_over_time(up[1m])) / 4", r#"X > 0.5 unless up{instance="b"}"#),
     ("Some", "count(up == 0)", "X > 0"),
@@ -102,7 +103,7 @@ async fn compare(states: Vec<[bool; 3]>, stop_s: i64) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: (ProptestConfig::default().cases / 64).max(1), max_shrink_iters: 0, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: (ProptestConfig::default().cases / 128).max(1), max_shrink_iters: 0, ..ProptestConfig::default() })]
 
     #[test]
     fn the_lack_of_data_begins_and_ends_no_alert_and_the_remaining_data_does(

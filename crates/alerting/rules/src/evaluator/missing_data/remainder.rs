@@ -15,9 +15,10 @@ use crate::recorder::Recorder;
 use base::unit::{MS_NS, SECOND_NS};
 use base::{ErrorKind, Result};
 use model::memory_store::MemoryStore;
-use model::{Matcher, TimeRange};
+use model::{Labels, Matcher, StreamStats, TimeRange};
 use query::shared::eval::window::Steps;
 use quota::{Charge, limit};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -27,8 +28,9 @@ const FRESH_NS: i64 = 75 * SECOND_NS;
 /// Most readings of frozen rules behind one alerting rule. Rules that read each other would have no end.
 const READINGS_MAX: usize = 64;
 
-/// Time by which computing frozen rules may delay the next evaluation. A rule may be frozen because its query never ends.
-const DELAY_NS_MAX: i64 = 10 * SECOND_NS;
+/// Least time for computing the frozen rules behind one alerting rule. It has more as long as the next evaluation is not due. A
+/// rule may be frozen because its query never ends, and must not hold up the other rules of its reader's group.
+const PATIENCE_NS_MIN: i64 = 5 * SECOND_NS;
 
 /// Memory of a computed sample.
 const SAMPLE_BYTES: usize = 200;
@@ -37,6 +39,14 @@ const SAMPLE_BYTES: usize = 200;
 struct Stage {
     query: Query,
     span_ns: i64,
+}
+
+/// The stored results of a frozen rule, and of others with its name and labels.
+struct StoredResults {
+    /// Time of the newest sample of each series.
+    last_ns: BTreeMap<Labels, i64>,
+    /// The newest of these times that has had no successor for an interval; `i64::MIN` if there is none.
+    ended_ns: i64,
 }
 
 /// The border between the rows of silent streams and frozen rules, and the remaining data.
@@ -58,11 +68,10 @@ impl GroupEvaluator {
         is_readable: bool,
         ts_ns: i64,
     ) -> Option<(Vec<ResultSample>, Basis)> {
-        let stages = self.stages_of(alert, frozen, ts_ns).await?;
-        let mut losses = stages.iter().flat_map(|stage| &stage.query.losses);
-        let is_readable = is_readable && losses.all(|loss| loss.kind != LossKind::Unknown);
+        let reads_frozen = !self.frozen_inputs(&alert.rule, frozen)?.is_empty();
         let evaluation = async {
-            if is_readable {
+            let stages = self.stages_of(alert, frozen, ts_ns).await?;
+            if is_readable && stages.iter().all(Stage::knows_its_losses) {
                 match self.run_stages(&stages, None).await {
                     Err(error) if error.kind() == ErrorKind::Unavailable => {}
                     outcome => return outcome.ok()?,
@@ -71,11 +80,11 @@ impl GroupEvaluator {
             let frozen_ns = self.rules.get(at)?.freeze.map_or(ts_ns, |freeze| freeze.since_ns);
             self.run_stages(&stages, Some(self.data_ns(frozen_ns.max(ts_ns - FRESH_NS)))).await.ok()?
         };
-        if stages.len() == 1 {
+        if !reads_frozen {
             return evaluation.await;
         }
-        let left_ns = ts_ns + self.interval_ns + DELAY_NS_MAX - self.environment.clock.now_ns();
-        tokio::time::timeout(Duration::from_nanos(left_ns.try_into().ok()?), evaluation).await.ok()?
+        let patience_ns = (ts_ns + self.interval_ns - self.environment.clock.now_ns()).max(PATIENCE_NS_MIN);
+        tokio::time::timeout(Duration::from_nanos(patience_ns.unsigned_abs()), evaluation).await.ok()?
     }
 
     /// The frozen rules behind `alert`, each before its readers, and then `alert`. `None` if this node lacks one of them.
@@ -113,11 +122,11 @@ impl GroupEvaluator {
         if unavailable_ns.is_some() {
             engines = engines.tolerating_missing_data();
         }
-        let mut last_stored_ns = Vec::new();
+        let mut stored = Vec::new();
         for input in inputs {
-            last_stored_ns.push(input.last_stored_ns(&engines).await?);
+            stored.push(input.stored_results(&engines).await?);
         }
-        let border = self.border(stages, &last_stored_ns, unavailable_ns);
+        let border = self.border(stages, &stored, unavailable_ns);
         // The shorter lookback hides the last samples of silent series.
         let lookback_ns =
             alert.data_ns.saturating_sub(border.last_row_ns).clamp(MS_NS, engines.lookback_ns());
@@ -126,11 +135,13 @@ impl GroupEvaluator {
             return Ok(None);
         }
         let (engines, mut charge) = (engines.with_lookback(lookback_ns), self.new_charge());
-        for (input, stored_ns) in inputs.iter().zip(last_stored_ns) {
-            let end_ns = input.query.data_ns.min(alert.data_ns);
-            let start_ns = end_ns - input.span_ns.min(self.environment.outage_tolerance_ns);
-            let range_ns = start_ns.max(stored_ns.saturating_add(1))..=end_ns;
-            self.compute(&input.query, &engines, range_ns, (&computed, &mut charge)).await?;
+        for (input, stored) in inputs.iter().zip(&stored) {
+            let (step_ns, end_ns) = (input.query.scope.window_ns, input.query.data_ns.min(alert.data_ns));
+            let missing_ns = end_ns.saturating_sub(stored.ended_ns).saturating_sub(1).max(0);
+            let length_ns = missing_ns.min(input.span_ns).min(self.environment.outage_tolerance_ns);
+            let steps =
+                Steps { start_ns: end_ns - (length_ns / step_ns).min(STEPS_MAX) * step_ns, end_ns, step_ns };
+            self.compute(&input.query, &engines, (steps, stored), (&computed, &mut charge)).await?;
         }
         let engines = engines.of_group(&alert.rule.group);
         let results = engines.instant(&alert.scope, &alert.rule.parsed().expression, alert.data_ns).await?;
@@ -140,46 +151,42 @@ impl GroupEvaluator {
         )))
     }
 
-    /// `last_stored_ns` has the time of the newest stored result of each frozen rule among `stages`.
-    fn border(&self, stages: &[Stage], last_stored_ns: &[i64], unavailable_ns: Option<i64>) -> Border {
+    /// `stored` has the results of each frozen rule among `stages`.
+    fn border(&self, stages: &[Stage], stored: &[StoredResults], unavailable_ns: Option<i64>) -> Border {
         let mut border =
             Border { last_row_ns: unavailable_ns.unwrap_or(i64::MIN), has_gaps: unavailable_ns.is_some() };
         for (at, Stage { query, span_ns }) in stages.iter().enumerate() {
             // The lookback is shortened for the newest step. Earlier steps still see the last samples of silent series.
             let reach_ns =
                 if *span_ns == 0 { 0 } else { span_ns.saturating_add(query.engines.lookback_ns()) };
-            let of_results =
-                last_stored_ns.get(at).map(|ns| (LossKind::SilentStreams { last_row_ns: *ns }, 0));
-            for (kind, range_ns) in
-                query.losses.iter().map(|loss| (loss.kind, loss.range_ns)).chain(of_results)
-            {
-                let LossKind::SilentStreams { last_row_ns } = kind else {
+            let oldest_ns = query.data_ns.saturating_sub(reach_ns);
+            for loss in &query.losses {
+                let LossKind::SilentStreams { last_row_ns } = loss.kind else {
                     border.has_gaps = true;
                     continue;
                 };
                 border.last_row_ns = border.last_row_ns.max(last_row_ns);
-                border.has_gaps |=
-                    last_row_ns > query.data_ns.saturating_sub(reach_ns.saturating_add(range_ns));
+                border.has_gaps |= last_row_ns > oldest_ns.saturating_sub(loss.range_ns);
             }
-            border.has_gaps |= *span_ns > self.environment.outage_tolerance_ns;
+            if let Some(StoredResults { last_ns, ended_ns }) = stored.get(at) {
+                border.last_row_ns = border.last_row_ns.max(*ended_ns);
+                // Even a series with a new sample may lack earlier ones, because a rule that thaws is backfilled later.
+                border.has_gaps |= last_ns.values().any(|last_ns| *last_ns > oldest_ns)
+                    || *span_ns > self.environment.outage_tolerance_ns;
+            }
         }
         border
     }
 
-    /// Adds the results that the recording rule of `query` would have had in `range_ns` to `computed`.
+    /// Adds the results that the recording rule of `query` would have had at `steps` to `computed`, unless they are `stored`.
     async fn compute(
         &self,
         query: &Query,
         engines: &Engines,
-        range_ns: std::ops::RangeInclusive<i64>,
+        (steps, stored): (Steps, &StoredResults),
         (computed, charge): (&MemoryStore, &mut Charge),
     ) -> Result<()> {
-        if range_ns.is_empty() {
-            return Ok(());
-        }
-        let (rule, step_ns, end_ns) = (query.rule.parsed(), query.scope.window_ns, *range_ns.end());
-        let start_ns = end_ns - ((end_ns - range_ns.start()) / step_ns).min(STEPS_MAX) * step_ns;
-        let steps = Steps { start_ns, end_ns, step_ns };
+        let (rule, Steps { end_ns, step_ns, .. }) = (query.rule.parsed(), steps);
         let all_series =
             engines.of_group(&query.rule.group).range(&query.scope, &rule.expression, steps).await?;
         let limits = self.limits();
@@ -189,7 +196,15 @@ impl GroupEvaluator {
         for series in all_series {
             let labels = rule.recorded_labels(&series.labels)?;
             charge.grow((series_bytes(&labels) + series.points.len() * SAMPLE_BYTES) as u64)?;
-            series.points.iter().for_each(|(ts_ns, value)| recorder.add(labels.clone(), *ts_ns, value));
+            let last_ns = stored.last_ns.get(&labels).copied().unwrap_or(i64::MIN);
+            let stored_count = series.points.partition_point(|(ts_ns, _)| *ts_ns <= last_ns);
+            for (at, (ts_ns, value)) in series.points.iter().enumerate().skip(stored_count) {
+                recorder.add(labels.clone(), *ts_ns, value);
+                let next_ns = series.points.get(at + 1).map_or(end_ns + step_ns, |(next_ns, _)| *next_ns);
+                if next_ns > ts_ns + step_ns {
+                    recorder.end_series(labels.clone(), ts_ns + step_ns);
+                }
+            }
             if recorder.is_full() {
                 recorder.flush(end_ns).await?;
             }
@@ -199,12 +214,21 @@ impl GroupEvaluator {
 }
 
 impl Stage {
-    /// Time of the newest stored result of the recording rule; `i64::MIN` if its readers can see none.
-    async fn last_stored_ns(&self, engines: &Engines) -> Result<i64> {
-        let Query { rule, data_ns, .. } = &self.query;
+    fn knows_its_losses(&self) -> bool {
+        self.query.losses.iter().all(|loss| loss.kind != LossKind::Unknown)
+    }
+
+    /// The stored results that the readers of the recording rule can see.
+    async fn stored_results(&self, engines: &Engines) -> Result<StoredResults> {
+        let Query { rule, scope, data_ns, .. } = &self.query;
         let start_ns = data_ns.saturating_sub(self.span_ns).saturating_sub(engines.lookback_ns());
         let streams = engines.recorded_streams(rule, TimeRange::new(start_ns, data_ns + 1)).await?;
-        Ok(streams.iter().flat_map(|stats| &stats.runs).map(|run| run.max_ns).max().unwrap_or(i64::MIN))
+        let last_of = |stats: &StreamStats| {
+            Some((stats.stream.labels.clone(), stats.runs.iter().map(|run| run.max_ns).max()?))
+        };
+        let last_ns = BTreeMap::from_iter(streams.iter().filter_map(last_of));
+        let ended = last_ns.values().filter(|last_ns| **last_ns <= data_ns - scope.window_ns);
+        Ok(StoredResults { ended_ns: ended.max().copied().unwrap_or(i64::MIN), last_ns })
     }
 }
 

@@ -281,3 +281,14 @@ async fn an_slo_pages_for_the_errors_of_live_targets_and_stores_no_partial_sums(
     assert_eq!(begun, [(16, "ErrorBudgetBurnsFast".to_owned())]);
     assert_eq!(fixture.query("count_over_time(slo:requests:rate5m[12m])", 19 * 60).await, "");
 }
+
+#[tokio::test]
+async fn a_healthy_rule_with_the_name_of_a_frozen_one_hides_none_of_its_results() {
+    let mut scene = Scene::new(
+        r#"{record: r, expr: 'up{instance="3"}'}, {record: r, expr: 'up{instance!="3"}'}, {alert: Down, expr: r == 0}"#,
+    );
+    scene.run(60, &[("1", 1.0), ("2", 1.0), ("3", 1.0)]).await;
+    scene.stop(series("instance", &["1"]), 70, None);
+    scene.run(120, &[("2", 0.0), ("3", 0.0)]).await;
+    assert_eq!([scene.health(), scene.firing()], ["ok err err", "Down2 Down3"]);
+}
