@@ -53,6 +53,35 @@ fn only_changes_and_repetitions_are_sent() {
     assert_eq!(log.reason(&notification(&["a"], &[]), true, repeat, S), Some(Reason::First));
 }
 
+#[test]
+fn holders_agree_on_the_message_that_was_delivered_last() {
+    let [mut majority, mut cut_off] = [(); 2].map(|()| NotificationLog::new(charge()));
+    majority.date_back(20 * S);
+    let resolved = majority.insert(20 * S, notification(&[], &["a"]));
+    // This holder's retries succeed only after the other has sent the end.
+    cut_off.date_back(30 * S);
+    let late = cut_off.insert(10 * S, notification(&["a"], &[]));
+    for (mut log, entry) in [(majority, late), (cut_off, resolved)] {
+        log.learn(vec![entry]);
+        let reason = log.reason(&notification(&[], &["a"]), true, Period::seconds(100), 40 * S);
+        assert_eq!(reason, Some(Reason::AllResolved));
+    }
+}
+
+#[tokio::test]
+async fn states_from_before_a_rollback_are_dropped() {
+    let group = GroupState::new(alert_state::Header { key: "g".to_owned(), ..Default::default() });
+    // Entries of earlier releases name no incident.
+    for (incident, groups_count) in [("key", 1), ("", 0)] {
+        let (store, tenant) = (MemoryStore::new(), Tenant::single());
+        let sent = Notification { incident: incident.to_owned(), ..notification(&[], &["a"]) };
+        write(&store, &tenant, S, &state_entries(&group, group.records())[0]).await.unwrap();
+        write(&store, &tenant, 2 * S, &sent).await.unwrap();
+        let mut log = read(&store, &tenant, 3 * S, charge()).await.unwrap().0;
+        assert_eq!(log.take_alerts(3 * S).0.len(), groups_count, "{incident:?}");
+    }
+}
+
 #[tokio::test]
 async fn the_log_is_read_from_the_lines() {
     let (store, tenant) = (MemoryStore::new(), Tenant::single());
