@@ -19,6 +19,12 @@ const some =
   (values: number[]): Cell =>
     values.length > 0 ? calculate(values) : null
 
+/** Cells without numbers have no spread. */
+const spread =
+  (calculate: (values: number[]) => number) =>
+  (values: number[], all: Cell[]): Cell =>
+    some(calculate)(values) ?? (all.length > 0 ? 0 : null)
+
 const isEmpty = (cell: Cell) => cell === null || Number.isNaN(cell)
 
 /** Sum of the increases; a smaller value is the restart of a counter. */
@@ -66,7 +72,7 @@ const CALCULATIONS: Record<string, Calculation> = {
   diff: { title: 'Difference', of: some((values) => (values.at(-1) ?? 0) - (values[0] ?? 0)) },
   diffperc: {
     title: 'Difference percent',
-    of: some((values) => (((values.at(-1) ?? 0) - (values[0] ?? 0)) / (values[0] ?? 0)) * 100),
+    of: spread((values) => (((values.at(-1) ?? 0) - (values[0] ?? 0)) / (values[0] ?? 0)) * 100),
     isPlain: true,
   },
   delta: { title: 'Delta', of: delta },
@@ -78,8 +84,8 @@ const CALCULATIONS: Record<string, Calculation> = {
     title: 'Min (above zero)',
     of: (values) => some(least)(values.filter((value) => value > 0)),
   },
-  variance: { title: 'Variance', of: some(variance) },
-  stdDev: { title: 'StdDev', of: some((values) => Math.sqrt(variance(values))) },
+  variance: { title: 'Variance', of: spread(variance) },
+  stdDev: { title: 'StdDev', of: spread((values) => Math.sqrt(variance(values))) },
   changeCount: {
     title: 'Change Count',
     of: (_values, all) => {

@@ -76,7 +76,7 @@ export function titleOf(column: Column, frame: DataFrame, frames: DataFrame[] = 
   if (column.settings.displayName) return column.settings.displayName
   if (column.title) return column.title
   if (column.legend) return column.legend
-  if (column.type === 'time') return numbered(column, frame)
+  if (column.type === 'time' && Object.keys(column.labels).length === 0) return numbered(column, frame)
   const parts: string[] = []
   const isNamed = frames.some((one) => one.name !== frames[0]?.name) && Boolean(frame.name)
   if (isNamed) parts.push(frame.name ?? '')

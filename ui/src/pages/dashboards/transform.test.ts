@@ -134,6 +134,15 @@ test('rows are grouped, filtered, sorted and calculated', () => {
   expect(rows([table], { id: 'calculateField', options: { mode: 'binary', binary } })['n * 10']).toEqual([10, 20, 50])
 })
 
+test('a join by labels keeps every point of each series', () => {
+  const late = series('y', [5, 7])
+  late.columns[0] = columnOf('Time', 'time', [2000, 3000])
+  expect(rows([series('x', [1, 3]), late], { id: 'joinByLabels', options: { value: 'host' } })).toEqual({
+    x: [1, 3, null],
+    y: [null, 5, 7],
+  })
+})
+
 test('texts become columns, and variables stand in options', () => {
   const lines = frame('A', { labels: ['{"host":"x","code":1}', '{"host":"y","code":2}'] })
   expect(rows([lines], { id: 'extractFields', options: { source: 'labels', replace: true } })).toEqual({

@@ -298,6 +298,9 @@ const FORMATS = new Map<string, ValueFormat>([
   ['dateTimeFromNow', (value) => fromNow(value)],
 ])
 
+/** The units that have a name. */
+export const UNITS = [...FORMATS.keys()]
+
 /** Formats that a text describes, such as `suffix:cores` or `time:YYYY-MM-DD`. */
 function described(unit: string): ValueFormat {
   const [kind, text] = [unit.slice(0, unit.indexOf(':')), unit.slice(unit.indexOf(':') + 1)]

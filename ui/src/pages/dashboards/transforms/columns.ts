@@ -179,14 +179,14 @@ function calculated(
       const [a, b, apply] = [cellsOf(left), cellsOf(right), OPERATORS[operator]]
       if (!a || !b || !apply) return undefined
       const name = `${operandText(left)} ${operator} ${operandText(right)}`
-      return { name, values: rows.map((at) => apply(Number(a[at] ?? 0), Number(b[at] ?? 0))) }
+      return { name, values: rows.map((at) => apply(Number(a[at] ?? NaN), Number(b[at] ?? NaN))) }
     }
     case 'unary': {
       const { fieldName = '', operator = 'abs' } = (options.unary ?? {}) as { fieldName?: string; operator?: string }
       const [column, apply] = [named(fieldName), FUNCTIONS[operator]]
       if (!column || !apply) return undefined
       const sum = Number(reduced(column.values, 'sum'))
-      return { name: `${operator}(${fieldName})`, values: column.values.map((cell) => apply(Number(cell), sum)) }
+      return { name: `${operator}(${fieldName})`, values: column.values.map((cell) => apply(Number(cell ?? NaN), sum)) }
     }
     case 'index': {
       const isShare = (options.index as { asPercentile?: boolean } | undefined)?.asPercentile
@@ -209,7 +209,8 @@ function calculated(
       const column = field ? named(field) : numbers[0]
       if (!column) return undefined
       const size = isTotal ? length : Math.ceil(windowSize * (windowSizeMode === 'fixed' ? 1 : length))
-      const values = rows.map((at) => reduced(column.values.slice(Math.max(0, at - size + 1), at + 1), reducer))
+      const cells = isTotal ? column.values.map((cell) => cell ?? 0) : column.values
+      const values = rows.map((at) => reduced(cells.slice(Math.max(0, at - size + 1), at + 1), reducer))
       return { name: `${isTotal ? 'cumulative' : 'trailing moving'} ${reducer}${field ? `(${field})` : ''}`, values }
     }
     default: {
@@ -223,7 +224,7 @@ function calculated(
       const values = rows.map((at) =>
         reduced(
           used.map((column) => column.values[at] ?? null),
-          reducer,
+          reducer === 'count' ? 'countAll' : reducer,
         ),
       )
       return { name: calculationTitle(reducer), values }
@@ -242,7 +243,8 @@ export function calculateField(frames: DataFrame[], options: Options): DataFrame
     const column = columnOf(alias ?? made.name, 'number', made.values)
     const added = alias ? renamed(column, alias) : column
     const times = timesOf(frame)
-    const before = options.replaceFields ? (times && options.timeSeries !== false ? [times] : []) : frame.columns
+    const keepsTimes = times && options.timeSeries !== false && options.mode !== 'index'
+    const before = options.replaceFields ? (keepsTimes ? [times] : []) : frame.columns
     return [{ ...frame, columns: [...before, added] }]
   })
 }
@@ -295,7 +297,7 @@ export function formatTime(frames: DataFrame[], options: Options, { zone }: Cont
     ...frame,
     columns: frame.columns.map((column) =>
       titleOf(column, frame, frames) === options.timeField
-        ? converted(column, 'string', String(options.outputFormat), zone)
+        ? { ...converted(column, 'string', String(options.outputFormat), zone), title: String(options.timeField) }
         : column,
     ),
   }))

@@ -69,12 +69,12 @@ function pairs(left: Cell[], right: Cell[], keepsAll: boolean): [number, number]
   return [
     ...found,
     ...left.flatMap((_, at): [number, number][] => (lefts.has(at) ? [] : [[at, -1]])),
-    ...right.flatMap((_, at): [number, number][] => (rights.has(at) ? [] : [[-1, at]])),
+    ...[...places.values()].flat().flatMap((at): [number, number][] => (rights.has(at) ? [] : [[-1, at]])),
   ]
 }
 
 const isAscending = (cells: Cell[]): boolean =>
-  cells.every((cell, at) => at === 0 || Number(cell) > Number(cells[at - 1] ?? -Infinity))
+  cells.every((cell, at) => at === 0 || Number(cell) >= Number(cells[at - 1] ?? -Infinity))
 
 /** Joins frames side by side where the column `byField` is equal, or the time. */
 export function joinByField(frames: DataFrame[], options: Options): DataFrame[] {
@@ -168,44 +168,45 @@ export function concatenate(frames: DataFrame[], options: Options): DataFrame[] 
       if (!frame.name || options.frameNameMode === 'drop') return column
       if (options.frameNameMode === 'label')
         return { ...column, labels: { ...column.labels, [String(options.frameNameLabel ?? 'frame')]: frame.name } }
-      const name = column.name === 'Value' ? frame.name : `${frame.name} · ${column.name}`
-      return column.type === 'time' ? column : { ...column, name }
+      return { ...column, name: column.name === 'Value' ? frame.name : `${frame.name} · ${column.name}` }
     }),
   )
-  return [{ refId: `concatenate-${refIds(frames)}`, columns }]
+  // Unlike after a join, equal names of times get no numbers.
+  const isPlainTime = ({ type, labels }: Column) => type === 'time' && Object.keys(labels).length === 0
+  const titled = columns.map((column) => (isPlainTime(column) ? { ...column, title: column.name } : column))
+  return [{ refId: `concatenate-${refIds(frames)}`, columns: titled }]
 }
 
-/** One row for each combination of the labels `join`, with a column for each value of the label `value`. */
+/** One row for each time and combination of the labels `join`, with a column for each value of the label `value`. */
 export function joinByLabels(frames: DataFrame[], options: Options): DataFrame[] {
   const by = String(options.value ?? '')
-  const series = frames.flatMap((frame) => frame.columns.filter((column) => column.type === 'number'))
+  const series = frames.flatMap((frame) =>
+    frame.columns.flatMap((column) => (column.type === 'number' ? [{ ...column, times: timesOf(frame)?.values }] : [])),
+  )
   const all = [...new Set(series.flatMap((column) => Object.keys(column.labels)))].filter((name) => name !== by)
   const join = ((options.join as string[] | undefined) ?? []).length > 0 ? (options.join as string[]) : all
-  const rows = new Map<string, Map<string, Cell>>()
-  for (const { labels, values } of series) {
+  const groups = new Map<string, Map<number, Map<string, Cell>>>()
+  const names = new Set<string>()
+  for (const { labels, values, times } of series) {
     const name = labels[by]
     if (name === undefined) continue
+    names.add(name)
     const key = JSON.stringify(join.map((label) => labels[label] ?? ''))
-    const row = rows.get(key) ?? new Map<string, Cell>()
-    rows.set(key, row.set(name, values[0] ?? null))
+    const byTime = groups.get(key) ?? new Map<number, Map<string, Cell>>()
+    groups.set(key, byTime)
+    values.forEach((cell, at) => {
+      const time = Number(times?.[at] ?? at)
+      byTime.set(time, (byTime.get(time) ?? new Map<string, Cell>()).set(name, cell))
+    })
   }
-  const names = [...new Set([...rows.values()].flatMap((row) => [...row.keys()]))]
-  const keys = [...rows.keys()].map((key) => JSON.parse(key) as string[])
+  const rows = [...groups].flatMap(([key, byTime]) =>
+    [...byTime].sort(([a], [b]) => a - b).map(([, cells]) => ({ labels: JSON.parse(key) as string[], cells })),
+  )
+  const labelsAt = (at: number) => rows.map(({ labels }) => labels[at] ?? '')
+  const cellsOf = (name: string) => rows.map(({ cells }) => cells.get(name) ?? null)
   const columns = [
-    ...join.map((label, at) =>
-      columnOf(
-        label,
-        'string',
-        keys.map((key) => key[at] ?? ''),
-      ),
-    ),
-    ...names.map((name) =>
-      columnOf(
-        name,
-        'number',
-        [...rows.values()].map((row) => row.get(name) ?? null),
-      ),
-    ),
+    ...join.map((label, at) => columnOf(label, 'string', labelsAt(at))),
+    ...[...names].map((name) => columnOf(name, 'number', cellsOf(name))),
   ]
   return [{ refId: `joinByLabels-${refIds(frames)}`, columns }]
 }

@@ -26,9 +26,12 @@ const picked = (frame: DataFrame, places: number[]): DataFrame => ({
 })
 const placesOf = (frame: DataFrame): number[] => Array.from({ length: rowCount(frame) }, (_, at) => at)
 
-const compare = (a: Cell, b: Cell): number => {
-  if (a === null || b === null) return a === b ? 0 : a === null ? -1 : 1
-  return isNumber(a) && isNumber(b) ? a - b : String(a).localeCompare(String(b), undefined, { numeric: true })
+const compareTexts = new Intl.Collator('en', { sensitivity: 'base' }).compare
+
+/** A missing number counts as zero, and a missing text comes last. */
+function compare(a: Cell, b: Cell, type: Column['type']): number {
+  if (type !== 'string') return (Number(a) || 0) - (Number(b) || 0)
+  return a && b ? compareTexts(String(a), String(b)) : Number(!a) - Number(!b)
 }
 
 export function sortBy(frames: DataFrame[], options: Options): DataFrame[] {
@@ -39,7 +42,7 @@ export function sortBy(frames: DataFrame[], options: Options): DataFrame[] {
     if (!column) return frame
     const sign = sort?.desc ? -1 : 1
     const places = placesOf(frame)
-    places.sort((a, b) => sign * compare(column.values[a] ?? null, column.values[b] ?? null))
+    places.sort((a, b) => sign * compare(column.values[a] ?? null, column.values[b] ?? null, column.type))
     return picked(frame, places)
   })
 }
@@ -336,7 +339,7 @@ export function transpose(frames: DataFrame[], options: Options): DataFrame[] {
     )
     const columns = placesOf(frame).map((row): Column => {
       const cells = rest.map(({ values }) => values[row] ?? null)
-      const values = cells.map((cell) => (type === 'string' && cell !== null ? String(cell) : cell))
+      const values = cells.map((cell) => (type === 'string' ? String(cell ?? '') : cell))
       const labels = { [heads?.name ?? 'row']: String(heads ? (heads.values[row] ?? '') : row + 1) }
       return { ...columnOf(String(options.restFieldsName || 'Value'), type, values), labels }
     })
