@@ -20,7 +20,7 @@
   import RuleCard from './RuleCard.svelte'
   import RuleEditor from './RuleEditor.svelte'
   import { rulesOf, unsilenced, withPostedAlerts, type FoundRule } from '../../api/alertRules'
-  import { stateRank, titlesOf } from './rule'
+  import { isOverLogs, stateRank, titlesOf } from './rule'
   import SilenceEditor from './SilenceEditor.svelte'
   import SilenceList from './SilenceList.svelte'
   import { SUGGESTIONS, type RuleDraft } from './suggestions'
@@ -73,6 +73,20 @@
     }
   }
 </script>
+
+{#snippet suggested(drafts: RuleDraft[])}
+  {#each drafts as one (one.name)}
+    <button
+      class="card"
+      onclick={() => {
+        draft = one
+        go({ new: one.searches ?? true, q: one.query })
+      }}
+    >
+      <strong>{one.name}</strong><span class="dim">{one.help}</span>
+    </button>
+  {/each}
+{/snippet}
 
 <div class="alerts">
   {#if view === 'acknowledge'}
@@ -134,6 +148,10 @@
       {#if groups.data}
         {#if rules.length > 0 || wanted}
           <p class="none">{wanted ? 'No rule matches the search.' : 'No alerts are firing.'}</p>
+          <!-- Rules for hosts are often the first ones, and say nothing of the application. -->
+          {#if !wanted && session.can('rules') && !rules.some(({ rule }) => isOverLogs(rule.query, true))}
+            <div class="first">{@render suggested(SUGGESTIONS.filter(({ searches }) => searches))}</div>
+          {/if}
         {:else if !session.can('rules')}<p class="none">There are no rules that you can see.</p>
         {:else}
           <div class="first">
@@ -144,17 +162,7 @@
               <i>Alert when…</i> beside a query in Logs, Metrics or Traces, or with the rule files of Prometheus, Mimir or
               Loki.
             </p>
-            {#each SUGGESTIONS as one (one.name)}
-              <button
-                class="card"
-                onclick={() => {
-                  draft = one
-                  go({ new: one.searches ?? true, q: one.query })
-                }}
-              >
-                <strong>{one.name}</strong><span class="dim">{one.help}</span>
-              </button>
-            {/each}
+            {@render suggested(SUGGESTIONS)}
           </div>
         {/if}
       {/if}

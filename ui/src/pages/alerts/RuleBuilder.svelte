@@ -5,7 +5,8 @@
   import { describeQuery } from '../../language/builder/describe'
   import { readQuery } from '../../language/builder/text'
   import type { Language } from '../../language/joins'
-  import { builderQuery, ruleName, ruleValues, type RuleValues } from './ruleQuery'
+  import { builderQuery, ownChoice, readRule, ruleName, ruleValues } from './ruleQuery'
+  import { COMPARISONS } from './value'
 
   interface Props {
     expression: string
@@ -14,7 +15,7 @@
     isNew: boolean
     name: string
     summary: string
-    change: (values: RuleValues, language: Language) => void
+    change: (values: string, language: Language) => void
   }
   let { expression, prefersPromql, isNew, name = $bindable(), summary = $bindable(), change }: Props = $props()
 
@@ -22,12 +23,19 @@
   // A summary is a template, in which two braces would begin an action.
   const title = $derived(isNew && text ? describeQuery(text, language).title.replace(/\{(?=\{)/g, '{ ') : '')
 
-  let proposed = ''
+  const sentence = $derived.by(() => {
+    const form = readRule(expression, prefersPromql)
+    if (!title || !form.comparison) return title
+    const condition = `${title} is ${COMPARISONS[form.comparison.operator]} ${form.comparison.threshold}`
+    return ownChoice(form) ? `${condition}, or has no data` : condition
+  })
+
+  let proposed = { name: '', summary: '' }
   $effect(() => {
-    const next = title
+    const next = { name: ruleName(title), summary: sentence }
     untrack(() => {
-      if (name === ruleName(proposed)) name = ruleName(next)
-      if (summary === proposed) summary = next
+      if (name === proposed.name) name = next.name
+      if (summary === proposed.summary) summary = next.summary
       proposed = next
     })
   })

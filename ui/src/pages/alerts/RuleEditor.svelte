@@ -20,7 +20,9 @@
   import { route } from '../../state/route.svelte'
   import RuleChart from './RuleChart.svelte'
   import { newestKey, type FoundRule } from '../../api/alertRules'
-  import { commonLabels, conditionOf, isOverLogs, pairsOf, pairsText, withThreshold } from './rule'
+  import { commonLabels, conditionOf, isOverLogs, pairsOf, pairsText } from './rule'
+  import { MEMORY_TEXT } from './missingData'
+  import { compared, kindOf, ownChoice, readRule } from './ruleQuery'
   import { RECEIVER_LABEL } from '../../components/delivery/destination'
   import ReceiverChoice from '../../components/delivery/ReceiverChoice.svelte'
   import { DURATION } from '../../components/delivery/routing'
@@ -65,9 +67,11 @@
   // svelte-ignore state_referenced_locally
   const title = changes ? 'Edit rule' : original ? 'Copy of a rule' : 'New rule'
 
-  const first: ReturnType<typeof alertQuery> = untrack(() => (language ? alertQuery(query, language) : { query }))
-  const firstText = first.counts ? withThreshold(first.query, '>', 0) : first.query
-  let start = $state.raw(first)
+  const firstText = untrack(() => {
+    if (!language) return query
+    const values = alertQuery(query, language)
+    return kindOf(values, language === 'promql')?.counts ? `${values} > 0` : values
+  })
 
   let text = $state(firstText)
   let charted = $state(firstText)
@@ -80,6 +84,7 @@
     original ? original.group.source === 'prometheus' && !(copy && wasCleared) : language === 'promql',
   )
   const condition = $derived(conditionOf(text))
+  const form = $derived(readRule(text, prefersPromql))
   let operator = $derived(condition.operator || '>')
   let threshold = $derived<number | null | undefined>(condition.threshold)
   // svelte-ignore state_referenced_locally
@@ -103,8 +108,9 @@
   })
   const isLimited = $derived(policy !== undefined && !isUnrestricted(policy))
 
-  // A single match leaves the window of a count before five minutes of waiting are over.
-  let forText = $state(before ? (before.for ?? '') : first.counts ? '' : '5m')
+  // svelte-ignore state_referenced_locally
+  let typedFor = $state(before ? (before.for ?? '') : draft && !draft.searches ? '5m' : undefined)
+  const forText = $derived(typedFor ?? form.kind?.pending ?? '5m')
   let keepText = $state(before?.keep_firing_for ?? '')
   let severity = $state(oldSeverity)
   let receiver = $state(oldReceiver)
@@ -127,26 +133,19 @@
     }
   })
 
-  /** A search without matches has no value, so a rule that waits for too few needs a zero in its place. */
-  const counted = (comparison: string) =>
-    start.counts && condition.query === start.query && /^(<|==)/.test(comparison)
-      ? `${start.query} or on () vector(0)`
-      : text
-
-  function compare(nextOperator: string, next: number | null | undefined): void {
+  function compare(nextOperator: string, next: number | null | undefined, choice = ownChoice(form)): void {
     operator = nextOperator
     threshold = next
     if (typeof next === 'number' && text.trim() !== '')
-      charted = text = withThreshold(counted(nextOperator), nextOperator, next)
+      charted = text = compared(text, prefersPromql, { operator: nextOperator, threshold: next }, choice)
   }
 
-  /** Takes over a query of the builder, and keeps the comparison. */
-  function build(next: typeof first, nextLanguage: Language): void {
-    const kept = [operator, threshold ?? (next.counts ? 0 : undefined)] as const
-    start = next
+  /** Takes over a query of the builder, and keeps the comparison and the choice for missing data. */
+  function build(values: string, nextLanguage: Language): void {
+    const [keptOperator, kept, choice] = [operator, threshold, ownChoice(form)]
     language = nextLanguage
-    charted = text = next.query
-    compare(...kept)
+    charted = text = values
+    compare(keptOperator, kept ?? (form.kind?.counts ? 0 : undefined), choice)
   }
 
   /** The rule as the form describes it. */
@@ -216,7 +215,7 @@
     </div>
     {#if !isRecorded}
       <div class="row wrap">
-        Fire when the {start.counts && text.includes(start.query) ? `number of ${start.counts} in 5 minutes` : 'value'} is
+        Fire when the {form.kind?.counts ? `number of ${form.kind.counts} in 5 minutes` : 'value'} is
         <select class="input" aria-label="Comparison" bind:value={() => operator, (next) => compare(next, threshold)}>
           {#each Object.entries(COMPARISONS) as [value, words] (value)}<option {value}>{words}</option>{/each}
         </select>
@@ -230,7 +229,23 @@
           required={condition.threshold !== undefined}
           bind:value={() => threshold, (next) => compare(operator, next)}
         />
+        {#if form.kind && form.comparison}
+          <label class="row missing">
+            Without data
+            <select
+              class="input"
+              bind:value={() => form.firesWithoutData, (next) => compare(operator, threshold, next)}
+            >
+              <option value={true}>fire</option>
+              <option value={false}>do not fire</option>
+            </select>
+          </label>
+        {/if}
       </div>
+      {#if form.firesWithoutData && form.kind?.isGrouped}<p class="dim">
+          A series that falls silent fires for {MEMORY_TEXT}, and is then forgotten. If all are silent, the rule keeps
+          firing.
+        </p>{/if}
     {/if}
     {#if text && !hasCondition && !isRecorded}<p class="level-warn">
         Without a threshold the rule fires as long as there is any value.
@@ -246,7 +261,12 @@
       <label>Group <input class="input" bind:value={() => group, (next) => (typedGroup = next)} required /></label>
       {#if !isRecorded}
         <label>
-          Pending period <input class="input" placeholder="none" bind:value={forText} pattern={DURATION} />
+          Pending period <input
+            class="input"
+            placeholder="none"
+            bind:value={() => forText, (next) => (typedFor = next)}
+            pattern={DURATION}
+          />
         </label>
         <label>
           Keep firing for <input class="input" placeholder="none" bind:value={keepText} pattern={DURATION} />
@@ -315,6 +335,9 @@
     display: grid;
     align-content: start;
     gap: 2px;
+  }
+  .missing {
+    margin-left: auto;
   }
   .actions {
     position: sticky;

@@ -4,6 +4,7 @@ import { unitOf } from '../../language/promql'
 import { tokenize } from '../../language/tokens'
 import { secondsText, shortCount, unitFormat } from '../../state/units'
 import { isOverLogs, type Condition } from './rule'
+import { readRule } from './ruleQuery'
 
 export const COMPARISONS: Record<string, string> = {
   '>': 'above',
@@ -24,7 +25,11 @@ const countedBy = (side: string): string =>
     ?.replace('bucket', 'count') ?? (/\(\s*\{/.test(side) ? 'rows' : '')
 
 /** Formats the values of a rule. A query whose unit is not evident gets plain numbers. */
-export function valueFormat({ query, threshold }: Condition, prefersPromql: boolean): (value: number) => string {
+export function valueFormat(
+  { query: compared, threshold }: Condition,
+  prefersPromql: boolean,
+): (value: number) => string {
+  const query = readRule(`${compared} > 0`, prefersPromql).values
   const tokens = tokenize(query)
   const operators = tokens.filter(({ text }) => /^[-+*/%^]$/.test(text))
   const [slash, ...others] = operators
