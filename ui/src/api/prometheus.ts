@@ -30,8 +30,6 @@ export interface Windows {
 export interface MetricOptions extends RequestOptions {
   /** Sample interval that the windows are at least made for. */
   scrapeS?: number | undefined
-  /** Offset of the time zone whose midnight the steps are aligned to. */
-  offsetS?: number
   /** Called with the windows of a query that has variables. */
   onwindows?: (windows: Windows) => void
 }
@@ -49,11 +47,11 @@ async function evaluate<T>(
 }
 
 /** Times are multiples of the step, so that repeated queries agree. */
-function stepParams(query: string, range: TimeRange, stepS: number, offsetS = 0) {
+function stepParams(query: string, range: TimeRange, stepS: number) {
   const { start, end } = rangeParams(range)
   return {
     query: withRange(query, end - start),
-    start: Math.min(end, Math.ceil((start + offsetS) / stepS) * stepS - offsetS),
+    start: Math.min(end, Math.ceil(start / stepS) * stepS),
     end,
     step: stepS,
   }
@@ -77,15 +75,25 @@ export async function expandRateInterval(
   return (windows?.query ?? params.query).replaceAll(`[${RULE_RANGE_S}s]`, '[5m]')
 }
 
-/** Points of a query over a range. */
+/** Points of a query from exactly the start of a range. */
+export async function fetchSteps(
+  query: string,
+  range: TimeRange,
+  stepS: number,
+  options: MetricOptions = {},
+): Promise<MatrixEntry[]> {
+  const params = { query, ...rangeParams(range), step: stepS }
+  return (await evaluate<{ result: MatrixEntry[] }>('query_range', params, options)).result
+}
+
+/** Points of a query at the multiples of the step, for those who need equal distances. Charts use `fetchOnGrid`. */
 export async function fetchMatrix(
   query: string,
   range: TimeRange,
   stepS: number,
-  { offsetS, ...options }: MetricOptions = {},
+  options: RequestOptions = {},
 ): Promise<MatrixEntry[]> {
-  return (await evaluate<{ result: MatrixEntry[] }>('query_range', stepParams(query, range, stepS, offsetS), options))
-    .result
+  return (await evaluate<{ result: MatrixEntry[] }>('query_range', stepParams(query, range, stepS), options)).result
 }
 
 /** The same points on one axis. */

@@ -93,8 +93,18 @@ test('a time shift that is not understood is an error', async () => {
 
 test('daily points lie at midnight of the time zone', async () => {
   server.route.zone = 'Asia/Tokyo'
-  const { sent } = await run({ targets: [{ expr: 'up', interval: '1d' }] })
-  expect(sent?.start).toBe(Date.parse('2026-03-25T00:00+09:00') / 1000)
+  await run({ targets: [{ expr: 'up', interval: '1d' }] })
+  expect(server.requests).toMatchObject([
+    { start: Date.parse('2026-03-25T00:00+09:00') / 1000, end: Date.parse('2026-03-31T00:00+09:00') / 1000 },
+    { start: endMs / 1000, end: endMs / 1000 },
+  ])
+})
+
+test('a panel names what it ignores, and what was not compared with Grafana', async () => {
+  const notes = async (id: string, options = {}) => (await run({ transformations: [{ id, options }] })).notes
+  expect(await notes('merge')).toEqual([])
+  expect(await notes('joinByLabels')).toEqual([expect.stringMatching(/not compared.*joinByLabels/)])
+  expect(await notes('reduce', { reducers: ['mode'] })).toEqual([expect.stringMatching(/ignores.*mode/)])
 })
 
 test('a matrix has each row name once', () => {

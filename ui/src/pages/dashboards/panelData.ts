@@ -6,6 +6,7 @@ import type { TimeRange } from '../../state/time'
 import { route } from '../../state/route.svelte'
 import { endsEarly, type SilentQuery } from './blindHints'
 import { withBuiltIns } from './builtIns'
+import { comparisonNotes } from './comparison'
 import { modernized } from './older'
 import { panelsOf, targetText, type Dashboard, type Panel, type Target } from './model'
 import { defaultStep, intervalSeconds, panelRange, stepOf } from './panelTimes'
@@ -68,6 +69,7 @@ async function ask(
   values: Values,
   range: TimeRange,
   signal: AbortSignal,
+  points: number | undefined,
 ): Promise<{ answers: (Answer & { silent: SilentQuery[] })[]; stepS: number }> {
   const targets = withRefIds(panel.targets ?? []).filter((target) => !target.hide && targetText(target))
   const tables = targets.filter((target) => target.format === 'table').length
@@ -81,7 +83,7 @@ async function ask(
         legend: interpolate(target.legendFormat ?? '', values, 'glob'),
         range,
         zone: route.zone,
-        stepS: stepOf(panel, target, query.signal, range, values),
+        ...stepOf(panel, target, query.signal, range, values, points),
         // Grafana takes the minimum step of a query for its scrape interval.
         scrapeS: intervalSeconds(target.interval, values),
         isNumbered: tables > 1,
@@ -97,7 +99,7 @@ async function ask(
       return { ...answer, stepS, silent: isSilent ? [silent] : [] }
     }),
   )
-  return { answers, stepS: Math.max(0, ...answers.map(({ stepS }) => stepS)) || defaultStep(panel, range) }
+  return { answers, stepS: Math.max(0, ...answers.map(({ stepS }) => stepS)) || defaultStep(panel, range, points) }
 }
 
 export async function fetchPanel(
@@ -106,6 +108,7 @@ export async function fetchPanel(
   dashboardValues: Values,
   dashboardRange: TimeRange,
   signal: AbortSignal,
+  points?: number,
 ): Promise<PanelData> {
   const source = sourceOf(dashboard, panel)
   const queried = source ? modernized(source) : panel
@@ -114,7 +117,7 @@ export async function fetchPanel(
   const context = { fill: (text: string) => interpolate(text, values, 'glob'), zone: route.zone }
   const inherited = source && panel.targets?.[0]?.withTransforms ? (queried.transformations ?? []) : []
   const transformations = [...inherited, ...(panel.transformations ?? [])]
-  const { answers, stepS } = await ask(dashboard, queried, { ...panel, transformations }, values, range, signal)
+  const { answers, stepS } = await ask(dashboard, queried, { ...panel, transformations }, values, range, signal, points)
   const { frames, skipped } = transformed(
     answers.flatMap((answer) => answer.frames),
     transformations,
@@ -122,6 +125,7 @@ export async function fetchPanel(
   )
   const notes = new Set(answers.flatMap(({ note }) => note ?? []))
   if (skipped.length > 0) notes.add(`Transformations that were not applied: ${skipped.join(', ')}`)
+  for (const note of comparisonNotes({ ...panel, transformations })) notes.add(note)
   if (queried.targets?.some((target) => !target.hide && sourceTypeOf(dashboard, target.datasource) === '__expr__'))
     notes.add('Expressions over other queries are not supported.')
   return {

@@ -6,7 +6,11 @@ import { niceStep, parseDuration, parseTime, type TimeRange } from '../../state/
 import type { Panel, Target } from './model'
 import { interpolate, type SignalKind, type Values } from './variables'
 
-const POINTS = 200
+/** Points of a narrow panel, and of one whose points become bars or cells that need some width. */
+const POINTS_MIN = 200
+/** Widths count in such steps of pixels, so that a small change repeats no query. */
+const WIDTH_STEP_PX = 100
+const COARSE_PANELS = new Set(['barchart', 'heatmap', 'status-history'])
 /** Most points at which a minimum interval is the step, unless the panel has its own limit. */
 const POINTS_AT_MINIMUM = 1000
 /** The server rejects queries with more than 11,000 points. */
@@ -43,22 +47,35 @@ export function panelRange(panel: Panel, range: TimeRange, values: Values): Time
 export const intervalSeconds = (text: string | null | undefined, values: Values): number =>
   (parseDuration(interpolate(text ?? '', values).replace('>', '')) ?? 0) / 1000
 
+/** The points for which a panel has room: one for each pixel. */
+export const pointsAcross = ({ type }: Panel, widthPx: number): number =>
+  COARSE_PANELS.has(type) ? POINTS_MIN : Math.max(POINTS_MIN, Math.round(widthPx / WIDTH_STEP_PX) * WIDTH_STEP_PX)
+
 const pointsOf = ({ maxDataPoints }: Panel, otherwise: number): number =>
   Math.min(maxDataPoints || otherwise, POINTS_MAX)
 
 /** Step of a panel whose queries name none. */
-export const defaultStep = (panel: Panel, range: TimeRange): number => niceStep(range, pointsOf(panel, POINTS))
+export const defaultStep = (panel: Panel, range: TimeRange, points = POINTS_MIN): number =>
+  niceStep(range, pointsOf(panel, points))
 
 /** Step of a query in seconds. Queries with a fixed window skip or repeat data unless they get the step that they name. */
-export function stepOf(panel: Panel, target: Target, signal: SignalKind, range: TimeRange, values: Values): number {
+export function stepOf(
+  panel: Panel,
+  target: Target,
+  signal: SignalKind,
+  range: TimeRange,
+  values: Values,
+  points = POINTS_MIN,
+): { stepS: number; isStepNamed: boolean } {
   const rangeS = (range.endMs - range.startMs) / 1000
   // The `step` of a Prometheus query is a leftover of old versions, which Grafana does not read either.
   const ownS = signal !== 'metrics' && typeof target.step === 'string' ? intervalSeconds(target.step, values) : 0
-  if (ownS) return Math.max(ownS, Math.ceil(rangeS / POINTS_MAX))
+  if (ownS) return { stepS: Math.max(ownS, Math.ceil(rangeS / POINTS_MAX)), isStepNamed: true }
   const minS = intervalSeconds(target.interval, values) || intervalSeconds(panel.interval, values)
-  if (minS >= 1 && rangeS / minS <= pointsOf(panel, POINTS_AT_MINIMUM)) return minS
+  const fits = minS >= 1 && rangeS / minS <= pointsOf(panel, Math.max(points, POINTS_AT_MINIMUM))
+  if (fits) return { stepS: minS, isStepNamed: true }
   const floorS = signal === 'metrics' ? SCRAPE_S * (target.intervalFactor || 1) : 0
-  return Math.max(defaultStep(panel, range), minS || floorS)
+  return { stepS: Math.max(defaultStep(panel, range, points), minS || floorS), isStepNamed: false }
 }
 
 const PERIODS: Record<string, string> = { d: 'today', w: 'this week', M: 'this month', y: 'this year' }

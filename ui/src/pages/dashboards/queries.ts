@@ -1,17 +1,19 @@
 // Runs one query of a panel, and makes tables of its answer.
 
+import { fetchOnGrid } from '../../api/gridSeries'
 import { fetchLogTable, type LogTable } from '../../api/logTable'
-import { fetchLines, fetchLogSeries, fetchLogValues, type Line } from '../../api/loki'
-import { fetchMatrix, fetchValues, type InstantValue, type Windows } from '../../api/prometheus'
+import { fetchLines, fetchLogValues, type Line } from '../../api/loki'
+import { fetchValues, type InstantValue, type Windows } from '../../api/prometheus'
 import { labelsText, numberOf, withCounts, type Labels, type MatrixEntry } from '../../api/series'
-import { fetchSpanSeries, fetchSpanValues, searchTraces } from '../../api/tempo'
+import { fetchSpanValues, searchTraces } from '../../api/tempo'
 import { isMetricQuery, isTableQuery } from '../../language/logql'
 import { withIntervals, withRange } from '../../language/promql'
+import { gridOf, type Grid } from '../../state/grid'
 import type { TimeRange } from '../../state/time'
-import { offsetMs, type Zone } from '../../state/zone'
+import type { Zone } from '../../state/zone'
 import { columnOf, type Cell, type DataFrame } from './frames'
 import type { Panel, Target } from './model'
-import type { SignalKind } from './variables'
+import { LANGUAGES, type SignalKind } from './variables'
 
 export interface Question {
   signal: SignalKind
@@ -24,6 +26,8 @@ export interface Question {
   range: TimeRange
   zone: Zone
   stepS: number
+  /** Whether the dashboard's author chose the step, and with it the windows that are as long. */
+  isStepNamed: boolean
   /** Sample interval that `$__rate_interval` is at least made for. */
   scrapeS?: number
   /** Whether tables name their values by the query, because there are several. */
@@ -67,12 +71,16 @@ const seriesOf = (entries: MatrixEntry[]): Series[] =>
     values: values.map(([, text]) => numberOf(text)),
   }))
 
-/** Keeps the points that are `stepS` apart. If `$__interval` is longer than the step, sums over all points would count samples twice. */
-const thinned = (entries: MatrixEntry[], stepS: number, offsetS: number): MatrixEntry[] =>
-  entries.map(({ metric, values = [], histograms }) => {
-    const isKept = ([time]: [number, unknown]) => (time + offsetS) % stepS === 0
-    return { metric, values: values.filter(isKept), ...(histograms && { histograms: histograms.filter(isKept) }) }
-  })
+/** Keeps the points of a coarser grid. If `$__interval` is longer than the step, sums over all points would count samples twice. */
+function thinned(entries: MatrixEntry[], { steps }: Grid): MatrixEntry[] {
+  const times = new Set(steps.map(({ endMs }) => endMs))
+  const isKept = ([time]: [number, unknown]) => times.has(Math.round(time * 1000))
+  return entries.map(({ metric, values = [], histograms }) => ({
+    metric,
+    values: values.filter(isKept),
+    ...(histograms && { histograms: histograms.filter(isKept) }),
+  }))
+}
 
 /** Sums native histograms into the cumulative series of a classic one. */
 function classicBuckets(entries: MatrixEntry[]): Series[] {
@@ -102,22 +110,21 @@ const instantSeries = (found: InstantValue[], { endMs }: TimeRange): Series[] =>
     values: [histogram ? numberOf(histogram.count) : value],
   }))
 
+/** Whether a panel shows nothing but the last value of each series. */
+function readsLastValues({ type, options, transformations }: Panel): boolean {
+  const { calcs, values } = (options?.reduceOptions ?? {}) as { calcs?: string[]; values?: boolean }
+  const isSingle = /^(stat|gauge|bargauge|piechart)$/.test(type) && !transformations?.length && !values
+  return isSingle && (calcs ?? []).every((name) => name.startsWith('last'))
+}
+
 /**
  * Whether a panel needs an instant result of Loki as the single table that Grafana makes of it. A panel that only shows the last value of
  * each series would lose all rows but one.
  */
-function readsRows({ type, options, transformations, fieldConfig }: Panel): boolean {
-  const { calcs, values, fields } = (options?.reduceOptions ?? {}) as {
-    calcs?: string[]
-    values?: boolean
-    fields?: string
-  }
-  return (
-    !/^(stat|gauge|bargauge|piechart|timeseries)$/.test(type) ||
-    Boolean(transformations?.length || values || fields) ||
-    (calcs ?? []).some((name) => !name.startsWith('last')) ||
-    JSON.stringify(fieldConfig ?? {}).includes('Value #')
-  )
+function readsRows(panel: Panel): boolean {
+  const { fields } = (panel.options?.reduceOptions ?? {}) as { fields?: string }
+  const readsSeries = readsLastValues(panel.type === 'timeseries' ? { ...panel, type: 'stat' } : panel)
+  return !readsSeries || Boolean(fields) || JSON.stringify(panel.fieldConfig ?? {}).includes('Value #')
 }
 
 /** Name of a series by the legend of its query. An automatic one is left to the panel, which knows the others. */
@@ -222,8 +229,24 @@ export function linesFrame(lines: Line[], refId: string): DataFrame {
   }
 }
 
+/** The points of a query whose `template` still has the variables of the step. */
+function fetchPoints(
+  question: Question,
+  template: string,
+  signal: AbortSignal,
+  onwindows?: (windows: Windows) => void,
+): Promise<MatrixEntry[]> {
+  const { range, stepS, zone, scrapeS, panel, isStepNamed } = question
+  const options = { signal, scrapeS, isStepNamed, hasWholeEnd: readsLastValues(panel), onwindows }
+  return fetchOnGrid(LANGUAGES[question.signal], template, gridOf(range, stepS, zone), options)
+}
+
 /** Returns the series, the question with the windows and the step that they have, and whether histograms became counts. */
-async function askMetrics(question: Question, signal: AbortSignal): Promise<[Series[], Question, boolean]> {
+async function askMetrics(
+  question: Question,
+  template: string,
+  signal: AbortSignal,
+): Promise<[Series[], Question, boolean]> {
   const { target, range, stepS, scrapeS, text: query } = question
   let answered = question
   const onwindows = ({ query: text, intervalSeconds }: Windows) =>
@@ -235,11 +258,8 @@ async function askMetrics(question: Question, signal: AbortSignal): Promise<[Ser
   const isRange = !isInstant || target.range === true
   const showsBuckets = target.format === 'heatmap' || /^(heatmap|histogram)$/.test(question.panel.type)
   if (isRange) {
-    const offsetS = Math.round(offsetMs(range.endMs, question.zone) / 1000)
-    const entries = isLogs
-      ? (await fetchLogSeries(query, range, stepS * 1000, { signal })).entries
-      : await fetchMatrix(query, range, stepS, { signal, scrapeS, offsetS, onwindows })
-    const kept = answered.stepS > stepS ? thinned(entries, answered.stepS, offsetS) : entries
+    const entries = await fetchPoints(question, template, signal, onwindows)
+    const kept = answered.stepS > stepS ? thinned(entries, gridOf(range, answered.stepS, question.zone)) : entries
     hasCounts = kept.some(({ histograms }) => histograms)
     if (hasCounts && showsBuckets) return [classicBuckets(kept), answered, false]
     series.push(...seriesOf(kept))
@@ -261,15 +281,13 @@ async function askMetrics(question: Question, signal: AbortSignal): Promise<[Ser
   return [series, answered, hasCounts]
 }
 
-async function askSpans(question: Question, query: string, signal: AbortSignal): Promise<Answer> {
-  const { range, stepS, target } = question
+async function askSpans(question: Question, template: string, signal: AbortSignal): Promise<Answer> {
+  const { range, target, text: query } = question
   const answer = (series: Series[]) => ({ frames: series.map((one) => seriesFrame(one, question)), lines: [] })
   if (/\|\s*(\w+_over_time|rate)\s*\(/.test(query)) {
     if (target.metricsQueryType === 'instant' || target.instant)
       return answer(instantSeries(await fetchSpanValues(query, range, { signal }), range))
-    const frame = await fetchSpanSeries(query, range, stepS, { signal })
-    const timesMs = frame.times.map((time) => time * 1000)
-    return answer(frame.series.map(({ labels, values }) => ({ labels, timesMs, values })))
+    return answer(seriesOf(await fetchPoints(question, template, signal)))
   }
   const limit = target.limit || TRACES
   const traces = await searchTraces(query || '{ }', range, limit, { signal })
@@ -289,7 +307,7 @@ export async function answerOf(asked: Question, signal: AbortSignal): Promise<An
   const text = isInstant && asked.signal === 'logs' ? asked.text.replace(/\$__auto\b/g, '$$__range') : asked.text
   const query = asked.signal === 'metrics' ? withRange(text, rangeS) : withIntervals(text, stepS, rangeS)
   const question = { ...asked, text: query }
-  if (question.signal === 'traces') return askSpans(question, query, signal)
+  if (question.signal === 'traces') return askSpans(question, text, signal)
   if (question.signal === 'logs' && isTableQuery(query)) {
     const table = await fetchLogTable(query, range, signal)
     return { frames: table.rows.length > 0 ? [statisticsFrame(table, target.refId ?? 'A')] : [], lines: [] }
@@ -302,7 +320,7 @@ export async function answerOf(asked: Question, signal: AbortSignal): Promise<An
     return { frames: lines.length > 0 ? [linesFrame(lines, target.refId ?? 'A')] : [], lines, note }
   }
   // Series without labels are named by their query as it was evaluated.
-  const [series, evaluated, hasCounts] = await askMetrics(question, signal)
+  const [series, evaluated, hasCounts] = await askMetrics(question, text, signal)
   const answer = (frames: DataFrame[]) => ({
     frames,
     lines: [],

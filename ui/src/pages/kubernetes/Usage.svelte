@@ -1,10 +1,11 @@
 <!-- The resource usage of the pods of a scope over time, against their requests and limits. -->
 <script lang="ts">
-  import { fetchSeries } from '../../api/prometheus'
+  import { fetchGridFrame } from '../../api/gridSeries'
   import { query as ask } from '../../api/query.svelte'
   import Chart from '../../components/Chart.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import { quoted } from '../../language/tokens'
+  import { gridOf } from '../../state/grid'
   import { route } from '../../state/route.svelte'
   import { niceStep } from '../../state/time'
   import type { Scope } from './cluster'
@@ -34,7 +35,9 @@
     if (!namespace) sums.push(['allocatable', `sum(max by (node) (${room}))`])
     return sums.map(([name, query]) => `label_replace(${query}, "part", "${name}", "", "")`).join(' or ')
   })
-  const answer = ask((signal) => fetchSeries(text, route.range, niceStep(route.range, POINTS), { signal }))
+  const answer = ask((signal) =>
+    fetchGridFrame('promql', text, gridOf(route.range, niceStep(route.range, POINTS), route.zone), { signal }),
+  )
   const series = $derived(
     Object.entries(COLOURS).flatMap(([name, colour]) => {
       const values = answer.data?.series.find(({ labels }) => labels.part === name)?.values

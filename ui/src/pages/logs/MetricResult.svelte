@@ -1,12 +1,13 @@
 <!-- Answer of a metric query over log lines. -->
 <script lang="ts">
-  import { fetchLogSeries } from '../../api/loki'
+  import { fetchGridFrame } from '../../api/gridSeries'
   import { seriesNames } from '../../api/series'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import SeriesView from '../../components/SeriesView.svelte'
   import Waiting from '../../components/Waiting.svelte'
-  import { withIntervals } from '../../language/promql'
+  import { describeQuery } from '../../language/builder/describe'
   import { query as ask } from '../../api/query.svelte'
+  import { gridOf } from '../../state/grid'
   import { route } from '../../state/route.svelte'
   import { niceStep } from '../../state/time'
   import { shortCount } from '../../state/units'
@@ -16,15 +17,15 @@
 
   const POINTS = 240
 
-  const answer = ask(async (signal) => {
-    const stepS = niceStep(route.range, POINTS)
-    const text = withIntervals(query, stepS, (route.range.endMs - route.range.startMs) / 1000)
-    return (await fetchLogSeries(text, route.range, stepS * 1000, { signal, urgent: true })).frame
-  })
+  const grid = $derived(gridOf(route.range, niceStep(route.range, POINTS), route.zone))
+  const answer = ask((signal) => fetchGridFrame('logql', query, grid, { signal, urgent: true }))
   const series = $derived.by(() => {
     const all = answer.data?.series ?? []
     const names = seriesNames(all.map((one) => one.labels))
-    return all.map((one, at) => ({ ...one, name: names[at] ?? '' }))
+    return all.map((one, at) => ({
+      ...one,
+      name: names[at] === '{}' ? describeQuery(query, 'logql').title : (names[at] ?? ''),
+    }))
   })
 </script>
 

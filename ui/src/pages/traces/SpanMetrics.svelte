@@ -1,14 +1,15 @@
 <!-- Answer of a TraceQL metrics query. -->
 <script lang="ts">
+  import { fetchGridFrame } from '../../api/gridSeries'
   import { query as ask } from '../../api/query.svelte'
   import { seriesNames } from '../../api/series'
-  import { fetchSpanSeries } from '../../api/tempo'
   import AddToDashboard from '../../components/AddToDashboard.svelte'
   import AlertWhen from '../../components/AlertWhen.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import SeriesView from '../../components/SeriesView.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import { describeQuery } from '../../language/builder/describe'
+  import { gridOf } from '../../state/grid'
   import { route } from '../../state/route.svelte'
   import { niceStep } from '../../state/time'
   import { unitFormat } from '../../state/units'
@@ -17,9 +18,8 @@
 
   const POINTS = 240
 
-  const answer = ask((signal) =>
-    fetchSpanSeries(query, route.range, niceStep(route.range, POINTS), { signal, urgent: true }),
-  )
+  const grid = $derived(gridOf(route.range, niceStep(route.range, POINTS), route.zone))
+  const answer = ask((signal) => fetchGridFrame('traceql', query, grid, { signal, urgent: true }))
   const { title, unit } = $derived(describeQuery(query, 'traceql'))
   const series = $derived.by(() => {
     const all = answer.data?.series ?? []
