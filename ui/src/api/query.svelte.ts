@@ -1,6 +1,8 @@
 // A request whose answer follows the state that it reads: changed state stops the old request and sends a new one.
 
 import { untrack } from 'svelte'
+import { route } from '../state/route.svelte'
+import { activeQueries, activeRefresh } from './activity'
 import { ApiError, asApiError } from './client'
 import { connection } from './connection.svelte'
 
@@ -13,6 +15,7 @@ export class Query<T> {
   startedMs = $state(0)
   #controller: AbortController | undefined
   #runs = $state(0)
+  #isRefresh = $state(false)
 
   constructor(load: (signal: AbortSignal) => Promise<T> | undefined) {
     $effect(() => {
@@ -26,11 +29,21 @@ export class Query<T> {
       // Repeats a request that did not reach the server, once the server is back.
       if (connection.returns > 0) untrack(() => this.error?.status === 0 && this.again())
     })
+    $effect(() => {
+      activeQueries.add(this)
+      return () => activeQueries.delete(this)
+    })
+  }
+
+  /** Whether the reader waits for the answer. During a refresh, the last answer is still a good one. */
+  get isAwaited(): boolean {
+    return this.loading && !this.#isRefresh
   }
 
   #follow(answer: Promise<T> | undefined, controller: AbortController): void {
     this.#controller = controller
     this.loading = answer !== undefined
+    this.#isRefresh = this.data !== undefined && activeRefresh.mark?.params === route.params
     if (answer === undefined) {
       this.data = undefined
       this.error = undefined

@@ -48,7 +48,7 @@
     bind:value={typed}
   />
 {/if}
-<ul class:waiting={values.loading}>
+<ul class:waiting={values.isAwaited}>
   {#each found.slice(0, SHOWN_MAX) as one, at (at)}
     {@const { value, count } = one}
     {@const isKept = kept.includes(value)}

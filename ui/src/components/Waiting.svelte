@@ -6,7 +6,7 @@
   let seconds = $state(0)
 
   $effect(() => {
-    if (!query.loading) return
+    if (!query.isAwaited) return
     const started = query.startedMs
     seconds = 0
     const timer = setInterval(() => (seconds = (performance.now() - started) / 1000), 100)
@@ -14,8 +14,8 @@
   })
 </script>
 
-<div class="waiting" class:shown={query.loading && seconds >= 0.1}>
-  {#if query.loading && seconds >= 0.8}
+<div class="waiting" class:shown={query.isAwaited && seconds >= 0.1}>
+  {#if query.isAwaited && seconds >= 0.8}
     <span role="status">
       {seconds.toFixed(seconds < 10 ? 1 : 0)} s <button class="button small" onclick={() => query.stop()}>Stop</button>
     </span>

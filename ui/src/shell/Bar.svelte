@@ -1,6 +1,7 @@
 <!-- Bar above every page: palette, tenant, time range, refresh, saved views, link. -->
 <script lang="ts">
   import { server } from '../api/info.svelte'
+  import { refresh } from '../api/refresh'
   import { session } from '../api/session.svelte'
   import Icon from '../components/Icon.svelte'
   import Menu from '../components/Menu.svelte'
@@ -20,9 +21,8 @@
   let { title, hasRange, openPalette, openHelp }: Props = $props()
 
   const INTERVALS = [5, 10, 30, 60, 300]
-  const refresh = $derived(route.get('refresh'))
-  const intervalText = (seconds: number) => (seconds < 60 ? `${seconds} s` : `${seconds / 60} min`)
-  const refreshText = $derived(refresh ? `Every ${refresh.replace('s', ' s')}` : 'Refresh off')
+  const intervalText = (seconds: number) => (seconds % 60 === 0 ? `${seconds / 60} min` : `${seconds} s`)
+  const refreshText = $derived(route.refreshMs > 0 ? `Every ${intervalText(route.refreshMs / 1000)}` : 'Refresh off')
   const themeIcons = { auto: 'auto', light: 'sun', dark: 'moon' } as const
 
   function nextTheme(): void {
@@ -45,7 +45,7 @@
     </button>
   {/if}
   {#if hasRange}<RangePicker />{/if}
-  <button class="button icon" aria-label="Refresh" title="Refresh" onclick={() => route.refresh()}>
+  <button class="button icon" aria-label="Refresh" title="Refresh" onclick={refresh}>
     <Icon name="refresh" />
   </button>
   <span class="wide">

@@ -1,7 +1,7 @@
 // The address is the state of the UI: page, time range, query and what is open. Components read it here and
 // change it with go().
 
-import { parseTime, type TimeRange } from './time'
+import { parseRefresh, parseTime, type TimeRange } from './time'
 import { zoneOf } from './zone'
 
 export const PAGES = [
@@ -52,7 +52,7 @@ function presentParams(): URLSearchParams {
 
 /** Parameters that components read one by one: a change of one does not concern those who read another. */
 const NAMES =
-  'from to tz tenant refresh q open cols wrap order view live partial vs id span limit box stack dashboard edit alert new mode name service state environment namespace of'.split(
+  'from to tz tenant refresh q open context cols wrap order view live partial vs id span limit box stack dashboard edit alert new mode name service state environment namespace of'.split(
     ' ',
   )
 
@@ -73,6 +73,8 @@ class Route {
   readonly from = $derived(this.get('from') || (this.page === 'usage' ? 'now-24h' : 'now-1h'))
   readonly to = $derived(this.get('to') || 'now')
   readonly zone = $derived(zoneOf(this.get('tz')))
+  /** Time between automatic refreshes; 0 for none. */
+  readonly refreshMs = $derived(parseRefresh(this.get('refresh')))
   /** Whether a dashboard is shown whole and alone, as on paper. */
   readonly isPrint = $derived(this.page === 'dashboards' && this.get('mode') === 'print')
   /** Whether a dashboard fills the window. Links of Grafana have `kiosk` with and without a value. */
@@ -174,7 +176,7 @@ export const hasQuery = (page: PageName): boolean => lastParams.get(page)?.has('
 export function lastHref(page: PageName): string {
   const last = lastParams.get(page)
   const own = [...new Set(last?.keys() ?? [])].filter(
-    (name) => !SHARED.includes(name) && name !== 'open' && name !== 'kiosk',
+    (name) => !SHARED.includes(name) && !['open', 'context', 'kiosk'].includes(name),
   )
   return href(page, Object.fromEntries(own.map((name) => [name, last?.getAll(name) ?? null])))
 }

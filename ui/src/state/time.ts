@@ -27,6 +27,16 @@ export function parseDuration(text: string): number | undefined {
   return total
 }
 
+const REFRESH_MS_MIN = 1000
+/** Timers of browsers fire at once if they are longer. */
+const REFRESH_MS_MAX = 2 ** 31 - 1
+
+/** Milliseconds between refreshes for a text such as `30s` or `1m`; 0 for none. */
+export function parseRefresh(text: string): number {
+  const ms = parseDuration(text)
+  return ms ? Math.min(REFRESH_MS_MAX, Math.max(REFRESH_MS_MIN, ms)) : 0
+}
+
 /** Moment with these fields, of which each may lie outside of its range. */
 export function moment(zone: Zone, year: number, month: number, day = 1, hour = 0): number {
   return fromWallClock(Date.UTC(year, month, day, hour), zone)

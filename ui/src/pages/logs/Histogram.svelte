@@ -42,7 +42,7 @@
   })
 </script>
 
-<figure class:waiting={counts.loading && counts.data}>
+<figure class:waiting={counts.isAwaited && counts.data}>
   {#if chart}
     <Chart
       label="Log volume by level. Drag to zoom, double click to zoom out."

@@ -1,11 +1,12 @@
 <!-- A small chart of one metric with the query that suits its kind. -->
 <script lang="ts">
-  import { fetchSeries } from '../../api/prometheus'
+  import { fetchGridFrame } from '../../api/gridSeries'
   import { seriesNames } from '../../api/series'
   import Chart from '../../components/Chart.svelte'
   import { isDashed, seriesColour } from '../../components/chartOptions'
   import { queryFor, unitOf, type MetricKind } from '../../language/promql'
   import { query as ask } from '../../api/query.svelte'
+  import { gridOf } from '../../state/grid'
   import { hrefHere, route } from '../../state/route.svelte'
   import { niceStep } from '../../state/time'
   import { unitFormat } from '../../state/units'
@@ -24,7 +25,7 @@
   const query = $derived(queryFor(name, kind))
   const answer = ask((signal) => {
     if (!isSeen) return undefined
-    return fetchSeries(query, route.range, niceStep(route.range, POINTS), { signal })
+    return fetchGridFrame('promql', query, gridOf(route.range, niceStep(route.range, POINTS), route.zone), { signal })
   })
   const unit = $derived(answer.data?.hasHistograms ? undefined : unitOf(query))
   const kindText = $derived(answer.data?.hasHistograms ? 'count of a histogram' : kind === 'unknown' ? '' : kind)
@@ -62,7 +63,7 @@
       />
     {:else if answer.error}
       <p class="dim">{answer.error.message}</p>
-    {:else if isSeen && !answer.loading}
+    {:else if isSeen && !answer.isAwaited}
       <p class="dim">No samples in this range.</p>
     {/if}
   </div>

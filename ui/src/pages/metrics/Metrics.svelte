@@ -6,7 +6,6 @@
     fetchMetadata,
     fetchMetricCost,
     fetchMetricLabelValues,
-    fetchSeries,
     fetchValues,
     formatMetricQuery,
     parseMetricQuery,
@@ -43,6 +42,8 @@
   import { promqlSteps } from '../../language/explainPromql'
   import { describeQuery } from '../../language/builder/describe'
   import { quoted, tokenize } from '../../language/tokens'
+  import { fetchGridFrame } from '../../api/gridSeries'
+  import { earlierGrid, gridOf } from '../../state/grid'
   import { addShortcuts } from '../../state/keys.svelte'
   import { query as ask } from '../../api/query.svelte'
   import { notice } from '../../state/notice.svelte'
@@ -84,39 +85,25 @@
   const answer = ask((signal) => (queries.length > 0 ? load(signal) : undefined))
 
   async function load(signal: AbortSignal) {
-    const { range } = route
-    const stepS = niceStep(range, POINTS)
+    const grid = gridOf(route.range, pointS, route.zone)
     const shiftMs = parseDuration(vs.slice(1)) ?? 0
     const frames = await Promise.all(
       queries.map(async (query) => {
         const text = await asDrawn(query, signal)
-        const earlier = { startMs: range.startMs - shiftMs, endMs: range.endMs - shiftMs }
         const [now, before] = await Promise.all([
-          fetchSeries(text, range, stepS, { signal, urgent: true }),
-          shiftMs > 0 ? fetchSeries(text, earlier, stepS, { signal }) : undefined,
+          fetchGridFrame('promql', text, grid, { signal, urgent: true }),
+          shiftMs > 0 ? fetchGridFrame('promql', text, earlierGrid(grid, shiftMs), { signal }) : undefined,
         ])
         return { now, before }
       }),
     )
-    return { frames, stepS }
+    return { frames }
   }
   const hasHistograms = $derived(answer.data?.frames.some(({ now }) => now.hasHistograms) ?? false)
   const exemplars = ask((signal) => (queries[0] ? fetchTraceMarks(queries[0], route.range, signal) : undefined))
 
-  /** All frames on the times of the longest; queries over one range have the same steps. */
   const shown = $derived.by(() => {
     const frames = answer.data?.frames ?? []
-    const stepS = answer.data?.stepS ?? 1
-    const withData = frames.filter((frame) => frame.now.series.length > 0)
-    const start = Math.min(...withData.map((frame) => frame.now.times[0] ?? Infinity))
-    const end = Math.max(...withData.map((frame) => frame.now.times.at(-1) ?? -Infinity))
-    if (!(start <= end)) return { times: [], series: [] as ShownSeries[] }
-    const times = Array.from({ length: Math.round((end - start) / stepS) + 1 }, (_, at) => start + at * stepS)
-    const placed = (values: (number | null)[], first: number) => {
-      const shift = Math.round((first - start) / stepS)
-      return times.map((_, at) => values[at - shift] ?? null)
-    }
-    const shiftS = (parseDuration(vs.slice(1)) ?? 0) / 1000
     const series = frames.flatMap(({ now, before }, index) => {
       const labels = seriesNames(now.series.map((one) => one.labels))
       const letter = frames.length > 1 ? `${String.fromCharCode(65 + index)} ` : ''
@@ -128,12 +115,12 @@
         return {
           name: letter + (labels[at] === '{}' ? (queries[index] ?? '') : labels[at]),
           labels: one.labels,
-          values: placed(one.values, now.times[0] ?? start),
-          before: old && before ? placed(old, (before.times[0] ?? 0) + shiftS) : undefined,
+          values: one.values,
+          before: old,
         }
       })
     })
-    return { times, series }
+    return { times: frames[0]?.now.times ?? [], series }
   })
   const units = $derived(queries.map((query) => describeQuery(query, 'promql').unit))
   /** Queries with different units share a plain axis. */
@@ -321,7 +308,7 @@
             onmark={(mark) => open(href('traces', { id: mark.id }))}
             onkeep={keep}
           />
-        {:else if answer.data && !answer.loading}
+        {:else if answer.data && !answer.isAwaited}
           <div class="none" role="status">
             <p>No samples in this range.</p>
             {#if queries.some((one) => /\b(i?rate|increase)\(/.test(one))}

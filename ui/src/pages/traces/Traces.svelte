@@ -237,7 +237,7 @@
       </div>
       <Waiting query={traces} />
       {#if traces.error}<ErrorBox error={traces.error} retry={() => traces.again()} />{/if}
-      <div class="body" class:waiting={traces.loading}>
+      <div class="body" class:waiting={traces.isAwaited}>
         {#if route.get('view') === 'differs'}
           <Differs {spanset} {box} keep={(condition) => run(withCondition(query, condition))} />
         {:else if sorted.length > 0}
@@ -278,7 +278,7 @@
               {/each}
             </tbody>
           </table>
-        {:else if traces.data && !traces.loading}
+        {:else if traces.data && !traces.isAwaited}
           <div class="none" role="status">
             <h2>No traces</h2>
             <NoData kind="traces" />
