@@ -10,7 +10,7 @@ export const LEVELS = ['fatal', 'error', 'warn', 'info', 'debug', 'unknown'] as 
 export type Level = (typeof LEVELS)[number]
 
 export interface Line {
-  /** Unix nanoseconds and a number among lines of equal time; names the line in addresses. */
+  /** Names the line in URLs. It is only the time until `withIds` has completed it. */
   id: string
   ns: string
   ms: number
@@ -106,17 +106,7 @@ function linesOf(streams: StreamEntry[]): Line[] {
   return lines
 }
 
-/** Numbers lines of equal time, so that each has an id of its own. `counts` has the numbers of lines before these. */
-export function withIds(lines: Line[], counts = new Map<string, number>()): Line[] {
-  for (const line of lines) {
-    const count = counts.get(line.ns) ?? 0
-    counts.set(line.ns, count + 1)
-    line.id = count === 0 ? line.ns : `${line.ns}.${count}`
-  }
-  return lines
-}
-
-const newestFirst = (a: Line, b: Line) => (a.ns === b.ns ? 0 : a.ns < b.ns ? 1 : -1)
+export const newestFirst = (a: Line, b: Line) => (a.ns === b.ns ? 0 : a.ns < b.ns ? 1 : -1)
 
 export interface LinePage {
   lines: Line[]
@@ -249,13 +239,6 @@ export async function fetchPatterns(selector: string, range: TimeRange, stepS: n
   const params = { query: selector, ...rangeParams(range), step: `${stepS}s` }
   const answer = await getJson<{ data?: Pattern[]; warnings?: string[] }>(`${API}patterns`, params, { signal })
   return { patterns: answer.data ?? [], warnings: answer.warnings ?? [] }
-}
-
-/** Lines of the same streams before and after a line, newest first. */
-export async function fetchContext(selector: string, ns: string, count: number, signal?: AbortSignal): Promise<Line[]> {
-  const params = { query: selector, time: ns, before: count, after: count, since: '6h' }
-  const { data } = await getJson<QueryAnswer>(`${API}context`, params, { signal, headers: HEADERS })
-  return withIds(linesOf(data.result as StreamEntry[]).sort(newestFirst))
 }
 
 export async function formatLogQuery(query: string): Promise<string> {

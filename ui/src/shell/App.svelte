@@ -3,6 +3,7 @@
   import { untrack, type Component } from 'svelte'
   import { asApiError } from '../api/client'
   import { connection } from '../api/connection.svelte'
+  import { keepRefreshing } from '../api/refresh'
   import { session } from '../api/session.svelte'
   import Part from '../components/Part.svelte'
   import { addShortcuts, handleKey } from '../state/keys.svelte'
@@ -27,6 +28,8 @@
     () => import('../components/PinDialog.svelte'),
     () => import('../components/chart'),
     () => import('../components/codemirror'),
+    () => import('../pages/logs/context.svelte'),
+    () => import('../pages/logs/ContextView.svelte'),
     () => import('../pages/logs/Differs.svelte'),
     () => import('../pages/logs/LineDetail.svelte'),
     () => import('../pages/logs/NoLines.svelte'),
@@ -109,12 +112,7 @@
     ]),
   )
 
-  $effect(() => {
-    const seconds = Number(/^(\d+)s$/.exec(route.get('refresh'))?.[1])
-    if (!seconds) return
-    const timer = setInterval(() => document.visibilityState === 'visible' && route.refresh(), seconds * 1000)
-    return () => clearInterval(timer)
-  })
+  $effect(() => (route.refreshMs > 0 ? keepRefreshing(route.refreshMs) : undefined))
 </script>
 
 <svelte:window onkeydown={handleKey} />

@@ -1,45 +1,30 @@
 <!-- A line in full: text, resource, metadata and fields, with the ways that lead on from it. -->
 <script lang="ts">
   import { exceptionOfLine } from '../../api/exceptions'
-  import { filterValue, textFields, traceOf } from '../../api/lineFields'
-  import { fetchContext, type Line } from '../../api/loki'
+  import { filterValue, textFields } from '../../api/lineFields'
+  import type { Line } from '../../api/loki'
   import ExceptionBox from '../../components/ExceptionBox.svelte'
   import FieldTable, { type FieldRow } from '../../components/FieldTable.svelte'
   import Icon from '../../components/Icon.svelte'
   import type { FieldName } from '../../language/logql'
-  import { quoted } from '../../language/tokens'
   import { copyText } from '../../state/notice.svelte'
-  import { query as ask } from '../../api/query.svelte'
-  import { href, permanentAddress, route } from '../../state/route.svelte'
+  import { permanentAddress, route } from '../../state/route.svelte'
   import { clockText, isoText } from '../../state/time'
   import { prettyText } from './line'
+  import { traceLink } from './traceLink'
 
   interface Props {
     line: Line
-    around: boolean
     close: () => void
-    toggleAround: () => void
+    showContext: () => void
     keep: (field: FieldName, value: string, keep: boolean) => void
     toggleColumn: (name: string) => void
   }
-  let { line, around, close, toggleAround, keep, toggleColumn }: Props = $props()
-
-  /** Lines before and after this one. */
-  const NEIGHBOURS = 15
-  const TRACE_MARGIN_MS = 60_000
+  let { line, close, showContext, keep, toggleColumn }: Props = $props()
 
   const text = $derived(prettyText(line.text))
   const exception = $derived(exceptionOfLine(line))
-  const trace = $derived(traceOf(line))
-  const traceUrl = $derived(
-    trace &&
-      href('traces', {
-        id: trace.traceId,
-        span: trace.spanId,
-        from: Math.round(line.ms - TRACE_MARGIN_MS),
-        to: Math.round(line.ms + TRACE_MARGIN_MS),
-      }),
-  )
+  const traceUrl = $derived(traceLink(line))
   const groups = $derived.by(() => {
     const rows = (labels: Record<string, string>, origin: FieldName['origin'], parser?: string) =>
       Object.entries(labels).map(([name, value]): FieldRow<FieldName> => ({
@@ -65,14 +50,6 @@
       },
     ].filter((group) => group.rows.length > 0)
   })
-  const selector = $derived(
-    `{${Object.entries(line.labels)
-      .map(([name, value]) => `${name}=${quoted(value)}`)
-      .join(', ')}}`,
-  )
-  const neighbours = ask((signal) => (around ? fetchContext(selector, line.ns, NEIGHBOURS, signal) : undefined))
-
-  const center = (element: HTMLElement) => element.scrollIntoView({ block: 'center' })
 </script>
 
 <aside aria-label="Line">
@@ -86,14 +63,7 @@
   </header>
   <div class="actions">
     {#if traceUrl}<a class="button primary" href={traceUrl} title="The trace of this line  x">Trace</a>{/if}
-    <button
-      class="button"
-      aria-pressed={around}
-      onclick={toggleAround}
-      title="Lines of the same stream before and after  o"
-    >
-      Context
-    </button>
+    <button class="button" onclick={showContext} title="Lines of the same stream before and after  o"> Context </button>
     <button class="button" onclick={() => copyText(line.text, 'Line copied.')}>
       <Icon name="copy" size={14} />Copy
     </button>
@@ -105,17 +75,6 @@
       <Icon name="link" size={14} />Link
     </button>
   </div>
-  {#if around}
-    <div class="around" role="log" aria-label="Log context">
-      {#each neighbours.data ?? [] as one, at (at)}
-        {#if one.ns === line.ns && one.text === line.text}
-          <div class="this" {@attach center}><time>{clockText(one.ms, route.zone)}</time> {one.shown}</div>
-        {:else}
-          <div class={one.level}><time>{clockText(one.ms, route.zone)}</time> {one.shown}</div>
-        {/if}
-      {:else}<div class="dim">{neighbours.error?.message ?? '…'}</div>{/each}
-    </div>
-  {/if}
   <pre>{text}</pre>
   {#if exception}<ExceptionBox {exception} service={line.labels.service_name ?? ''} />{/if}
   {#each groups as { title, rows } (title)}
@@ -163,29 +122,5 @@
     white-space: pre-wrap;
     overflow-wrap: anywhere;
     unicode-bidi: plaintext;
-  }
-  .around {
-    max-height: 260px;
-    overflow: auto;
-    margin-bottom: 8px;
-    border: 1px solid var(--line);
-    border-radius: var(--round);
-    font: var(--mono);
-  }
-  .around div {
-    padding: 0 8px;
-    overflow: hidden;
-    text-overflow: ellipsis;
-    white-space: pre;
-  }
-  .around .error,
-  .around .fatal {
-    color: var(--error);
-  }
-  .around .this {
-    background: var(--mark);
-  }
-  time {
-    color: var(--dim);
   }
 </style>

@@ -15,6 +15,8 @@
     searched: string[]
     opened: Line | undefined
     cursor: Line | undefined
+    /** The line whose context the list shows. */
+    marked?: Line | undefined
     /** Lines that were chosen to be copied. */
     selected: Set<Line>
     pick: (line: Line, extend: boolean) => void
@@ -22,7 +24,8 @@
     onend: () => void
     onscrolled?: (atTop: boolean) => void
   }
-  let { lines, wrap, columns, searched, opened, cursor, selected, pick, sort, onend, onscrolled }: Props = $props()
+  let { lines, wrap, columns, searched, opened, cursor, marked, selected, pick, sort, onend, onscrolled }: Props =
+    $props()
 
   const COLUMN_CHARS = 16
   const LEVEL_CHARS = 2
@@ -34,7 +37,10 @@
   let width = $state(900)
   let charPx = $state(7.2)
 
-  const spansDays = $derived(route.range.endMs - route.range.startMs > 86_400_000)
+  const spansDays = $derived(
+    route.range.endMs - route.range.startMs > 86_400_000 ||
+      Math.abs((lines[0]?.ms ?? 0) - (lines.at(-1)?.ms ?? 0)) > 86_400_000,
+  )
   const timeChars = $derived(spansDays ? 15 : 12)
   const lower = $derived(searched.map((text) => text.toLowerCase()))
   const shownColumns = $derived(width < NARROW_PX ? [] : columns)
@@ -85,6 +91,7 @@
     const at = lines.indexOf(line)
     if (at >= 0) list.reveal(at)
   }
+  export const center = (line: Line) => list.center(lines.indexOf(line))
   export const focus = () => list.focus()
   export const toTop = () => list.reveal(0)
 </script>
@@ -116,6 +123,8 @@
           <div
             class="line {line.level}"
             class:open={line === opened}
+            class:marked={line === marked}
+            aria-current={line === marked || undefined}
             class:at={line === cursor}
             class:selected={selected.has(line)}
             role="row"
@@ -213,6 +222,13 @@
   .line.open {
     background: var(--hover);
     box-shadow: inset 3px 0 var(--leaf);
+  }
+  .lines .line.marked {
+    background: var(--mark);
+    box-shadow: inset 3px 0 var(--warn);
+  }
+  .marked > :is(.time, .cell, .level) {
+    color: inherit;
   }
   .level {
     font-weight: 700;

@@ -7,9 +7,10 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import { asApiError } from '../../api/client'
-  import { traceOf } from '../../api/lineFields'
+  import { findLine } from '../../api/lineId'
   import { fetchLineCount, fetchLines, formatLogQuery, type Line } from '../../api/loki'
   import { query as ask } from '../../api/query.svelte'
+  import { keepRefreshing } from '../../api/refresh'
   import { searchWords } from '../../api/wordSearch.svelte'
   import { exceptionOfLine } from '../../api/exceptions'
   import PageBuilder from '../../components/builder/PageBuilder.svelte'
@@ -33,25 +34,28 @@
   import { addShortcuts } from '../../state/keys.svelte'
   import { copyText, notice } from '../../state/notice.svelte'
   import { loadPart } from '../../state/parts'
-  import { go, href, open as openUrl, permanentAddress, route } from '../../state/route.svelte'
+  import { go, open as openUrl, permanentAddress, route } from '../../state/route.svelte'
   import { rememberQuery } from '../../state/settings.svelte'
-  import { isoText } from '../../state/time'
   import { bytesText, countText, secondsText } from '../../state/units'
+  import { copyTexts, copyWithTimes } from './copy'
   import FieldPanel from './FieldPanel.svelte'
   import Histogram from './Histogram.svelte'
-  import { searchedTexts } from './line'
+  import { nextMatch, searchedTexts } from './line'
   import { isSorted, LineLoader } from './lines.svelte'
+  import { closeContext, LinkedContext } from './linkedContext.svelte'
   import { followLinkedLine } from './linkedLine.svelte'
   import LogList from './LogList.svelte'
   import { Tail } from './tail.svelte'
   import Toolbar from './Toolbar.svelte'
+  import { traceLink } from './traceLink'
+
+  const LIVE_REFRESH_MS = 5000
 
   let editor: Editor
   let list = $state<LogList>()
   let text = $state(route.get('q'))
   let found = $state('')
   let isExplained = $state(false)
-  let around = $state(false)
   let cursor = $state.raw<Line | undefined>()
   let selected = $state.raw(new Set<Line>())
   let tail = $state.raw<Tail | undefined>()
@@ -65,18 +69,24 @@
   const isMetric = $derived(isTable || isMetricQuery(query))
   const wrap = $derived(route.get('wrap') === '1' || innerWidth < 720)
   const view = $derived(route.get('view'))
-  const isLive = $derived(route.get('live') === '1' && !isMetric)
+  const contextId = $derived(isMetric ? '' : route.get('context'))
+  const isLive = $derived(route.get('live') === '1' && !isMetric && !contextId)
   const partial = $derived(route.get('partial') === '1')
 
   const loader = new LineLoader(() =>
-    isMetric || isLive ? undefined : { query, range: route.range, forward: route.get('order') === 'oldest', partial },
+    isMetric || isLive || contextId
+      ? undefined
+      : { query, range: route.range, forward: route.get('order') === 'oldest', partial },
   )
   followLinkedLine(loader, (line) => (cursor = line))
-  const lines = $derived(tail ? tail.lines : loader.lines)
+  const linked = new LinkedContext(() => (isMetric ? undefined : query))
+  const context = $derived(linked.present)
+  const lines = $derived((context ?? tail ?? loader).lines)
+  const chosen = $derived(lines.filter((line) => selected.has(line)))
   const hasSeveralServices = $derived(lines.some((line) => line.labels.service_name !== lines[0]?.labels.service_name))
   const columns = $derived((route.get('cols') || (hasSeveralServices ? 'service_name' : '')).split(',').filter(Boolean))
   const openId = $derived(route.get('open'))
-  const opened = $derived(openId ? lines.find((line) => line.id === openId) : undefined)
+  const opened = $derived(openId ? findLine(lines, openId) : undefined)
   const searched = $derived([...searchedTexts(query), ...(found ? [found] : [])])
   const page = $derived(loader.first.data)
   const needsCount = $derived(loader.isCurrent && loader.isCut && !isSorted(query))
@@ -88,7 +98,7 @@
   /** Number of lines in the range; undefined while it is unknown. */
   const total = $derived.by(() => {
     if (loader.isCurrent && !loader.isCut) return lines.length
-    return count.loading || count.error ? undefined : count.data
+    return count.isAwaited || count.error ? undefined : count.data
   })
 
   $effect(() => {
@@ -109,9 +119,9 @@
     if (!isLive) return
     const live = new Tail(query)
     tail = live
-    const timer = setInterval(() => !live.paused && route.refresh(), 5000)
+    const stopRefreshing = keepRefreshing(LIVE_REFRESH_MS, () => !live.paused)
     return () => {
-      clearInterval(timer)
+      stopRefreshing()
       live.close()
       tail = undefined
     }
@@ -131,7 +141,7 @@
     text = asked
     rememberQuery('logs', asked)
     route.refresh()
-    go({ q: asked, open: null, partial: null })
+    go({ q: asked, open: null, context: null, partial: null })
   }
 
   const keep = (field: FieldName, value: string, kept: boolean) => run(withValue(query, field, value, kept))
@@ -141,7 +151,19 @@
       { cols: (columns.includes(name) ? columns.filter((one) => one !== name) : [...columns, name]).join(',') || ',' },
       { replace: true },
     )
-  const toggleView = (name: string) => go({ view: view === name ? null : name, open: null })
+  const toggleView = (name: string) => go({ view: view === name ? null : name, open: null, context: null })
+
+  function toggleContext(): void {
+    const line = opened ?? cursor
+    if (contextId) closeContext()
+    else if (line) linked.show(line)
+  }
+
+  function dismiss(): void {
+    if (opened) go({ open: null }, { replace: true })
+    else if (contextId) closeContext()
+    else loader.first.stop()
+  }
 
   function pick(line: Line, extend: boolean): void {
     if (extend && cursor) {
@@ -152,12 +174,12 @@
     selected = new Set()
     cursor = line
     tail?.pause()
-    go({ open: line.id === route.get('open') ? null : line.id }, { replace: true })
+    go({ open: line === opened ? null : line.id }, { replace: true })
   }
 
   function step(distance: number): void {
-    const at = cursor ? lines.indexOf(cursor) : -1
-    const next = lines[Math.max(0, Math.min(lines.length - 1, at + distance))]
+    const at = lines.findIndex((line) => line === cursor)
+    const next = (at < 0 && context?.marked) || lines[Math.max(0, Math.min(lines.length - 1, at + distance))]
     if (!next) return
     cursor = next
     list?.reveal(next)
@@ -165,14 +187,10 @@
   }
 
   function find(from: number, distance: number): void {
-    const wanted = found.toLowerCase()
-    for (let tried = 1; wanted && tried <= lines.length; tried += 1) {
-      const line = lines[(from + tried * distance + lines.length * 2) % lines.length]
-      if (!line?.text.toLowerCase().includes(wanted)) continue
-      cursor = line
-      list?.reveal(line)
-      return
-    }
+    const line = nextMatch(lines, found, from, distance)
+    if (!line) return
+    cursor = line
+    list?.reveal(line)
   }
 
   async function format(): Promise<void> {
@@ -183,34 +201,15 @@
     }
   }
 
-  function copyWithTimes(): void {
-    const chosen = selected.size > 0 ? lines.filter((line) => selected.has(line)) : cursor ? [cursor] : []
-    const texts = chosen.map(
-      (line) => `${isoText(line.ms, route.zone)} ${JSON.stringify({ ...line.labels, ...line.metadata })} ${line.text}`,
-    )
-    if (texts.length > 0)
-      void copyText(texts.join('\n'), `${texts.length} ${texts.length === 1 ? 'line' : 'lines'} copied.`)
-  }
-
   function openTrace(): void {
     const line = opened ?? cursor
-    const trace = line && traceOf(line)
-    if (!trace) return
-    const times = { from: Math.round(line.ms - 60_000), to: Math.round(line.ms + 60_000) }
-    openUrl(href('traces', { id: trace.traceId, span: trace.spanId, ...times }))
+    const url = line && traceLink(line)
+    if (url) openUrl(url)
   }
 
   function resume(): void {
     tail?.resume()
     list?.toTop()
-  }
-
-  function oncopy(event: ClipboardEvent): void {
-    if (selected.size === 0 || !getSelection()?.isCollapsed) return
-    event.preventDefault()
-    const texts = lines.filter((line) => selected.has(line)).map((line) => line.text)
-    event.clipboardData?.setData('text/plain', texts.join('\n'))
-    notice.show(`${countText(texts.length, 'line')} copied.`)
   }
 
   $effect(() =>
@@ -222,21 +221,21 @@
       { keys: 'ArrowDown', label: 'next line', run: () => step(1) },
       { keys: 'ArrowUp', label: 'previous line', run: () => step(-1) },
       { keys: 'Enter', label: 'open the line', run: () => cursor && go({ open: cursor.id }, { replace: true }) },
-      {
-        keys: 'Escape',
-        label: 'close, stop',
-        run: () => (opened ? go({ open: null }, { replace: true }) : loader.first.stop()),
-      },
+      { keys: 'Escape', label: 'close, stop', run: dismiss },
       { keys: 'x', label: 'trace of the line', run: openTrace },
-      { keys: 'o', label: 'show the context', run: () => (around = !around) },
+      { keys: 'o', label: 'show the context', run: toggleContext },
       {
         keys: 'y',
         label: 'copy a link to the line',
         run: () => cursor && copyText(permanentAddress({ open: cursor.id }), 'Link copied.'),
       },
-      { keys: 'Ctrl+C', label: 'copy lines with time and labels', run: copyWithTimes },
+      {
+        keys: 'Ctrl+C',
+        label: 'copy lines with time and labels',
+        run: () => copyWithTimes(chosen.length > 0 || !cursor ? chosen : [cursor]),
+      },
       { keys: 'w', label: 'wrap long lines', run: () => go({ wrap: !wrap }, { replace: true }) },
-      { keys: 'l', label: 'live', run: () => go({ live: !isLive, open: null }) },
+      { keys: 'l', label: 'live', run: () => go({ live: !isLive, open: null, context: null }) },
       { keys: 'Space', label: 'pause and resume', run: () => (tail?.paused ? resume() : tail?.pause()) },
       { keys: 'd', label: 'compare', run: () => toggleView('differs') },
       { keys: 'p', label: 'patterns', run: () => toggleView('patterns') },
@@ -246,7 +245,25 @@
   )
 </script>
 
-<svelte:document {oncopy} />
+{#snippet shownLines()}
+  <LogList
+    bind:this={list}
+    {lines}
+    {wrap}
+    {columns}
+    {searched}
+    {opened}
+    {cursor}
+    marked={context?.marked}
+    {selected}
+    {pick}
+    sort={(column) => run(sortedBy(query, column))}
+    onend={() => void loader.more()}
+    onscrolled={(atTop) => !atTop && tail?.pause()}
+  />
+{/snippet}
+
+<svelte:document oncopy={(event) => copyTexts(event, chosen)} />
 <div
   class="logs"
   class:opened
@@ -298,6 +315,14 @@
         {#if part}<part.default {query} />{/if}
       {/await}
     </div>
+  {:else if contextId}
+    <section class="whole">
+      {#await loadPart(() => import('./ContextView.svelte')) then part}
+        {#if part && context}
+          <part.default {context} {list} {wrap} close={closeContext}>{@render shownLines()}</part.default>
+        {/if}
+      {/await}
+    </section>
   {:else if isEditorDrawn}
     <FieldPanel {query} {columns} {keep} {run} {toggleColumn} />
     <section>
@@ -324,7 +349,7 @@
         {resume}
       />
       <Waiting query={loader.first} />
-      <div class="body" class:waiting={loader.first.loading && lines.length > 0}>
+      <div class="body" class:waiting={loader.first.isAwaited && lines.length > 0}>
         {#if view === 'patterns'}
           {#await loadPart(() => import('./Patterns.svelte')) then part}
             {#if part}<part.default
@@ -337,37 +362,23 @@
             {#if part}<part.default {query} {keep} />{/if}
           {/await}
         {:else if lines.length > 0 || isLive}
-          <LogList
-            bind:this={list}
-            {lines}
-            {wrap}
-            {columns}
-            {searched}
-            {opened}
-            {cursor}
-            {selected}
-            {pick}
-            sort={(column) => run(sortedBy(query, column))}
-            onend={() => void loader.more()}
-            onscrolled={(atTop) => !atTop && tail?.pause()}
-          />
-        {:else if page && !loader.first.loading}
+          {@render shownLines()}
+        {:else if page && !loader.first.isAwaited}
           {#await loadPart(() => import('./NoLines.svelte')) then part}
             {#if part}<part.default {query} {run} />{/if}
           {/await}
         {/if}
       </div>
     </section>
-    {#if opened && LineDetail}
-      <LineDetail
-        line={opened}
-        {around}
-        close={() => go({ open: null }, { replace: true })}
-        toggleAround={() => (around = !around)}
-        {keep}
-        {toggleColumn}
-      />
-    {/if}
+  {/if}
+  {#if opened && LineDetail}
+    <LineDetail
+      line={opened}
+      close={() => go({ open: null }, { replace: true })}
+      showContext={() => linked.show(opened)}
+      {keep}
+      {toggleColumn}
+    />
   {/if}
   <footer>
     {#if page && !isMetric && !isLive}
@@ -411,17 +422,19 @@
   form .button {
     height: 32px;
   }
-  .logs > :global(.error) {
-    grid-column: 1 / -1;
-  }
   .logs > :global(aside),
   section,
   .metric {
     grid-row: 3;
     min-height: 0;
   }
-  .metric {
+  .logs > :global(.error),
+  .metric,
+  .whole {
     grid-column: 1 / -1;
+  }
+  .opened .whole {
+    grid-column-end: -2;
   }
   section {
     display: flex;

@@ -1,6 +1,7 @@
 // How rows and details show a line.
 
 import { indentedJson, isJson } from '../../api/jsonText'
+import type { Line } from '../../api/loki'
 import { parseLogQuery, SEARCHED_LABEL } from '../../language/logql'
 import { tokenize, unquoted } from '../../language/tokens'
 
@@ -18,6 +19,16 @@ export function searchedTexts(query: string): string[] {
       .map((value) => (text.startsWith('|~') ? value.replace(/\\(.)/g, '$1') : value))
       .filter((value) => value.length > 1 && !(text.startsWith('|~') && /[|*+?[\]]/.test(value)))
   })
+}
+
+/** The next line that contains `text`, in steps of `distance` from the position `from`, and around the ends of the list. */
+export function nextMatch(lines: Line[], text: string, from: number, distance: number): Line | undefined {
+  const wanted = text.toLowerCase()
+  for (let tried = 1; wanted && tried <= lines.length; tried += 1) {
+    const line = lines[(from + tried * distance + lines.length * 2) % lines.length]
+    if (line?.text.toLowerCase().includes(wanted)) return line
+  }
+  return undefined
 }
 
 export interface Segment {

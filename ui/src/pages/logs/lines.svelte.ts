@@ -2,7 +2,8 @@
 
 import { untrack } from 'svelte'
 import { asApiError, type ApiError } from '../../api/client'
-import { fetchLines, withIds, type Line, type LinePage } from '../../api/loki'
+import { withIds } from '../../api/lineId'
+import { fetchLines, type Line, type LinePage } from '../../api/loki'
 import { query, type Query } from '../../api/query.svelte'
 import type { TimeRange } from '../../state/time'
 import { fullCount } from '../../state/units'
@@ -33,7 +34,7 @@ export class LineLoader {
   #cursor = $state<string | undefined>()
   /** The query with the signal of its first page, which ends the later pages, too. */
   #question: (LineQuestion & { signal: AbortSignal }) | undefined
-  /** Numbers of loaded lines by their time. */
+  /** Numbers of the copies of each loaded line. */
   #counts = new Map<string, number>()
 
   /** `question` returns undefined when no lines are asked for. */

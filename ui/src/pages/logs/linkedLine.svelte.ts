@@ -1,6 +1,7 @@
 // Shows the line that the address names, however far down the result it is.
 
 import { untrack } from 'svelte'
+import { findLine, millisecondOf } from '../../api/lineId'
 import { fetchLines, type Line } from '../../api/loki'
 import { notice } from '../../state/notice.svelte'
 import { go, route } from '../../state/route.svelte'
@@ -27,9 +28,6 @@ async function beginNear(
   notice.show('The time range was shortened to show the linked line.')
 }
 
-/** A number would round the nanoseconds. */
-const millisecondOf = (ns: string): number => Number(ns.slice(0, -6))
-
 /** Must be called while a component is created. Calls `show` once for each linked line, when it is loaded. */
 export function followLinkedLine(loader: LineLoader, show: (line: Line) => void): void {
   /** The id for which nothing is left to do, and the one for which the range was looked at. */
@@ -40,9 +38,9 @@ export function followLinkedLine(loader: LineLoader, show: (line: Line) => void)
     const [id, lines] = [route.get('open'), loader.lines]
     if (!id || id === settledId || isNarrowing || !loader.isCurrent || loader.isLoadingMore) return
     untrack(() => {
-      const [asked, line] = [loader.question, lines.find((one) => one.id === id)]
+      const [asked, line] = [loader.question, findLine(lines, id)]
       if (!asked) return
-      const ms = millisecondOf(id.split('.')[0] ?? '')
+      const ms = millisecondOf(id)
       const lastMs = millisecondOf(lines.at(-1)?.ns ?? '')
       const isAhead = asked.forward ? lastMs <= ms && ms < asked.range.endMs : asked.range.startMs <= ms && ms <= lastMs
       if (line || !isAhead || !loader.hasMore || loader.moreError) {

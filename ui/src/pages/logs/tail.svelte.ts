@@ -1,13 +1,15 @@
 // Lines as they arrive. They are drawn once a frame, and wait while somebody reads.
 
 import { url } from '../../api/client'
-import { tailFrame, withIds, type Line } from '../../api/loki'
+import { withIds } from '../../api/lineId'
+import { newestFirst, tailFrame, type Line } from '../../api/loki'
 import { session } from '../../api/session.svelte'
 import { incomplete } from '../../state/incomplete.svelte'
 import { route } from '../../state/route.svelte'
 
 /** Most lines that stay on screen, and that wait. */
 const KEPT_MAX = 5000
+const COUNTED_MAX = 2 * KEPT_MAX
 const RETRY_MS = 2000
 /** Lines of the recent past that a tail begins with. */
 const HISTORY_MS = 3_600_000
@@ -49,6 +51,8 @@ export class Tail {
     address.protocol = address.protocol.replace('http', 'ws')
     const socket = new WebSocket(address)
     this.#socket = socket
+    // A new connection repeats lines, and numbers their copies alike.
+    const counts = new Map<string, number>()
     socket.onopen = () => {
       this.error = ''
       this.#brokenMs = undefined
@@ -57,7 +61,8 @@ export class Tail {
       const frame = tailFrame(event.data)
       this.dropped += frame.dropped
       incomplete.add(frame.warnings, this.#closing.signal)
-      this.#receive(frame.lines)
+      if (counts.size > COUNTED_MAX) for (const id of [...counts.keys()].slice(0, -KEPT_MAX)) counts.delete(id)
+      this.#receive(withIds(frame.lines, counts))
     }
     socket.onclose = (event) => {
       if (this.#socket !== socket) return
@@ -70,16 +75,14 @@ export class Tail {
 
   #draw(): void {
     this.#frame = 0
-    const known = new Set(this.lines.slice(0, this.#pending.length + 1000).map((line) => line.ns + line.text))
-    this.#pending = this.#pending.filter((line) => !known.has(line.ns + line.text))
+    const known = new Set(this.lines.map(({ id }) => id))
+    this.#pending = this.#pending.filter(({ id }) => !known.has(id) && known.add(id))
     this.waiting = this.#pending.length
     if (this.paused || this.waiting === 0) return
     const fresh = this.#pending.toReversed()
     this.#pending = []
     this.waiting = 0
-    const all = [...fresh, ...this.lines].slice(0, KEPT_MAX)
-    all.sort((a, b) => (a.ns === b.ns ? 0 : a.ns < b.ns ? 1 : -1))
-    this.lines = withIds(all)
+    this.lines = [...fresh, ...this.lines].slice(0, KEPT_MAX).sort(newestFirst)
   }
 
   pause(): void {

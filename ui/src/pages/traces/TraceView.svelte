@@ -2,6 +2,7 @@
 <script lang="ts">
   import { tick, untrack } from 'svelte'
   import { exceptionOfSpan } from '../../api/exceptions'
+  import { withIds } from '../../api/lineId'
   import { fetchLines, type Line } from '../../api/loki'
   import { fetchTrace, isPlaceholder } from '../../api/tempo'
   import { seriesColour } from '../../components/chartOptions'
@@ -41,7 +42,7 @@
   const range = $derived(tree && { startMs: tree.startMs - MARGIN_MS, endMs: tree.endMs + MARGIN_MS })
   const linesQuery = $derived(`${ALL_STREAMS} | trace_id=${quoted(id.padStart(32, '0'))}`)
   const lines = ask(async (signal) =>
-    range ? (await fetchLines(linesQuery, range, { limit: LINES_MAX, forward: true, signal })).lines : [],
+    range ? withIds((await fetchLines(linesQuery, range, { limit: LINES_MAX, forward: true, signal })).lines) : [],
   )
   const linesBySpan = $derived.by(() => {
     const spans = new Map<string, Line[]>()
