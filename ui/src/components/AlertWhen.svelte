@@ -5,9 +5,9 @@
   import type { Language } from '../language/complete'
   import { href } from '../state/route.svelte'
 
-  let { query, language }: { query: string; language: Language } = $props()
+  let { query, language, isSmall = true }: { query: string; language: Language; isSmall?: boolean } = $props()
 </script>
 
 {#if server.has('alerts') && session.can('rules')}
-  <a class="button small quiet" href={href('alerts', { new: language, q: query })}>Alert when…</a>
+  <a class="button quiet" class:small={isSmall} href={href('alerts', { new: language, q: query })}>Alert when…</a>
 {/if}

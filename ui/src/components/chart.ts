@@ -88,7 +88,7 @@ function uplotSeries(host: HTMLElement, one: ChartSeries, options: ChartOptions)
   if (isBars) {
     series.fill = isPale ? translucent(stroke, one.fill ?? 1) : stroke
     series.points = { show: false }
-    const bars = uPlot.paths.bars?.({ size: [0.88, 60], align: 1 })
+    const bars = uPlot.paths.bars?.({ size: [0.88, 60], align: one.endsAtTime ? -1 : 1 })
     if (bars) series.paths = bars
   } else if (options.stacked && !one.isApart) {
     series.fill = onCard(host, stroke, Math.max(0.3, one.fill ?? 0.6))
@@ -166,7 +166,8 @@ function tooltipPlugin(options: ChartOptions): uPlot.Plugin {
           return
         }
         fillTooltip(tooltip, plot, idx, options)
-        if (!tooltip.isConnected) document.body.append(tooltip)
+        // A modal dialog covers all that is outside of it.
+        if (!tooltip.isConnected) (plot.root.closest('dialog') ?? document.body).append(tooltip)
         const box = plot.over.getBoundingClientRect()
         const { width, height } = tooltip.getBoundingClientRect()
         const x = box.left + left + 16

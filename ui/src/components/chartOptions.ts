@@ -9,6 +9,8 @@ export interface ChartSeries {
   colour: string
   values: (number | null)[]
   kind?: 'line' | 'bars' | 'steps' | 'points'
+  /** Whether a bar ends at its time, as the window of a query does, instead of beginning there. */
+  endsAtTime?: boolean
   /** Opacity of the area below the line. */
   fill?: number | undefined
   /** Name of the series down to which the area reaches; without it, the axis. */

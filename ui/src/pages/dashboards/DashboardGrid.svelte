@@ -2,6 +2,8 @@
 <script lang="ts">
   import type { DocumentEntry } from '../../api/documents'
   import type { ChartEvent } from '../../components/chartOptions'
+  import Dialog from '../../components/Dialog.svelte'
+  import type { TimeRange } from '../../state/time'
   import { copyPanel, movePanelTo, replacePanel } from './edits'
   import { placed, type GridPlace, type PlacedPanel } from './layout'
   import { sectionsOf, type Dashboard, type Panel, type Section } from './model'
@@ -13,6 +15,7 @@
     section: Section
     sectionKey: string
     values: Values
+    range: TimeRange
     dashboards: DocumentEntry[]
     events: ChartEvent[]
     /** Opens the editor of a panel; absent while the dashboard is only read. */
@@ -20,7 +23,7 @@
     move: (panel: Panel, place: GridPlace) => void
     change: (next: Dashboard) => void
   }
-  let { dashboard, section, sectionKey, values, dashboards, events, edit, move, change }: Props = $props()
+  let { dashboard, section, sectionKey, values, range, dashboards, events, edit, move, change }: Props = $props()
 
   const CELL_PX = 38
   const COLUMNS = 24
@@ -37,6 +40,10 @@
   }
   let drag = $state.raw<Drag | undefined>()
 
+  let fullKey = $state<string>()
+
+  const all = $derived(placed(section.panels, values, sectionKey))
+  const full = $derived(all.find(({ key }) => key === fullKey))
   const targets = $derived(edit ? sectionsOf(dashboard).filter((one) => one.key !== section.key) : [])
 
   const actionsOf = (panel: Panel) =>
@@ -93,7 +100,7 @@
 </script>
 
 <div class="grid" class:editing={edit !== undefined}>
-  {#each placed(section.panels, values, sectionKey) as one (one.key)}
+  {#each all as one (one.key)}
     {@const place = shownPlace(one)}
     <div
       class="place"
@@ -106,9 +113,10 @@
         {dashboard}
         panel={one.panel}
         values={one.values}
+        {range}
         {dashboards}
         {events}
-        actions={actionsOf(one.panel)}
+        actions={[{ title: 'Full view', run: () => (fullKey = one.key) }, ...actionsOf(one.panel)]}
       />
       {#if edit}
         <!-- svelte-ignore a11y_no_static_element_interactions -->
@@ -136,8 +144,19 @@
       This row is empty. Use the menu of a panel to move it here.
     </p>{/if}
 </div>
+{#if full}
+  {@const close = () => (fullKey = undefined)}
+  <Dialog label="Full view" {close} full>
+    <div class="full">
+      <PanelBox {dashboard} panel={full.panel} values={full.values} {range} {dashboards} {events} closeFull={close} />
+    </div>
+  </Dialog>
+{/if}
 
 <style>
+  .full {
+    height: 88vh;
+  }
   .grid {
     display: grid;
     grid-template-columns: repeat(24, minmax(0, 1fr));

@@ -15,7 +15,7 @@
   import { addShortcuts } from '../../state/keys.svelte'
   import { download, notice } from '../../state/notice.svelte'
   import { go, hrefHere, route } from '../../state/route.svelte'
-  import { dateTimeText, parseDuration } from '../../state/time'
+  import { dateTimeText, parseRefresh } from '../../state/time'
   import { BROWSER_ZONE, zoneOf } from '../../state/zone'
   import DashboardGrid from './DashboardGrid.svelte'
   import DashboardLinks from './DashboardLinks.svelte'
@@ -87,13 +87,15 @@
     const valuesOf = (variable: string) => chosen.flatMap(([key, value]) => (key === variable ? [value] : []))
     void templating
     const present = untrack(() => dashboard)
-    return present ? loadVariables(present, valuesOf, route.range, signal, route.zone) : undefined
+    const { range, zone } = route
+    return present && loadVariables(present, valuesOf, range, signal, zone).then((found) => ({ values: found, range }))
   })
-  const values = $derived<Values>(variables.data ?? new Map())
+  // Panels get a new range together with its values. Otherwise the values would cancel the queries that the range has started.
+  const values = $derived<Values>(variables.data?.values ?? new Map())
   const annotations = $derived(dashboard ? annotationsOf(dashboard) : [])
   const events = ask((signal) =>
     dashboard && variables.data && annotations.length > 0
-      ? fetchEvents(dashboard, hidden, variables.data, route.range, signal)
+      ? fetchEvents(dashboard, hidden, values, variables.data.range, signal)
       : undefined,
   )
 
@@ -114,7 +116,7 @@
   $effect(() => {
     if (!saved) return
     const { time, refresh, timezone } = saved
-    const seconds = (parseDuration(refresh || '') ?? 0) / 1000
+    const seconds = parseRefresh(refresh || '') / 1000
     let isOwnZone = false
     // A teardown reads the state from before the change, and would lead back to the address that was left. So it is deferred, and
     // with it the setup, which must follow the teardown of the last run.
@@ -123,7 +125,7 @@
       go(
         {
           ...(time?.from && route.get('from') === '' && { from: time.from, to: time.to }),
-          ...(seconds > 0 && route.get('refresh') === '' && { refresh: `${seconds}s` }),
+          ...(seconds > 0 && route.refreshMs === 0 && { refresh: `${seconds}s` }),
           ...(isOwnZone && { tz: timezone }),
         },
         { replace: true },
@@ -133,6 +135,10 @@
     return () =>
       queueMicrotask(() => {
         if (seconds > 0 && route.get('refresh') === `${seconds}s`) go({ refresh: null }, { replace: true })
+        // The next dashboard brings its own range, while a link to the logs of a panel keeps this one.
+        const isInList = route.page === 'dashboards' && route.get('dashboard') === ''
+        if (isInList && route.from === time?.from && route.to === time.to)
+          go({ from: null, to: null }, { replace: true })
         if (isOwnZone) go({ tz: null }, { replace: true })
       })
   })
@@ -372,6 +378,7 @@
           section={shown.section}
           sectionKey={shown.key}
           values={shown.values}
+          range={variables.data.range}
           dashboards={dashboards.data ?? []}
           events={events.data?.events ?? []}
           edit={isEditing ? (panel) => (edited = { panel, isNew: false }) : undefined}

@@ -4,6 +4,7 @@
   import { INTEGRATION_TAG } from '../../api/integrations'
   import { query as ask } from '../../api/query.svelte'
   import type { DocumentEntry } from '../../api/documents'
+  import AlertWhen from '../../components/AlertWhen.svelte'
   import type { ChartEvent } from '../../components/chartOptions'
   import Icon from '../../components/Icon.svelte'
   import Menu from '../../components/Menu.svelte'
@@ -12,45 +13,61 @@
   import { incomplete } from '../../state/incomplete.svelte'
   import { download } from '../../state/notice.svelte'
   import { href, route } from '../../state/route.svelte'
+  import type { TimeRange } from '../../state/time'
   import { fetchBlindHints } from './blindHints'
-  import { METRICS_EXIST, whyEmpty } from './emptiness'
+  import { isTooEarly, whyEmpty } from './emptiness'
   import { panelTable } from './exports'
   import { savePicture } from './print'
   import { shownLinks } from './links'
   import { targetText, type Dashboard, type Panel } from './model'
   import { modernized, SINGLE_VALUES } from './older'
   import { fetchPanel, queryOf } from './panelData'
-  import { relativeText } from './panelTimes'
+  import { pointsAcross, relativeText } from './panelTimes'
   import { PANEL_KINDS, type PanelProps } from './panels/kinds'
   import { valueOfNothing } from './panels/values'
-  import { interpolate, type Values } from './variables'
+  import { interpolate, LANGUAGES, type Values } from './variables'
 
   interface Props {
     dashboard: Dashboard
     panel: Panel
     values: Values
+    /** The range for which `values` were found. */
+    range: TimeRange
     dashboards: DocumentEntry[]
     events: ChartEvent[]
     /** Changes of the panel by their names, for its menu. */
     actions?: { title: string; run: () => void }[]
+    /** Given while the panel fills the window. */
+    closeFull?: () => void
   }
-  let { dashboard, panel: stored, values, dashboards, events, actions = [] }: Props = $props()
+  let {
+    dashboard,
+    panel: stored,
+    values,
+    range: dashboardRange,
+    dashboards,
+    events,
+    actions = [],
+    closeFull,
+  }: Props = $props()
 
   /** Lower panels have room only for a mark with the hint as its tooltip. */
   const HINT_ROWS_MIN = 4
 
   let isSeen = $state(false)
   let box = $state<HTMLElement>()
-  const isWanted = $derived(isSeen || route.isPrint)
+  let widthPx = $state(0)
+  const isWanted = $derived((isSeen || route.isPrint) && widthPx > 0)
   const panel = $derived(modernized(stored))
   const kind = $derived(PANEL_KINDS.get(panel.type))
   const asks = $derived(kind !== undefined && kind.reads !== 'nothing')
+  const points = $derived(pointsAcross(panel, widthPx))
   const answer = ask((signal) =>
-    isWanted && asks ? fetchPanel(dashboard, panel, values, route.range, signal) : undefined,
+    isWanted && asks ? fetchPanel(dashboard, panel, values, dashboardRange, signal, points) : undefined,
   )
   const frames = $derived(answer.data?.frames ?? [])
   const lines = $derived(answer.data?.lines ?? [])
-  const range = $derived(answer.data?.range ?? route.range)
+  const range = $derived(answer.data?.range ?? dashboardRange)
   const stepS = $derived(answer.data?.stepS ?? 60)
   const queries = $derived(
     (panel.targets ?? []).filter(targetText).map((target) => {
@@ -58,6 +75,7 @@
       return { text, signal, isHidden: target.hide, url: href(signal, { q: text }) }
     }),
   )
+  const alerted = $derived(queries.find(({ isHidden }) => !isHidden))
   const hasValues = $derived(frames.some((frame) => frame.columns.some((column) => column.values.length > 0)))
   const isEmpty = $derived(
     answer.data !== undefined &&
@@ -81,9 +99,8 @@
     return isEmpty && asked.length > 0 ? whyEmpty(asked, range) : undefined
   })
   const emptyText = $derived.by(() => {
-    // The text of an integration names a collector, which is not missing if the metrics are there.
-    const isEarly = dashboard.tags?.includes(INTEGRATION_TAG) && reason.data?.startsWith(METRICS_EXIST)
-    return isEarly ? 'Waiting for samples' : panel.fieldConfig?.defaults?.noValue || 'No data'
+    const own = panel.fieldConfig?.defaults?.noValue || 'No data'
+    return dashboard.tags?.includes(INTEGRATION_TAG) && isTooEarly(own, reason.data ?? '') ? 'Waiting for samples' : own
   })
   const hints = ask((signal) =>
     answer.data?.silent.length
@@ -138,13 +155,15 @@
 <section
   class="card"
   class:plain={panel.transparent}
+  class:full={closeFull}
   aria-label={title || panel.type}
   aria-busy={answer.loading}
   bind:this={box}
+  bind:clientWidth={widthPx}
   {@attach watch}
 >
-  {#if title || queries.length > 0 || actions.length > 0}
-    <header class:floating={!title}>
+  {#if title || queries.length > 0 || actions.length > 0 || closeFull}
+    <header class:floating={!title && !closeFull}>
       {#if title && queries[0]}<a
           class="cut"
           href={queries[0].url}
@@ -171,6 +190,18 @@
                   {link.title}
                 </a>{/each}
               {#each queries as query, at (at)}<a class="mono cut" href={query.url}>{query.text}</a>{/each}
+              {#each actions as action (action.title)}
+                <button
+                  class="button quiet"
+                  onclick={() => {
+                    close()
+                    action.run()
+                  }}
+                >
+                  {action.title}
+                </button>
+              {/each}
+              {#if alerted}<AlertWhen query={alerted.text} language={LANGUAGES[alerted.signal]} isSmall={false} />{/if}
               {#if hasValues || lines.length > 0}
                 {#each [['csv', 'Save as CSV'], ['json', 'Save as JSON']] as const as [format, name] (format)}
                   <button
@@ -193,24 +224,18 @@
               >
                 Save as PNG
               </button>
-              {#each actions as action (action.title)}
-                <button
-                  class="button quiet"
-                  onclick={() => {
-                    close()
-                    action.run()
-                  }}
-                >
-                  {action.title}
-                </button>
-              {/each}
             </div>
           {/snippet}
         </Menu>
       </span>
+      {#if closeFull}
+        <button class="button quiet icon close" aria-label="Close" title="Close  Esc" onclick={closeFull}>
+          <Icon name="close" />
+        </button>
+      {/if}
     </header>
   {/if}
-  <div class="body" class:waiting={answer.loading && frames.length > 0}>
+  <div class="body" class:waiting={answer.isAwaited && frames.length > 0}>
     {#if !kind}
       <div class="unknown">
         <p>
@@ -241,6 +266,7 @@
           {events}
           marks={marks.data ?? []}
           {linksOf}
+          isFull={closeFull !== undefined}
         />
         {#snippet failed(error, reset)}
           <p class="fault">
@@ -319,6 +345,20 @@
   .more:focus-within {
     opacity: 1;
   }
+  .full {
+    border: 0;
+  }
+  .full header {
+    height: 44px;
+    padding: 6px 8px 0 16px;
+  }
+  .full header > :is(a, h3) {
+    font-size: 15px;
+  }
+  .full .more {
+    position: static;
+    opacity: 1;
+  }
   .body {
     flex: 1;
     min-height: 0;
@@ -330,7 +370,7 @@
     display: grid;
     width: min(420px, 80vw);
   }
-  .menu a {
+  .menu a:not(.button) {
     padding: 2px 6px;
   }
   .unknown {

@@ -1,6 +1,7 @@
 <!-- Edits a panel beside its preview. The rest of a panel's JSON can be edited as text and stays untouched otherwise. -->
 <script lang="ts">
   import Dialog from '../../components/Dialog.svelte'
+  import { route } from '../../state/route.svelte'
   import LookFields from './editor/LookFields.svelte'
   import QueryFields from './editor/QueryFields.svelte'
   import SeriesFields from './editor/SeriesFields.svelte'
@@ -70,7 +71,7 @@
 <Dialog label="Panel" {close} {isChanged} full>
   <div class="editor">
     <div class="preview">
-      <PanelBox {dashboard} panel={shown} {values} dashboards={[]} events={[]} />
+      <PanelBox {dashboard} panel={shown} {values} range={route.range} dashboards={[]} events={[]} />
     </div>
     <div class="side">
       <label>Title <input class="input" bind:value={draft.title} /></label>

@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest'
 vi.mock('../../api/prometheus', () => ({
   fetchMetricLabelValues: () => Promise.resolve(['up', 'node_cpu_seconds_total']),
 }))
-const { metricsIn, whyEmpty } = await import('./emptiness')
+const { isTooEarly, metricsIn, whyEmpty } = await import('./emptiness')
 
 test('metrics of a query are found', () => {
   const query =
@@ -17,4 +17,11 @@ test('the reason names what is missing', async () => {
   expect(await whyEmpty(['up{job="x"}'], range)).toMatch(/^The metrics exist/)
   expect(await whyEmpty(['go_goroutines + up'], range)).toBe('There are no samples of go_goroutines in this range.')
   expect(await whyEmpty(['job:rate:sum5m'], range)).toMatch(/recording rule/)
+})
+
+test('an integration keeps a text that explains why metrics that exist give no value', () => {
+  const reason = 'The metrics exist, but no series matches the query’s labels, conditions and window.'
+  expect(isTooEarly('None of these servers sets maxmemory.', reason)).toBe(false)
+  expect(isTooEarly('This needs the collector stat.', reason)).toBe(true)
+  expect(isTooEarly('No redis_exporter was scraped.', `${reason} A rate needs two samples.`)).toBe(true)
 })

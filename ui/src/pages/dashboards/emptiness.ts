@@ -30,7 +30,16 @@ function knownMetrics(range: TimeRange): Promise<Set<string>> {
 }
 
 /** Start of the sentence for a panel whose metrics are all there. */
-export const METRICS_EXIST = 'The metrics exist'
+const METRICS_EXIST = 'The metrics exist'
+const RATE_HINT = ' A rate needs two samples.'
+
+/**
+ * Whether an integration's text for an empty panel cannot be the reason. A collector that the panel needs is not missing if the metrics
+ * are there, and a rate may only lack its second sample. Other texts, such as that no limit is set, explain just this case.
+ */
+export const isTooEarly = (text: string, reason: string): boolean =>
+  reason.startsWith(METRICS_EXIST) &&
+  ((text.includes(' needs ') && text.startsWith('This')) || reason.endsWith(RATE_HINT))
 
 /** One sentence for a panel whose PromQL queries found nothing. */
 export async function whyEmpty(queries: string[], range: TimeRange): Promise<string> {
@@ -40,7 +49,7 @@ export async function whyEmpty(queries: string[], range: TimeRange): Promise<str
   const [first] = missing
   if (first === undefined) {
     const hasRate = queries.some((query) => /\b(i?rate|increase)\s*\(/.test(query))
-    return `${METRICS_EXIST}, but no series matches the query’s labels, conditions and window.${hasRate ? ' A rate needs two samples.' : ''}`
+    return `${METRICS_EXIST}, but no series matches the query’s labels, conditions and window.${hasRate ? RATE_HINT : ''}`
   }
   const others = missing.length > 1 ? ` and ${missing.length - 1} more` : ''
   return first.includes(':')

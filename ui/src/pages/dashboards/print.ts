@@ -26,8 +26,8 @@ export async function savePicture(element: HTMLElement, name: string): Promise<v
   try {
     const library = await loadPart(() => import('html-to-image'))
     const backgroundColor = getComputedStyle(document.body).backgroundColor
-    // The button of the menu is no part of the picture.
-    const filter = (node: Node) => !(node instanceof Element && node.matches('.more'))
+    // The buttons are no part of the picture.
+    const filter = (node: Node) => !(node instanceof Element && node.matches('.more, .close'))
     const picture = await library?.toBlob(element, { backgroundColor, filter, pixelRatio: 2, skipFonts: true })
     if (!picture) throw new Error('no picture')
     download(name, picture)

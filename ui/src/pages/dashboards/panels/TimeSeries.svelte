@@ -8,7 +8,7 @@
   import type { PanelProps } from './kinds'
   import { bridged, legendValue, shownSeries, type ShownSeries } from './series'
 
-  let { panel, frames, range, stepS, events, marks }: PanelProps = $props()
+  let { panel, frames, range, stepS, events, marks, isFull = false }: PanelProps = $props()
 
   interface LegendOptions {
     showLegend?: boolean
@@ -22,6 +22,11 @@
   /** Series that are drawn. More would hide each other, so the largest are taken. */
   const SERIES_MAX = 100
 
+  const FULL_CALCULATIONS = ['lastNotNull', 'mean', 'max']
+
+  /** Keys of the series that the reader has chosen in the legend. They outlast a refresh. */
+  let chosen = $state.raw<string[]>([])
+
   const all = $derived(shownSeries(frames))
   const shown = $derived.by(() => {
     if (all.length <= SERIES_MAX) return all
@@ -31,7 +36,22 @@
     const largest = new Set(all.toSorted((a, b) => (sizes.get(b) ?? 0) - (sizes.get(a) ?? 0)).slice(0, SERIES_MAX))
     return all.filter((one) => largest.has(one))
   })
-  const settings = $derived(shown[0]?.column.settings ?? panel.fieldConfig?.defaults ?? {})
+  const keyOf = ({ name, column }: ShownSeries) => JSON.stringify([name, column.labels])
+  /** The chosen series, or all if none of them is left. */
+  const visible = $derived.by(() => {
+    const found = shown.filter((one) => chosen.includes(keyOf(one)))
+    return found.length > 0 ? found : shown
+  })
+
+  function choose(event: MouseEvent, one: ShownSeries): void {
+    const adds = event.ctrlKey || event.metaKey || event.shiftKey
+    const isAlone = visible.length === 1 && visible[0] === one
+    const others = visible.filter((other) => other !== one)
+    const next = isAlone ? [] : !adds ? [one] : visible.includes(one) ? others : [...others, one]
+    chosen = next.length === shown.length ? [] : next.map(keyOf)
+  }
+
+  const settings = $derived(visible[0]?.column.settings ?? panel.fieldConfig?.defaults ?? {})
   const formatOf = (unit: string | undefined, decimals: number | null | undefined) => {
     const format = valueFormat(unit)
     return (value: number) => format(value, decimals ?? undefined)
@@ -66,6 +86,7 @@
       colour,
       values: bridged(values, times, spannedMs, isStepped),
       kind: kinds[custom?.drawStyle ?? ''] ?? (isStepped ? 'steps' : 'line'),
+      endsAtTime: true,
       // An area between two lines is seen also where the panel names no opacity.
       fill: opacity > 0 ? opacity : custom?.fillBelowTo ? 0.35 : undefined,
       fillTo: custom?.fillBelowTo,
@@ -92,14 +113,25 @@
   const series = $derived.by(() => {
     const index = new Map(times.map((ms, at) => [ms, at]))
     const made = shown.map((one) => seriesOf(one, index))
-    return stacking === 'percent' ? asShares(made) : made
+    return (stacking === 'percent' ? asShares(made) : made).filter((_, at) => shown[at] && visible.includes(shown[at]))
+  })
+  /** Bars are as wide as the shortest step, so a short last step is drawn as a whole one that the range cuts off. */
+  const drawnTimes = $derived.by(() => {
+    const [before, last = 0] = [times.at(-2), times.at(-1)]
+    if (before === undefined || !series.some(({ kind }) => kind === 'bars')) return times
+    return times.with(-1, Math.max(last, before + stepS * 1000))
   })
   const thresholds = $derived(
     (settings.custom?.thresholdsStyle?.mode ?? 'off') !== 'off'
       ? thresholdsOf(settings).filter((one) => Number.isFinite(one.value))
       : undefined,
   )
-  const legend = $derived((panel.options?.legend ?? {}) as LegendOptions)
+  const legend = $derived.by((): LegendOptions => {
+    const own = (panel.options?.legend ?? {}) as LegendOptions
+    if (!isFull) return own
+    const calcs = own.calcs?.length ? own.calcs : FULL_CALCULATIONS
+    return { ...own, showLegend: true, displayMode: 'table', placement: 'bottom', calcs }
+  })
   const isTable = $derived(legend.displayMode === 'table')
   /** Series of the legend with their calculated values, in the order that the panel names. */
   const rows = $derived.by(() => {
@@ -114,11 +146,11 @@
   })
 </script>
 
-<div class="view" class:side={legend.placement === 'right'}>
+<div class="view" class:full={isFull} class:side={legend.placement === 'right'}>
   <div class="plot">
     <Chart
       label="{panel.title} over time"
-      times={times.map((ms) => ms / 1000)}
+      times={drawnTimes.map((ms) => ms / 1000)}
       {series}
       {range}
       {events}
@@ -150,11 +182,18 @@
         {/if}
         <tbody>
           {#each rows as { one, values } (one)}
-            <tr title={one.name}>
-              <td class="name">
-                <i style:background={one.colour}></i><span class="cut">{one.name || 'value'}</span>
+            <tr class:off={!visible.includes(one)}>
+              <td>
+                <button
+                  class="name"
+                  title="{one.name}&#10;Click to show only this series, Shift-click to add or hide it"
+                  aria-pressed={visible.includes(one)}
+                  onclick={(event) => choose(event, one)}
+                >
+                  <i style:background={one.colour}></i><span class="cut">{one.name || 'value'}</span>
+                </button>
               </td>
-              {#each values as { text }, index (index)}<td>{text || '–'}</td>{/each}
+              {#each values as { title, text }, index (index)}<td>{isTable ? '' : `${title}: `}{text || '–'}</td>{/each}
             </tr>
           {/each}
         </tbody>
@@ -241,8 +280,40 @@
     align-items: center;
     gap: 6px;
     min-width: 0;
+    max-width: 100%;
     padding: 0;
+    border: 0;
+    background: none;
     color: var(--ink);
+    font: inherit;
+    cursor: pointer;
+  }
+  .name:hover {
+    text-decoration: underline;
+  }
+  .name:focus-visible {
+    outline-offset: -2px;
+  }
+  td:first-child {
+    min-width: 0;
+    padding: 0;
+  }
+  .off .name {
+    color: var(--dim);
+  }
+  .off i {
+    opacity: 0.2;
+  }
+  .full .legend {
+    padding: 4px 16px 8px;
+    font-size: 12px;
+    line-height: 24px;
+  }
+  .full tbody tr {
+    border-top: 1px solid var(--line);
+  }
+  .full td:not(:first-child) {
+    width: 12%;
   }
   /* The names of a table are shortened before its values overflow. */
   .table .name {

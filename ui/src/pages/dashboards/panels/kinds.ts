@@ -37,6 +37,8 @@ export interface PanelProps {
   events: ChartEvent[]
   /** Values that lead to their traces. */
   marks: TraceMark[]
+  /** Whether the panel fills the window. */
+  isFull?: boolean
   /** Links of a value: of a column, or of one row in it. */
   linksOf: (column: ShownColumn, row: number | undefined, text: string) => ShownLink[]
 }

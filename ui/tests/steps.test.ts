@@ -1,0 +1,91 @@
+// Two ways to one question agree, whatever the signal, the range and the time zone.
+
+import { expect, test } from 'vitest'
+import { pushSystem, pushSystemSamples } from '../shop/otlp.ts'
+import { Random } from '../shop/random.ts'
+import type { SystemSample } from '../shop/system.ts'
+import { expectNoErrors, openPage, rangeBefore, startServer, thisMinute } from './harness.ts'
+import { panelOf, saveDashboard, stat, statText } from './panels.ts'
+
+const [MINUTE_MS, HOUR_MS, DAY_MS] = [60_000, 3_600_000, 86_400_000]
+const resource = { 'service.name': 'login' }
+
+const samples = (name: string, kind: SystemSample['kind'], times: number[], value: (ms: number) => number) =>
+  times.map((ms): SystemSample => ({ ms, resource, name, kind, attributes: {}, value: value(ms) }))
+const every = (stepMs: number, startMs: number, endMs: number) =>
+  Array.from({ length: Math.floor((endMs - startMs) / stepMs) + 1 }, (_, at) => startMs + at * stepMs)
+
+test('logs, spans and a counter give the same daily totals in each time zone, also when summer time begins', async () => {
+  const { url } = await startServer(['limits_config.reject_old_samples=false'])
+  const random = new Random(7)
+  const [firstMs, endMs] = [Date.parse('2026-03-26T00:00Z'), Date.parse('2026-03-31T09:08Z')]
+  // Events share their times, and leave gaps. Some follow the end of the range.
+  const events = every(HOUR_MS, firstMs + 37 * MINUTE_MS, endMs + DAY_MS).flatMap((ms) =>
+    Array.from({ length: random.int(0, 2) }, () => ms),
+  )
+  const ids = events.map((ms) => ({ ms, resource, traceId: random.hex(32), spanId: random.hex(16) }))
+  await pushSystem(url, {
+    lines: ids.map((event) => ({ ...event, level: 'info', text: `failed ${event.spanId}` })),
+    spans: ids.map(({ ms, traceId, spanId: id }) => {
+      const times = { startMs: ms, endMs: ms + 5 }
+      return { traceId, id, parentId: '', resource, name: 'login', kind: 2, error: '', attributes: {}, ...times }
+    }),
+    samples: samples('failed_total', 'counter', every(2 * MINUTE_MS, firstMs, endMs + DAY_MS), (ms) =>
+      events.reduce((sum, event) => sum + Number(event <= ms), 0),
+    ),
+  })
+  const targets = {
+    Logs: { datasource: { type: 'loki' }, expr: 'sum(count_over_time({service_name="login"}[$__interval]))' },
+    Fixed: { datasource: { type: 'loki' }, expr: 'sum(count_over_time({service_name="login"}[1d]))' },
+    Spans: { datasource: { type: 'tempo' }, query: '{ } | count_over_time()' },
+    Counter: { expr: 'round(sum(increase(failed_total[$__interval])))' },
+  }
+  const panels = Object.entries(targets).map(([title, target], at) => {
+    const gridPos = { x: 6 * at, y: 0, w: 6, h: 10 }
+    return { type: 'table', title, interval: '1d', targets: [target], gridPos }
+  })
+  const dashboard = await saveDashboard(url, panels)
+  const page = await openPage('about:blank')
+  for (const timeZone of ['UTC', 'Europe/Berlin', 'America/New_York', 'Asia/Kolkata']) {
+    const startMs = Date.parse('2026-03-27T12:00Z')
+    const dayOf = (ms: number) => new Date(ms).toLocaleDateString('sv', { timeZone })
+    const days = events.filter((ms) => ms <= endMs).map(dayOf)
+    const expected = [...new Set(days)]
+      .filter((day) => day >= dayOf(startMs))
+      .map((day) => String(days.filter((other) => other === day).length))
+    await page.goto(`${dashboard}&from=${startMs}&to=${endMs}&tz=${timeZone}`)
+    for (const title of Object.keys(targets)) {
+      const cells = panelOf(page, title).locator('tbody td:last-child')
+      await cells.first().waitFor()
+      const shown = (await cells.allInnerTexts()).map((text) => text.trim())
+      expect(shown, `${title} in ${timeZone}`).toEqual(expected)
+    }
+  }
+  expectNoErrors(page)
+})
+
+test('every range shows the present value of a gauge, and a wide panel shows a short outage in a week', async () => {
+  const { url } = await startServer()
+  const hourMs = thisMinute() - (thisMinute() % HOUR_MS) - HOUR_MS
+  const endMs = hourMs + 58 * MINUTE_MS
+  const times = every(MINUTE_MS, endMs - 5 * HOUR_MS, endMs)
+  const isEarlier = (ms: number) => ms > hourMs - 175 * MINUTE_MS && ms < hourMs - 125 * MINUTE_MS
+  await pushSystemSamples(url, [
+    ...samples('down_now', 'gauge', times, (ms) => Number(ms < endMs - MINUTE_MS)),
+    ...samples('down_earlier', 'gauge', times, (ms) => Number(!isEarlier(ms))),
+    ...samples('brand_new', 'gauge', times.slice(-2), () => 7),
+  ])
+  const dashboard = await saveDashboard(url, [
+    stat('Last', { expr: 'down_now' }),
+    stat('Lowest', { expr: 'down_earlier' }, 'min'),
+  ])
+  const page = await openPage('about:blank')
+  for (const hours of [1, 24, 168, 720]) {
+    await page.goto(`${dashboard}&${rangeBefore(endMs, hours * 60)}`)
+    expect(await statText(page, 'Last'), `${hours} h`).toBe('0')
+    if (hours === 168) expect(await statText(page, 'Lowest')).toBe('0')
+  }
+  await page.goto(`${url}/ui/metrics?q=brand_new&${rangeBefore(endMs, 168 * 60)}`)
+  await page.getByRole('row', { name: / 7 7 7 7 / }).waitFor()
+  expectNoErrors(page)
+})
