@@ -95,7 +95,7 @@ test('a dashboard of Grafana is imported, used, edited and given back', async ()
   await panel('Routes').first().getByRole('columnheader', { name: 'Route' }).waitFor()
 
   await page.getByRole('button', { name: 'all', exact: true }).click()
-  await page.getByRole('button', { name: 'shop/checkout', exact: true }).click()
+  await page.locator('.toolbar').getByRole('button', { name: 'shop/checkout', exact: true }).click()
   await expect
     .poll(() => page.getByRole('button', { name: /^▾ Service/ }).allInnerTexts())
     .toEqual(['▾ Service shop/checkout'])
