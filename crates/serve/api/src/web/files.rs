@@ -1,18 +1,20 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-8a2d805a7eec";
+pub const VERSION: &str = "v-6eaaceaf8a7e";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
     ("Account2.js", include_bytes!("files/Account2.js")),
     ("AddData.js", include_bytes!("files/AddData.js")),
     ("AddDataPage.js", include_bytes!("files/AddDataPage.js")),
+    ("AddToDashboard.js", include_bytes!("files/AddToDashboard.js")),
     ("AlertOffers.js", include_bytes!("files/AlertOffers.js")),
     ("AlertValue.js", include_bytes!("files/AlertValue.js")),
     ("AlertWhen.js", include_bytes!("files/AlertWhen.js")),
     ("Alerts2.js", include_bytes!("files/Alerts2.js")),
     ("Chart2.js", include_bytes!("files/Chart2.js")),
+    ("ContextView.js", include_bytes!("files/ContextView.js")),
     ("CutNote.js", include_bytes!("files/CutNote.js")),
     ("DashboardButtons.js", include_bytes!("files/DashboardButtons.js")),
     ("DashboardChoice.js", include_bytes!("files/DashboardChoice.js")),
@@ -87,6 +89,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("chartOptions.js", include_bytes!("files/chartOptions.js")),
     ("clone.js", include_bytes!("files/clone.js")),
     ("codemirror.js", include_bytes!("files/codemirror.js")),
+    ("context.svelte.js", include_bytes!("files/context.svelte.js")),
     ("deployments.svelte.js", include_bytes!("files/deployments.svelte.js")),
     ("describe.js", include_bytes!("files/describe.js")),
     ("disks.js", include_bytes!("files/disks.js")),
@@ -98,14 +101,16 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("exemplars.js", include_bytes!("files/exemplars.js")),
     ("fetchDetail.js", include_bytes!("files/fetchDetail.js")),
     ("files.js", include_bytes!("files/files.js")),
+    ("gridSeries.js", include_bytes!("files/gridSeries.js")),
     ("icon.svg", include_bytes!("files/icon.svg")),
     ("index.html", include_bytes!("files/index.html")),
     ("integrations.js", include_bytes!("files/integrations.js")),
     ("joins.js", include_bytes!("files/joins.js")),
     ("jsonText.js", include_bytes!("files/jsonText.js")),
     ("licences.txt", include_bytes!("files/licences.txt")),
-    ("line.js", include_bytes!("files/line.js")),
     ("lineFields.js", include_bytes!("files/lineFields.js")),
+    ("lineId.js", include_bytes!("files/lineId.js")),
+    ("lines.svelte.js", include_bytes!("files/lines.svelte.js")),
     ("logTable.js", include_bytes!("files/logTable.js")),
     ("logValues.js", include_bytes!("files/logValues.js")),
     ("loki.js", include_bytes!("files/loki.js")),
@@ -126,6 +131,8 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("style.css", include_bytes!("files/style.css")),
     ("tempo.js", include_bytes!("files/tempo.js")),
     ("tempoTags.js", include_bytes!("files/tempoTags.js")),
+    ("text.js", include_bytes!("files/text.js")),
+    ("traceLink.js", include_bytes!("files/traceLink.js")),
     ("units.js", include_bytes!("files/units.js")),
     ("words.js", include_bytes!("files/words.js")),
 ];

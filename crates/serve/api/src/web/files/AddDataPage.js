@@ -1,1 +1,1 @@
-import{Cn as e,Tn as t,Zn as n,zn as r}from"./app.js";import i from"./AddData.js";var a=t(`<div class="page svelte-13jd5av"><!></div>`);function o(t){var o=a(),s=r(o);i(s,{}),n(o),e(t,o)}export{o as default};
+import{An as e,Kn as t,Mn as n,ir as r}from"./app.js";import i from"./AddData.js";var a=n(`<div class="page svelte-13jd5av"><!></div>`);function o(n){var o=a(),s=t(o);i(s,{}),r(o),e(n,o)}export{o as default};

@@ -1,1 +1,1 @@
-import{Et as e,G as t,Y as n,kt as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:t}=await i(`view`,a);e(`${r}ui/${t.address}`)}catch(e){t.show(`The view could not be opened: ${n(e).message}`)}}export{a as t};
+import{G as e,Pt as t,et as n,jt as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:e}=await i(`view`,a);r(`${t}ui/${e.address}`)}catch(t){e.show(`The view could not be opened: ${n(t).message}`)}}export{a as t};
