@@ -85,6 +85,17 @@ fn json_keeps_labels_before_an_error() {
 }
 
 #[test]
+fn json_reports_objects_that_are_too_deep() {
+    let line = |levels| format!(r#"{{"a":{}1{},"z":2}}"#, r#"{"a":"#.repeat(levels), "}".repeat(levels));
+    assert_eq!(parsed_labels("| json", &line(128)), format!(r#"{{a{}="1", z="2"}}"#, "_a".repeat(128)));
+    let error = r#"__error__="JSONParserErr", __error_details__="objects are nested deeper than 128 levels""#;
+    for levels in [129, 10_000] {
+        assert_eq!(parsed_labels("| json", &line(levels)), format!(r#"{{{error}, z="2"}}"#));
+        assert_eq!(parsed_labels("| json z", &line(levels)), r#"{z="2"}"#);
+    }
+}
+
+#[test]
 fn json_extracts_paths() {
     let line = r#"{"a":{"b":[10,{"c":"d"}]},"k y":"v","o":{"x":1},"s":"\u0041","n":null}"#;
     let extracted = |paths: &str| parsed_labels(&format!("| json {paths}"), line);

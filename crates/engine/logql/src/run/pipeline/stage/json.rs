@@ -8,7 +8,7 @@ use std::borrow::Cow;
 /// Value of `__error__` for lines that are not valid JSON objects.
 pub const JSON_ERROR: &str = "JSONParserErr";
 
-/// Deepest level of objects that is read; deeper ones are skipped like arrays. The text of an object is
+/// Deepest level of objects that is read; a deeper one is an error of its line. The text of an object is
 /// scanned once per level, so this bounds the time for a line.
 pub const DEPTH_MAX: usize = 128;
 
@@ -21,6 +21,8 @@ pub struct JsonScratch {
     name: String,
     /// Label name of the current field with the suffix for clashes.
     suffixed: String,
+    /// Whether an object of the line was skipped for its depth.
+    is_too_deep: bool,
 }
 
 /// Makes labels of the fields of the object `text`. Returns whether the line passes.
@@ -29,7 +31,11 @@ pub fn parse(text: &str, row: &mut Row<'_>, scratch: &mut JsonScratch) -> bool {
         return true;
     }
     scratch.prefix.clear();
+    scratch.is_too_deep = false;
     match parse_object(text, row, scratch, 0) {
+        Ok(()) if scratch.is_too_deep => {
+            row.set_parser_error(JSON_ERROR, &format!("objects are nested deeper than {DEPTH_MAX} levels"))
+        }
         Ok(()) | Err(Stop::Requested(ParserAction::Continue | ParserAction::Finish)) => true,
         Err(Stop::Requested(ParserAction::Drop)) => false,
         Err(Stop::Error(error)) => set_json_error(row, error),
@@ -63,7 +69,11 @@ fn parse_object(
             scratch.prefix.truncate(outer_len);
             result
         }
-        Kind::Object | Kind::Array | Kind::Null => Ok(()),
+        Kind::Object => {
+            scratch.is_too_deep = true;
+            Ok(())
+        }
+        Kind::Array | Kind::Null => Ok(()),
     })
 }
 
@@ -73,7 +83,7 @@ fn parse_field(
     row: &mut Row<'_>,
     scratch: &mut JsonScratch,
 ) -> Result<(), Stop<ParserAction>> {
-    let JsonScratch { prefix, name, suffixed } = scratch;
+    let JsonScratch { prefix, name, suffixed, .. } = scratch;
     let name = if prefix.is_empty() {
         sanitize_name(key, name)
     } else {

@@ -7,9 +7,6 @@ use super::json_scan::{
 use super::path_expression::Segment;
 use std::borrow::Cow;
 
-/// Deepest level of objects that is searched.
-const DEPTH_MAX: i64 = 128;
-
 /// Calls `on_result` with the position of each path that leads to a value, and the value or its error. An
 /// error of the text itself comes with `None` and ends the search. If a path occurs twice in the text, the
 /// first value counts.
@@ -44,7 +41,6 @@ impl<'t, F: FnMut(Option<usize>, Result<Value<'t>, JsonError>)> Search<'t, '_, F
             match c {
                 b'"' => self.read_string()?,
                 b'[' => self.read_array()?,
-                b'{' if self.level > DEPTH_MAX => return None,
                 b'{' => {
                     self.level += 1;
                     self.position += 1;
