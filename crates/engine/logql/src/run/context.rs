@@ -89,6 +89,16 @@ impl<'a> QueryContext<'a> {
     /// The result has one selection per tenant, and each label that a pushed-down label filter names doubles
     /// that number. The selections ask for whole rows, oldest first; callers narrow that down.
     pub fn selections(&self, matchers: &[Matcher], pushdown: &Pushdown, range: TimeRange) -> Vec<Selection> {
+        split_by_id(&self.ordered_selections(matchers, pushdown, range))
+    }
+
+    /// Like [`QueryContext::selections`], with all lines of a stream in one selection, so that they keep their order.
+    pub fn ordered_selections(
+        &self,
+        matchers: &[Matcher],
+        pushdown: &Pushdown,
+        range: TimeRange,
+    ) -> Vec<Selection> {
         let filtered = |selection| Selection {
             predicates: pushdown.predicates.clone(),
             fields: pushdown.fields.clone(),
@@ -101,10 +111,6 @@ impl<'a> QueryContext<'a> {
         for same_label in label_matchers.chunk_by(|a, b| a.name == b.name) {
             selections =
                 selections.into_iter().flat_map(|selection| split_by_label(selection, same_label)).collect();
-        }
-        if let Some(field) = pushdown.fields.iter().find(|field| is_searched_as_text(&field.value)) {
-            selections =
-                selections.into_iter().flat_map(|selection| split_by_field(selection, field)).collect();
         }
         selections
     }
@@ -286,6 +292,17 @@ fn split_by_label(selection: Selection, conditions: &[&Matcher]) -> [Selection; 
     [with_label, without_label]
 }
 
+/// Divides the `selections` that filter on an id, so that the store searches its text. This can separate lines of one stream and time.
+pub(super) fn split_by_id(selections: &[Selection]) -> Vec<Selection> {
+    let split =
+        |selection: &Selection| match selection.fields.iter().find(|field| is_searched_as_text(&field.value))
+        {
+            Some(field) => split_by_field(selection, field).into(),
+            None => vec![selection.clone()],
+        };
+    selections.iter().flat_map(split).collect()
+}
+
 /// Whether the value of a field looks like an id. Then few lines have its text, and searching for that is quicker than parsing.
 fn is_searched_as_text(value: &str) -> bool {
     let is_plain = value.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte));
@@ -293,7 +310,7 @@ fn is_searched_as_text(value: &str) -> bool {
 }
 
 /// Divides `selection` by where its rows may have `field`: in a label of the stream, in metadata, or else in their text.
-fn split_by_field(selection: Selection, field: &FieldValue) -> [Selection; 3] {
+fn split_by_field(selection: &Selection, field: &FieldValue) -> [Selection; 3] {
     let compare_to_empty = |op| Matcher::new(&field.name, op, "").ok();
     let [in_label, mut in_text] = [MatchOp::NotEqual, MatchOp::Equal].map(|op| {
         let mut part = selection.clone();

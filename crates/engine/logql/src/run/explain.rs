@@ -4,7 +4,7 @@
 mod table;
 mod text;
 
-use super::context::QueryContext;
+use super::context::{QueryContext, split_by_id};
 use super::log_query::LineReader;
 use super::pane_sums::PaneSum;
 use super::pipeline::PipelineOutput;
@@ -192,7 +192,7 @@ async fn explain_log_query(
     let range = limits::line_range(start_ns, request.end_ns);
     let limit = if has_limit { request.limit } else { usize::MAX };
     let reader = LineReader { context, log, request, result_stages: &result_stages, stages: &stages };
-    let selections = reader.selections(range, limit);
+    let selections = split_by_id(&reader.selections(range, limit));
     let stages = text::stages(&log.stages, &placements);
     explained_leaf(context, log.to_string(), (&log.matchers, range), selections, stages, reads).await
 }
@@ -222,7 +222,7 @@ async fn explain_range_aggregation(
         reads.push_str(&format!("; of lines in columns, only {} is decoded", fields.names.join(", ")));
     }
     let (matchers, time_range) = (&range.log.matchers, windows.time_range());
-    let mut selections = context.selections(matchers, &pushdown, time_range);
+    let mut selections = range_aggregation::selections(context, leaf, (matchers, &pushdown), time_range);
     for selection in &mut selections {
         selection.projection = pipeline.projection();
         selection.reduction = reduction.clone();

@@ -2,7 +2,7 @@
 
 mod top_lines;
 
-use super::context::QueryContext;
+use super::context::{QueryContext, split_by_id};
 use super::pipeline::PipelineOutput;
 use super::prefilter::prefilter;
 use super::result_stages::ResultStages;
@@ -87,7 +87,8 @@ impl LineReader<'_> {
             return self.fetch(selections, limit).await;
         }
         let pipeline = &self.stages.pipeline;
-        let Some(prefiltered) = prefilter(self.context, pipeline, selections.clone(), limit).await? else {
+        let Some(prefiltered) = prefilter(self.context, pipeline, split_by_id(&selections), limit).await?
+        else {
             return self.fetch(selections, limit).await;
         };
         let unsearched = prefiltered.unsearched_range(range, self.request.direction);
@@ -114,7 +115,7 @@ impl LineReader<'_> {
         let SplitPipeline { pushdown, pipeline } = self.stages;
         let limit_hint = Some(limit).filter(|limit| *limit < usize::MAX && self.result_stages.is_empty());
         let keeps_lines_apart = |stage: &Stage| stage.properties().keeps_lines_apart();
-        let mut selections = self.context.selections(&self.log.matchers, pushdown, range);
+        let mut selections = self.context.ordered_selections(&self.log.matchers, pushdown, range);
         for selection in &mut selections {
             selection.projection = pipeline.projection();
             selection.direction = self.request.direction;
@@ -126,8 +127,13 @@ impl LineReader<'_> {
     }
 
     async fn fetch(&self, selections: Vec<Selection>, limit: usize) -> Result<Vec<CandidateLine>> {
-        let top_lines = Arc::new(TopLines::new(self, limit)?);
-        self.context.fetch(selections, top_lines.clone()).await?;
+        let split = split_by_id(&selections);
+        let mut top_lines = Arc::new(TopLines::new(self, limit, split.len() > selections.len())?);
+        self.context.fetch(split, top_lines.clone()).await?;
+        if top_lines.has_lost_order() {
+            top_lines = Arc::new(TopLines::new(self, limit, false)?);
+            self.context.fetch(selections, top_lines.clone()).await?;
+        }
         let (mut lines, lease) = top_lines.take_sorted()?;
         self.context.read_lines.lock().push(lease);
         lines.truncate(limit);

@@ -11,10 +11,11 @@ use super::series_limit::{ExcessSeries, SeriesLimit, SeriesTruncation};
 use super::split_pipeline::SplitPipeline;
 use super::{join, limits};
 use crate::plan::Leaf;
+use crate::plan::pushdown::Pushdown;
 use crate::reserved_labels::ERROR_LABEL;
 use base::{ByteBudget, Error, Lease, Result};
 use logql_syntax::ast::{Grouping, RangeAggregation, RangeOp, Unwrap};
-use model::{Labels, LabelsBuilder, MatchOp, Matcher, Reduction};
+use model::{Labels, LabelsBuilder, MatchOp, Matcher, Reduction, Selection, TimeRange};
 use parking_lot::Mutex;
 use partial_series::PartialSeries;
 use query_shared::eval::accumulator::{AccumulatorKind, SeriesAccumulators};
@@ -82,7 +83,7 @@ pub(super) async fn evaluate(
             partial_series: Mutex::default(),
             merged: Mutex::new(merged),
         });
-        let mut selections = context.selections(matchers, &stages.pushdown, time_range);
+        let mut selections = selections(context, leaf, (matchers, &stages.pushdown), time_range);
         let reduction = reduction.map(Arc::new);
         for selection in &mut selections {
             selection.projection = pipeline.projection();
@@ -108,6 +109,20 @@ pub(super) async fn evaluate(
     }
     let budget = context.budget.clone();
     context.pool.run(move || merged.finish(&function, &windows, absent_labels, &budget)).await?
+}
+
+/// Selections of the lines of `leaf`.
+pub(super) fn selections(
+    context: &QueryContext<'_>,
+    leaf: &Leaf,
+    (matchers, pushdown): (&[Matcher], &Pushdown),
+    range: TimeRange,
+) -> Vec<Selection> {
+    if WindowFunction::new(leaf.range.op, None, 0).depends_on_order() {
+        context.ordered_selections(matchers, pushdown, range)
+    } else {
+        context.selections(matchers, pushdown, range)
+    }
 }
 
 /// Reduction of rows that is enough for `leaf`; `None` if it needs whole rows. Where the order of rows does

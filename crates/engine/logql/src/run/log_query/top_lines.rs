@@ -9,7 +9,7 @@ use crate::run::stream_rank;
 use base::pool::is_cancelled;
 use base::{ByteBudget, Lease, Result};
 use bytes::Bytes;
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 use model::{Direction, Labels, LabelsRef, ResultLine};
 use parking_lot::Mutex;
 use std::cmp::Ordering as Order;
@@ -97,10 +97,23 @@ struct KeptLines {
     heap: BinaryHeap<CandidateLine>,
     /// Lines of a query with `distinct`: the first line of each key.
     by_distinct_key: HashMap<Box<[u8]>, CandidateLine>,
+    /// Time and stream of all lines so far, if selections divide streams.
+    places: Option<HashSet<(i64, u64)>>,
+    has_lost_order: bool,
     lease: Lease,
 }
 
 impl KeptLines {
+    /// Notes whether an earlier run had lines of the same time and stream as one of `lines`, which are those of one run.
+    fn check_places(&mut self, lines: &[CandidateLine]) -> Result<()> {
+        let Some(places) = &mut self.places else { return Ok(()) };
+        for same_time in lines.chunk_by(|a, b| a.ts_ns == b.ts_ns) {
+            self.lease.grow(2 * size_of::<(i64, u64)>() as u64)?;
+            self.has_lost_order |= !places.insert((same_time[0].ts_ns, same_time[0].stream_rank));
+        }
+        Ok(())
+    }
+
     /// Adds a line unless an earlier one has its distinct key.
     fn add_distinct(&mut self, line: CandidateLine) -> Result<()> {
         match self.by_distinct_key.get_mut(&line.distinct_key) {
@@ -148,15 +161,17 @@ impl RunSink for TopLines {
 }
 
 impl TopLines {
-    /// A collector for the first `limit` lines that `reader` reads.
+    /// A collector for the first `limit` lines that `reader` reads. With `divides_streams`, several selections have lines of one stream.
     ///
     /// # Errors
     /// [`base::ErrorKind::Limit`] if the budget of the query is spent.
-    pub fn new(reader: &LineReader<'_>, limit: usize) -> Result<Self> {
+    pub fn new(reader: &LineReader<'_>, limit: usize, divides_streams: bool) -> Result<Self> {
         let (context, direction) = (reader.context, reader.request.direction);
         let lines = KeptLines {
             heap: BinaryHeap::new(),
             by_distinct_key: HashMap::new(),
+            places: divides_streams.then(HashSet::new),
+            has_lost_order: false,
             lease: context.budget.lease(0)?,
         };
         Ok(Self {
@@ -170,6 +185,11 @@ impl TopLines {
             budget: context.budget.clone(),
             lines: Mutex::new(lines),
         })
+    }
+
+    /// Whether lines of one time and stream came in several runs, so that their order is unknown.
+    pub fn has_lost_order(&self) -> bool {
+        self.lines.lock().has_lost_order
     }
 
     /// Takes out the kept lines, in the order of the answer, with the lease on their memory.
@@ -222,6 +242,7 @@ impl TopLines {
 
     fn add(&self, lines: Vec<CandidateLine>) -> Result<()> {
         let mut kept = self.lines.lock();
+        kept.check_places(&lines)?;
         if self.result_stages.has_distinct() {
             return self.add_distinct(&mut kept, lines);
         }

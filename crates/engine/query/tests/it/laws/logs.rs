@@ -14,22 +14,29 @@ use query::join::Stores;
 use query::logql::run::RangeQuery;
 use query::shared::eval::window::Steps;
 
-/// Lines in JSON and logfmt, each with its own id. Many share their time, and some of the application `cut` are truncated.
+/// Lines in JSON and logfmt, each with its own id. Many share their time, and some of the application `cut` are truncated. The id of
+/// a job is in the metadata of some lines, and in the text of others.
 fn lines(random: &Random, seconds: i64, namespace: &str, count: i64) -> Vec<Row> {
     let times = random.pick(&[15, 60]);
     let line = |id: i64| {
         let (app, pod) = (random.text("json;json;json;logfmt;logfmt;cut"), random.text("a;a;b"));
         let (status, took, user) = (random.text("200;200;404;500"), random.below(30), random.below(12));
+        let job = ("job", random.text("job-01;job-01;job-01;job-02"));
+        let (stored_job, (name, value)) =
+            if random.one_in(3) { (Some(job), ("step", "1")) } else { (None, job) };
         let text = match app {
-            "logfmt" => format!("status={status} took={took} user=u{user} id={id}"),
+            "logfmt" => format!("status={status} took={took} user=u{user} {name}={value} id={id}"),
             "cut" if random.one_in(4) => format!(r#"{{"status":{status},"took":{took},"id":"{id}"#),
-            _ => format!(r#"{{"status":{status},"took":{took},"user":"u{user}","id":"{id}"}}"#),
+            _ => format!(
+                r#"{{"status":{status},"took":{took},"user":"u{user}","{name}":"{value}","id":"{id}"}}"#
+            ),
         };
+        let zone = random.one_in(4).then(|| ("zone", random.text("x;y")));
         Row {
             stream: Labels::from_pairs([("ns", namespace), ("app", app), ("pod", pod)]),
             ts_ns: START_NS + random.below(times) * (seconds / times) * SECOND_NS,
             body: text.into_bytes(),
-            metadata: Labels::from_pairs(random.one_in(4).then(|| ("zone", random.text("x;y")))),
+            metadata: Labels::from_pairs(stored_job.into_iter().chain(zone)),
         }
     };
     let mut rows: Vec<Row> = (0..count).map(line).collect();
@@ -54,7 +61,7 @@ impl Grammar<'_> {
         let format = self.random.text("json;logfmt");
         let stage = self.random.text(
             r#";;;| status < 500;| user=~"u[1-5]";| took > 9 or status="404";| drop id;| keep status, took, pod;
-            | label_format who=user;| label_format class="{{.status}}x""#,
+            | job="job-01";| job="job-01";| label_format who=user;| label_format class="{{.status}}x""#,
         );
         format!("{} | {format} {stage}", self.unparsed(format))
     }
