@@ -9,27 +9,23 @@ pub use blocks::BlockEncoder;
 
 use crate::{Document, IncidentFile, Manifest};
 use alerts::FiringTimes;
-use base::unit::{HOUR_NS, MINUTE_NS};
+use base::unit::MINUTE_NS;
 use base::{ByteBudget, Lease, Pool, Result};
 use blocks::BlockWriter;
 use futures_util::TryStreamExt as _;
-use model::filter::KeySet;
-use model::span::{TraceId, trace_id_of};
 use model::{
-    BoxFuture, Labels, MatchOp, Matcher, OwnStream, PerSignal, Predicate, Projection, RowColumns, Run,
-    RunStream, ScanStats, Select, Selection, Signal, Tenant, TimeRange,
+    BoxFuture, Labels, MatchOp, Matcher, OwnStream, PerSignal, Predicate, RowColumns, Run, RunStream,
+    ScanStats, Select, Selection, Signal, Tenant, TimeRange,
 };
 use redact::Redactor;
 use std::collections::HashSet;
 use std::sync::Arc;
+use traceql::run::TraceEngine;
 
 /// Time before the range of which samples are taken, because PromQL looks back that far from its first step.
 const SAMPLE_MARGIN_NS: i64 = 5 * MINUTE_NS;
 
-/// Time before and after the range in which the other spans of its traces are looked for.
-const TRACE_MARGIN_NS: i64 = HOUR_NS;
-
-/// Memory of a trace id in the two sets that have it.
+/// Memory of a trace id in the list and the set that have it.
 const TRACE_ID_BYTES: u64 = 80;
 
 /// Labels by which series name a service. `client` and `server` are those of the service graph.
@@ -205,14 +201,18 @@ impl Collector {
 
     /// Copies all spans of each trace in which a chosen service has a span in `range`. Returns the numbers of traces and spans.
     async fn copy_traces(&mut self, range: TimeRange) -> Result<(u64, u64)> {
-        let mut lease = self.export.memory.lease(0)?;
-        let ids = self.trace_ids(range, &mut lease).await?;
+        let Export { tenant, stores, pool, memory, oldest_ns, .. } = &self.export;
+        let engine = TraceEngine::new(stores.traces.clone(), pool.clone()).with_memory(memory.clone());
+        // Spans have a single selector.
+        let matchers = self.selectors(Signal::Span)?.concat();
+        let range = TimeRange::new(range.start_ns.max(*oldest_ns), range.end_ns);
+        let (ids, extent) = engine.trace_extent(tenant, matchers, range).await?;
         if ids.is_empty() {
             return Ok((0, 0));
         }
-        let around = TimeRange::new(range.start_ns - TRACE_MARGIN_NS, range.end_ns + TRACE_MARGIN_NS);
-        let predicates = vec![Predicate::Keys(ids.clone())];
-        let selection = Selection { predicates, ..self.selection(Signal::Span, around, Vec::new()) };
+        let _lease = memory.lease(ids.len() as u64 * TRACE_ID_BYTES)?;
+        let predicates = vec![Predicate::Keys(ids.iter().copied().collect())];
+        let selection = Selection { predicates, ..self.selection(Signal::Span, extent, Vec::new()) };
         let (mut runs, mut count) = (self.export.stores.traces.select(selection), 0);
         while let Some(Run { stream, rows, .. }) = self.next_run(&mut runs).await? {
             let rows = rows.into_plain();
@@ -221,20 +221,6 @@ impl Collector {
         }
         self.blocks.flush(Signal::Span).await?;
         Ok((ids.len() as u64, count))
-    }
-
-    async fn trace_ids(&self, range: TimeRange, lease: &mut Lease) -> Result<KeySet> {
-        let mut ids = HashSet::<TraceId>::new();
-        for matchers in self.selectors(Signal::Span)? {
-            let projection = Projection { body: true, metadata: false };
-            let selection = Selection { projection, ..self.selection(Signal::Span, range, matchers) };
-            let mut runs = self.export.stores.traces.select(selection);
-            while let Some(run) = self.next_run(&mut runs).await? {
-                ids.extend(run.rows.rows().filter_map(|row| trace_id_of(row.body)));
-                lease.resize(ids.len() as u64 * TRACE_ID_BYTES)?;
-            }
-        }
-        Ok(ids.into_iter().collect())
     }
 }
 

@@ -42,7 +42,7 @@ use fetch::SpanFetcher;
 use indexmap::IndexMap;
 use model::span::{Origin, Span, TraceId};
 use model::trace::ScopeSpans;
-use model::{BoxFuture, Limits, ScanStats, Select, Tenant, TimeRange};
+use model::{BoxFuture, Completeness, Limits, ScanStats, Select, Tenant, TimeRange};
 use needed_columns::NeededColumns;
 use pipeline::{OriginSpan, Trace};
 use query_shared::engine::memory;
@@ -191,6 +191,7 @@ impl TraceEngine {
             lookups_max: self.lookups_max,
             budget: memory(self.memory.as_ref(), limits),
             scan_stats: self.joins.scan_stats(),
+            completeness: Completeness::REQUIRED,
         }
     }
 }

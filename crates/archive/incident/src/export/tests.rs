@@ -1,5 +1,5 @@
 use super::*;
-use base::unit::{MS_NS, SECOND_NS};
+use base::unit::{HOUR_NS, MS_NS, SECOND_NS};
 use bytes::Bytes;
 use model::memory_store::MemoryStore;
 use model::sample::STALE_BITS;
@@ -114,10 +114,7 @@ fn expected(all: &[Row], services: &[&str], oldest_ns: i64) -> Vec<Row> {
     let belongs = |row: &&Row| match row.0 {
         0 => is_in_range(row),
         1 => (START_NS - 5 * MINUTE_NS..END_NS).contains(&row.2) && is_chosen(&row.1),
-        _ => {
-            (START_NS - HOUR_NS..END_NS + HOUR_NS).contains(&row.2)
-                && all.iter().any(|other| other.0 == 2 && is_in_range(other) && other.3[..16] == row.3[..16])
-        }
+        _ => all.iter().any(|other| other.0 == 2 && is_in_range(other) && other.3[..16] == row.3[..16]),
     };
     let mut rows: Vec<_> = all.iter().filter(belongs).filter(|row| row.2 >= oldest_ns).cloned().collect();
     rows.sort();

@@ -10,8 +10,8 @@ use hashbrown::HashMap;
 use model::filter::KeySet;
 use model::span::{Origin, TraceId};
 use model::{
-    BoxFuture, Direction, Limits, Predicate, Run, RunRows, RunStream, ScanStats, Select, Selection, Signal,
-    SpanColumns, SpanRows, Stream, Tenant, TimeRange,
+    BoxFuture, Completeness, Direction, Limits, PartialResponse, Predicate, Run, RunRows, RunStream,
+    ScanStats, Select, Selection, Signal, SpanColumns, SpanRows, Stream, Tenant, TimeRange,
 };
 use std::pin::Pin;
 use std::sync::Arc;
@@ -27,6 +27,7 @@ const CHUNK_RUNS: usize = 64;
 pub(super) const SHORT_JOB_SPANS: usize = 512;
 
 /// Reads spans within the limits of one query.
+#[derive(Clone)]
 pub(super) struct SpanFetcher<'a> {
     pub select: &'a dyn Select,
     pub pool: &'a Pool,
@@ -36,6 +37,7 @@ pub(super) struct SpanFetcher<'a> {
     pub lookups_max: usize,
     pub budget: ByteBudget,
     pub scan_stats: Arc<ScanStats>,
+    pub completeness: Completeness,
 }
 
 /// Spans of one stream.
@@ -101,6 +103,12 @@ impl SpanFetcher<'_> {
         TraceQueryStats::from(&*self.scan_stats)
     }
 
+    /// Returns a fetcher that skips unreadable data, and the reasons that it collects. They do not reach the response.
+    pub fn tolerant(&self) -> (Self, PartialResponse) {
+        let missing = PartialResponse::default();
+        (Self { completeness: missing.completeness(), ..self.clone() }, missing)
+    }
+
     /// Selects spans in `range` that pass any of `prefilters`. A span that passes several is returned several times. The
     /// span conditions of the prefilters are not tested. `limit_hint` is the number of spans after which the caller will
     /// probably stop.
@@ -128,6 +136,7 @@ impl SpanFetcher<'_> {
                     direction: Direction::Backward,
                     limit_hint,
                     stats: self.scan_stats.clone(),
+                    completeness: self.completeness.clone(),
                     ..Selection::new(tenant.clone(), Signal::Span, range, self.budget.clone())
                 };
                 let index = result.bounds_ns.len();
@@ -188,7 +197,8 @@ impl SpanFetcher<'_> {
     /// Reads all spans of the traces `ids`, which have spans in `range`.
     ///
     /// More ids than key indexes take would make the store read its whole history. So of these, only the traces that lack a parent
-    /// or reach before `range` are looked up in the past. The others have their root, with which a trace begins.
+    /// or reach before `range` are looked up in the past. The others have their root, with which a trace begins. For the same
+    /// reason, unreadable data of the past is reported only if a trace lacks a parent.
     ///
     /// # Errors
     /// Errors of the store; [`ErrorKind::Limit`] if several traces exceed the memory of the query. A single trace that does
@@ -200,25 +210,31 @@ impl SpanFetcher<'_> {
         columns: &'a NeededColumns,
     ) -> BoxFuture<'a, Result<TraceBatch>> {
         Box::pin(async move {
-            let mut found = FoundRuns::default();
-            if ids.len() <= self.lookups_max {
-                self.read_traces(ids, TimeRange::ALL, columns, &mut found).await?;
-                return self.batch(ids, found).await;
+            let (is_few, (tolerant, missing)) = (ids.len() <= self.lookups_max, self.tolerant());
+            if is_few {
+                let mut found = FoundRuns::default();
+                tolerant.read_traces(ids, TimeRange::ALL, columns, &mut found).await?;
+                if missing.reasons().is_empty() {
+                    return self.batch(ids, found).await;
+                }
             }
             // The clock of a child may be behind that of its root.
-            let border_ns = surroundings(range).start_ns;
-            self.read_traces(ids, TimeRange { start_ns: border_ns, ..TimeRange::ALL }, columns, &mut found)
-                .await?;
+            let (border_ns, mut found) = (surroundings(range).start_ns, FoundRuns::default());
+            let (past, rest) = (TimeRange::new(i64::MIN, border_ns), TimeRange::new(border_ns, i64::MAX));
+            self.read_traces(ids, rest, columns, &mut found).await?;
             let (batch, mut older) = (self.batch(ids, found).await?, FoundRuns::default());
-            for ids in batch.traces_begun_before(range.start_ns).chunks(self.lookups_max) {
-                self.read_traces(ids, TimeRange { end_ns: border_ns, ..TimeRange::ALL }, columns, &mut older)
-                    .await?;
+            let (orphaned, early) =
+                batch.traces_with_a_past(ids, if is_few { i64::MAX } else { range.start_ns });
+            for (fetcher, ids) in [(self, orphaned), (&tolerant, early)] {
+                for ids in ids.chunks(self.lookups_max) {
+                    fetcher.read_traces(ids, past, columns, &mut older).await?;
+                }
             }
-            match older.partial {
+            match &older.partial {
                 // The caller divides the batch.
-                Some(reason) => Err(Error::limit(reason)),
+                Some(reason) if ids.len() > 1 => Err(Error::limit(reason.clone())),
                 None if older.runs.is_empty() => Ok(batch),
-                None => self.batch(ids, batch.into_runs_with(older)).await,
+                _ => self.batch(ids, batch.into_runs_with(older)).await,
             }
         })
     }

@@ -70,6 +70,38 @@ impl TraceEngine {
             })
         })
     }
+
+    /// Returns the traces that have a span in `range` in a stream with `matchers`, and a time range in which all their spans start.
+    ///
+    /// # Errors
+    /// Errors of the store; [`ErrorKind::Limit`] beyond the memory of the query.
+    pub fn trace_extent<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        matchers: Vec<Matcher>,
+        range: TimeRange,
+    ) -> BoxFuture<'a, Result<(Vec<TraceId>, TimeRange)>> {
+        Box::pin(async move {
+            let limits = Limits::default();
+            let fetcher = self.fetcher(std::slice::from_ref(tenant), &limits);
+            let passes = vec![(range, vec![Prefilter { matchers, ..Prefilter::default() }])];
+            let mut reader = TraceReader::new(&fetcher, passes, NeededColumns::of(&[]), None);
+            let (mut ids, mut extent) = (Vec::new(), range);
+            while let Some(batch) = reader.next_whole_batch().await? {
+                let start_ns = |one: Option<&OriginSpan<'_>>| one.map(|one| one.span.start_ns());
+                let ends =
+                    move |id, spans: &[OriginSpan<'_>]| (id, [spans.first(), spans.last()].map(start_ns));
+                for (id, ends_ns) in batch.evaluate(fetcher.pool, ends).await? {
+                    ids.push(id);
+                    for ns in ends_ns.into_iter().flatten() {
+                        extent =
+                            TimeRange::new(extent.start_ns.min(ns), extent.end_ns.max(ns.saturating_add(1)));
+                    }
+                }
+            }
+            Ok((ids, extent))
+        })
+    }
 }
 
 impl SpanScan {
@@ -103,10 +135,7 @@ impl SpanScan {
         let mut reader = TraceReader::open(&fetcher, &self.pipeline, passes, columns, None).await?;
         let mut keys: HashSet<SpanKey> = HashSet::new();
         let mut lease = fetcher.budget.lease(0)?;
-        while let Some(batch) = reader.next_batch(usize::MAX).await? {
-            if let Some(reason) = &batch.partial {
-                return Err(Error::limit(format!("a trace cannot be read completely: {reason}")));
-            }
+        while let Some(batch) = reader.next_whole_batch().await? {
             let pipeline = self.pipeline.clone();
             let found = batch.evaluate(fetcher.pool, move |_, spans| matching_keys(&pipeline, spans, range));
             for of_trace in found.await? {

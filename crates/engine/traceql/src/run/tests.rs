@@ -1,4 +1,5 @@
 mod in_parts;
+mod missing_data;
 
 use super::*;
 use model::attribute::Value;

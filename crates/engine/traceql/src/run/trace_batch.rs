@@ -116,18 +116,26 @@ impl TraceBatch {
         })
     }
 
-    /// Traces in which the parent of a span is missing, or a span starts before `start_ns`.
-    pub fn traces_begun_before(&self, start_ns: i64) -> Vec<TraceId> {
-        let mut ids = HashSet::new();
-        let is_incomplete = |trace: &&TraceSpans| {
-            ids.clear();
-            ids.extend(self.spans_of(trace).map(|span| span.span.id()));
-            self.spans_of(trace).any(|OriginSpan { span, .. }| {
-                let parent = span.parent_id();
-                parent != [0; 8] && !ids.contains(&parent) || span.start_ns() < start_ns
-            })
-        };
-        self.traces.iter().filter(is_incomplete).map(|trace| trace.id).collect()
+    /// Returns those of `ids`, for which the batch was read, that may have earlier spans: the traces that lack a parent or all their
+    /// spans, and the other traces in which a span starts before `start_ns`.
+    pub fn traces_with_a_past(&self, ids: &[TraceId], start_ns: i64) -> (Vec<TraceId>, Vec<TraceId>) {
+        let (mut orphaned, mut early, mut span_ids) = (Vec::new(), Vec::new(), HashSet::new());
+        let mut traces = self.traces.iter().peekable();
+        for id in ids {
+            let Some(trace) = traces.next_if(|trace| trace.id == *id) else {
+                orphaned.push(*id);
+                continue;
+            };
+            span_ids.clear();
+            span_ids.extend(self.spans_of(trace).map(|one| one.span.id()));
+            let mut parents = self.spans_of(trace).map(|one| one.span.parent_id());
+            if parents.any(|parent| parent != [0; 8] && !span_ids.contains(&parent)) {
+                orphaned.push(*id);
+            } else if self.spans_of(trace).next().is_some_and(|first| first.span.start_ns() < start_ns) {
+                early.push(*id);
+            }
+        }
+        (orphaned, early)
     }
 
     /// Adds the traces to states, one for each thread of `pool`. Returns the states.

@@ -8,7 +8,7 @@ use super::candidates::{Candidates, Pass};
 use super::fetch::SpanFetcher;
 use super::needed_columns::NeededColumns;
 use super::trace_batch::TraceBatch;
-use base::{ErrorKind, Result};
+use base::{Error, ErrorKind, Result};
 use model::span::TraceId;
 use model::{BoxFuture, Predicate, TimeRange};
 use std::collections::VecDeque;
@@ -57,23 +57,39 @@ impl<'a> TraceReader<'a> {
             let prefilters = passes.iter_mut().flat_map(|(_, prefilters)| prefilters);
             prefilters.for_each(|prefilter| prefilter.predicates.push(rare.clone()));
         }
+        Ok(Self::new(fetcher, passes, columns, limit_hint))
+    }
+
+    /// Creates a reader of all traces that `passes` find.
+    pub fn new(
+        fetcher: &'a SpanFetcher<'a>,
+        passes: Vec<Pass>,
+        columns: NeededColumns,
+        limit_hint: Option<usize>,
+    ) -> Self {
         let both =
             |a: TimeRange, b: TimeRange| TimeRange::new(a.start_ns.min(b.start_ns), a.end_ns.max(b.end_ns));
         let range = passes.iter().map(|(range, _)| *range).reduce(both).unwrap_or(TimeRange::ALL);
         let (candidates, columns) = (Candidates::new(fetcher, passes, limit_hint), columns.with_relations());
-        Ok(Self {
-            fetcher,
-            candidates,
-            columns,
-            range,
-            batch_len_max: BATCH_LEN_MAX,
-            postponed: VecDeque::new(),
-        })
+        Self { fetcher, candidates, columns, range, batch_len_max: BATCH_LEN_MAX, postponed: VecDeque::new() }
     }
 
     /// Number of candidates found so far.
     pub fn candidate_count(&self) -> u64 {
         self.candidates.count()
+    }
+
+    /// Returns as many traces as the memory allows, or `None` at the end.
+    ///
+    /// # Errors
+    /// Errors of [`TraceReader::next_batch`]; [`base::ErrorKind::Limit`] if a single trace exceeds the memory of the query.
+    pub async fn next_whole_batch(&mut self) -> Result<Option<TraceBatch>> {
+        match self.next_batch(usize::MAX).await? {
+            Some(TraceBatch { partial: Some(reason), .. }) => {
+                Err(Error::limit(format!("a trace cannot be read completely: {reason}")))
+            }
+            batch => Ok(batch),
+        }
     }
 
     /// Returns about `count` traces, or `None` at the end.
@@ -116,13 +132,14 @@ async fn rare_traces(fetcher: &SpanFetcher<'_>, pipeline: &Pipeline) -> Result<O
         return Ok(None);
     }
     operands.retain(|prefilters| prefilters.iter().all(Prefilter::is_indexed));
+    let (tolerant, missing) = fetcher.tolerant();
     for mut prefilters in operands {
         // With conditions that no index knows, the search could go through the whole history.
         prefilters.iter_mut().for_each(|prefilter| prefilter.span_condition = None);
         let mut candidates =
-            Candidates::new(fetcher, vec![(TimeRange::ALL, prefilters)], Some(RARE_TRACES_MAX));
+            Candidates::new(&tolerant, vec![(TimeRange::ALL, prefilters)], Some(RARE_TRACES_MAX));
         let ids = candidates.next_batch(RARE_TRACES_MAX + 1).await?;
-        if ids.len() <= RARE_TRACES_MAX {
+        if ids.len() <= RARE_TRACES_MAX && missing.reasons().is_empty() {
             return Ok(Some(Predicate::Keys(ids.into_iter().collect())));
         }
     }

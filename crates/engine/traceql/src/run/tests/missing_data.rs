@@ -1,0 +1,53 @@
+//! Queries while old spans cannot be read.
+
+use super::*;
+use base::ErrorKind;
+use base::unit::DAY_NS;
+use model::{RunStream, Selection, StreamQuery, StreamStats};
+
+/// A store that reports missing data for the times before [`BASE_NS`] minus a day.
+struct DamagedPast(MemoryStore);
+
+impl Select for DamagedPast {
+    fn select(&self, selection: Selection) -> RunStream {
+        if selection.range.start_ns < BASE_NS - DAY_NS
+            && let Err(error) = selection.completeness.report_missing("a block is damaged".to_owned())
+        {
+            return Box::pin(futures_util::stream::iter([Err(error)]));
+        }
+        self.0.select(selection)
+    }
+
+    fn streams(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
+        self.0.streams(query)
+    }
+}
+
+#[tokio::test]
+async fn unreadable_old_spans_matter_only_to_traces_that_lack_a_parent() {
+    let (store, limits) = (MemoryStore::new(), Limits::default());
+    let order = [("order", text("x"))];
+    // The second trace began before the range, and the third has an earlier root that can be read.
+    let roots = [(1, 1, 1), (2, 1, -90), (3, 1, -90), (3, 9, -600)];
+    let roots = roots.map(|(trace, id, minute)| span(trace, id, 0, minute, &order));
+    let children = [1, 2, 3].map(|trace| span(trace, 2, 1, 2, &[]));
+    push(&store, &Tenant::single(), &[group("ci", roots.into()), group("ci", children.into())]).await;
+    let range = TimeRange::new(BASE_NS, BASE_NS + 5 * MINUTE_NS);
+    let engine = TraceEngine::new(Arc::new(DamagedPast(store.clone())), Pool::inline());
+    let search = async |query: &str, lookups_max| {
+        let request = SearchRequest { range, ..search_request(query) };
+        engine.clone().with_lookups_max(lookups_max).search(&request, &limits).await
+    };
+    for lookups_max in [1, 100] {
+        for query in ["{}", r#"{ .order = "x" } > { name = "op2" }"#] {
+            assert_eq!(ids(&search(query, lookups_max).await.unwrap().traces), [1, 2, 3], "{query}");
+        }
+    }
+    assert_eq!(ids(&search("{ traceDuration > 5h }", 100).await.unwrap().traces), [3]);
+    push(&store, &Tenant::single(), &[group("ci", vec![span(4, 2, 1, 2, &[])])]).await;
+    for lookups_max in [1, 100] {
+        assert_eq!(search("{}", lookups_max).await.unwrap_err().kind(), ErrorKind::Unavailable);
+    }
+    let unknown = engine.trace_by_id(&tenants(), [5; 16], Some(range), &limits).await.map(drop);
+    assert_eq!(unknown.unwrap_err().kind(), ErrorKind::Unavailable);
+}
