@@ -14,6 +14,7 @@ use futures_util::future::BoxFuture;
 use logql::parse::ast::Expr as LogExpr;
 use logql::run::{InstantQuery, LogEngine, RangeQuery, limits};
 use model::attribute::Value;
+use model::filter::KeySet;
 use model::{Direction, Labels, LabelsBuilder, Limits, PerSignal, QueryResult, Select, Series, TimeRange};
 use promql::query::{LOOKBACK_NS, MetricQuery};
 use promql::run::{MetricAnswer, MetricEngine};
@@ -104,7 +105,13 @@ impl Stores {
         self.logs().with_joins(self.joins(Some(scope))).with_memory(scope.budget.clone())
     }
 
-    async fn evaluate_keys(&self, join: &Join, range: TimeRange, scope: &JoinScope<'_>) -> Result<Keys> {
+    async fn evaluate_keys(
+        &self,
+        join: &Join,
+        range: TimeRange,
+        tested: Option<&KeySet>,
+        scope: &JoinScope<'_>,
+    ) -> Result<Keys> {
         let JoinedQuery { language, text, is_by_trace } = &join.query;
         let mut keys = KeysBuilder::new(*is_by_trace, &scope.budget)?;
         check_range(&join.query, range, scope.limits)?;
@@ -125,7 +132,7 @@ impl Stores {
         if *language == Language::TraceQl
             && let TraceExpr::Spans(spans) = traceql::parse(text)?.expr
         {
-            return self.span_keys((join, spans), range, scope, keys).await;
+            return self.span_keys((join, spans), (range, tested), scope, keys).await;
         }
         let name = join.answer_label().map(|name| match language {
             Language::TraceQl => label_of_attribute(name),
@@ -166,14 +173,14 @@ impl Stores {
     async fn span_keys(
         &self,
         (join, mut spans): (&Join, Pipeline),
-        range: TimeRange,
+        (range, tested): (TimeRange, Option<&KeySet>),
         scope: &JoinScope<'_>,
         mut keys: KeysBuilder,
     ) -> Result<Keys> {
         let field = span_field(join)?;
         if field == Field::Intrinsic(Intrinsic::TraceId) && join.query.is_by_trace {
             let engine = self.traces().with_joins(self.joins(Some(scope))).with_memory(scope.budget.clone());
-            return engine.trace_keys(spans, range, scope, keys).await;
+            return engine.trace_keys(spans, range, tested, scope, keys).await;
         }
         let (left, right) = (FieldExpr::Field(field.clone()), FieldExpr::Literal(Literal::Nil));
         let exists = FieldBinary { op: FieldOp::Compare(Comparison::NotEqual), left, right };
@@ -317,11 +324,12 @@ impl Joiner for Stores {
         &'a self,
         join: &'a Join,
         range: TimeRange,
+        tested: Option<&'a KeySet>,
         scope: JoinScope<'a>,
     ) -> BoxFuture<'a, Result<Keys>> {
         Box::pin(async move {
             check_joined(&join.query)?;
-            self.evaluate_keys(join, range, &scope).await.map_err(|error| join.query.explain(&error))
+            self.evaluate_keys(join, range, tested, &scope).await.map_err(|error| join.query.explain(&error))
         })
     }
 

@@ -16,6 +16,7 @@ use crate::words;
 use base::unit::MINUTE_NS;
 use base::{ByteBudget, Error, Lease, Result};
 use futures_util::future::BoxFuture;
+use model::filter::KeySet;
 use model::{Limits, ScanStats, Tenant, TimeRange};
 use std::fmt;
 use std::sync::Arc;
@@ -110,11 +111,13 @@ pub type JoinedSeries = (Vec<StepSeries>, Lease);
 
 /// Evaluates joined queries.
 pub trait Joiner: Send + Sync {
-    /// Values that `join` compares with, for a query that reads `range`.
+    /// Values that `join` compares with, for a query that reads `range`. If that query knows all traces that it will test, it passes
+    /// them as `tested`, and they are looked up at any distance from `range`.
     fn keys<'a>(
         &'a self,
         join: &'a Join,
         range: TimeRange,
+        tested: Option<&'a KeySet>,
         scope: JoinScope<'a>,
     ) -> BoxFuture<'a, Result<Keys>>;
 
@@ -146,9 +149,15 @@ impl Joins {
         self.joiner.as_deref().ok_or_else(unsupported)
     }
 
-    /// Evaluates the query of `join`, and keeps its values there.
-    pub async fn evaluate(&self, join: &mut Join, range: TimeRange, scope: JoinScope<'_>) -> Result<()> {
-        let keys = self.joiner()?.keys(join, range, scope).await?;
+    /// Evaluates the query of `join` as [`Joiner::keys`] does, and keeps its values there.
+    pub async fn evaluate(
+        &self,
+        join: &mut Join,
+        range: TimeRange,
+        tested: Option<&KeySet>,
+        scope: JoinScope<'_>,
+    ) -> Result<()> {
+        let keys = self.joiner()?.keys(join, range, tested, scope).await?;
         join.keys = Some(Arc::new(keys));
         Ok(())
     }

@@ -4,7 +4,7 @@ use super::check_plan;
 use super::context::QueryContext;
 use super::fetch::{FetchedRun, RunSink};
 use super::pane_sums::PaneSum;
-use super::pipeline::{Pipeline, PipelineOutput, SampleValue, Scratch};
+use super::pipeline::{PipelineOutput, SampleValue, Scratch};
 use super::range_aggregation;
 use super::split_pipeline::SplitPipeline;
 use crate::plan::pushdown::Pushdown;
@@ -12,19 +12,23 @@ use crate::plan::{Leaf, Plan};
 use crate::run::LogEngine;
 use base::pool::check_cancelled;
 use base::{ByteBudget, Error, Result};
-use logql_syntax::ast::{Grouping, LogExpr, Stage};
+use logql_syntax::ast::{Grouping, LineJoin, LogExpr, Stage};
+use model::filter::KeySet;
 use model::{
     BoxFuture, Limits, LineFilter, MatchOp, Matcher, Needle, Predicate, Projection, Reduction, Selection,
     Tenant, TimeGrid, TimeRange,
 };
 use parking_lot::Mutex;
-use query_shared::join::{Join, JoinScope, Keys, KeysBuilder, trace_id};
+use query_shared::join::{Join, JoinScope, Keys, KeysBuilder, Language, trace_id};
 use std::borrow::Cow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 /// Lines that are searched for a trace id before all are.
 const FIRST_LINES: usize = 16;
+
+/// Most traces that a join looks up in all stored times. Each costs a lookup in every key index.
+const TESTED_TRACES_MAX: usize = 64;
 
 /// Whether `log` compares its lines with the values of other queries.
 fn has_joins(log: &LogExpr) -> bool {
@@ -90,16 +94,41 @@ impl QueryContext<'_> {
             return Ok(Cow::Borrowed(log));
         }
         let mut joined = log.clone();
-        for (at, stage) in joined.stages.iter_mut().enumerate() {
-            let Stage::Join(stage) = stage else { continue };
+        for at in 0..log.stages.len() {
+            let (earlier, [Stage::Join(stage), ..]) = joined.stages.split_at_mut(at) else { continue };
+            let (query, is_any_label) = (&stage.join.query, stage.join.label == trace_id::ANY_LABEL);
+            let reads_traces =
+                query.language == Language::TraceQl && query.is_by_trace && stage.join.field.is_none();
+            let mut tested = None;
+            if reads_traces {
+                stage.searches_text = is_any_label && Box::pin(self.has_ids_in_texts(log, at, range)).await?;
+                tested = Box::pin(self.few_traces((&log.matchers, earlier), stage, range)).await?;
+            }
             let (budget, scan) = (self.budget.clone(), self.scan.clone());
             let scope = JoinScope { tenants: self.tenants, limits: self.limits, budget, scan };
-            self.joins.evaluate(&mut stage.join, range, scope).await?;
-            if stage.join.label == trace_id::ANY_LABEL && !stage.join.passes_nothing() {
+            self.joins.evaluate(&mut stage.join, range, tested.as_ref(), scope).await?;
+            if !reads_traces && is_any_label && !stage.join.passes_nothing() {
                 stage.searches_text = Box::pin(self.has_ids_in_texts(log, at, range)).await?;
             }
         }
         Ok(Cow::Owned(joined))
+    }
+
+    /// The traces of the lines that reach the join `stage`; `None` if they are more than [`TESTED_TRACES_MAX`].
+    async fn few_traces(
+        &self,
+        (matchers, stages): (&[Matcher], &[Stage]),
+        stage: &LineJoin,
+        range: TimeRange,
+    ) -> Result<Option<KeySet>> {
+        let label = Some(&*stage.join.label).filter(|label| *label != trace_id::ANY_LABEL);
+        // The error is reported when all stages are compiled.
+        let Ok(mut sink) = LineKeys::new(stages, label, KeysBuilder::new(true, &self.budget)?) else {
+            return Ok(None);
+        };
+        (sink.searches_text, sink.count_max) = (stage.searches_text, Some(TESTED_TRACES_MAX));
+        let keys = sink.collect(self, matchers, range).await?;
+        Ok((keys.count() <= TESTED_TRACES_MAX).then(|| keys.build().ids().clone()))
     }
 
     /// Whether trace ids have to be searched in the texts of the lines that come out of the first `stage_count` stages.
@@ -187,50 +216,68 @@ async fn collect_keys(
     range: TimeRange,
 ) -> Result<Keys> {
     let log = &*context.joined(log, range).await?;
-    let labels = join.answer_label().map_or(trace_id::LABELS.to_vec(), |label| vec![label]);
-    let grouping = Grouping { without: false, labels: labels.into_iter().map(str::to_owned).collect() };
-    let output = PipelineOutput::Samples { value: SampleValue::Count, grouping: Some(&grouping) };
-    let SplitPipeline { pushdown, pipeline } = SplitPipeline::compile(&log.stages, output)?;
-    context.check_bytes_to_read(&log.matchers, range).await?;
-    let searches_text =
+    let keys = KeysBuilder::new(join.query.is_by_trace, &context.budget)?;
+    let mut sink = LineKeys::new(&log.stages, join.answer_label(), keys)?;
+    sink.searches_text =
         join.answer_label().is_none() && context.has_ids_in_texts(log, log.stages.len(), range).await?;
-    // Times do not matter, so the store may merge all rows with equal contents.
-    let grid =
-        Some(TimeGrid { edge_ns: range.start_ns.saturating_sub(1), width_ns: range.length_ns().max(1) });
-    let reduction = pipeline.reduction().filter(|reduction| !searches_text || reduction.fields.is_none());
-    let reduction = reduction.map(|reduction| Arc::new(Reduction { grid, ..reduction.clone() }));
-    let mut selections = context.selections(&log.matchers, &pushdown, range);
-    for selection in &mut selections {
-        selection.projection = if searches_text { Projection::ALL } else { pipeline.projection() };
-        selection.reduction = reduction.clone();
-    }
-    let keys = Mutex::new(Some(KeysBuilder::new(join.query.is_by_trace, &context.budget)?));
-    let has_stages = !pushdown.remaining_stages.is_empty();
-    let sink = Arc::new(LineKeys { pipeline, has_stages, labels: grouping.labels, searches_text, keys });
-    context.fetch(selections, sink.clone()).await?;
-    let keys = sink.keys.lock().take().ok_or_else(|| Error::bug("the values of a join were taken"))?;
-    Ok(keys.build())
+    Ok(sink.collect(context, &log.matchers, range).await?.build())
 }
 
 /// Collects the values of the lines that pass a pipeline.
 struct LineKeys {
-    pipeline: Pipeline,
-    /// Whether the store has left stages for the pipeline. If not, the labels of a line depend only on its stream and metadata.
-    has_stages: bool,
+    stages: SplitPipeline,
     /// Labels of which the first one with a value counts.
     labels: Vec<String>,
     searches_text: bool,
+    /// Number of values beyond which the rest is not needed.
+    count_max: Option<usize>,
     /// `None` after the last run.
     keys: Mutex<Option<KeysBuilder>>,
+}
+
+impl LineKeys {
+    /// Creates a collector of the values of `label`, or of trace ids without one.
+    fn new(stages: &[Stage], label: Option<&str>, keys: KeysBuilder) -> Result<Self> {
+        let labels = label.map_or(trace_id::LABELS.to_vec(), |label| vec![label]);
+        let grouping = Grouping { without: false, labels: labels.into_iter().map(str::to_owned).collect() };
+        let output = PipelineOutput::Samples { value: SampleValue::Count, grouping: Some(&grouping) };
+        let (stages, keys) = (SplitPipeline::compile(stages, output)?, Mutex::new(Some(keys)));
+        Ok(Self { stages, labels: grouping.labels, searches_text: false, count_max: None, keys })
+    }
+
+    async fn collect(
+        self,
+        context: &QueryContext<'_>,
+        matchers: &[Matcher],
+        range: TimeRange,
+    ) -> Result<KeysBuilder> {
+        let SplitPipeline { pushdown, pipeline } = &self.stages;
+        context.check_bytes_to_read(matchers, range).await?;
+        // Times do not matter, so the store may merge all rows with equal contents.
+        let grid =
+            Some(TimeGrid { edge_ns: range.start_ns.saturating_sub(1), width_ns: range.length_ns().max(1) });
+        let reduction =
+            pipeline.reduction().filter(|reduction| !self.searches_text || reduction.fields.is_none());
+        let reduction = reduction.map(|reduction| Arc::new(Reduction { grid, ..reduction.clone() }));
+        let mut selections = context.selections(matchers, pushdown, range);
+        for selection in &mut selections {
+            selection.projection = if self.searches_text { Projection::ALL } else { pipeline.projection() };
+            (selection.reduction, selection.limit_hint) = (reduction.clone(), self.count_max);
+        }
+        let sink = Arc::new(self);
+        context.fetch(selections, sink.clone()).await?;
+        sink.keys.lock().take().ok_or_else(|| Error::bug("the values of a join were taken"))
+    }
 }
 
 impl RunSink for LineKeys {
     fn consume(&self, runs: &[FetchedRun]) -> Result<()> {
         let (mut scratch, mut values, mut ends) = (Scratch::default(), String::new(), Vec::new());
-        let mut ids = Vec::new();
-        for FetchedRun { labels, run } in runs {
+        // Without stages, the labels of a line depend only on its stream and metadata.
+        let (mut ids, has_stages) = (Vec::new(), !self.stages.pushdown.remaining_stages.is_empty());
+        for FetchedRun { labels, run } in runs.iter().take_while(|_| !self.is_done(0)) {
             check_cancelled()?;
-            let (pipeline, rows) = (self.pipeline.for_stream(labels), run.rows.as_ref());
+            let (pipeline, rows) = (self.stages.pipeline.for_stream(labels), run.rows.as_ref());
             let mut is_seen = vec![false; rows.shared_contents()];
             // Metadata of the last line that had none of the labels.
             let mut without_value = None;
@@ -239,7 +286,7 @@ impl RunSink for LineKeys {
                     continue;
                 }
                 let row = rows.row(at);
-                if self.has_stages || without_value != Some(row.metadata.bytes()) {
+                if has_stages || without_value != Some(row.metadata.bytes()) {
                     let Some(sample) = pipeline.sample(&mut scratch, row, rows.body_len(at)) else {
                         continue;
                     };
@@ -278,6 +325,6 @@ impl RunSink for LineKeys {
     }
 
     fn is_done(&self, _bound_ns: i64) -> bool {
-        false
+        self.count_max.is_some_and(|max| self.keys.lock().as_ref().is_none_or(|keys| keys.count() > max))
     }
 }

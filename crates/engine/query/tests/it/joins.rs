@@ -51,6 +51,8 @@ struct Request {
     has_failed: bool,
     is_declined: bool,
     has_spans: bool,
+    /// Time from the lines to the spans.
+    delay_ns: i64,
     id_place: IdPlace,
 }
 
@@ -86,7 +88,18 @@ fn requests() -> impl Strategy<Value = Vec<Request>> {
         let requests = numbered.map(|(number, (second, user, web_ms, pay_ms, flags, sampled, place))| {
             let ([has_failed, is_declined], has_spans) = (flags, sampled > 0);
             let id_place = places[place % places.len()];
-            Request { number, second, user, web_ms, pay_ms, has_failed, is_declined, has_spans, id_place }
+            Request {
+                number,
+                second,
+                user,
+                web_ms,
+                pay_ms,
+                has_failed,
+                is_declined,
+                has_spans,
+                delay_ns: 0,
+                id_place,
+            }
         });
         requests.collect()
     })
@@ -118,7 +131,7 @@ fn add_span(batch: &mut BatchBuilder, request: &Request, service: &str) {
         trace_id: request.id().to_be_bytes(),
         span_id: [1 + u8::from(is_pay); 8],
         parent_id: [u8::from(is_pay); 8],
-        start_ns: request.ts_ns() + i64::from(is_pay) * SECOND_NS / 2,
+        start_ns: request.ts_ns() + request.delay_ns + i64::from(is_pay) * SECOND_NS / 2,
         duration_ns: if is_pay { request.pay_ms } else { request.web_ms } * 1_000_000,
         status: if is_pay && request.has_failed { 2 } else { 0 },
         attributes: Vec::from_iter(
@@ -304,8 +317,8 @@ const SPAN_JOINS: [(&str, Twin); 5] = [
     ("{ .user in promql(locked < 2) }", |r, _| r.user < 2),
 ];
 
-async fn compare_lines(stores: &Stores, all: &[Request]) {
-    for (stages, twin) in LINE_JOINS {
+async fn compare_lines(stores: &Stores, all: &[Request], joins: &[(&str, Twin)]) {
+    for (stages, twin) in joins {
         let query = format!(r#"{{service_name="web"}} {stages}"#);
         let mut expected: Vec<i64> = all.iter().filter(|one| twin(one, all)).map(Request::ts_ns).collect();
         expected.sort_unstable_by(|a, b| b.cmp(a));
@@ -344,16 +357,29 @@ async fn compare_series(stores: &Stores, all: &[Request]) {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 24, failure_persistence: None, ..ProptestConfig::default() })]
     #[test]
-    fn joins_agree_with_loops(all in requests(), seed: u64) {
+    fn joins_agree_with_loops(mut all in requests(), is_crowded in prop::bool::weighted(0.4), seed: u64) {
+        // The traces of few lines are looked up, and those of many lines are searched.
+        all.extend(slow_requests(if is_crowded { 95 } else { 0 }).into_iter().skip(25));
         block_on(async {
             let stores = stores(&all, seed).await;
-            compare_lines(&stores, &all).await;
+            compare_lines(&stores, &all, &LINE_JOINS).await;
             for (query, twin) in SPAN_JOINS {
                 let expected = all.iter().filter(|one| one.has_spans && twin(one, &all)).map(Request::id).collect();
                 assert_eq!(trace_ids(&stores, query).await, expected, "{query}");
             }
             compare_series(&stores, &all).await;
         });
+    }
+
+    #[test]
+    fn few_lines_find_their_traces_at_any_distance(
+        mut all in requests(),
+        minutes in prop::collection::vec(prop::sample::select(vec![-100_000, -180, -16, 0, 16, 3000]), 25),
+        seed: u64,
+    ) {
+        all.iter_mut().zip(minutes).for_each(|(request, minutes)| request.delay_ns = minutes * MINUTE_NS);
+        let by_trace = Vec::from_iter(LINE_JOINS.into_iter().filter(|(stages, _)| !stages.contains(" of traceql")));
+        block_on(async { compare_lines(&stores(&all, seed).await, &all, &by_trace).await });
     }
 }
 
@@ -367,6 +393,7 @@ fn slow_requests(count: u32) -> Vec<Request> {
         has_failed: false,
         is_declined: true,
         has_spans: true,
+        delay_ns: 0,
         id_place: IdPlace::Metadata,
     };
     (0..count).map(request).collect()

@@ -159,10 +159,15 @@ impl KeysBuilder {
             return Ok(());
         }
         self.lease.resize(self.held_bytes + LEASE_STEP_BYTES).map_err(|error| {
-            let count = self.ids.list.len() + self.texts.len();
+            let count = self.count();
             let hint = "let the joined query select less data, or shorten the time range";
             Error::new(error.kind(), format!("it has more than {count} values; {hint} ({})", error.message()))
         })
+    }
+
+    /// Number of values so far.
+    pub fn count(&self) -> usize {
+        self.ids.list.len() + self.texts.len()
     }
 
     /// Ends the collection.

@@ -1,12 +1,14 @@
 //! TraceQL on both sides of a join: spans that are tested, and spans whose fields are the values to compare with.
 
 use super::TraceEngine;
+use super::candidates::Pass;
 use super::fetch::{SpanFetcher, SpanRun};
 use super::metrics::{SpanSink, is_local_pipeline, local_condition, read_last_versions};
 use super::needed_columns::NeededColumns;
 use super::pipeline::Trace;
 use super::trace_reader::TraceReader;
-use base::{ByteBudget, Error, Result};
+use base::{ByteBudget, Error, ErrorKind, Result};
+use model::filter::KeySet;
 use model::span::TraceId;
 use model::{BoxFuture, Estimate, Limits, Predicate, Selection, Signal, SpanRef, Tenant, TimeRange};
 use query_shared::join::{Join, JoinScope, Keys, KeysBuilder};
@@ -54,7 +56,7 @@ impl TraceEngine {
         for (_, join) in joins {
             let (budget, scan) = (fetcher.budget.clone(), fetcher.scan_stats.clone());
             let scope = JoinScope { tenants: fetcher.tenants, limits: fetcher.limits, budget, scan };
-            self.joins.evaluate(join, range, scope).await?;
+            self.joins.evaluate(join, range, None, scope).await?;
             // Many ids take long to copy, and the planner runs on a thread that must not wait.
             let keys = join.keys.clone();
             self.pool.run(move || keys.map(|keys| keys.ids().len())).await?;
@@ -62,19 +64,34 @@ impl TraceEngine {
         Ok(())
     }
 
-    /// Adds the ids of the traces to `keys` in which `pipeline` selects a span, and which have spans in `range`.
+    /// Adds the ids of the traces to `keys` in which `pipeline` selects a span, and which have spans in `range`. With `tested`, it
+    /// adds such traces among these instead, wherever they lie, unless they are too large or some stored spans cannot be read.
     pub fn trace_keys<'a>(
         &'a self,
         mut pipeline: Pipeline,
         range: TimeRange,
+        tested: Option<&'a KeySet>,
         scope: &'a JoinScope<'a>,
         mut keys: KeysBuilder,
     ) -> BoxFuture<'a, Result<Keys>> {
         Box::pin(async move {
             let fetcher = self.fetcher(scope.tenants, scope.limits);
             self.join(&fetcher, &mut pipeline, range).await?;
-            let columns = NeededColumns::of(&pipeline.fields());
+            let pipeline = Arc::new(pipeline);
+            if let Some(ids) = tested {
+                let ((tolerant, missing), mut prefilters) =
+                    (fetcher.tolerant(), operand_prefilters(&pipeline));
+                prefilters.iter_mut().for_each(|one| one.predicates.push(Predicate::Keys(ids.clone())));
+                match add_matching_traces(&tolerant, &pipeline, (TimeRange::ALL, prefilters), &mut keys).await
+                {
+                    Ok(()) if missing.reasons().is_empty() => return Ok(keys.build()),
+                    Err(error) if error.kind() != ErrorKind::Limit => return Err(error),
+                    // A trace that lacks spans may have matched wrongly.
+                    _ => keys = KeysBuilder::new(true, &scope.budget)?,
+                }
+            }
             if is_local_pipeline(&pipeline) {
+                let columns = NeededColumns::of(&pipeline.fields());
                 let (condition, sink) = (local_condition(&pipeline), Arc::new(TraceIds));
                 let add = |ids: Vec<TraceId>| ids.into_iter().try_for_each(|id| keys.insert_id(id));
                 if let Some(reason) =
@@ -83,19 +100,8 @@ impl TraceEngine {
                     return Err(Error::limit(reason));
                 }
             } else {
-                let (passes, pipeline) = (vec![(range, operand_prefilters(&pipeline))], Arc::new(pipeline));
-                let mut reader = TraceReader::open(&fetcher, &pipeline, passes, columns, None).await?;
-                while let Some(batch) = reader.next_batch(usize::MAX).await? {
-                    if let Some(reason) = &batch.partial {
-                        return Err(Error::limit(reason.clone()));
-                    }
-                    let pipeline = pipeline.clone();
-                    let ids = batch.evaluate(&self.pool, move |id, spans| {
-                        let has_spans = !Trace::new(spans).run(&pipeline).is_empty();
-                        has_spans.then_some(id)
-                    });
-                    ids.await?.into_iter().flatten().try_for_each(|id| keys.insert_id(id))?;
-                }
+                add_matching_traces(&fetcher, &pipeline, (range, operand_prefilters(&pipeline)), &mut keys)
+                    .await?;
             }
             Ok(keys.build())
         })
@@ -126,6 +132,26 @@ impl TraceEngine {
             Ok(((tenants.len() * prefilters.len()) as u64, estimate))
         })
     }
+}
+
+/// Adds the traces of `pass` to `keys` in which `pipeline` selects a span.
+async fn add_matching_traces(
+    fetcher: &SpanFetcher<'_>,
+    pipeline: &Arc<Pipeline>,
+    pass: Pass,
+    keys: &mut KeysBuilder,
+) -> Result<()> {
+    let columns = NeededColumns::of(&pipeline.fields());
+    let mut reader = TraceReader::open(fetcher, pipeline, vec![pass], columns, None).await?;
+    while let Some(batch) = reader.next_whole_batch().await? {
+        let pipeline = pipeline.clone();
+        let ids = batch.evaluate(fetcher.pool, move |id, spans| {
+            let has_spans = !Trace::new(spans).run(&pipeline).is_empty();
+            has_spans.then_some(id)
+        });
+        ids.await?.into_iter().flatten().try_for_each(|id| keys.insert_id(id))?;
+    }
+    Ok(())
 }
 
 /// Text of each join of `pipeline`, and whether the store reads only the spans that pass it.
