@@ -72,3 +72,22 @@ fn nan_is_last_for_topk_bottomk_and_sort() {
     assert_eq!(names(&aggregate_points(VectorOp::Sort, 0, None, numbers())), ["1", "inf", "NaN"]);
     assert_eq!(names(&aggregate_points(VectorOp::SortDesc, 0, None, numbers())), ["inf", "1", "NaN"]);
 }
+
+proptest::proptest! {
+    #[test]
+    fn a_step_tree_sums_as_a_loop_over_steps_does(
+        groups in proptest::collection::vec(proptest::collection::vec((0..11u32, 1..12u32, 1..100u32), 0..40), 2),
+    ) {
+        let mut tree = StepTree::new(11);
+        for plateaus in groups {
+            let (mut expected, mut found) = ([0.0; 11], [0.0; 11]);
+            for (first, length, value) in plateaus {
+                let steps = first..(first + length).min(11);
+                steps.clone().for_each(|step| expected[step as usize] += f64::from(value));
+                tree.add(steps, &PartialAggregate::Sum(value.into()));
+            }
+            tree.drain(&mut |steps, sum| steps.for_each(|step| found[step as usize] += sum.value()));
+            assert_eq!(found, expected);
+        }
+    }
+}
