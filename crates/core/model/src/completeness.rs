@@ -19,6 +19,12 @@ impl Completeness {
     /// The read fails if data may be missing.
     pub const REQUIRED: Self = Self(None);
 
+    /// Returns `self` if its creator collects the reasons, and `other` otherwise.
+    #[must_use]
+    pub fn or(self, other: &Self) -> Self {
+        Self(self.0.or_else(|| other.0.clone()))
+    }
+
     /// Reports that data may be missing. `reason` is a sentence for users. The store goes on with the rest only after `Ok`.
     ///
     /// # Errors
@@ -34,7 +40,7 @@ impl Completeness {
 }
 
 /// Allows reads to return incomplete data, and collects the reasons why they did. Its creator must pass
-/// [`PartialResponse::reasons`] on with the data. Clones share the reasons.
+/// [`PartialResponse::reasons`] on with any result that may depend on the missing data. Clones share the reasons.
 #[derive(Clone, Debug, Default)]
 #[must_use]
 pub struct PartialResponse(Arc<Mutex<BTreeSet<String>>>);

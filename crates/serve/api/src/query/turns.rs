@@ -109,7 +109,7 @@ impl TurnSelect {
 impl Select for TurnSelect {
     fn select(&self, mut selection: Selection) -> RunStream {
         self.clip(&mut selection.range);
-        selection.completeness = self.completeness.clone();
+        selection.completeness = selection.completeness.or(&self.completeness);
         let (turn, stats) = (self.turn.clone(), selection.stats.clone());
         let runs = self.store.select(selection);
         Box::pin(futures_util::stream::unfold((runs, turn, stats), async |(mut runs, turn, stats)| {

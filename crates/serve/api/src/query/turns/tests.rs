@@ -50,3 +50,27 @@ async fn a_query_waits_for_its_turn_while_the_threads_are_busy() {
     assert_eq!(waited(&second).await, Duration::ZERO);
     drop(release);
 }
+
+#[tokio::test]
+async fn a_selection_that_collects_missing_data_itself_keeps_it_from_the_response() {
+    struct Damaged;
+    impl Select for Damaged {
+        fn select(&self, selection: Selection) -> RunStream {
+            selection.completeness.report_missing("damaged".to_owned()).unwrap();
+            Box::pin(futures_util::stream::empty())
+        }
+
+        fn streams(&self, _: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
+            Box::pin(std::future::ready(Ok(Vec::new())))
+        }
+    }
+    let [response, own] = [(); 2].map(|()| model::PartialResponse::default());
+    let (store, turn) = (Arc::new(Damaged), Arc::new(Readers::default().add(tenant(), "a")));
+    let select = TurnSelect { store, turn, oldest_ns: i64::MIN, completeness: response.completeness() };
+    let budget = base::ByteBudget::unbounded("test");
+    let all = Selection::new(model::Tenant::single(), model::Signal::Span, TimeRange::ALL, budget);
+    drop(select.select(Selection { completeness: own.completeness(), ..all.clone() }));
+    assert_eq!((own.reasons().len(), response.reasons().len()), (1, 0));
+    drop(select.select(all));
+    assert_eq!(response.reasons(), ["damaged"]);
+}
