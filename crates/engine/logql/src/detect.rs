@@ -3,13 +3,17 @@
 
 use super::reserved_labels::{ERROR_DETAILS_LABEL, ERROR_LABEL};
 use super::run::pipeline::{Pipeline, PipelineOutput, Scratch, StreamPipeline, json_path_of_label};
-use base::Result;
+use base::{ByteBudget, Result};
 use hashbrown::HashSet;
 use indexmap::IndexMap;
 use logql_syntax::ast::Stage;
 use model::{LabelsRef, ResultLine, ResultStream, RowRef};
 use query_shared::go;
 use std::collections::BTreeSet;
+
+/// Bytes of a hash in a hash table that is half full, and of a text in a tree besides its characters.
+const HASH_BYTES: u64 = 18;
+const TEXT_BYTES: u64 = 64;
 
 /// Type of the values of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -101,17 +105,19 @@ pub struct Field {
 /// Detects the first `limit` fields in `streams`, whose lines must have their labels by category.
 ///
 /// # Errors
-/// [`base::ErrorKind::Bug`] if the parsers do not compile.
-pub fn fields(streams: &[ResultStream], limit: usize) -> Result<Vec<Field>> {
-    let mut fields: IndexMap<String, FieldStats> = IndexMap::new();
+/// Errors of [`for_each_field`]; [`base::ErrorKind::Limit`] if the distinct values exceed `budget`.
+pub fn fields(streams: &[ResultStream], limit: usize, budget: &ByteBudget) -> Result<Vec<Field>> {
+    let (mut fields, mut lease) = (IndexMap::<String, FieldStats>::new(), budget.lease(0)?);
     for_each_field(streams, |(name, value), parser, line| {
         let is_full = fields.len() >= limit;
         let stats = match fields.get_mut(name) {
             Some(stats) => stats,
-            None if is_full => return,
+            None if is_full => return Ok(()),
             None => fields.entry(name.to_owned()).or_default(),
         };
+        let known = stats.values.len();
         stats.add(name, value, parser, line);
+        lease.grow((stats.values.len() - known) as u64 * HASH_BYTES)
     })?;
     Ok(fields.into_iter().map(|(label, stats)| stats.into_field(label)).collect())
 }
@@ -120,12 +126,19 @@ pub fn fields(streams: &[ResultStream], limit: usize) -> Result<Vec<Field>> {
 ///
 /// # Errors
 /// Errors of [`fields`].
-pub fn field_values(streams: &[ResultStream], name: &str, limit: usize) -> Result<Vec<String>> {
-    let mut values = BTreeSet::new();
+pub fn field_values(
+    streams: &[ResultStream],
+    name: &str,
+    limit: usize,
+    budget: &ByteBudget,
+) -> Result<Vec<String>> {
+    let (mut values, mut lease) = (BTreeSet::new(), budget.lease(0)?);
     for_each_field(streams, |(label, value), _, _| {
         if label == name && values.len() < limit && !values.contains(value) {
+            lease.grow(TEXT_BYTES + value.len() as u64)?;
             values.insert(value.to_owned());
         }
+        Ok(())
     })?;
     Ok(values.into_iter().collect())
 }
@@ -183,10 +196,10 @@ impl FieldStats {
 /// have their labels by category. Structured metadata has no parser.
 ///
 /// # Errors
-/// [`base::ErrorKind::Bug`] if the parsers do not compile.
+/// The first error of `each`; [`base::ErrorKind::Bug`] if the parsers do not compile.
 pub fn for_each_field(
     streams: &[ResultStream],
-    mut each: impl FnMut((&str, &str), Option<Parser>, &[u8]),
+    mut each: impl FnMut((&str, &str), Option<Parser>, &[u8]) -> Result<()>,
 ) -> Result<()> {
     let parsers = Parsers::new()?;
     let mut scratch = Scratch::default();
@@ -194,9 +207,9 @@ pub fn for_each_field(
         let stream_parsers = parsers.for_stream(stream);
         for line in &stream.lines {
             for pair in line.metadata.iter() {
-                each(pair, None, &line.text);
+                each(pair, None, &line.text)?;
             }
-            stream_parsers.for_each_field(line, &mut scratch, &mut each);
+            stream_parsers.for_each_field(line, &mut scratch, &mut each)?;
         }
     }
     Ok(())
@@ -238,8 +251,8 @@ impl StreamParsers {
         &self,
         line: &ResultLine,
         scratch: &mut Scratch,
-        each: &mut impl FnMut((&str, &str), Option<Parser>, &[u8]),
-    ) {
+        each: &mut impl FnMut((&str, &str), Option<Parser>, &[u8]) -> Result<()>,
+    ) -> Result<()> {
         let is_field = |name: &str| name != ERROR_LABEL && name != ERROR_DETAILS_LABEL;
         let row = RowRef { ts_ns: line.ts_ns, body: &line.text, metadata: LabelsRef::EMPTY };
         let mut parsed_by = None;
@@ -250,7 +263,7 @@ impl StreamParsers {
                 continue;
             }
             for pair in labels.iter().filter(|(name, _)| is_field(name)) {
-                each(pair, Some(parser), &line.text);
+                each(pair, Some(parser), &line.text)?;
             }
             parsed_by = Some((parser, labels.to_owned()));
             break;
@@ -258,9 +271,10 @@ impl StreamParsers {
         for (name, value) in line.parsed.iter().filter(|(name, _)| is_field(name)) {
             let is_reported = parsed_by.as_ref().is_some_and(|(_, labels)| labels.get(name).is_some());
             if !is_reported {
-                each((name, value), parsed_by.as_ref().map(|(parser, _)| *parser), &line.text);
+                each((name, value), parsed_by.as_ref().map(|(parser, _)| *parser), &line.text)?;
             }
         }
+        Ok(())
     }
 }
 

@@ -15,8 +15,12 @@ fn stream(labels: &[(&str, &str)], lines: &[&str]) -> ResultStream {
     }
 }
 
+fn memory() -> ByteBudget {
+    ByteBudget::unbounded("test")
+}
+
 fn detected_fields(streams: &[ResultStream]) -> Vec<String> {
-    let fields = fields(streams, 1000).unwrap();
+    let fields = fields(streams, 1000, &memory()).unwrap();
     let mut lines: Vec<_> = fields
         .iter()
         .map(|f| {
@@ -69,10 +73,10 @@ fn json_fields_have_a_path_and_logfmt_comes_second() {
             r#"user_n_ame string 2 [Json] ["user", "n ame"]"#,
         ]
     );
-    assert_eq!(field_values(&streams, "user_id", 10).unwrap(), ["7", "8"]);
-    assert_eq!(field_values(&streams, "user_id", 1).unwrap().len(), 1);
-    assert_eq!(field_values(&streams, "app", 10).unwrap(), Vec::<String>::new());
-    assert_eq!(fields(&streams, 2).unwrap().len(), 2);
+    assert_eq!(field_values(&streams, "user_id", 10, &memory()).unwrap(), ["7", "8"]);
+    assert_eq!(field_values(&streams, "user_id", 1, &memory()).unwrap().len(), 1);
+    assert_eq!(field_values(&streams, "app", 10, &memory()).unwrap(), Vec::<String>::new());
+    assert_eq!(fields(&streams, 2, &memory()).unwrap().len(), 2);
 }
 
 #[test]
@@ -89,5 +93,8 @@ fn uuids_are_recognised() {
 fn thousands_of_values_are_counted_exactly() {
     let lines = Vec::from_iter((0..4000).map(|at| format!("n={}", at % 3000)));
     let lines = Vec::from_iter(lines.iter().map(String::as_str));
-    assert_eq!(fields(&[stream(&[], &lines)], 10).unwrap().pop().unwrap().cardinality, 3000);
+    assert_eq!(fields(&[stream(&[], &lines)], 10, &memory()).unwrap().pop().unwrap().cardinality, 3000);
+    let (streams, small) = ([stream(&[], &lines)], ByteBudget::new("query", 20_000));
+    assert_eq!(fields(&streams, 10, &small).unwrap_err().kind(), base::ErrorKind::Limit);
+    assert_eq!(field_values(&streams, "n", 3000, &small).unwrap_err().kind(), base::ErrorKind::Limit);
 }

@@ -51,7 +51,8 @@ pub async fn labels(request: QueryRequest) -> HttpResult {
 /// Returns the fields in the newest lines of a query.
 pub async fn fields(request: QueryRequest) -> HttpResult {
     let (lines, limit) = newest_lines(&request).await?;
-    let fields = request.resources.pool.run(move || detect::fields(&lines.streams, limit)).await??;
+    let memory = request.resources.memory.clone();
+    let fields = request.resources.pool.run(move || detect::fields(&lines.streams, limit, &memory)).await??;
     let fields = fields.into_iter().map(|field| encode::DetectedField {
         label: field.label,
         kind: field.field_type.text(),
@@ -65,7 +66,8 @@ pub async fn fields(request: QueryRequest) -> HttpResult {
 /// Returns the values of one field in the newest lines of a query.
 pub async fn values(Path(name): Path<String>, request: QueryRequest) -> HttpResult {
     let (lines, limit) = newest_lines(&request).await?;
-    let values = move || detect::field_values(&lines.streams, &name, limit);
+    let memory = request.resources.memory.clone();
+    let values = move || detect::field_values(&lines.streams, &name, limit, &memory);
     let values = request.resources.pool.run(values).await??;
     request.json_with_warnings(encode::detected_field_values(&values, limit as u64))
 }

@@ -90,5 +90,6 @@ fn add_lines(streams: &[ResultStream], side: usize, counts: &mut FieldCounts) ->
         if let Some(parser) = parser {
             counts.add(side, Origin::Line, name, value, Some(parser.text()));
         }
+        Ok(())
     })
 }
