@@ -37,6 +37,7 @@ pub use series_limit::ExcessSeries;
 use super::plan::Plan;
 use base::{Error, ErrorKind, Result};
 use context::QueryContext;
+use logql_syntax::loki_differences;
 use model::{BoxFuture, Limits, QueryResult, Tenant, TimeRange};
 use query_shared::eval::binary::Operand;
 use query_shared::eval::series::{StepSeries, into_matrix, into_vector};
@@ -55,7 +56,7 @@ impl LogEngine {
         Box::pin(async move {
             let started = Instant::now();
             limits::check_steps(query.start_ns, query.end_ns, query.step_ns)?;
-            let plan = Plan::new(logql_syntax::parse(&query.query)?)?;
+            let (plan, warnings) = plan(&query.query)?;
             if matches!(plan, Plan::Log(_)) {
                 limits::check_line_limit(limits, query.limit)?;
             }
@@ -73,7 +74,7 @@ impl LogEngine {
             let (plan, query) = (&plan, &query);
             let evaluate =
                 |context| async move { evaluate_range(&context, plan, query, start_ns, started).await };
-            context.in_attempts(read_range, evaluate).await
+            Ok(context.in_attempts(read_range, evaluate).await?.with_warnings(warnings))
         })
     }
 
@@ -110,7 +111,7 @@ impl LogEngine {
     ) -> BoxFuture<'a, Result<QueryOutcome>> {
         Box::pin(async move {
             let started = Instant::now();
-            let plan = Plan::new(logql_syntax::parse(&query.query)?)?;
+            let (plan, warnings) = plan(&query.query)?;
             check_plan(limits, &query.query, &plan, true)?;
             let Plan::Metric(plan) = plan else {
                 return Err(Error::invalid(
@@ -134,8 +135,27 @@ impl LogEngine {
                 };
                 context.outcome(answer, started)
             };
-            context.in_attempts(metric_query::read_range(plan, &steps), evaluate).await
+            Ok(context
+                .in_attempts(metric_query::read_range(plan, &steps), evaluate)
+                .await?
+                .with_warnings(warnings))
         })
+    }
+}
+
+/// Plans `query`. The warnings are about line filters with an empty alternative, which an empty variable of a dashboard leaves.
+fn plan(query: &str) -> Result<(Plan, Vec<String>)> {
+    let expr = logql_syntax::parse(query)?;
+    let mut found = loki_differences::find_in(&expr);
+    found.retain(|(_, difference)| *difference == loki_differences::Difference::EmptyAlternative);
+    let warnings = found.iter().map(|(filter, difference)| format!("{filter}: {}", difference.advice()));
+    Ok((Plan::new(expr)?, warnings.collect()))
+}
+
+impl QueryOutcome {
+    fn with_warnings(mut self, warnings: Vec<String>) -> Self {
+        self.warnings.extend(warnings);
+        self
     }
 }
 

@@ -30,12 +30,16 @@ impl Difference {
 
 /// The text of each such filter in `query`. An invalid query has none.
 pub fn find(query: &str) -> Vec<(String, Difference)> {
+    crate::parse(query).map(|expr| find_in(&expr)).unwrap_or_default()
+}
+
+/// The text of each such filter in `expr`.
+pub fn find_in(expr: &Expr) -> Vec<(String, Difference)> {
     let mut found = Vec::new();
-    match crate::parse(query) {
-        Ok(Expr::Log(log)) => in_stages(&log.stages, &mut found),
-        Ok(Expr::Table(table)) => in_stages(&table.log.stages, &mut found),
-        Ok(Expr::Metric(expr)) => in_metric(&expr, &mut found),
-        Err(_) => {}
+    match expr {
+        Expr::Log(log) => in_stages(&log.stages, &mut found),
+        Expr::Table(table) => in_stages(&table.log.stages, &mut found),
+        Expr::Metric(expr) => in_metric(expr, &mut found),
     }
     found.dedup();
     found

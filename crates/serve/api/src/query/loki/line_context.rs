@@ -64,6 +64,7 @@ fn merge(outcomes: Vec<QueryOutcome>) -> HttpResult<Option<QueryOutcome>> {
         for stream in streams {
             lines_by_labels.entry(stream.labels).or_default().extend(stream.lines);
         }
+        outcome.warnings.retain(|warning| !warnings.contains(warning));
         warnings.append(&mut outcome.warnings);
         last = Some(outcome);
     }

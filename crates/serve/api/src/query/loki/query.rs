@@ -6,7 +6,6 @@ use crate::query::loki::query_log::{LoggedQuery, QueryLogRecord, response_stats}
 use crate::query::trefoil::detail;
 use crate::query::{QueryRequest, json_response};
 use model::TimeRange;
-use query::logql::parse::loki_differences;
 use query::logql::run::{InstantQuery, LogEngine, QueryOutcome, RangeQuery};
 use wire::response::result::ResponseMetadata;
 
@@ -123,13 +122,6 @@ fn shown(request: &QueryRequest, mut outcome: QueryOutcome) -> QueryOutcome {
     outcome
 }
 
-/// Warnings about line filters with an empty alternative, which an empty variable of a dashboard leaves.
-fn empty_alternatives(request: &QueryRequest) -> Vec<String> {
-    let mut found = loki_differences::find(request.params.get("query"));
-    found.retain(|(_, difference)| *difference == loki_differences::Difference::EmptyAlternative);
-    found.iter().map(|(filter, difference)| format!("{filter}: {}", difference.advice())).collect()
-}
-
 /// Query engine over the store of log lines.
 pub fn engine(request: &QueryRequest) -> LogEngine {
     request
@@ -144,7 +136,7 @@ pub async fn response(request: &QueryRequest, outcome: QueryOutcome, categorize:
     let stats = response_stats(&outcome.stats, request.resources.queue_time);
     let metadata = ResponseMetadata {
         is_categorized: categorize,
-        warnings: [outcome.warnings, empty_alternatives(request), request.missing.tell()].concat(),
+        warnings: [outcome.warnings, request.missing.tell()].concat(),
         cursor: outcome.next_cursor.map(pagination::cursor_text),
         columns: outcome.columns,
         stats,
