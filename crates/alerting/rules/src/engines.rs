@@ -5,7 +5,6 @@ mod rows;
 
 use crate::expand::ResultSample;
 use crate::expression::{Expression, Syntax, plain_name};
-use crate::group::Group;
 use crate::sources::{Source, sources};
 use base::budget::Refusal;
 use base::{ByteBudget, Clock, Error, ErrorKind, Pool, Result};
@@ -92,15 +91,6 @@ impl Engines {
     pub fn restricted(&self, policy: Policy) -> Self {
         let stores = self.stores.as_ref().map(|store| policy.restrict(store.clone(), self.pool.clone()));
         Self { policy, ..self.with_stores(stores) }
-    }
-
-    /// The engines that read what `group` may read.
-    pub(crate) fn of_group(&self, group: &Group) -> Self {
-        group
-            .definition
-            .owner
-            .as_ref()
-            .map_or_else(|| self.clone(), |owner| self.restricted(owner.policy.clone()))
     }
 
     #[must_use]

@@ -176,7 +176,7 @@ impl GroupEvaluator {
     pub fn new(unrestricted: Arc<Environment>, group: Arc<Group>, previous: Option<Self>) -> Self {
         let environment = match group.definition.owner {
             Some(_) => {
-                let engines = unrestricted.engines.of_group(&group);
+                let engines = group.restrict(&unrestricted.engines);
                 Arc::new(Environment { engines, ..Environment::clone(&unrestricted) })
             }
             None => unrestricted.clone(),

@@ -2,6 +2,7 @@
 
 use crate::alert::{Alert, AlertTiming};
 use crate::blind::{BlindSelector, NOTIFY_IF_BLIND};
+use crate::engines::Engines;
 use crate::expand::{AlertTemplates, METRIC_NAME};
 use crate::expression::{Ambiguous, Expression};
 use crate::failure::WAIT_FOR_CAUSE;
@@ -291,6 +292,12 @@ impl Group {
     /// Time between two evaluations for a tenant with `limits`.
     pub fn limited_interval_ns(&self, limits: &Limits) -> i64 {
         self.interval_ns.max(limits.ruler_min_rule_evaluation_interval.ns())
+    }
+
+    /// The view of `engines` that reads what the owner of the group may read.
+    pub(crate) fn restrict(&self, engines: &Engines) -> Engines {
+        let owner = self.definition.owner.as_ref();
+        owner.map_or_else(|| engines.clone(), |owner| engines.restricted(owner.policy.clone()))
     }
 
     /// Time of the data that an evaluation for `ts_ns` reads and writes.

@@ -1,15 +1,13 @@
 //! Reads while data is missing.
 
 use super::{Engines, Scope, with_timeout};
-use crate::expand::METRIC_NAME;
-use crate::group::GroupRule;
 use crate::sources::Source;
 use base::Result;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use model::memory_store::MemoryStore;
 use model::{
-    BoxFuture, Direction, MatchOp, Matcher, PartialResponse, Projection, Run, RunStream, Select, Selection,
-    Signal, StreamQuery, StreamStats, Tenant, TimeRange,
+    BoxFuture, Direction, PartialResponse, Projection, Run, RunStream, Select, Selection, StreamQuery,
+    StreamStats, Tenant, TimeRange,
 };
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -66,23 +64,6 @@ impl Engines {
         let mut stores = self.stores.clone();
         stores.metrics = Arc::new(OverlaidSelect { store: stores.metrics, overlay: overlay.clone() });
         self.with_stores(stores)
-    }
-
-    /// The streams with rows in `range` that have the name and the labels of the recording `rule`.
-    ///
-    /// # Errors
-    /// The errors of [`Engines::instant`].
-    pub(crate) async fn recorded_streams(
-        &self,
-        rule: &GroupRule,
-        range: TimeRange,
-    ) -> Result<Vec<StreamStats>> {
-        let definition = &rule.parsed().definition;
-        let labels = definition.labels.iter().map(|(name, value)| (name.as_str(), value));
-        let matchers = labels.chain([(METRIC_NAME, &definition.record)]);
-        let matchers = matchers.map(|(name, value)| Matcher::new(name, MatchOp::Equal, value));
-        let scope = Scope { tenants: vec![rule.group.key.tenant.clone()], window_ns: 0 };
-        self.streams(&scope, Signal::Sample, range, &matchers.collect::<Result<Vec<_>>>()?).await
     }
 
     /// The engines for a caller that knows that data is missing, and reports it.

@@ -83,7 +83,7 @@ impl GroupEvaluator {
         let (engines, group) = (&self.unrestricted.engines, &rule.group);
         let limits = engines.limits_of(&group.key.tenant);
         let mut query = Query {
-            engines: engines.of_group(group),
+            engines: group.restrict(engines),
             scope: Scope {
                 tenants: group.source_tenants.clone(),
                 window_ns: group.limited_interval_ns(&limits),

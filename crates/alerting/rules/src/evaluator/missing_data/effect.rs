@@ -20,7 +20,7 @@ pub(super) enum Effect {
     Any,
 }
 
-/// What is known about the data that is missing.
+/// The facts about missing data that decide its effect.
 pub(super) struct MissingData<'a> {
     /// Whether the series that remain may lack samples.
     pub has_gaps: bool,

@@ -4,7 +4,7 @@
 use super::Query;
 use super::effect::{Effect, MissingData};
 use crate::alert::Basis;
-use crate::engines::Engines;
+use crate::engines::{Engines, Scope};
 use crate::evaluator::inputs::FrozenRules;
 use crate::evaluator::missed::STEPS_MAX;
 use crate::evaluator::outage::LossKind;
@@ -15,7 +15,7 @@ use crate::recorder::Recorder;
 use base::unit::{MS_NS, SECOND_NS};
 use base::{ErrorKind, Result};
 use model::memory_store::MemoryStore;
-use model::{Labels, Matcher, StreamStats, TimeRange};
+use model::{Labels, MatchOp, Matcher, Signal, StreamStats, TimeRange};
 use query::shared::eval::window::Steps;
 use quota::{Charge, limit};
 use std::collections::BTreeMap;
@@ -143,7 +143,7 @@ impl GroupEvaluator {
                 Steps { start_ns: end_ns - (length_ns / step_ns).min(STEPS_MAX) * step_ns, end_ns, step_ns };
             self.compute(&input.query, &engines, (steps, stored), (&computed, &mut charge)).await?;
         }
-        let engines = engines.of_group(&alert.rule.group);
+        let engines = alert.rule.group.restrict(&engines);
         let results = engines.instant(&alert.scope, &alert.rule.parsed().expression, alert.data_ns).await?;
         Ok(Some((
             results,
@@ -151,7 +151,7 @@ impl GroupEvaluator {
         )))
     }
 
-    /// `stored` has the results of each frozen rule among `stages`.
+    /// Finds the border for `stages`, whose frozen rules have the `stored` results.
     fn border(&self, stages: &[Stage], stored: &[StoredResults], unavailable_ns: Option<i64>) -> Border {
         let mut border =
             Border { last_row_ns: unavailable_ns.unwrap_or(i64::MIN), has_gaps: unavailable_ns.is_some() };
@@ -188,7 +188,7 @@ impl GroupEvaluator {
     ) -> Result<()> {
         let (rule, Steps { end_ns, step_ns, .. }) = (query.rule.parsed(), steps);
         let all_series =
-            engines.of_group(&query.rule.group).range(&query.scope, &rule.expression, steps).await?;
+            query.rule.group.restrict(engines).range(&query.scope, &rule.expression, steps).await?;
         let limits = self.limits();
         let limit = limit!(limits.ruler_max_rule_evaluation_results);
         self.check(limit, all_series.len(), "the number of series of the rule")?;
@@ -222,7 +222,14 @@ impl Stage {
     async fn stored_results(&self, engines: &Engines) -> Result<StoredResults> {
         let Query { rule, scope, data_ns, .. } = &self.query;
         let start_ns = data_ns.saturating_sub(self.span_ns).saturating_sub(engines.lookback_ns());
-        let streams = engines.recorded_streams(rule, TimeRange::new(start_ns, data_ns + 1)).await?;
+        let definition = &rule.parsed().definition;
+        let labels = definition.labels.iter().map(|(name, value)| (name.as_str(), value));
+        let labels = labels.chain([(METRIC_NAME, &definition.record)]);
+        let matchers: Vec<_> =
+            labels.map(|(name, value)| Matcher::new(name, MatchOp::Equal, value)).collect::<Result<_>>()?;
+        let own = Scope { tenants: vec![rule.group.key.tenant.clone()], ..scope.clone() };
+        let streams =
+            engines.streams(&own, Signal::Sample, TimeRange::new(start_ns, data_ns + 1), &matchers).await?;
         let last_of = |stats: &StreamStats| {
             Some((stats.stream.labels.clone(), stats.runs.iter().map(|run| run.max_ns).max()?))
         };

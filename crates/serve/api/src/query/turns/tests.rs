@@ -53,8 +53,8 @@ async fn a_query_waits_for_its_turn_while_the_threads_are_busy() {
 
 #[tokio::test]
 async fn a_selection_that_collects_missing_data_itself_keeps_it_from_the_response() {
-    struct Damaged;
-    impl Select for Damaged {
+    struct DamagedStore;
+    impl Select for DamagedStore {
         fn select(&self, selection: Selection) -> RunStream {
             selection.completeness.report_missing("damaged".to_owned()).unwrap();
             Box::pin(futures_util::stream::empty())
@@ -65,7 +65,7 @@ async fn a_selection_that_collects_missing_data_itself_keeps_it_from_the_respons
         }
     }
     let [response, own] = [(); 2].map(|()| model::PartialResponse::default());
-    let (store, turn) = (Arc::new(Damaged), Arc::new(Readers::default().add(tenant(), "a")));
+    let (store, turn) = (Arc::new(DamagedStore), Arc::new(Readers::default().add(tenant(), "a")));
     let select = TurnSelect { store, turn, oldest_ns: i64::MIN, completeness: response.completeness() };
     let budget = base::ByteBudget::unbounded("test");
     let all = Selection::new(model::Tenant::single(), model::Signal::Span, TimeRange::ALL, budget);
