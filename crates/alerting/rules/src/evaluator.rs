@@ -22,7 +22,6 @@ use crate::alert::{Alert, AlertTracker, Pace};
 use crate::analysis::Analysis;
 use crate::engines::{Engines, Scope};
 use crate::expand::{External, METRIC_NAME, ResultSample};
-use crate::file::shared_budget_warning;
 use crate::group::{Group, GroupStatus, ParsedRule, RuleStatus};
 use crate::metrics::GroupMetrics;
 use crate::recorder::Recorder;
@@ -445,7 +444,7 @@ impl GroupEvaluator {
                 .ok()
                 .flatten()
                 .or_else(|| self.interval_warning())
-                .or_else(|| shared_budget_warning(&rule.definition, &self.share.records))
+                .or_else(|| self.share.records.shared_budget_warning(&rule.definition))
                 .or_else(|| self.blind.warning(at)),
             blind: self.blind.of_rule(at),
             frozen_since_ns: state.and_then(|state| Some(state.freeze?.since_ns)),

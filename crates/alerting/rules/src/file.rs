@@ -8,7 +8,7 @@ pub(crate) mod slo;
 
 pub use draft::GroupDraft;
 pub use size::GroupSize;
-pub(crate) use slo::owner::{error_budgets, separate_by_owner, shared_budget_warning};
+pub(crate) use slo::owner::{error_budgets, separate_by_owner, shares_budget};
 
 use crate::owner::Owner;
 use base::unit::Period;

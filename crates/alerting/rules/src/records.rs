@@ -1,6 +1,8 @@
 //! The recording rules of a tenant, on whatever node they are evaluated.
 
 use crate::expression::Expression;
+use crate::file::slo::SLO;
+use crate::file::{Rule, shares_budget};
 use crate::group::{Group, GroupRule};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -26,9 +28,14 @@ impl Records {
         GroupRecords { all: self.clone(), group: group.clone() }
     }
 
-    /// Whether `condition` holds for any rule that records `metric`.
-    pub fn any_recording(&self, metric: &str, condition: impl FnMut(&GroupRule) -> bool) -> bool {
-        self.0.lock().get(metric).into_iter().flatten().any(condition)
+    /// The warning for `rule` if another SLO counts other requests into its error budget. The API rejects such an SLO, but a rule
+    /// file cannot be rejected for what the API has.
+    pub fn shared_budget_warning(&self, rule: &Rule) -> Option<String> {
+        let (name, by_name) = (rule.labels.get(SLO)?, self.0.lock());
+        by_name.get(&rule.record)?.iter().find(|other| shares_budget(rule, &other.parsed().definition))?;
+        Some(format!(
+            "another group has an SLO named {name:?}, and both share one error budget; set another name"
+        ))
     }
 
     /// Whether `condition` holds for any rule whose metric `expression` names. It may see a rule several times.

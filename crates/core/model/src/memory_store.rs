@@ -1,4 +1,4 @@
-//! A store in memory, for tests and for results of rules that must not be stored.
+//! A store in memory for tests.
 //!
 //! It implements all storage traits in the simplest way: it keeps a list of rows per stream and scans it for each
 //! selection. Tests of `query` and `api` run on it, and tests of the real store compare their results with it.

@@ -5,8 +5,6 @@ use super::{
     BUDGET_LEFT, ERROR_RATE, FAST_ALERT, FAST_RATIO, NO_DATA_ALERT, SLI, SLO, SLOW_ALERT, SLOW_RATIO,
 };
 use crate::file::{Rule, RuleGroup};
-use crate::group::GroupRule;
-use crate::records::Records;
 use crate::sli::REQUEST_RATE;
 use policy::Policy;
 use template::go::quote;
@@ -32,18 +30,10 @@ pub(crate) fn error_budgets(group: &RuleGroup) -> impl Iterator<Item = (BudgetKe
     })
 }
 
-/// The warning for `rule` if another SLO among `records` counts other requests into the same error budget. The API rejects such an
-/// SLO, but a rule file cannot be rejected for what the API has.
-pub(crate) fn shared_budget_warning(rule: &Rule, records: &Records) -> Option<String> {
-    let name = rule.labels.get(SLO).filter(|_| rule.record == ERROR_RATE)?;
-    let is_rival = |other: &GroupRule| {
-        let is_equal = |label| other.parsed().definition.labels.get(label) == rule.labels.get(label);
-        is_equal(SLO) && is_equal(OWNER) && !is_equal(SLI)
-    };
-    let text = || {
-        format!("another group has an SLO named {name:?}, and both share one error budget; set another name")
-    };
-    records.any_recording(ERROR_RATE, is_rival).then(text)
+/// Whether both rules count into the same error budget, but not the same requests.
+pub(crate) fn shares_budget(rule: &Rule, other: &Rule) -> bool {
+    let is_equal = |label| other.labels.get(label) == rule.labels.get(label);
+    rule.record == ERROR_RATE && is_equal(SLO) && is_equal(OWNER) && !is_equal(SLI)
 }
 
 /// Returns the expression to evaluate for `rule`, and adds [`OWNER`] to the rates that it records. Other rules than those of SLOs
