@@ -38,7 +38,7 @@ pub(super) enum LossKind {
     SilentStreams { last_row_ns: i64 },
     /// The rows that would tell which streams are silent cannot be read.
     Unknown,
-    /// The outage is over, but the selector's range still has a gap.
+    /// The outage is over, but senders are still catching up, or the selector's range still has a gap.
     Gap,
 }
 
@@ -46,12 +46,16 @@ impl Outage {
     /// The time from which a stream must have rows at `now_ns`, so as not to count as silent; `None` if the wait for streams is over.
     fn expected_since_ns(self, window_ns: i64, interval_ns: i64, now_ns: i64) -> Option<i64> {
         let Some(ended_ns) = self.ended_ns else {
-            let settled_ns = self.since_ns + ((now_ns - self.since_ns) / 2).min(LAST_WRITES_NS);
-            return Some(settled_ns.max(now_ns - window_ns.min(CATCH_UP_NS) + 1));
+            return Some(self.settled_ns(now_ns).max(now_ns - window_ns.min(CATCH_UP_NS) + 1));
         };
         // The pauses of senders grow with the outage, so they are about as long as it was.
         let catch_up_ns = (ended_ns - self.since_ns).min(CATCH_UP_NS).saturating_add(interval_ns);
         (now_ns - ended_ns <= catch_up_ns).then_some(ended_ns.min(now_ns))
+    }
+
+    /// The time after which no row comes from before the outage.
+    fn settled_ns(self, now_ns: i64) -> i64 {
+        self.since_ns + ((self.ended_ns.unwrap_or(now_ns) - self.since_ns) / 2).min(LAST_WRITES_NS)
     }
 
     /// Whether it has ended, but still weighs on a range of `range_ns`. Without a limit, a 30-day SLO would wait for a month.
@@ -120,7 +124,8 @@ impl GroupEvaluator {
                         // The time before the outage may be in a bucket that is down.
                         Err(_) => Some(LossKind::Unknown),
                     };
-                    let has_gap = source.range_ns.is_some_and(|ns| outage.is_in_range(ns, query.data_ns));
+                    let has_gap = (silence.is_some() && outage.ended_ns.is_some())
+                        || source.range_ns.is_some_and(|ns| outage.is_in_range(ns, query.data_ns));
                     let kinds = silence.into_iter().chain(has_gap.then_some(LossKind::Gap));
                     losses.extend(kinds.map(|kind| Loss {
                         kind,
@@ -156,6 +161,7 @@ async fn last_silent_row_ns(
         (TimeRange::new(start_ns, outage.since_ns + 1), TimeRange::new(expected_ns, data_ns + 1));
     let silent = engines.silent_streams(scope, tenant, source, before, expected).await?;
     let of_feed = silent.iter().filter(|stats| feed.labels.includes(&stats.stream.labels));
-    // A run may have rows that are dated after the evaluation.
-    Ok(of_feed.flat_map(|stats| &stats.runs).map(|run| run.max_ns.min(expected_ns - 1)).max())
+    // The rows that senders catch up with must stay visible. A run may also have rows that are dated after the evaluation.
+    let limit_ns = if outage.ended_ns.is_some() { outage.settled_ns(*data_ns) } else { expected_ns - 1 };
+    Ok(of_feed.flat_map(|stats| &stats.runs).map(|run| run.max_ns.min(limit_ns)).max())
 }

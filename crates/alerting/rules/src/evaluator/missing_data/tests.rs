@@ -292,3 +292,15 @@ async fn a_healthy_rule_with_the_name_of_a_frozen_one_hides_none_of_its_results(
     scene.run(120, &[("2", 0.0), ("3", 0.0)]).await;
     assert_eq!([scene.health(), scene.firing()], ["ok err err", "Down2 Down3"]);
 }
+
+#[tokio::test]
+async fn a_sample_from_the_last_moment_of_a_stop_begins_its_alert() {
+    let mut scene = Scene::new("{alert: Down, expr: up == 0}");
+    scene.run(60, &[("1", 1.0)]).await;
+    scene.stop(Feed::everything(), 70, None);
+    scene.run(300, &[]).await;
+    scene.fixture.push("1", 304, 0.0).await;
+    scene.stop(Feed::everything(), 70, Some(305));
+    scene.run(315, &[]).await;
+    assert_eq!([scene.health(), scene.firing()], ["err", "Down1"]);
+}
