@@ -1,4 +1,4 @@
-// What the queries of the page are doing, for those who wait for all of them.
+// Tracks the queries of the page, for those who wait for all of them.
 
 interface Activity {
   loading: boolean

@@ -1,4 +1,4 @@
-// What a rule does while its query has no value. PromQL and LogQL compare only values that exist, so the expression must say it.
+// The behaviour of a rule without data. PromQL and LogQL compare only values that exist, so the expression must say it.
 
 import { tokenize, type Token } from '../../language/tokens'
 

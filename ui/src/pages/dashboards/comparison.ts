@@ -1,4 +1,4 @@
-// What tests compare with Grafana's library, and notes for the panels that use anything else.
+// Lists the transformations that tests compare with Grafana's library, and writes notes for panels that use others.
 
 import { ignoredInPanel } from './ignoredOptions'
 import type { Panel, Transformation } from './model'
