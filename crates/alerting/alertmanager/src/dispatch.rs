@@ -273,11 +273,16 @@ impl Dispatcher {
     }
 
     /// Adds an ended alert to those of its existing groups for which `is_owed` holds, as far as there is memory.
-    pub fn insert_ended(&mut self, root: &Route, alert: &Arc<Alert>, is_owed: impl Fn(&GroupId) -> bool) {
+    pub fn insert_ended(
+        &mut self,
+        root: &Route,
+        alert: &Arc<Alert>,
+        is_owed: impl Fn(&GroupId, &Route) -> bool,
+    ) {
         for id in root.matching(&alert.labels).into_iter().map(|route| GroupId::of(route, &alert.labels)) {
             if let Some(group) = self.groups.get_mut(&id)
                 && [&group.alerts, &group.departed].iter().all(|all| !all.contains_key(&alert.labels))
-                && is_owed(&id)
+                && is_owed(&id, &group.route)
                 && self.charge.grow(MEMBER_BYTES).is_ok()
             {
                 group.alerts.insert(alert.labels.clone(), alert.clone());
