@@ -46,6 +46,7 @@ const NEEDS: &[(&str, When)] = &[
     ("the program of a new release", When::ByHand),
     ("the programs of earlier releases", When::ByHand),
     ("three nodes of Apache Kafka", When::ByHand),
+    ("a long run in a process of its own", When::ByHand),
     ("a long run: cargo x kafka", When::ByHand),
     ("a long run: cargo x chaos --replace", When::ByHand),
 ];

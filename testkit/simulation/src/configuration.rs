@@ -36,7 +36,7 @@ pub fn files(history: &History, node: NodeId) -> Vec<(&'static str, Value)> {
         ("tokens.json", json!({"version": 2, "tokens": [token]})),
         (
             "limits.yaml",
-            json!({"overrides": {LIMITED_TENANT: {"max_global_streams_per_user": settings.streams_max}}}),
+            json!({"overrides": {LIMITED_TENANT: {"max_global_streams_per_user": settings.streams_max}, TEAM_TENANT: {"accept_ha_samples": true}}}),
         ),
     ];
     if history.node(node).has_rule_file {

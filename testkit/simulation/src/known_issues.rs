@@ -47,8 +47,8 @@ const KNOWN_ISSUES: &[KnownIssue] = &[
         },
     },
     KnownIssue {
-        name: "sums and admitted streams are only in one node's memory",
-        checks: &[DifferentDeltaSum, DifferentSpanCount, DifferentAdmissions],
+        name: "span metrics are only in one node's memory",
+        checks: &[DifferentSpanCount],
         applies: |case| case.had(|it| matches!(it, NodeFault::Down(_))),
     },
 ];

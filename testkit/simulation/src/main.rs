@@ -27,7 +27,7 @@ mod world;
 
 use anyhow::{Context as _, Result};
 use clap::Parser;
-use history::History;
+use history::{History, Workload};
 use node::Programs;
 use run::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
@@ -49,6 +49,9 @@ struct Options {
     /// Run these seeds, separated by commas.
     #[arg(long, value_delimiter = ',', conflicts_with_all = ["count", "first", "replay"])]
     seeds: Vec<u64>,
+    /// Skip the seeds that do not compare a history with and without its interruptions.
+    #[arg(long, conflicts_with_all = ["seeds", "replay"])]
+    comparisons: bool,
     /// Run one history, and print its events and the logs of its servers.
     #[arg(long, value_name = "SEED_OR_FILE", conflicts_with_all = ["count", "first"])]
     replay: Option<String>,
@@ -121,9 +124,12 @@ impl Campaign {
     }
 
     fn seeds(&self) -> Box<dyn Iterator<Item = u64> + Send + '_> {
-        let Options { seeds, first, count, .. } = &self.options;
+        let Options { seeds, first, count, comparisons, .. } = &self.options;
         if seeds.is_empty() {
-            Box::new(*first..first.saturating_add(*count))
+            let is_chosen = |seed: &u64| {
+                !*comparisons || History::generate(*seed).workloads.contains(&Workload::Comparison)
+            };
+            Box::new((*first..u64::MAX).filter(is_chosen).take(*count as usize))
         } else {
             Box::new(seeds.iter().copied())
         }

@@ -12,12 +12,12 @@ pub fn stream(number: u32, time: Duration, line: &str) -> Value {
     json!({"stream": {"app": "rows", "part": number.to_string()}, "values": [[nanoseconds(time), line]]})
 }
 
-pub fn metric(metric: Value) -> Request {
-    Request::post("/otlp/v1/metrics", json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": [metric]}]}]}))
+pub fn metrics(metrics: &[Value]) -> Request {
+    Request::post("/otlp/v1/metrics", json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": metrics}]}]}))
 }
 
 pub fn gauge(name: &str, points: impl Iterator<Item = Value>) -> Request {
-    metric(json!({"name": name, "gauge": {"dataPoints": Value::from_iter(points)}}))
+    metrics(&[json!({"name": name, "gauge": {"dataPoints": Value::from_iter(points)}})])
 }
 
 pub fn point(labels: &[(&str, String)], time: Duration, value: u32) -> Value {

@@ -59,6 +59,7 @@ pub enum Check {
     NoRecovery,
     DifferentDeltaSum,
     DifferentSpanCount,
+    DifferentScrapes,
     DifferentPushedValue,
     DifferentAdmissions,
     DifferentPages,

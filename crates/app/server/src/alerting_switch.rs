@@ -1,28 +1,67 @@
 //! Decides whether a server evaluates rules and notifies receivers.
 //!
-//! A backup has the rules, the receivers and the notification log of a running installation. A second server on that data sees no new
-//! rows, so it would resolve the alerts that fire in production, and page for absent data.
+//! A backup, and a storage that was restored from one, have the rules, the receivers and the notification log of a running
+//! installation. A second server on that data sees no new rows, so it would resolve the alerts that fire in production, and page for
+//! absent data.
 
 use crate::backup;
+use anyhow::{Context as _, Result};
+use base::ErrorKind;
 use bucket::Bucket;
 use config::Config;
+use std::path::Path;
 
-/// Whether alerting is on, and why not.
+/// Empty object in a storage that had nothing before its restore (`docs/format/backup.md`).
+const STORAGE_MARK: &str = "cluster/restored-copy";
+
+/// Empty file in a data directory whose first start has found the [`STORAGE_MARK`].
+const DISK_MARK: &str = "restored-copy";
+
+/// Whether alerting is on, and why not. Nobody has chosen the last two, so they count as problems: the server may be meant to replace
+/// a lost one.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum AlertingSwitch {
     On,
     OffBySetting,
-    /// Nobody has chosen this, so it counts as a problem: the server may be meant to replace a lost one.
     OffOnBackup,
+    OffOnRestoredCopy,
+}
+
+/// Marks `storage` as the copy of another installation.
+///
+/// # Errors
+/// Errors of the bucket.
+pub async fn mark_restored_copy(storage: &Bucket) -> base::Result<()> {
+    storage.create(STORAGE_MARK, bytes::Bytes::new()).await.map(drop)
 }
 
 impl AlertingSwitch {
-    pub fn new(config: &Config, bucket: &Bucket) -> Self {
-        match config.trefoil.alerting_enabled {
+    /// `is_new_disk` says that no server has run in the data directory. Any other disk without a mark belongs to the original
+    /// installation, which has only lost its bucket.
+    ///
+    /// # Errors
+    /// The mark in the data directory cannot be changed.
+    pub async fn open(config: &Config, bucket: &Bucket, is_new_disk: bool) -> Result<Self> {
+        let (setting, disk_mark) =
+            (config.trefoil.alerting_enabled, Path::new(&config.common.path_prefix).join(DISK_MARK));
+        let cannot_change = || format!("cannot change {}", disk_mark.display());
+        if setting == Some(true) && disk_mark.exists() {
+            std::fs::remove_file(&disk_mark).with_context(cannot_change)?;
+        } else if setting != Some(true) && is_new_disk && has_storage_mark(bucket).await {
+            base::file::create_directory(Path::new(&config.common.path_prefix))
+                .with_context(cannot_change)?;
+            base::replace_file(&disk_mark, b"").with_context(cannot_change)?;
+        }
+        let switch = match setting {
             Some(false) => Self::OffBySetting,
             None if bucket.local_directory().is_some_and(backup::has_states) => Self::OffOnBackup,
+            None if disk_mark.exists() => Self::OffOnRestoredCopy,
             Some(true) | None => Self::On,
+        };
+        if switch.is_on() && (setting.is_some() || !is_new_disk) {
+            task::spawn_job("restored_copy", remove_storage_mark(bucket.clone()));
         }
+        Ok(switch)
     }
 
     pub fn is_on(self) -> bool {
@@ -38,9 +77,31 @@ impl AlertingSwitch {
 
     /// The sentence among the problems of the status.
     pub fn problem(self) -> Option<&'static str> {
-        (self == Self::OffOnBackup).then_some(
-            "no rules are evaluated and nobody is notified, because the storage is a backup; set trefoil.alerting_enabled to \
-             false to only query it, or to true if this server replaces the one whose data it has",
-        )
+        match self {
+            Self::On | Self::OffBySetting => None,
+            Self::OffOnBackup => Some(
+                "no rules are evaluated and nobody is notified, because the storage is a backup; set trefoil.alerting_enabled to \
+                 false to only query it, or to true if this server replaces the one whose data it has",
+            ),
+            Self::OffOnRestoredCopy => Some(
+                "no rules are evaluated and nobody is notified, because the storage is a restored copy; set trefoil.alerting_enabled \
+                 to false to only query it, or start once with true if this server replaces the one whose data it has",
+            ),
+        }
+    }
+}
+
+/// A node that starts without the bucket has joined running nodes, so it is no lone copy.
+async fn has_storage_mark(bucket: &Bucket) -> bool {
+    bucket.unless_away(bucket.get(STORAGE_MARK)).await.is_ok()
+}
+
+/// Keeps later nodes with new disks from taking this installation for a copy.
+async fn remove_storage_mark(bucket: Bucket) {
+    if has_storage_mark(&bucket).await
+        && let Err(error) = bucket.delete(STORAGE_MARK).await
+        && error.kind() != ErrorKind::Missing
+    {
+        tracing::warn!(%error, "the storage stays marked as a restored copy until the next start");
     }
 }

@@ -35,6 +35,7 @@ use base::{Clock, Pool};
 use bucket::{Bucket, OtherServers};
 use cluster::Members;
 use cluster::disk_list::DiskList;
+use cluster::distribute::OwnerAppend;
 use cluster::format_record::{FormatRecord, Wait};
 use cluster::format_version::FormatVersion;
 use cluster::gather::share_block_caches;
@@ -52,7 +53,7 @@ use cluster::rpc::{Client, Security, Server, Services};
 use cluster::transport::{NoTransport, Transport};
 use config::Config;
 use disk_watch::DiskWatch;
-use model::{BoxFuture, PerSignal, Signal, TenantLimits};
+use model::{Append, BoxFuture, PerSignal, Signal, TenantLimits};
 use spanmetrics::SpanMetrics;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -62,6 +63,9 @@ use store::{Maintains, Phase, disk_id};
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use volume::WalVolume;
+
+/// Name of the operation that adds up deltas.
+const DELTA_SUMS: &str = "delta_sums";
 
 /// Time limit for writing all rows to blocks when this node leaves.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(600);
@@ -102,6 +106,7 @@ pub struct ClusterNode {
     /// Name of a running node whose disk has the same id as this node's disk, as after cloning a volume.
     original: Option<Arc<str>>,
     alerting: AlertingSwitch,
+    warnings: base::Warnings,
     /// Folder of the write-ahead logs.
     wal_directory: PathBuf,
     /// Set by [`ClusterNode::connect`].
@@ -139,7 +144,8 @@ impl ClusterNode {
     ) -> Result<Self> {
         let (traces, reads) = (disk_traces::read(&config.wal_directory()), bucket::formats::NEWEST_VERSION);
         let record = FormatRecord { release, reads, stored: None, wait: Wait::default() };
-        let node = Self::find_members(config, bucket, registry, record).await?;
+        let mut node = Self::find_members(config, bucket, registry, record).await?;
+        node.alerting = AlertingSwitch::open(config, bucket, traces.version.is_none()).await?;
         let data = Path::new(&config.common.path_prefix);
         let _ = node.format.set(FormatVersion::open(bucket, &node.members, data, traces, registry).await?);
         Ok(node)
@@ -193,7 +199,8 @@ impl ClusterNode {
             presence: None,
             format: OnceLock::new(),
             disks: Arc::new(disks),
-            alerting: AlertingSwitch::new(config, bucket),
+            alerting: AlertingSwitch::On,
+            warnings: registry.warnings().clone(),
             wal_directory: config.wal_directory(),
             stores: OnceLock::new(),
             handoff: OnceLock::new(),
@@ -348,6 +355,14 @@ impl ClusterNode {
         let metrics = Arc::new(metrics.with_meeting_places(Arc::new(nodes)));
         service_graph::serve(&network.services, metrics.clone());
         metrics
+    }
+
+    /// Lets one distributor add up the deltas of each tenant. `own` does so for the tenants of this node.
+    pub fn share_delta_sums(&self, own: Arc<dyn Append>, pool: &Pool) -> Arc<dyn Append> {
+        let Some(network) = &self.network else { return own };
+        let owners = OwnerAppend::new(DELTA_SUMS, own, self.members.clone(), network.client.clone());
+        network.services.add(DELTA_SUMS, owners.service(pool.clone()));
+        Arc::new(owners)
     }
 
     /// Tells which blocks this process compacts and deletes: each signal has one compactor.

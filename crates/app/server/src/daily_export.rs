@@ -7,7 +7,8 @@ use api::cluster::Cluster;
 use api::context::Core;
 use bucket::Bucket;
 use export::daily::{DailyExport, ExportedDays, Node, Settings};
-use model::{Operate as _, PerSignal, Select, Signal, Tenant};
+use model::late_days::{LateDays, LateDaysQuery};
+use model::{BoxFuture, Operate as _, PerSignal, Select, Signal, Tenant};
 use std::sync::Arc;
 use store::{Maintains, Store};
 
@@ -33,6 +34,14 @@ impl Node for ExportingNode {
 
     fn store(&self, signal: Signal) -> Arc<dyn Select> {
         self.visible_rows[signal].clone()
+    }
+
+    fn late_days<'a>(
+        &'a self,
+        signal: Signal,
+        query: &'a LateDaysQuery,
+    ) -> BoxFuture<'a, base::Result<LateDays>> {
+        self.stores[signal].late_days(query)
     }
 }
 

@@ -7,7 +7,7 @@ use auth::Tenancy;
 use auth::audit::{AuditEntry, AuditLog};
 use base::metrics::{Gauge, Metric};
 use base::unit::SECOND_NS;
-use base::{Clock, Error, Result};
+use base::{Clock, Error, Result, Warning, Warnings};
 use config::Config;
 use forward::Forwarder;
 use model::select::BoxFuture;
@@ -17,6 +17,16 @@ use scrape::Scraper;
 use std::sync::Arc;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
+
+static RELOAD_FAILED: Warning = Warning {
+    cause: "the last reload of the configuration has failed, so the previous one is in force",
+    fix: "correct the file with `trefoil check`, and send SIGHUP",
+};
+
+static RESTART_NEEDED: Warning = Warning {
+    cause: "a reload has changed settings that are not in force, and that the log names",
+    fix: "restart the node",
+};
 
 pub static SUCCESSFUL: Metric = Metric::gauge(
     "prometheus_config_last_reload_successful",
@@ -67,6 +77,7 @@ pub struct Reloader {
     state: Mutex<ReloadState>,
     successful: Gauge,
     success_time: Gauge,
+    warnings: Warnings,
 }
 
 struct ReloadState {
@@ -93,6 +104,7 @@ impl Reloader {
             state: Mutex::new(state),
             successful: registry.gauge(&SUCCESSFUL, &[]),
             success_time: registry.gauge(&SUCCESS_TIME, &[]),
+            warnings: registry.warnings().clone(),
         });
         reloader.report(true);
         let (signalled, audit) = (reloader.clone(), access.audit.clone());
@@ -114,6 +126,7 @@ impl Reloader {
 
     fn report(&self, is_successful: bool) {
         self.successful.set(f64::from(u8::from(is_successful)));
+        self.warnings.set(&RELOAD_FAILED, "", !is_successful);
         let now_ns = self.clock.now_ns();
         if is_successful {
             self.success_time.set((now_ns / SECOND_NS) as f64);
@@ -139,6 +152,7 @@ impl Reloader {
         let old = std::mem::replace(&mut self.state.lock().config, config.clone());
         for warning in restart_warnings(&old, &config) {
             tracing::warn!("{warning}");
+            self.warnings.set(&RESTART_NEEDED, "", true);
         }
         Ok(())
     }

@@ -4,7 +4,7 @@ use api::context::SignalStore;
 use auth::Tenancy;
 use base::metrics::Registry;
 use base::unit::MINUTE_NS;
-use base::{Clock, Result};
+use base::{Clock, Result, Warning, Warnings};
 use config::Config;
 use config::scrape::RemoteWriteConfig;
 use forward::Forwarder;
@@ -29,6 +29,11 @@ const TENANT_HEADER: &str = "X-Scope-OrgID";
 /// Time after which samples that are not sent are logged again.
 const LOG_INTERVAL_NS: i64 = MINUTE_NS;
 
+static WITHHELD: Warning = Warning {
+    cause: "samples are stored but not sent by remote write, because the server has several tenants",
+    fix: "remove remote_write, or keep the tokens of only one tenant, and restart the node",
+};
+
 /// Stores samples and queues them for the other servers.
 struct ForwardingAppend {
     inner: Arc<dyn Append>,
@@ -37,6 +42,7 @@ struct ForwardingAppend {
     setting: &'static str,
     tenancy: Tenancy,
     clock: Clock,
+    warnings: Warnings,
     /// Monotonic time from which withheld samples are logged again.
     next_log_ns: AtomicI64,
 }
@@ -47,10 +53,12 @@ impl ForwardingAppend {
         inner: Arc<dyn Append>,
         forwarder: Arc<Forwarder>,
         tenancy: &Tenancy,
+        registry: &Registry,
         clock: &Clock,
     ) -> Arc<Self> {
         let (tenancy, clock, next_log_ns) = (tenancy.clone(), clock.clone(), AtomicI64::new(i64::MIN));
-        Arc::new(Self { inner, forwarder, setting, tenancy, clock, next_log_ns })
+        let warnings = registry.warnings().clone();
+        Arc::new(Self { inner, forwarder, setting, tenancy, clock, warnings, next_log_ns })
     }
 
     /// The start and the API reject a second tenant, but a token file or another node can still add one.
@@ -61,6 +69,7 @@ impl ForwardingAppend {
         let now_ns = self.clock.monotonic_ns();
         if now_ns >= self.next_log_ns.load(Ordering::Relaxed) && self.forwarder.has_servers() {
             self.next_log_ns.store(now_ns + LOG_INTERVAL_NS, Ordering::Relaxed);
+            self.warnings.set(&WITHHELD, self.setting, true);
             tracing::error!(
                 %tenant,
                 "samples are stored, but not sent to {0}, which would mix them with those of other tenants; \
@@ -103,8 +112,14 @@ pub fn start(
     let directory = Path::new(&config.common.path_prefix).join(DIRECTORY);
     let forwarder = Arc::new(Forwarder::new(directory, registry.clone(), clock.clone()));
     forwarder.apply(&config.global, &config.remote_write)?;
-    metrics.append =
-        ForwardingAppend::new("remote_write", metrics.append.clone(), forwarder.clone(), tenancy, clock);
+    metrics.append = ForwardingAppend::new(
+        "remote_write",
+        metrics.append.clone(),
+        forwarder.clone(),
+        tenancy,
+        registry,
+        clock,
+    );
     Ok(forwarder)
 }
 
@@ -134,7 +149,7 @@ pub fn for_rules(
     let directory = Path::new(&config.common.path_prefix).join(RULES_DIRECTORY);
     let forwarder = Arc::new(Forwarder::new(directory, registry.clone(), clock.clone()));
     forwarder.apply(&config.global, &clients.collect::<Vec<_>>())?;
-    Ok(ForwardingAppend::new("ruler.remote_write", append, forwarder, tenancy, clock))
+    Ok(ForwardingAppend::new("ruler.remote_write", append, forwarder, tenancy, registry, clock))
 }
 
 /// Lets `forwarder` send the metadata of metrics that `admission` has seen.

@@ -14,6 +14,7 @@ mod report;
 
 pub use report::{Change, Outcome, ReopenedRequest, Report};
 
+use crate::alerting_switch::mark_restored_copy;
 use crate::backup::State;
 use anyhow::Result;
 use bucket::Bucket;
@@ -66,8 +67,12 @@ pub async fn restore(
     options: &Options,
     on_progress: &mut (dyn FnMut(Progress) + Send),
 ) -> Result<Report> {
-    let may_have_servers = !options.is_offline && !storage.folders().await?.is_empty();
+    let is_empty = storage.folders().await?.is_empty();
+    let may_have_servers = !options.is_offline && !is_empty;
     prepare_format(state, storage, options.dry_run).await?;
+    if is_empty && !options.dry_run {
+        mark_restored_copy(storage).await?;
+    }
     let planned = state.restore_blocks(storage, true, &mut |_, _, _| {}).await?;
     let mut documents =
         DocumentRestore::new(state.documents(), state.newest_documents(), storage, options).await?;
@@ -98,7 +103,7 @@ pub async fn restore(
     let mut report = documents.finish().await;
     (report.blocks, report.reopened) = (blocks.stats, requests.into_reopened());
     report.notes.extend(blocks.notes);
-    report.notes.extend(report.alerting_note());
+    report.notes.extend(report.alerting_note(is_empty));
     report.omissions.extend(blocks.omissions);
     if let Err(error) = storage.finish_announcements().await {
         report.notes.push(format!(

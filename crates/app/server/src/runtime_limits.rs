@@ -6,6 +6,7 @@ use arc_swap::ArcSwap;
 use auth::Tenancy;
 use auth::audit::{AuditEntry, AuditLog};
 use base::Reload;
+use base::Warning;
 use base::metrics::{Metric, Registry};
 use config::{Config, DerivedLimit};
 use ingest_rules::{HashKey, RuleSet};
@@ -37,6 +38,11 @@ pub struct RuntimeLimits {
     /// Where changes are noted, once the stores are there.
     audit: OnceLock<Arc<AuditLog>>,
 }
+
+static INVALID: Warning = Warning {
+    cause: "the runtime file is invalid, so its last valid version is in force",
+    fix: "correct the file with `trefoil check`",
+};
 
 /// Limits by tenant.
 type Overrides = BTreeMap<String, Arc<Limits>>;
@@ -116,6 +122,7 @@ impl RuntimeLimits {
             let is_in_force =
                 file.update(self.read(), |text| text.as_deref().map_or(Ok(()), |text| self.apply(text)));
             successful.set(f64::from(u8::from(is_in_force)));
+            registry.warnings().set(&INVALID, "", !is_in_force);
             let tenants = changed_tenants(&before, &self.overrides.load());
             if let Some(audit) = self.audit.get().filter(|_| !tenants.is_empty()) {
                 let details = "the runtime file has changed".to_owned();

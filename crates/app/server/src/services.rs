@@ -121,14 +121,17 @@ pub async fn start(
     let quotas = foundation.quotas();
     let deletes = deletes::start(config, &mut by_signal, bucket, &quotas, pool, node.maintenance())?;
     sampling::start(config, stores, &by_signal, bucket, limits, pins.clone(), node.maintenance())?;
+    let query_memory = api::context::query_memory(config);
+    let delta_sums = by_signal.metrics.delta_sums(limits, &query_memory, pool, registry);
     let core = Core {
         config: config.clone(),
         stores: by_signal,
+        delta_sums: node.share_delta_sums(delta_sums, pool),
         limits: node.limits(limits.clone()),
         clock: clock.clone(),
         registry: registry.clone(),
         pool: pool.clone(),
-        query_memory: api::context::query_memory(config),
+        query_memory,
         quotas,
         admission: ha_tracker::start(config, bucket, node).await?,
     };

@@ -8,10 +8,11 @@ pub use settings::Settings;
 use crate::{Export, Scope};
 use base::budget::Refusal;
 use base::metrics::{Metric, Registry};
-use base::unit::{ByteSize, DAY_NS, Period};
-use base::{ByteBudget, Clock, Error, ErrorKind, Pool, Result};
+use base::unit::{ByteSize, DAY_NS};
+use base::{ByteBudget, Clock, Error, ErrorKind, Pool, Result, Warning};
 use bucket::Bucket;
-use day::{Day, DayFolder, STATE_FOLDER};
+use day::{Day, DayFolder, Revision, STATE_FOLDER};
+use model::late_days::{LateDays, LateDaysQuery};
 use model::{BoxFuture, Limits, Select, Signal, StreamQuery, Tenant, TenantLimits, TimeRange};
 use std::collections::HashMap;
 use std::ops::Range;
@@ -34,6 +35,14 @@ static PENDING: Metric = Metric::gauge(
     &["signal"],
 );
 
+static FAILING: Warning = Warning {
+    cause: "the daily export fails",
+    fix: "remove the cause that the log names, and the missed days follow",
+};
+
+/// Time by which rows can reach a block after their arrival. Blocks that come even later are found after a restart.
+const FLUSH_DELAY_MAX_NS: i64 = 2 * DAY_NS;
+
 /// Failed days of one tenant after which a check goes on to the next tenant. One damaged day must not hold up all others.
 const FAILED_DAYS_MAX: usize = 3;
 
@@ -49,6 +58,8 @@ pub trait Node: Send + Sync {
     fn tenants(&self, signal: Signal) -> Vec<Tenant>;
     /// The store of `signal`, without the rows of delete requests.
     fn store(&self, signal: Signal) -> Arc<dyn Select>;
+    /// The days that may have got late rows of `signal`.
+    fn late_days<'a>(&'a self, signal: Signal, query: &'a LateDaysQuery) -> BoxFuture<'a, Result<LateDays>>;
 }
 
 /// The daily export of one node.
@@ -88,6 +99,7 @@ impl DailyExport {
         for &signal in &self.settings.signals {
             self.registry.counter(&FAILURES, &[signal.name()]).add(0.0);
             let pending = if self.node.exports(signal) { self.export_signal(signal).await } else { Ok(0) };
+            self.registry.warnings().set(&FAILING, signal.name(), !matches!(pending, Ok(0)));
             match pending {
                 Ok(days) => self.registry.gauge(&PENDING, &[signal.name()]).set(days as f64),
                 Err(error) => {
@@ -109,42 +121,122 @@ impl DailyExport {
         };
         let mut by_signal = self.exported.0.lock().await;
         let exported = by_signal.entry(signal).or_default();
-        exported.retain(|_, days| *days == due);
         let mut pending = 0;
         for tenant in tenants {
-            if exported.contains_key(&tenant) {
+            let checked = exported.get(&tenant);
+            if checked == Some(&due) {
                 continue;
             }
-            let finished = day::finished_days(&self.destination, &tenant, signal).await?;
-            // Retention takes the oldest day first.
-            let days: Vec<Day> = due.clone().map(Day).filter(|day| !finished.contains(day)).collect();
-            if finished.is_empty()
-                && let Err(error) = self.check_has_data(&tenant).await
-            {
-                tracing::error!(%tenant, signal = signal.name(), %error, "the daily export skips a tenant");
-                self.registry.counter(&FAILURES, &[signal.name()]).inc();
-                pending += days.len();
-                continue;
-            }
-            let mut failures = 0;
-            for &day in &days {
-                if !self.node.exports(signal) {
-                    return Ok(0);
-                }
-                if failures >= FAILED_DAYS_MAX && days.last() != Some(&day) {
-                    pending += 1;
-                } else if let Err(error) = self.export_day(&tenant, signal, day).await {
-                    tracing::error!(%tenant, signal = signal.name(), %day, %error, "the daily export failed and will be repeated");
-                    self.registry.counter(&FAILURES, &[signal.name()]).inc();
-                    failures += 1;
-                }
-            }
-            pending += failures;
-            if failures == 0 {
-                exported.insert(tenant, due.clone());
+            let received_after_ns = checked.map_or(i64::MIN, |days| days.end * DAY_NS - FLUSH_DELAY_MAX_NS);
+            match self.export_tenant(&tenant, signal, due.clone(), received_after_ns).await? {
+                None => return Ok(0),
+                Some(0) => drop(exported.insert(tenant, due.clone())),
+                Some(days) => pending += days,
             }
         }
         Ok(pending)
+    }
+
+    /// Exports the `due` days that are not exported, or have got late rows after `received_after_ns`. Returns the number of days that
+    /// remain, or `None` if another node has taken over.
+    async fn export_tenant(
+        &self,
+        tenant: &Tenant,
+        signal: Signal,
+        due: Range<i64>,
+        received_after_ns: i64,
+    ) -> Result<Option<usize>> {
+        let revisions = day::revisions(&self.destination, tenant, signal).await?;
+        let range = TimeRange::new(due.start * DAY_NS, due.end.max(due.start) * DAY_NS);
+        let query = LateDaysQuery {
+            tenant: tenant.clone(),
+            range,
+            delay_ns: self.settings.delay.ns(),
+            received_after_ns,
+        };
+        let (mut failures, mut skipped) = (0, 0);
+        let late = self.node.late_days(signal, &query).await.unwrap_or_else(|error| {
+            failures += 1;
+            self.report_failure(tenant, signal, &error, "the daily export cannot look for late data");
+            LateDays::new()
+        });
+        let is_finished = |day: &Day| revisions.get(day).is_some_and(|revision| revision.is_finished);
+        // Retention takes the oldest day first.
+        let days: Vec<Day> =
+            due.map(Day).filter(|day| !is_finished(day) || late.contains_key(&day.0)).collect();
+        if revisions.is_empty()
+            && let Err(error) = self.check_has_data(tenant).await
+        {
+            self.report_failure(tenant, signal, &error, "the daily export skips a tenant");
+            return Ok(Some(days.len().max(1)));
+        }
+        for &day in &days {
+            let revision = revisions.get(&day).copied().unwrap_or_default();
+            if !self.node.exports(signal) {
+                return Ok(None);
+            } else if failures >= FAILED_DAYS_MAX && days.last() != Some(&day) {
+                skipped += 1;
+            } else if let Err(error) =
+                self.update_day(tenant, signal, day, revision, late.get(&day.0).copied()).await
+            {
+                self.report_failure(tenant, signal, &error, &format!("the daily export of {day} failed"));
+                failures += 1;
+            }
+        }
+        Ok(Some(failures + skipped))
+    }
+
+    fn report_failure(&self, tenant: &Tenant, signal: Signal, error: &Error, text: &str) {
+        tracing::error!(%tenant, signal = signal.name(), %error, "{text}");
+        self.registry.counter(&FAILURES, &[signal.name()]).inc();
+    }
+
+    /// Completes the newest `revision` of a day. Adds another one unless that has the late rows that came at `received_ns`.
+    async fn update_day(
+        &self,
+        tenant: &Tenant,
+        signal: Signal,
+        day: Day,
+        revision: Revision,
+        received_ns: Option<i64>,
+    ) -> Result<()> {
+        let folder = |number| {
+            let mut folder = DayFolder::new(&self.destination, tenant, signal, day, number);
+            folder.received_ns = received_ns;
+            folder
+        };
+        let newest = folder(revision.number);
+        if revision.number == 0 && !revision.is_finished {
+            self.export_day(tenant, signal, day, &newest, 0).await?;
+        } else if !revision.is_finished {
+            self.revise_day(tenant, signal, day, &newest).await?;
+        }
+        if received_ns.is_some() && received_ns > newest.read_received_ns().await? {
+            self.revise_day(tenant, signal, day, &folder(revision.number + 1)).await?;
+        }
+        Ok(())
+    }
+
+    /// Replaces the files of a day if it has more rows now, unless these files may have rows that the store has removed.
+    async fn revise_day(
+        &self,
+        tenant: &Tenant,
+        signal: Signal,
+        day: Day,
+        folder: &DayFolder<'_>,
+    ) -> Result<()> {
+        let age_ns = self.clock.now_ns() - day.range().start_ns;
+        let is_whole =
+            self.settings.shortest_lifetime_ns(signal, &(self.limits)(tenant)).is_none_or(|ns| age_ns < ns);
+        let rows = folder.published_rows().await?.filter(|_| is_whole);
+        if rows.is_none() && folder.keep_earlier_files().await? {
+            let error = Error::invalid(format!(
+                "the files of {day} stay as they are, because they were removed, or may have data that the server no longer has; \
+                 save the late data with `trefoil export`"
+            ));
+            self.report_failure(tenant, signal, &error, "the daily export may lack late data");
+        }
+        self.export_day(tenant, signal, day, folder, rows.map_or(u64::MAX, |rows| rows + 1)).await
     }
 
     /// Fails for a tenant without data of any signal. Its name may be misspelled, and its empty days would look complete.
@@ -180,7 +272,15 @@ impl DailyExport {
         first.ok_or_else(|| Error::corrupt(format!("{name} holds no date; set trefoil.daily_export.from")))
     }
 
-    async fn export_day(&self, tenant: &Tenant, signal: Signal, day: Day) -> Result<()> {
+    /// Writes `folder`. See [`DayFolder::write`] for `rows_min`.
+    async fn export_day(
+        &self,
+        tenant: &Tenant,
+        signal: Signal,
+        day: Day,
+        folder: &DayFolder<'_>,
+        rows_min: u64,
+    ) -> Result<()> {
         let limits =
             Arc::new(Limits { max_querier_bytes_read: ByteSize(0), ..Limits::clone(&(self.limits)(tenant)) });
         let export = Export::of_all_rows(Scope {
@@ -194,15 +294,13 @@ impl DailyExport {
         })
         .await?;
         let warning = || {
-            let period = shortest_retention(signal, &limits).filter(|_| self.settings.has_retention)?;
+            let period = self.settings.shortest_retention(signal, &limits)?;
             let text = format!(
                 "the day is older than a retention period of {period}, so some of its data may have been deleted"
             );
             (self.clock.now_ns() - day.range().start_ns > period.ns()).then_some(text)
         };
-        if let Some(manifest) =
-            DayFolder::new(&self.destination, tenant, signal, day).write(&export, &warning).await?
-        {
+        if let Some(manifest) = folder.write(&export, rows_min, &warning).await? {
             self.registry.counter(&ROWS, &[signal.name()]).add(manifest.rows as f64);
             tracing::info!(%tenant, signal = signal.name(), %day, rows = manifest.rows, "exported a day");
             for warning in &manifest.warnings {
@@ -211,14 +309,6 @@ impl DailyExport {
         }
         Ok(())
     }
-}
-
-fn shortest_retention(signal: Signal, limits: &Limits) -> Option<Period> {
-    let periods = signal.stream_retention(limits).into_iter().map(|rule| rule.period);
-    periods
-        .chain([signal.retention_period(limits)])
-        .filter(|period| !period.is_zero())
-        .min_by_key(|period| period.ns())
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Building blocks that know nothing of logs, metrics or traces: errors, a clock that tests can set, byte
 //! budgets, shared limits, memory and disks of the host, a pool of compute threads, units and bytes with
-//! their text forms, backoff, files that are replaced or read again as a whole, and the metrics that the
-//! process reports about itself.
+//! their text forms, backoff, files that are replaced or read again as a whole, and the metrics and warnings
+//! that the process reports about itself.
 
 #![deny(missing_docs)]
 
@@ -24,6 +24,7 @@ pub mod shares;
 pub mod text_file;
 pub mod tokens;
 pub mod unit;
+mod warning;
 
 pub use backoff::Backoff;
 pub use budget::{ByteBudget, Lease};
@@ -34,3 +35,4 @@ pub use opaque_arc::OpaqueArc;
 pub use pool::Pool;
 pub use reload::Reload;
 pub use tokens::TokenBucket;
+pub use warning::{Warning, Warnings};

@@ -8,6 +8,7 @@ mod twin;
 
 pub use twin::Twin;
 
+use crate::Warnings;
 use parking_lot::RwLock;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -184,11 +185,16 @@ impl From<&Gauge> for Series {
 /// Series of one metric by their label values.
 type Family = BTreeMap<Vec<String>, Series>;
 
-/// All metrics of a process by name. Cloning shares them.
+/// All metrics of a process by name, and its lasting warnings. Cloning shares them.
 #[derive(Clone, Debug, Default)]
-pub struct Registry(Arc<RwLock<BTreeMap<&'static str, (&'static Metric, Family)>>>);
+pub struct Registry(Arc<RwLock<BTreeMap<&'static str, (&'static Metric, Family)>>>, Warnings);
 
 impl Registry {
+    /// The lasting warnings of the process.
+    pub fn warnings(&self) -> &Warnings {
+        &self.1
+    }
+
     /// The counter `metric` with these label values. The first call creates it.
     pub fn counter(&self, metric: &'static Metric, label_values: &[&str]) -> Counter {
         let new = || Series::Counter(Counter::default());

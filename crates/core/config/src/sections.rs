@@ -408,7 +408,7 @@ settings! {
         /// Maximum size of the disk cache for object stores; 0 disables it.
         cache_size: ByteSize = ByteSize(10 << 30),
         /// Evaluate rules and notify receivers. Set it to `false` on all nodes of a second installation with the data of a running one.
-        /// Empty: `true`, unless the storage is the directory of a backup.
+        /// Empty: `true`, unless the storage is a backup or a restored copy.
         alerting_enabled: Option<bool> = None,
         /// Directory with Grafana dashboards as `.json` files, which the UI shows to every tenant.
         /// Alias: `boards_directory`.

@@ -162,6 +162,12 @@ impl Batch {
         Self { is_backfill: true, is_import: true, ..self }
     }
 
+    /// Marks the rows as [`Batch::is_backfill`] and [`Batch::is_import`] if those of `other` are, from which they were made.
+    #[must_use]
+    pub fn with_origin_of(self, other: &Self) -> Self {
+        Self { is_backfill: other.is_backfill, is_import: other.is_import, ..self }
+    }
+
     /// Number of nodes over which the streams of the tenant are spread. Each of them has to keep its part of the tenant's limits.
     pub fn leaders(&self) -> u64 {
         self.leaders

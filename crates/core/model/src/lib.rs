@@ -19,6 +19,7 @@ pub mod filter;
 pub mod go_regex;
 mod ingestion_policy;
 pub mod labels;
+pub mod late_days;
 pub mod limits;
 pub mod log_copy;
 pub mod log_level;

@@ -3,6 +3,7 @@
 use crate::go_regex::GoRegex;
 use crate::labels::{GoQuoted, LabelsRef};
 use base::Result;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
@@ -74,6 +75,42 @@ impl Matcher {
             MatchOp::Regex | MatchOp::NotRegex => Some(Arc::new(GoRegex::anchored(value)?)),
         };
         Ok(Self { name: name.to_owned(), op, value: value.to_owned(), regex, test: None })
+    }
+
+    /// Makes a matcher for exactly these `values`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] if they are too many for a regular expression.
+    pub fn any_of<'a>(name: &str, values: impl IntoIterator<Item = &'a str>) -> Result<Self> {
+        match Vec::from_iter(values)[..] {
+            [value] => Self::new(name, MatchOp::Equal, value),
+            ref values => {
+                let texts: Vec<_> = values.iter().map(|value| crate::go_regex::quote_meta(value)).collect();
+                Self::new(name, MatchOp::Regex, &texts.join("|"))
+            }
+        }
+    }
+
+    /// Makes matchers for all of `streams`, and for few others: each label that all have must have one of their values.
+    ///
+    /// # Errors
+    /// Errors of [`Matcher::any_of`].
+    pub fn covering<'a>(streams: impl Iterator<Item = LabelsRef<'a>>) -> Result<Vec<Self>> {
+        /// Most bytes of the values in one matcher. A label with more gets none.
+        const BYTES_MAX: usize = 64 << 10;
+        let (mut labels, mut stream_count) = (BTreeMap::<&str, (usize, BTreeSet<&str>)>::new(), 0);
+        for stream in streams {
+            stream_count += 1;
+            for (name, value) in stream.iter() {
+                let (count, values) = labels.entry(name).or_default();
+                *count += 1;
+                values.insert(value);
+            }
+        }
+        labels.retain(|_, (count, values)| {
+            *count == stream_count && values.iter().map(|value| value.len()).sum::<usize>() <= BYTES_MAX
+        });
+        labels.into_iter().map(|(name, (_, values))| Self::any_of(name, values)).collect()
     }
 
     /// Makes a matcher for the values that pass `test`, as a hint for [`crate::Predicate::Metadata`]. Its operator and value

@@ -99,11 +99,15 @@ impl Segment {
         count
     }
 
-    /// The part between two stored samples that lie within the segment, such as late ones.
+    /// The part between two neighbouring stored samples. Each of them takes the place of the nearest sample of the segment, so the
+    /// parts and the stored samples add up to the count of the whole.
     fn part(&self, start_ns: i64, end_ns: i64) -> Option<Self> {
-        let distances = (end_ns - start_ns + self.spacing_ns() / 2) / self.spacing_ns();
-        let part = Self::new(start_ns, end_ns, u32::try_from(distances - 1).ok()?, self.interval_ns)?;
-        Some(Self { may_hide_reset: true, ..part })
+        if (start_ns, end_ns) == (self.start_ns, self.end_ns) {
+            return Some(*self);
+        }
+        let number = |ts_ns: i64| (ts_ns - self.start_ns + self.spacing_ns() / 2) / self.spacing_ns();
+        let count = u32::try_from(number(end_ns) - number(start_ns) - 1).ok()?;
+        Some(Self { may_hide_reset: true, ..Self::new(start_ns, end_ns, count, self.interval_ns)? })
     }
 }
 
@@ -111,24 +115,18 @@ impl Segment {
 /// one.
 ///
 /// A segment counts only if both of its ends are stored, so it never bridges deleted or expired samples. Samples that are stored
-/// within a segment, for example from a copy of the original data, replace the interpolated ones.
+/// within a segment, for example from a copy of the original data, replace the interpolated ones. Where segments overlap, the one with
+/// the most samples counts, because the others were made of a part of the same samples that was sent again.
 pub fn locate(segments: &[Segment], times_ns: &[i64]) -> Vec<Option<Segment>> {
-    let mut located = vec![None; times_ns.len()];
-    let mut divided = Vec::new();
+    let mut located: Vec<Option<Segment>> = vec![None; times_ns.len()];
+    let rank = |segment: &Segment| (segment.count, !segment.may_hide_reset, segment.interval_ns);
     for segment in segments {
-        match (times_ns.binary_search(&segment.start_ns), times_ns.binary_search(&segment.end_ns)) {
-            (Ok(start), Ok(end)) if end == start + 1 => located[end] = Some(*segment),
-            (Ok(start), Ok(end)) => divided.push((start, end, segment)),
-            _ => {}
+        let ends = (times_ns.binary_search(&segment.start_ns), times_ns.binary_search(&segment.end_ns));
+        let (Ok(start), Ok(end)) = ends else { continue };
+        for at in start + 1..=end {
+            let part = segment.part(times_ns[at - 1], times_ns[at]);
+            located[at] = located[at].into_iter().chain(part).max_by_key(rank);
         }
-    }
-    divided.sort_unstable_by_key(|(start, end, segment)| (*start, *end, segment.count));
-    let mut done = 0;
-    for (start, end, segment) in divided {
-        for at in start.max(done) + 1..=end {
-            located[at] = located[at].or_else(|| segment.part(times_ns[at - 1], times_ns[at]));
-        }
-        done = done.max(end);
     }
     located
 }

@@ -51,6 +51,53 @@ pub fn reduce_resolution(histogram: &mut Histogram, schema: i32) {
     histogram.schema = schema;
 }
 
+/// Number of buckets of both signs.
+pub fn bucket_count(histogram: &Histogram) -> usize {
+    histogram.positive.counts.len() + histogram.negative.counts.len()
+}
+
+/// Merges buckets until there are at most `buckets_max`. Returns false if even the lowest resolution has more.
+pub fn reduce_to(histogram: &mut Histogram, buckets_max: usize) -> bool {
+    while bucket_count(histogram) > buckets_max && histogram.schema > SCHEMA_MIN {
+        reduce_resolution(histogram, histogram.schema - 1);
+    }
+    bucket_count(histogram) <= buckets_max
+}
+
+/// Adds two exponential histograms in the lower of their resolutions. `None` if their zero buckets differ in width, or if one has
+/// custom buckets.
+pub fn add(sum: &Histogram, other: &Histogram) -> Option<Histogram> {
+    if sum.zero_threshold != other.zero_threshold || sum.schema.min(other.schema) < SCHEMA_MIN {
+        return None;
+    }
+    // An empty histogram has any schema.
+    let schema = match (sum.count == 0.0, bucket_count(other) == 0) {
+        (true, _) => other.schema,
+        (false, true) => sum.schema,
+        (false, false) => sum.schema.min(other.schema),
+    };
+    let [mut sum, mut other] = [sum.clone(), other.clone()];
+    reduce_resolution(&mut sum, schema);
+    reduce_resolution(&mut other, schema);
+    let add_buckets = |one: &Buckets, other: &Buckets| {
+        let mut counts = std::collections::BTreeMap::new();
+        for (index, count) in iter_counts(one).chain(iter_counts(other)) {
+            *counts.entry(index).or_insert(0.0) += count;
+        }
+        to_spans(counts)
+    };
+    Some(Histogram {
+        schema,
+        is_integer: sum.is_integer && other.is_integer,
+        zero_count: sum.zero_count + other.zero_count,
+        count: sum.count + other.count,
+        sum: sum.sum + other.sum,
+        positive: add_buckets(&sum.positive, &other.positive)?,
+        negative: add_buckets(&sum.negative, &other.negative)?,
+        ..sum
+    })
+}
+
 /// Merges each group of `2^steps` neighbouring buckets.
 fn merge_buckets(side: &Buckets, steps: u32) -> Buckets {
     let mut merged: Vec<(i64, f64)> = Vec::new();

@@ -22,7 +22,7 @@ pub struct Series<'a> {
     pub labels: Vec<Label<'a>>,
     /// Float samples: Unix milliseconds and value.
     pub floats: Vec<(i64, f64)>,
-    /// Whether each float counts only what happened since the one before. Admission adds them up.
+    /// Whether each sample counts only what happened since the one before.
     pub is_delta: bool,
     /// Start times of the counter, at which its value was 0, in ascending Unix milliseconds.
     pub starts_ms: Vec<i64>,

@@ -3,7 +3,7 @@
 //! Rows can return after they were aggregated: by a repeated import, the WAL of a node that was down, or a
 //! rebuilt catalogue. The record keeps them from counting twice.
 
-use crate::MetricType;
+use crate::{Day, MetricType};
 use base::unit::{DAY_NS, HOUR_NS};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -66,7 +66,39 @@ impl Coverage {
     }
 }
 
+/// For each of the `times_ns` of the samples of a series, whether a sum has that sample. `record_of` returns the record of the series'
+/// sum on a day.
+///
+/// The sample of a counter next to a new one does not count as repeated, because the sum lacks the increase between the two.
+pub fn repeated_samples<'r>(
+    fingerprint: u64,
+    times_ns: &[i64],
+    record_of: impl Fn(Day) -> Option<&'r Record>,
+) -> Vec<bool> {
+    let type_in_sum = |ts_ns: &i64| {
+        let day = Day::of(*ts_ns)?;
+        let record = record_of(day)?;
+        record.contains(fingerprint, ts_ns - day.start_ns()).then_some(record.metric_type)
+    };
+    let types: Vec<Option<MetricType>> = times_ns.iter().map(type_in_sum).collect();
+    let has_new_neighbour = |at: usize| types[at.saturating_sub(1)..types.len().min(at + 2)].contains(&None);
+    let is_repeated =
+        |at: usize| types[at].is_some_and(|known| known == MetricType::Gauge || !has_new_neighbour(at));
+    (0..types.len()).map(is_repeated).collect()
+}
+
 impl Record {
+    /// Whether the sum has a sample of a series at `offset_ns` since the start of the day.
+    fn contains(&self, fingerprint: u64, offset_ns: i64) -> bool {
+        let reach = match self.metric_type {
+            // The sample at the end of a stretch belongs to it.
+            MetricType::Counter => (offset_ns - 1, offset_ns + 1),
+            // A stretch begins with the first interval after the first sample.
+            MetricType::Gauge => (offset_ns, offset_ns + self.interval_ns),
+        };
+        self.coverage.overlaps(fingerprint, reach)
+    }
+
     pub fn encode(&self) -> String {
         let mut text = format!("1 {} {}", self.metric_type.name(), self.interval_ns);
         for (fingerprint, stretches) in &self.coverage.series {

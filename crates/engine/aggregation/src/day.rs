@@ -18,6 +18,11 @@ impl Day {
         (number(min_ns).max(0)..=number(max_ns).min(NUMBER_MAX)).map(Self)
     }
 
+    /// Returns the day with the time `ts_ns`, unless that is never aggregated.
+    pub fn of(ts_ns: i64) -> Option<Self> {
+        Self::between(ts_ns, ts_ns).next()
+    }
+
     /// Midnight at its start.
     pub fn start_ns(self) -> i64 {
         self.0 * DAY_NS

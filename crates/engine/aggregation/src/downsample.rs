@@ -49,6 +49,11 @@ pub fn downsample(
             Kind::Histogram(metric_type) => Some(metric_type),
         };
         keeps[stretch[0].row] = true;
+        // The row that describes this segment may be a removed duplicate, or the end of a longer segment that is replaced. A counter
+        // must not fall along a line, on which each sample would be a reset.
+        segments[stretch[0].row] = stretch[0]
+            .segment
+            .filter(|segment| !segment.may_hide_reset || metric_type == Some(MetricType::Gauge));
         for line in lines(stretch, resolution.interval_ns) {
             let kept = choice::choose(line, metric_type, resolution);
             kept.iter().for_each(|at| keeps[line[*at].row] = true);

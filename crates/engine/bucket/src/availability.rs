@@ -6,6 +6,7 @@ use base::metrics::Gauge;
 use parking_lot::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 /// Whether the bucket answers.
@@ -18,13 +19,26 @@ pub struct Availability {
     failed: [AtomicBool; 2],
     /// Whether a listing has got status 404, and no request has succeeded since.
     is_bucket_missing: AtomicBool,
+    /// The last probe, which all readers share.
+    pub probe: Mutex<Option<Probe>>,
     gauge: Gauge,
+}
+
+/// A request that only shows whether the bucket answers.
+#[derive(Clone, Debug)]
+pub struct Probe {
+    pub sent_at: Instant,
+    /// [`Availability::answers`] at that time.
+    pub answers: u64,
+    /// Time from `sent_at` in which a slow bucket gets no other probe.
+    pub pause: Duration,
+    /// The time that it took, and the cause if the bucket is unavailable.
+    pub result: watch::Receiver<Option<(Duration, Option<String>)>>,
 }
 
 #[derive(Debug)]
 struct Outage {
     since: Instant,
-    probed_at: Instant,
     cause: String,
 }
 
@@ -36,6 +50,7 @@ impl Availability {
             answers: AtomicU64::new(0),
             failed: Default::default(),
             is_bucket_missing: AtomicBool::new(false),
+            probe: Mutex::default(),
             gauge,
         }
     }
@@ -84,19 +99,12 @@ impl Availability {
                 error = %cause,
                 "the bucket does not answer; continuing with the state that this server last read"
             );
-            *outage = Some(Outage { since: now, probed_at: now, cause: cause.to_string() });
+            *outage = Some(Outage { since: now, cause: cause.to_string() });
         }
     }
 
     /// Cause of the outage, if there is one.
     pub fn outage(&self) -> Option<String> {
         self.outage.lock().as_ref().map(|outage| outage.cause.clone())
-    }
-
-    /// Whether there is an outage that has not been probed for `interval`. If so, the caller must probe the bucket.
-    pub fn begins_probe(&self, interval: Duration) -> bool {
-        let mut outage = self.outage.lock();
-        let due = outage.as_mut().filter(|outage| outage.probed_at.elapsed() >= interval);
-        due.map(|outage| outage.probed_at = Instant::now()).is_some()
     }
 }

@@ -97,6 +97,12 @@ impl FaultInjector {
         }
     }
 
+    /// Number of the requests that could get a random fault.
+    #[cfg(test)]
+    pub fn request_count(&self) -> u64 {
+        self.requests.load(Ordering::Relaxed)
+    }
+
     fn hang(&self) -> Duration {
         self.config.hang.duration()
     }

@@ -1,6 +1,7 @@
 //! Outages of the bucket, for callers that can go on without it and must not wait for the timeouts of their requests.
 
 use crate::Bucket;
+use crate::availability::Probe;
 use crate::metrics::Operation;
 use crate::request::Request;
 use base::{Error, ErrorKind, Result};
@@ -8,11 +9,14 @@ use futures_util::TryStreamExt as _;
 use futures_util::future::BoxFuture;
 use object_store::path::Path;
 use std::time::Duration;
-use tokio::time::timeout;
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout, timeout_at};
 
 /// Time that a request may go unanswered before the bucket is probed.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
-/// Timeout of a probe.
+/// Longest time between two probes of a slow bucket. The time doubles with each slow probe.
+const PROBE_PAUSE_MAX: Duration = Duration::from_secs(8);
+/// Time after which a probe without an answer begins an outage.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Empty folder that a probe lists. Unlike a read, a listing tells a missing bucket from a missing object. The folder has a prefix of
 /// its own, because stores throttle by prefix, and one throttled prefix must not end the reads of all others.
@@ -40,14 +44,14 @@ impl Bucket {
             if let Ok(result) = timeout(PROBE_INTERVAL, &mut read).await {
                 // The failure may concern one object alone.
                 if result.as_ref().is_err_and(|error| error.kind() == ErrorKind::Unavailable) {
-                    let _ = self.probe().await;
+                    let _ = self.wait_for_probe(Duration::ZERO).await;
                 }
                 return result;
             }
             tokio::select! {
                 biased;
                 result = &mut read => return result,
-                probed = self.probe() => probed?,
+                probed = self.wait_for_probe(PROBE_INTERVAL) => probed?,
             }
         }
     }
@@ -64,37 +68,52 @@ impl Bucket {
     /// Fails during an outage, and looks in the background whether it has ended.
     fn check_outage(&self) -> Result<()> {
         let Some(cause) = self.outage() else { return Ok(()) };
-        if self.inner.requests.availability.begins_probe(PROBE_INTERVAL) {
-            let bucket = self.clone();
-            // This probe has the timeouts of a normal request, so that an outage also ends if the bucket is slower than
-            // `PROBE_TIMEOUT`.
-            task::spawn_job("bucket_probe", async move { drop(bucket.send_probe().await) });
-        }
+        self.probe(PROBE_INTERVAL);
         Err(Error::unavailable(cause))
     }
 
-    /// Lists [`PROBE_FOLDER`] with the timeouts and retries of a normal request.
-    fn send_probe(&self) -> BoxFuture<'_, Result<()>> {
-        Box::pin(async move {
-            let folder = Path::from(format!("{}/{PROBE_FOLDER}", self.inner.root));
-            let list = || async { self.inner.backend.list(&folder, None).try_next().await.map(drop) };
-            self.inner.requests.execute(Request::new(Operation::Iter, folder.as_ref(), 0), list).await
-        })
+    /// Returns the last probe if it is still under way, if it was slow, or if it is younger than `age_max`. Otherwise, and after the
+    /// pause of a slow one, sends another.
+    fn probe(&self, age_max: Duration) -> Probe {
+        let availability = &self.inner.requests.availability;
+        let mut last = availability.probe.lock();
+        let is_slow =
+            |probe: &&Probe| probe.result.borrow().as_ref().is_none_or(|(took, _)| *took > PROBE_INTERVAL);
+        let slow_pause = last.as_ref().filter(is_slow).map(|probe| probe.pause);
+        if let Some(probe) =
+            last.as_ref().filter(|probe| probe.sent_at.elapsed() < slow_pause.unwrap_or(age_max))
+        {
+            return probe.clone();
+        }
+        let pause = slow_pause.map_or(PROBE_TIMEOUT, |pause| PROBE_PAUSE_MAX.min(2 * pause));
+        let ((sender, result), sent_at, bucket) = (watch::channel(None), Instant::now(), self.clone());
+        // The probe has the timeouts of a normal request, so that an outage also ends if the bucket is slower than `PROBE_TIMEOUT`.
+        task::spawn_job("bucket_probe", async move {
+            let folder = Path::from(format!("{}/{PROBE_FOLDER}", bucket.inner.root));
+            let list = || async { bucket.inner.backend.list(&folder, None).try_next().await.map(drop) };
+            let listed =
+                bucket.inner.requests.execute(Request::new(Operation::Iter, folder.as_ref(), 0), list).await;
+            let failure = listed.err().filter(|error| error.kind() == ErrorKind::Unavailable);
+            sender.send_replace(Some((sent_at.elapsed(), failure.map(|error| error.to_string()))));
+        });
+        last.insert(Probe { sent_at, answers: availability.answers(), pause, result }).clone()
     }
 
-    fn probe(&self) -> BoxFuture<'_, Result<()>> {
+    /// Begins an outage unless the bucket answers a probe in time. See [`Bucket::probe`] for `age_max`.
+    fn wait_for_probe(&self, age_max: Duration) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
-            let availability = &self.inner.requests.availability;
-            let answers = availability.answers();
-            let error = match timeout(PROBE_TIMEOUT, self.send_probe()).await {
-                Ok(Err(error)) if error.kind() == ErrorKind::Unavailable => error,
-                Ok(_) => return Ok(()),
+            let (availability, mut probe) = (&self.inner.requests.availability, self.probe(age_max));
+            let ended =
+                timeout_at(probe.sent_at + PROBE_TIMEOUT, probe.result.wait_for(Option::is_some)).await;
+            let cause = match ended.ok().and_then(|result| result.ok()?.clone()) {
+                Some((_, None)) => return Ok(()),
+                Some((_, Some(cause))) if probe.sent_at.elapsed() <= PROBE_TIMEOUT => cause,
                 // Other responses have arrived meanwhile, so the bucket works. Large responses can saturate a slow connection.
-                Err(_) if availability.answers() != answers => return Ok(()),
-                Err(_) => {
-                    Error::unavailable(format!("{}: no response within {PROBE_TIMEOUT:?}", self.address()))
-                }
+                _ if availability.answers() != probe.answers => return Ok(()),
+                Some((_, Some(cause))) => cause,
+                None => format!("{}: no response within {PROBE_TIMEOUT:?}", self.address()),
             };
+            let error = Error::unavailable(cause);
             availability.note_outage(&error);
             Err(error)
         })
@@ -122,6 +141,26 @@ mod tests {
         assert!(bucket.unless_away(bucket.get("a")).await.is_err(), "this read starts the probe");
         tokio::time::sleep(Duration::from_millis(1)).await;
         assert_eq!(bucket.unless_away(bucket.get("a")).await.unwrap(), "1");
+    }
+
+    /// Twenty readers each wait for one read after the other, for a minute.
+    #[tokio::test(start_paused = true)]
+    async fn a_slower_bucket_gets_no_more_requests() {
+        let mut counts = Vec::new();
+        for latency_ms in [900, 1500, 2300, 5000, 9000] {
+            let hang = base::unit::Period(latency_ms * base::unit::MS_NS);
+            let faults =
+                config::storage::FaultInjectionConfig { hang_percent: 100, hang, ..Default::default() };
+            let bucket = Bucket::faulty_memory(&faults, 0);
+            let read_often = async || loop {
+                drop(bucket.unless_away(bucket.get("a")).await);
+                tokio::time::sleep(Duration::from_millis(100)).await;
+            };
+            let readers = futures_util::future::join_all((0..20).map(|_| read_often()));
+            let _: std::result::Result<Vec<()>, _> = timeout(Duration::from_secs(60), readers).await;
+            counts.push(bucket.inner.requests.faults.request_count());
+        }
+        assert!(counts.is_sorted_by(|one, next| one >= next), "{counts:?}");
     }
 
     #[tokio::test(start_paused = true)]

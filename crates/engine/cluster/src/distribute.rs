@@ -11,11 +11,13 @@
 //! - A node without memory for new rows is busy and not passed over. Otherwise its load would fill the next one.
 
 mod ack;
+mod owner;
 mod part;
 mod retry_budget;
 mod service;
 mod widths;
 
+pub use owner::OwnerAppend;
 pub use service::{AppendPartService, AppendService};
 
 use crate::ring::{Token, token};

@@ -71,6 +71,7 @@ pub struct Gossip {
     /// Another process has this node's name. Wakes [`Gossip::run`].
     conflict: tokio::sync::watch::Sender<Option<Arc<Member>>>,
     metrics: MemberMetrics,
+    warnings: base::Warnings,
 }
 
 /// Last answer from a join address.
@@ -149,6 +150,7 @@ impl Gossip {
             contacts: Mutex::default(),
             conflict: tokio::sync::watch::Sender::new(None),
             metrics: MemberMetrics::new(registry),
+            warnings: registry.warnings().clone(),
         })
     }
 

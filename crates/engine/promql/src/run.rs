@@ -145,6 +145,7 @@ impl MetricEngine {
                 ..QueryStats::default()
             };
             let samples = SampleCounts { peak: run.peak_samples, ..counts };
+            run.annotations.inform_of_sparse_blocks(&scan_stats);
             Ok(MetricOutcome { answer, annotations: run.annotations, stats, samples, memory })
         })
     }

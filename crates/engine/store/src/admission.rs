@@ -2,6 +2,7 @@
 //!
 //! A stream is active from its first row until it has received no row for a while, whether its rows are in
 //! memory or already in blocks. So a flush does not change what the limits allow. It also ends when its rows are deleted.
+//! The streams in memory are a cache of that fact, which [`stored`] fills.
 //!
 //! Beyond the limit on their number, new streams are rejected for the senders that have used it up
 //! ([`base::shares`]).
@@ -10,12 +11,17 @@
 //!
 //! If neither the number of streams nor their rate is limited, as for traces, no state is kept.
 
+mod stored;
+
 use base::shares::{Shares, UsedBy};
 use base::unit::ByteSize;
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 use model::batch::BatchStream;
-use model::{Batch, IngestionPolicies, IngestionPolicy, Limits, RejectReason, RejectedStream, StreamOwner};
+use model::{
+    Batch, IngestionPolicies, IngestionPolicy, LabelsRef, Limits, Matcher, RejectReason, RejectedStream,
+    Signal, StreamOwner,
+};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 
@@ -28,6 +34,9 @@ const REPLAYED_AGE_MAX_NS: i64 = base::unit::HOUR_NS;
 pub struct Admission {
     /// The streams by the name of the ingestion policy that counts them. The empty name has the streams that no policy counts.
     groups: Mutex<BTreeMap<String, ActiveStreams>>,
+    /// The matchers of recent delete requests, each with the time until which it ends streams. Their rows are still stored.
+    deletions: Mutex<Vec<(Vec<Matcher>, i64)>>,
+    search: Mutex<stored::StreamSearch>,
 }
 
 #[derive(Debug, Default)]
@@ -126,6 +135,8 @@ impl StreamCounts {
     fn add_moved(&mut self, moved: u64) {
         let [here, in_cluster] = self.tenant;
         self.tenant[0] = (here + moved).min(in_cluster);
+        // The owners of the moved streams are unknown.
+        self.owner[0] = self.owner[usize::from(moved > 0)];
     }
 
     /// Counts a new stream, and returns the hashed name of its holder.
@@ -161,6 +172,30 @@ fn group_of<'g>(
     groups
         .entry(if policy.limits.counts_streams() { policy.name.clone() } else { String::new() })
         .or_default()
+}
+
+/// Makes `streams` active, each with its fingerprint and the time of its last row. Returns the number of new ones.
+fn register<'s>(
+    groups: &mut BTreeMap<String, ActiveStreams>,
+    signal: Signal,
+    streams: impl Iterator<Item = (LabelsRef<'s>, u64, i64)>,
+    policies: &IngestionPolicies,
+) -> u64 {
+    let mut created = 0;
+    for (labels, fingerprint, last_ns) in streams {
+        let ActiveStreams { streams, shares, oldest_ns, .. } = group_of(groups, policies.of_stream(labels));
+        *oldest_ns = last_ns.min(*oldest_ns);
+        match streams.entry(fingerprint) {
+            Entry::Occupied(mut slot) => slot.get_mut().last_ns = last_ns.max(slot.get().last_ns),
+            Entry::Vacant(slot) => {
+                let holder = StreamOwner::of(signal, labels).hashed();
+                shares.add(holder, 1);
+                slot.insert(ActiveStream { last_ns, tokens: f32::MAX, holder: holder.name });
+                created += 1;
+            }
+        }
+    }
+    created
 }
 
 impl Admission {
@@ -234,33 +269,61 @@ impl Admission {
         }
     }
 
+    /// Whether `batch` has a stream that is not active here, and that a limit would count.
+    fn counts_new_stream(&self, batch: &Batch, limits: &Limits, policies: &IngestionPolicies) -> bool {
+        let has_limit = StreamCounts::new(batch, limits, &IngestionPolicy::default()).is_limited()
+            || policies.any(|own| own.limits_streams());
+        let groups = self.groups.lock();
+        let is_active = |stream: &BatchStream<'_>| {
+            groups.values().any(|group| group.streams.contains_key(&stream.fingerprint()))
+        };
+        let is_counted = |stream: BatchStream<'_>| {
+            !batch.signal().is_exempt_from_limits(stream.labels)
+                && StreamCounts::new(batch, limits, policies.of_stream(stream.labels)).is_limited()
+        };
+        has_limit && !batch.is_import() && batch.streams().filter(|stream| !is_active(stream)).any(is_counted)
+    }
+
     /// Registers the streams of a replayed batch without checking limits, because they were admitted before.
     /// Returns the number of new streams.
     pub fn register(&self, batch: &Batch, policies: &IngestionPolicies) -> u64 {
-        let mut groups = self.groups.lock();
-        let mut created = 0;
         let recent_ns = batch.received_ns().saturating_sub(REPLAYED_AGE_MAX_NS);
-        for stream in batch.streams().filter(|stream| stream.row_headers().any(|row| row.ts_ns >= recent_ns))
-        {
-            let ActiveStreams { streams, shares, oldest_ns, .. } =
-                group_of(&mut groups, policies.of_stream(stream.labels));
-            let last_ns = batch.received_ns();
-            *oldest_ns = last_ns.min(*oldest_ns);
-            match streams.entry(stream.fingerprint()) {
-                Entry::Occupied(mut slot) => slot.get_mut().last_ns = last_ns.max(slot.get().last_ns),
-                Entry::Vacant(slot) => {
-                    let holder = StreamOwner::of(batch.signal(), stream.labels).hashed();
-                    shares.add(holder, 1);
-                    slot.insert(ActiveStream { last_ns, tokens: f32::MAX, holder: holder.name });
-                    created += 1;
-                }
-            }
-        }
+        let recent = batch.streams().filter(|stream| stream.row_headers().any(|row| row.ts_ns >= recent_ns));
+        let streams = recent.map(|stream| (stream.labels, stream.fingerprint(), batch.received_ns()));
+        register(&mut self.groups.lock(), batch.signal(), streams, policies)
+    }
+
+    /// Registers the streams of all nodes with recent rows, each with its fingerprint and the time of its last row. Returns the number
+    /// of new streams.
+    fn register_stored<'s>(
+        &self,
+        signal: Signal,
+        streams: impl Iterator<Item = (LabelsRef<'s>, u64, i64)>,
+        policies: &IngestionPolicies,
+    ) -> u64 {
+        let (deletions, mut groups) = (self.deletions.lock(), self.groups.lock());
+        let is_deleted = |labels: LabelsRef<'_>, last_ns: i64| {
+            let mut later = deletions.iter().filter(|(_, until_ns)| last_ns <= *until_ns);
+            later.any(|(matchers, _)| matchers.iter().all(|matcher| matcher.matches_labels(labels)))
+        };
+        let streams = streams.filter(|(labels, _, last_ns)| !is_deleted(*labels, *last_ns));
+        let created = register(&mut groups, signal, streams, policies);
+        // This node now counts all streams, as the only leader would.
+        groups.values_mut().for_each(|group| group.spread = Spread::default());
         created
+    }
+
+    /// Keeps the streams that match `matchers`, and have no row after `until_ns`, from becoming active through their stored rows.
+    pub fn note_deletion(&self, matchers: &[Matcher], until_ns: i64) {
+        let (mut deletions, deletion) = (self.deletions.lock(), (matchers.to_vec(), until_ns));
+        if !deletions.contains(&deletion) {
+            deletions.push(deletion);
+        }
     }
 
     /// Removes streams without a row since `since_ns` and returns their number.
     pub fn remove_idle(&self, since_ns: i64) -> u64 {
+        self.deletions.lock().retain(|(_, until_ns)| *until_ns >= since_ns);
         self.groups.lock().values_mut().map(|group| group.remove_idle(since_ns)).sum()
     }
 

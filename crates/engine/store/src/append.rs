@@ -1,8 +1,8 @@
 //! Appending a batch.
 //!
 //! ```text
-//! limits ─▶ pace ─▶ disk ─▶ memory ─▶ compress ─▶ gate ─▶ log (synced) ─▶ head ─▶ followers ─▶ acknowledged
-//!                                                          └─▶ logs of other nodes, in a cluster ─┘
+//! limits ─▶ late samples ─▶ pace ─▶ disk ─▶ memory ─▶ compress ─▶ gate ─▶ log (synced) ─▶ head ─▶ followers ─▶ acknowledged
+//!                                                                          └─▶ logs of other nodes, in a cluster ─┘
 //! ```
 //!
 //! - Memory is reserved before the gate is entered: an append that waits for memory waits for a flush, and a
@@ -55,7 +55,8 @@ impl Engine {
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] when the store is not ready or the disk is full;
     /// [`base::ErrorKind::Busy`] when memory is full;
-    /// [`base::ErrorKind::Limit`] for a batch that is larger than the memory budget.
+    /// [`base::ErrorKind::Limit`] for a batch that is larger than the memory budget;
+    /// [`base::ErrorKind::Invalid`] for samples at downsampled or aggregated times, after the others are stored.
     pub async fn append(self: &Arc<Self>, batch: Batch) -> Result<Ack> {
         self.check_ready()?;
         if batch.signal() != self.signal {
@@ -65,11 +66,9 @@ impl Engine {
         let tenant = self.tenant(batch.tenant());
         let limits = (self.limits)(batch.tenant());
         let policies = IngestionPolicies::new(self.signal, &limits, &self.parse_selector)?;
+        self.find_active_streams(&tenant, &batch, (&limits, &policies)).await;
         let admitted = tenant.admission.admit(&batch, &limits, &policies, self.clock.now_ns());
-        if admitted.created > 0 {
-            tenant.metrics.streams_created.add(admitted.created as f64);
-            tenant.metrics.streams.set(tenant.admission.len() as f64);
-        }
+        tenant.count_new_streams(admitted.created);
         let ack = Ack { rejected: admitted.refused };
         let batch = if ack.rejected.is_empty() {
             batch
@@ -78,10 +77,17 @@ impl Engine {
             let refused: Vec<usize> = ack.rejected.iter().map(|refused| refused.stream).collect();
             batch.without_streams(&refused)
         };
+        if batch.is_empty() {
+            return Ok(ack);
+        }
+        let (batch, replaced) = self.without_replaced_samples(batch).await?;
+        // A repeated import has stored its samples before, unless a delete request is about to remove them.
+        let is_stored =
+            batch.is_import() && self.separation_times(batch.tenant()).is_ok_and(|times| times.is_empty());
         if !batch.is_empty() {
             self.store_batch(&tenant, batch).await?;
         }
-        Ok(ack)
+        replaced.filter(|_| !is_stored).map_or(Ok(ack), |replaced| Err(replaced.error()))
     }
 
     /// Counts new streams that were rejected, by those who have used up the limit.
@@ -98,7 +104,7 @@ impl Engine {
         }
     }
 
-    async fn store_batch(self: &Arc<Self>, tenant: &Arc<TenantState>, batch: Batch) -> Result<()> {
+    pub(crate) async fn store_batch(self: &Arc<Self>, tenant: &Arc<TenantState>, batch: Batch) -> Result<()> {
         let batch_bytes = batch.bytes().len() as u64;
         self.keep_pace(tenant, batch_bytes).await;
         self.check_reserve(&batch).inspect_err(|_| self.request_empty_log())?;

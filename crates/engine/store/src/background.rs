@@ -206,11 +206,8 @@ async fn run_retention_loop(engine: &Engine) {
     let mut retention = Schedule::new(retention_interval(engine), now_ns);
     loop {
         let now_ns = engine.clock.confirmed_ns();
-        if retention.is_due(now_ns)
-            && (engine.maintains)(engine.signal)
-            && let Err(error) = engine.retain(now_ns).await
-        {
-            tracing::warn!(%error, "cannot remove blocks beyond their retention period; will try again");
+        if retention.is_due(now_ns) && (engine.maintains)(engine.signal) {
+            engine.report_round("remove blocks beyond their retention period", engine.retain(now_ns).await);
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
     }
@@ -246,39 +243,33 @@ async fn run_compaction_loop(engine: &Engine) {
         let now_ns = engine.clock.confirmed_ns();
         let is_urgent = urgent_retention.is_due(now_ns) && engine.is_disk_full();
         // Rules for single rows come first: their rewrite also removes expired streams, so a block is rewritten once.
-        if row_retention.is_due(now_ns)
-            && (engine.maintains)(engine.signal)
-            && let Err(error) = engine.drop_expired_rows(now_ns, CompactionMode::Background).await
-        {
-            tracing::warn!(%error, "cannot remove expired data from blocks; will try again");
+        if row_retention.is_due(now_ns) && (engine.maintains)(engine.signal) {
+            engine.report_round(
+                "remove expired data from blocks",
+                engine.drop_expired_rows(now_ns, CompactionMode::Background).await,
+            );
         }
-        if (retention.is_due(now_ns) || is_urgent)
-            && (engine.maintains)(engine.signal)
-            && let Err(error) = engine.drop_expired_streams(now_ns, CompactionMode::Background).await
-        {
-            tracing::warn!(%error, "cannot remove expired streams from blocks; will try again");
+        if (retention.is_due(now_ns) || is_urgent) && (engine.maintains)(engine.signal) {
+            engine.report_round(
+                "remove expired streams from blocks",
+                engine.drop_expired_streams(now_ns, CompactionMode::Background).await,
+            );
         }
         if aggregation.is_due(now_ns) && (engine.maintains)(engine.signal) {
             engine.aggregate_labels(now_ns, CompactionMode::Background, PLAN_BYTES).await;
         }
-        if downsampling.is_due(now_ns)
-            && (engine.maintains)(engine.signal)
-            && let Err(error) = engine.downsample(now_ns, CompactionMode::Background).await
-        {
-            tracing::warn!(%error, "cannot downsample old samples; will try again");
+        if downsampling.is_due(now_ns) && (engine.maintains)(engine.signal) {
+            engine.report_round(
+                "downsample old samples",
+                engine.downsample(now_ns, CompactionMode::Background).await,
+            );
         }
         if compaction.is_due(now_ns) && (engine.maintains)(engine.signal) {
-            if let Err(error) = engine.compact(CompactionMode::Background).await {
-                tracing::warn!(%error, "cannot compact blocks; will try again");
+            engine.report_round("compact blocks", engine.compact(CompactionMode::Background).await);
+            if orphans.is_due(now_ns) {
+                engine.report_round("search for orphaned objects", engine.mark_orphans(now_ns).await);
             }
-            if orphans.is_due(now_ns)
-                && let Err(error) = engine.mark_orphans(now_ns).await
-            {
-                tracing::warn!(%error, "cannot search for orphaned objects; will try again");
-            }
-            if let Err(error) = engine.delete_removed(now_ns).await {
-                tracing::warn!(%error, "cannot delete the objects of removed blocks; will try again");
-            }
+            engine.report_round("delete the objects of removed blocks", engine.delete_removed(now_ns).await);
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
     }
@@ -289,10 +280,11 @@ async fn run_dense_encoding_loop(engine: &Engine) {
     let mut encoding = Schedule::new(engine.config.compactor.compaction_interval, engine.clock.now_ns());
     let mut failed = hashbrown::HashSet::new();
     loop {
-        if encoding.is_due(engine.clock.now_ns())
-            && let Err(error) = engine.encode_old_blocks(CompactionMode::Background, &mut failed).await
-        {
-            tracing::warn!(%error, "cannot encode old blocks densely; will try again");
+        if encoding.is_due(engine.clock.now_ns()) {
+            engine.report_round(
+                "encode old blocks densely",
+                engine.encode_old_blocks(CompactionMode::Background, &mut failed).await,
+            );
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
     }
@@ -305,9 +297,11 @@ async fn run_key_index_loop(engine: &Engine) {
         if indexing.is_due(engine.clock.now_ns())
             && (engine.maintains)(engine.signal)
             && !engine.is_disk_full()
-            && let Err(error) = engine.maintain_key_indexes(CompactionMode::Background).await
         {
-            tracing::warn!(%error, "cannot write key indexes; will try again");
+            engine.report_round(
+                "write key indexes",
+                engine.maintain_key_indexes(CompactionMode::Background).await,
+            );
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
     }

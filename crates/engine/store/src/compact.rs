@@ -155,7 +155,7 @@ impl Engine {
                 };
                 let block = inputs.get(at).map_or(&first.name, |meta| &meta.name);
                 tracing::error!(%tenant, block, %error, "a block cannot be compacted and stays as it is until the next start");
-                self.metrics.compaction_failures.inc();
+                self.give_up_on_block();
                 unmergeable.insert(block.clone());
                 return Ok(());
             }

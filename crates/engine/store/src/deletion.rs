@@ -88,11 +88,12 @@ impl Engine {
             let until_ns = deletion.received_until_ns();
             let active_ns = self.config.ingester.chunk_idle_period.ns();
             let since_ns = self.clock.now_ns().saturating_sub(active_ns);
-            let Some(tenant) = self.existing_tenant(deletion.tenant()) else { return Ok(()) };
             let covers_recent = deletion.range().covers(since_ns, until_ns.saturating_sub(RECENT_NS));
             if !deletion.removes_streams() || !covers_recent || until_ns < since_ns {
                 return Ok(());
             }
+            let tenant = self.tenant(deletion.tenant());
+            tenant.admission.note_deletion(deletion.matchers(), until_ns);
             let (heads, wanted) = (tenant.heads(), deletion.clone());
             let in_heads = move || {
                 heads.iter().flat_map(|head| head.fingerprints(wanted.matchers())).collect::<Vec<_>>()

@@ -153,7 +153,7 @@ impl Engine {
                         Err(error) => {
                             let day = model::time::rfc3339(day.start_ns());
                             tracing::error!(%tenant, day, %error, "cannot aggregate the labels of a day; it stays as it is until the next start");
-                            self.metrics.compaction_failures.inc();
+                            self.give_up_on_block();
                         }
                     }
                     finished.insert(day, hash);

@@ -68,6 +68,8 @@ mod key_index;
 mod label_aggregation;
 mod label_set;
 mod labels;
+mod late_days;
+mod late_samples;
 mod loaded_indexes;
 mod log_copies;
 mod log_files;
@@ -92,6 +94,7 @@ mod sync_points;
 mod takeover;
 mod tenant;
 mod validate;
+mod warnings;
 mod writer_name;
 
 pub use aggregation::MetricType;

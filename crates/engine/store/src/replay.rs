@@ -170,8 +170,7 @@ impl Engine {
         // Acknowledged rows are replayed whatever the limits say.
         let policies =
             model::IngestionPolicies::new(self.signal, &limits, &self.parse_selector).unwrap_or_default();
-        tenant.metrics.streams_created.add(tenant.admission.register(batch, &policies) as f64);
-        tenant.metrics.streams.set(tenant.admission.len() as f64);
+        tenant.count_new_streams(tenant.admission.register(batch, &policies));
         tenant.active().insert(batch, position);
         let is_flush_due = self.head_budget.must_flush() || tenant.held_bytes() > self.flush_bytes;
         if is_flush_due && !self.defers_flush() {

@@ -15,7 +15,7 @@ use crate::catalogue::{Change, State, Tombstone};
 use crate::engine::Engine;
 use crate::sync_points::SyncPoint;
 use base::Result;
-use base::unit::Period;
+use base::unit::{DAY_NS, Period};
 use config::Config;
 use model::{BoxFuture, PerSignal, PinnedRows, Signal, Tenant, TimeRange};
 use pinned::PinReader;
@@ -33,41 +33,63 @@ pub struct RetentionStats {
     pub deleted: usize,
 }
 
-/// Chooses the blocks with the oldest rows that must be removed so that the others have at most `size_max` bytes.
-fn beyond_size(mut blocks: Vec<Arc<BlockMeta>>, size_max: u64) -> Vec<Arc<BlockMeta>> {
-    blocks.sort_by_key(|meta| std::cmp::Reverse(meta.max_ns));
+/// Blocks that lose all or some of their rows.
+#[derive(Debug, Default)]
+struct Expired {
+    /// Blocks whose rows have all expired, by tenant.
+    whole: Vec<Arc<BlockMeta>>,
+    /// Blocks of several days that are beyond the size limit, each with the time of the oldest row that it keeps.
+    cut: Vec<(Arc<BlockMeta>, i64)>,
+}
+
+/// Chooses the oldest rows that must be removed so that the other blocks have at most `size_max` bytes.
+///
+/// An import leaves blocks that hold history beside current rows. Nothing tells how their size is spread over their days, so they lose
+/// the older half of their time in each pass until they fit.
+fn beyond_size(mut blocks: Vec<Arc<BlockMeta>>, size_max: u64) -> Expired {
+    let first_day_end_ns = |meta: &BlockMeta| meta.max_ns.min(meta.min_ns.saturating_add(DAY_NS));
+    blocks.sort_by_key(|meta| std::cmp::Reverse(first_day_end_ns(meta)));
     let mut size = 0;
     let kept = blocks.iter().take_while(|meta| {
         size += meta.size_bytes;
         size <= size_max
     });
     let kept = kept.count();
-    blocks.split_off(kept)
+    let (beyond, mut expired) = (blocks.split_off(kept), Expired::default());
+    let expired_until_ns = beyond.first().map_or(i64::MIN, |newest| first_day_end_ns(newest));
+    for meta in beyond {
+        if meta.max_ns <= expired_until_ns {
+            expired.whole.push(meta);
+        } else {
+            let kept_from_ns = meta.min_ns.midpoint(meta.max_ns).max(expired_until_ns);
+            expired.cut.push((meta, kept_from_ns));
+        }
+    }
+    expired
 }
 
-/// Blocks whose rows are all beyond their period at `now_ns` or beyond the size limit of `signal`, by tenant.
+/// Blocks that are beyond their period at `now_ns` or beyond the size limit of `signal`.
 fn expired_blocks(
     state: &State,
     rules_by_tenant: &mut RulesByTenant<'_>,
     (config, signal): (&Config, Signal),
     now_ns: i64,
-) -> Vec<Arc<BlockMeta>> {
-    let (mut expired, mut kept) = (Vec::new(), Vec::new());
+) -> Expired {
+    let (mut beyond_period, mut kept) = (Vec::new(), Vec::new());
     for tenant in state.tenants() {
         let rules = rules_by_tenant.get(tenant);
         for meta in state.blocks(tenant, TimeRange::ALL) {
             if rules.as_ref().is_some_and(|rules| rules.has_expired(&meta, now_ns)) {
-                expired.push(meta);
+                beyond_period.push(meta);
             } else {
                 kept.push(meta);
             }
         }
     }
     let size_max = PerSignal::from(config.compactor.retention_sizes())[signal].0;
-    if size_max > 0 {
-        expired.extend(beyond_size(kept, size_max));
-        expired.sort_by(|a, b| a.tenant.cmp(&b.tenant));
-    }
+    let mut expired = if size_max > 0 { beyond_size(kept, size_max) } else { Expired::default() };
+    expired.whole.extend(beyond_period);
+    expired.whole.sort_by(|a, b| a.tenant.cmp(&b.tenant));
     expired
 }
 
@@ -94,8 +116,8 @@ impl Engine {
         pinned.ok()
     }
 
-    /// Blocks whose rows are all beyond their period at `now_ns` or beyond the size limit, by tenant.
-    fn expired_blocks(&self, now_ns: i64) -> Vec<Arc<BlockMeta>> {
+    /// Blocks that are beyond their period at `now_ns` or beyond the size limit.
+    fn expired_blocks(&self, now_ns: i64) -> Expired {
         expired_blocks(
             &self.catalogue.state(),
             &mut self.retention_rules(),
@@ -112,7 +134,7 @@ impl Engine {
     pub fn retain(&self, now_ns: i64) -> BoxFuture<'_, Result<RetentionStats>> {
         Box::pin(async move {
             let (mut removed, mut pins) = (Vec::new(), PinReader::new(self, now_ns));
-            for meta in self.expired_blocks(now_ns) {
+            for meta in self.expired_blocks(now_ns).whole {
                 if pins.is_unpinned(&meta).await {
                     removed.push(Tombstone {
                         tenant: meta.tenant.clone(),

@@ -165,7 +165,13 @@ impl RowRetention {
 
     /// Chooses all rows of a block.
     pub fn all(meta: &BlockMeta) -> Self {
-        Self::new(&Arc::new(RetentionRules { streams: Vec::new(), default: Period(1) }), meta, i64::MAX)
+        Self::before(meta, i64::MAX)
+    }
+
+    /// Chooses the rows of a block that are older than `kept_from_ns`.
+    pub fn before(meta: &BlockMeta, kept_from_ns: i64) -> Self {
+        let rules = Arc::new(RetentionRules { streams: Vec::new(), default: Period(1) });
+        Self::new(&rules, meta, kept_from_ns.saturating_add(1))
     }
 
     /// Chooses the rows that had expired at the start of the day, or when a period ended for the whole block. The choice changes

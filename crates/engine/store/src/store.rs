@@ -17,6 +17,7 @@ use crate::{disk_space, select, writer_name};
 use base::{Error, Result};
 use bytes::Bytes;
 use hashbrown::HashSet;
+use model::late_days::{LateDays, LateDaysQuery};
 use model::{
     Ack, Append, Batch, BoxFuture, Copies, Deletion, Deletions, EraseStep, Estimate, Follow, FollowEvent,
     LogState, Operate, Peers, PerSignal, Recent, RecentLogs, RecentQuery, RecentRows, RecentSource,
@@ -115,6 +116,14 @@ impl Store {
     /// Errors of [`Select::streams`].
     pub fn row_sources(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<select::RowSource>>> {
         Box::pin(select::row_sources(&self.engine, query))
+    }
+
+    /// Finds the days that may have got late rows, as far as these are in blocks.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`], [`base::ErrorKind::Corrupt`].
+    pub fn late_days<'a>(&'a self, query: &'a LateDaysQuery) -> BoxFuture<'a, Result<LateDays>> {
+        Box::pin(self.engine.late_days(query))
     }
 
     /// Times at which the blocks in memory, which include the newest, received their last rows, by the wall clocks of their writers.

@@ -64,6 +64,14 @@ impl TenantState {
         }
     }
 
+    /// Notes in the metrics that `count` streams have become active.
+    pub fn count_new_streams(&self, count: u64) {
+        if count > 0 {
+            self.metrics.streams_created.add(count as f64);
+            self.metrics.streams.set(self.admission.len() as f64);
+        }
+    }
+
     /// Current heads.
     pub fn heads(&self) -> Arc<Heads> {
         self.heads.load_full()

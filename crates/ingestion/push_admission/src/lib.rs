@@ -3,6 +3,7 @@
 //! Rows that fail a check are rejected one by one; the rest of the push is stored, and the response names
 //! what was rejected and why.
 
+pub mod delta_sums;
 mod holders;
 pub mod lines;
 mod rate_limiter;
@@ -36,8 +37,6 @@ pub struct AdmissionState {
     pub ha_tracker: samples::HaTracker,
     /// Requests of the other replicas.
     pub standby: samples::StandbyRequests,
-    /// Sums of counters with delta temporality.
-    pub delta_sums: samples::DeltaSums,
     /// Type, help and unit of metrics.
     pub metric_metadata: samples::MetricMetadataCache,
     /// Whether the clock of this server is behind.

@@ -1,7 +1,6 @@
 //! Admission of samples, native histograms and exemplars: checks each series while the request is decoded and turns it into
 //! rows. Samples may arrive in any order of time.
 
-mod delta_sums;
 mod ha_tracker;
 mod histogram;
 mod labels;
@@ -12,8 +11,8 @@ mod sample_time;
 mod standby;
 mod stored_metadata;
 
+use crate::delta_sums::Delta;
 use base::unit::MS_NS;
-pub use delta_sums::DeltaSums;
 pub use ha_tracker::{Arbiter, Candidate, Election, HaTracker};
 pub use metric_metadata::{CachedMetadata, MetadataByMetric, MetricMetadataCache};
 use rejections::SampleRejection;
@@ -22,7 +21,7 @@ pub use standby::StandbyRequests;
 pub use stored_metadata::StoredMetricMetadata;
 
 use labels::SeriesLabels;
-use model::sample::{Sample, exemplar_body, float_body};
+use model::sample::{Sample, exemplar_body, float_body, is_stale};
 use model::stream::fingerprint;
 use model::{Batch, BatchBuilder, FLOAT_BODY_BYTES, LabelsRef, Limits, RowRef, Signal, Tenant};
 use request_rows::RequestRows;
@@ -56,6 +55,8 @@ pub struct AdmittedSamples {
     pub candidate: Option<Candidate>,
     /// Samples that passed all checks.
     pub batch: Batch,
+    /// Whether `batch` has deltas, which only [`crate::delta_sums::DeltaSums`] can store.
+    pub has_deltas: bool,
     /// Number of samples in `batch`.
     pub admitted: SampleCounts,
     /// Number of samples in the request.
@@ -67,9 +68,6 @@ pub struct AdmittedSamples {
     /// Metric metadata in the request.
     pub metadata: MetadataByMetric,
 }
-
-/// Label that tells apart the sums of several processes, as the span metrics have it.
-const PROCESS: &[u8] = b"__metrics_gen_instance";
 
 /// Tells whether ingest rules drop a series with these labels, or bring them within the limits.
 pub type RepairTest<'a> = &'a dyn Fn(LabelsRef<'_>) -> bool;
@@ -83,10 +81,7 @@ pub struct SampleAdmission<'a> {
     /// Whether every replica is accepted without an election. Its label is still removed.
     accepts_any_replica: bool,
     is_repaired: Option<RepairTest<'a>>,
-    /// Adds up counters with delta temporality.
-    delta_sums: Option<&'a DeltaSums>,
-    /// Name of this process in a cluster, see [`PROCESS`].
-    process: Option<&'a str>,
+    has_deltas: bool,
     /// Cluster and replica of the last series, and whether it was accepted. All series of a request mostly have the same.
     last_replica: (Vec<u8>, Vec<u8>, bool),
     candidate: Option<Candidate>,
@@ -118,8 +113,7 @@ impl<'a> SampleAdmission<'a> {
             ha_tracker: None,
             accepts_any_replica: false,
             is_repaired: None,
-            delta_sums: None,
-            process: None,
+            has_deltas: false,
             last_replica: (Vec::new(), Vec::new(), true),
             candidate: None,
             now_ns,
@@ -162,12 +156,6 @@ impl<'a> SampleAdmission<'a> {
     #[must_use]
     pub fn accepting_any_replica(self) -> Self {
         Self { accepts_any_replica: true, ..self }
-    }
-
-    /// Adds up counters with delta temporality in `sums`. In a cluster `process` is the name of this process.
-    #[must_use]
-    pub fn with_delta_sums(self, sums: &'a DeltaSums, process: Option<&'a str>) -> Self {
-        Self { delta_sums: Some(sums), process, ..self }
     }
 
     /// Admits series whose labels exceed the limits if they pass `test`.
@@ -216,6 +204,7 @@ impl<'a> SampleAdmission<'a> {
             replica: (!name.is_empty()).then_some(RequestReplica { cluster, name, is_accepted }),
             candidate: self.candidate,
             batch: self.batch.build(),
+            has_deltas: self.has_deltas,
             admitted: self.admitted,
             received: self.received,
             duplicates: self.duplicates,
@@ -325,58 +314,46 @@ impl<'a> SampleAdmission<'a> {
         None
     }
 
+    /// Adds the sample of `series` in `self.body`, whose hash is `body_hash`. Returns whether it was added.
+    fn add_sample(
+        &mut self,
+        (labels, series_hash): (&SeriesLabels<'_, '_>, u64),
+        series: &Series<'_>,
+        (ts_ns, value): (i64, f64),
+        body_hash: u64,
+    ) -> Result<bool, WireError> {
+        if !series.is_delta || is_stale(value) {
+            return self.add_row(labels, series_hash, ts_ns, body_hash);
+        }
+        // Several senders may have a delta at one time, and all of them count.
+        Delta::wrap(&mut self.body, series.starts_ms.first().copied());
+        self.reserve(self.body.len())?;
+        self.batch.add_row(RowRef { ts_ns, body: &self.body, metadata: LabelsRef::EMPTY });
+        self.has_deltas = true;
+        Ok(true)
+    }
+
     fn floats(
         &mut self,
         labels: &SeriesLabels<'_, '_>,
         hash: u64,
-        floats: &[(i64, f64)],
+        series: &Series<'_>,
     ) -> Result<(), WireError> {
-        for (ts_ms, value) in floats {
+        for (ts_ms, value) in &series.floats {
             let Some(ts_ns) = self.check_time(labels, *ts_ms) else { continue };
             self.body.clear();
             self.body.extend_from_slice(&float_body(*value));
-            self.admitted.samples += u64::from(self.add_row(labels, hash, ts_ns, value.to_bits())?);
+            let is_added = self.add_sample((labels, hash), series, (ts_ns, *value), value.to_bits())?;
+            self.admitted.samples += u64::from(is_added);
         }
         Ok(())
     }
 
-    fn reject_late_deltas(&mut self, labels: &SeriesLabels<'_, '_>, count: u64) {
-        if count > 0 {
-            self.rejections.add(SampleRejectReason::DeltaTooLate, count, || {
-                format!(
-                    "a delta of {labels} was not added: it is more than {} deltas late and may be a retry; \
-                     send deltas in order, or use cumulative temporality",
-                    delta_sums::RECENT_MIN
-                )
-            });
-        }
-    }
-
-    /// Adds the floats of `series` to their sum in `sums`, and adds the samples of that sum.
-    fn deltas(
-        &mut self,
-        sums: &DeltaSums,
-        labels: &SeriesLabels<'_, '_>,
-        (encoded, hash): (LabelsRef<'_>, u64),
-        series: &Series<'_>,
-    ) -> Result<(), WireError> {
-        let mut floats = series.floats.clone();
-        // A delta from the future would make all following ones late.
-        floats.retain(|(ts_ms, _)| self.check_time(labels, *ts_ms).is_some());
-        let outcome =
-            sums.add_up(self.tenant, (encoded, hash), series.starts_ms.first().copied(), &mut floats);
-        self.reject_late_deltas(labels, outcome.too_late);
-        if let Some(baseline) = outcome.baseline {
-            self.baseline(hash, baseline)?;
-        }
-        self.floats(labels, hash, &floats)
-    }
-
-    /// Adds the value that a counter had before the samples of the request. A sample of the request at that time takes precedence.
-    fn baseline(&mut self, hash: u64, (ts_ms, value): (i64, f64)) -> Result<(), WireError> {
+    /// Adds a 0 at the start of a counter. A sample of the request at that time takes precedence.
+    fn zero(&mut self, hash: u64, ts_ms: i64) -> Result<(), WireError> {
         let ts_ns = ts_ms.saturating_mul(MS_NS);
         if !self.rows.has_row(hash, ts_ns) {
-            let body = float_body(value);
+            let body = float_body(0.0);
             self.reserve(body.len())?;
             self.batch.add_row(RowRef { ts_ns, body: &body, metadata: LabelsRef::EMPTY });
         }
@@ -409,10 +386,12 @@ impl<'a> SampleAdmission<'a> {
                 self.rejections.add(reason, 1, text);
                 continue;
             }
+            let sum = histogram.sum;
             self.body.clear();
             Sample::Histogram(Box::new(histogram)).encode(&mut self.body);
             let body_hash = self.hasher.hash_one(&self.body);
-            self.admitted.histograms += u64::from(self.add_row(labels, hash, ts_ns, body_hash)?);
+            let is_added = self.add_sample((labels, hash), series, (ts_ns, sum), body_hash)?;
+            self.admitted.histograms += u64::from(is_added);
         }
         Ok(())
     }
@@ -467,9 +446,6 @@ impl SeriesVisitor for SampleAdmission<'_> {
                 return Ok(());
             }
         }
-        if let Some(process) = self.process.filter(|_| series.is_delta) {
-            labels.set(PROCESS, process.as_bytes());
-        }
         let mut bytes = std::mem::take(&mut self.labels);
         bytes.clear();
         labels.write(&mut bytes);
@@ -495,14 +471,10 @@ impl SeriesVisitor for SampleAdmission<'_> {
         let hash = fingerprint(&bytes);
         self.reserve(bytes.len())?;
         let admitted = self.admitted.samples;
-        if let Some(sums) = self.delta_sums.filter(|_| series.is_delta) {
-            self.deltas(sums, &labels, (LabelsRef::from_canonical(&bytes), hash), series)?;
-        } else {
-            self.floats(&labels, hash, &series.floats)?;
-            if self.admitted.samples > admitted {
-                // With a 0 where it began, a counter whose first sample is 5 has increased by 5.
-                series.starts_ms.iter().try_for_each(|start_ms| self.baseline(hash, (*start_ms, 0.0)))?;
-            }
+        self.floats(&labels, hash, series)?;
+        if self.admitted.samples > admitted && !series.is_delta {
+            // With a 0 where it began, a counter whose first sample is 5 has increased by 5.
+            series.starts_ms.iter().try_for_each(|start_ms| self.zero(hash, *start_ms))?;
         }
         self.histograms(&labels, hash, series)?;
         self.exemplars(&labels, &series.exemplars)?;

@@ -94,11 +94,6 @@ pub trait Cluster: Send + Sync {
     /// All members, ordered by name, this node included.
     fn members(&self) -> Vec<MemberInfo>;
 
-    /// Number of [`Cluster::members`], for callers that cannot afford to list the tokens of each.
-    fn member_count(&self) -> usize {
-        self.members().len()
-    }
-
     /// Addresses at which other members are searched for.
     fn join_addresses(&self) -> Vec<JoinAddressInfo>;
 

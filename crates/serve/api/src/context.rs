@@ -22,9 +22,11 @@ use base::{ByteBudget, Clock, ErrorKind, OpaqueArc, Pool};
 use config::Config;
 use fleet::agents::AgentRegistry;
 use fleet::targets::TargetRegistry;
+use ingest_rules::AdmittedAppend;
 use log_protocols::RepeatTracker;
 use model::{Append, Follow, Operate, PerSignal, Select, Tenant, TenantLimits};
 use push_admission::AdmissionState;
+use push_admission::delta_sums::{DeltaSumParts, DeltaSums};
 use quota::Quotas;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -53,6 +55,24 @@ impl SignalStore {
     pub fn new<S: Append + Select + Follow + Operate + 'static>(store: Arc<S>) -> Self {
         Self { append: store.clone(), select: store.clone(), follow: store.clone(), operate: store }
     }
+
+    /// Returns the way into this store of metrics for batches with deltas.
+    pub fn delta_sums(
+        &self,
+        limits: &TenantLimits,
+        memory: &ByteBudget,
+        pool: &Pool,
+        registry: &Registry,
+    ) -> Arc<dyn Append> {
+        Arc::new(DeltaSums::new(DeltaSumParts {
+            append: self.append.clone(),
+            select: self.select.clone(),
+            limits: limits.clone(),
+            memory: memory.clone(),
+            pool: pool.clone(),
+            registry: registry.clone(),
+        }))
+    }
 }
 
 /// The components that every server has.
@@ -62,6 +82,8 @@ pub struct Core {
     pub config: Arc<Config>,
     /// Store of each signal.
     pub stores: PerSignal<SignalStore>,
+    /// Stores the batches of samples that have deltas.
+    pub delta_sums: Arc<dyn Append>,
     /// Limits by tenant. They may change while the process runs.
     pub limits: TenantLimits,
     /// Current time.
@@ -83,7 +105,9 @@ impl Core {
     pub fn new(config: Arc<Config>, stores: PerSignal<SignalStore>, pool: Pool, clock: Clock) -> Self {
         let (limits, registry): (TenantLimits, _) =
             (config.limits_config.clone().fixed(), Registry::default());
+        let query_memory = query_memory(&config);
         Self {
+            delta_sums: stores.metrics.delta_sums(&limits, &query_memory, &pool, &registry),
             stores,
             quotas: Quotas::new(
                 limits.clone(),
@@ -95,7 +119,7 @@ impl Core {
             clock,
             registry,
             pool,
-            query_memory: query_memory(&config),
+            query_memory,
             admission: Arc::default(),
             config,
         }
@@ -142,6 +166,7 @@ pub struct Context(OpaqueArc<Inner>);
 struct Inner {
     parts: ContextParts,
     stores: PerSignal<GuardedStore>,
+    delta_sums: AdmittedAppend,
     push_memory: ByteBudget,
     repeats: RepeatTracker,
     agents: Arc<AgentRegistry>,
@@ -156,6 +181,7 @@ impl Context {
     pub fn new(parts: ContextParts) -> Self {
         Self(OpaqueArc::new(Inner {
             stores: parts.core.stores.clone().map(GuardedStore::from),
+            delta_sums: AdmittedAppend::new(parts.core.delta_sums.clone()),
             push_memory: ByteBudget::new("push", parts.core.config.memory_plan().push_bytes),
             repeats: RepeatTracker::new(parts.core.clock.now_ns(), rand::random()),
             targets: Arc::new(TargetRegistry::new(
@@ -181,6 +207,11 @@ impl Context {
     /// See [`Core::stores`].
     pub fn stores(&self) -> &PerSignal<GuardedStore> {
         &self.0.stores
+    }
+
+    /// See [`Core::delta_sums`].
+    pub(crate) fn delta_sums(&self) -> &AdmittedAppend {
+        &self.0.delta_sums
     }
 
     /// See [`Core::limits`].

@@ -7,7 +7,7 @@ const DAY_S: i64 = 86_400;
 const PODS: i64 = 12;
 
 /// Pushes ten minutes on both sides of a midnight. Each series counts one request a second, and restarts once.
-async fn push(node: &Server, name: &str, label: &str, midnight_s: i64) {
+async fn push(node: &Server, name: &str, label: &str, midnight_s: i64) -> (u16, String) {
     let point = |pod: i64, at: i64| {
         let ts_s = midnight_s - 600 + 15 * at + pod;
         json!({
@@ -22,7 +22,7 @@ async fn push(node: &Server, name: &str, label: &str, midnight_s: i64) {
     let request = http_client().post(format!("{}/otlp/v1/metrics", node.url()));
     let request = request.header("x-scope-orgid", "t").header("content-type", "application/json");
     let answer = request.body(body.to_string()).send().await.unwrap();
-    assert!(answer.status().is_success(), "{}", answer.text().await.unwrap());
+    (answer.status().as_u16(), answer.text().await.unwrap())
 }
 
 async fn value(node: &Server, query: &str, time_s: i64) -> Option<f64> {
@@ -54,8 +54,8 @@ async fn rates_stay_right_when_a_node_is_killed() {
         node.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
     }
     let midnight_s = (crate::harness::now_ns() / 1_000_000_000 / DAY_S - 3) * DAY_S;
-    push(&a, "teams_total", "k8s_namespace_name", midnight_s).await;
-    push(&a, "requests_total", "pod", midnight_s).await;
+    assert_eq!(push(&a, "teams_total", "k8s_namespace_name", midnight_s).await.0, 200);
+    assert_eq!(push(&a, "requests_total", "pod", midnight_s).await.0, 200);
     let check = async |node: &Server| {
         wait_for("sum", async || {
             let series = value(node, "count(last_over_time(requests_total[1h]))", midnight_s + 900).await?;
@@ -74,7 +74,8 @@ async fn rates_stay_right_when_a_node_is_killed() {
     c.kill();
     check(&a).await;
     // An import that is repeated after the failure reaches other nodes than before.
-    push(&b, "requests_total", "pod", midnight_s).await;
+    let (status, text) = push(&b, "requests_total", "pod", midnight_s).await;
+    assert!(status == 400 && text.contains("already downsampled or aggregated"), "{status} {text}");
     c.start().await;
     tokio::join!(a.flush(), b.flush(), c.flush());
     check(&c).await;

@@ -15,13 +15,16 @@ mod recordings;
 use crate::harness::{Random, TestClock};
 use deployment::Deployment;
 use history::Step::{
-    BackUp, Cancel, Compact, Delete, DeleteDashboard, Flush, Mask, PassTime, Pin, Push, RepeatPush,
+    BackUp, Cancel, Compact, Delete, DeleteDashboard, Flush, Mask, PassTime, Pin, Push, PushLate, RepeatPush,
     RestoreInPlace, RestoreOnNewHost, Undo, Unpin,
 };
 use history::{History, Step};
 
 /// A user deletes new data by mistake, notices that when it is gone, and gets it back. Single steps would seldom meet in this order.
 const MISTAKE: &[Step] = &[Push, BackUp, Delete, PassTime, PassTime, Undo];
+
+/// An episode arrives when the one next to it has been rewritten.
+const LATE_EPISODE: &[Step] = &[Push, PassTime, PassTime, PassTime, PushLate, Flush, Compact];
 
 /// The sequences of steps that a history has in random order, and how often it has each.
 const SEQUENCES: [(&[Step], usize); 15] = [
@@ -48,7 +51,7 @@ async fn live(node_count: usize, default_seed: u64, is_whole: bool) {
     let mut sequences: Vec<&[Step]> =
         SEQUENCES.iter().flat_map(|(steps, count)| vec![*steps; *count]).collect();
     random.shuffle(&mut sequences);
-    let sequences = if is_whole { sequences.concat() } else { MISTAKE.to_vec() };
+    let sequences = if is_whole { [&sequences.concat(), LATE_EPISODE].concat() } else { MISTAKE.to_vec() };
     let steps = [&[Push, BackUp], &sequences[..], &[BackUp, RestoreOnNewHost]].concat();
 
     let mut history = History::new(Deployment::start(TestClock::start(), node_count).await, random);

@@ -132,7 +132,7 @@ async fn a_removed_tenant_returns_beside_its_newer_objects() {
     assert!(command(node, folder, &["backup"]).await.0);
     let (is_complete, text) = command(&Server::with_defaults(), folder, &["restore"]).await;
     assert!(is_complete && text.contains(&format!("deletes?request_id={id}")), "{text}");
-    assert!(text.contains("for a test, start them with -trefoil.alerting_enabled=false"), "{text}");
+    assert!(text.contains("a new server on this copy notifies nobody"), "{text}");
 
     caller.text(&Call::new(Method::DELETE, "/trefoil/api/v1/deletes").with("request_id", id)).await;
     assert_eq!(node.lines_of(TENANT).await, ["old line"]);
@@ -168,4 +168,40 @@ async fn a_server_on_a_backup_pages_nobody_unless_it_replaces_the_old_one() {
         assert!(status.contains(reason), "{status}");
         server.terminate().await;
     }
+}
+
+#[tokio::test]
+async fn a_restored_copy_pages_nobody_until_it_is_told_to() {
+    let clock = TestClock::start();
+    let (mut old, mut copy) = (Server::with_defaults(), Server::with_defaults());
+    old.start().await;
+    let rules = objects::rule_group("pager", &json!([{"alert": "Always", "expr": "vector(1)"}]));
+    Caller::administrator(&old, "fake").send_all([rules]).await;
+    let folder = old.dir().join("backup");
+    assert!(command(&old, &folder, &["backup"]).await.0);
+    old.terminate().await;
+    let pages = async |server: &mut Server| {
+        server.start().await;
+        let caller = Caller::administrator(server, "fake");
+        wait_until_found(&caller, &[("/prometheus/config/v1/rules", "Always")]).await;
+        clock.advance_in_steps(Duration::from_secs(130), Duration::from_secs(10)).await;
+        let pages = caller.text(&Call::get("/api/v2/alerts")).await.contains("Always");
+        assert_ne!(caller.text(&Call::get("/cluster/status")).await.contains("is a restored copy"), pages);
+        server.terminate().await;
+        pages
+    };
+
+    assert!(command(&copy, &folder, &["restore"]).await.0);
+    let plain = std::fs::read_to_string(copy.config()).unwrap();
+    for (setting, expected) in
+        [("", false), ("", false), ("trefoil: {alerting_enabled: true}", true), ("", true)]
+    {
+        copy.write_config(&format!("{plain}{setting}"));
+        assert_eq!(pages(&mut copy).await, expected, "{setting}");
+    }
+
+    // The original has only lost its storage.
+    std::fs::remove_dir_all(old.data().join("bucket")).unwrap();
+    assert!(command(&old, &folder, &["restore"]).await.0);
+    assert!(pages(&mut old).await);
 }

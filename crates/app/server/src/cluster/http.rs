@@ -40,6 +40,7 @@ pub struct HttpCluster {
     time: ClusterTime,
     disks: DiskPeers,
     alerting: AlertingSwitch,
+    warnings: base::Warnings,
 }
 
 impl HttpCluster {
@@ -66,6 +67,7 @@ impl HttpCluster {
             time,
             disks: DiskPeers::new(node, disks),
             alerting: node.alerting,
+            warnings: node.warnings.clone(),
         }
     }
 
@@ -73,7 +75,7 @@ impl HttpCluster {
         match (&self.network, &self.presence) {
             (Some((_, gossip)), _) => gossip.notices().await,
             (None, Some(presence)) => {
-                let mut notices = Notices::of(&self.members.own().name, presence);
+                let mut notices = Notices::of(&self.members.own().name, presence, &self.warnings);
                 notices.losses = notices.losses.with_rows(LostRows::of(&self.members.view()));
                 notices
             }
@@ -214,10 +216,6 @@ impl Cluster for HttpCluster {
             }
         };
         view.members().iter().map(info).collect()
-    }
-
-    fn member_count(&self) -> usize {
-        self.members.view().members().len()
     }
 
     fn join_addresses(&self) -> Vec<JoinAddressInfo> {

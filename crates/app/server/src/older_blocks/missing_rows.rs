@@ -164,7 +164,8 @@ impl MissingRows {
     pub fn texts(&self) -> Vec<String> {
         let nodes = self.nodes.read();
         let missing = nodes.iter().filter(|(_, (_, ranges))| *ranges != Ranges::default());
-        missing.map(|(name, _)| self.text(name)).collect()
+        let fix = "keep that node running with its data directory, or run `trefoil restore` on its folder of blocks";
+        missing.map(|(name, _)| format!("{}; {fix}", self.text(name))).collect()
     }
 
     fn text(&self, node: &str) -> String {

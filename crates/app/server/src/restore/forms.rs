@@ -145,7 +145,6 @@ pub fn form_of(kind: StateKind, name: &str) -> Option<Form> {
         | StateKind::SlowQueries
         | StateKind::Agents
         | StateKind::SpanMetrics
-        | StateKind::DeltaSums
         | StateKind::AdmissionCaches
         | StateKind::RemoteWriteQueues
         | StateKind::ConfiguredState

@@ -30,12 +30,17 @@ impl Report {
         self.changes.iter().filter(|change| change.outcome == Outcome::Kept)
     }
 
-    /// The warning for a restore that adds receivers or rules. Rules also notify the receivers of the configuration file.
-    pub(super) fn alerting_note(&self) -> Option<String> {
+    /// The warning for a restore that makes a copy, or adds receivers or rules. Rules also notify the receivers of the configuration file.
+    pub(super) fn alerting_note(&self, is_copy: bool) -> Option<String> {
+        if is_copy {
+            let note = "a new server on this copy notifies nobody; start it once with -trefoil.alerting_enabled=true if it replaces the \
+                        original, or with -trefoil.alerting_enabled=false for a test";
+            return Some(note.to_owned());
+        }
         let nouns = [ALERTMANAGER_CONFIG, LOKI_RULE_GROUP, PROMETHEUS_RULE_GROUP];
         let mut added = self.changes.iter().filter(|change| change.outcome == Outcome::Added);
         added.any(|change| nouns.contains(&change.noun)).then(|| {
-            "servers on this storage evaluate rules and notify receivers; for a test, start them with -trefoil.alerting_enabled=false"
+            "servers on this storage evaluate the restored rules and notify receivers, unless they have -trefoil.alerting_enabled=false"
                 .to_owned()
         })
     }

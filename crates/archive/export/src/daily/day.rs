@@ -1,7 +1,8 @@
 //! Writes the folder of one day exactly once, whatever crashes and however many nodes try (`docs/format/export.md`).
 //!
 //! Each attempt stages its files where readers do not look. The first attempt that creates the manifest wins. Any node then copies the
-//! files of that manifest to their final names, which gives the same result each time.
+//! files of that manifest to their final names, which gives the same result each time. Late rows lead to a further revision of the day,
+//! which is written in the same way and replaces the files of the earlier ones.
 
 use crate::{Export, Sink};
 use base::unit::DAY_NS;
@@ -10,7 +11,7 @@ use bucket::Bucket;
 use bytes::Bytes;
 use model::{BoxFuture, Signal, Tenant, TimeRange};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// Readers of Hive-style folders skip names that begin with an underscore.
@@ -18,6 +19,8 @@ pub const STATE_FOLDER: &str = "_trefoil";
 const DONE: &str = "done";
 const MANIFEST: &str = "manifest";
 const SUCCESS: &str = "_SUCCESS";
+/// Manifest of a revision that keeps the files of the one before.
+const UNCHANGED: &[u8] = b"unchanged";
 
 /// Row groups of a file, about. Data that compresses very well would otherwise fill the memory with the footer.
 const FILE_GROUPS_MAX: usize = 256;
@@ -54,6 +57,17 @@ pub struct Manifest {
     files: usize,
     pub rows: u64,
     pub warnings: Vec<String>,
+    /// See [`DayFolder::received_ns`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    received_ns: Option<i64>,
+}
+
+/// The newest revision of a day that has objects. The first export has the number 0.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Revision {
+    pub number: u32,
+    /// Whether it is exported and has no staged files left.
+    pub is_finished: bool,
 }
 
 /// Reads an object that may not exist.
@@ -64,66 +78,131 @@ pub async fn read(bucket: &Bucket, name: &str) -> Result<Option<Bytes>> {
     }
 }
 
+/// The part of names that tells a revision from the others.
+fn suffix(revision: u32) -> String {
+    if revision == 0 { String::new() } else { format!(".{revision}") }
+}
+
 fn state_folder(tenant: &Tenant, signal: Signal) -> String {
     format!("{STATE_FOLDER}/{}/{tenant}", signal.name())
 }
 
-/// Returns the days that are exported and have no staged files left.
-pub async fn finished_days(bucket: &Bucket, tenant: &Tenant, signal: Signal) -> Result<BTreeSet<Day>> {
-    let (mut done, mut staged) = (BTreeSet::new(), BTreeSet::new());
+/// Returns the days whose export has begun.
+pub async fn revisions(bucket: &Bucket, tenant: &Tenant, signal: Signal) -> Result<BTreeMap<Day, Revision>> {
+    let mut days = BTreeMap::<Day, Revision>::new();
     for object in bucket.list(&state_folder(tenant, signal)).await? {
         let mut names = object.name.rsplit('/');
-        let days = if names.next() == Some(DONE) { &mut done } else { &mut staged };
-        days.extend(names.next().and_then(Day::parse));
+        let (is_done, folder) = (names.next() == Some(DONE), names.next().unwrap_or_default());
+        let (day, number) = folder.split_once('.').unwrap_or((folder, "0"));
+        let Some((day, number)) = Day::parse(day).zip(number.parse().ok()) else { continue };
+        let found = Revision { number, is_finished: is_done };
+        let newest = days.entry(day).or_insert(found);
+        if number > newest.number || number == newest.number && !is_done {
+            *newest = found;
+        }
     }
-    Ok(&done - &staged)
+    Ok(days)
 }
 
-/// The objects of one tenant, signal and day.
+/// The objects of one tenant, signal and day, for one revision.
 pub struct DayFolder<'a> {
     bucket: &'a Bucket,
     public: String,
     state: String,
+    revision: u32,
+    /// Time at which the last late row was received that the revision takes into account.
+    pub received_ns: Option<i64>,
 }
 
 /// Gives a reason why the day may lack data.
 type Warning<'a> = &'a (dyn Fn() -> Option<String> + Sync);
 
 impl<'a> DayFolder<'a> {
-    pub fn new(bucket: &'a Bucket, tenant: &Tenant, signal: Signal, day: Day) -> Self {
+    pub fn new(bucket: &'a Bucket, tenant: &Tenant, signal: Signal, day: Day, revision: u32) -> Self {
         let public = format!("tenant={tenant}/signal={}/day={day}", signal.name());
-        Self { bucket, public, state: format!("{}/{day}", state_folder(tenant, signal)) }
+        let state = format!("{}/{day}{}", state_folder(tenant, signal), suffix(revision));
+        Self { bucket, public, state, revision, received_ns: None }
     }
 
-    /// Completes the day. Returns its manifest, unless it was already published.
-    pub async fn write(&self, export: &Export, warning: Warning<'_>) -> Result<Option<Manifest>> {
-        let (manifest_name, done_name) =
-            (format!("{}/{MANIFEST}", self.state), format!("{}/{DONE}", self.state));
+    /// Returns the [`DayFolder::received_ns`] of a finished revision.
+    pub async fn read_received_ns(&self) -> Result<Option<i64>> {
+        let done = read(self.bucket, &format!("{}/{DONE}", self.state)).await?;
+        Ok(done.and_then(|done| std::str::from_utf8(&done).ok()?.parse().ok()))
+    }
+
+    /// Returns the number of published rows; `None` if the files of the day were removed.
+    pub async fn published_rows(&self) -> Result<Option<u64>> {
+        let success = read(self.bucket, &format!("{}/{SUCCESS}", self.public)).await?;
+        Ok(success
+            .and_then(|bytes| serde_json::from_slice::<Manifest>(&bytes).ok())
+            .map(|manifest| manifest.rows))
+    }
+
+    /// Decides that this revision changes no files. Returns false if an attempt has already won.
+    pub async fn keep_earlier_files(&self) -> Result<bool> {
+        self.bucket.create(&format!("{}/{MANIFEST}", self.state), Bytes::from_static(UNCHANGED)).await
+    }
+
+    /// Completes the revision. Returns its manifest, unless it was already published, or has fewer than `rows_min` rows.
+    pub async fn write(
+        &self,
+        export: &Export,
+        rows_min: u64,
+        warning: Warning<'_>,
+    ) -> Result<Option<Manifest>> {
+        let manifest_name = format!("{}/{MANIFEST}", self.state);
         if !self.is_published().await? && read(self.bucket, &manifest_name).await?.is_none() {
-            self.bucket.create(&manifest_name, self.stage(export, warning).await?).await?;
+            let staged = self.stage(export, warning).await?;
+            // Another node may be publishing an attempt with more rows, so a manifest also decides to keep the earlier files.
+            let manifest =
+                if export.progress.rows() < rows_min { Bytes::from_static(UNCHANGED) } else { staged };
+            self.bucket.create(&manifest_name, manifest).await?;
         }
         // Read the manifest before checking whether the day is published, because a second manifest can be created only after
         // publication.
         let manifest = read(self.bucket, &manifest_name).await?;
         let published = match (self.is_published().await?, manifest) {
             (true, _) => None,
+            (false, Some(manifest)) if manifest == UNCHANGED => None,
             (false, Some(manifest)) => Some(self.publish(manifest).await?),
             (false, None) => {
                 return Err(Error::unavailable(format!("{manifest_name} was deleted during the export")));
             }
         };
-        self.bucket.create(&done_name, Bytes::from_static(b"1")).await?;
+        self.finish(published.as_ref().map_or(self.received_ns, |manifest| manifest.received_ns)).await?;
+        Ok(published)
+    }
+
+    /// Ends the revision, which has taken the rows until `received_ns` into account.
+    async fn finish(&self, received_ns: Option<i64>) -> Result<()> {
+        let done_name = format!("{}/{DONE}", self.state);
+        self.bucket.create(&done_name, received_ns.unwrap_or(1).to_string().into()).await?;
         for object in self.bucket.list(&self.state).await? {
             if object.name != done_name {
                 self.bucket.delete(&object.name).await?;
             }
         }
-        Ok(published)
+        Ok(())
     }
 
     async fn is_published(&self) -> Result<bool> {
         Ok(read(self.bucket, &format!("{}/{DONE}", self.state)).await?.is_some()
-            || read(self.bucket, &format!("{}/{SUCCESS}", self.public)).await?.is_some())
+            || self.revision == 0
+                && read(self.bucket, &format!("{}/{SUCCESS}", self.public)).await?.is_some())
+    }
+
+    /// Deletes `_SUCCESS`, and then the files of earlier revisions.
+    async fn withdraw_earlier_files(&self) -> Result<()> {
+        self.bucket.delete(&format!("{}/{SUCCESS}", self.public)).await?;
+        for object in self.bucket.list(&self.public).await? {
+            let part = object.name.rsplit_once("/part-").and_then(|(_, name)| name.strip_suffix(".parquet"));
+            let revision =
+                part.and_then(|part| part.split_once('.').map_or(Some(0), |(_, number)| number.parse().ok()));
+            if revision.is_some_and(|revision| revision < self.revision) {
+                self.bucket.delete(&object.name).await?;
+            }
+        }
+        Ok(())
     }
 
     fn staged_name(&self, attempt: &str, file: usize) -> String {
@@ -146,30 +225,35 @@ impl<'a> DayFolder<'a> {
             }
             return Err(error);
         }
-        let manifest =
-            Manifest { attempt, files, rows: export.progress.rows(), warnings: Vec::from_iter(warning()) };
+        let (rows, warnings) = (export.progress.rows(), Vec::from_iter(warning()));
+        let manifest = Manifest { attempt, files, rows, warnings, received_ns: self.received_ns };
         serde_json::to_vec(&manifest)
             .map(Bytes::from)
             .map_err(|error| Error::bug("cannot encode a manifest").with_source(error))
     }
 
     async fn publish(&self, bytes: Bytes) -> Result<Manifest> {
-        let Self { bucket, public, state } = self;
+        let Self { bucket, public, state, revision, .. } = self;
         let damaged = |what: &str| {
             Error::corrupt(format!("{what}; delete {public} and {state} to export the day again"))
         };
         let manifest: Manifest =
             serde_json::from_slice(&bytes).map_err(|_| damaged("the manifest is damaged"))?;
+        if *revision > 0 {
+            self.withdraw_earlier_files().await?;
+        }
         for file in 0..manifest.files {
             let Some(content) = read(bucket, &self.staged_name(&manifest.attempt, file)).await? else {
-                // Another node may have finished first.
-                return if self.is_published().await? {
-                    Ok(manifest)
-                } else {
-                    Err(damaged("a staged file is missing"))
-                };
+                // Another node may have finished first. This one may have deleted its `_SUCCESS` since.
+                if self.is_published().await? {
+                    break;
+                }
+                return Err(damaged("a staged file is missing"));
             };
-            if !bucket.create(&format!("{public}/part-{file:05}.parquet"), content).await? {
+            if !bucket
+                .create(&format!("{public}/part-{file:05}{}.parquet", suffix(*revision)), content)
+                .await?
+            {
                 return Err(damaged("the folder has files of another export"));
             }
         }

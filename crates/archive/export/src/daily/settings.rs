@@ -6,7 +6,7 @@ use base::unit::{ByteSize, DAY_NS, Period, SECOND_NS};
 use base::{Error, Result};
 use bucket::Bucket;
 use config::Config;
-use model::{Signal, Tenant};
+use model::{Limits, Signal, Tenant};
 
 const SECTION: &str = "trefoil.daily_export";
 
@@ -17,7 +17,9 @@ pub struct Settings {
     pub(super) first_day: Option<Day>,
     pub(super) delay: Period,
     pub(super) check_interval: Period,
-    pub(super) has_retention: bool,
+    has_retention: bool,
+    /// Whether retention removes blocks by their size or for free space, at an age that nobody can tell.
+    has_size_retention: bool,
 }
 
 fn invalid(key: &str, text: impl std::fmt::Display) -> Error {
@@ -89,7 +91,32 @@ impl Settings {
             delay,
             check_interval,
             has_retention,
+            has_size_retention: has_retention
+                && (config.compactor.retention_sizes() != [ByteSize(0); 3]
+                    || config.compactor.retention_free_space.0 > 0),
         }))
+    }
+
+    /// The shortest retention period of any rows of `signal`.
+    pub(super) fn shortest_retention(&self, signal: Signal, limits: &Limits) -> Option<Period> {
+        let periods = signal.stream_retention(limits).into_iter().map(|rule| rule.period);
+        let periods = periods.chain([signal.retention_period(limits)]);
+        periods.filter(|period| self.has_retention && !period.is_zero()).min_by_key(|period| period.ns())
+    }
+
+    /// The age from which the store may have removed or thinned out rows of `signal` without a delete request.
+    pub(super) fn shortest_lifetime_ns(&self, signal: Signal, limits: &Limits) -> Option<i64> {
+        let mut ages = Vec::from_iter(self.shortest_retention(signal, limits));
+        ages.extend(self.has_size_retention.then_some(Period(0)));
+        match signal {
+            Signal::Line => {}
+            Signal::Sample => {
+                ages.extend(limits.downsampling.iter().map(|rule| rule.after));
+                ages.extend(limits.label_aggregation.iter().map(|rule| rule.after));
+            }
+            Signal::Span => ages.extend(Some(limits.trace_sampling_after).filter(|after| !after.is_zero())),
+        }
+        ages.into_iter().map(|age| age.ns()).min()
     }
 
     /// Opens the destination of `config` without sending a request. `storage` is the bucket of the server.

@@ -7,7 +7,8 @@ use model::memory_store::MemoryStore;
 use model::{Append as _, BatchBuilder, Labels, RowRef, Selection};
 use serde_json::json;
 
-struct TestNode(Arc<dyn Select>, bool);
+/// A store, whether the node exports, and the late days.
+struct TestNode(Arc<dyn Select>, bool, LateDays);
 
 impl Node for TestNode {
     fn is_ready(&self) -> bool {
@@ -24,6 +25,10 @@ impl Node for TestNode {
 
     fn store(&self, _: Signal) -> Arc<dyn Select> {
         self.0.clone()
+    }
+
+    fn late_days<'a>(&'a self, _: Signal, _: &'a LateDaysQuery) -> BoxFuture<'a, Result<LateDays>> {
+        Box::pin(std::future::ready(Ok(self.2.clone())))
     }
 }
 
@@ -43,7 +48,7 @@ fn node(store: impl Select + 'static, destination: &Bucket, hours: i64) -> Daily
     DailyExport {
         settings: Settings::new(&config).unwrap().unwrap(),
         destination: destination.clone(),
-        node: Box::new(TestNode(Arc::new(store), true)),
+        node: Box::new(TestNode(Arc::new(store), true, LateDays::new())),
         limits: Arc::new(move |_| Arc::new(config.limits_config.clone())),
         memory: ByteBudget::new("test", 1 << 20),
         pool: Pool::inline(),
@@ -51,6 +56,12 @@ fn node(store: impl Select + 'static, destination: &Bucket, hours: i64) -> Daily
         registry: Registry::default(),
         exported: ExportedDays::default(),
     }
+}
+
+/// A [`node`] whose store has got rows of the first day at the hour `received`.
+fn node_with_late_rows(store: MemoryStore, destination: &Bucket, hours: i64, received: i64) -> DailyExport {
+    let late = Box::new(TestNode(Arc::new(store.clone()), true, [(0, received * HOUR_NS)].into()));
+    DailyExport { node: late, ..node(store, destination, hours) }
 }
 
 fn folder(day: i64) -> String {
@@ -78,7 +89,7 @@ async fn days_wait_for_the_delay_and_are_caught_up_once() {
     for day in 0..5 {
         add_lines(&store, day * DAY_NS, 10).await;
     }
-    let other = Box::new(TestNode(Arc::new(store.clone()), false));
+    let other = Box::new(TestNode(Arc::new(store.clone()), false, LateDays::new()));
     DailyExport { node: other, ..node(store.clone(), &bucket, 30) }.check().await;
     node(store.clone(), &bucket, 50).check().await;
     assert!(bucket.list("tenant=fake").await.unwrap().is_empty());
@@ -159,6 +170,55 @@ async fn crashes_and_competing_nodes_publish_each_line_once() {
         assert!(success(&bucket, 0).await.unwrap()["files"].as_u64().unwrap() > 1);
         assert_eq!(bucket.list("_trefoil/logs").await.unwrap().len(), 1);
         assert_eq!(second.registry.counter(&FAILURES, &["logs"]).get(), 0.0);
+    }
+}
+
+#[tokio::test]
+async fn late_lines_replace_the_files_of_their_day_unless_retention_may_have_begun() {
+    let (store, bucket) = (MemoryStore::new(), Bucket::memory());
+    let names =
+        async || Vec::from_iter(bucket.list(&folder(0)).await.unwrap().into_iter().map(|object| object.name));
+    add_lines(&store, 0, 10).await;
+    node(store.clone(), &bucket, 30).check().await;
+    // The lines that the store has at each hour, those that the files then have, and the number of failures.
+    for (hour, stored, exported, failures) in
+        [(31, 10, 10, 0.0), (32, 12, 12, 0.0), (33, 15, 15, 0.0), (80, 20, 15, 1.0)]
+    {
+        let before = (names().await, lines(&bucket, 0).await.len());
+        add_lines(&store, 0, stored).await;
+        for failures in [failures, 0.0] {
+            let node = node_with_late_rows(store.clone(), &bucket, hour, hour);
+            node.check().await;
+            assert_eq!(node.registry.counter(&FAILURES, &["logs"]).get(), failures);
+        }
+        assert_eq!(lines(&bucket, 0).await.len(), exported);
+        assert_eq!(success(&bucket, 0).await.unwrap()["rows"], exported);
+        assert_eq!(names().await == before.0, exported == before.1);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn crashes_and_competing_nodes_replace_each_line_once() {
+    let (first, whole) = (MemoryStore::new(), MemoryStore::new());
+    add_lines(&first, 0, 3).await;
+    let (expected, latency) = (add_lines(&whole, 0, 5).await, Period::seconds(1));
+    let faults = FaultInjectionConfig { hang_percent: 100, hang: latency, ..FaultInjectionConfig::default() };
+    for (requests, crashes) in (0..30).flat_map(|requests| [(requests, true), (requests, false)]) {
+        let bucket = Bucket::faulty_memory(&faults, 0);
+        node(first.clone(), &bucket, 30).check().await;
+        let [one, other] = [31, 32].map(|hour| node_with_late_rows(whole.clone(), &bucket, hour, hour));
+        let mut check = Box::pin(one.check());
+        let has_ended = tokio::time::timeout(latency.duration() * requests, &mut check).await.is_ok();
+        assert!(requests < 29 || has_ended, "the last steps are never interrupted");
+        if crashes || has_ended {
+            drop(check);
+            other.check().await;
+        } else {
+            tokio::join!(check, other.check());
+        }
+        assert!(lines(&bucket, 0).await == expected, "{requests} {crashes}");
+        assert_eq!(success(&bucket, 0).await.unwrap()["rows"], 5);
+        assert_eq!(other.registry.counter(&FAILURES, &["logs"]).get(), 0.0, "{requests} {crashes}");
     }
 }
 

@@ -30,6 +30,8 @@ pub struct Point {
     pub position: i64,
     /// Whether a line may lead from the sample before to this one.
     pub continues: bool,
+    /// The stored segment that leads to this sample, if it stays as it is.
+    pub segment: Option<Segment>,
 }
 
 /// The rows of a series.
@@ -116,7 +118,15 @@ impl Points {
                 None => {
                     let continues = !is_reset && before.leads_to(&content, kind);
                     let (ts_ns, position) = (stored.ts_ns, stored.ts_ns);
-                    points.samples.push(Point { row, ts_ns, value, kind, position, continues });
+                    points.samples.push(Point {
+                        row,
+                        ts_ns,
+                        value,
+                        kind,
+                        position,
+                        continues,
+                        segment: None,
+                    });
                     before = content;
                 }
             }
@@ -135,12 +145,13 @@ impl Points {
         let (mut position, mut before) = (0, f64::NAN);
         for (point, segment) in self.samples.iter_mut().zip(locate(&segments, &times_ns)) {
             position += 1 + segment.map_or(0, |segment| i64::from(segment.count));
-            let stays = |segment: Segment| {
+            let stays = |segment: &Segment| {
                 segment.interval_ns >= interval_ns && !segment.may_hide_reset
                     || segment.may_hide_reset && point.value < before
             };
-            let is_final = segment.is_some_and(stays);
-            (point.position, point.continues, before) = (position, point.continues && !is_final, point.value);
+            point.segment = segment.filter(stays);
+            point.continues &= point.segment.is_none();
+            (point.position, before) = (position, point.value);
         }
     }
 }

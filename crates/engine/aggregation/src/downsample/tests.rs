@@ -311,3 +311,43 @@ proptest! {
         }
     }
 }
+
+/// The rows of both in one series, as compaction merges them.
+fn merged(one: &RowColumns, other: &RowColumns) -> RowColumns {
+    let mut rows: Vec<_> = one.rows().chain(other.rows()).collect();
+    rows.sort_by_key(|row| (row.ts_ns, row.metadata.bytes()));
+    rows.dedup();
+    RowColumns::from_rows(rows)
+}
+
+/// The number of samples that queries see.
+fn count(rows: &RowColumns) -> usize {
+    let (segments, mut times_ns) =
+        (Vec::from_iter(rows.rows().filter_map(|row| Segment::of_row(&row))), rows.ts_ns.clone());
+    times_ns.dedup();
+    let restored = model::segment::locate(&segments, &times_ns).into_iter().flatten();
+    times_ns.len() + restored.map(|segment| segment.count as usize).sum::<usize>()
+}
+
+proptest! {
+    /// The log of a node that was down, or a restore, brings back a part of the samples, which is then downsampled by itself.
+    #[test]
+    fn repeated_samples_change_no_count(
+        changes in prop::collection::vec(0..20u32, 720),
+        parts in prop::collection::vec((0..700usize, 1..70usize, 2..200usize, any::<bool>()), 1..4),
+        name in prop::sample::select(vec!["replicas", "requests_total"]),
+    ) {
+        let value = |at: usize| if name == "replicas" { changes[at] } else { changes[..=at].iter().sum() };
+        let samples = every_15_seconds(&Vec::from_iter((0..changes.len()).map(value).map(f64::from)));
+        let mut rows = apply(name, rows_of(&samples), INTERVAL_NS);
+        for (first, step, length, is_downsampled) in parts {
+            let part = rows_of(&Vec::from_iter(samples[first..].iter().copied().step_by(step).take(length)));
+            rows = merged(&rows, &if is_downsampled { apply(name, part, INTERVAL_NS) } else { part });
+            prop_assert_eq!(count(&rows), samples.len());
+        }
+        for interval_ns in [INTERVAL_NS, HOUR_NS] {
+            rows = apply(name, rows, interval_ns);
+            prop_assert_eq!(count(&rows), samples.len());
+        }
+    }
+}

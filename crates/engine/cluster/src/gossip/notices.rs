@@ -1,8 +1,9 @@
-//! Facts about the bucket that single nodes know, collected for the status of the cluster.
+//! Warnings and facts about the bucket that single nodes know, collected for the status of the cluster.
 
 use super::{Gossip, Message, PRESENCE_PROTOCOL};
 use crate::identity::presence::Presence;
 use crate::losses::Losses;
+use base::Warnings;
 use base::unit::{SECOND_NS, go_duration_text};
 use futures_util::future::join_all;
 use model::BoxFuture;
@@ -32,6 +33,8 @@ pub struct Notices {
     list_failures: BTreeMap<Arc<str>, String>,
     /// Objects that were put back, by their kind. The status needs no token, so their names, which have tenants, are only logged.
     repairs: BTreeMap<String, RepairCount>,
+    /// The nodes that have each lasting warning.
+    warnings: BTreeMap<String, BTreeSet<Arc<str>>>,
     /// Losses in the bucket that nobody has confirmed.
     pub losses: Losses,
 }
@@ -44,8 +47,8 @@ struct RepairCount {
 }
 
 impl Notices {
-    /// The notices of the process called `name`, which has `presence`.
-    pub fn of(name: &Arc<str>, presence: &Presence) -> Self {
+    /// The notices of the process called `name`, which has `presence` and `warnings`.
+    pub fn of(name: &Arc<str>, presence: &Presence, warnings: &Warnings) -> Self {
         let count = |repairs: bucket::Repairs| {
             let count = RepairCount {
                 objects: repairs.count,
@@ -66,6 +69,7 @@ impl Notices {
             conflicts: presence.conflict().into_iter().collect(),
             outages: presence.bucket().outage().map(|cause| (name.clone(), cause)).into_iter().collect(),
             list_failures: BTreeMap::new(),
+            warnings: warnings.texts().into_iter().map(|text| (text, [name.clone()].into())).collect(),
             losses: Losses::of(name, presence.bucket()),
             repairs: presence.bucket().repairs().into_iter().map(count).collect(),
         }
@@ -77,6 +81,9 @@ impl Notices {
         self.losses.add(other.losses);
         self.flush_failures.extend(other.flush_failures);
         self.list_failures.extend(other.list_failures);
+        for (text, nodes) in other.warnings {
+            self.warnings.entry(text).or_default().extend(nodes);
+        }
         for (kind, count) in other.repairs {
             let sum = self.repairs.entry(kind).or_default();
             sum.objects = sum.objects.saturating_add(count.objects);
@@ -103,6 +110,7 @@ impl Notices {
     /// Sentences about everything else. Acknowledged rows are as safe during an outage of the bucket as before.
     pub fn notes(&self, now_ns: i64) -> Vec<String> {
         let mut notes = Vec::from_iter(self.flush_failure());
+        notes.extend(self.warnings.iter().map(|(text, nodes)| format!("on {}, {text}", names(nodes.iter()))));
         if let Some(cause) = self.outages.values().next() {
             let nodes = names(self.outages.keys());
             notes.push(format!(
@@ -154,7 +162,7 @@ impl Gossip {
 
     pub(super) fn own_notices(&self) -> Notices {
         let name = self.members.own().name.clone();
-        let mut notices = Notices::of(&name, &self.presence);
+        let mut notices = Notices::of(&name, &self.presence, &self.warnings);
         notices.conflicts.extend(self.id_conflict.lock().clone());
         notices.list_failures.extend(self.join_addresses.failure().map(|cause| (name, cause)));
         notices
@@ -174,7 +182,8 @@ mod tests {
         let presence =
             Presence::new(bucket.clone(), Members::new(Member::new("a", "", Vec::new()), Clock::System));
         let reported = || {
-            let sent = serde_json::to_string(&Notices::of(&Arc::from("a"), &presence)).unwrap();
+            let sent = serde_json::to_string(&Notices::of(&Arc::from("a"), &presence, &Warnings::default()))
+                .unwrap();
             let mut notices = Notices::default();
             notices.add(serde_json::from_str(&sent).unwrap());
             notices.flush_failure()

@@ -1,7 +1,10 @@
 //! Annotations of a result: warnings and infos with the texts of Prometheus, each with its position in the query.
 
 use super::sample::{Annotation, HistogramOperation};
+use base::unit::Period;
 use model::labels::GoQuoted;
+use model::time::rfc3339;
+use model::{ScanStats, SparseTime};
 use promql_syntax::ast::BinaryOp;
 use promql_syntax::span::Span;
 use std::collections::BTreeSet;
@@ -23,6 +26,20 @@ impl Annotations {
     pub(super) fn extend(&mut self, other: Self) {
         other.warnings.into_iter().for_each(|warning| insert(&mut self.warnings, warning));
         other.infos.into_iter().for_each(|info| insert(&mut self.infos, info));
+    }
+
+    /// Says that the result is approximate, if the query has read downsampled or aggregated blocks.
+    pub(super) fn inform_of_sparse_blocks(&mut self, stats: &ScanStats) {
+        for SparseTime { interval_ns, until_ns } in
+            stats.sparse.get().into_iter().chain(stats.legacy_sparse.get())
+        {
+            let (until, interval) = (rfc3339(until_ns), Period(interval_ns));
+            let message = format!(
+                "PromQL info: samples until {until} may be downsampled or aggregated to an interval of {interval}, so results for that \
+                 time are approximate"
+            );
+            insert(&mut self.infos, message);
+        }
     }
 
     /// Adds a warning about `span` of the query `text`.

@@ -1,10 +1,12 @@
 //! Building of blocks: divides sorted streams into pages and appends index and tail.
 
 use super::order::sort_key;
-use super::{BlockMeta, Layout, tail};
+use super::tail::{self, Facts};
+use super::{BlockMeta, Layout};
 use base::{Error, Result};
 use bytes::Bytes;
 use hashbrown::HashMap;
+use model::segment::Segment;
 use model::{Labels, RowColumns, RunStats, Signal, Stream, Tenant};
 use page::index_keys::BlockKeys;
 use page::{MetadataSets, Page, RunSlice, SealOptions, SealedPage};
@@ -28,9 +30,7 @@ pub struct BlockOptions {
 /// one page in memory.
 #[derive(Debug)]
 pub struct BlockBuilder {
-    tenant: Tenant,
-    signal: Signal,
-    received_ns: RangeInclusive<i64>,
+    facts: Facts,
     options: BlockOptions,
     /// Header and page bodies.
     bytes: Vec<u8>,
@@ -97,9 +97,7 @@ impl BlockBuilder {
         options: BlockOptions,
     ) -> Self {
         Self {
-            tenant,
-            signal,
-            received_ns,
+            facts: Facts { tenant, signal, received_ns, segment_interval_ns: 0 },
             options,
             bytes: options.layout.header().to_vec(),
             search: Vec::new(),
@@ -140,6 +138,12 @@ impl BlockBuilder {
         let number = self.number_of(stream)?;
         let bytes: u64 = chunks.iter().map(|rows| rows.slice(0..rows.rows.len()).raw_bytes()).sum();
         self.rows += rows as u64;
+        if self.facts.signal == Signal::Sample {
+            let segments =
+                chunks.iter().flat_map(|rows| rows.rows.rows()).filter_map(|row| Segment::of_row(&row));
+            let intervals_ns = segments.map(|segment| segment.interval_ns);
+            self.facts.segment_interval_ns = intervals_ns.fold(self.facts.segment_interval_ns, i64::max);
+        }
         // Rows that fit into one page are not divided.
         let fits = |bytes: u64, rows: usize| bytes <= page::PAGE_BYTES && rows <= page::PAGE_ROWS_MAX;
         if !fits(self.pending_bytes + bytes, self.pending_rows + rows) && bytes <= page::PAGE_BYTES {
@@ -221,7 +225,7 @@ impl BlockBuilder {
         let has_summary = self.options.layout == Layout::TimeSlices;
         let options = SealOptions { has_summary, is_dense: self.options.is_dense, ..SealOptions::default() };
         let SealedPage { page, body, search, run_stats, words } =
-            page::seal_with(self.signal, &slices, options)?;
+            page::seal_with(self.facts.signal, &slices, options)?;
         if let Some(keys) = &mut self.keys {
             keys.add_page(&slices, words);
         }
@@ -302,27 +306,20 @@ impl BlockBuilder {
         let mut bytes = self.bytes;
         bytes.append(&mut self.search);
         let tail_start = bytes.len();
-        tail::encode(
-            self.options.layout,
-            &index,
-            &self.runs,
-            &self.pages,
-            (&self.tenant, self.signal, &self.received_ns),
-            &mut bytes,
-        );
+        tail::encode(self.options.layout, &index, &self.runs, &self.pages, &self.facts, &mut bytes);
         let meta = BlockMeta {
-            name: object_name(&self.tenant, self.signal, min_ns, &bytes),
+            name: object_name(&self.facts.tenant, self.facts.signal, min_ns, &bytes),
             min_ns,
             max_ns,
-            received_min_ns: *self.received_ns.start(),
-            received_max_ns: *self.received_ns.end(),
+            received_min_ns: *self.facts.received_ns.start(),
+            received_max_ns: *self.facts.received_ns.end(),
             rows: self.rows,
             streams: self.streams.len() as u32,
             raw_bytes: self.raw_bytes,
             size_bytes: bytes.len() as u64,
             tail_bytes: (bytes.len() - tail_start) as u64,
-            tenant: self.tenant,
-            signal: self.signal,
+            tenant: self.facts.tenant,
+            signal: self.facts.signal,
             downsampled: None,
             is_dense: self.options.is_dense,
         };

@@ -1,9 +1,9 @@
 //! An open block: its streams, and the statistics of their runs.
 
-use super::BlockMeta;
 use super::count::GroupedCounts;
 use super::run_table::{RunTable, SlicedRuns};
 use super::tail::{self, Layout, Tail};
+use super::{BlockMeta, Downsampling};
 use base::{Error, Result};
 use bytes::Bytes;
 use index::Index;
@@ -72,20 +72,22 @@ pub fn read_meta(name: &str, size_bytes: u64, tail: &Bytes) -> Result<BlockMeta>
 fn build_meta(name: &str, size_bytes: u64, tail_bytes: u64, decoded: &Tail) -> Result<BlockMeta> {
     let runs = || decoded.run_table.runs.iter();
     let empty = || Error::corrupt(format!("block {name} has no rows"));
+    let interval_ns = decoded.facts.segment_interval_ns;
     Ok(BlockMeta {
         name: name.to_owned(),
         min_ns: runs().map(|run| run.min_ns).min().ok_or_else(empty)?,
         max_ns: runs().map(|run| run.max_ns).max().ok_or_else(empty)?,
-        received_min_ns: *decoded.received_ns.start(),
-        received_max_ns: *decoded.received_ns.end(),
+        received_min_ns: *decoded.facts.received_ns.start(),
+        received_max_ns: *decoded.facts.received_ns.end(),
         rows: runs().map(|run| run.rows).sum(),
         streams: decoded.index.stream_count(),
         raw_bytes: runs().map(|run| run.bytes).fold(0, u64::saturating_add),
         size_bytes,
         tail_bytes,
-        tenant: decoded.tenant.clone(),
-        signal: decoded.signal,
-        downsampled: None,
+        tenant: decoded.facts.tenant.clone(),
+        signal: decoded.facts.signal,
+        // No rules have this hash, so the current ones are applied again.
+        downsampled: (interval_ns > 0).then_some(Downsampling { interval_ns, rules: 0, has_segments: true }),
         is_dense: decoded.pages.iter().any(Page::is_dense),
     })
 }
@@ -111,7 +113,7 @@ impl Block {
     /// Computes the positions of all parts from their lengths.
     fn from_tail(meta: BlockMeta, decoded: Tail) -> Result<Self> {
         let wrong = |what: &str| Error::corrupt(format!("block {}: {what}", meta.name));
-        if decoded.tenant != meta.tenant || decoded.signal != meta.signal {
+        if decoded.facts.tenant != meta.tenant || decoded.facts.signal != meta.signal {
             return Err(wrong("its tenant or signal differs from the catalogue"));
         }
         let mut body_start = tail::HEADER_BYTES as u64;

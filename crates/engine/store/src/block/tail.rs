@@ -60,12 +60,47 @@ pub struct Tail {
     pub run_table: RunTable,
     /// Page directory.
     pub pages: Vec<Page>,
+    /// Facts about all rows.
+    pub facts: Facts,
+}
+
+/// Facts about all rows of a block, from which its entry in the catalogue can be rebuilt.
+#[derive(Debug)]
+pub struct Facts {
     /// Tenant that owns the rows.
     pub tenant: Tenant,
     /// Kind of the rows.
     pub signal: Signal,
     /// Times at which the first and the last rows were received.
     pub received_ns: RangeInclusive<i64>,
+    /// Longest interval of the [segments](model::segment) among the rows; 0 if there are none.
+    pub segment_interval_ns: i64,
+}
+
+impl Facts {
+    fn encode(&self) -> Vec<u8> {
+        let mut bytes = vec![self.signal.tag()];
+        bytes.extend_from_slice(&self.received_ns.start().to_le_bytes());
+        bytes.extend_from_slice(&self.received_ns.end().to_le_bytes());
+        varint::put_bytes(&mut bytes, self.tenant.as_str().as_bytes());
+        if self.segment_interval_ns > 0 {
+            bytes.extend_from_slice(&self.segment_interval_ns.to_le_bytes());
+        }
+        bytes
+    }
+
+    fn decode(input: &[u8]) -> Option<Self> {
+        let (tag, mut input) = input.split_first()?;
+        let signal = Signal::from_tag(*tag)?;
+        let received_ns = varint::take_i64(&mut input)?..=varint::take_i64(&mut input)?;
+        let tenant = Tenant::new(std::str::from_utf8(varint::take_bytes(&mut input)?).ok()?).ok()?;
+        Some(Self {
+            tenant,
+            signal,
+            received_ns,
+            segment_interval_ns: varint::take_i64(&mut input).unwrap_or(0),
+        })
+    }
 }
 
 fn corrupt(what: impl std::fmt::Display) -> Error {
@@ -78,19 +113,14 @@ pub fn encode(
     index: &[u8],
     runs: &[(u32, RunStats)],
     pages: &[Page],
-    facts: (&Tenant, Signal, &RangeInclusive<i64>),
+    facts: &Facts,
     out: &mut Vec<u8>,
 ) {
     let mut directory = Vec::new();
     varint::put(&mut directory, pages.len() as u64);
     pages.iter().for_each(|page| page.put(&mut directory));
-    let (tenant, signal, received_ns) = facts;
-    let mut facts = vec![signal.tag()];
-    facts.extend_from_slice(&received_ns.start().to_le_bytes());
-    facts.extend_from_slice(&received_ns.end().to_le_bytes());
-    varint::put_bytes(&mut facts, tenant.as_str().as_bytes());
     let mut footer = Vec::with_capacity(FOOTER_BYTES);
-    for part in [index, &run_table::encode(layout, runs), &directory, &facts] {
+    for part in [index, &run_table::encode(layout, runs), &directory, &facts.encode()] {
         out.extend_from_slice(part);
         footer.extend_from_slice(&(part.len() as u64).to_le_bytes());
         footer.extend_from_slice(&xxhash_rust::xxh3::xxh3_64(part).to_le_bytes());
@@ -195,15 +225,6 @@ pub fn decode(tail: &[u8], is_verified: bool) -> Result<Tail> {
         pages.push(Page::take(&mut directory)?);
     }
     let run_table = run_table::decode(layout, runs, index.stream_count(), &pages)?;
-    let (tenant, signal, received_ns) = decode_facts(facts).ok_or_else(|| corrupt("invalid facts"))?;
-    Ok(Tail { index, run_table, pages, tenant, signal, received_ns })
-}
-
-fn decode_facts(mut input: &[u8]) -> Option<(Tenant, Signal, RangeInclusive<i64>)> {
-    let (tag, rest) = input.split_first()?;
-    input = rest;
-    let signal = Signal::from_tag(*tag)?;
-    let received_ns = varint::take_i64(&mut input)?..=varint::take_i64(&mut input)?;
-    let tenant = std::str::from_utf8(varint::take_bytes(&mut input)?).ok()?;
-    Some((Tenant::new(tenant).ok()?, signal, received_ns))
+    let facts = Facts::decode(facts).ok_or_else(|| corrupt("invalid facts"))?;
+    Ok(Tail { index, run_table, pages, facts })
 }

@@ -70,7 +70,7 @@ impl Engine {
                         Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
                             let (tenant, block) = (&meta.tenant, &meta.name);
                             tracing::error!(%tenant, block, %error, "cannot encode a block densely; it stays as it is until the next start");
-                            self.metrics.compaction_failures.inc();
+                            self.give_up_on_block();
                             failed.insert(block.clone());
                         }
                     }

@@ -57,7 +57,7 @@ impl Engine {
         let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
         self.trimmed_blocks.lock().retain(|name, (tenant, _)| state.has(tenant, name));
         let whole: HashSet<String> =
-            self.expired_blocks(now_ns).iter().map(|meta| meta.name.clone()).collect();
+            self.expired_blocks(now_ns).whole.iter().map(|meta| meta.name.clone()).collect();
         let mut pins = PinReader::new(self, now_ns);
         for tenant in state.tenants() {
             let rules = rules_by_tenant.get(tenant);
@@ -77,6 +77,21 @@ impl Engine {
                 }
                 pins.invalidate();
             }
+        }
+        Ok(())
+    }
+
+    /// Removes the oldest rows from the blocks of several days that are beyond the size limit.
+    pub(super) async fn cut_blocks_beyond_size(
+        &self,
+        now_ns: i64,
+        mode: CompactionMode,
+        done: &mut RetentionStats,
+    ) -> Result<()> {
+        for (meta, kept_from_ns) in self.expired_blocks(now_ns).cut {
+            let Some(pinned) = PinReader::new(self, now_ns).overlapping(&meta).await else { continue };
+            let trimmed = self.trim(&meta, RowRetention::before(&meta, kept_from_ns), pinned, mode).await?;
+            done.rewritten += usize::from(trimmed.is_some());
         }
         Ok(())
     }
@@ -113,7 +128,7 @@ impl Engine {
                         "cannot remove expired data from a pinned block; it stays as it is until the next \
                          start"
                     );
-                    self.metrics.compaction_failures.inc();
+                    self.give_up_on_block();
                 }
             }
             self.trimmed_blocks.lock().insert(meta.name.clone(), (meta.tenant.clone(), hashes[0]));

@@ -73,6 +73,7 @@ impl Engine {
                 }
             }
             self.trim_pinned_blocks(now_ns, mode, &mut done).await?;
+            self.cut_blocks_beyond_size(now_ns, mode, &mut done).await?;
             lack_of_space.map_or(Ok(done), Err)
         })
     }
@@ -129,7 +130,7 @@ impl Engine {
             Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
                 let (tenant, block) = (&meta.tenant, &meta.name);
                 tracing::error!(%tenant, block, %error, "cannot remove expired streams from a block; it stays as it is until the next start");
-                self.metrics.compaction_failures.inc();
+                self.give_up_on_block();
                 Ok(i64::MAX)
             }
         }

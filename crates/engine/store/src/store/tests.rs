@@ -15,6 +15,7 @@ mod full_log;
 mod hidden_rows;
 mod key_index;
 mod label_aggregation;
+mod late_days;
 mod lost_files;
 mod outage;
 mod outline;
@@ -117,6 +118,12 @@ fn noise(bytes: usize) -> String {
 async fn push(store: &Store, app: &str, rows: &[(i64, &str)]) {
     let ack = store.append(batch(app, rows)).await.unwrap();
     assert_eq!(ack.rejected, []);
+}
+
+/// Writes `batch` to a block without any check, as the replay of a log does.
+async fn write_unchecked(store: &Store, batch: Batch) {
+    store.engine.store_batch(&store.engine.tenant(batch.tenant()), batch).await.unwrap();
+    store.flush(None).await.unwrap();
 }
 
 fn selection(direction: Direction) -> Selection {

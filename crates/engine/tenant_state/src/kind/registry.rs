@@ -307,16 +307,6 @@ state_kinds! {
         quota: Quota::Fixed("by the limit on their series"),
         backup: Backup::Omitted,
     },
-    DeltaSums => Declaration {
-        name: "sums of counters with delta temporality",
-        place: Place::Node,
-        readers: Readers::Nobody,
-        on_deletion: OnDeletion::Erased,
-        on_removal: OnRemoval::Forgotten,
-        expiry: Expiry::After("other counters need the room"),
-        quota: Quota::Fixed("to a million counters of all tenants"),
-        backup: Backup::Omitted,
-    },
     AdmissionCaches => Declaration {
         name: "checked labels of streams, and requests of standby HA replicas",
         place: Place::Node,

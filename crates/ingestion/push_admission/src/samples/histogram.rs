@@ -3,7 +3,7 @@
 use crate::samples::rejections::{SampleRejectReason, SampleRejection};
 use model::Limits;
 use model::sample::{Buckets, Histogram, is_stale};
-use wire::histogram::{SCHEMA_MAX, SCHEMA_MIN, reduce_resolution};
+use wire::histogram::{SCHEMA_MAX, SCHEMA_MIN, bucket_count, reduce_resolution, reduce_to};
 
 /// Schema of histograms with custom buckets, as in Prometheus.
 const CUSTOM_SCHEMA: i32 = -53;
@@ -120,8 +120,6 @@ fn check_count(histogram: &Histogram) -> Result<(), SampleRejection> {
 /// Merges buckets until there are at most `max_native_histogram_buckets`.
 fn reduce_buckets(histogram: &mut Histogram, limits: &Limits) -> Result<(), SampleRejection> {
     let buckets_max = limits.max_native_histogram_buckets;
-    let bucket_count =
-        |histogram: &Histogram| histogram.positive.counts.len() + histogram.negative.counts.len();
     if buckets_max == 0 || bucket_count(histogram) <= buckets_max {
         return Ok(());
     }
@@ -129,12 +127,8 @@ fn reduce_buckets(histogram: &mut Histogram, limits: &Limits) -> Result<(), Samp
     if !limits.reduce_native_histogram_over_max_buckets {
         return Err((SampleRejectReason::HistogramBuckets, problem));
     }
-    while bucket_count(histogram) > buckets_max {
-        if histogram.schema <= SCHEMA_MIN {
-            return Err((SampleRejectReason::HistogramNotReducible, problem));
-        }
-        let schema = histogram.schema - 1;
-        reduce_resolution(histogram, schema);
+    if !reduce_to(histogram, buckets_max) {
+        return Err((SampleRejectReason::HistogramNotReducible, problem));
     }
     Ok(())
 }

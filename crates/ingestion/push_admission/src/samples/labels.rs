@@ -46,13 +46,6 @@ impl<'l, 'a> SeriesLabels<'l, 'a> {
         self.0.to_mut().retain(|(other, _)| *other != name);
     }
 
-    /// Sets the label `name`.
-    pub(super) fn set(&mut self, name: &'a [u8], value: &'a [u8]) {
-        self.remove(name);
-        let at = self.0.partition_point(|(other, _)| *other < name);
-        self.0.to_mut().insert(at, (name, value));
-    }
-
     /// Appends the labels in the encoding of [`model::Labels`]. It is valid if they pass [`SeriesLabels::check_pairs`].
     pub(super) fn write(&self, out: &mut Vec<u8>) {
         for (name, value) in self.0.iter() {

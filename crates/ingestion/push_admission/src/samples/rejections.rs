@@ -32,7 +32,7 @@ pub enum SampleRejectReason {
     TooFarInPast,
     /// The request has another value of the series at the same time.
     DuplicateTimestamp,
-    /// The delta is so late that it cannot be told from a retry.
+    /// The delta is more than a day older than the last sample of its series.
     DeltaTooLate,
     /// `native_histograms_ingestion_enabled` is off.
     HistogramDisabled,
@@ -52,7 +52,7 @@ pub enum SampleRejectReason {
     HistogramBuckets,
     /// The histogram has too many buckets even with the coarsest schema.
     HistogramNotReducible,
-    /// The data point of OTLP has no equivalent in Prometheus, for example because its temporality is delta.
+    /// The data point of OTLP has no equivalent in Prometheus, such as the delta of a sum that can fall.
     Untranslatable,
     /// The request exceeds the tenant's rate limit.
     RateLimited,

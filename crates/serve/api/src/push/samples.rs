@@ -11,7 +11,7 @@ use crate::push::store::{self, AdmittedRows, Push, append};
 use crate::push::{PushError, body};
 use base::metrics::Metric;
 use http::StatusCode;
-use ingest_rules::CheckedRows;
+use ingest_rules::{AdmittedAppend, CheckedRows};
 use model::sample::Sample;
 use model::{Ack, Batch, BoxFuture, Limits, Signal};
 use push_admission::samples::{
@@ -61,6 +61,10 @@ impl AdmittedRows for DecodedSamples {
 
     fn candidate(&self) -> Option<&Candidate> {
         self.admitted.candidate.as_ref()
+    }
+
+    fn destination<'c>(&self, context: &'c Context) -> &'c AdmittedAppend {
+        if self.admitted.has_deltas { context.delta_sums() } else { &context.stores().metrics.append }
     }
 
     fn future_ns(&self) -> Option<i64> {

@@ -8,9 +8,10 @@ use crate::context::Context;
 use crate::error::HttpError;
 use crate::push::samples::DecodedSamples;
 use axum::body::Bytes;
+use base::Warning;
 use base::metrics::Metric;
 use base::unit::Period;
-use ingest_rules::{AdmittedBatch, Arrival, CheckedRows, Intake, RuleOutcome};
+use ingest_rules::{AdmittedAppend, AdmittedBatch, Arrival, CheckedRows, Intake, RuleOutcome};
 use model::{Ack, Batch, IngestionPolicies, Limits, Signal, Tenant};
 use push_admission::RateLimit;
 use push_admission::lines::AdmittedLines;
@@ -28,6 +29,9 @@ static CLOCK_BEHIND: Metric = Metric::gauge(
     "Time by which the clock of this server is behind those of nearly all senders, in seconds; 0 if it is not.",
     &[],
 );
+
+static WRONG_CLOCK: Warning =
+    Warning { cause: "the system clock is behind those of all senders", fix: "correct the clock" };
 
 /// A push whose body was read.
 #[derive(Clone)]
@@ -142,6 +146,11 @@ pub trait AdmittedRows: CheckedRows + Sized + Send + 'static {
         None
     }
 
+    /// The way into the store.
+    fn destination<'c>(&self, context: &'c Context) -> &'c AdmittedAppend {
+        &context.stores()[Self::SIGNAL].append
+    }
+
     /// Time of a row that was rejected because it lies in the future.
     fn future_ns(&self) -> Option<i64> {
         None
@@ -232,6 +241,7 @@ fn observe_clock<R: AdmittedRows>(context: &Context, push: &Push, rows: &R) -> b
     };
     let behind = Period(behind_ns);
     context.registry().gauge(&CLOCK_BEHIND, &[]).set(behind.duration().as_secs_f64());
+    context.registry().warnings().set(&WRONG_CLOCK, "", !behind.is_zero());
     if behind.is_zero() {
         tracing::info!("the clock of this server agrees with those of the senders again");
     } else {
@@ -312,7 +322,7 @@ async fn append_within_rate<R: AdmittedRows>(
     rows: R,
     admitted: &AdmittedBatch,
 ) -> Result<PushOutcome, PushError> {
-    let (batch, store) = (admitted.batch(), &context.stores()[R::SIGNAL].append);
+    let (batch, store) = (admitted.batch(), rows.destination(context));
     if !batch.is_empty()
         && !push.is_backfill
         && let Some((limit, size)) = rows.rate(&push.limits)

@@ -139,6 +139,25 @@ impl Episode {
     }
 }
 
+/// Keeps one in `step` data points of a result of [`Episode::metrics`], for the services and users that pass `is_wanted`.
+pub fn part_of(metrics: &Value, step: usize, is_wanted: impl Fn(&str, &str) -> bool) -> Value {
+    let mut part = metrics.clone();
+    for (resource, service) in part["resourceMetrics"].as_array_mut().unwrap().iter_mut().zip(SERVICES) {
+        let metrics = resource["scopeMetrics"][0]["metrics"].as_array_mut().unwrap().iter_mut();
+        for data in metrics
+            .flat_map(|metric| metric.as_object_mut().unwrap().values_mut())
+            .filter(|data| data.is_object())
+        {
+            let is_kept = |point: &&Value| {
+                is_wanted(service, point["attributes"][0]["value"]["stringValue"].as_str().unwrap())
+            };
+            let points = data["dataPoints"].as_array().unwrap().iter().step_by(step).filter(is_kept);
+            data["dataPoints"] = points.cloned().collect();
+        }
+    }
+    part
+}
+
 /// The fields of the data point of each scrape, if it has one.
 fn values(shape: Shape, random: &mut Random) -> Vec<Option<Value>> {
     // The scrape at which the reset, the outage or the gap begins.

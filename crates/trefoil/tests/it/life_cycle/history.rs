@@ -2,7 +2,7 @@
 
 use super::answers::{Answers, Cell};
 use super::deployment::{Deployment, call, get, send};
-use super::episode::{Episode, SERVICES, USERS};
+use super::episode::{self, Episode, SERVICES, USERS};
 use super::model::{CellState, Effect, Model, RequestId};
 use super::promql;
 use crate::harness::{HOUR, Random, Server, now_ns, wait_for};
@@ -21,12 +21,14 @@ const CANCEL_PERIOD_NS: i64 = DAY_NS;
 #[derive(Clone, Copy, Debug)]
 pub enum Step {
     Push,
+    /// Pushes an episode from just before the last one, into a day that may be rewritten.
+    PushLate,
     /// Sends the lines of an episode again.
     RepeatPush,
     Flush,
     /// Also encodes old logs densely.
     Compact,
-    /// Lets retention, delete requests and all rewrites work.
+    /// Lets retention, delete requests and all rewrites work. Then sends some samples of each episode again.
     PassTime,
     Mask,
     Pin,
@@ -63,6 +65,8 @@ pub struct History {
     deployment: Deployment,
     random: Random,
     model: Model,
+    /// The push of metrics of each episode.
+    metrics: Vec<Value>,
     has_mask: bool,
     requests: BTreeMap<RequestId, Request>,
     last_request: RequestId,
@@ -72,8 +76,8 @@ pub struct History {
 
 impl History {
     pub fn new(deployment: Deployment, random: Random) -> Self {
-        let (model, requests, last_request, backups, seen) = Default::default();
-        Self { deployment, random, model, has_mask: false, requests, last_request, backups, seen }
+        let (model, metrics, requests, last_request, backups, seen) = Default::default();
+        Self { deployment, random, model, metrics, has_mask: false, requests, last_request, backups, seen }
     }
 
     pub fn unseen_effects(&self) -> Vec<Effect> {
@@ -82,7 +86,8 @@ impl History {
 
     pub async fn take(&mut self, step: Step) {
         match step {
-            Step::Push => self.push().await,
+            Step::Push => self.push(now_ns() - 2 * HOUR_NS).await,
+            Step::PushLate => self.push(self.model.episodes.last().unwrap().start_ns).await,
             Step::RepeatPush => self.repeat_push().await,
             Step::Flush => drop(self.post("/flush", &Value::Null).await),
             Step::Compact => drop(self.post("/compact", &Value::Null).await),
@@ -134,9 +139,10 @@ impl History {
         Answers::ask(self.any_node(), &episodes).await
     }
 
-    async fn push(&mut self) {
+    /// Pushes an episode that starts at `latest_ns` or shortly before.
+    async fn push(&mut self, latest_ns: i64) {
         // Episodes are at least an hour apart, so that no window has samples of two.
-        let mut start_ns = (now_ns() / (2 * HOUR_NS) - 1) * 2 * HOUR_NS;
+        let mut start_ns = latest_ns / (2 * HOUR_NS) * 2 * HOUR_NS;
         while self.model.episodes.iter().any(|episode| episode.start_ns == start_ns) {
             start_ns -= 2 * HOUR_NS;
         }
@@ -153,6 +159,7 @@ impl History {
         self.post("/api/dashboards/db", &json!({"dashboard": {"uid": uid, "title": uid}})).await;
         self.model.dashboards.insert(uid);
         self.model.episodes.push(episode);
+        self.metrics.push(metrics);
 
         self.add_cells(episode).await;
     }
@@ -210,6 +217,29 @@ impl History {
             for state in self.model.cells.values_mut() {
                 state.is_removed |= state.hidden_by.contains(id);
             }
+        }
+        self.repeat_samples().await;
+    }
+
+    /// Sends every few samples of the cells again that are still stored. The server may reject them, but no answer may change.
+    async fn repeat_samples(&mut self) {
+        self.model.age(now_ns());
+        for (episode, metrics) in self.metrics.iter().enumerate() {
+            let is_stored = |service: &str, user: &str| {
+                let is_wanted = |cell: &Cell| {
+                    (cell.episode, cell.signal, cell.service, cell.user)
+                        == (episode, Signal::Sample, service, user)
+                };
+                let mut cells = self.model.cells.iter().filter(|(cell, _)| is_wanted(cell));
+                cells.all(|(_, state)| state.hidden_by.is_empty() && !state.is_removed && !state.is_uncertain)
+            };
+            let part = episode::part_of(metrics, 3 + (now_ns() / HOUR_NS % 17) as usize, is_stored);
+            let (status, answer) =
+                send(&self.deployment.nodes[0], Method::POST, "/otlp/v1/metrics", &[], &part).await;
+            assert!(
+                status == 200 || answer.to_string().contains("already downsampled or aggregated"),
+                "{answer}"
+            );
         }
     }
 

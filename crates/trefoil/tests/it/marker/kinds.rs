@@ -102,7 +102,7 @@ pub fn use_of(kind: StateKind, markers: &Markers, webhook_url: &str) -> Use {
         // The member of the tenant sends all these requests with a token, and each is counted.
         StateKind::Tokens | StateKind::Counters => Use::default(),
         // The pushes of the customers fill them, and no route shows them.
-        StateKind::DeltaSums | StateKind::AdmissionCaches => Use::default(),
+        StateKind::AdmissionCaches => Use::default(),
         // Only the operator's settings make them.
         StateKind::RemoteWriteQueues | StateKind::ConfiguredState => Use::default(),
         // They consist of times and the names of nodes, and no request of a tenant writes them.

@@ -91,7 +91,6 @@ fn ways_to_write(kind: StateKind) -> Vec<Way> {
         | StateKind::SlowQueries
         | StateKind::Agents
         | StateKind::SpanMetrics
-        | StateKind::DeltaSums
         | StateKind::AdmissionCaches
         | StateKind::RemoteWriteQueues
         | StateKind::ConfiguredState

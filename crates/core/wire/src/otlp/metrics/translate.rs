@@ -226,6 +226,7 @@ impl<V: SeriesVisitor> Translator<'_, V> {
         let exemplars = translate_exemplars(&point.exemplars);
         let mut series = new_series(name, &labels, None);
         series.histograms.push((point.header.ts_ms(), histogram));
+        self.add_temporality(&mut series, &point.header);
         series.exemplars = exemplars.iter().map(TranslatedExemplar::as_exemplar).collect();
         self.visitor.visit_series(&series).map(Ok)
     }
@@ -234,6 +235,10 @@ impl<V: SeriesVisitor> Translator<'_, V> {
     fn add_sample(&self, series: &mut Series<'_>, header: &PointHeader<'_>, value: f64) {
         let value = if header.has_no_value() { stale_marker() } else { value };
         series.floats.push((header.ts_ms(), value));
+        self.add_temporality(series, header);
+    }
+
+    fn add_temporality(&self, series: &mut Series<'_>, header: &PointHeader<'_>) {
         if self.is_delta {
             series.is_delta = true;
             series.add_start((header.start_ns / 1_000_000) as i64, header.ts_ms());
@@ -278,6 +283,7 @@ fn can_add_up(data: &MetricData<'_>) -> bool {
     match data {
         MetricData::Sum(sum) => sum.is_monotonic && sum.points.temporality == DELTA,
         MetricData::Histogram(histogram) => histogram.temporality == DELTA,
+        MetricData::ExponentialHistogram(histogram) => histogram.temporality == DELTA,
         _ => false,
     }
 }

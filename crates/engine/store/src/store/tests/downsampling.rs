@@ -6,7 +6,7 @@ use super::*;
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS};
 use model::limits::DownsamplingRule;
 use promql::query::{LOOKBACK_NS, MetricQuery};
-use promql::run::{MetricAnswer, MetricEngine, MetricSeries};
+use promql::run::{MetricAnswer, MetricEngine, MetricOutcome, MetricSeries};
 use query_shared::eval::window::Steps;
 
 /// Time of the first sample, six hours long.
@@ -56,6 +56,13 @@ async fn answer(store: &Arc<Store>, text: &str) -> Vec<MetricSeries> {
 }
 
 async fn answer_at(store: &Arc<Store>, text: &str, steps: Steps) -> Vec<MetricSeries> {
+    match outcome(store, text, steps).await.answer {
+        MetricAnswer::Matrix(series) => series,
+        other => panic!("{other:?}"),
+    }
+}
+
+async fn outcome(store: &Arc<Store>, text: &str, steps: Steps) -> MetricOutcome {
     let query = MetricQuery {
         tenants: vec![Tenant::single()],
         text: text.to_owned(),
@@ -65,10 +72,7 @@ async fn answer_at(store: &Arc<Store>, text: &str, steps: Steps) -> Vec<MetricSe
         lookback_ns: LOOKBACK_NS,
     };
     let engine = MetricEngine::new(store.clone(), POOL.clone());
-    match engine.metrics(query, &Limits::default()).await.unwrap().answer {
-        MetricAnswer::Matrix(series) => series,
-        other => panic!("{other:?}"),
-    }
+    engine.metrics(query, &Limits::default()).await.unwrap()
 }
 
 /// Largest difference between two answers at the same time, as a part of the largest value.
@@ -117,6 +121,37 @@ async fn queries_of_old_samples_answer_as_before() {
         let difference = difference(before, &answer(&store, text).await);
         assert!(difference <= *allowed, "{text} differs by {difference}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_an_answer_from_downsampled_samples_says_that_it_is_approximate() {
+    let setup = setup(&[("", 30, 5)]);
+    let store = open(&setup).await;
+    fill(&store).await;
+    let infos = async |start_ns: i64| {
+        let steps = Steps { start_ns, end_ns: start_ns + HOUR_NS, step_ns: MINUTE_NS };
+        Vec::from_iter(outcome(&store, "temperature", steps).await.annotations.infos).concat()
+    };
+    assert_eq!(infos(START_NS).await, "");
+    store.engine.downsample(NOW_NS, CompactionMode::Forced).await.unwrap();
+    assert!(infos(START_NS).await.contains("interval of 5m, so results for that time are approximate"));
+    assert_eq!(infos(START_NS + DAY_NS).await, "");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rebuilt_catalogue_knows_which_blocks_were_downsampled() {
+    let setup = setup(&[("", 30, 30)]);
+    let store = open(&setup).await;
+    fill(&store).await;
+    store.engine.downsample(NOW_NS, CompactionMode::Forced).await.unwrap();
+    let query = "count_over_time(temperature[5m])";
+    let before = answer(&store, query).await;
+    for object in setup.bucket.list("catalogue").await.unwrap() {
+        setup.bucket.delete(&object.name).await.unwrap();
+    }
+
+    let without_rules = TestSetup { bucket: setup.bucket.clone(), ..TestSetup::new() };
+    assert!(difference(&before, &answer(&open(&without_rules).await, query).await) == 0.0);
 }
 
 #[tokio::test(flavor = "multi_thread")]

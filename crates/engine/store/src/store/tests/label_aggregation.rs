@@ -96,7 +96,12 @@ impl Metrics {
         metrics
     }
 
+    /// Writes a block without the check for late samples, as the log of a node that was down does.
     async fn write(&self, pod: i64, scrapes: Range<i64>) {
+        write_unchecked(&self.store, Self::batch(pod, scrapes)).await;
+    }
+
+    fn batch(pod: i64, scrapes: Range<i64>) -> Batch {
         let mut batch = BatchBuilder::new(Tenant::single(), Signal::Sample, NOW_NS);
         for (number, (name, label, _)) in scrape(pod, 0).into_iter().enumerate() {
             for at in scrapes.clone() {
@@ -113,8 +118,7 @@ impl Metrics {
             let pairs = [("__name__", name), ("job", "shop"), ("pod", &pod), ("zone", &zone), label];
             batch.end_stream(Labels::from_pairs(pairs).as_ref());
         }
-        assert_eq!(self.store.append(batch.build()).await.unwrap().rejected, []);
-        self.store.flush(None).await.unwrap();
+        batch.build()
     }
 
     async fn aggregate(&self, now_ns: i64) -> usize {
@@ -224,6 +228,26 @@ async fn late_series_count_once_and_repeated_ones_not_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn repeated_samples_are_rejected_even_without_the_rule_and_new_ones_are_stored() {
+    let (metrics, raw) = (Metrics::new().await, Metrics::new().await);
+    raw.write(4, SCRAPES).await;
+    metrics.aggregate(NOW_NS).await;
+    metrics.limits.lock().label_aggregation.clear();
+    metrics.store.append(Metrics::batch(4, SCRAPES)).await.unwrap();
+    for (pod, scrapes) in [(1, SCRAPES), (0, -3..3), (2, -240..-71), (3, 61..62)] {
+        let batch = Metrics::batch(pod, scrapes.clone());
+        let error = metrics.store.append(batch.clone()).await.unwrap_err();
+        // The quantiles of the summary are not aggregated.
+        assert!(
+            error.to_string().starts_with(&format!("{} samples, such as", 5 * scrapes.count())),
+            "{error}"
+        );
+        metrics.store.append(batch.into_import()).await.unwrap();
+    }
+    metrics.check(&raw.answers().await).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_crash_changes_nothing_and_little_memory_suffices() {
     let mut metrics = Metrics::new().await;
     let (before, engine) = (metrics.answers().await, metrics.store.engine.clone());
@@ -321,8 +345,7 @@ async fn a_sum_remembers_thousands_of_members() {
                 );
             }
         }
-        metrics.store.append(batch.build()).await.unwrap();
-        metrics.store.flush(None).await.unwrap();
+        write_unchecked(&metrics.store, batch.build()).await;
         metrics.limits.lock().label_aggregation[0].interval = Period(HOUR_NS);
         metrics.aggregate(FIRST_DAY_DUE_NS).await;
         assert_eq!(Vec::from_iter(metrics.points("up offset 1h", 0, 1).await.into_values()), [2500.0]);

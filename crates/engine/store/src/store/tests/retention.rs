@@ -124,6 +124,33 @@ async fn the_oldest_blocks_of_metrics_are_removed_beyond_their_size() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_size_limit_removes_imported_history_before_the_current_rows_of_its_block() {
+    let mut setup = TestSetup::new();
+    let store = setup.open().await;
+    let texts: Vec<String> =
+        (0..400_u64).map(|day| format!("{:x}", day.wrapping_mul(u64::MAX / 409))).collect();
+    let history: Vec<_> =
+        (0..).zip(&texts).map(|(day, text)| (NOW_NS - day * DAY_NS, text.as_str())).collect();
+    push(&store, "a", &history).await;
+    store.flush(None).await.unwrap();
+    let size =
+        |store: &Store| store.engine.catalogue.state().all_blocks().map(|meta| meta.size_bytes).sum::<u64>();
+    let size_max = size(&store) / 3;
+    kill(store).await;
+
+    setup.config.compactor.logs_retention_size = ByteSize(size_max);
+    let store = setup.open().await;
+    for _ in 0..10 {
+        store.retain(NOW_NS).await.unwrap();
+        store.drop_expired_streams(NOW_NS, CompactionMode::Forced).await.unwrap();
+    }
+    let days: Vec<i64> =
+        stored_days(&store, Signal::Line, "app").await.into_iter().map(|(_, day)| day).collect();
+    assert!(size(&store) <= size_max && days.len() >= 25, "{} bytes, {} days", size(&store), days.len());
+    assert_eq!(days, Vec::from_iter(1 - days.len() as i64..=0), "the newest days stay");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn single_rows_have_periods_by_their_metadata() {
     let rule = |selector: &str, priority, days| StreamRetention {
         selector: selector.to_owned(),

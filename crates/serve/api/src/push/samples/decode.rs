@@ -37,12 +37,9 @@ pub struct DecodedSamples {
 pub fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<DecodedSamples, PushError> {
     let (config, state) = (&context.config().distributor, context.admission());
     let batch_bytes_max = BATCH_BYTES_MAX.min(lease.decompressed_bytes_max()) as usize;
-    // A name that no other process has, whatever the names of the nodes are.
-    let process = (context.cluster().member_count() > 1).then(|| format!("{:x}", context.process().start_ns));
     let is_repaired = |labels: LabelsRef<'_>| push.intake.repairs_series(&push.tenant, labels, &push.limits);
     let mut admission = SampleAdmission::new(&push.tenant, &push.limits, push.received_ns, batch_bytes_max)
-        .with_repair_test(&is_repaired)
-        .with_delta_sums(&state.delta_sums, process.as_deref());
+        .with_repair_test(&is_repaired);
     if push.is_backfill {
         admission = admission.accepting_any_age();
     }

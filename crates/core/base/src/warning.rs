@@ -1,0 +1,50 @@
+//! Conditions that last until somebody acts. The status of the cluster lists those of all nodes.
+
+use parking_lot::Mutex;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// Declaration of a lasting warning. Everybody may read the status, so its texts are fixed, and the log has the details.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Warning {
+    /// The condition and its effect, as the first part of a sentence.
+    pub cause: &'static str,
+    /// The action that ends it.
+    pub fix: &'static str,
+}
+
+/// The warnings of a process that hold now. Cloning shares them.
+#[derive(Clone, Debug, Default)]
+pub struct Warnings(Arc<Mutex<BTreeSet<(&'static Warning, String)>>>);
+
+impl Warnings {
+    /// Notes whether `warning` holds for `subject`, such as a signal or a tenant. It lasts as long as it holds for any.
+    pub fn set(&self, warning: &'static Warning, subject: &str, holds: bool) {
+        let (mut all, key) = (self.0.lock(), (warning, subject.to_owned()));
+        if holds {
+            all.insert(key);
+        } else {
+            all.remove(&key);
+        }
+    }
+
+    /// One sentence for each warning.
+    pub fn texts(&self) -> BTreeSet<String> {
+        self.0.lock().iter().map(|(Warning { cause, fix }, _)| format!("{cause}; {fix}")).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_warning_lasts_until_its_last_subject_is_repaired_and_names_none() {
+        static BROKEN: Warning = Warning { cause: "a file is broken", fix: "repair it" };
+        let warnings = Warnings::default();
+        for (subject, holds, count) in [("a", true, 1), ("b", true, 1), ("a", false, 1), ("b", false, 0)] {
+            warnings.set(&BROKEN, subject, holds);
+            assert_eq!(Vec::from_iter(warnings.texts()), vec!["a file is broken; repair it"; count]);
+        }
+    }
+}

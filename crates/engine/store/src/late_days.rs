@@ -1,0 +1,66 @@
+//! Finds the days that have got rows after some work on them was done.
+
+use crate::block::BlockMeta;
+use crate::block_cache::RoundTrips;
+use crate::compact::BlockCursor;
+use crate::engine::Engine;
+use base::unit::DAY_NS;
+use base::{Error, Result};
+use model::late_days::{LateDays, LateDaysQuery};
+use model::{ScanStats, TimeRange};
+use std::collections::BTreeSet;
+
+impl Engine {
+    /// Answers `query` from the blocks.
+    ///
+    /// # Errors
+    /// Errors of the catalogue and of the blocks.
+    pub async fn late_days(&self, query: &LateDaysQuery) -> Result<LateDays> {
+        let LateDaysQuery { ref tenant, range, delay_ns, received_after_ns } = *query;
+        let mut days = LateDays::new();
+        for meta in self.catalogue.state_of(tenant, range).await?.blocks(tenant, range) {
+            let end_ns = meta.received_max_ns.saturating_sub(delay_ns).div_euclid(DAY_NS) * DAY_NS;
+            let late = TimeRange::new(range.start_ns, range.end_ns.min(end_ns));
+            if meta.received_max_ns > received_after_ns && late.start_ns < late.end_ns && meta.overlaps(late)
+            {
+                for day in self.days_with_rows(&meta, late).await? {
+                    let received_ns = days.entry(day).or_insert(i64::MIN);
+                    *received_ns = meta.received_max_ns.max(*received_ns);
+                }
+            }
+        }
+        Ok(days)
+    }
+
+    /// The days in `range` that have a row in a block. One old row makes a block overlap all days since, so these have to be read.
+    async fn days_with_rows(&self, meta: &BlockMeta, range: TimeRange) -> Result<BTreeSet<i64>> {
+        let day = |ts_ns: i64| ts_ns.div_euclid(DAY_NS);
+        if day(meta.max_ns) - day(meta.min_ns) <= 1 {
+            let ends_ns = [meta.min_ns, meta.max_ns].into_iter();
+            return Ok(ends_ns.filter(|ts_ns| range.contains(*ts_ns)).map(day).collect());
+        }
+        let (stats, round_trips) = (ScanStats::default(), RoundTrips::default());
+        let (block, budget) =
+            (self.block_cache.get(meta, &stats, &round_trips).await?, self.compaction_memory.clone());
+        // Held during compaction as well, so that only one store at a time needs the memory for it.
+        let _turn = self.unmergeable_blocks.lock().await;
+        let open = move || BlockCursor::new(block.clone(), &block.matching_streams(&[], range)?, &budget);
+        let (mut cursor, mut days) = (self.pool.run(open).await??, BTreeSet::new());
+        loop {
+            let ranges = cursor.ranges_to_fetch()?;
+            if !ranges.is_empty() {
+                cursor.add_fetched(
+                    self.block_cache.fetch_ranges(meta, &ranges, &stats, &round_trips).await?.into(),
+                );
+            }
+            let step = move || {
+                cursor.decode_next()?;
+                let rows = cursor.next_run();
+                Ok::<_, Error>((cursor, rows))
+            };
+            let (next, Some(rows)) = self.pool.run(step).await?? else { return Ok(days) };
+            days.extend(rows.ts_ns.into_iter().filter(|ts_ns| range.contains(*ts_ns)).map(day));
+            cursor = next;
+        }
+    }
+}

@@ -1,0 +1,203 @@
+//! Keeps a late sample out of the store if a rewrite has already put something in its place (`docs/design/downsampling.md`).
+//!
+//! Elsewhere a repeated row equals a stored one, and counts once. Downsampling and label aggregation remove that stored row, and
+//! record instead which times of which series their results stand for. Samples at all other times are stored, and rewritten later.
+
+use crate::engine::Engine;
+use crate::select;
+use aggregation::{Day, RECORD_NAME, Record};
+use base::unit::HOUR_NS;
+use base::{ByteBudget, Error, Result};
+use futures_util::TryStreamExt as _;
+use hashbrown::{HashMap, HashSet};
+use model::batch::BatchStream;
+use model::day_border::MARKER_NS;
+use model::segment::Segment;
+use model::{Batch, BatchBuilder, Completeness, Deletions, Matcher, PartialResponse, Selection, TimeRange};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// The results of rewrites that stand for samples of the series of a batch, by the fingerprints of these series.
+#[derive(Default)]
+struct Substitutes {
+    sums: HashMap<(Day, u64), Arc<Record>>,
+    /// Disjoint and ascending.
+    segments: HashMap<u64, Vec<Segment>>,
+}
+
+/// The samples that were taken out of a batch.
+pub struct ReplacedSamples {
+    count: u64,
+    example: String,
+}
+
+impl ReplacedSamples {
+    /// The answer to the sender.
+    pub fn error(&self) -> Error {
+        Error::invalid(format!(
+            "{} samples, such as {}, were rejected, because their series is already downsampled or aggregated at that time; the \
+             other samples were stored; to replace the old data, delete its whole days, and wait until the request is processed",
+            self.count, self.example
+        ))
+    }
+}
+
+impl Engine {
+    /// Returns `batch` without the samples for which a segment or a sum stands, and describes these.
+    ///
+    /// # Errors
+    /// Errors of a selection, except for an outage of the bucket.
+    pub async fn without_replaced_samples(
+        self: &Arc<Self>,
+        batch: Batch,
+    ) -> Result<(Batch, Option<ReplacedSamples>)> {
+        let Some((min_ns, max_ns)) = self.signal.has_floats().then(|| extent_ns(&batch)) else {
+            return Ok((batch, None));
+        };
+        // Pushes go on without the bucket. Queries and the next rewrite then count the samples once.
+        let completeness = PartialResponse::default().completeness();
+        // A sum begins up to an interval after its first sample.
+        let range = TimeRange::new(min_ns, max_ns.saturating_add(HOUR_NS));
+        let blocks = self
+            .state_for_read(batch.tenant(), range, &completeness)
+            .await?
+            .known_blocks_in(batch.tenant(), range);
+        let rewritten = blocks.iter().filter_map(|meta| Some((meta.max_ns, meta.downsampled?.interval_ns)));
+        let Some((until_ns, interval_ns)) =
+            rewritten.reduce(|one, other| (one.0.max(other.0), one.1.max(other.1)))
+        else {
+            return Ok((batch, None));
+        };
+        // No segment is longer than two intervals.
+        let margin_ns = interval_ns.saturating_mul(2);
+        let range =
+            TimeRange::new(min_ns.saturating_sub(margin_ns), max_ns.min(until_ns).saturating_add(margin_ns));
+        let late: Vec<_> =
+            batch.streams().filter(|stream| times_ns(stream).any(|ts_ns| ts_ns <= until_ns)).collect();
+        let mut substitutes = Substitutes::default();
+        substitutes.read_segments(self, self.late_selection(&batch, range, &completeness), &late).await?;
+        let days = late.iter().flat_map(times_ns).filter(|ts_ns| *ts_ns <= until_ns).filter_map(Day::of);
+        for day in BTreeSet::from_iter(days) {
+            let marker = TimeRange::new(day.end_ns() + MARKER_NS, day.end_ns() + MARKER_NS + 1);
+            substitutes
+                .read_sums(self, self.late_selection(&batch, marker, &completeness), day, &late)
+                .await?;
+        }
+        if substitutes.sums.is_empty() && substitutes.segments.is_empty() {
+            return Ok((batch, None));
+        }
+        self.pool.run(move || substitutes.remove_from(&batch)).await
+    }
+
+    fn late_selection(&self, batch: &Batch, range: TimeRange, completeness: &Completeness) -> Selection {
+        let budget = ByteBudget::new("check of late samples", self.memory.query_bytes);
+        Selection {
+            completeness: completeness.clone(),
+            ..Selection::new(batch.tenant().clone(), self.signal, range, budget)
+        }
+    }
+}
+
+impl Substitutes {
+    async fn read_segments(
+        &mut self,
+        engine: &Arc<Engine>,
+        all: Selection,
+        late: &[BatchStream<'_>],
+    ) -> Result<()> {
+        let series: HashSet<u64> = late.iter().map(BatchStream::fingerprint).collect();
+        let (matchers, mut lease) =
+            (Matcher::covering(late.iter().map(|stream| stream.labels))?, all.budget.lease(0)?);
+        let mut runs = select::select(engine.clone(), Selection { matchers, ..all }, Deletions::default());
+        let mut stored = HashMap::<u64, (Vec<Segment>, Vec<i64>)>::new();
+        while let Some(run) = runs.try_next().await? {
+            if series.contains(&run.stream.fingerprint) {
+                let ((segments, times_ns), rows) =
+                    (stored.entry(run.stream.fingerprint).or_default(), run.rows.into_plain());
+                lease.grow((rows.len() * size_of::<(Segment, i64)>()) as u64)?;
+                segments.extend(rows.rows().filter_map(|row| Segment::of_row(&row)));
+                times_ns.extend(
+                    rows.rows().filter(|row| !model::sample::is_exemplar(row.body)).map(|row| row.ts_ns),
+                );
+            }
+        }
+        for (fingerprint, (segments, mut times_ns)) in
+            stored.into_iter().filter(|(_, found)| !found.0.is_empty())
+        {
+            times_ns.sort_unstable();
+            times_ns.dedup();
+            self.segments.insert(
+                fingerprint,
+                model::segment::locate(&segments, &times_ns).into_iter().flatten().collect(),
+            );
+        }
+        Ok(())
+    }
+
+    /// Reads the records in the `markers` that end `day`.
+    async fn read_sums(
+        &mut self,
+        engine: &Arc<Engine>,
+        markers: Selection,
+        day: Day,
+        late: &[BatchStream<'_>],
+    ) -> Result<()> {
+        let series: HashSet<u64> = late.iter().map(BatchStream::fingerprint).collect();
+        let names: BTreeSet<&str> = late.iter().filter_map(|stream| stream.labels.get("__name__")).collect();
+        let markers = Selection { matchers: vec![Matcher::any_of("__name__", names)?], ..markers };
+        let mut runs = select::select(engine.clone(), markers, Deletions::default());
+        while let Some(run) = runs.try_next().await? {
+            let rows = run.rows.into_plain();
+            for record in
+                rows.rows().filter_map(|row| Record::decode(row.metadata.get(RECORD_NAME)?)).map(Arc::new)
+            {
+                let members =
+                    record.coverage.members().filter(|(fingerprint, _)| series.contains(fingerprint));
+                self.sums.extend(members.map(|(fingerprint, _)| ((day, fingerprint), record.clone())));
+            }
+        }
+        Ok(())
+    }
+
+    fn remove_from(&self, batch: &Batch) -> (Batch, Option<ReplacedSamples>) {
+        let mut output = BatchBuilder::new(batch.tenant().clone(), batch.signal(), batch.received_ns());
+        let mut replaced = None;
+        for stream in batch.streams() {
+            let fingerprint = stream.fingerprint();
+            let sum_of = |day| self.sums.get(&(day, fingerprint)).map(Arc::as_ref);
+            let are_in_sum =
+                aggregation::repeated_samples(fingerprint, &Vec::from_iter(times_ns(&stream)), sum_of);
+            let segments = self.segments.get(&fingerprint).map_or(&[][..], Vec::as_slice);
+            for (row, is_in_sum) in stream.rows().zip(are_in_sum) {
+                let next = segments.get(segments.partition_point(|segment| segment.end_ns <= row.ts_ns));
+                if is_in_sum || next.is_some_and(|segment| segment.start_ns < row.ts_ns) {
+                    let example =
+                        || format!("that of {} at {}", stream.labels, model::time::rfc3339(row.ts_ns));
+                    replaced.get_or_insert_with(|| ReplacedSamples { count: 0, example: example() }).count +=
+                        1;
+                } else {
+                    output.add_row(row);
+                }
+            }
+            output.end_stream_with_fingerprint(stream.labels, fingerprint);
+        }
+        (output.build().with_origin_of(batch), replaced)
+    }
+}
+
+fn times_ns<'b>(stream: &BatchStream<'b>) -> impl Iterator<Item = i64> + use<'b> {
+    stream.row_headers().map(|row| row.ts_ns)
+}
+
+/// The times of the oldest and of the newest row.
+fn extent_ns(batch: &Batch) -> (i64, i64) {
+    let (mut min_ns, mut max_ns) = (i64::MAX, i64::MIN);
+    let mut include = |ts_ns: i64| (min_ns, max_ns) = (min_ns.min(ts_ns), max_ns.max(ts_ns));
+    for stream in batch.streams() {
+        match stream.only_float() {
+            Some((ts_ns, _)) => include(ts_ns),
+            None => times_ns(&stream).for_each(&mut include),
+        }
+    }
+    (min_ns, max_ns)
+}

@@ -1,0 +1,146 @@
+//! Turns the deltas of OTLP into cumulative series (`docs/design/ingest.md`).
+//!
+//! ```text
+//! batch with deltas ─▶ wait for its series ─▶ read their last samples ─▶ add the deltas that these lack ─▶ append
+//! ```
+//!
+//! Nothing is kept between pushes. The stored samples are the sum, and also show which deltas it has. So any process can continue a
+//! sum, and two processes that add the same delta write the same row.
+
+mod delta;
+mod stored;
+mod sum;
+mod turns;
+
+pub(crate) use delta::Delta;
+
+use crate::samples::{SampleRejectReason, count_discarded};
+use base::metrics::Registry;
+use base::{ByteBudget, Error, OpaqueArc, Pool, Result};
+use hashbrown::HashMap;
+use model::{Ack, Append, Batch, BatchBuilder, BoxFuture, Labels, LabelsRef, RowRef, Select, TenantLimits};
+use std::sync::Arc;
+use sum::{Outcome, Sum};
+use turns::Turns;
+
+/// Largest batch that is added up on the connection's thread. For smaller ones the switch to a compute thread costs more.
+const INLINE_BYTES_MAX: usize = 16 << 10;
+
+/// The sums of a batch by the fingerprints of their series.
+type Sums = HashMap<u64, Sum, foldhash::fast::RandomState>;
+
+/// The components that [`DeltaSums`] uses.
+pub struct DeltaSumParts {
+    /// Stores the samples of the sums.
+    pub append: Arc<dyn Append>,
+    /// Reads the samples of all nodes, without those of delete requests.
+    pub select: Arc<dyn Select>,
+    /// Limits by tenant.
+    pub limits: TenantLimits,
+    /// Memory for the samples that are read.
+    pub memory: ByteBudget,
+    /// Compute threads.
+    pub pool: Pool,
+    /// Metrics of the process.
+    pub registry: Registry,
+}
+
+/// Appends batches of samples in which some rows are deltas. Only one process at a time should get the deltas of a series.
+#[derive(Clone)]
+pub struct DeltaSums(OpaqueArc<Inner>);
+
+struct Inner {
+    parts: DeltaSumParts,
+    turns: Turns,
+}
+
+/// The deltas of a batch that were not added.
+#[derive(Default)]
+struct LateDeltas {
+    count: u64,
+    example: Labels,
+}
+
+impl DeltaSums {
+    /// Creates the sums of a process.
+    pub fn new(parts: DeltaSumParts) -> Self {
+        Self(OpaqueArc::new(Inner { parts, turns: Turns::default() }))
+    }
+
+    async fn add_up(self, batch: Batch) -> Result<Ack> {
+        let (parts, tenant) = (&self.0.parts, batch.tenant().clone());
+        let (is_short, sent) = (batch.bytes().len() <= INLINE_BYTES_MAX, batch.clone());
+        let mut sums = parts.pool.run_unless_short(is_short, move || sums_of(&sent)).await?;
+        let _turn = self.0.turns.wait(&tenant, sums.keys().copied()).await?;
+        let _memory = stored::read(parts, &tenant, &mut sums).await?;
+        let buckets_max = (parts.limits)(&tenant).max_native_histogram_buckets;
+        let add_up = move || with_sums(&batch, sums, buckets_max);
+        let (batch, late) = parts.pool.run_unless_short(is_short, add_up).await?;
+        let ack = if batch.is_empty() { Ack::default() } else { parts.append.append(batch).await? };
+        if late.count == 0 {
+            return Ok(ack);
+        }
+        count_discarded(&parts.registry, &tenant, SampleRejectReason::DeltaTooLate, late.count);
+        Err(Error::invalid(format!(
+            "{} deltas, such as one of {}, were not added, because they are more than a day older than the last sample of their \
+             series; the other data was stored; send deltas in order, or use cumulative temporality",
+            late.count, late.example
+        )))
+    }
+}
+
+impl Append for DeltaSums {
+    fn append(&self, batch: Batch) -> BoxFuture<'_, Result<Ack>> {
+        // A task, because the turn must last until the rows are stored, also if the client stops waiting.
+        let adding = task::spawn_job("delta_sums", self.clone().add_up(batch));
+        Box::pin(async { adding.await.map_err(|e| Error::bug("adding up deltas panicked").with_source(e))? })
+    }
+}
+
+fn sums_of(batch: &Batch) -> Sums {
+    let mut sums = Sums::default();
+    for stream in batch.streams() {
+        for delta in stream.rows().filter_map(|row| Delta::decode(&row)) {
+            sums.entry(stream.fingerprint())
+                .or_insert_with(|| Sum::new(stream.labels.to_owned()))
+                .expect(delta);
+        }
+    }
+    sums
+}
+
+/// Replaces each delta of `batch` by the rows of its sum. The streams keep their positions, unless some deltas are too late.
+fn with_sums(batch: &Batch, mut sums: Sums, buckets_max: usize) -> (Batch, LateDeltas) {
+    sums.values_mut().for_each(|sum| sum.add_all(buckets_max));
+    let mut output = BatchBuilder::new(batch.tenant().clone(), batch.signal(), batch.received_ns());
+    let mut late = LateDeltas::default();
+    for stream in batch.streams() {
+        let Some(sum) = sums.get(&stream.fingerprint()) else {
+            output.copy_stream(&stream);
+            continue;
+        };
+        for row in stream.rows() {
+            match Delta::decode(&row).and_then(|delta| sum.outcome(&delta)) {
+                None => output.add_row(row),
+                Some(Outcome::Rows(rows)) => rows.iter().for_each(|row| output.add_row(row.as_ref())),
+                Some(Outcome::TooLate) => {
+                    late = LateDeltas { count: late.count + 1, example: sum.labels.clone() };
+                }
+            }
+        }
+        output.end_stream_with_fingerprint(stream.labels, stream.fingerprint());
+    }
+    (output.build().with_origin_of(batch), late)
+}
+
+/// Decodes any bytes as a delta and as the mark of one, and adds the delta to itself. The fuzz target calls this.
+pub fn decode_untrusted(bytes: &[u8]) {
+    let _ = delta::DeltaId::parse(&String::from_utf8_lossy(bytes));
+    let mut sum = Sum::new(Labels::default());
+    let rows = [0, 1 << 30].map(|ts_ns| RowRef { ts_ns, body: bytes, metadata: LabelsRef::EMPTY });
+    rows.iter().filter_map(Delta::decode).for_each(|delta| sum.expect(delta));
+    sum.add_all(0);
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,128 @@
+//! A restart, a retry or another node changes no number. The simulation has the same comparison under crashes and pauses.
+
+use crate::harness::{MINUTE, Server, TestClock, free_ports, http_client, now_ns};
+use base::unit::SECOND_NS;
+use serde_json::{Value, json};
+use std::path::Path;
+
+const TENANT: &str = "fake";
+const NAMES: [&str; 3] = ["a", "b", "c"];
+
+async fn post(server: &Server, path: &str, body: &Value) -> u16 {
+    let request = http_client().post(format!("{}{path}", server.url())).header("x-scope-orgid", TENANT);
+    request
+        .header("content-type", "application/json")
+        .body(body.to_string())
+        .send()
+        .await
+        .unwrap()
+        .status()
+        .as_u16()
+}
+
+/// Sends the deltas of the interval `number`, which has that many orders.
+async fn send_deltas(server: &Server, start_ns: i64, number: i64) {
+    let [from, to] = [number - 1, number].map(|number| (start_ns + number * SECOND_NS).to_string());
+    let point = json!({
+        "startTimeUnixNano": from, "timeUnixNano": to, "asInt": number,
+        "count": number, "sum": number, "scale": number % 3, "positive": {"offset": number, "bucketCounts": [number]},
+    });
+    let data = json!({"aggregationTemporality": 1, "isMonotonic": true, "dataPoints": [point]});
+    let metrics = json!([{"name": "orders", "sum": data}, {"name": "sizes", "exponentialHistogram": data}]);
+    let body = json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": metrics}]}]});
+    assert_eq!(post(server, "/otlp/v1/metrics", &body).await, 200);
+}
+
+/// Checks that both series have the deltas from 1 to `count`, and have never fallen.
+async fn check_sums(server: &Server, count: i64) {
+    let total = count * (count + 1) / 2;
+    for (query, expected) in [
+        ("orders_total", total),
+        ("histogram_count(sizes)", total),
+        ("resets(orders_total[1h])", 0),
+        ("resets(sizes[1h])", 0),
+    ] {
+        let answer = server.get_as(TENANT, &format!("/prometheus/api/v1/query?query={query}")).await.unwrap();
+        let values =
+            Vec::from_iter(answer["data"]["result"].as_array().unwrap().iter().map(|one| &one["value"][1]));
+        assert_eq!(json!(values), json!([expected.to_string()]), "{query}");
+    }
+}
+
+async fn start_cluster(bucket: &Path) -> [Server; 3] {
+    let ports = free_ports::<3>();
+    let join = ports.map(|port| format!("127.0.0.1:{port}"));
+    let mut nodes = [0, 1, 2].map(|at| Server::node(NAMES[at], "all", bucket, ports[at], &join));
+    for node in &mut nodes {
+        node.change_config(|config| config["limits_config"] = json!({"max_global_streams_per_user": 3}));
+        node.start().await;
+    }
+    for node in &nodes {
+        node.wait_for_ring(&NAMES.map(|name| (name, "ACTIVE"))).await;
+    }
+    nodes
+}
+
+/// The statuses of one push to each of the streams `names`.
+async fn push_lines(server: &Server, names: &[&str]) -> Vec<u16> {
+    let mut statuses = Vec::new();
+    for name in names {
+        let body =
+            json!({"streams": [{"stream": {"app": name}, "values": [[now_ns().to_string(), "a line"]]}]});
+        statuses.push(post(server, "/loki/api/v1/push", &body).await);
+    }
+    statuses
+}
+
+#[tokio::test]
+async fn a_delta_that_is_retried_after_a_restart_counts_once() {
+    let _clock = TestClock::start();
+    let (mut server, start_ns) = (Server::with_defaults(), now_ns() - 60 * SECOND_NS);
+    server.start().await;
+    for numbers in [[1, 2, 4], [4, 3, 2], [5, 3, 1]] {
+        for number in numbers {
+            send_deltas(&server, start_ns, number).await;
+        }
+        server.flush().await;
+        server.terminate().await;
+        server.start().await;
+    }
+    check_sums(&server, 5).await;
+}
+
+#[tokio::test]
+async fn established_streams_keep_their_place_after_a_restart_until_they_are_idle() {
+    let clock = TestClock::start();
+    let mut server = Server::with_limits("max_global_streams_per_user: 3");
+    server.start().await;
+    assert_eq!(push_lines(&server, &["a", "b", "c", "d"]).await, [204, 204, 204, 429]);
+    server.flush().await;
+    server.terminate().await;
+    server.start().await;
+    assert_eq!(push_lines(&server, &["d", "e", "f", "a", "b"]).await, [429, 429, 429, 204, 204]);
+    server.terminate().await;
+    clock.advance_in_steps(40 * MINUTE, 40 * MINUTE).await;
+    server.start().await;
+    assert_eq!(push_lines(&server, &["d", "e", "f", "a"]).await, [204, 204, 204, 429]);
+}
+
+#[tokio::test]
+async fn all_nodes_continue_one_sum_and_keep_one_limit() {
+    let (clock, bucket) = (TestClock::start(), tempfile::tempdir().unwrap());
+    let (mut nodes, start_ns) = (start_cluster(bucket.path()).await, now_ns() - 60 * SECOND_NS);
+    // A collector that empties its queue sends each delta to another node, all at once, and repeats some.
+    let pushes = (1..=12).chain(3..=7).zip(nodes.iter().cycle());
+    futures_util::future::join_all(pushes.map(|(number, node)| send_deltas(node, start_ns, number))).await;
+    check_sums(&nodes[0], 12).await;
+    assert_eq!(push_lines(&nodes[0], &["a", "b", "c"]).await, [204; 3]);
+    for (stopped, number) in (0..3).zip(13..) {
+        nodes[stopped].terminate().await;
+        clock.advance(MINUTE / 10).await;
+        let node = &nodes[(stopped + 1) % 3];
+        send_deltas(node, start_ns, number - 1).await;
+        send_deltas(node, start_ns, number).await;
+        check_sums(node, number).await;
+        assert_eq!(push_lines(node, &["d", "a", "b", "c"]).await, [429, 204, 204, 204]);
+        nodes[stopped].start().await;
+    }
+}
