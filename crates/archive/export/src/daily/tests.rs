@@ -1,6 +1,7 @@
 use super::*;
 use crate::tests::{FaultyStore, add_lines, column};
 use base::unit::HOUR_NS;
+use base::unit::Period;
 use config::Config;
 use config::storage::FaultInjectionConfig;
 use model::memory_store::MemoryStore;

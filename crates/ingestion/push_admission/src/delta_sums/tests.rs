@@ -133,7 +133,7 @@ async fn the_mark_of_a_delta_never_changes() {
     let store = MemoryStore::new();
     process(&store).append(floats(&[(10, 20, 1.0)])).await.unwrap();
     process(&store).append(floats(&[(0, 10, 2.0)])).await.unwrap();
-    assert_eq!(rows(&store).await[2].2.get("__delta__"), Some("1 1741640410000 GOLDEN"));
+    assert_eq!(rows(&store).await[2].2.get("__delta__"), Some("1 1741640410000 e5975251f53d3c78"));
 }
 
 /// A store that cannot read its rows from some time on.

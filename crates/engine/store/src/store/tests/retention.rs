@@ -142,7 +142,7 @@ async fn a_size_limit_removes_imported_history_before_the_current_rows_of_its_bl
     let store = setup.open().await;
     for _ in 0..10 {
         store.retain(NOW_NS).await.unwrap();
-        store.drop_expired_streams(NOW_NS, CompactionMode::Forced).await.unwrap();
+        store.engine.drop_expired_streams(NOW_NS, CompactionMode::Forced).await.unwrap();
     }
     let days: Vec<i64> =
         stored_days(&store, Signal::Line, "app").await.into_iter().map(|(_, day)| day).collect();
