@@ -12,19 +12,6 @@ struct KnownIssue {
 
 const KNOWN_ISSUES: &[KnownIssue] = &[
     KnownIssue {
-        name: "every node scrapes every target",
-        checks: &[ExtraScrapes],
-        applies: |case| case.has_several_scrapers(),
-    },
-    KnownIssue {
-        name: "a node without its target ends the series of other scrapers",
-        checks: &[FalsePage, FalseResolution, MissedPage],
-        applies: |case| {
-            case.has_several_scrapers()
-                && case.had(|it| matches!(it, NodeFault::Link(Link::To(Host::Targets), _)))
-        },
-    },
-    KnownIssue {
         name: "a throttled catalogue stops queries",
         checks: &[Unavailable],
         applies: |case| {
@@ -69,10 +56,6 @@ struct Case<'a> {
 impl Case<'_> {
     fn mentions(&self, text: &str) -> bool {
         self.violation.text.contains(text)
-    }
-
-    fn has_several_scrapers(&self) -> bool {
-        self.history.nodes.iter().filter(|node| node.scrapes).count() > 1
     }
 
     fn has_stopped_on_full_disk(&self) -> bool {

@@ -12,6 +12,8 @@ export interface Target {
   lastScrapeDuration: number
   /** Absent if the server scrapes the target. */
   agent?: string
+  /** The node of a cluster that scrapes the target. */
+  node?: string
 }
 
 export interface ScrapePool {

@@ -10,6 +10,7 @@ mod ha_keepers;
 mod http;
 mod ingest_rule_peers;
 mod rules;
+mod scrape_peers;
 mod service_graph;
 mod shared_limits;
 mod slos;

@@ -1,6 +1,7 @@
 //! Scrapes of targets, whose samples go to the store of metrics.
 
-use crate::sources::{Sources, WatchedAppend};
+use crate::cluster::ClusterNode;
+use crate::sources::WatchedAppend;
 use crate::stores::Stores;
 use anyhow::Result;
 use api::context::Core;
@@ -116,7 +117,7 @@ pub fn start(
     core: &Core,
     stores: &Stores,
     rules: Arc<TenantRules>,
-    sources: &Sources,
+    node: &ClusterNode,
 ) -> Result<Arc<Scraper>> {
     let config = &core.config;
     Scraper::check(&config.global, &config.scrape_configs)?;
@@ -129,16 +130,16 @@ pub fn start(
         pool: core.pool.clone(),
         target: Mutex::default(),
     };
-    let scraper = Arc::new(Scraper::new(Environment {
+    let scraper = Arc::new(node.share_targets(Scraper::new(Environment {
         receiver: Arc::new(receiver),
         tenant: Tenant::single(),
         pool: core.pool.clone(),
         clock: core.clock.clone(),
         registry: core.registry.clone(),
-        seed: seed(config),
-    }));
+        seed: seed(config, node.shares_targets()),
+    })));
     let reporting = scraper.clone();
-    sources.add(move || {
+    node.sources().add(move || {
         let can_store = append.failing_tenants().is_empty();
         // A job without targets writes nothing, so nobody has to take it over.
         let has_work = |job: &JobOutput| job.target_labels.as_ref().is_none_or(|all| !all.is_empty());
@@ -172,8 +173,12 @@ fn report(JobOutput { name, target_labels }: JobOutput, can_store: bool) -> Repo
     Report { source: Source { kind: SourceKind::Scraper, name, feed }, failure }
 }
 
-/// A number that differs between the servers of a pair, so that they scrape at different times.
-fn seed(config: &Config) -> u64 {
+/// A number that differs between the servers of a pair, so that they scrape at different times. The nodes of a cluster have the same
+/// one, so that a target keeps its times when it moves.
+fn seed(config: &Config, shares_targets: bool) -> u64 {
+    if shares_targets {
+        return 0;
+    }
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let text = format!("{host}{:?}", config.global.external_labels);
     model::stream::fingerprint(text.as_bytes())

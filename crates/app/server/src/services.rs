@@ -148,7 +148,7 @@ pub async fn start(
     let metadata = keep_metric_metadata(&core, bucket, &stores.shared().metrics)?;
     crate::access_labels::protect(config.clone(), access.clone(), &rules, &stores.shared().metrics);
     crate::access_labels::start(config.clone(), access.clone(), rules.ruler.clone(), span_metrics.clone());
-    let scraper = scraper::start(&core, stores, tenant_rules.clone(), node.sources())?;
+    let scraper = scraper::start(&core, stores, tenant_rules.clone(), node)?;
     remote_write::send_metadata(&forwarder, core.admission.clone(), tenancy.clone());
     let reloaded = ReloadedParts { scraper: scraper.clone(), forwarder, rule_files, routes };
     let services = Services {

@@ -1,6 +1,7 @@
 //! State that all targets share.
 
 use crate::metrics::ScrapeMetrics;
+use crate::share::Share;
 use crate::{OwnProber, Receiver};
 use base::{Clock, Pool};
 use kubernetes::GroupView;
@@ -16,6 +17,8 @@ pub struct ScrapeContext {
     pub seed: u64,
     /// Processes among which the targets are divided.
     pub group: kubernetes::Group,
+    /// Set in a cluster, whose nodes may have discovered different targets.
+    pub share: OnceLock<Arc<Share>>,
     pub prober: OnceLock<Arc<dyn OwnProber>>,
     pub metrics: ScrapeMetrics,
 }

@@ -7,6 +7,7 @@ use discovery::ADDRESS;
 use discovery::relabel::Relabeling;
 use model::{Labels, LabelsBuilder};
 use reqwest::Url;
+use std::net::IpAddr;
 
 const SCHEME: &str = "__scheme__";
 const PATH: &str = "__metrics_path__";
@@ -103,6 +104,16 @@ pub fn endpoint(settings: &JobSettings, found: &Labels) -> Result<Option<Endpoin
         labels.set("instance", &address);
     }
     Ok(Some(Endpoint { discovered, labels: labels.build(), url, interval, timeout, histograms }))
+}
+
+/// Whether `url` leads to the host of the process that requests it.
+pub fn is_loopback(url: &str) -> bool {
+    let Ok(url) = Url::parse(url) else { return false };
+    let host = url.host_str().unwrap_or_default();
+    match host.trim_matches(['[', ']']).parse::<IpAddr>() {
+        Ok(address) => address.is_loopback() || address.is_unspecified(),
+        Err(_) => host.trim_end_matches('.').rsplit('.').next() == Some("localhost"),
+    }
 }
 
 fn flag(labels: &LabelsBuilder, name: &str) -> Result<bool> {

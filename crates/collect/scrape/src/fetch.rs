@@ -28,17 +28,23 @@ pub struct FetchError {
     pub text: String,
     /// Whether the answer was too large.
     pub is_too_large: bool,
+    /// Whether the connection has failed or timed out, so that another host may succeed.
+    pub is_unreachable: bool,
 }
 
 impl FetchError {
-    fn new(text: impl Into<String>) -> Self {
-        Self { text: text.into(), is_too_large: false }
+    pub fn new(text: impl Into<String>) -> Self {
+        Self { text: text.into(), is_too_large: false, is_unreachable: false }
+    }
+
+    fn unreachable(endpoint: &Endpoint, reason: &str) -> Self {
+        Self { is_unreachable: true, ..Self::new(format!("Get {:?}: {reason}", masked::urls(&endpoint.url))) }
     }
 
     fn too_large(limit: u64) -> Self {
         Self {
-            text: format!("body size limit exceeded (body_size_limit: {limit} bytes)"),
             is_too_large: true,
+            ..Self::new(format!("body size limit exceeded (body_size_limit: {limit} bytes)"))
         }
     }
 }
@@ -59,13 +65,8 @@ pub async fn fetch(
             _ => exchange(settings, endpoint, client).await,
         }
     };
-    match tokio::time::timeout(endpoint.timeout.duration(), answer).await {
-        Ok(answer) => answer,
-        Err(_) => {
-            let url = masked::urls(&endpoint.url);
-            Err(FetchError::new(format!("Get {url:?}: context deadline exceeded")))
-        }
-    }
+    let answer = tokio::time::timeout(endpoint.timeout.duration(), answer).await;
+    answer.unwrap_or_else(|_| Err(FetchError::unreachable(endpoint, "context deadline exceeded")))
 }
 
 async fn probe(prober: &dyn OwnProber, url: &Url, endpoint: &Endpoint) -> Result<Answer, FetchError> {
@@ -82,7 +83,7 @@ async fn exchange(
     endpoint: &Endpoint,
     client: &HttpClient,
 ) -> Result<Answer, FetchError> {
-    let failed = |reason: String| FetchError::new(format!("Get {:?}: {reason}", masked::urls(&endpoint.url)));
+    let failed = |reason: String| FetchError::unreachable(endpoint, &reason);
     let encoding = if settings.config.enable_compression { "gzip" } else { "identity" };
     let timeout = endpoint.timeout.duration().as_secs_f64().to_string();
     let request = client.request(Method::GET, &endpoint.url).map_err(|error| failed(error.to_string()))?;

@@ -3,8 +3,9 @@
 use crate::MetricDescription;
 use crate::context::ScrapeContext;
 use crate::empty_job;
-use crate::endpoint::{Endpoint, discovered_labels, endpoint};
+use crate::endpoint::{Endpoint, discovered_labels, endpoint, is_loopback};
 use crate::settings::JobSettings;
+use crate::share::NODE_LABEL;
 use crate::status::{DroppedTarget, JobOutput, JobStatus};
 use crate::target::{Target, TargetSettings};
 use base::Result;
@@ -14,7 +15,7 @@ use connect::HttpClient;
 use discovery::{ADDRESS, Discovery};
 use futures_util::future::join_all;
 use kubernetes::GroupView;
-use model::Labels;
+use model::{Labels, LabelsBuilder};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -125,7 +126,8 @@ impl Job {
     /// Labels of each target with the metrics that it describes.
     pub fn descriptions(&self) -> Vec<(Labels, Vec<MetricDescription>)> {
         let targets = self.state.targets.lock();
-        targets.iter().map(|((labels, _), target)| (labels.clone(), target.descriptions())).collect()
+        let own = targets.iter().filter(|(_, target)| target.is_own());
+        own.map(|((labels, _), target)| (labels.clone(), target.descriptions())).collect()
     }
 }
 
@@ -198,6 +200,16 @@ fn is_own(view: &GroupView, endpoint: &Endpoint) -> bool {
     view.owns(endpoint.labels.bytes(), node.unwrap_or_default())
 }
 
+/// The same loopback address leads to another program on each node of a cluster, so it must give other series.
+fn keep_loopback_apart(shared: &ScrapeContext, endpoint: &mut Endpoint) {
+    if let Some(share) =
+        shared.share.get().filter(|share| is_loopback(&endpoint.url) && !share.peers.share_loopback())
+    {
+        let mut labels = LabelsBuilder::from(endpoint.labels.as_ref());
+        endpoint.labels = labels.set(NODE_LABEL, &share.peers.own_name()).build();
+    }
+}
+
 impl JobState {
     /// Starts the scrapes of new targets, changes those of known ones, and ends those of others.
     fn synchronize(
@@ -215,7 +227,8 @@ impl JobState {
         };
         for labels in &found {
             match endpoint(settings, labels) {
-                Ok(Some(endpoint)) => {
+                Ok(Some(mut endpoint)) => {
+                    keep_loopback_apart(shared, &mut endpoint);
                     endpoints.insert((endpoint.labels.clone(), endpoint.url.clone()), endpoint);
                 }
                 Ok(None) => {

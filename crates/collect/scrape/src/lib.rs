@@ -22,11 +22,14 @@ mod report;
 mod scraper;
 mod series_cache;
 mod settings;
+mod share;
 mod status;
 mod target;
 
+pub use endpoint::is_loopback;
 pub use scraper::{Environment, Scraper, WeakScraper};
 pub use settings::JobSettings;
+pub use share::{DescribedTarget, Peers, decode_untrusted};
 pub use status::{DroppedTarget, Health, JobOutput, JobStatus, TargetStatus};
 
 use base::Result;

@@ -39,7 +39,7 @@ pub fn target_count(pool: &ScrapePool) -> u64 {
     pool.up.saturating_add(pool.down).saturating_add(pool.unknown)
 }
 
-pub(crate) fn of_jobs(jobs: Vec<JobStatus>, agent: &str) -> TargetList {
+pub(crate) fn of_jobs(jobs: Vec<JobStatus>, agent: &str, node: &str) -> TargetList {
     let mut list = TargetList::default();
     for job in jobs {
         let count = |health| job.active.iter().filter(|target| target.health == health).count() as u64;
@@ -56,6 +56,7 @@ pub(crate) fn of_jobs(jobs: Vec<JobStatus>, agent: &str) -> TargetList {
             list.targets.push(Arc::new(ListedTarget {
                 pool: job.name.clone(),
                 agent: agent.to_owned(),
+                node: node.to_owned(),
                 url: masked::text(&target.url),
                 labels: masked_labels(&target.labels),
                 discovered: target.discovered,
@@ -78,7 +79,7 @@ pub struct TargetFilter {
     pub pool: String,
     /// `up`, `down` or `unknown`.
     pub health: String,
-    /// Text in the job, URL, agent, error or a label value, in lower case.
+    /// Text in the job, URL, agent, node, error or a label value, in lower case.
     pub search: String,
 }
 
@@ -89,7 +90,8 @@ impl TargetFilter {
     }
 
     fn allows(&self, target: &ListedTarget) -> bool {
-        let texts = [&target.pool, &target.url, &target.agent, &target.last_error].map(String::as_str);
+        let texts =
+            [&target.pool, &target.url, &target.agent, &target.node, &target.last_error].map(String::as_str);
         let mut texts = texts.into_iter().chain(target.labels.iter().map(|(_, value)| value));
         self.allows_pool(&target.pool)
             && (self.health.is_empty() || self.health == target.health)
@@ -180,8 +182,10 @@ pub fn target_json(target: &ListedTarget) -> Value {
         "scrapeInterval": target.interval,
         "scrapeTimeout": target.timeout,
     });
-    if !target.agent.is_empty() {
-        json["agent"] = target.agent.as_str().into();
+    for (field, name) in [("agent", &target.agent), ("node", &target.node)] {
+        if !name.is_empty() {
+            json[field] = name.as_str().into();
+        }
     }
     json
 }

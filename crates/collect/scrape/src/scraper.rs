@@ -1,18 +1,20 @@
 //! All jobs of a process.
 
+mod cluster;
+
 use crate::context::ScrapeContext;
 use crate::job::Job;
 use crate::metrics::ScrapeMetrics;
 use crate::settings::JobSettings;
 use crate::status::{JobOutput, JobStatus};
-use crate::{MetricDescription, OwnProber, Receiver};
+use crate::{OwnProber, Receiver};
 use base::metrics::Registry;
 use base::{Clock, Error, Pool, Result};
 use config::scrape::{GlobalConfig, ScrapeConfig};
 use futures_util::future::join_all;
 use kubernetes::Group;
 use model::BoxFuture;
-use model::{Labels, Tenant};
+use model::Tenant;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock, Weak};
@@ -30,7 +32,7 @@ pub struct Environment {
     pub clock: Clock,
     /// Metrics of the process.
     pub registry: Registry,
-    /// Number that differs between servers which scrape the same targets, so that they do not do it at the same time.
+    /// Number that decides the times of scrapes. It differs between the servers of a pair, and is equal for processes that divide targets.
     pub seed: u64,
 }
 
@@ -66,8 +68,8 @@ impl Scraper {
     pub fn in_group(environment: Environment, group: Group) -> Self {
         let Environment { receiver, tenant, pool, clock, registry, seed } = environment;
         let metrics = ScrapeMetrics::new(&registry);
-        let shared =
-            ScrapeContext { receiver, tenant, pool, clock, seed, group, prober: OnceLock::new(), metrics };
+        let (share, prober) = (OnceLock::new(), OnceLock::new());
+        let shared = ScrapeContext { receiver, tenant, pool, clock, seed, group, share, prober, metrics };
         Self(Arc::new(ScraperState {
             shared: Arc::new(shared),
             jobs: Mutex::default(),
@@ -141,7 +143,8 @@ impl Scraper {
 
     /// The jobs, targets and rejected objects without their secrets. `agent` is the name of this process, or empty for a server.
     pub fn list(&self, agent: &str) -> TargetList {
-        let mut list = crate::list::of_jobs(self.status(), agent);
+        let node = self.0.shared.share.get().map(|share| share.peers.own_name()).unwrap_or_default();
+        let mut list = crate::list::of_jobs(self.status(), agent, &node);
         list.rejected.clone_from(&self.0.rejected.lock());
         // Most jobs have no targets on most nodes. Only the elected member of a group lists such empty jobs.
         if !self.is_elected() {
@@ -169,11 +172,6 @@ impl Scraper {
         WeakScraper(Arc::downgrade(&self.0))
     }
 
-    /// Labels of each target with the metrics that it describes.
-    pub fn descriptions(&self) -> Vec<(Labels, Vec<MetricDescription>)> {
-        self.0.jobs.lock().values().flat_map(Job::descriptions).collect()
-    }
-
     pub fn job_names(&self) -> Vec<String> {
         self.0.jobs.lock().keys().cloned().collect()
     }
@@ -184,6 +182,9 @@ impl Scraper {
             self.set_rejected(Vec::new());
             let jobs = std::mem::take(&mut *self.0.jobs.lock());
             join_all(jobs.into_values().map(Job::stop)).await;
+            if let Some(share) = self.0.shared.share.get() {
+                share.leave().await;
+            }
         })
     }
 }

@@ -9,10 +9,11 @@ use crate::fetch::{self, Answer, FetchError};
 use crate::report::{ExtraReport, Report, ReportSeries};
 use crate::series_cache::SeriesCache;
 use crate::settings::JobSettings;
+use crate::share::{Claim, Share, TargetId};
 use crate::status::{Health, TargetStatus};
 use crate::{MetricDescription, Receiver};
-use base::unit::{MS_NS, Period};
-use base::{Result, masked};
+use base::unit::{MS_NS, Period, SECOND_NS};
+use base::{ErrorKind, Result, masked};
 use connect::HttpClient;
 use model::{Batch, BatchBuilder};
 use parking_lot::Mutex;
@@ -24,6 +25,9 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// A scrape that begins at most this late gets the time at which it should have begun. Equal distances compress well.
 const LATE_NS_MAX: i64 = 10 * MS_NS;
+
+/// The same for targets that nodes divide. Two nodes that scrape one for a moment must give their samples the same time.
+const SHARED_LATE_NS_MAX: i64 = SECOND_NS;
 
 /// Answers up to this size are decoded at once, larger ones on the compute threads.
 const INLINE_BYTES_MAX: usize = 32 << 10;
@@ -66,6 +70,7 @@ pub struct Target {
 struct TargetState {
     /// See [`Receiver::for_target`].
     own_receiver: Option<Arc<dyn Receiver>>,
+    share: Option<Arc<Share>>,
     cache: Mutex<SeriesCache>,
     adaptation: Mutex<Adaptation>,
     last: Mutex<LastScrape>,
@@ -77,12 +82,25 @@ impl TargetState {
     fn receiver<'a>(&'a self, shared: &'a ScrapeContext) -> &'a dyn Receiver {
         self.own_receiver.as_deref().unwrap_or(&*shared.receiver)
     }
+
+    fn owns(&self, endpoint: &Endpoint) -> bool {
+        self.share.as_ref().is_none_or(|share| share.owns(endpoint))
+    }
+
+    /// Drops what earlier scrapes have left. The node that scrapes now tracks the series, and marks their ends.
+    fn forget_scrapes(&self) {
+        *self.cache.lock() = SeriesCache::default();
+        *self.adaptation.lock() = Adaptation::default();
+        *self.last.lock() = LastScrape::default();
+    }
 }
 
 #[derive(Clone, Debug, Default)]
 struct LastScrape {
     health: Health,
     error: String,
+    /// See [`FetchError::is_unreachable`].
+    is_unreachable: bool,
     start_ns: i64,
     seconds: f64,
 }
@@ -90,8 +108,8 @@ struct LastScrape {
 impl Target {
     /// Starts to scrape. Needs a tokio runtime.
     pub fn start(shared: Arc<ScrapeContext>, settings: TargetSettings) -> Self {
-        let state =
-            Arc::new(TargetState { own_receiver: shared.receiver.for_target(), ..TargetState::default() });
+        let (own_receiver, share) = (shared.receiver.for_target(), shared.share.get().cloned());
+        let state = Arc::new(TargetState { own_receiver, share, ..TargetState::default() });
         let (commands, receiver) = watch::channel(Command::Run(Arc::new(settings)));
         let task_state = state.clone();
         let task = task::spawn_restarting("scrape_target", move || {
@@ -127,10 +145,15 @@ impl Target {
         Some(settings.endpoint.clone())
     }
 
-    /// State for people and clients.
+    /// Whether this process scrapes it, and no other node of its cluster.
+    pub fn is_own(&self) -> bool {
+        self.endpoint().is_some_and(|endpoint| self.state.owns(&endpoint))
+    }
+
+    /// State for people and clients; `None` unless this process scrapes it.
     pub fn status(&self) -> Option<TargetStatus> {
-        let Command::Run(settings) = self.commands.borrow().clone() else { return None };
-        let (endpoint, last) = (&settings.endpoint, self.state.last.lock().clone());
+        let endpoint = self.endpoint().filter(|endpoint| self.state.owns(endpoint))?;
+        let last = self.state.last.lock().clone();
         Some(TargetStatus {
             discovered: endpoint.discovered.clone(),
             labels: endpoint.labels.clone(),
@@ -153,14 +176,24 @@ impl Target {
 /// Scrapes until a command ends it.
 async fn run(shared: Arc<ScrapeContext>, state: Arc<TargetState>, mut commands: watch::Receiver<Command>) {
     let mut last: Option<Arc<TargetSettings>> = None;
-    let mut last_ns = 0;
+    let (mut last_ns, mut claim) = (0, None);
     loop {
         let command = commands.borrow_and_update().clone();
         let settings = match command {
             Command::Run(settings) => settings,
-            Command::End => return end(&shared, &state, last.as_deref()).await,
+            Command::End => {
+                drop(claim);
+                return end(&shared, &state, last.as_deref()).await;
+            }
             Command::Stop => return,
         };
+        if let Some(share) = state
+            .share
+            .as_ref()
+            .filter(|_| !claim.as_ref().is_some_and(|claim: &Claim| claim.is_for(&settings)))
+        {
+            claim = Some(share.claim(settings.clone()));
+        }
         let is_changed = |last: &Arc<TargetSettings>| !Arc::ptr_eq(&last.job, &settings.job);
         if last.as_ref().is_some_and(is_changed) {
             state.cache.lock().flush();
@@ -175,12 +208,76 @@ async fn run(shared: Arc<ScrapeContext>, state: Arc<TargetState>, mut commands: 
         let pause = Duration::from_nanos((scheduled_ns - now_ns).max(0) as u64);
         tokio::select! {
             () = tokio::time::sleep(pause) => {
-                scrape(&shared, &state, &settings, scheduled_ns).await;
-                (last, last_ns) = (Some(settings), scheduled_ns);
+                last_ns = scheduled_ns;
+                if is_own_turn(&shared, &state, &settings).await {
+                    scrape(&shared, &state, &settings, scheduled_ns).await;
+                    last = Some(settings);
+                } else if last.take().is_some() {
+                    state.forget_scrapes();
+                }
             }
             changed = commands.changed() => if changed.is_err() { return },
         }
     }
+}
+
+/// Whether this process makes the scrape that is due.
+async fn is_own_turn(shared: &ScrapeContext, state: &TargetState, settings: &TargetSettings) -> bool {
+    let Some(share) = &state.share else { return true };
+    share.wait_for_claims().await;
+    let (is_own, id) = (share.owns(&settings.endpoint), TargetId::of(&settings.endpoint));
+    if !is_own && share.is_retry_due(id) {
+        try_to_reach(shared, share, id).await;
+    }
+    is_own
+}
+
+/// Requests a target without storing anything, and notes whether it answers this node.
+pub async fn try_to_reach(shared: &ScrapeContext, share: &Share, id: TargetId) -> bool {
+    let Some(settings) = share.settings(id) else { return false };
+    let is_reached = !is_unreachable(&request(shared, &settings).await);
+    // A target that is down for all keeps its owner, so a failure changes only the time of the next retry.
+    if is_reached || share.is_retry_due(id) {
+        share.set_capable(id, is_reached);
+    }
+    is_reached
+}
+
+async fn request(shared: &ScrapeContext, settings: &TargetSettings) -> Result<Answer, FetchError> {
+    match &settings.error {
+        Some(error) => Err(FetchError::new(error)),
+        None => fetch::fetch(&settings.job, &settings.endpoint, &settings.client, shared.prober.get()).await,
+    }
+}
+
+fn is_unreachable(answer: &Result<Answer, FetchError>) -> bool {
+    answer.as_ref().is_err_and(|error| error.is_unreachable)
+}
+
+/// The answer of a target; `None` if only other nodes reach it, which then take it over.
+async fn request_or_hand_on(
+    shared: &ScrapeContext,
+    state: &TargetState,
+    settings: &TargetSettings,
+) -> Option<Result<Answer, FetchError>> {
+    let Some(share) = &state.share else { return Some(request(shared, settings).await) };
+    let (own, others) = (request(shared, settings), share.is_reached_by_others(&settings.endpoint));
+    let was_unreachable = state.last.lock().is_unreachable;
+    // Two timeouts in a row can take longer than the interval.
+    let (answer, is_reached_by_others) = if was_unreachable {
+        tokio::join!(own, others)
+    } else {
+        let answer = own.await;
+        let is_reached = is_unreachable(&answer) && others.await;
+        (answer, is_reached)
+    };
+    if is_unreachable(&answer) && is_reached_by_others {
+        let (job, url) = (&settings.job.config.job_name, config::masked::text(&settings.endpoint.url));
+        tracing::warn!(job, url, "this node cannot reach a target, and leaves it to a node that can");
+        share.set_capable(TargetId::of(&settings.endpoint), false);
+        return None;
+    }
+    Some(answer)
 }
 
 /// The next time after `now_ns` at which a target is scraped. Each target has its place in the interval, so that the load is even
@@ -201,14 +298,15 @@ async fn scrape(
     scheduled_ns: i64,
 ) {
     let (start, now_ns) = (Instant::now(), shared.clock.now_ns());
-    let tolerance = LATE_NS_MAX.min(settings.endpoint.interval.0 / 100);
+    let tolerance = match state.share {
+        Some(_) => SHARED_LATE_NS_MAX.min(settings.endpoint.interval.0 / 10),
+        None => LATE_NS_MAX.min(settings.endpoint.interval.0 / 100),
+    };
     let is_on_time = (now_ns - scheduled_ns).abs() <= tolerance;
     let ts_ms = if is_on_time { scheduled_ns } else { now_ns } / MS_NS;
     let time = ScrapeTime { tenant: shared.tenant.clone(), ts_ms, now_ns };
-    let answer = match &settings.error {
-        Some(error) => Err(FetchError { text: error.clone(), is_too_large: false }),
-        None => fetch::fetch(&settings.job, &settings.endpoint, &settings.client, shared.prober.get()).await,
-    };
+    let Some(answer) = request_or_hand_on(shared, state, settings).await else { return };
+    let is_unreachable = is_unreachable(&answer);
     let body_bytes = match &answer {
         Ok(answer) => answer.body.len() as i64,
         Err(error) => -i64::from(error.is_too_large),
@@ -243,7 +341,7 @@ async fn scrape(
     let health = if error.is_none() { Health::Up } else { Health::Down };
     log_result(state, settings, error.as_deref(), now_ns);
     let error = error.unwrap_or_default();
-    *state.last.lock() = LastScrape { health, error, start_ns: now_ns, seconds };
+    *state.last.lock() = LastScrape { health, error, is_unreachable, start_ns: now_ns, seconds };
     let descriptions = state.cache.lock().take_changed_descriptions();
     if !descriptions.is_empty() {
         shared.receiver.describe(descriptions);
@@ -340,9 +438,13 @@ async fn decode(
 async fn pass_on(shared: &ScrapeContext, state: &TargetState, settings: &TargetSettings, batch: Batch) {
     let descriptions = || state.cache.lock().descriptions();
     let rows = batch.row_count();
-    if let Err(error) =
-        state.receiver(shared).append_of_target(batch, &settings.endpoint.discovered, &descriptions).await
-    {
+    let result =
+        state.receiver(shared).append_of_target(batch, &settings.endpoint.discovered, &descriptions).await;
+    if let Some(share) = &state.share {
+        let is_cut_off = result.as_ref().is_err_and(|error| error.kind() == ErrorKind::Unavailable);
+        share.set_capable(TargetId::of(&settings.endpoint), !is_cut_off);
+    }
+    if let Err(error) = result {
         shared.metrics.lost.add(rows as f64);
         tracing::warn!(%error, samples = rows, "samples of a scrape are lost");
     }
@@ -351,6 +453,11 @@ async fn pass_on(shared: &ScrapeContext, state: &TargetState, settings: &TargetS
 /// Marks the end of all series of a target that is gone.
 async fn end(shared: &ScrapeContext, state: &TargetState, settings: Option<&TargetSettings>) {
     let Some(settings) = settings else { return };
+    if let Some(share) = &state.share
+        && share.is_taken_over(&settings.endpoint).await
+    {
+        return;
+    }
     let now_ns = shared.clock.now_ns();
     let time = ScrapeTime { tenant: shared.tenant.clone(), ts_ms: now_ns / MS_NS, now_ns };
     let mut batch = answer::without_answer(&mut state.cache.lock(), &time, None).batch;

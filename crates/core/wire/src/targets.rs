@@ -62,6 +62,9 @@ pub struct ListedTarget {
     pub pool: String,
     /// Host of the agent that scrapes it; empty if a server does.
     pub agent: String,
+    /// Name of the node that scrapes it; empty for an agent, and for a server without a cluster.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub node: String,
     /// URL with parameters.
     pub url: String,
     /// Labels of its series.

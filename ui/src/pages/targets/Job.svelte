@@ -13,6 +13,7 @@
     Object.entries(target.labels)
       .map(([name, value]) => `${/^[a-z_]\w*$/i.test(name) ? name : JSON.stringify(name)}=${JSON.stringify(value)}`)
       .join(', ')
+  const scraperText = ({ agent, node }: Target) => (agent ? `agent ${agent}` : node ? `node ${node}` : 'this server')
   const scrapeText = (target: Target) =>
     target.health === 'unknown'
       ? 'not scraped yet'
@@ -35,7 +36,7 @@
         <strong class:level-error={target.health === 'down'} class:up={target.health === 'up'}>{target.health}</strong>
         <span class="mono">{target.scrapeUrl}</span>
         <span class="gap"></span>
-        <span class="dim">{target.agent ? `agent ${target.agent}` : 'this server'}, {scrapeText(target)}</span>
+        <span class="dim">{scraperText(target)}, {scrapeText(target)}</span>
         <a href={href('metrics', { q: `up{${labelsText(target)}}` })}>History</a>
       </div>
       {#if target.lastError}<p class="mono level-error">{target.lastError}</p>{/if}

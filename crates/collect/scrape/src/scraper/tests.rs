@@ -1,5 +1,5 @@
 use super::*;
-use crate::Health;
+use crate::{Health, MetricDescription};
 use base::unit::Period;
 use config::discovery::StaticTargetsConfig;
 use model::Batch;

@@ -18,7 +18,9 @@ const COLORS: [(Health, &str); 3] =
 /// `GET /targets`
 pub async fn targets(_: Administrator, State(context): State<Context>) -> Response {
     let jobs = context.services().scraper.as_ref().map(|scraper| scraper.status()).unwrap_or_default();
-    let mut content = "<p><a href=\"ui/targets\">The UI</a> also lists the targets of agents.".to_owned();
+    let mut content =
+        "<p><a href=\"ui/targets\">The UI</a> also lists the targets of agents and of other nodes."
+            .to_owned();
     if jobs.is_empty() {
         content.push_str(
             "<p>This server scrapes nothing. Its configuration has no <code>scrape_configs</code>.",

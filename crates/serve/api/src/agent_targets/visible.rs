@@ -67,6 +67,7 @@ fn masked(target: &Arc<ListedTarget>, hidden: &HiddenFields) -> Arc<ListedTarget
     Arc::new(ListedTarget {
         pool: hidden.mask_value("job", &target.pool).into_owned(),
         agent: text(&target.agent),
+        node: text(&target.node),
         url: text(&target.url),
         last_error: text(&target.last_error),
         labels,

@@ -1,4 +1,4 @@
-//! `targets`, `targets/metadata` and `scrape_pools`: the targets of this server and of the tenant's agents. The server's own samples
+//! `targets`, `targets/metadata` and `scrape_pools`: the targets of the servers and of the tenant's agents. The server's own samples
 //! belong to the tenant of servers without tenants, so others do not see its targets.
 
 use crate::agent_targets::{self, TargetQuery};
@@ -7,14 +7,14 @@ use crate::error::{HttpError, HttpResult};
 use crate::params::Params;
 use crate::query::json_response;
 use crate::query::prometheus::params::{self, invalid};
-use crate::query::prometheus::{status, success};
+use crate::query::prometheus::status;
 use crate::tenant::{Administrator, Tenants};
 use axum::extract::State;
 use axum::response::Response;
 use http::{HeaderMap, StatusCode};
 use model::{Signal, Tenant};
-use scrape::Scraper;
 use scrape::list::{TargetFilter, masked_labels, target_json};
+use scrape::{DescribedTarget, Scraper};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -70,8 +70,8 @@ pub async fn targets(
     let host = external_host(&context, administrator.is_ok());
     let active = list.targets.into_iter().filter(move |_| shows_active).map(move |target| {
         let mut json = target_json(&target);
-        json["globalUrl"] =
-            global_url(&target.url, if target.agent.is_empty() { &host } else { &target.agent }).into();
+        let scraping_host = [&target.agent, &target.node].into_iter().find(|name| !name.is_empty());
+        json["globalUrl"] = global_url(&target.url, scraping_host.unwrap_or(&host)).into();
         json
     });
     reply.json(r#"{"status":"success","data":{"activeTargets":["#, active, close).await
@@ -82,7 +82,7 @@ fn optional_field(name: &str, items: &[impl serde::Serialize]) -> String {
     if items.is_empty() { String::new() } else { format!(r#","{name}":{}"#, json!(items)) }
 }
 
-/// The targets and rejected objects of this server and of the agents.
+/// The targets and rejected objects of all nodes and of the agents.
 async fn all_targets(
     context: &Context,
     tenants: &Tenants,
@@ -94,8 +94,10 @@ async fn all_targets(
         let scraper = scraper(context, tenants).filter(|_| *tenant == Tenant::single());
         let mut own = scraper.map(|scraper| scraper.list("")).unwrap_or_default();
         own.rejected.extend(context.services().rejected_objects.of(tenant));
+        let of_peers = if let Some(scraper) = scraper { scraper.lists_of_peers().await } else { Vec::new() };
+        let of_servers = std::iter::once(own).chain(of_peers).map(Arc::new).collect();
         let mut lists = agent_targets::of_tenant(context, tenants, tenant, headers, query).await;
-        lists.extend(agent_targets::visible_lists(vec![Arc::new(own)], tenants.policy(tenant)).await);
+        lists.extend(agent_targets::visible_lists(of_servers, tenants.policy(tenant)).await);
         lists.push(Arc::new(list));
         list = query.apply(lists).await;
     }
@@ -145,7 +147,11 @@ pub async fn metadata(State(context): State<Context>, tenants: Tenants, params: 
     };
     let metric = params.get("metric");
     let (policy, mut found) = (tenants.policy(&Tenant::single()), Vec::new());
-    for (labels, metrics) in scraper(&context, &tenants).map(Scraper::descriptions).unwrap_or_default() {
+    let (targets, warnings) = match scraper(&context, &tenants) {
+        Some(scraper) => scraper.descriptions(metric).await,
+        None => Default::default(),
+    };
+    for DescribedTarget { labels, metrics } in targets {
         if !policy.permits(Signal::Sample, labels.as_ref()) {
             continue;
         }
@@ -154,25 +160,21 @@ pub async fn metadata(State(context): State<Context>, tenants: Tenants, params: 
             continue;
         }
         let target = masked_labels(&labels);
-        for description in metrics.iter().filter(|known| metric.is_empty() || known.name == metric) {
-            let mut entry = json!({
-                "target": target,
-                "type": description.kind.name(),
-                "help": policy.hidden().mask_text(&description.help),
-                "unit": description.unit,
-            });
+        for [name, kind, help, unit] in metrics {
+            let help = policy.hidden().mask_text(&help);
+            let mut entry = json!({"target": target, "type": kind, "help": help, "unit": unit});
             if metric.is_empty() {
-                entry["metric"] = description.name.as_str().into();
+                entry["metric"] = name.into();
             }
             found.push(entry);
         }
     }
     found.truncate(limit);
-    if found.is_empty() {
-        Err(HttpError::new(StatusCode::NOT_FOUND, "specified metadata not found"))
-    } else {
-        Ok(success(&found.into()))
+    if found.is_empty() && warnings.is_empty() {
+        return Err(HttpError::new(StatusCode::NOT_FOUND, "specified metadata not found"));
     }
+    let (data, warnings) = (json!(found), optional_field("warnings", &warnings));
+    Ok(json_response(format!(r#"{{"status":"success","data":{data}{warnings}}}"#)))
 }
 
 #[cfg(test)]
