@@ -23,7 +23,8 @@ test('the navigation has an entry for pods, targets and agents only when there a
   const lastProbe = page.waitForResponse(/api\/v1\/targets/)
   await page.goto(`${url}/ui/server`)
   await lastProbe
-  await page.getByText('Healthy', { exact: true }).waitFor()
+  // The server warns if the host keeps temporary folders on a tmpfs or in a container's layer.
+  await page.getByText('Healthy', { exact: true }).or(page.getByText('data is stored on a tmpfs')).waitFor()
   expect(await entries(page)).toBe('Home Errors Logs Metrics Traces Dashboards Alerts SLOs Add data Usage Server')
   expect(await page.getByRole('button', { name: 'Agents' }).count()).toBe(0)
 

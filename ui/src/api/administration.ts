@@ -62,6 +62,8 @@ export const setLogLevel = (level: string) => getText('log_level', { log_level: 
 export interface ClusterStatus {
   /** Reasons for which the loss of one more node could lose data. */
   problems: string[]
+  /** Conditions that last until somebody acts, each as `CAUSE; FIX`. */
+  warnings?: string[]
   /** Names the nodes that have been unable to store a block for minutes, and the cause. */
   flush_failure?: string
 }

@@ -94,6 +94,7 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let stores = Stores::open(&shared).await?;
     // The stores lock the directory, so a second server that starts there by mistake leaves the record alone.
     installation.record(&config);
+    crate::storage::warn_of_volatile_directories(&config, &bucket, &registry);
     node.check_disk(&stores).await;
     let time = node.keep_time(timekeeper, &stores);
     let (cleaned, interval) = (stores.clone(), config.compactor.compaction_interval.duration());

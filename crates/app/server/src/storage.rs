@@ -2,19 +2,49 @@
 
 use crate::older_blocks;
 use anyhow::{Context as _, Result};
-use base::Clock;
 use base::metrics::Registry;
+use base::{Clock, Warning};
 use bucket::Bucket;
 use cluster::Members;
 use cluster::identity::presence::Presence;
-use config::Config;
+use config::{Config, Role};
 use model::BoxFuture;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// Time that the bucket may take for the check at startup.
 const BUCKET_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
+
+static VOLATILE_DIRECTORY: Warning = Warning {
+    cause: "data is stored on a tmpfs or in a container's own layer, so it is lost with the container or at a reboot",
+    fix: "put common.path_prefix and the storage on a volume, and copy the data there with `trefoil backup` and `trefoil restore`",
+};
+
+/// Warns if the write-ahead log of an ingester, or the directory of the bucket, is in a place that will vanish.
+pub fn warn_of_volatile_directories(config: &Config, bucket: &Bucket, registry: &Registry) {
+    let is_ingester = Role::of_target(&config.target).is_ok_and(|roles| roles.contains(&Role::Ingester));
+    let wal = is_ingester.then(|| config.wal_directory());
+    for directory in
+        wal.as_deref().into_iter().chain(bucket.local_directory()).filter(|path| is_volatile(path))
+    {
+        let Warning { cause, fix } = VOLATILE_DIRECTORY;
+        tracing::warn!(directory = %directory.display(), "{cause}; {fix}");
+        registry.warnings().set(&VOLATILE_DIRECTORY, "", true);
+    }
+}
+
+#[cfg(target_os = "linux")]
+fn is_volatile(directory: &Path) -> bool {
+    // The magic numbers of tmpfs, ramfs and overlayfs in statfs(2).
+    const KINDS: [u32; 3] = [0x0102_1994, 0x8584_58f6, 0x794c_7630];
+    rustix::fs::statfs(directory).is_ok_and(|stat| KINDS.contains(&(stat.f_type as u32)))
+}
+
+#[cfg(not(target_os = "linux"))]
+fn is_volatile(_: &Path) -> bool {
+    false
+}
 
 /// Creates the data directory, and returns its path.
 pub fn create_data_directory(config: &Config) -> Result<PathBuf> {

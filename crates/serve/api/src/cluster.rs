@@ -183,6 +183,8 @@ pub struct ClusterHealth {
     pub has_only_lost_blocks: bool,
     /// Facts that are no problem, but worth knowing.
     pub notes: Vec<String>,
+    /// The notes about conditions that last until somebody acts.
+    pub warnings: Vec<String>,
     /// The note about nodes that have been unable to store a block for minutes.
     pub flush_failure: Option<String>,
 }

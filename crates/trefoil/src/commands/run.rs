@@ -68,7 +68,13 @@ async fn serve(loaded: LoadedConfig, installation: Installation, is_demo: bool) 
         log_level,
         clock: Clock::System,
     };
-    let server = server::start(options).await?;
+    // Process 1 of a container never gets a signal for which it has no handler. Nothing is acknowledged yet, so it can end at once.
+    let mut signals = StopSignals::of_process();
+    let server = tokio::select! {
+        biased;
+        () = &mut signals.stop => return Ok(()),
+        server = server::start(options) => server?,
+    };
     task::spawn_restarting("free_memory", allocator::wake_threads);
     let (http, data) = (server.http(), server.data());
     let mut greeting = Greeting::new(http, data);
@@ -84,7 +90,7 @@ async fn serve(loaded: LoadedConfig, installation: Installation, is_demo: bool) 
             demo.stop().await;
         }
     };
-    server.run(StopSignals::of_process(), Box::pin(stop_demo)).await
+    server.run(signals, Box::pin(stop_demo)).await
 }
 
 fn build() -> Build {

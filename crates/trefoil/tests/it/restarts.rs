@@ -126,3 +126,22 @@ async fn all_nodes_continue_one_sum_and_keep_one_limit() {
         nodes[stopped].start().await;
     }
 }
+
+/// Without a handler, the signal would kill the process, or be lost if that is process 1 of a container.
+#[tokio::test]
+async fn a_server_that_waits_for_its_bucket_ends_in_order() {
+    let bucket = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (directory, endpoint) =
+        (tempfile::tempdir().unwrap(), format!("http://{}", bucket.local_addr().unwrap()));
+    let s3 = json!({"endpoint": endpoint, "bucketnames": "data", "access_key_id": "key", "secret_access_key": "secret"});
+    let config = json!({"common": {"path_prefix": directory.path().join("data"), "storage": {"s3": s3}}});
+    std::fs::write(directory.path().join("trefoil.yaml"), config.to_string()).unwrap();
+    let mut command = std::process::Command::new(crate::harness::program());
+    command
+        .current_dir(directory.path())
+        .arg("-config.file=trefoil.yaml")
+        .env("AWS_METADATA_ENDPOINT", "http://127.0.0.1:9");
+    let mut server = crate::harness::Process::spawn(command.stderr(std::process::Stdio::null()));
+    let _request = tokio::time::timeout(crate::harness::TIMEOUT, bucket.accept()).await.unwrap();
+    assert!(server.terminate().await.success());
+}

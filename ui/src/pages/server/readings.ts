@@ -71,6 +71,8 @@ export function diskFindings(disks: Disk[]): Finding[] {
   )
 }
 
+const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)
+
 /** The problems of the server, each with its fix. */
 export function findings(
   samples: MetricSample[],
@@ -83,6 +85,10 @@ export function findings(
   if (cluster.flush_failure) found.push({ title: 'Blocks cannot be stored', help: `${cluster.flush_failure}.` })
   if (cluster.problems.length > 0) {
     found.push({ title: 'The loss of one more node could lose data', help: `${cluster.problems.join('. ')}.` })
+  }
+  for (const warning of cluster.warnings ?? []) {
+    const [cause = '', ...fix] = warning.split('; ')
+    found.push({ title: capitalized(cause), help: `${capitalized(fix.join('; '))}.` })
   }
   const silent = agents.filter((agent) => agent.isSilent).map((agent) => agent.name)
   if (silent.length > 0) {

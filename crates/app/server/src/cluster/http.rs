@@ -264,7 +264,8 @@ impl Cluster for HttpCluster {
             notes.extend(self.time.notes().await);
             let has_only_lost_blocks =
                 !problems.is_empty() && problems.len() == notices.losses.block_problem_count();
-            ClusterHealth { problems, has_only_lost_blocks, notes, flush_failure: notices.flush_failure() }
+            let (warnings, flush_failure) = (notices.warnings(), notices.flush_failure());
+            ClusterHealth { problems, has_only_lost_blocks, notes, warnings, flush_failure }
         })
     }
 

@@ -47,8 +47,9 @@ const LOSS_KINDS: [&str; 3] = ["directory", "block", "disk"];
 /// Time between two updates of the gauges of losses.
 const LOSSES_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Names of states in the order of their gauges.
-const STATES: [&str; 4] = ["JOINING", "ACTIVE", "LEAVING", "UNHEALTHY"];
+/// Names of states in the order of their gauges. The last two have the same members: the alerts of Trefoil's chart select one, and those
+/// of Mimir and Tempo the other.
+const STATES: [&str; 5] = ["JOINING", "ACTIVE", "LEAVING", "UNHEALTHY", "Unhealthy"];
 /// Roles with their names in Loki's metrics.
 const ROLES: [(Role, &str); 5] = [
     (Role::Ingester, "ingester"),
@@ -60,7 +61,7 @@ const ROLES: [(Role, &str); 5] = [
 
 /// Gauges of the members.
 pub struct MemberMetrics {
-    by_role: [[Gauge; 4]; 5],
+    by_role: [[Gauge; STATES.len()]; ROLES.len()],
     all: Gauge,
     healthy: Gauge,
     losses: [Gauge; 3],
@@ -120,7 +121,7 @@ impl MemberMetrics {
                 };
                 counts[state] += 1;
             }
-            for (gauge, count) in gauges.iter().zip(counts) {
+            for (gauge, count) in gauges.iter().zip(counts.into_iter().chain([counts[3]])) {
                 gauge.set(f64::from(count));
             }
         }

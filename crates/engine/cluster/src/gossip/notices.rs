@@ -107,10 +107,15 @@ impl Notices {
         ))
     }
 
+    /// A sentence for each lasting warning, with its nodes and the action that ends it.
+    pub fn warnings(&self) -> Vec<String> {
+        self.warnings.iter().map(|(text, nodes)| format!("on {}, {text}", names(nodes.iter()))).collect()
+    }
+
     /// Sentences about everything else. Acknowledged rows are as safe during an outage of the bucket as before.
     pub fn notes(&self, now_ns: i64) -> Vec<String> {
         let mut notes = Vec::from_iter(self.flush_failure());
-        notes.extend(self.warnings.iter().map(|(text, nodes)| format!("on {}, {text}", names(nodes.iter()))));
+        notes.extend(self.warnings());
         if let Some(cause) = self.outages.values().next() {
             let nodes = names(self.outages.keys());
             notes.push(format!(

@@ -24,6 +24,8 @@ struct Status {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     only_lost_blocks: bool,
     notes: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     flush_failure: Option<String>,
     ingesters: Vec<Ingester>,
@@ -66,6 +68,7 @@ pub async fn status(State(context): State<Context>, params: Params) -> HttpResul
                 problems: health.problems,
                 only_lost_blocks: health.has_only_lost_blocks,
                 notes: health.notes,
+                warnings: health.warnings,
                 flush_failure: health.flush_failure,
                 ingesters: members.into_iter().map(ingester).collect(),
                 format: context.cluster().format_info(),

@@ -96,6 +96,16 @@ async fn a_server_warns_days_ahead_also_after_a_restart_until_retention_suffices
     assert_eq!((alerts(&server).await, hours_left(&server).await), (vec![], None));
 }
 
+#[tokio::test]
+#[ignore = "needs root"]
+async fn a_server_warns_of_its_data_on_a_tmpfs() {
+    let disk = Tmpfs::mount(64).expect("mounting a small disk needs root");
+    let mut server = server_on(&disk);
+    server.start().await;
+    let status = get(&server, "/cluster/status").await;
+    assert!(status["warnings"].to_string().contains("data is stored on a tmpfs"), "{status}");
+}
+
 /// Fills the disk of a server that has old blocks and a long log, and restarts it without retention and then with `setting` of `section`.
 async fn recover_from_a_full_disk(section: &str, setting: &str, value: &str) {
     let (clock, disk) = (TestClock::start(), Tmpfs::mount(8).expect("mounting a small disk needs root"));
