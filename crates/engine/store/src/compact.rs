@@ -87,9 +87,14 @@ impl Engine {
                 CompactionMode::Forced => self.catalogue.refresh().await?,
             }
             let tenants: Vec<Tenant> = self.catalogue.state().tenants().cloned().collect();
+            let mut refused = HashSet::new();
             for tenant in tenants {
-                while let Some(inputs) = self.next_merge(&tenant, &unmergeable, mode).await? {
-                    self.merge(&inputs, mode, &mut unmergeable, &mut done).await?;
+                while let Some(inputs) = self.next_merge(&tenant, &*unmergeable | &refused, mode).await? {
+                    if let Err(error) = self.merge(&inputs, mode, &mut unmergeable, &mut done).await {
+                        let Some(meta) = self.refused_block(&error, &inputs).await else { return Err(error) };
+                        refused.insert(meta.name.clone());
+                        continue;
+                    }
                     // Compacting restored blocks can give a block whose name has a tombstone, so that the commit is refused.
                     // The inputs then wait until that object is deleted.
                     let state = self.catalogue.state();
@@ -108,7 +113,7 @@ impl Engine {
     async fn next_merge(
         &self,
         tenant: &Tenant,
-        unmergeable: &HashSet<String>,
+        unmergeable: HashSet<String>,
         mode: CompactionMode,
     ) -> Result<Option<Vec<Arc<BlockMeta>>>> {
         // Without the separation times, a compaction could mix rows that are to be deleted with rows that were ingested later.
@@ -122,7 +127,6 @@ impl Engine {
             is_forced: mode == CompactionMode::Forced,
         };
         let blocks = self.catalogue.state().blocks(tenant, model::TimeRange::ALL);
-        let unmergeable = unmergeable.clone();
         let plan = move || {
             let policy = CompactionPolicy { separation_times: &separation_times, ..policy };
             plan::plan_merge(&blocks, &unmergeable, policy)

@@ -188,12 +188,9 @@ impl Engine {
     }
 
     /// Logs that a block stays as it is. Returns the error instead if other blocks would fail, too.
-    async fn report_failed_rewrite(&self, meta: &BlockMeta, error: base::Error) -> Result<()> {
-        let kind = error.kind();
-        if kind == ErrorKind::Cancelled
-            || kind == ErrorKind::Unavailable && !self.bucket.refuses_to_read(&meta.name).await
-        {
-            return Err(error);
+    async fn report_failed_rewrite(&self, meta: &Arc<BlockMeta>, error: base::Error) -> Result<()> {
+        if matches!(error.kind(), ErrorKind::Cancelled | ErrorKind::Unavailable) {
+            return self.refused_block(&error, std::slice::from_ref(meta)).await.map(drop).ok_or(error);
         }
         tracing::error!(tenant = %meta.tenant, block = meta.name, %error, "cannot downsample a block; will try again");
         self.metrics.compaction_failures.inc();

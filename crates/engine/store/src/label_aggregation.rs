@@ -147,6 +147,9 @@ impl Engine {
                         Err(error)
                             if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) =>
                         {
+                            if self.refused_block(&error, &blocks).await.is_some() {
+                                continue;
+                            }
                             tracing::warn!(%tenant, %error, "cannot aggregate labels now; will try again");
                             break;
                         }

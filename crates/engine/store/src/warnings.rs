@@ -1,11 +1,13 @@
-//! The lasting warnings about the background work of a store.
+//! Failures of the background work of a store, and the lasting warnings about them.
 
+use crate::block::BlockMeta;
 use crate::engine::Engine;
-use base::{Result, Warning};
+use base::{Error, ErrorKind, Result, Warning};
+use std::sync::Arc;
 
 static STUCK_BLOCK: Warning = Warning {
     cause: "a block cannot be rewritten, so compaction, retention or label aggregation leave it as it is",
-    fix: "repair or unarchive the block that the log names, and restart the node",
+    fix: "repair the block that the log names, and restart the node",
 };
 
 static FAILING_WORK: Warning = Warning {
@@ -18,6 +20,23 @@ impl Engine {
     pub fn give_up_on_block(&self) {
         self.metrics.compaction_failures.inc();
         self.registry.warnings().set(&STUCK_BLOCK, self.signal.name(), true);
+    }
+
+    /// The one of `blocks` that has caused `error`, because the working bucket refuses to read it, as it does for an archived object.
+    /// Work on other blocks can go on then, and the next round tries this one again.
+    pub async fn refused_block<'b>(
+        &self,
+        error: &Error,
+        blocks: &'b [Arc<BlockMeta>],
+    ) -> Option<&'b BlockMeta> {
+        for meta in blocks.iter().filter(|_| error.kind() == ErrorKind::Unavailable) {
+            if self.bucket.refuses_to_read(&meta.name).await {
+                tracing::error!(tenant = %meta.tenant, block = meta.name, %error, "cannot read a block; going on with the others");
+                self.metrics.compaction_failures.inc();
+                return Some(meta);
+            }
+        }
+        None
     }
 
     /// Reports the result of a round of background work. `work` completes "cannot …".

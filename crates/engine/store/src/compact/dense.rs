@@ -65,7 +65,9 @@ impl Engine {
                         Err(MergeError::Other(error))
                             if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) =>
                         {
-                            return Err(error);
+                            if self.refused_block(&error, std::slice::from_ref(meta)).await.is_none() {
+                                return Err(error);
+                            }
                         }
                         Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
                             let (tenant, block) = (&meta.tenant, &meta.name);

@@ -119,7 +119,11 @@ impl Engine {
                 Err(MergeError::Other(error))
                     if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) =>
                 {
-                    return Err(error);
+                    return self
+                        .refused_block(&error, std::slice::from_ref(meta))
+                        .await
+                        .map(|_| None)
+                        .ok_or(error);
                 }
                 Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
                     let (tenant, block) = (&meta.tenant, &meta.name);

@@ -119,13 +119,7 @@ impl Engine {
             Err(MergeError::Other(error))
                 if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) =>
             {
-                if error.kind() == ErrorKind::Cancelled || !self.bucket.refuses_to_read(&meta.name).await {
-                    return Err(error);
-                }
-                let (tenant, block) = (&meta.tenant, &meta.name);
-                tracing::error!(%tenant, block, %error, "cannot read a block to remove its expired streams; will try again");
-                self.metrics.compaction_failures.inc();
-                Ok(now_ns)
+                self.refused_block(&error, std::slice::from_ref(meta)).await.map(|_| now_ns).ok_or(error)
             }
             Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
                 let (tenant, block) = (&meta.tenant, &meta.name);

@@ -47,6 +47,26 @@ async fn small_blocks_are_merged_and_their_objects_deleted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_block_that_the_bucket_refuses_to_read_delays_no_other() {
+    let mut setup = TestSetup::new();
+    setup.bucket = Bucket::open(&setup.config, &Registry::default()).unwrap();
+    kill(with_blocks(&setup, 6).await).await;
+    let store = setup.open().await;
+    let first = store.engine.catalogue.state().blocks(&Tenant::single(), model::TimeRange::ALL)[0].clone();
+    let (path, aside) =
+        (setup.bucket.local_directory().unwrap().join(&first.name), setup.dir.path().join("aside"));
+    // A link to itself can neither be read nor counts as missing.
+    std::fs::rename(&path, &aside).unwrap();
+    std::os::unix::fs::symlink(&path, &path).unwrap();
+    store.engine.compact(CompactionMode::Forced).await.unwrap();
+    assert_eq!(blocks(&store), 2);
+
+    std::fs::rename(&aside, &path).unwrap();
+    store.engine.compact(CompactionMode::Forced).await.unwrap();
+    assert_eq!((blocks(&store), texts(&store).await.len()), (1, 6), "the next round tries it again");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn merged_rows_with_equal_time_keep_their_order() {
     let setup = TestSetup::new();
     let store = setup.open().await;
